@@ -23,13 +23,17 @@ type Offset uint8
 
 // The offsets. Close takes positions carried over from earlier trading days, CloseToday
 // those opened on the current one, unless the instrument's Closing says otherwise. CloseAny takes both, those
-// carried over first.
+// carried over first. Each trade of a Net order closes the lots that CloseAny could take then, and opens the rest.
 const (
 	Open       Offset = 1
 	Close      Offset = 2
 	CloseToday Offset = 3
 	CloseAny   Offset = 4
+	Net        Offset = 5
 )
+
+// Opens reports whether an order may open a position.
+func (o Offset) Opens() bool { return o == Open || o == Net }
 
 // Kind is the kind of an order.
 type Kind uint8
@@ -264,7 +268,7 @@ const (
 
 // Refuses reports whether orders with the given offset are not taken.
 func (t Trading) Refuses(o Offset) bool {
-	return t != Allowed && (t != ClosingOnly || o == Open)
+	return t != Allowed && (t != ClosingOnly || o.Opens())
 }
 
 // ParticipantState says in AccountStream what a participant may do, or one account. Each record

@@ -16,7 +16,7 @@ type Field struct {
 
 var (
 	sideNames     = []string{Buy: "buy", Sell: "sell"}
-	offsetNames   = []string{Open: "open", Close: "close", CloseToday: "close-today", CloseAny: "close-any"}
+	offsetNames   = []string{Open: "open", Close: "close", CloseToday: "close-today", CloseAny: "close-any", Net: "net"}
 	closingNames  = []string{CloseAsAsked: "as-asked", CloseTodayFirst: "today-first", CloseHistoryFirst: "history-first"}
 	optionNames   = []string{"below-zero", "limit-in-ticks", "margin-per-lot", "spot", "maker-taker", "pooled-limit"}
 	kindNames     = []string{Limit: "limit", Market: "market", PostOnly: "post-only"}

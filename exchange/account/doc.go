@@ -17,7 +17,8 @@
 // never ties up more than it frees, and fills of opening orders
 // never lower the available funds. A closing order freezes its fee and the position
 // that it will close. It needs no available funds, so that an account that must be
-// closed out can trade.
+// closed out can trade. A net order freezes as much as an opening one, and claims no lots: each fill closes those that are free, and
+// opens the rest.
 //
 // # Positions
 //

@@ -154,7 +154,7 @@ func (l *Ledger) Resting(instrument int, accounts ...uint32) (orders int) {
 
 // Holding returns the side of the position that an order increases or reduces.
 func (p *Position) Holding(side record.Side, offset record.Offset) *Holding {
-	if (side == record.Buy) == (offset == record.Open) {
+	if (side == record.Buy) == offset.Opens() {
 		return &p.Long
 	}
 	return &p.Short

@@ -49,7 +49,7 @@ func (l *Ledger) hold(instrument int, o *order.Order, lots int64) {
 	if b.base != nil && o.Side == record.Sell {
 		b.base.lock(o.AccountIndex, lots*b.terms.BaseLot)
 	}
-	if o.Offset == record.Open || b.base != nil {
+	if o.Offset.Opens() || b.base != nil {
 		h.Opening += lots
 		l.pool(b, o.AccountIndex, o.Side, lots)
 		l.accounts[o.AccountIndex].Worth += lots * b.lotWorth
@@ -78,49 +78,72 @@ func (l *Ledger) Fee(instrument int, o *order.Order, maker bool, price, volume i
 		}
 		return b.terms.Fee(record.Open, price, volume)
 	}
-	if o.Offset == record.Open || b.terms.Closing == record.CloseAsAsked && o.Offset != record.CloseAny || b.base != nil {
+	if o.Offset == record.Open || b.terms.Closing == record.CloseAsAsked && (o.Offset == record.Close || o.Offset == record.CloseToday) || b.base != nil {
 		return b.terms.Fee(o.Offset, price, volume)
 	}
-	h := b.positions[o.AccountIndex].Holding(o.Side, o.Offset)
-	today, history := h.split(b.terms.Closing, o.Offset, volume)
-	return b.terms.Fee(record.CloseToday, price, today) + b.terms.Fee(record.Close, price, history)
+	closes, offset, h := b.closes(o, volume)
+	today, history := h.split(b.terms.Closing, offset, closes)
+	fee := b.terms.Fee(record.CloseToday, price, today) + b.terms.Fee(record.Close, price, history)
+	if closes < volume {
+		fee += b.terms.Fee(record.Open, price, volume-closes)
+	}
+	return fee
+}
+
+// closes returns how many lots a fill of o closes, as an order of which offset, and the holding that has them.
+func (b *book) closes(o *order.Order, volume int64) (lots int64, offset record.Offset, h *Holding) {
+	p := &b.positions[o.AccountIndex]
+	switch o.Offset {
+	case record.Open:
+		return 0, o.Offset, nil
+	case record.Net:
+		h = p.Holding(o.Side, record.CloseAny)
+		return min(volume, h.Free(b.terms.Closing, record.CloseAny)), record.CloseAny, h
+	}
+	return volume, o.Offset, p.Holding(o.Side, o.Offset)
 }
 
 // Fill books a fill of volume lots of o at price. open is the number of lots that were
 // open before the fill. Fill releases what was frozen for the filled lots, charges the
-// fee, and opens or closes the position, or exchanges the assets.
-func (l *Ledger) Fill(instrument int, o *order.Order, open, price, volume, fee int64) {
+// fee, and opens or closes the position, or exchanges the assets. It returns how many lots were closed.
+func (l *Ledger) Fill(instrument int, o *order.Order, open, price, volume, fee int64) (closed int64) {
 	l.release(instrument, o, volume, o.FrozenMargin/open*volume, o.FrozenFee/open*volume)
 	b := &l.books[instrument]
 	if b.base != nil {
-		l.exchange(b, o, price, volume, fee)
-		return
+		if l.exchange(b, o, price, volume, fee); o.Side == record.Sell {
+			return volume
+		}
+		return 0
 	}
 	a, p := &l.accounts[o.AccountIndex], &b.positions[o.AccountIndex]
 	p.Fees = tally(p.Fees, fee)
 	a.Balance -= fee
-	h := p.Holding(o.Side, o.Offset)
-	if o.Offset == record.Open {
-		h.Today.Volume += volume
-		h.Today.Cost += b.terms.Turnover(price * volume)
-		if b.terms.CostByLot {
-			b.open(Holder{o.AccountIndex, o.Side}, volume, b.terms.Turnover(price))
-		}
-		a.Worth += volume * b.lotWorth
-		l.pool(b, o.AccountIndex, o.Side, volume)
-	} else {
-		today, history := h.split(b.terms.Closing, o.Offset, volume)
-		profit := b.terms.Turnover(price*volume) - h.take(b.opened, Holder{o.AccountIndex, o.Side.Opposite()}, today, history)
+	closed, offset, h := b.closes(o, volume)
+	if closed > 0 {
+		today, history := h.split(b.terms.Closing, offset, closed)
+		profit := b.terms.Turnover(price*closed) - h.take(b.opened, Holder{o.AccountIndex, o.Side.Opposite()}, today, history)
 		if o.Side == record.Buy { // it closes a short position
 			profit = -profit
 		}
 		p.Realised = tally(p.Realised, profit)
 		a.Balance += profit
-		a.Worth -= volume * b.lotWorth
-		l.pool(b, o.AccountIndex, o.Side.Opposite(), -volume)
+		a.Worth -= closed * b.lotWorth
+		l.pool(b, o.AccountIndex, o.Side.Opposite(), -closed)
+		l.remargin(b, o.AccountIndex, h)
 	}
-	l.remargin(b, o.AccountIndex, h)
+	if opened := volume - closed; opened > 0 {
+		h := p.Holding(o.Side, record.Open)
+		h.Today.Volume += opened
+		h.Today.Cost += b.terms.Turnover(price * opened)
+		if b.terms.CostByLot {
+			b.open(Holder{o.AccountIndex, o.Side}, opened, b.terms.Turnover(price))
+		}
+		a.Worth += opened * b.lotWorth
+		l.pool(b, o.AccountIndex, o.Side, opened)
+		l.remargin(b, o.AccountIndex, h)
+	}
 	l.note(instrument, o.AccountIndex)
+	return closed
 }
 
 // AddLots adds long lots that cost worth minor units, a whole number for each lot, as if they had

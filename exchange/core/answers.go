@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/countinghouse/countinghouse/exchange/answers"
+	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/request"
 	"github.com/countinghouse/countinghouse/exchange/risk"
@@ -55,9 +56,13 @@ func (e *Exchange) Answer(account, id uint64) (a answers.Answer, ok bool) {
 }
 
 // again answers an order whose id was used before. It does not become a second order.
-func (e *Exchange) again(now int64, n *NewOrder, d *order.Order, first *answers.Answer) Result {
+func (e *Exchange) again(now int64, m *market.Market, n *NewOrder, d *order.Order, first *answers.Answer) Result {
 	if n.Resend && first.Request == record.TypeOrderInsert && first.Terms == e.answers.TermsOf(n.Instrument, d, n.Trigger, n.TriggerPrice, n.ValidUntil, n.Display) {
 		return request.Repeat(first)
+	}
+	if d.Offset == record.Net { // it may have been accepted as a closing order; see mustClose
+		d.Offset = m.Terms.Closes(record.CloseAny)
+		return e.again(now, m, n, d, first)
 	}
 	res := e.Refuse(now, n, risk.DuplicateID)
 	res.OrderID = first.OrderID

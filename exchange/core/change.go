@@ -225,7 +225,7 @@ func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fa
 		return risk.OK
 	}
 	p := e.ledger.Position(m.Index, d.AccountIndex)
-	if r := e.holdings(m, p, d, d.Remaining-o.Remaining); r != risk.OK {
+	if r := m.CheckLots(e.ledger, p, d, d.Remaining-o.Remaining); r != risk.OK {
 		return r
 	}
 	if risk.MayMeetItself(p, d.Side, d.Price) && m.Book.MeetsOwn(d) {
@@ -238,7 +238,7 @@ func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fa
 	if r, _, _ := e.overLimit(m, d, o); r != risk.OK {
 		return r
 	}
-	if r := e.funds(m, d, e.ledger.Commits(m.Index, d, o)); r != risk.OK {
+	if r := m.CheckFunds(e.ledger, e.marks, d, e.ledger.Commits(m.Index, d, o)); r != risk.OK {
 		return r
 	}
 	return e.begin(m, d, nil, gateway.Orders)

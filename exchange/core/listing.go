@@ -3,7 +3,6 @@ package core
 import (
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 )
@@ -35,19 +34,5 @@ func (e *Exchange) checkListing(terms *order.Instrument, paused bool) error {
 	if err := m.Accepts(terms, paused); err != nil {
 		return err
 	}
-	return e.checkWorth(m, terms)
-}
-
-// checkWorth refuses terms under which the value of an account's lots and orders could
-// overflow; see package account.
-func (e *Exchange) checkWorth(m *market.Market, terms *order.Instrument) error {
-	if e.ledger.Reworth(m.Index, terms) > e.ledger.WorthLimit(m.Index) {
-		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf(
-			"instrument %s: at the upper limit of the changed terms an account's lots would be worth more than 2^60 minor units", terms.Symbol)}
-	}
-	if id := e.ledger.Strained(m.Index); id != 0 {
-		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf(
-			"instrument %s: the balance of account %d, which holds it, is too far from zero; withdraw or deposit first", terms.Symbol, id)}
-	}
-	return nil
+	return m.CheckWorth(e.ledger, terms)
 }

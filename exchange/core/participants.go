@@ -102,7 +102,7 @@ func (e *Exchange) overLimit(m *market.Market, o, old *order.Order) (why risk.Re
 		return risk.OK, 0, 0
 	case limits.OrderValue > 0 && value > limits.OrderValue:
 		return risk.OrderValue, value, limits.OrderValue
-	case limits.Margin == 0 || o.Offset != record.Open:
+	case limits.Margin == 0 || !o.Offset.Opens():
 		return risk.OK, 0, 0
 	}
 	needed = e.ledger.Commits(m.Index, o, old) - o.FrozenFee

@@ -72,7 +72,7 @@ func (e *Exchange) cover(now int64, m *market.Market) bool {
 	m.Book.Collect(true)
 	short, undo := frozen.Again(e.ledger, m.Index, m.Book, &m.Terms, func(d, o *order.Order) bool {
 		limit, _, _ := e.overLimit(m, d, o)
-		return limit != risk.CreditLimit && e.funds(m, d, e.ledger.Commits(m.Index, d, o)) != risk.InsufficientFunds
+		return limit != risk.CreditLimit && m.CheckFunds(e.ledger, e.marks, d, e.ledger.Commits(m.Index, d, o)) != risk.InsufficientFunds
 	})
 	undo()
 	m.Book.Collect(false)

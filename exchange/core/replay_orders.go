@@ -106,7 +106,7 @@ func (p *Replayer) checkEntry(m *market.Market, d *order.Order, more int64) erro
 		return err
 	}
 	pos := p.e.ledger.Position(m.Index, d.AccountIndex)
-	if r := p.e.holdings(m, pos, d, more); r != risk.OK {
+	if r := m.CheckLots(p.e.ledger, pos, d, more); r != risk.OK {
 		return fmt.Errorf("order %d: %s", d.ID, r.Message())
 	}
 	return nil
@@ -250,10 +250,10 @@ func (p *Replayer) applyTrade(m *market.Market, b *record.TradeExecuted) error {
 	}
 	p.e.lastTradeID = b.TradeID
 	p.e.trades++
-	p.e.ledger.Fill(m.Index, maker, maker.Remaining, b.Price, b.Volume, b.MakerFee)
-	p.e.ledger.Fill(m.Index, taker, taker.Remaining, b.Price, b.Volume, b.TakerFee)
+	closed := p.e.ledger.Fill(m.Index, maker, maker.Remaining, b.Price, b.Volume, b.MakerFee)
+	closed += p.e.ledger.Fill(m.Index, taker, taker.Remaining, b.Price, b.Volume, b.TakerFee)
 	p.e.marks[m.Index] = b.Price
-	m.Traffic.Add(b.Volume, b.Price, maker.Offset, taker.Offset)
+	m.Traffic.Add(b.Volume, b.Price, closed)
 	p.reduce(m, maker, b.Volume)
 	if taker != p.hand {
 		p.reduce(m, taker, b.Volume)

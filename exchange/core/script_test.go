@@ -300,7 +300,7 @@ func (s *script) newOrder(f []string, own uint64, resend bool) *NewOrder {
 	n := &NewOrder{
 		ClientOrderID: own, Name: s.name, Resend: resend,
 		Side: record.Buy, Instrument: symbol(s.t, f[1]), Account: num[uint64](s.t, f[2]),
-		Offset: map[string]record.Offset{"open": record.Open, "close": record.Close, "close-today": record.CloseToday, "close-any": record.CloseAny}[f[3]],
+		Offset: map[string]record.Offset{"open": record.Open, "close": record.Close, "close-today": record.CloseToday, "close-any": record.CloseAny, "net": record.Net}[f[3]],
 	}
 	volume, display, iceberg := strings.Cut(f[4], "/")
 	if n.Volume = num[int64](s.t, volume); iceberg {

@@ -134,7 +134,7 @@ func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
 func (e *Exchange) fit(now int64, m *market.Market, s *order.Stop) bool {
 	_, free := e.ledger.ToClose(m.Index, &s.Order, s.Remaining)
 	most := free + order.Open(m.Closers(&s.Order, e.ledger.Resting(m.Index, s.AccountIndex)))
-	if s.Offset == record.Open || m.Terms.Paired() || most <= 0 || most >= s.Remaining {
+	if s.Offset.Opens() || m.Terms.Paired() || most <= 0 || most >= s.Remaining {
 		return true
 	}
 	if !e.gw.Begin(1, gateway.Urgent) {

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"github.com/countinghouse/countinghouse/exchange/account"
 	"github.com/countinghouse/countinghouse/exchange/frozen"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/market"
@@ -19,10 +18,13 @@ func (e *Exchange) Submit(now int64, n *NewOrder) Result {
 	m, reason := e.draft(n, &draft)
 	if reason == risk.OK {
 		if first := e.answered(draft.AccountIndex, n.ClientOrderID); first != nil {
-			return e.again(now, n, &draft, first)
+			return e.again(now, m, n, &draft, first)
 		}
 		if n.ValidUntil != 0 && n.ValidUntil <= e.day {
 			return e.Refuse(now, n, risk.BadDay)
+		}
+		if draft.Offset == record.Net && e.mustClose(m, draft) {
+			draft.Offset = m.Terms.Closes(record.CloseAny)
 		}
 		if e.participants.Refuses(draft.AccountIndex, draft.Offset) {
 			return e.Refuse(now, n, e.refusal(draft.AccountIndex, draft.Offset))
@@ -89,6 +91,19 @@ func (e *Exchange) draft(n *NewOrder, d *order.Order) (*market.Market, risk.Reas
 	return m, risk.OK
 }
 
+// mustClose reports whether a net order is only acceptable as a closing order: its account may not open
+// that many lots, but has them to close. Nobody is kept from reducing a position.
+func (e *Exchange) mustClose(m *market.Market, d order.Order) bool {
+	p := e.ledger.Position(m.Index, d.AccountIndex)
+	if risk.Terms(&m.Terms, d.Remaining, d.Price) != risk.OK || p.Holding(d.Side, record.CloseAny).Unordered(&m.Terms) < d.Remaining {
+		return false
+	}
+	frozen.Price(&d, m.Book, &m.Terms)
+	limit, _, _ := e.overLimit(m, &d, nil)
+	return limit != risk.OK || e.participants.Refuses(d.AccountIndex, d.Offset) || m.CheckLots(e.ledger, p, &d, d.Remaining) != risk.OK ||
+		m.CheckFunds(e.ledger, e.marks, &d, e.ledger.Commits(m.Index, &d, nil)) != risk.OK
+}
+
 // admit checks an order of a known instrument and account, calculates what it freezes,
 // and begins its transaction. It returns the account's own orders that are to be cancelled first.
 func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrder, class gateway.Class) (own []*order.Order, reason risk.Reason) {
@@ -100,7 +115,7 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	}
 	p := e.ledger.Position(m.Index, d.AccountIndex)
 	var holders []*order.Order
-	if r := e.holdings(m, p, d, d.Remaining); r != risk.OK {
+	if r := m.CheckLots(e.ledger, p, d, d.Remaining); r != risk.OK {
 		needed, free := e.ledger.ToClose(m.Index, d, d.Remaining)
 		if n.CancelOwn && (d.TimeInForce.Rests() || m.Book.Crosses(d) && (d.TimeInForce != record.FOK || m.Book.CanFill(d.Side, d.Price, d.Remaining))) { // else they would go for nothing
 			for _, o := range m.Closers(d, e.ledger.Resting(m.Index, d.AccountIndex)) {
@@ -129,44 +144,13 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	if r, _, _ := e.overLimit(m, d, nil); r != risk.OK {
 		return nil, r
 	}
-	if r := e.funds(m, d, e.ledger.Commits(m.Index, d, nil)); r != risk.OK {
+	if r := m.CheckFunds(e.ledger, e.marks, d, e.ledger.Commits(m.Index, d, nil)); r != risk.OK {
 		return nil, r
 	}
 	if d.TimeInForce.Rests() && m.Orders.Len() >= e.liveOrdersMax {
 		return nil, risk.BookFull
 	}
 	return own, e.begin(m, d, own, class)
-}
-
-// holdings checks whether the account of d may order volume more lots.
-func (e *Exchange) holdings(m *market.Market, p *account.Position, d *order.Order, volume int64) risk.Reason {
-	if !m.Terms.Paired() {
-		if r := risk.Holdings(&m.Terms, p, d.Side, d.Offset, volume); r != risk.OK {
-			return r
-		}
-		if lots, pooled := e.ledger.Pooled(m.Index, d.AccountIndex, d.Side); pooled && d.Offset == record.Open && m.Terms.PositionLimit > 0 && volume > max(0, m.Terms.PositionLimit-lots) {
-			return risk.PositionLimit
-		}
-	} else if needed, free := e.ledger.ToClose(m.Index, d, volume); d.Side == record.Sell && needed > free {
-		return risk.InsufficientPosition
-	}
-	return risk.Worth(e.ledger.Account(d.AccountIndex), e.ledger.LotWorth(m.Index), m.Terms.Commits(d.Offset), volume)
-}
-
-// funds checks whether the account of d may commit more. Floating losses count.
-func (e *Exchange) funds(m *market.Market, d *order.Order, more int64) risk.Reason {
-	a, inCurrency := e.ledger.Account(d.AccountIndex), m.Terms.InCurrency()
-	if r := risk.Funds(a, m.Terms.Commits(d.Offset), more); r != risk.OK && inCurrency {
-		return r
-	}
-	if d.Offset != record.Open || more <= 0 {
-		return risk.OK
-	}
-	// No loss is above the worth of the lots, which spares most accounts the sum.
-	if (!inCurrency || more > a.Available()-a.Worth) && more > e.ledger.Spendable(m.Index, d.AccountIndex, e.marks) {
-		return risk.InsufficientFunds
-	}
-	return risk.OK
 }
 
 // explain adds to a refusal of d, with volume more lots than old or nil, what was needed and what was there.
@@ -257,9 +241,9 @@ func (e *Exchange) fill(now int64, m *market.Market, t *gateway.Trade, open int6
 	t.MakerFee = e.ledger.Fee(m.Index, t.Maker, true, t.Price, t.Volume)
 	t.TakerFee = e.ledger.Fee(m.Index, t.Taker, false, t.Price, t.Volume)
 	e.gw.Traded(&m.Stream, now, t)
-	e.ledger.Fill(m.Index, t.Maker, t.Maker.Remaining+t.Volume, t.Price, t.Volume, t.MakerFee)
-	e.ledger.Fill(m.Index, t.Taker, open, t.Price, t.Volume, t.TakerFee)
-	m.Traffic.Add(t.Volume, t.Price, t.Maker.Offset, t.Taker.Offset)
+	closed := e.ledger.Fill(m.Index, t.Maker, t.Maker.Remaining+t.Volume, t.Price, t.Volume, t.MakerFee)
+	closed += e.ledger.Fill(m.Index, t.Taker, open, t.Price, t.Volume, t.TakerFee)
+	m.Traffic.Add(t.Volume, t.Price, closed)
 	e.marks[m.Index] = t.Price
 	e.touch(t.Maker.AccountIndex)
 	return t.TakerFee

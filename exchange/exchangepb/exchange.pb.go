@@ -78,7 +78,10 @@ func (Side) EnumDescriptor() ([]byte, []int) {
 
 // Where an instrument's terms say which lots are closed first, the three that close
 // mean the same. Elsewhere CLOSE takes lots carried over from earlier days, and
-// CLOSE_ANY these first, and then those opened today.
+// CLOSE_ANY these first, and then those opened today. NET is for traders with one
+// position, long or short: each trade closes what CLOSE_ANY could, and opens the rest. It
+// needs as much money as an order that opens. If the account may not open that many lots,
+// but has them to close, the order is accepted as CLOSE_ANY.
 type Offset int32
 
 const (
@@ -87,6 +90,7 @@ const (
 	Offset_OFFSET_CLOSE       Offset = 2
 	Offset_OFFSET_CLOSE_TODAY Offset = 3
 	Offset_OFFSET_CLOSE_ANY   Offset = 4
+	Offset_OFFSET_NET         Offset = 5
 )
 
 // Enum value maps for Offset.
@@ -97,6 +101,7 @@ var (
 		2: "OFFSET_CLOSE",
 		3: "OFFSET_CLOSE_TODAY",
 		4: "OFFSET_CLOSE_ANY",
+		5: "OFFSET_NET",
 	}
 	Offset_value = map[string]int32{
 		"OFFSET_UNSPECIFIED": 0,
@@ -104,6 +109,7 @@ var (
 		"OFFSET_CLOSE":       2,
 		"OFFSET_CLOSE_TODAY": 3,
 		"OFFSET_CLOSE_ANY":   4,
+		"OFFSET_NET":         5,
 	}
 )
 
@@ -5890,13 +5896,15 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +
-	"\tSIDE_SELL\x10\x02*q\n" +
+	"\tSIDE_SELL\x10\x02*\x81\x01\n" +
 	"\x06Offset\x12\x16\n" +
 	"\x12OFFSET_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vOFFSET_OPEN\x10\x01\x12\x10\n" +
 	"\fOFFSET_CLOSE\x10\x02\x12\x16\n" +
 	"\x12OFFSET_CLOSE_TODAY\x10\x03\x12\x14\n" +
-	"\x10OFFSET_CLOSE_ANY\x10\x04*Q\n" +
+	"\x10OFFSET_CLOSE_ANY\x10\x04\x12\x0e\n" +
+	"\n" +
+	"OFFSET_NET\x10\x05*Q\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +

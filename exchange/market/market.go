@@ -178,11 +178,11 @@ func (m *Market) EndWith(day uint32) []*order.Order {
 // Closers returns the orders in the book, of which resting are of d's account, that would close the lots which d closes: the
 // newest first.
 func (m *Market) Closers(d *order.Order, resting int) []*order.Order {
-	if d.Offset == record.Open || m.Terms.Paired() {
+	if d.Offset.Opens() || m.Terms.Paired() {
 		return nil
 	}
 	own := slices.DeleteFunc(m.Own(d.AccountIndex, resting), func(o *order.Order) bool {
-		return o.Side != d.Side || o.Offset == record.Open || o.Offset != d.Offset && d.Offset != record.CloseAny
+		return o.Side != d.Side || o.Offset.Opens() || o.Offset != d.Offset && d.Offset != record.CloseAny
 	})
 	slices.SortFunc(own, func(a, b *order.Order) int { return cmp.Compare(b.ID, a.ID) })
 	return own

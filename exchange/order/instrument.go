@@ -214,6 +214,15 @@ func (t *Instrument) Keeps(next *Instrument) error {
 // no short positions.
 func (t *Instrument) Spot() bool { return t.has(record.Spot) }
 
+// Closes returns the offset that a closing order is recorded with. If the terms decide which lots are closed, all closing
+// offsets mean the same.
+func (t *Instrument) Closes(asked record.Offset) record.Offset {
+	if t.Closing != record.CloseAsAsked {
+		return record.Close
+	}
+	return asked
+}
+
 // Commits returns record.Open for orders whose worth counts until they are done: those that open a position, and all that
 // exchange assets. For others it returns their offset.
 func (t *Instrument) Commits(offset record.Offset) record.Offset {
@@ -234,7 +243,7 @@ func (t *Instrument) margin(side record.Side) uint32 {
 // the worst price it can trade at. It is rounded up for each lot, so that it always
 // covers the margin of a fill.
 func (t *Instrument) LotMargin(side record.Side, offset record.Offset, price int64) int64 {
-	if offset != record.Open {
+	if !offset.Opens() {
 		return 0
 	}
 	return t.Margin(side, 1, price)
@@ -248,6 +257,9 @@ func (t *Instrument) LotFee(offset record.Offset, price int64) int64 {
 	}
 	if t.has(record.MakerTaker) {
 		return max(t.lotFee(t.FeeOpen, price), t.lotFee(t.FeeClose, price))
+	}
+	if offset == record.Net { // nobody knows yet how many lots it will close
+		return max(t.lotFee(t.FeeOpen, price), t.lotFee(t.FeeClose, price), t.lotFee(t.FeeCloseToday, price))
 	}
 	if offset != record.Open && (t.Closing != record.CloseAsAsked || offset == record.CloseAny) { // nobody knows yet which lots it will take
 		return max(t.lotFee(t.FeeClose, price), t.lotFee(t.FeeCloseToday, price))

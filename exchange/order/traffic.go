@@ -1,7 +1,5 @@
 package order
 
-import "github.com/countinghouse/countinghouse/record"
-
 // Traffic sums up what was traded in an instrument.
 type Traffic struct {
 	Volume       int64 // lots traded since the last settlement
@@ -9,14 +7,9 @@ type Traffic struct {
 	OpenInterest int64 // lots held, counted on one side
 }
 
-// Add counts a trade, between orders with these offsets.
-func (t *Traffic) Add(volume, price int64, maker, taker record.Offset) {
+// Add counts a trade, and how many of its lots both sides together have closed.
+func (t *Traffic) Add(volume, price, closed int64) {
 	t.Volume += volume
 	t.Turnover += price * volume
-	switch {
-	case maker == record.Open && taker == record.Open:
-		t.OpenInterest += volume
-	case maker != record.Open && taker != record.Open:
-		t.OpenInterest -= volume
-	}
+	t.OpenInterest += volume - closed
 }

@@ -236,7 +236,7 @@ func (s *sums) add(o *order.Order) {
 	s.margins[side] += o.FrozenMargin
 	s.resting[side]++
 	switch o.Offset {
-	case record.Open:
+	case record.Open, record.Net:
 		s.opening[side] += o.Remaining
 	case record.Close, record.CloseAny:
 		s.before[side] += o.Remaining

@@ -32,8 +32,8 @@ func (n *NewOrder) Order(terms *order.Instrument, d *order.Order) bool {
 	if kind == record.Market {
 		d.Price = terms.Protection(n.Side)
 	}
-	if offset != record.Open && terms.Closing != record.CloseAsAsked {
-		d.Offset = record.Close
+	if !offset.Opens() {
+		d.Offset = terms.Closes(offset)
 	}
 	return true
 }

@@ -10,7 +10,7 @@ import (
 func Form(side record.Side, offset record.Offset, kind record.Kind, tif record.TimeInForce) Reason {
 	switch {
 	case side != record.Buy && side != record.Sell,
-		offset < record.Open || offset > record.CloseAny,
+		offset < record.Open || offset > record.Net,
 		kind < record.Limit || kind > record.PostOnly,
 		tif < record.GFD || tif > record.GTD,
 		kind == record.Market && tif.Rests(),
@@ -48,7 +48,7 @@ func Holdings(t *order.Instrument, p *account.Position, side record.Side, offset
 	}
 	h := p.Holding(side, offset)
 	switch {
-	case offset == record.Open:
+	case offset.Opens():
 		if t.PositionLimit > 0 && volume > t.PositionLimit-h.Volume()-h.Opening {
 			return PositionLimit
 		}
@@ -67,7 +67,7 @@ func Holdings(t *order.Instrument, p *account.Position, side record.Side, offset
 // lots that the account holds and will open within order.MaxAmount. Closing orders
 // pass.
 func Worth(a *account.Account, lotWorth int64, offset record.Offset, volume int64) Reason {
-	if offset == record.Open && volume > 0 && lotWorth > 0 && volume > (order.MaxAmount-a.Worth)/lotWorth {
+	if offset.Opens() && volume > 0 && lotWorth > 0 && volume > (order.MaxAmount-a.Worth)/lotWorth {
 		return PositionLimit
 	}
 	return OK
@@ -78,7 +78,7 @@ func Worth(a *account.Account, lotWorth int64, offset record.Offset, volume int6
 // Closing orders pass.
 func Funds(a *account.Account, offset record.Offset, freeze int64) Reason {
 	switch {
-	case offset != record.Open:
+	case !offset.Opens():
 	case freeze > 0 && freeze > a.Available():
 		return InsufficientFunds
 	case a.Balance > account.BalanceBound || a.Balance < -account.BalanceBound:

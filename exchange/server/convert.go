@@ -182,8 +182,8 @@ func form(n *core.NewOrder, r *pb.SubmitRequest, spot bool) *reject {
 	switch {
 	case r.Side != pb.Side_SIDE_BUY && r.Side != pb.Side_SIDE_SELL:
 		return malformed("side: %s; use SIDE_BUY or SIDE_SELL", r.Side)
-	case r.Offset < least || r.Offset > pb.Offset_OFFSET_CLOSE_ANY:
-		return malformed("offset: %s; use OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY or OFFSET_CLOSE_ANY", r.Offset)
+	case r.Offset < least || r.Offset > pb.Offset_OFFSET_NET:
+		return malformed("offset: %s; use OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY or OFFSET_NET", r.Offset)
 	case r.Kind < 0 || r.Kind > pb.Kind_KIND_POST_ONLY:
 		return malformed("kind: %s; use KIND_LIMIT, KIND_MARKET or KIND_POST_ONLY", r.Kind)
 	case r.TimeInForce < 0 || r.TimeInForce > pb.TimeInForce_TIME_IN_FORCE_GTD:

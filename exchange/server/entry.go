@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 type orderEntry struct {
@@ -209,7 +210,7 @@ func (e *orderEntry) refused(r *request, why risk.Reason) *pb.OrderResponse {
 
 // Submit takes closing orders only from an operator.
 func (e *orderEntry) Submit(ctx context.Context, r *pb.SubmitRequest) (*pb.OrderResponse, error) {
-	if id, known := identity.FromContext(ctx); known && id.Role == identity.Operator && r.Offset == pb.Offset_OFFSET_OPEN {
+	if id, known := identity.FromContext(ctx); known && id.Role == identity.Operator && record.Offset(r.Offset).Opens() {
 		return nil, status.Error(codes.PermissionDenied, "offset: an operator may close the positions of accounts, and open none")
 	}
 	return e.unary(ctx, e.submit(r))

@@ -6,7 +6,6 @@ import (
 	"math"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -99,24 +98,18 @@ func (s *Server) submit(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var a *pb.AccountResponse
-	err = r.insist(func() (err error) {
-		a, err = s.accounts.Account(r, &pb.AccountRequest{Account: r.holder.Account, Current: true})
-		return err
+	err = oneway.Offset(o, r.Values, func() (oneway.Held, error) {
+		var a *pb.AccountResponse
+		err := r.insist(func() (err error) {
+			a, err = s.accounts.Account(r, &pb.AccountRequest{Account: r.holder.Account, Current: true})
+			return err
+		})
+		return oneway.Of(a, o.Instrument), err
 	})
 	if err != nil {
 		return nil, err
 	}
-	may, err := oneway.Of(a, o.Instrument).Offset(o, r.Values)
-	if err != nil {
-		return nil, err
-	}
 	got, err := s.send(r, o)
-	if err == nil && may && strings.HasPrefix(got.RejectReason, "insufficient-") && got.RejectReason != "insufficient-funds" {
-		// Another order has taken the lots that this one was to close.
-		o.Offset = pb.Offset_OFFSET_OPEN
-		got, err = s.send(r, o)
-	}
 	if err != nil {
 		return nil, err
 	}

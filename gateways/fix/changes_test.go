@@ -274,7 +274,7 @@ func (a *away) Invoke(ctx context.Context, method string, in, out any, options .
 	return a.ClientConnInterface.Invoke(ctx, method, in, out, options...)
 }
 
-// An order whose sender leaves it to the gateway whether it closes is sent once the exchange tells of the account again.
+// An order that the gateway has to ask about first is sent once the exchange tells of the account again.
 func TestAnOrderWaitsForAnExchange(t *testing.T) {
 	f := start(t)
 	x := &away{ClientConnInterface: f.options.Exchange, method: pb.Accounts_Account_FullMethodName}
@@ -282,15 +282,16 @@ func TestAnOrderWaitsForAnExchange(t *testing.T) {
 	g, _ := f.serve("127.0.0.1:0")
 	b := f.connect("one", g.Addr().String())
 	x.calls.Store(5)
-	b.send("35=D|55=IF2501|54=1|40=2|44=3900|11=waits|38=1|")
-	b.next("35=8|150=0|11=waits|77=O|")
+	const stop = "35=D|55=IF2501|54=1|40=3|99=3950|38=1|"
+	b.send(stop + "11=waits|")
+	b.next("35=8|150=0|11=waits|77=|")
 	x.calls.Store(1_000_000)
-	b.send("35=D|55=IF2501|54=1|40=2|44=3900|11=late|38=1|")
+	b.send(stop + "11=late|")
 	if got := b.next("35=j|379=late|380=4|"); !strings.Contains(got, "|58=the exchange does not answer, and this had no effect: ") {
 		t.Errorf("another reason in %s", got)
 	}
 	x.calls.Store(0)
-	b.send("35=D|55=IF2501|54=1|40=2|44=3900|11=late|38=1|")
+	b.send(stop + "11=late|")
 	b.next("35=8|150=0|11=late|")
 }
 

@@ -141,35 +141,31 @@ func (r *request) newOrder() (*pb.SubmitRequest, error) {
 	return o, terms.Read(r.Message, o)
 }
 
-// offset sets whether an order opens or closes. It reports whether one that was to close may open instead.
-func (r *request) offset(o *pb.SubmitRequest) (mayOpen bool, err error) {
-	effect := r.Get(tags.PositionEffect)
-	o.Offset = pb.Offset_OFFSET_OPEN
-	switch effect {
+// offset sets whether an order opens or closes.
+func (r *request) offset(o *pb.SubmitRequest) (err error) {
+	switch effect := r.Get(tags.PositionEffect); effect {
 	case "O":
-		return false, nil
-	case "", "C":
+		o.Offset = pb.Offset_OFFSET_OPEN
+		return nil
+	case "C":
+		o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, o.TriggerPrice != ""
+		return nil
+	case "":
+		if o.Offset = pb.Offset_OFFSET_NET; o.TriggerPrice == "" {
+			return nil
+		}
 	default:
-		return false, faults.Wrong(tags.PositionEffect, "PositionEffect", effect, "O (open) or C (close), or leave it out")
+		return faults.Wrong(tags.PositionEffect, "PositionEffect", effect, "O (open) or C (close), or leave it out")
 	}
 	var a *pb.AccountResponse
 	err = r.insist(func() (err error) {
 		a, err = r.trader.server.accounts.Account(r, &pb.AccountRequest{Account: o.Account, Current: true})
 		return err
 	})
-	if err != nil {
-		return false, err
+	if err == nil && oneway.Of(a, o.Instrument).Closable(o.Side) >= o.Volume { // it takes the lots from orders that rest to close them
+		o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, true
 	}
-	h := oneway.Of(a, o.Instrument)
-	free := h.Free(o.Side)
-	if o.TriggerPrice != "" { // it takes the lots from orders that rest to close them
-		free = h.Closable(o.Side)
-	}
-	if effect == "C" || free >= o.Volume {
-		o.CancelOwn = o.TriggerPrice != ""
-		o.Offset = pb.Offset_OFFSET_CLOSE_ANY
-	}
-	return effect == "" && o.Offset != pb.Offset_OFFSET_OPEN, nil
+	return err
 }
 
 // submit has the exchange take an order. Its records make the reports.
@@ -192,17 +188,11 @@ func (r *request) submit() error {
 	if err := r.stale(); err != nil {
 		return err
 	}
-	may, err := r.offset(o)
-	if err != nil {
+	if err := r.offset(o); err != nil {
 		return err
 	}
 	noted := a.expect(o.ClientOrderId, o.Instrument, r.refuseOrder)
 	got, err := r.send(o)
-	if err == nil && may && strings.HasPrefix(got.RejectReason, "insufficient-") && got.RejectReason != "insufficient-funds" {
-		// Another order has taken the lots that this one was to close.
-		o.Offset = pb.Offset_OFFSET_OPEN
-		got, err = r.send(o)
-	}
 	repeated := a.sent.Answered(noted, got.GetSeq())
 	switch {
 	case err != nil:

@@ -237,9 +237,12 @@ func TestFuturesPositions(t *testing.T) {
 		{pb.Side_SIDE_SELL, 3, "side=BUY&type=MARKET&quantity=3", "3 at 3921.4"},
 		{pb.Side_SIDE_BUY, 1, "side=SELL&type=LIMIT&timeInForce=IOC&price=3921.4&quantity=1", "2 at 3921.4"}, // closes
 		{pb.Side_SIDE_BUY, 5, "side=SELL&type=MARKET&quantity=5", "-3 at 3921.4"},                            // is more than there is to close
-		{pb.Side_SIDE_SELL, 3, "side=BUY&type=MARKET&quantity=3&reduceOnly=true", "0 at 0"},
-		{pb.Side_SIDE_BUY, 2, "side=SELL&type=MARKET&quantity=2&positionSide=LONG", "-2 at 3921.4"},
-		{pb.Side_SIDE_SELL, 2, "side=BUY&type=MARKET&quantity=2&reduceOnly=true", "none"},
+		{pb.Side_SIDE_SELL, 3, "side=BUY&type=MARKET&quantity=3&reduceOnly=true", "none"},
+		{pb.Side_SIDE_SELL, 2, "side=BUY&type=MARKET&quantity=2&positionSide=LONG", "2 at 3921.4"},
+		{pb.Side_SIDE_BUY, 3, "side=SELL&type=MARKET&quantity=3&positionSide=SHORT", "-1 at 3921.4"}, // and both sides are held
+		{pb.Side_SIDE_BUY, 2, "side=SELL&type=MARKET&quantity=2&positionSide=LONG", "-3 at 3921.4"},
+		{pb.Side_SIDE_SELL, 5, "side=BUY&type=MARKET&quantity=5", "2 at 3921.4"}, // turns the position
+		{pb.Side_SIDE_BUY, 2, "side=SELL&type=MARKET&quantity=2&reduceOnly=true", "none"},
 	} {
 		rests(t, entry, step.other, step.volume)
 		if o := b.order(step.params); o["status"] != "FILLED" || o["avgPrice"] != "3921.4" {

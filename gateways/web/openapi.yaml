@@ -971,6 +971,7 @@ components:
                         - OFFSET_CLOSE
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
                     type: string
                     format: enum
                 takerOffset:
@@ -980,6 +981,7 @@ components:
                         - OFFSET_CLOSE
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
                     type: string
                     format: enum
                 makerClientOrderId:
@@ -1153,6 +1155,7 @@ components:
                         - OFFSET_CLOSE
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
                     type: string
                     format: enum
                 kind:
@@ -1251,6 +1254,7 @@ components:
                         - OFFSET_CLOSE
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
                     type: string
                     format: enum
                 kind:
@@ -1680,6 +1684,7 @@ components:
                         - OFFSET_CLOSE
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
                     type: string
                     format: enum
                 kind:

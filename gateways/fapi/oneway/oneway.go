@@ -1,9 +1,8 @@
 // Package oneway turns the long and short lots that an account holds into the one position that clients know.
 //
 // That position is the long lots less the short ones. To buy a lot raises it by one, whether that opens a long lot or
-// closes a short one. So the position that clients see is right whatever offset an order gets, also when orders meet on
-// their way. The offset only decides how much margin is held: an order closes if the account has enough lots on the
-// other side that no other order will close, else it opens.
+// closes a short one. So the position that clients see is right whatever offset an order gets. An account only has lots on both sides
+// if others had claimed those that a net order could have closed, or if its orders say which side they are for.
 package oneway
 
 import (
@@ -81,36 +80,44 @@ func (h Held) Reducible(side pb.Side, free int64) int64 {
 	return max(0, min(net, free))
 }
 
-// Offset sets whether the order opens or closes. It reports whether an order that was to close may open instead. One that must not
-// wait for its turn, such as one that stops a loss, takes the lots from those that rest to take a profit.
-func (h Held) Offset(o *pb.SubmitRequest, v params.Values) (mayOpen bool, err error) {
+// Offset sets whether the order opens or closes. It calls held only if the account's position matters. An urgent closing order,
+// such as a stop loss, takes its lots from the account's resting closing orders.
+func Offset(o *pb.SubmitRequest, v params.Values, held func() (Held, error)) error {
 	reduceOnly, err := v.Truth("reduceOnly")
 	if err != nil {
-		return false, err
+		return err
 	}
 	waits, side := o.TriggerPrice != "", v["positionSide"]
-	free := h.Free(o.Side)
-	if o.CancelOwn = waits || (reduceOnly || side == "LONG" || side == "SHORT") && (o.TimeInForce == pb.TimeInForce_TIME_IN_FORCE_IOC || o.TimeInForce == pb.TimeInForce_TIME_IN_FORCE_FOK); o.CancelOwn {
-		free = h.Closable(o.Side)
-	}
-	buys, opens := o.Side == pb.Side_SIDE_BUY, false
+	now := o.TimeInForce == pb.TimeInForce_TIME_IN_FORCE_IOC || o.TimeInForce == pb.TimeInForce_TIME_IN_FORCE_FOK
 	switch side {
 	case "", "BOTH":
-		if most := h.Reducible(o.Side, free); reduceOnly && o.Volume > most {
-			err = errcode.Fail(errcode.OrderRefused, "ReduceOnly Order is rejected: it can reduce the position by %d lots at most", most)
+		if o.Offset = pb.Offset_OFFSET_NET; !reduceOnly && !waits {
+			return nil
 		}
-		opens, mayOpen = !reduceOnly && free < o.Volume, !reduceOnly
+		h, err := held()
+		if err != nil {
+			return err
+		}
+		free := h.Free(o.Side)
+		takes := waits || now
+		if takes {
+			free = h.Closable(o.Side)
+		}
+		if most := h.Reducible(o.Side, free); reduceOnly && o.Volume > most {
+			return errcode.Fail(errcode.OrderRefused, "ReduceOnly Order is rejected: it can reduce the position by %d lots at most", most)
+		}
+		if free >= o.Volume {
+			o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, takes
+		}
+		return nil
 	case "LONG", "SHORT": // clients that keep both sides apart say it themselves
 		if reduceOnly {
-			err = errcode.Fail(errcode.NotNeeded, "reduceOnly: positionSide %s and side say already whether the order opens", side)
+			return errcode.Fail(errcode.NotNeeded, "reduceOnly: positionSide %s and side say already whether the order opens", side)
 		}
-		opens = buys == (side == "LONG")
-	default:
-		err = errcode.Fail(errcode.Invalid, "positionSide: %.20q: use BOTH, LONG or SHORT", side)
+		if o.Offset = pb.Offset_OFFSET_OPEN; (o.Side == pb.Side_SIDE_BUY) != (side == "LONG") {
+			o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, waits || now
+		}
+		return nil
 	}
-	o.Offset = pb.Offset_OFFSET_CLOSE_ANY
-	if opens {
-		o.Offset, o.CancelOwn = pb.Offset_OFFSET_OPEN, false
-	}
-	return mayOpen && !opens, err
+	return errcode.Fail(errcode.Invalid, "positionSide: %.20q: use BOTH, LONG or SHORT", side)
 }

@@ -140,9 +140,9 @@ static void trade(const Playground &p, Bot &c) {
   c.next({{35, "8"}, {150, "5"}, {11, "second"}, {41, "first"}, {151, "3"}});
   c.order("bought", Side_BUY, OrdType_MARKET, 0, 1);
   c.next({{150, "0"}, {11, "bought"}});
-  c.next({{150, "F"}, {39, "2"}, {77, "O"}, {32, "1"}});
+  c.next({{150, "F"}, {39, "2"}, {32, "1"}});
   c.order("sold", Side_SELL, OrdType_MARKET, 0, 1);
-  c.next({{150, "0"}, {11, "sold"}, {77, "C"}});
+  c.next({{150, "0"}, {11, "sold"}});
   c.next({{150, "F"}, {39, "2"}});
   c.order("far off", Side_BUY, OrdType_LIMIT, 9999, 1);
   c.next({{150, "8"}, {39, "8"}, {11, "far off"}});

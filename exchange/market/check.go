@@ -1,0 +1,55 @@
+package market
+
+import (
+	"fmt"
+
+	"github.com/countinghouse/countinghouse/exchange/account"
+	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// CheckLots checks whether the account of d may order volume more lots.
+func (m *Market) CheckLots(l *account.Ledger, p *account.Position, d *order.Order, volume int64) risk.Reason {
+	if !m.Terms.Paired() {
+		if r := risk.Holdings(&m.Terms, p, d.Side, d.Offset, volume); r != risk.OK {
+			return r
+		}
+		if lots, pooled := l.Pooled(m.Index, d.AccountIndex, d.Side); pooled && d.Offset.Opens() && m.Terms.PositionLimit > 0 && volume > max(0, m.Terms.PositionLimit-lots) {
+			return risk.PositionLimit
+		}
+	} else if needed, free := l.ToClose(m.Index, d, volume); d.Side == record.Sell && needed > free {
+		return risk.InsufficientPosition
+	}
+	return risk.Worth(l.Account(d.AccountIndex), l.LotWorth(m.Index), m.Terms.Commits(d.Offset), volume)
+}
+
+// CheckFunds checks whether the account of d may commit more. Floating losses count, at the last prices in marks.
+func (m *Market) CheckFunds(l *account.Ledger, marks []int64, d *order.Order, more int64) risk.Reason {
+	a, inCurrency := l.Account(d.AccountIndex), m.Terms.InCurrency()
+	if r := risk.Funds(a, m.Terms.Commits(d.Offset), more); r != risk.OK && inCurrency {
+		return r
+	}
+	if !d.Offset.Opens() || more <= 0 {
+		return risk.OK
+	}
+	// No loss is above the worth of the lots, which spares most accounts the sum.
+	if (!inCurrency || more > a.Available()-a.Worth) && more > l.Spendable(m.Index, d.AccountIndex, marks) {
+		return risk.InsufficientFunds
+	}
+	return risk.OK
+}
+
+// CheckWorth refuses terms under which the value of an account's lots and orders could
+// overflow; see package account.
+func (m *Market) CheckWorth(l *account.Ledger, terms *order.Instrument) error {
+	if l.Reworth(m.Index, terms) > l.WorthLimit(m.Index) {
+		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf(
+			"instrument %s: at the upper limit of the changed terms an account's lots would be worth more than 2^60 minor units", terms.Symbol)}
+	}
+	if id := l.Strained(m.Index); id != 0 {
+		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf(
+			"instrument %s: the balance of account %d, which holds it, is too far from zero; withdraw or deposit first", terms.Symbol, id)}
+	}
+	return nil
+}
