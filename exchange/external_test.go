@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/countinghouse/countinghouse/exchange/held"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/streams"
@@ -262,11 +263,11 @@ func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 	config.CloseWait = time.Nanosecond
 	x := open(t, config)
 	fund(t, x)
-	h, err := openHistory(config.OutboxDir, "test", config.Shards)
+	h, err := held.Open(config.OutboxDir, "test", config.Shards)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer h.close()
+	defer h.Close()
 	before, err := streams.ReadEnds(t.Context(), x.Client(), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -279,7 +280,7 @@ func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 		t.Fatal(err)
 	}
 	trade(x, rand.New(rand.NewPCG(1, 1)), 500) // which waits for delivery
-	if err := h.compare(t.Context(), x.Client(), before, subscriber.Known{}); err != nil {
+	if err := h.Compare(t.Context(), x.Client(), before, subscriber.Known{}); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/exchange/held"
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
@@ -18,6 +19,12 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/record"
+)
+
+// Cursors that hold the outbox's records while a start reads them.
+const (
+	recoveryCursor = "recovery"
+	claimCursor    = "claim"
 )
 
 // Recovery says how an exchange got its state.
@@ -44,7 +51,7 @@ type Recovery struct {
 type recovery struct {
 	*Exchange
 	base        *rebuild.Rebuilder // what the replay goes on after, nil for the beginning
-	history     *history
+	history     *held.History
 	stored      streams.Ends // nil when the stores are not read
 	incarnation uint64       // 0 until the stores are fenced
 	fenced      time.Time
@@ -65,7 +72,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	}
 	defer func() {
 		if r.history != nil {
-			err = errors.Join(err, r.history.close())
+			err = errors.Join(err, r.history.Close())
 		}
 	}()
 	if err := r.askStores(ctx); err != nil {
@@ -157,10 +164,10 @@ func (r *recovery) openOutbox(startGlobal uint64) error {
 	if startGlobal == 0 {
 		r.recovery.Outbox = w.Recovery()
 	}
-	if err := dropCursor(c.OutboxDir, claimCursor); err != nil {
+	if err := held.DropCursor(c.OutboxDir, claimCursor); err != nil {
 		return err
 	}
-	r.history, err = openHistory(c.OutboxDir, recoveryCursor, c.Shards)
+	r.history, err = held.Open(c.OutboxDir, recoveryCursor, c.Shards)
 	return err
 }
 
@@ -195,8 +202,8 @@ func (r *recovery) storesNeeded() string {
 		return "the machine went down since the outbox was last in order, and only the stores know what it lost"
 	case r.empty() && !r.config.Init:
 		return "the outbox is empty; if this is the cluster's first start and nothing is stored, declare it with Init (--init)"
-	case r.history.reader.Cursor() > r.after():
-		return fmt.Sprintf("the outbox holds no records before %d any more", r.history.reader.Cursor()+1)
+	case r.history.Reader.Cursor() > r.after():
+		return fmt.Sprintf("the outbox holds no records before %d any more", r.history.Reader.Cursor()+1)
 	case r.outbox.Published() < r.after():
 		return fmt.Sprintf("the outbox ends with record %d, before the checkpoint of record %d", r.outbox.Published(), r.after())
 	}
@@ -289,7 +296,7 @@ func (r *recovery) align(ctx context.Context) error {
 		return err
 	}
 	r.config.Log.Warn("the outbox goes on after what is stored", "outbox", own, "stored", stored)
-	if err := errors.Join(r.history.close(), r.outbox.Close()); err != nil {
+	if err := errors.Join(r.history.Close(), r.outbox.Close()); err != nil {
 		return err
 	}
 	r.history, r.outbox = nil, nil
@@ -301,7 +308,7 @@ func (r *recovery) compare(ctx context.Context) error {
 	defer cancel()
 	stop := r.report(ctx, func() Progress { return Progress{Phase: PhaseCompare} })
 	defer stop()
-	err := r.history.compare(ctx, r.client, r.stored, r.checkpointed)
+	err := r.history.Compare(ctx, r.client, r.stored, r.checkpointed)
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrStores, err)
 	}
@@ -314,7 +321,7 @@ func (r *recovery) awaitAgain(ctx context.Context) error {
 	if r.stored == nil {
 		return nil
 	}
-	through := r.history.again
+	through := r.history.Again
 	if r.base != nil {
 		if _, err := r.stored.After(r.base.LastSeqs()); err != nil { // an earlier start was stopped while they were delivered again
 			through = max(through, min(r.base.Global(), r.outbox.Published()))
@@ -395,14 +402,14 @@ func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 	if r.stored == nil {
 		r.recovery.FromOutbox = true
-		own, err := r.history.records(r.after(), nil)
+		own, err := r.history.Records(r.after(), nil)
 		return streams.Open(ctx, r.client, nil, own), err
 	}
-	cursors, err := r.history.delivered(r.config.Shards)
+	cursors, err := r.history.Delivered(r.config.Shards)
 	if err != nil {
 		return nil, err
 	}
-	own, err := r.history.undelivered(r.after(), cursors)
+	own, err := r.history.Undelivered(r.after(), cursors)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/held"
 	"github.com/countinghouse/countinghouse/exchange/loss"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
@@ -84,11 +85,11 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 		return lost, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	h, err := openHistory(config.OutboxDir, recoveryCursor, config.Shards)
+	h, err := held.Open(config.OutboxDir, recoveryCursor, config.Shards)
 	if err != nil {
 		return lost, err
 	}
-	defer func() { err = errors.Join(err, h.close()) }()
+	defer func() { err = errors.Join(err, h.Close()) }()
 	c, err := client.New(config.Shards, config.Client)
 	if err != nil {
 		return lost, err
@@ -102,8 +103,8 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 }
 
 // firstMissing returns the global of the first record that no shard has, 0 if there is none.
-func firstMissing(ctx context.Context, c *client.Client, h *history) (first uint64, err error) {
-	src, err := h.undelivered(0, h.began)
+func firstMissing(ctx context.Context, c *client.Client, h *held.History) (first uint64, err error) {
+	src, err := h.Undelivered(0, h.Began)
 	if err != nil {
 		return 0, err
 	}
@@ -140,8 +141,8 @@ func firstMissing(ctx context.Context, c *client.Client, h *history) (first uint
 
 // count counts the records from the transaction on in which one is missing. The exchange that took
 // over has gone on after the one before that.
-func count(l *loss.Loss, h *history, missing uint64) error {
-	src, err := h.records(0, nil)
+func count(l *loss.Loss, h *held.History, missing uint64) error {
+	src, err := h.Records(0, nil)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/countinghouse/countinghouse/exchange/held"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
@@ -111,11 +112,11 @@ func (x *Exchange) Writes(ctx context.Context) error {
 		return fmt.Errorf("%w: they were not asked yet", ErrStores)
 	}
 	shard := x.client.Map().ShardOf(record.AccountStream)
-	held, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
+	has, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrStores, err)
 	}
-	return writes(held.Instruments, own)
+	return writes(has.Instruments, own)
 }
 
 // writes looks at the streams of the accounts' shard for an exchange of that incarnation. A shard that
@@ -139,18 +140,18 @@ func writes(streams []*storagepb.InstrumentStats, own uint64) error {
 func (x *Exchange) claim(ctx context.Context, last uint64) (incarnation uint64, oldest map[string]int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, x.config.StorageWait) // a comparison may read much
 	defer cancel()
-	h, err := openHistory(x.config.OutboxDir, claimCursor, x.config.Shards)
+	h, err := held.Open(x.config.OutboxDir, claimCursor, x.config.Shards)
 	if err != nil {
 		return 0, nil, err
 	}
-	defer func() { err = errors.Join(err, h.close()) }()
+	defer func() { err = errors.Join(err, h.Close()) }()
 	incarnation, err = x.fence(ctx, claimTimeout, last, nil, func(ctx context.Context, stored streams.Ends) error {
 		if own := x.outbox.Published(); stored.Global() > own {
 			return x.behind(stored.Global(), own, "")
 		}
-		return h.compare(ctx, x.client, stored, x.checkpointed)
+		return h.Compare(ctx, x.client, stored, x.checkpointed)
 	})
-	return incarnation, h.oldest(), err
+	return incarnation, h.Oldest(), err
 }
 
 // behind is the error of an outbox behind which another exchange has written.

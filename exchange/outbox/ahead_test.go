@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -20,7 +21,7 @@ type hang struct {
 	over    chan struct{}
 }
 
-func (h *hang) before(_ step, path, _ string) error {
+func (h *hang) before(_ files.Step, path, _ string) error {
 	if path != "" && h.on.Load() {
 		h.waiting.Add(1)
 		<-h.over

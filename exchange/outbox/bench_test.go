@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -84,7 +85,7 @@ func benchCopy(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	defer unmap(data)
+	defer files.Unmap(data)
 	slots, err := record.View(data)
 	if err != nil {
 		b.Fatal(err)

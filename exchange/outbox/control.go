@@ -5,19 +5,19 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"hash/crc32"
 	"io/fs"
 	"path/filepath"
 	"runtime"
 	"sync/atomic"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 const (
+	pageBytes       = kernel.Page
 	controlName     = "control"
 	controlMagic    = "CHOUTBX1"
 	formatVersion   = 1
@@ -118,7 +118,7 @@ type control struct {
 
 func openControl(dir string, prot int) (*control, error) {
 	path := filepath.Join(dir, controlName)
-	data, err := mapPath(path, pageBytes, prot, 0)
+	data, err := files.MapPath(path, pageBytes, prot, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("outbox %s: %w: no control file; no writer has opened it yet", dir, ErrNotFound)
 	}
@@ -127,23 +127,21 @@ func openControl(dir string, prot int) (*control, error) {
 	}
 	h, err := readHeader(data)
 	if err != nil {
-		unmap(data)
+		files.Unmap(data)
 		return nil, fmt.Errorf("outbox: %s: %w", path, err)
 	}
 	c := &control{path: path, data: data, header: h, published: kernel.Word(data, publishedOffset)}
 	// Published may be asked for after Close, so the page stays mapped for as
 	// long as somebody can ask.
-	runtime.AddCleanup(c, unmap, data)
+	runtime.AddCleanup(c, files.Unmap, data)
 	return c, nil
 }
-
-func unmap(data []byte) { _ = unix.Munmap(data) }
 
 func createControl(dir string, h header) error {
 	page := make([]byte, pageBytes)
 	copy(page, h.encode())
 	binary.LittleEndian.PutUint64(page[publishedOffset:], h.base)
-	return writeWhole(filepath.Join(dir, controlName), page)
+	return files.WriteWhole(filepath.Join(dir, controlName), page)
 }
 
 // writeHeader replaces the older copy and waits until it is on disk.
@@ -153,17 +151,17 @@ func (c *control) writeHeader(h header) error {
 	if h.generation%2 == 0 {
 		off = headerCopyB
 	}
-	storing(stepHeader)
+	files.Storing(files.StepHeader)
 	copy(c.data[off:], h.encode())
 	c.header = h
 	return c.sync()
 }
 
-func (c *control) sync() error { return syncMap(c.path, c.data) }
+func (c *control) sync() error { return files.SyncMap(c.path, c.data) }
 
 // publish sets the counter outside of the trading path.
 func (c *control) publish(global uint64) {
-	storing(stepPublish)
+	files.Storing(files.StepPublish)
 	c.published.Store(global)
 }
 

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,6 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"github.com/countinghouse/countinghouse/exchange/outbox/seal"
 )
 
@@ -93,7 +94,7 @@ func readCursor(dir, name string) (v uint64, err error) {
 	path := cursorPath(dir, name)
 	for look := 0; look < cursorLooks; look++ {
 		var page []byte
-		if page, err = readPage(path); err != nil {
+		if page, err = files.ReadPage(path); err != nil {
 			return 0, err
 		}
 		if v, err = decodeCursor(page); err == nil {
@@ -126,7 +127,7 @@ func ListCursors(dir string) ([]Cursor, error) {
 
 // cursorNames returns the names of the cursors in dir, in order.
 func cursorNames(dir string) ([]string, error) {
-	entries, err := readDir(dir)
+	entries, err := files.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +146,7 @@ func RemoveCursor(dir, name string) error {
 	if err := checkCursorName(name); err != nil {
 		return err
 	}
-	lock, err := lockFile(filepath.Join(dir, cursorLockName))
+	lock, err := files.Lock(filepath.Join(dir, cursorLockName))
 	if err != nil {
 		return err
 	}
@@ -155,7 +156,7 @@ func RemoveCursor(dir, name string) error {
 		return err
 	}
 	defer f.Close()
-	if err := remove(f.Name()); err != nil {
+	if err := files.Remove(f.Name()); err != nil {
 		return fmt.Errorf("outbox: %w", err)
 	}
 	return nil
@@ -163,14 +164,14 @@ func RemoveCursor(dir, name string) error {
 
 // holdCursor opens a cursor's file and takes its lock.
 func holdCursor(dir, name string) (*os.File, error) {
-	f, err := openFile(cursorPath(dir, name), os.O_RDWR)
+	f, err := files.Open(cursorPath(dir, name), os.O_RDWR)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("outbox %s: cursor %q: %w", dir, name, ErrNotFound)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("outbox: %w", err)
 	}
-	ok, err := tryLock(f)
+	ok, err := files.TryLock(f)
 	if err != nil {
 		f.Close()
 		return nil, fmt.Errorf("outbox: lock %s: %w", f.Name(), err)
@@ -189,7 +190,7 @@ func ensureCursor(dir, name string, h *header) error {
 		return err
 	}
 	path := cursorPath(dir, name)
-	if err := stat(path); !errors.Is(err, fs.ErrNotExist) {
+	if err := files.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	numbers, err := listSegments(dir)
@@ -200,7 +201,7 @@ func ensureCursor(dir, name string, h *header) error {
 	if len(numbers) > 0 {
 		oldest = h.first(numbers[0]) - 1
 	}
-	return writeWhole(path, encodeCursor(oldest))
+	return files.WriteWhole(path, encodeCursor(oldest))
 }
 
 // openCursor is a cursor that this process holds.
@@ -212,13 +213,13 @@ type openCursor struct {
 }
 
 func mapCursor(f *os.File) (*openCursor, error) {
-	data, err := mapFile(f, pageBytes, unix.PROT_READ|unix.PROT_WRITE, 0)
+	data, err := files.Map(f, pageBytes, unix.PROT_READ|unix.PROT_WRITE, 0)
 	if err != nil {
 		return nil, err
 	}
 	v, err := decodeCursor(data)
 	if err != nil {
-		unmap(data)
+		files.Unmap(data)
 		return nil, fmt.Errorf("outbox: %s: %w", f.Name(), err)
 	}
 	c := &openCursor{file: f, data: data, value: v}
@@ -232,9 +233,9 @@ func (c *openCursor) set(global uint64) {
 	if c.turn {
 		off = cursorB
 	}
-	storing(stepCursor)
+	files.Storing(files.StepCursor)
 	kernel.Word(c.data, off).Store(global)
-	storing(stepCursorCheck)
+	files.Storing(files.StepCursorCheck)
 	kernel.Word(c.data, off+8).Store(seal.Number(global))
 	c.turn, c.value = !c.turn, global
 }
@@ -247,7 +248,7 @@ func (c *openCursor) back(global uint64) {
 }
 
 func (c *openCursor) close() error {
-	unmap(c.data)
+	files.Unmap(c.data)
 	return c.file.Close()
 }
 
@@ -262,7 +263,7 @@ type CursorView struct {
 // the outbox anew puts another file in its place; the view does not follow that.
 func ViewCursor(dir, name string) (*CursorView, error) {
 	path := cursorPath(filepath.Clean(dir), name)
-	page, err := mapPath(path, pageBytes, unix.PROT_READ, 0)
+	page, err := files.MapPath(path, pageBytes, unix.PROT_READ, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("outbox %s: cursor %q: %w", dir, name, ErrNotFound)
 	}
@@ -270,12 +271,12 @@ func ViewCursor(dir, name string) (*CursorView, error) {
 		return nil, err
 	}
 	if _, err := decodeCursor(page); err != nil {
-		unmap(page)
+		files.Unmap(page)
 		return nil, fmt.Errorf("outbox: %s: %w", path, err)
 	}
 	v := &CursorView{page: page}
 	v.Global()
-	runtime.AddCleanup(v, unmap, page)
+	runtime.AddCleanup(v, files.Unmap, page)
 	return v, nil
 }
 

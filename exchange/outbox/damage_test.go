@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -60,7 +62,7 @@ func (o *original) damage(t *testing.T, file string, off int64, xor byte) {
 	t.Helper()
 	o.image.restore(t, o.dir)
 	patch(t, filepath.Join(o.dir, file), off, []byte{o.image[file][off] ^ xor})
-	o.step = step(fmt.Sprintf("%s offset %d xor %#x", file, off, xor))
+	o.step = files.Step(fmt.Sprintf("%s offset %d xor %#x", file, off, xor))
 }
 
 // read returns how far the readers are served what was written, the error that

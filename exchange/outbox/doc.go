@@ -83,7 +83,11 @@
 // removed, and its reader begins at the oldest record that is kept.
 package outbox
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+)
 
 // What callers handle; test with errors.Is. Every error names the file.
 var (
@@ -94,7 +98,7 @@ var (
 	// ErrWrongCluster means that the outbox belongs to another exchange.
 	ErrWrongCluster = errors.New("belongs to another cluster")
 	// ErrDamaged means that a file is not what an outbox wrote.
-	ErrDamaged = errors.New("damaged")
+	ErrDamaged = files.ErrDamaged
 	// ErrVersion means that a file was written by a later version.
 	ErrVersion = errors.New("unknown version")
 	// ErrCursorInUse means that a live reader holds the cursor.

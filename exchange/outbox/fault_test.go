@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/record"
@@ -25,7 +26,7 @@ type fault struct {
 	lasting bool
 	err     error
 	n       int
-	step    step // that failed first
+	step    files.Step // that failed first
 }
 
 func (f *fault) String() string {
@@ -33,7 +34,7 @@ func (f *fault) String() string {
 }
 
 // before is called ahead of each step. Stores to mapped memory do not fail.
-func (f *fault) before(s step, path, _ string) error {
+func (f *fault) before(s files.Step, path, _ string) error {
 	if path == "" {
 		return nil
 	}
@@ -77,10 +78,10 @@ func TestStartWithAnErrorAtEveryCall(t *testing.T) {
 	all := moments(t, filepath.Join(base, "play"))
 	dir := filepath.Join(base, "again")
 	starts, injected, refused := 0, 0, 0
-	steps := map[step]bool{}
+	steps := map[files.Step]bool{}
 	for i := range all {
 		m := &all[i]
-		if m.step != stepMkdir && rng.IntN(len(all)/4) != 0 { // the regular starts, and some behind a kill
+		if m.step != files.StepMkdir && rng.IntN(len(all)/4) != 0 { // the regular starts, and some behind a kill
 			continue
 		}
 		starts++
@@ -235,7 +236,7 @@ func (d *desk) drain(f *fault, history []record.Record) []record.Record {
 // and when the error goes away, orders are taken as before.
 func TestOrdersWithAnErrorAtEveryCallOfTheKeeper(t *testing.T) {
 	base := memoryDir(t)
-	steps, refused := map[step]bool{}, 0
+	steps, refused := map[files.Step]bool{}, 0
 	n := 0
 	injected := faults(func(f *fault) {
 		n++
@@ -286,7 +287,7 @@ func TestOrdersWithAnErrorAtEveryCallOfTheKeeper(t *testing.T) {
 		d.mustGoOn(f)
 	})
 	t.Logf("%d errors at %d kinds of calls, %d orders refused", injected, len(steps), refused)
-	for _, s := range []step{stepCreate, stepAllocate, stepMap, stepPrefault, stepRename, stepRemove, stepLock, stepReadDir, stepRead} {
+	for _, s := range []files.Step{files.StepCreate, files.StepAllocate, files.StepMap, files.StepPrefault, files.StepRename, files.StepRemove, files.StepLock, files.StepReadDir, files.StepRead} {
 		if !steps[s] {
 			t.Errorf("no %s failed", s)
 		}

@@ -2,14 +2,13 @@ package outbox
 
 import (
 	"fmt"
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
-	"io"
 	"os"
 	"path/filepath"
-	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 )
 
 // Identity tells one use of an outbox from the next.
@@ -48,7 +47,7 @@ type Hold struct {
 // wraps ErrSubscribed, and names the process, while another one has it.
 func HoldSubscriber(dir string) (*Hold, error) {
 	path := filepath.Join(filepath.Clean(dir), subscriberLockName)
-	f, err := lockSigned(path, ErrSubscribed)
+	f, err := files.LockSigned(path, ErrSubscribed)
 	if err != nil {
 		return nil, fmt.Errorf("outbox %s: %w", dir, err)
 	}
@@ -68,32 +67,3 @@ func (h *Hold) Valid() bool {
 
 // Close gives the right back.
 func (h *Hold) Close() error { return h.file.Close() }
-
-// lockSigned takes the lock of a file and writes into it who has it. It tries for a
-// moment, because a process that was just killed may not have released it yet;
-// then the error wraps taken.
-func lockSigned(path string, taken error) (*os.File, error) {
-	f, err := openFile(path, os.O_RDWR|os.O_CREATE)
-	if err != nil {
-		return nil, fmt.Errorf("outbox: %w", err)
-	}
-	var ok bool
-	for try := 0; try < 10 && !ok && err == nil; try++ {
-		if try > 0 {
-			time.Sleep(10 * time.Millisecond)
-		}
-		ok, err = tryLock(f)
-	}
-	if err == nil && !ok {
-		pid, _ := io.ReadAll(io.LimitReader(f, 32))
-		err = fmt.Errorf("%w: process %s", taken, strings.TrimSpace(string(pid)))
-	}
-	if err == nil {
-		err = signLock(f)
-	}
-	if err != nil {
-		f.Close()
-		return nil, err
-	}
-	return f, nil
-}

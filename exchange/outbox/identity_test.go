@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 )
 
 func TestIdentify(t *testing.T) {
@@ -138,14 +140,14 @@ func TestReaderComesAmidARecovery(t *testing.T) {
 		}
 	}
 	opened(0)
-	onStep = func(s step, path, _ string) error {
-		if s == stepLock && filepath.Base(path) == cursorLockName {
-			onStep = nil
+	files.OnStep = func(s files.Step, path, _ string) error {
+		if s == files.StepLock && filepath.Base(path) == cursorLockName {
+			files.OnStep = nil
 			opened(1000) // nothing waits to be read: the numbering goes on there
 		}
 		return nil
 	}
-	defer func() { onStep = nil }()
+	defer func() { files.OnStep = nil }()
 	r, err := OpenReader(dir, "r")
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -126,7 +127,7 @@ func (info *Info) checkCursors(dir string) error {
 	}
 	info.oldest = info.Base
 	for _, name := range names {
-		page, err := readPage(cursorPath(dir, name))
+		page, err := files.ReadPage(cursorPath(dir, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // removed since
 		}
@@ -162,7 +163,7 @@ func (info *Info) checkSegment(dir string, h *header, number, behind uint64) uin
 		}
 		return behind
 	}
-	defer unmap(s.data)
+	defer files.Unmap(s.data)
 	runs := runs{info: info, segment: s, path: path}
 	for i := range uint64(len(s.slots)) {
 		g := h.first(number) + i

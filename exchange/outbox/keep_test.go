@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -64,8 +65,8 @@ func TestWhatIsKeptGoesWhenTheDiskIsFull(t *testing.T) {
 	must(t, err)
 	defer stop(t, w)
 	r := openReader(t, w.Dir(), "r")
-	full := func(s step, _, _ string) error {
-		if s == stepAllocate && w.keeper.segments.Load() >= 6 {
+	full := func(s files.Step, _, _ string) error {
+		if s == files.StepAllocate && w.keeper.segments.Load() >= 6 {
 			return unix.ENOSPC
 		}
 		return nil

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 )
 
 const (
@@ -218,7 +220,7 @@ func (k *keeper) recycle(number uint64) (*segment, error) {
 	if len(k.live) == 0 || k.live[0].number >= k.writing.Load() {
 		return nil, nil
 	}
-	lock, err := lockFile(filepath.Join(k.dir, cursorLockName))
+	lock, err := files.Lock(filepath.Join(k.dir, cursorLockName))
 	if err != nil {
 		return nil, err
 	}
@@ -233,7 +235,7 @@ func (k *keeper) recycle(number uint64) (*segment, error) {
 		k.drop(1)
 		k.recycled.Add(1)
 	case errors.Is(err, errGone):
-		unmap(k.live[0].data)
+		files.Unmap(k.live[0].data)
 		k.drop(1)
 	}
 	return s, err
@@ -291,7 +293,7 @@ func (k *keeper) trim() {
 		return
 	}
 	spare := max(spareSegments, k.keep)
-	lock, err := lockFile(filepath.Join(k.dir, cursorLockName))
+	lock, err := files.Lock(filepath.Join(k.dir, cursorLockName))
 	if err != nil {
 		k.setError(&k.trimErr, err)
 		return
@@ -300,13 +302,13 @@ func (k *keeper) trim() {
 	n, err := k.passed()
 	gone := 0
 	for ; err == nil && gone < n-spare; gone++ {
-		err = remove(segmentPath(k.dir, k.live[gone].number))
+		err = files.Remove(segmentPath(k.dir, k.live[gone].number))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			err = fmt.Errorf("outbox: %w", err)
 			break // it still takes up space: the next trim tries again
 		}
 		err = nil
-		unmap(k.live[gone].data)
+		files.Unmap(k.live[gone].data)
 	}
 	k.drop(gone)
 	k.setError(&k.trimErr, err)
@@ -353,7 +355,7 @@ func (k *keeper) close() {
 
 func (k *keeper) unmapAll() {
 	for _, s := range k.live {
-		unmap(s.data)
+		files.Unmap(s.data)
 	}
 	k.live = nil
 }

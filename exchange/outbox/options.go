@@ -3,10 +3,11 @@ package outbox
 import (
 	"errors"
 	"fmt"
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 )
 
 // ErrOptions means that Options cannot be used; the error names the field.

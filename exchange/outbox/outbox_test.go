@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 
 	"github.com/countinghouse/countinghouse/record"
 )

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -47,7 +48,7 @@ func newDisk(t testing.TB, dir string, rng *rand.Rand) *disk {
 }
 
 // before is called ahead of each step.
-func (d *disk) before(s step, path string, im image) {
+func (d *disk) before(s files.Step, path string, im image) {
 	d.settle()
 	d.settle = func() {}
 	d.entries(im)
@@ -55,12 +56,12 @@ func (d *disk) before(s step, path string, im image) {
 		f.write(d.rng, im[name])
 	}
 	switch {
-	case s == stepSyncDir && filepath.Clean(path) == filepath.Dir(d.dir):
+	case s == files.StepSyncDir && filepath.Clean(path) == filepath.Dir(d.dir):
 		d.settle = func() { d.named = true }
-	case s == stepSyncDir:
+	case s == files.StepSyncDir:
 		now := maps.Clone(d.current)
 		d.settle = func() { d.synced, d.since = now, nil }
-	case s == stepSync || s == stepSyncMap:
+	case s == files.StepSync || s == files.StepSyncMap:
 		f := d.current[filepath.Base(path)]
 		now := f.current
 		d.settle = func() { f.synced, f.since = now, map[int][][]byte{} }
@@ -219,7 +220,7 @@ func TestPowerFailureAtEveryStep(t *testing.T) {
 	dir, again := filepath.Join(base, "play"), filepath.Join(base, "again")
 	s, d := newScript(t, dir, 64), newDisk(t, dir, rng)
 	var failures []moment
-	stepping(s.run, func(at step, path, _ string) error {
+	stepping(s.run, func(at files.Step, path, _ string) error {
 		d.before(at, path, capture(t, dir))
 		failures = append(failures, moment{len(failures) + 1, at, d.fail(rng), s.expect.clone()})
 		return nil
@@ -283,7 +284,7 @@ func TestPowerFailureDuringRecovery(t *testing.T) {
 	dir, again := filepath.Join(base, "play"), filepath.Join(base, "again")
 	s, d := newScript(t, dir, 64), newDisk(t, dir, rng)
 	var first []moment
-	stepping(s.run, func(at step, path, _ string) error {
+	stepping(s.run, func(at files.Step, path, _ string) error {
 		d.before(at, path, capture(t, dir))
 		if rng.IntN(30) == 0 {
 			first = append(first, moment{len(first) + 1, at, d.fail(rng), s.expect.clone()})
@@ -321,11 +322,11 @@ func (m *moment) failuresInRecovery(t *testing.T, rng *rand.Rand, dir string) []
 		if w, err := openWriter(dir, o); err == nil {
 			stop(t, w)
 		}
-	}, func(at step, path, _ string) error {
+	}, func(at files.Step, path, _ string) error {
 		im := capture(t, dir)
 		d.before(at, path, im)
 		if rng.IntN(3) == 0 {
-			list = append(list, moment{m.n, step(fmt.Sprintf("%s, recovery up to %s", m.step, at)), d.fail(rng), m.expect})
+			list = append(list, moment{m.n, files.Step(fmt.Sprintf("%s, recovery up to %s", m.step, at)), d.fail(rng), m.expect})
 		}
 		return nil
 	})

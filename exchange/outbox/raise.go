@@ -3,6 +3,7 @@ package outbox
 import (
 	"fmt"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/seal"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -42,7 +43,7 @@ func (r *recovered) rebase(global uint64) error {
 		return err
 	}
 	for _, n := range numbers {
-		if err := remove(segmentPath(r.dir, n)); err != nil {
+		if err := files.Remove(segmentPath(r.dir, n)); err != nil {
 			return fmt.Errorf("outbox: %w", err)
 		}
 	}
@@ -63,7 +64,7 @@ func (r *recovered) moveCursor(name string, global uint64) error {
 		return fmt.Errorf("%w; stop that reader, then open the outbox again", err)
 	}
 	defer f.Close()
-	return writeWhole(cursorPath(r.dir, name), encodeCursor(global))
+	return files.WriteWhole(cursorPath(r.dir, name), encodeCursor(global))
 }
 
 // fillVoids publishes a void for each global after from up to to. Records
@@ -85,13 +86,13 @@ func (r *recovered) fillVoids(from, to uint64) error {
 			r.segments = append(r.segments, s)
 		}
 		i := h.slot(g)
-		storing(stepRecord)
+		files.Storing(files.StepRecord)
 		s.slots[i] = record.Record{Header: record.Header{Global: g, Flags: record.FlagLast}}
-		storing(stepCheck)
+		files.Storing(files.StepCheck)
 		s.checks[i] = seal.Word(&s.slots[i])
 	}
 	for n := h.number(from + 1); n <= h.number(to); n++ {
-		if err := syncMap(segmentPath(r.dir, n), r.segment(n).data); err != nil {
+		if err := files.SyncMap(segmentPath(r.dir, n), r.segment(n).data); err != nil {
 			return err
 		}
 	}

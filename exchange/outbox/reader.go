@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -36,7 +37,7 @@ func OpenReader(dir, cursor string) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	lock, err := lockFile(filepath.Join(dir, cursorLockName))
+	lock, err := files.Lock(filepath.Join(dir, cursorLockName))
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +192,7 @@ func (r *Reader) Rewind(wanted func(*record.Record) (yes, more bool)) (bool, err
 	if r.err != nil {
 		return false, r.err
 	}
-	lock, err := lockFile(filepath.Join(r.dir, cursorLockName)) // no segment goes meanwhile
+	lock, err := files.Lock(filepath.Join(r.dir, cursorLockName)) // no segment goes meanwhile
 	if err != nil {
 		return false, err
 	}
@@ -225,7 +226,7 @@ func (r *Reader) unmapBefore(number uint64) {
 		if r.mapped[n] == r.current {
 			r.current = nil
 		}
-		unmap(r.mapped[n].data)
+		files.Unmap(r.mapped[n].data)
 		n++
 	}
 	if n > 0 {

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -118,7 +119,7 @@ func (r *recovered) create() error {
 // recover brings the directory into the order that the type promises. A second
 // run after an interruption at any point gives the same result.
 func (r *recovered) recover() error {
-	lock, err := lockFile(filepath.Join(r.dir, cursorLockName))
+	lock, err := files.Lock(filepath.Join(r.dir, cursorLockName))
 	if err != nil {
 		return err
 	}
@@ -171,7 +172,7 @@ func (r *recovered) begin() error {
 	if err := r.control.writeHeader(h); err != nil {
 		return err
 	}
-	if err := syncDir(r.dir); err != nil {
+	if err := files.SyncDir(r.dir); err != nil {
 		return fmt.Errorf("outbox %s: %w", r.dir, err)
 	}
 	return nil
@@ -371,7 +372,7 @@ func (r *recovered) clearTail() error {
 		if r.segment(n) != nil && (n < next || n == next && keep) {
 			continue
 		}
-		if err := remove(segmentPath(r.dir, n)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := files.Remove(segmentPath(r.dir, n)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("outbox: %w", err)
 		}
 		r.forget(n)
@@ -396,7 +397,7 @@ func (r *recovered) forget(number uint64) {
 	for i, s := range r.segments {
 		if s.number >= number {
 			for _, gone := range r.segments[i:] {
-				unmap(gone.data)
+				files.Unmap(gone.data)
 			}
 			r.segments = r.segments[:i]
 			return

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -94,7 +95,7 @@ func checkSegmentHeader(b []byte, h *header, number uint64) error {
 // mapSegment maps an existing segment after a look at its header.
 func mapSegment(dir string, h *header, number uint64, prot, flags int) (*segment, error) {
 	path := segmentPath(dir, number)
-	data, err := mapPath(path, segmentBytes(h.segmentRecords), prot, flags)
+	data, err := files.MapPath(path, segmentBytes(h.segmentRecords), prot, flags)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("outbox: %s: %w: the file is missing", path, ErrDamaged)
 	}
@@ -102,7 +103,7 @@ func mapSegment(dir string, h *header, number uint64, prot, flags int) (*segment
 		return nil, err
 	}
 	if err := checkSegmentHeader(data, h, number); err != nil {
-		unmap(data)
+		files.Unmap(data)
 		return nil, fmt.Errorf("outbox: %s: %w", path, err)
 	}
 	return overlay(number, data, h.segmentRecords), nil
@@ -114,34 +115,34 @@ func createSegment(dir string, h *header, number uint64) (*segment, error) {
 	spare, size := sparePath(dir, number), segmentBytes(h.segmentRecords)
 	data, err := createSpare(spare, size)
 	if err == nil {
-		storing(stepHeader)
+		files.Storing(files.StepHeader)
 		encodeSegmentHeader(data, h, number)
-		if err = rename(spare, segmentPath(dir, number)); err == nil {
+		if err = files.Rename(spare, segmentPath(dir, number)); err == nil {
 			return overlay(number, data, h.segmentRecords), nil
 		}
-		unmap(data)
+		files.Unmap(data)
 		err = fmt.Errorf("outbox: %w", err)
 	}
-	_ = remove(spare) // what stays is a spare: recovery removes it
+	_ = files.Remove(spare) // what stays is a spare: recovery removes it
 	return nil, err
 }
 
 // createSpare makes a file of zeros and maps it, every page in place.
 func createSpare(path string, size int64) ([]byte, error) {
-	f, err := openFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+	f, err := files.Open(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return nil, fmt.Errorf("outbox: %w", err)
 	}
 	defer f.Close()
-	if err := allocate(f, size); err != nil {
+	if err := files.Allocate(f, size); err != nil {
 		return nil, fmt.Errorf("outbox: allocate %d bytes for %s: %w", size, path, err)
 	}
-	data, err := mapFile(f, size, unix.PROT_READ|unix.PROT_WRITE, 0)
+	data, err := files.Map(f, size, unix.PROT_READ|unix.PROT_WRITE, 0)
 	if err != nil {
 		return nil, err
 	}
-	if err := prefault(path, data); err != nil {
-		unmap(data)
+	if err := files.Prefault(path, data); err != nil {
+		files.Unmap(data)
 		return nil, err
 	}
 	return data, nil
@@ -155,19 +156,19 @@ var errGone = errors.New("its file is taken out of use")
 // error s is as it was, unless that is errGone.
 func (s *segment) recycle(dir string, h *header, number uint64) (*segment, error) {
 	spare := sparePath(dir, number)
-	err := rename(segmentPath(dir, s.number), spare)
+	err := files.Rename(segmentPath(dir, s.number), spare)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("outbox: %w; %w", err, errGone)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("outbox: %w", err)
 	}
-	storing(stepClear)
+	files.Storing(files.StepClear)
 	clearInPieces(s.data[segmentHeader:])
-	storing(stepHeader)
+	files.Storing(files.StepHeader)
 	encodeSegmentHeader(s.data, h, number)
-	if err := rename(spare, segmentPath(dir, number)); err != nil {
-		_ = remove(spare) // what stays is a spare: the next attempt takes its name
+	if err := files.Rename(spare, segmentPath(dir, number)); err != nil {
+		_ = files.Remove(spare) // what stays is a spare: the next attempt takes its name
 		return nil, fmt.Errorf("outbox: %w; %w", err, errGone)
 	}
 	return overlay(number, s.data, h.segmentRecords), nil
@@ -195,26 +196,26 @@ func clearOne(b []byte) { clear(b) }
 // check words, writable.
 func (s *segment) prefault(dir string, i, end uint64) error {
 	path, checks := segmentPath(dir, s.number), segmentHeader+uint64(len(s.slots))*record.Size
-	err := prefault(path, pages(s.data, segmentHeader+i*record.Size, segmentHeader+end*record.Size))
+	err := files.Prefault(path, files.Pages(s.data, segmentHeader+i*record.Size, segmentHeader+end*record.Size))
 	if err != nil {
 		return err
 	}
-	return prefault(path, pages(s.data, checks+i*checkBytes, checks+end*checkBytes))
+	return files.Prefault(path, files.Pages(s.data, checks+i*checkBytes, checks+end*checkBytes))
 }
 
 // clearFrom zeroes the slots from index i on and waits until that is on disk:
 // what an unfinished or cut transaction left there must never be read.
 func (s *segment) clearFrom(dir string, i uint64) error {
-	storing(stepClear)
+	files.Storing(files.StepClear)
 	clear(s.slots[i:])
-	storing(stepClear)
+	files.Storing(files.StepClear)
 	clear(s.checks[i:])
-	return syncMap(segmentPath(dir, s.number), s.data)
+	return files.SyncMap(segmentPath(dir, s.number), s.data)
 }
 
 // listSegments returns the numbers of the segment files in dir, ascending.
 func listSegments(dir string) ([]uint64, error) {
-	entries, err := readDir(dir)
+	entries, err := files.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -241,7 +242,7 @@ func removeSpares(dir string) error {
 		return fmt.Errorf("outbox: %w", err)
 	}
 	for _, p := range paths {
-		if err := remove(p); err != nil {
+		if err := files.Remove(p); err != nil {
 			return fmt.Errorf("outbox: %w", err)
 		}
 	}

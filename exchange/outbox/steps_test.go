@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -299,16 +300,16 @@ func (s *script) raise(to uint64, voids bool) {
 }
 
 // stepping runs f and calls before ahead of each of its steps.
-func stepping(f func(), before func(s step, path, to string) error) {
-	onStep = before
-	defer func() { onStep = nil }()
+func stepping(f func(), before func(s files.Step, path, to string) error) {
+	files.OnStep = before
+	defer func() { files.OnStep = nil }()
 	f()
 }
 
 // moment is a state at which a process can end.
 type moment struct {
 	n      int
-	step   step
+	step   files.Step
 	image  image
 	expect expectation
 }
@@ -319,7 +320,7 @@ func (m *moment) String() string { return fmt.Sprintf("step %d (%s)", m.n, m.ste
 func moments(t testing.TB, dir string) []moment {
 	var all []moment
 	s := newScript(t, dir, 32)
-	stepping(s.run, func(at step, _, _ string) error {
+	stepping(s.run, func(at files.Step, _, _ string) error {
 		all = append(all, moment{len(all) + 1, at, capture(t, dir), s.expect.clone()})
 		return nil
 	})
@@ -407,7 +408,7 @@ func TestWriterStoppedAtEveryStep(t *testing.T) {
 		m := &all[i]
 		m.mustRecover(t, dir)
 		seen[m.image.key()] = true
-		if i+1 < len(all) && m.step != stepRename { // which is done at once
+		if i+1 < len(all) && m.step != files.StepRename { // which is done at once
 			if mixed := m.image.torn(rng, all[i+1].image); mixed != nil {
 				torn++
 				(&moment{m.n, m.step + ", half-way to the next", mixed, m.expect}).mustRecover(t, dir)
@@ -437,7 +438,7 @@ func TestRecoveryStoppedAtEveryStep(t *testing.T) {
 				t.Fatalf("%v: %v", m, err)
 			}
 			stop(t, w)
-		}, func(at step, _, _ string) error {
+		}, func(at files.Step, _, _ string) error {
 			steps++
 			im := capture(t, dir)
 			if key := im.key(); !seen[key] {
@@ -457,7 +458,7 @@ func TestRecoveryStoppedAtEveryStep(t *testing.T) {
 func childScript() {
 	at, _ := strconv.Atoi(os.Getenv(seedVar))
 	n := 0
-	stepping(newScript(&failing{}, os.Getenv(dirVar), 32).run, func(step, string, string) error {
+	stepping(newScript(&failing{}, os.Getenv(dirVar), 32).run, func(files.Step, string, string) error {
 		if n++; n == at {
 			_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 			select {}

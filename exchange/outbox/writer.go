@@ -2,13 +2,14 @@ package outbox
 
 import (
 	"fmt"
-	"github.com/countinghouse/countinghouse/exchange/outbox/bell"
 	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
 	"unsafe"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox/bell"
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/seal"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -73,7 +74,7 @@ func Open(dir string, opts Options) (*Writer, error) {
 
 // openWriter opens an outbox whose keeper does not run yet.
 func openWriter(dir string, opts Options) (*Writer, error) {
-	if err := makeDir(dir); err != nil {
+	if err := files.MakeDir(dir); err != nil {
 		return nil, err
 	}
 	lock, err := lockWriter(dir)
@@ -121,26 +122,11 @@ func (w *Writer) Grown(global uint64) <-chan struct{} { return w.bell.After(glob
 
 // lockWriter takes the writer's lock.
 func lockWriter(dir string) (*os.File, error) {
-	f, err := lockSigned(filepath.Join(dir, lockName), ErrLocked)
+	f, err := files.LockSigned(filepath.Join(dir, lockName), ErrLocked)
 	if err != nil {
 		return nil, fmt.Errorf("outbox %s: %w", dir, err)
 	}
 	return f, nil
-}
-
-// signLock writes into the lock who has it.
-func signLock(f *os.File) error {
-	if err := calling(stepTruncate, f.Name()); err != nil {
-		return err
-	}
-	if err := f.Truncate(0); err != nil {
-		return err
-	}
-	if err := calling(stepWrite, f.Name()); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintln(f, os.Getpid())
-	return err
 }
 
 // Reserve reports whether the next n calls of Next will return a slot. It returns false when the quota is used up or the next
@@ -179,7 +165,7 @@ func (w *Writer) Next() *record.Record {
 	r, g := &w.slots[w.at], w.global+1
 	w.at++
 	w.global = g
-	storing(stepRecord)
+	files.Storing(files.StepRecord)
 	r.Global = g
 	return r
 }
@@ -207,15 +193,15 @@ func (w *Writer) Commit() {
 		return
 	}
 	last := w.at - 1
-	storing(stepLast)
+	files.Storing(files.StepLast)
 	w.slots[last].SetLast()
 	if n > 1 {
 		w.sealBefore(last, n-1)
 	}
-	storing(stepCheck)
+	files.Storing(files.StepCheck)
 	w.checks[last] = seal.Word(&w.slots[last])
 	w.committed = w.global
-	storing(stepPublish)
+	files.Storing(files.StepPublish)
 	seal.Release(w.published, w.global, w.ahead(n), min(n, claimAhead))
 	w.bell.Ring()
 }
@@ -227,7 +213,7 @@ func (w *Writer) sealBefore(end, n int) {
 		n -= w.sealEarlier()
 	}
 	for i := end - n; i < end; i++ {
-		storing(stepCheck)
+		files.Storing(files.StepCheck)
 		w.checks[i] = seal.Word(&w.slots[i])
 	}
 }
@@ -248,7 +234,7 @@ func (w *Writer) ahead(n int) uintptr {
 func (w *Writer) sealEarlier() (n int) {
 	for _, p := range w.earlier {
 		for i := range p.slots {
-			storing(stepCheck)
+			files.Storing(files.StepCheck)
 			p.checks[i] = seal.Word(&p.slots[i])
 		}
 		n += len(p.slots)

@@ -72,7 +72,8 @@ var allowed = map[string][]string{
 	"exchange/account":       {"record", "exchange/order"},
 	"exchange/risk":          {"record", "exchange/order", "exchange/account"},
 	"exchange/frozen":        {"exchange/account", "exchange/matching", "exchange/order"},
-	"exchange/outbox":        {"internal/atomicfile", "record", "exchange/outbox/bell", "exchange/outbox/kernel", "exchange/outbox/seal"},
+	"exchange/outbox/files":  {"internal/atomicfile", "exchange/outbox/kernel"},
+	"exchange/outbox":        {"record", "exchange/outbox/files", "exchange/outbox/bell", "exchange/outbox/kernel", "exchange/outbox/seal"},
 	"exchange/outbox/seal":   {"record"},
 	"exchange/outbox/bell":   {},
 	"exchange/outbox/kernel": {},
@@ -106,6 +107,7 @@ var allowed = map[string][]string{
 	"exchange/subscriber": {
 		"internal/atomicfile", "record", "exchange/outbox", "storagenode/client", "storagenode/refusal", "storagenode/storagepb",
 	},
+	"exchange/held":   {"record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
 	"exchange":        {"internal/atomicfile", "internal/hugepages", "record", "exchange/", "storagenode/client", "storagenode/refusal", "storagenode/storagepb", "version"},
 	"exchange/pair":   {"identity", "storagenode/hosts", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/router", "exchange/server", "exchange/subscriber"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/program"},
@@ -261,12 +263,6 @@ func TestKubernetesStaysWhereItBelongs(t *testing.T) {
 // works on a package should be able to read all of it.
 const linesMax = 3000
 
-// longer lists the packages that are above linesMax, with their present lines. These
-// numbers may only fall.
-var longer = map[string]int{
-	"exchange/outbox": 3198,
-}
-
 func TestPackagesAreShort(t *testing.T) {
 	for _, p := range listPackages(t) {
 		name := strings.TrimPrefix(p.ImportPath, module)
@@ -276,13 +272,7 @@ func TestPackagesAreShort(t *testing.T) {
 				lines += linesOf(t, filepath.Join(p.Dir, file))
 			}
 		}
-		bound, exception := longer[name]
-		switch {
-		case exception && lines <= linesMax:
-			t.Errorf("package %s has %d lines: take it off the list of longer packages", name, lines)
-		case exception && lines > bound:
-			t.Errorf("package %s has %d lines, and had %d: it may only become shorter", name, lines, bound)
-		case !exception && lines > linesMax:
+		if lines > linesMax {
 			t.Errorf("package %s has %d lines; at most %d are allowed: move a part that can be understood alone to a package of its own", name, lines, linesMax)
 		}
 	}

@@ -1,4 +1,5 @@
-package exchange
+// Package held reads the records that an outbox still holds when an exchange starts, and checks them against the shards.
+package held
 
 import (
 	"context"
@@ -16,67 +17,62 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// Cursors that hold the outbox's records while a history reads them.
-const (
-	recoveryCursor = "recovery"
-	claimCursor    = "claim"
-)
-
-// history is what an outbox still holds, as far as the recovery looks at it. It
+// History is what an outbox still holds, as far as the recovery looks at it. It
 // is for one goroutine.
-type history struct {
+type History struct {
 	dir    string
 	cursor string
-	reader *outbox.Reader
+	Reader *outbox.Reader
 	owner  map[record.Symbol]string // shard by stream
-	// began is what was delivered when the history was opened, by shard. A
+	// Began is what was delivered when the history was opened, by shard. A
 	// comparison goes by that: what another process delivers meanwhile may be more
 	// than the stores held when they were asked.
-	began map[string]uint64
-	// again is the global up to which records were delivered that shards have lost since, and
+	Began map[string]uint64
+	// Again is the global up to which records were delivered that shards have lost since, and
 	// get again; 0 for none.
-	again uint64
+	Again uint64
 }
 
-// openHistory opens the outbox's records, which stay until close. No other
+// Open opens the outbox's records, which stay until close. No other
 // history may have that cursor.
-func openHistory(dir, cursor string, m *client.Map) (*history, error) {
-	if err := dropCursor(dir, cursor); err != nil {
+func Open(dir, cursor string, m *client.Map) (*History, error) {
+	if err := DropCursor(dir, cursor); err != nil {
 		return nil, err
 	}
 	reader, err := outbox.OpenReader(dir, cursor)
 	if err != nil {
 		return nil, err
 	}
-	h := &history{dir: dir, cursor: cursor, reader: reader, owner: make(map[record.Symbol]string)}
+	h := &History{dir: dir, cursor: cursor, Reader: reader, owner: make(map[record.Symbol]string)}
 	for i := range m.Shards {
 		for _, name := range m.Shards[i].Instruments {
 			h.owner[record.MustSymbol(name)] = m.Shards[i].Name
 		}
 	}
-	if h.began, err = h.delivered(m); err != nil {
-		return nil, errors.Join(err, h.close())
+	if h.Began, err = h.Delivered(m); err != nil {
+		return nil, errors.Join(err, h.Close())
 	}
 	return h, nil
 }
 
-func (h *history) close() error {
-	err := h.reader.Close()
+// Close lets the records go.
+func (h *History) Close() error {
+	err := h.Reader.Close()
 	return errors.Join(err, outbox.RemoveCursor(h.dir, h.cursor))
 }
 
-// dropCursor removes a cursor that an exchange which was killed has left. It
+// DropCursor removes a cursor that an exchange which was killed has left. It
 // would hold the outbox's records for ever.
-func dropCursor(dir, cursor string) error {
+func DropCursor(dir, cursor string) error {
 	if err := outbox.RemoveCursor(dir, cursor); err != nil && !errors.Is(err, outbox.ErrNotFound) {
 		return err
 	}
 	return nil
 }
 
-// delivered returns, for each shard, the global up to which all its records are
+// Delivered returns, for each shard, the global up to which all its records are
 // durable.
-func (h *history) delivered(m *client.Map) (map[string]uint64, error) {
+func (h *History) Delivered(m *client.Map) (map[string]uint64, error) {
 	list, err := outbox.ListCursors(h.dir)
 	if err != nil {
 		return nil, err
@@ -93,42 +89,42 @@ func (h *history) delivered(m *client.Map) (map[string]uint64, error) {
 	return cursors, nil
 }
 
-// oldest returns, for each shard that waits for records, the time of the first one
+// Oldest returns, for each shard that waits for records, the time of the first one
 // that it had not got when the history was opened.
-func (h *history) oldest() map[string]int64 {
-	times := make(map[string]int64, len(h.began))
-	for shard, global := range h.began {
-		if r, ok := h.reader.At(global + 1); ok {
+func (h *History) Oldest() map[string]int64 {
+	times := make(map[string]int64, len(h.Began))
+	for shard, global := range h.Began {
+		if r, ok := h.Reader.At(global + 1); ok {
 			times[shard] = r.Time
 		}
 	}
 	return times
 }
 
-// records is a source of the outbox's records after a global. With cursors it
+// Records is a source of the outbox's records after a global. With cursors it
 // leaves out what is delivered.
-func (h *history) records(after uint64, cursors map[string]uint64) (rebuild.Source, error) {
-	if err := h.reader.Seek(max(after, h.reader.Cursor())); err != nil {
+func (h *History) Records(after uint64, cursors map[string]uint64) (rebuild.Source, error) {
+	if err := h.Reader.Seek(max(after, h.Reader.Cursor())); err != nil {
 		return nil, err
 	}
 	return &outboxSource{h: h, cursors: cursors}, nil
 }
 
-// undelivered is a source of the records after a global that are not delivered to their
+// Undelivered is a source of the records after a global that are not delivered to their
 // shards.
-func (h *history) undelivered(after uint64, cursors map[string]uint64) (rebuild.Source, error) {
-	lowest := h.reader.Published()
+func (h *History) Undelivered(after uint64, cursors map[string]uint64) (rebuild.Source, error) {
+	lowest := h.Reader.Published()
 	for _, global := range cursors {
 		lowest = min(lowest, global)
 	}
-	return h.records(max(after, lowest), cursors)
+	return h.Records(max(after, lowest), cursors)
 }
 
 // portionRecords is how many records are read at once.
 const portionRecords = 1 << 14
 
 type outboxSource struct {
-	h       *history
+	h       *History
 	cursors map[string]uint64 // nil for all records
 	records []record.Record
 	at      int
@@ -138,10 +134,10 @@ type outboxSource struct {
 func (s *outboxSource) Next() (*record.Record, error) {
 	for {
 		if s.at == len(s.records) {
-			s.h.reader.Advance(s.at)
-			s.records, s.at = s.h.reader.PeekWhole(portionRecords), 0
+			s.h.Reader.Advance(s.at)
+			s.records, s.at = s.h.Reader.PeekWhole(portionRecords), 0
 			if len(s.records) == 0 {
-				if err := s.h.reader.Err(); err != nil {
+				if err := s.h.Reader.Err(); err != nil {
 					return nil, err
 				}
 				return nil, io.EOF
@@ -165,40 +161,40 @@ func (s *outboxSource) wanted(r *record.Record) (bool, error) {
 	shard, ok := s.h.owner[r.Instrument]
 	if !ok {
 		return false, fmt.Errorf("%w: the outbox holds %s seq %d, but the shard map gives %s to no shard: correct the shard map",
-			ErrDiverged, r.Instrument, r.Seq, r.Instrument)
+			subscriber.ErrDiverged, r.Instrument, r.Seq, r.Instrument)
 	}
 	return r.Global > s.cursors[shard], nil
 }
 
-// compare checks, before anything is delivered, that what the outbox holds and
+// Compare checks, before anything is delivered, that what the outbox holds and
 // what the stores hold is one history. Where records wait for delivery, all that
 // is stored from the first of them on is read: another exchange that went on from
 // the stores has used their numbers, in whichever stream. known is from a checkpoint, if there is one.
-func (h *history) compare(ctx context.Context, c *client.Client, stored streams.Ends, known subscriber.Known) error {
+func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.Ends, known subscriber.Known) error {
 	if err := h.compareLast(ctx, c, stored); err != nil {
 		return err
 	}
 	// A shard that was restored from a backup gets the last records again, if the outbox still has them.
-	again, err := subscriber.RewindAll(ctx, h.dir, c.Map(), h.began, stored.LastSeqs(), known)
+	again, err := subscriber.RewindAll(ctx, h.dir, c.Map(), h.Began, stored.LastSeqs(), known)
 	if errors.Is(err, subscriber.ErrMissing) {
-		err = fmt.Errorf("%w: %w", ErrDiverged, err)
+		err = fmt.Errorf("%w: %w", subscriber.ErrDiverged, err)
 	}
 	if err != nil {
 		return err
 	}
-	h.again = again
-	waiting, err := h.waiting(stored, h.began)
+	h.Again = again
+	waiting, err := h.waiting(stored, h.Began)
 	if err != nil || waiting == (span{}) {
 		return err
 	}
 	overlap, err := stored.From(ctx, c, waiting.first)
 	if errors.Is(err, rebuild.ErrGap) {
-		err = fmt.Errorf("%w: %w", ErrDiverged, err)
+		err = fmt.Errorf("%w: %w", subscriber.ErrDiverged, err)
 	}
 	if err != nil {
 		return err
 	}
-	own, err := h.undelivered(0, h.began)
+	own, err := h.Undelivered(0, h.Began)
 	if err != nil {
 		return err
 	}
@@ -213,7 +209,7 @@ type span struct{ first, last uint64 }
 // checkOverlap reads records that stand in the outbox, in the stores, or in both,
 // and checks that they are one history: each stream counts on, nobody else wrote
 // under the outbox's numbers, or gave up what waits in it.
-func (h *history) checkOverlap(src rebuild.Source, waiting span) error {
+func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 	last := make(map[record.Symbol]record.Header)
 	for {
 		r, err := src.Next()
@@ -221,30 +217,30 @@ func (h *history) checkOverlap(src rebuild.Source, waiting span) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case errors.Is(err, record.ErrCorrupt):
-			return fmt.Errorf("%w: %w: another exchange has written since; move the outbox %s away to go on from the stores", ErrDiverged, err, h.dir)
+			return fmt.Errorf("%w: %w: another exchange has written since; move the outbox %s away to go on from the stores", subscriber.ErrDiverged, err, h.dir)
 		case err != nil:
 			return err
 		}
 		before, known := last[r.Instrument]
 		if known && r.Seq != before.Seq+1 {
 			return fmt.Errorf("%w: %s has seq %d with global %d and then seq %d with global %d",
-				ErrDiverged, r.Instrument, before.Seq, before.Global, r.Seq, r.Global)
+				subscriber.ErrDiverged, r.Instrument, before.Seq, before.Global, r.Seq, r.Global)
 		}
 		last[r.Instrument] = r.Header
-		if own, ok := h.reader.At(r.Global); ok && !outbox.Void(own) && *own != *r {
+		if own, ok := h.Reader.At(r.Global); ok && !outbox.Void(own) && *own != *r {
 			return subscriber.Differ(h.owner[r.Instrument], r, own)
 		}
 		if r.Type == record.TypeHistoryCut && r.HistoryCut().From < waiting.last && r.HistoryCut().To >= waiting.first {
 			return fmt.Errorf("%w: another exchange has given up records %d to %d, of which the outbox %s still holds some; move it away to go on from the stores",
-				ErrDiverged, r.HistoryCut().From+1, r.HistoryCut().To, h.dir)
+				subscriber.ErrDiverged, r.HistoryCut().From+1, r.HistoryCut().To, h.dir)
 		}
 	}
 }
 
 // waiting returns the range of the records that are not delivered, and checks that
 // they go on where each stored stream ends.
-func (h *history) waiting(stored streams.Ends, cursors map[string]uint64) (span, error) {
-	src, err := h.undelivered(0, cursors)
+func (h *History) waiting(stored streams.Ends, cursors map[string]uint64) (span, error) {
+	src, err := h.Undelivered(0, cursors)
 	if err != nil {
 		return span{}, err
 	}
@@ -267,19 +263,19 @@ func (h *history) waiting(stored streams.Ends, cursors map[string]uint64) (span,
 		seen[r.Instrument] = true
 		if end := stored[r.Instrument]; r.Seq > end.Seq+1 {
 			return span{}, fmt.Errorf("%w: the outbox goes on with %s seq %d, but shard %s holds it up to seq %d only: records %d to %d are lost there; "+
-				"restore the shard's data", ErrDiverged, r.Instrument, r.Seq, h.owner[r.Instrument], end.Seq, end.Seq+1, r.Seq-1)
+				"restore the shard's data", subscriber.ErrDiverged, r.Instrument, r.Seq, h.owner[r.Instrument], end.Seq, end.Seq+1, r.Seq-1)
 		}
 	}
 }
 
 // compareLast compares the last record of every stored stream with the outbox,
 // if that still holds it.
-func (h *history) compareLast(ctx context.Context, c *client.Client, stored streams.Ends) error {
+func (h *History) compareLast(ctx context.Context, c *client.Client, stored streams.Ends) error {
 	last := make(chan record.Record, len(stored))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(16)
 	for _, end := range stored {
-		if end.Seq == 0 || end.Global <= h.reader.Cursor() {
+		if end.Seq == 0 || end.Global <= h.Reader.Cursor() {
 			continue
 		}
 		g.Go(func() error {
@@ -294,9 +290,9 @@ func (h *history) compareLast(ctx context.Context, c *client.Client, stored stre
 	}
 	close(last)
 	for r := range last {
-		if own, ok := h.reader.At(r.Global); ok && !outbox.Void(own) && *own != r {
+		if own, ok := h.Reader.At(r.Global); ok && !outbox.Void(own) && *own != r {
 			return subscriber.Differ(h.owner[r.Instrument], &r, own)
 		}
 	}
-	return h.reader.Err()
+	return h.Reader.Err()
 }

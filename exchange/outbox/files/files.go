@@ -1,0 +1,213 @@
+// Package files has the file operations of an outbox: mapping, locking, syncing and replacing. Each one passes a hook,
+// at which tests stop the process or inject an error.
+package files
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
+)
+
+// ErrDamaged means that a file is not what an outbox writes.
+var ErrDamaged = errors.New("damaged")
+
+// Allocate gives f size bytes that are on disk, so that a store to the mapping
+// can not fail for want of space.
+func Allocate(f *os.File, size int64) error {
+	if err := calling(StepAllocate, f.Name()); err != nil {
+		return err
+	}
+	return kernel.Allocate(f, size)
+}
+
+// Map maps size bytes of f, which must have as many: touching a mapping
+// beyond the end of its file kills the process.
+func Map(f *os.File, size int64, prot, flags int) ([]byte, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if info.Size() != size {
+		return nil, fmt.Errorf("outbox: %s: %w: %d bytes, not %d", f.Name(), ErrDamaged, info.Size(), size)
+	}
+	var data []byte
+	if err = calling(StepMap, f.Name()); err == nil {
+		data, err = unix.Mmap(int(f.Fd()), 0, int(size), prot, unix.MAP_SHARED|flags)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("outbox: map %s: %w", f.Name(), err)
+	}
+	return data, nil
+}
+
+// MapPath is Map for a file that is not open.
+func MapPath(path string, size int64, prot, flags int) ([]byte, error) {
+	mode := os.O_RDONLY
+	if prot&unix.PROT_WRITE != 0 {
+		mode = os.O_RDWR
+	}
+	f, err := Open(path, mode)
+	if err != nil {
+		return nil, fmt.Errorf("outbox: %w", err)
+	}
+	defer f.Close()
+	return Map(f, size, prot, flags)
+}
+
+// Prefault is kernel.Prefault for a mapping of the file at path.
+func Prefault(path string, data []byte) error {
+	err := calling(StepPrefault, path)
+	if err == nil {
+		err = kernel.Prefault(data)
+	}
+	if err != nil {
+		return fmt.Errorf("outbox: prepare the pages of %s: %w", path, err)
+	}
+	return nil
+}
+
+// Pages returns the part of a mapping that bytes from up to before end are in, from
+// the beginning of a page.
+func Pages(data []byte, from, end uint64) []byte { return data[from&^(kernel.Page-1) : end] }
+
+// TryLock takes the exclusive lock on f without waiting and reports whether it
+// got it.
+func TryLock(f *os.File) (bool, error) {
+	if err := calling(StepLock, f.Name()); err != nil {
+		return false, err
+	}
+	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// Lock waits for the exclusive lock on path, which it creates if need be.
+// Closing the file releases the lock. Holders keep it for microseconds.
+func Lock(path string) (*os.File, error) {
+	f, err := Open(path, os.O_RDWR|os.O_CREATE)
+	if err != nil {
+		return nil, fmt.Errorf("outbox: %w", err)
+	}
+	for {
+		if err = calling(StepLock, path); err == nil {
+			err = unix.Flock(int(f.Fd()), unix.LOCK_EX)
+		}
+		if err == nil {
+			return f, nil
+		}
+		if !errors.Is(err, unix.EINTR) {
+			f.Close()
+			return nil, fmt.Errorf("outbox: lock %s: %w", path, err)
+		}
+	}
+}
+
+// WriteWhole makes the file at path hold data, or leaves it as it is.
+func WriteWhole(path string, data []byte) error {
+	if err := calling(StepCreate, path); err != nil {
+		return fmt.Errorf("outbox: %w", err)
+	}
+	f, err := os.CreateTemp(dirOf(path), "spare-tmp-*")
+	if err != nil {
+		return fmt.Errorf("outbox: %w", err)
+	}
+	if err = calling(StepWrite, f.Name()); err == nil {
+		_, err = f.Write(data)
+	}
+	if err == nil {
+		err = syncFile(f)
+	}
+	if cerr := f.Close(); err == nil {
+		err = cerr
+	}
+	if err == nil {
+		err = Rename(f.Name(), path)
+	}
+	if err != nil {
+		_ = Remove(f.Name()) // what stays is a spare: recovery removes it
+	} else {
+		err = SyncDir(dirOf(path))
+	}
+	if err != nil {
+		return fmt.Errorf("outbox: write %s: %w", path, err)
+	}
+	return nil
+}
+
+func dirOf(path string) string { return path[:strings.LastIndexByte(path, os.PathSeparator)+1] }
+
+// ReadPage reads a file that must be exactly one page long.
+func ReadPage(path string) ([]byte, error) {
+	f, err := Open(path, os.O_RDONLY)
+	if err != nil {
+		return nil, fmt.Errorf("outbox: %w", err)
+	}
+	defer f.Close()
+	page, n := make([]byte, kernel.Page+1), 0
+	if err = calling(StepRead, path); err == nil {
+		n, err = io.ReadFull(f, page)
+	}
+	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, io.EOF) {
+		return nil, fmt.Errorf("outbox: read %s: %w", path, err)
+	}
+	if n != kernel.Page {
+		return nil, fmt.Errorf("outbox: %s: %w: it must be %d bytes long", path, ErrDamaged, kernel.Page)
+	}
+	return page[:kernel.Page], nil
+}
+
+// LockSigned takes the lock of a file and writes into it who has it. It tries for a
+// moment, because a process that was just killed may not have released it yet;
+// then the error wraps taken.
+func LockSigned(path string, taken error) (*os.File, error) {
+	f, err := Open(path, os.O_RDWR|os.O_CREATE)
+	if err != nil {
+		return nil, fmt.Errorf("outbox: %w", err)
+	}
+	var ok bool
+	for try := 0; try < 10 && !ok && err == nil; try++ {
+		if try > 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
+		ok, err = TryLock(f)
+	}
+	if err == nil && !ok {
+		pid, _ := io.ReadAll(io.LimitReader(f, 32))
+		err = fmt.Errorf("%w: process %s", taken, strings.TrimSpace(string(pid)))
+	}
+	if err == nil {
+		err = signLock(f)
+	}
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+// signLock writes into the lock who has it.
+func signLock(f *os.File) error {
+	if err := calling(StepTruncate, f.Name()); err != nil {
+		return err
+	}
+	if err := f.Truncate(0); err != nil {
+		return err
+	}
+	if err := calling(StepWrite, f.Name()); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(f, os.Getpid())
+	return err
+}
+
+// Unmap ends a mapping.
+func Unmap(data []byte) { _ = unix.Munmap(data) }
