@@ -99,7 +99,7 @@ func Open(ctx context.Context, config Config) (*Exchange, error) {
 func start(ctx context.Context, config Config, c *client.Client, from *Standby) (*Exchange, error) {
 	var err error
 	x := &Exchange{config: config, client: c, failed: make(chan struct{})}
-	r := &recovery{Exchange: x}
+	r := &recovery{Exchange: x, standby: from}
 	if from != nil {
 		r.base = from.rebuilt
 		x.saved.Copy(&from.saved)

@@ -50,6 +50,7 @@ type Recovery struct {
 // package's documentation says how.
 type recovery struct {
 	*Exchange
+	standby     *Standby           // that takes over, nil for another start
 	base        *rebuild.Rebuilder // what the replay goes on after, nil for the beginning
 	history     *held.History
 	stored      streams.Ends // nil when the stores are not read
@@ -147,27 +148,36 @@ func (r *recovery) after() uint64 {
 	return r.base.Global()
 }
 
-// openOutbox opens the outbox as its only writer, and its records.
-func (r *recovery) openOutbox(startGlobal uint64) error {
-	c := &r.config
-	w, err := outbox.Open(c.OutboxDir, outbox.Options{
-		Cluster: c.Shards.Cluster, SegmentRecords: c.SegmentRecords, QuotaBytes: c.QuotaBytes, Keep: true,
-		StartGlobal: startGlobal, Cursors: subscriber.CursorNames(c.Shards), BootChanged: r.noteBoot,
-	})
-	if err != nil {
-		return err
+func (c *Config) outboxOptions() outbox.Options {
+	return outbox.Options{
+		Cluster: c.Shards.Cluster, SegmentRecords: c.SegmentRecords, QuotaBytes: c.QuotaBytes, Keep: true, Cursors: subscriber.CursorNames(c.Shards),
 	}
-	r.outbox = w
+}
+
+// openOutbox opens the outbox as its only writer, and its records.
+func (r *recovery) openOutbox(startGlobal uint64) (err error) {
+	dir, o := r.config.OutboxDir, r.config.outboxOptions()
+	o.StartGlobal, o.BootChanged = startGlobal, r.noteBoot
+	if spare := r.standby.takeSpare(); spare != nil {
+		if r.outbox, err = spare.Open(startGlobal, o.Cursors); err != nil { // such as where the directory is a mount point
+			r.config.Log.Warn("the spare outbox cannot be used, so the takeover takes longer", "error", err)
+		}
+	}
+	if r.outbox == nil {
+		if r.outbox, err = outbox.Open(dir, o); err != nil {
+			return err
+		}
+		if err := errors.Join(held.DropCursor(dir, claimCursor), held.DropCursor(dir, recoveryCursor)); err != nil {
+			return err
+		}
+	}
 	if err := r.holdDelivery(); err != nil {
 		return err
 	}
 	if startGlobal == 0 {
-		r.recovery.Outbox = w.Recovery()
+		r.recovery.Outbox = r.outbox.Recovery()
 	}
-	if err := held.DropCursor(c.OutboxDir, claimCursor); err != nil {
-		return err
-	}
-	r.history, err = held.Open(c.OutboxDir, recoveryCursor, c.Shards)
+	r.history, err = held.Open(dir, recoveryCursor, r.config.Shards)
 	return err
 }
 

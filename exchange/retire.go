@@ -85,6 +85,9 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 		return lost, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
+	if err := held.DropCursor(config.OutboxDir, recoveryCursor); err != nil {
+		return lost, err
+	}
 	h, err := held.Open(config.OutboxDir, recoveryCursor, config.Shards)
 	if err != nil {
 		return lost, err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -37,6 +38,7 @@ type Standby struct {
 	gateway     *gateway.Gateway
 	lag         lag
 	saved       checkpoint.Newest
+	spare       atomic.Pointer[outbox.Spare] // nil unless it is one of a pair
 
 	end     context.CancelFunc
 	ended   sync.WaitGroup
@@ -109,6 +111,13 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 		if f, err = s.begin(ctx, config.fromArchives); errors.Is(err, refusal.ErrTrimmed) {
 			err = noBeginning(s.checkpoints, err)
 		}
+	}
+	if err == nil && config.Lease != nil {
+		o := config.outboxOptions()
+		o.Cursors = append(o.Cursors, recoveryCursor)
+		var spare *outbox.Spare
+		spare, err = outbox.NewSpare(config.OutboxDir, o)
+		s.spare.Store(spare)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("standby of exchange %s: %w", config.Shards.Cluster, err), c.Close())
@@ -240,7 +249,22 @@ func (s *Standby) stop() {
 // Close ends the standby.
 func (s *Standby) Close() error {
 	s.stop()
-	return s.client.Close()
+	return errors.Join(s.discardSpare(), s.client.Close())
+}
+
+// takeSpare returns the spare outbox the first time, nil afterwards or if there is none.
+func (s *Standby) takeSpare() *outbox.Spare {
+	if s == nil {
+		return nil
+	}
+	return s.spare.Swap(nil)
+}
+
+func (s *Standby) discardSpare() error {
+	if spare := s.takeSpare(); spare != nil {
+		return spare.Discard()
+	}
+	return nil
 }
 
 // TakeOver makes the standby the exchange: it fences the one before, applies what that has
@@ -255,10 +279,14 @@ func (s *Standby) TakeOver(ctx context.Context, config Config) (*Exchange, error
 		err = s.failure
 	}
 	if err != nil {
-		return nil, errors.Join(err, s.client.Close())
+		return nil, errors.Join(err, s.Close())
 	}
 	config.AcceptLoss = true // of what only the exchange before had
-	return start(ctx, config, s.client, s)
+	x, err := start(ctx, config, s.client, s)
+	if err != nil {
+		return nil, errors.Join(err, s.discardSpare())
+	}
+	return x, nil
 }
 
 // Router answers queries. It refuses everything else.

@@ -33,12 +33,9 @@ type History struct {
 	Again uint64
 }
 
-// Open opens the outbox's records, which stay until close. No other
-// history may have that cursor.
+// Open opens the outbox's records, which stay until Close. The cursor must not be left over from an earlier process: see
+// DropCursor.
 func Open(dir, cursor string, m *client.Map) (*History, error) {
-	if err := DropCursor(dir, cursor); err != nil {
-		return nil, err
-	}
 	reader, err := outbox.OpenReader(dir, cursor)
 	if err != nil {
 		return nil, err

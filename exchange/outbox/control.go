@@ -146,6 +146,11 @@ func createControl(dir string, h header) error {
 
 // writeHeader replaces the older copy and waits until it is on disk.
 func (c *control) writeHeader(h header) error {
+	c.storeHeader(h)
+	return c.sync()
+}
+
+func (c *control) storeHeader(h header) {
 	h.generation = c.header.generation + 1
 	off := 0
 	if h.generation%2 == 0 {
@@ -154,7 +159,6 @@ func (c *control) writeHeader(h header) error {
 	files.Storing(files.StepHeader)
 	copy(c.data[off:], h.encode())
 	c.header = h
-	return c.sync()
 }
 
 func (c *control) sync() error { return files.SyncMap(c.path, c.data) }

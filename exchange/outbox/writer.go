@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/bell"
+	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/seal"
 	"github.com/countinghouse/countinghouse/record"
@@ -68,8 +69,13 @@ func Open(dir string, opts Options) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	go w.keeper.run(w.Grown)
+	w.start()
 	return w, nil
+}
+
+func (w *Writer) start() {
+	go w.keeper.run(w.Grown)
+	go w.bell.Relay(w.Published(), RestAfter/4, func() { dirwatch.Fire(w.control.path) })
 }
 
 // openWriter opens an outbox whose keeper does not run yet.
@@ -114,7 +120,8 @@ func (w *Writer) open() error {
 	return nil
 }
 
-// RestAfter is how long there must have been no record before somebody waits for Grown.
+// RestAfter is how long there must have been no record before somebody waits for Grown or, in another process, for a
+// dirwatch.Watch.
 const RestAfter = 100 * time.Millisecond
 
 // Grown is bell.Bell.After. It is for those who have seen no record for RestAfter.

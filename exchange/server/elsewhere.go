@@ -23,8 +23,9 @@ import (
 const (
 	// elsewhereMax is how long a request waits until one of two exchanges takes it. It is
 	// longer than a takeover.
-	elsewhereMax   = 5 * time.Second
-	elsewherePause = 2 * time.Millisecond
+	elsewhereMax = 5 * time.Second
+	// One waiting request is tried again after elsewherePause, the others when that one is through or after elsewherePauseMax.
+	elsewherePause, elsewherePauseMax = 2 * time.Millisecond, 50 * time.Millisecond
 	// answerMax is how long an exchange that takes no requests any more may take to say so.
 	answerMax = 200 * time.Millisecond
 	// forwardedKey marks calls that another exchange has passed on. They are not passed on
@@ -47,6 +48,8 @@ func (s *Server) passesOn(ctx context.Context) bool {
 func (s *Server) elsewhere(ctx context.Context, method string, in, out proto.Message, here func() bool) error {
 	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(callerOf(ctx).tell(ctx), forwardedKey, "1"), elsewhereMax)
 	defer cancel()
+	pause, leave := s.waiting.Join(elsewherePause, elsewherePauseMax)
+	defer leave()
 	for {
 		var reached peer.Peer
 		call, giveUp := context.WithCancel(ctx)
@@ -63,10 +66,8 @@ func (s *Server) elsewhere(ctx context.Context, method string, in, out proto.Mes
 		case here():
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !pause(ctx) {
 			return refusal(risk.Unavailable, fmt.Sprintf("waited %v", elsewhereMax))
-		case <-time.After(elsewherePause):
 		}
 	}
 }

@@ -31,6 +31,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/server/metrics"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 // Backend is the part of an exchange that the server needs; *exchange.Exchange is one.
@@ -134,6 +135,7 @@ type Server struct {
 
 	durableWaits atomic.Int64
 	subscribers  atomic.Int64
+	waiting      sleep.Crowd // requests that neither exchange takes yet
 
 	stopping chan struct{} // closed to end the streams that would not end by themselves
 	stop     sync.Once

@@ -3,6 +3,7 @@ package sleep
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,3 +28,32 @@ func Together(ctx context.Context, d time.Duration) bool { return For(ctx, Left(
 
 // Left returns how long Together waits.
 func Left(d time.Duration) time.Duration { return d - time.Since(began)%d }
+
+// Crowd is for goroutines that all retry until the same thing has happened. One of them retries often, and wakes the others when it
+// is through. If all did, they would slow down what they wait for. The zero value is ready.
+type Crowd struct {
+	scout atomic.Pointer[chan struct{}] // closed when that one leaves
+}
+
+// Join returns what one goroutine calls between its tries, and what it calls at the end. The first one to pause waits for often,
+// the others for seldom at most. pause returns false as soon as ctx ends.
+func (c *Crowd) Join(often, seldom time.Duration) (pause func(ctx context.Context) bool, leave func()) {
+	own := new(make(chan struct{}))
+	pause = func(ctx context.Context) bool {
+		c.scout.CompareAndSwap(nil, own)
+		scout := c.scout.Load()
+		if scout == own || scout == nil {
+			return For(ctx, often)
+		}
+		select {
+		case <-*scout:
+		case <-time.After(seldom):
+		case <-ctx.Done():
+		}
+		return ctx.Err() == nil
+	}
+	return pause, func() {
+		c.scout.CompareAndSwap(own, nil)
+		close(*own)
+	}
+}

@@ -84,3 +84,20 @@ func (b *Bell) listen(global uint64) {
 	close(b.next)
 	b.next = nil
 }
+
+// Relay calls wake at once for the first record after a pause of at least every, and within every for any other record after
+// global. The writer pays for that once in every at most, and never while it is busy. It returns when it is over.
+func (b *Bell) Relay(global uint64, every time.Duration, wake func()) {
+	for {
+		select {
+		case <-b.After(global):
+		case <-b.over:
+			return
+		}
+		if now := b.published(); now > global {
+			global = now
+			wake()
+			time.Sleep(every)
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package outbox
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+)
+
+// spareSuffix makes the name of a Spare's directory from that of the outbox.
+const spareSuffix = ".spare"
+
+// Spare is an empty outbox that a standby creates in advance, beside the directory where it will be needed. Creating an
+// outbox takes a dozen syncs in a row and fills its segments with zeros; using a Spare takes one round of syncs.
+// Call either Open or Discard, once.
+type Spare struct {
+	dir string
+	w   *Writer // its keeper does not run
+}
+
+// NewSpare creates a spare for the outbox in dir, in place of one that an earlier process has left.
+func NewSpare(dir string, opts Options) (*Spare, error) {
+	if err := opts.complete(); err != nil {
+		return nil, err
+	}
+	dir = filepath.Clean(dir)
+	if err := os.RemoveAll(dir + spareSuffix); err != nil {
+		return nil, fmt.Errorf("outbox: %w", err)
+	}
+	w, err := openWriter(dir+spareSuffix, opts)
+	if err != nil {
+		return nil, err
+	}
+	w.keeper.prepare() // what fails now is tried again when the keeper runs
+	return &Spare{dir: dir, w: w}, nil
+}
+
+// Open turns the spare into the outbox, whose first record follows startGlobal. cursors are added to Options.Cursors. The
+// outbox's directory must be empty or absent. Its name is durable once the caller has synced the parent directory; until
+// then a crash of the machine may leave no outbox, but never a damaged one. After an error the spare is gone.
+func (s *Spare) Open(startGlobal uint64, cursors []string) (*Writer, error) {
+	w, k := s.w, s.w.keeper
+	err := s.renumber(startGlobal, cursors)
+	if err == nil {
+		_ = files.Remove(s.dir) // if it is not empty, Rename says so
+		err = files.Rename(w.dir, s.dir)
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("outbox %s: %w", s.dir, err), s.Discard())
+	}
+	w.dir, k.dir, w.control.path = s.dir, s.dir, filepath.Join(s.dir, controlName)
+	w.global, w.committed, w.room = startGlobal, startGlobal, k.room.Load()
+	k.freshSince = time.Time{} // the kernel may have written the pages back since
+	w.start()
+	return w, nil
+}
+
+// renumber moves the base of the empty outbox. Only the rename that follows makes it count, so the order is free.
+func (s *Spare) renumber(base uint64, cursors []string) error {
+	w, h := s.w, s.w.control.header
+	h.base = base
+	var syncs errgroup.Group
+	for _, name := range w.options.Cursors {
+		syncs.Go(func() error { return overwriteCursor(w.dir, name, base) })
+	}
+	w.control.publish(base)
+	w.control.storeHeader(h) // both copies: either may have to stand in for the other
+	if err := errors.Join(w.control.writeHeader(h), syncs.Wait()); err != nil {
+		return err
+	}
+	for _, seg := range w.keeper.live {
+		encodeSegmentHeader(seg.data, &h, seg.number)
+		w.keeper.offer(seg)
+	}
+	for _, name := range cursors {
+		if err := ensureCursor(w.dir, name, &h); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// overwriteCursor sets a cursor in place, which needs no commit of the file system's journal.
+func overwriteCursor(dir, name string, global uint64) error {
+	f, err := holdCursor(dir, name)
+	if err != nil {
+		return err
+	}
+	c, err := mapCursor(f)
+	if err != nil {
+		return errors.Join(err, f.Close())
+	}
+	c.back(global)
+	return errors.Join(files.SyncMap(f.Name(), c.data), c.close())
+}
+
+// Discard removes the spare.
+func (s *Spare) Discard() error {
+	s.w.keeper.unmapAll()
+	return errors.Join(s.w.lock.Close(), os.RemoveAll(s.w.dir))
+}
