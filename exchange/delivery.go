@@ -29,7 +29,7 @@ func (r *recovery) startDelivery() error {
 	}
 	f, err := subscriber.NewFollower(subscriber.FollowerConfig{
 		OutboxDir: r.config.OutboxDir, Opening: r.outbox.Incarnation(), Shards: r.config.Shards,
-		Published: r.outbox.Published, Lost: r.lost, External: r.config.ExternalSubscriber, OnStop: r.laneStopped,
+		Published: r.outbox.Published, Lost: r.lost, External: r.config.ExternalSubscriber, OnStop: r.senderStopped,
 	})
 	if err != nil {
 		return err

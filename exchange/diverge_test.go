@@ -128,7 +128,7 @@ func TestOutboxOfAnotherHistory(t *testing.T) {
 	select {
 	case <-x.Failed():
 	case <-time.After(20 * time.Second):
-		t.Fatalf("the exchange goes on: %+v", x.Stats().Lanes)
+		t.Fatalf("the exchange goes on: %+v", x.Stats().Senders)
 	}
 	if err := x.Err(); !errors.Is(err, ErrDiverged) {
 		t.Errorf("got %v", err)

@@ -222,9 +222,9 @@ func (x *Exchange) Err() error {
 	return x.cause
 }
 
-// laneStopped takes the error with which a shard's lane stopped for good. To
+// senderStopped takes the error with which a shard's sender stopped for good. To
 // trade on would fill the outbox with what can never be delivered.
-func (x *Exchange) laneStopped(_ string, err error) {
+func (x *Exchange) senderStopped(_ string, err error) {
 	if errors.Is(err, subscriber.ErrMissing) {
 		err = fmt.Errorf("%w: %w", ErrDiverged, err)
 	}
@@ -296,8 +296,8 @@ type Stats struct {
 	Core       core.Totals
 	Outbox     outbox.Stats
 	Checkpoint Checkpoints
-	Subscriber subscriber.Stats   // of all lanes together
-	Lanes      []subscriber.Stats // by shard, in the order of the shard map
+	Subscriber subscriber.Stats   // of all senders together
+	Senders    []subscriber.Stats // by shard, in the order of the shard map
 }
 
 // Checkpoints tells of the checkpoints, by global sequence numbers; 0 for none.
@@ -313,7 +313,7 @@ func (x *Exchange) Stats() Stats {
 	return Stats{
 		Core: x.router.Totals(), Outbox: x.outbox.Stats(),
 		Checkpoint: x.checkpointStats(),
-		Subscriber: x.stats(), Lanes: x.lanes(),
+		Subscriber: x.stats(), Senders: x.senders(),
 	}
 }
 
@@ -333,13 +333,13 @@ func (x *Exchange) stats() subscriber.Stats {
 	return x.delivery.Stats()
 }
 
-func (x *Exchange) lanes() []subscriber.Stats {
+func (x *Exchange) senders() []subscriber.Stats {
 	if x.subscriber != nil {
-		if lanes := x.subscriber.Lanes(); lanes != nil {
-			return lanes
+		if senders := x.subscriber.Senders(); senders != nil {
+			return senders
 		}
 	}
-	return x.delivery.Lanes()
+	return x.delivery.Senders()
 }
 
 const progressEvery = 100 * time.Millisecond

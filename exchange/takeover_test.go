@@ -147,13 +147,13 @@ func down(t *testing.T, storage *localcluster.Cluster, shard string) (up func())
 }
 
 // delivered waits until a shard has what the outbox holds for it.
-func delivered(t *testing.T, x *Exchange, lane int) {
+func delivered(t *testing.T, x *Exchange, shard int) {
 	t.Helper()
 	ctx := bounded(t)
 	published := x.Stats().Outbox.Published
-	for x.Stats().Lanes[lane].Cursor < published {
+	for x.Stats().Senders[shard].Cursor < published {
 		if ctx.Err() != nil {
-			t.Fatalf("%+v", x.Stats().Lanes[lane])
+			t.Fatalf("%+v", x.Stats().Senders[shard])
 		}
 		time.Sleep(time.Millisecond)
 	}

@@ -126,7 +126,7 @@ func rest(open, operations int) measure.Sample {
 
 // shards measures an exchange's subscriber that has nothing to do.
 func shards(ctx context.Context, b *measure.Bench, z size) error {
-	c := measure.Case{Name: "shards of an exchange: processor time of an idle lane", Unit: "µs/s of a lane", LowerIsBetter: true}
+	c := measure.Case{Name: "shards of an exchange: processor time of an idle shard sender", Unit: "µs/s of a sender", LowerIsBetter: true}
 	return rows(ctx, b, c, "shards", "exchange/subscriber and its outbox, with storage that answers at once; the process's own background is in it; "+exponentNote, z.shards,
 		func(ctx context.Context, n int) (s measure.Sample, err error) {
 			dir, remove, err := b.Dir()
@@ -198,7 +198,7 @@ func idle(ctx context.Context, dir string, shards int, d time.Duration) (out mea
 	if err := s.WaitDrained(ctx); err != nil {
 		return out, err
 	}
-	time.Sleep(d / 10) // the lanes settle
+	time.Sleep(d / 10) // the senders settle
 	bytes := memory() - before
 	cpu, err := processorTime()
 	if err != nil {
@@ -211,7 +211,7 @@ func idle(ctx context.Context, dir string, shards int, d time.Duration) (out mea
 	}
 	return measure.Sample{
 		Value: max(float64((after-cpu).Microseconds()), 1) / d.Seconds() / float64(shards),
-		More:  map[string]float64{"bytes a lane": bytes / float64(shards)},
+		More:  map[string]float64{"bytes a sender": bytes / float64(shards)},
 	}, nil
 }
 

@@ -56,13 +56,13 @@ type driver struct {
 	load    load
 	cluster cluster
 	batch   []byte
-	lanes   []*lane
+	senders []*sender
 	failed  chan error    // receives the first error
 	began   chan struct{} // closed when the measurement has begun
 }
 
-// lane is one shard's window and what came of it.
-type lane struct {
+// sender is one shard's window and what came of it.
+type sender struct {
 	d     *driver
 	shard int
 	free  chan *slot // window slots that no batch holds
@@ -91,7 +91,7 @@ func drive(ctx context.Context, c cluster, batch []byte, l load) (result, error)
 func newDriver(c cluster, batch []byte, l load) *driver {
 	d := &driver{load: l, cluster: c, batch: batch, failed: make(chan error, 1), began: make(chan struct{})}
 	for shard := range l.shards {
-		d.lanes = append(d.lanes, newLane(d, shard))
+		d.senders = append(d.senders, newSender(d, shard))
 	}
 	return d
 }
@@ -102,8 +102,8 @@ func (d *driver) run(ctx context.Context) (result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var running sync.WaitGroup
-	for _, lane := range d.lanes {
-		running.Go(func() { lane.run(ctx) })
+	for _, sender := range d.senders {
+		running.Go(func() { sender.run(ctx) })
 	}
 	ended := make(chan struct{})
 	go func() {
@@ -119,68 +119,68 @@ func (d *driver) run(ctx context.Context) (result, error) {
 	return r, err
 }
 
-func newLane(d *driver, shard int) *lane {
-	l := &lane{
+func newSender(d *driver, shard int) *sender {
+	sd := &sender{
 		d: d, shard: shard, free: make(chan *slot, d.load.window), warm: make(chan struct{}),
 		latency: measure.NewHistogram(),
 	}
 	for range d.load.window {
 		s := &slot{}
-		s.done = func(err error) { l.acknowledged(s, err) }
-		l.free <- s
+		s.done = func(err error) { sd.acknowledged(s, err) }
+		sd.free <- s
 	}
-	return l
+	return sd
 }
 
 // run submits until ctx ends or the shard's part of the bytes is handed over.
-func (l *lane) run(ctx context.Context) {
-	batches := l.d.load.bytesMax / int64(l.d.load.shards) / int64(len(l.d.batch))
+func (sd *sender) run(ctx context.Context) {
+	batches := sd.d.load.bytesMax / int64(sd.d.load.shards) / int64(len(sd.d.batch))
 	for range max(batches, 1) {
 		var s *slot
 		select {
-		case s = <-l.free:
+		case s = <-sd.free:
 		case <-ctx.Done():
 			return
 		}
 		if ctx.Err() != nil {
-			l.free <- s
+			sd.free <- s
 			return
 		}
-		l.mu.Lock()
-		l.submitted++
-		l.mu.Unlock()
+		sd.mu.Lock()
+		sd.submitted++
+		sd.mu.Unlock()
 		s.start = time.Now()
-		l.d.cluster.Submit(l.shard, l.d.batch, s.done)
+		sd.d.cluster.Submit(sd.shard, sd.d.batch, s.done)
 	}
 }
 
-func (l *lane) acknowledged(s *slot, err error) {
+func (sd *sender) acknowledged(s *slot, err error) {
 	took := time.Since(s.start)
 	if err != nil {
-		l.d.fail(fmt.Errorf("shard %d: %w", l.shard, err))
+		sd.d.fail(fmt.Errorf("shard %d: %w", sd.shard, err))
 	} else {
-		l.count(took)
+		sd.count(took)
 	}
-	l.free <- s
+	sd.free <- s
 }
 
-func (l *lane) count(took time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.acked++
-	if l.acked == int64(l.d.load.warmBatches) {
-		close(l.warm)
+func (sd *sender) count(took time.Duration) {
+	sd.mu.Lock()
+	defer sd.mu.Unlock()
+	sd.acked++
+	if sd.acked == int64(sd.d.load.warmBatches) {
+		close(sd.warm)
 	}
-	if l.measuring {
-		l.counted++
-		l.latency.Record(took)
+	if sd.measuring {
+		sd.counted++
+		sd.latency.Record(took)
 	}
 }
 
-func (l *lane) setMeasuring(on bool) {
-	l.mu.Lock()
-	l.measuring = on
-	l.mu.Unlock()
+func (sd *sender) setMeasuring(on bool) {
+	sd.mu.Lock()
+	sd.measuring = on
+	sd.mu.Unlock()
 }
 
 func (d *driver) fail(err error) {
@@ -197,13 +197,13 @@ func (d *driver) measure(ctx context.Context, ended <-chan struct{}) (result, er
 		return result{}, err
 	}
 	start, before := time.Now(), processorTime()
-	for _, l := range d.lanes {
-		l.setMeasuring(true)
+	for _, sd := range d.senders {
+		sd.setMeasuring(true)
 	}
 	close(d.began)
 	err := d.pause(ctx, d.load.measureTime, ended)
-	for _, l := range d.lanes {
-		l.setMeasuring(false)
+	for _, sd := range d.senders {
+		sd.setMeasuring(false)
 	}
 	return result{took: time.Since(start), processor: processorTime() - before}, err
 }
@@ -217,9 +217,9 @@ func (d *driver) warmUp(ctx context.Context) error {
 	defer close(stop)
 	go func() {
 		defer close(warm)
-		for _, l := range d.lanes {
+		for _, sd := range d.senders {
 			select {
-			case <-l.warm:
+			case <-sd.warm:
 			case <-stop:
 				return
 			}
@@ -228,7 +228,7 @@ func (d *driver) warmUp(ctx context.Context) error {
 	return d.pause(ctx, d.load.warmTime, warm)
 }
 
-// pause returns after t, or as soon as early is closed, a lane fails or ctx ends. The end of
+// pause returns after t, or as soon as early is closed, a sender fails or ctx ends. The end of
 // ctx also closes early, so its error is returned then, too.
 func (d *driver) pause(ctx context.Context, t time.Duration, early <-chan struct{}) error {
 	timer := time.NewTimer(t)
@@ -245,7 +245,7 @@ func (d *driver) pause(ctx context.Context, t time.Duration, early <-chan struct
 	return nil
 }
 
-// drain waits until no lane submits any more and every slot is free again.
+// drain waits until no sender submits any more and every slot is free again.
 func (d *driver) drain(ended <-chan struct{}) error {
 	timeout := time.NewTimer(drainTimeout)
 	defer timeout.Stop()
@@ -254,10 +254,10 @@ func (d *driver) drain(ended <-chan struct{}) error {
 	case <-timeout.C:
 		return errDrain
 	}
-	for _, l := range d.lanes {
+	for _, sd := range d.senders {
 		for range d.load.window {
 			select {
-			case <-l.free:
+			case <-sd.free:
 			case <-timeout.C:
 				return errDrain
 			}
@@ -271,15 +271,15 @@ func (d *driver) drain(ended <-chan struct{}) error {
 	}
 }
 
-// sum adds what the lanes have counted.
+// sum adds what the senders have counted.
 func (d *driver) sum(r *result) {
 	r.latency = measure.NewHistogram()
-	for _, l := range d.lanes {
-		l.mu.Lock()
-		r.records += l.counted * int64(d.load.records)
-		r.submitted += l.submitted
-		r.acked += l.acked
-		r.latency.Merge(l.latency)
-		l.mu.Unlock()
+	for _, sd := range d.senders {
+		sd.mu.Lock()
+		r.records += sd.counted * int64(d.load.records)
+		r.submitted += sd.submitted
+		r.acked += sd.acked
+		r.latency.Merge(sd.latency)
+		sd.mu.Unlock()
 	}
 }

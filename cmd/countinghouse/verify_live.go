@@ -93,8 +93,8 @@ func compareRecords(ctx context.Context, p *output.Printer, c *client.Client) ve
 	if result.Left > 0 {
 		p.Note("%s records have left the shards and were not compared", output.Count(result.Left))
 	}
-	if result.GivenUp > 0 {
-		p.Note("%s records were lost with an outbox and given up, as a HistoryCut says", output.Count(result.GivenUp))
+	if result.Voided > 0 {
+		p.Note("%s records were lost with an outbox and given up, as a HistoryCut says", output.Count(result.Voided))
 	}
 	if result.Duplicated > 0 {
 		found("%d of the numbers that run through all streams are on more than one record", result.Duplicated)

@@ -216,7 +216,7 @@ func (k *checker) count(r *record.Record) {
 	}
 }
 
-func (k *checker) givenUp(global uint64) bool {
+func (k *checker) voided(global uint64) bool {
 	for cut := range k.cuts {
 		if global > cut.from && global <= cut.to {
 			return true
@@ -229,7 +229,7 @@ func (k *checker) givenUp(global uint64) bool {
 func (k *checker) compare() {
 	last := slices.Max(append(slices.Collect(maps.Keys(k.globals)), 0))
 	for n := uint64(1); n <= last; n++ {
-		if _, ok := k.globals[n]; !ok && !k.givenUp(n) {
+		if _, ok := k.globals[n]; !ok && !k.voided(n) {
 			k.problem("global number %d is on no record, of %d", n, last)
 			break
 		}
@@ -239,7 +239,7 @@ func (k *checker) compare() {
 		if n := k.cancels[p.order]; n > 1 || p.canceled && n == 0 {
 			k.problem("order %d was cancelled %d times; the answer to its cancel says %t", p.order, n, p.canceled)
 		}
-		if k.found[id] == 0 || k.givenUp(p.global) {
+		if k.found[id] == 0 || k.voided(p.global) {
 			if lost++; lost <= 3 {
 				k.problem("order %d (%s, seq %d, global %d) was accepted and is not stored", p.order, p.instrument, p.seq, p.global)
 			}

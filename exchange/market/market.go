@@ -207,12 +207,12 @@ func (m *Market) Elect(fills []matching.Fill) {
 	}
 }
 
-// NextDay returns the market's settlement of a day, with the limits of the next one, which are not farther from zero than most.
-func (m *Market) NextDay(day uint32, k Mark, next uint32, most int64) gateway.Settlement {
+// NextDay returns the market's settlement of a day, with the limits of the next one, which are not farther from zero than priceMax.
+func (m *Market) NextDay(day uint32, k Mark, next uint32, priceMax int64) gateway.Settlement {
 	s := gateway.Settlement{Day: day, Price: k.Price, Previous: m.Settlement, Final: k.Final, Lower: m.Terms.LowerLimit, Upper: m.Terms.UpperLimit}
 	if k.Final == (order.FinalPrice{}) {
 		s.Lower, s.Upper = m.Terms.LimitsOn(next, k.Price)
-		s.Lower, s.Upper = max(s.Lower, -most), min(s.Upper, most)
+		s.Lower, s.Upper = max(s.Lower, -priceMax), min(s.Upper, priceMax)
 	}
 	return s
 }

@@ -175,14 +175,14 @@ func trigger(r *pb.SubmitRequest) (record.Trigger, *reject) {
 // numbers as package record, but may leave out the kind of a limit order, and the offset in a spot
 // instrument.
 func form(n *core.NewOrder, r *pb.SubmitRequest, spot bool) *reject {
-	least := pb.Offset_OFFSET_OPEN
+	offsetMin := pb.Offset_OFFSET_OPEN
 	if spot {
-		least = 0
+		offsetMin = 0
 	}
 	switch {
 	case r.Side != pb.Side_SIDE_BUY && r.Side != pb.Side_SIDE_SELL:
 		return malformed("side: %s; use SIDE_BUY or SIDE_SELL", r.Side)
-	case r.Offset < least || r.Offset > pb.Offset_OFFSET_NET:
+	case r.Offset < offsetMin || r.Offset > pb.Offset_OFFSET_NET:
 		return malformed("offset: %s; use OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY or OFFSET_NET", r.Offset)
 	case r.Kind < 0 || r.Kind > pb.Kind_KIND_POST_ONLY:
 		return malformed("kind: %s; use KIND_LIMIT, KIND_MARKET or KIND_POST_ONLY", r.Kind)

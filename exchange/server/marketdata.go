@@ -192,8 +192,8 @@ type bookWatch struct {
 }
 
 // next waits until the book has changed after the change with number after, and then
-// for the pause least. It returns how many more changes the next snapshot includes.
-func (w *bookWatch) next(ctx context.Context, after uint64, least time.Duration) (missed uint64, err error) {
+// for the pause pauseMin. It returns how many more changes the next snapshot includes.
+func (w *bookWatch) next(ctx context.Context, after uint64, pauseMin time.Duration) (missed uint64, err error) {
 	w.changes = 0
 	for w.drain(after); w.changes == 0 && w.sub.Lost() == w.told; w.drain(after) {
 		if err := w.sub.Next(ctx, &w.event); err != nil {
@@ -201,7 +201,7 @@ func (w *bookWatch) next(ctx context.Context, after uint64, least time.Duration)
 		}
 		w.count(after)
 	}
-	if !sleep.For(ctx, least) {
+	if !sleep.For(ctx, pauseMin) {
 		return 0, ctx.Err()
 	}
 	w.drain(after)

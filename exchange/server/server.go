@@ -84,10 +84,10 @@ type Options struct {
 
 func (o *Options) complete() error {
 	for _, f := range []struct {
-		name string
-		v    *int
-		def  int
-		most int
+		name  string
+		v     *int
+		def   int
+		limit int
 	}{
 		{"ConnectionStreamsMax", &o.ConnectionStreamsMax, 1024, 1 << 20},
 		{"MessageBytesMax", &o.MessageBytesMax, 256 << 10, 16 << 20},
@@ -100,8 +100,8 @@ func (o *Options) complete() error {
 		if *f.v == 0 {
 			*f.v = f.def
 		}
-		if *f.v < 1 || *f.v > f.most {
-			return fmt.Errorf("exchange server: %s: %d: use 1 to %d", f.name, *f.v, f.most)
+		if *f.v < 1 || *f.v > f.limit {
+			return fmt.Errorf("exchange server: %s: %d: use 1 to %d", f.name, *f.v, f.limit)
 		}
 	}
 	if o.ReaderAge == 0 {

@@ -46,7 +46,7 @@ func (k *Known) heldAll(held map[record.Symbol]client.OpenResult) bool {
 	return k.Global > 0
 }
 
-// Rewind sets the cursor of a shard's lane back if the shard has lost records that it had
+// Rewind sets the cursor of a shard's sender back if the shard has lost records that it had
 // acknowledged, as when it was restored from a backup, and the outbox still has them. It returns
 // how many they are. Those after the global record upTo may have been acknowledged since the shard was
 // asked, and do not count. held is what each stream of the shard ends with, and acked the last seq that is
@@ -183,52 +183,52 @@ func missing(shard string, gaps []gap) error {
 }
 
 // again has the records delivered again that the shard has lost. ends are what the streams end
-// with, in the order of sorted. If it succeeds, the lane goes on with the first of them.
-func (l *lane) again(ends []client.OpenResult) error {
+// with, in the order of sorted. If it succeeds, the sender goes on with the first of them.
+func (sd *sender) again(ends []client.OpenResult) error {
 	held, acked := make(map[record.Symbol]client.OpenResult, len(ends)), make(map[record.Symbol]uint64, len(ends))
-	for i, s := range l.sorted() {
+	for i, s := range sd.sorted() {
 		held[s.sym], acked[s.sym] = ends[i], s.durable
 		s.durable = ends[i].LastSeq
 	}
-	n, err := Rewind(l.reader, l.shard, l.reader.Cursor(), held, acked, l.known)
-	l.known = Known{} // if the shard forgets something later, all that is kept is looked at
-	if err == nil && n > 0 && l.log != nil {
-		l.log.Warn("the shard lacks records that it had acknowledged: they are delivered again", "shard", l.shard, "records", n, "from", l.reader.Cursor()+1)
+	n, err := Rewind(sd.reader, sd.shard, sd.reader.Cursor(), held, acked, sd.known)
+	sd.known = Known{} // if the shard forgets something later, all that is kept is looked at
+	if err == nil && n > 0 && sd.log != nil {
+		sd.log.Warn("the shard lacks records that it had acknowledged: they are delivered again", "shard", sd.shard, "records", n, "from", sd.reader.Cursor()+1)
 	}
 	return err
 }
 
 // look asks the shard, once in an AckTimeout, whether it still has what it has acknowledged. A
 // stream without new records would not show it.
-func (l *lane) look(ctx context.Context) error {
+func (sd *sender) look(ctx context.Context) error {
 	select {
-	case held := <-l.held:
-		l.lookAt = time.Now().Add(l.options.AckTimeout)
-		asked := l.asked
-		l.asked = nil
+	case held := <-sd.held:
+		sd.lookAt = time.Now().Add(sd.options.AckTimeout)
+		asked := sd.asked
+		sd.asked = nil
 		for sym, seq := range asked {
 			if held != nil && held[sym] < seq {
-				l.begun = false
+				sd.begun = false
 				return errForgotten
 			}
 		}
 	default:
 	}
-	if l.asked != nil || time.Now().Before(l.lookAt) {
+	if sd.asked != nil || time.Now().Before(sd.lookAt) {
 		return nil
 	}
-	l.asked = make(map[record.Symbol]uint64)
-	for sym, s := range l.streams {
-		l.asked[sym] = s.durable
+	sd.asked = make(map[record.Symbol]uint64)
+	for sym, s := range sd.streams {
+		sd.asked[sym] = s.durable
 	}
-	l.looking.Go(func() {
-		ctx, cancel := context.WithTimeout(ctx, l.options.OpenTimeout)
+	sd.looking.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, sd.options.OpenTimeout)
 		defer cancel()
-		held, err := l.storage.Held(ctx, l.shard)
+		held, err := sd.storage.Held(ctx, sd.shard)
 		if err != nil {
 			held = nil
 		}
-		l.held <- held
+		sd.held <- held
 	})
 	return nil
 }

@@ -1,13 +1,13 @@
 // Package subscriber carries the outbox's records to the shards that own them,
 // exactly once.
 //
-// Each shard has a lane: a goroutine with a durable cursor of its own. It reads
+// Each shard has a sender: a goroutine with a durable cursor of its own. It reads
 // the outbox in order, gathers the records of its shard's instruments into one
 // batch per instrument, and sends a batch when it is full, when its first record
 // has waited for the linger time, or at once when nothing is on its way to the
 // shard. Up to a window of batches are on their way at a time.
 //
-// After any error the lane ends its session: it forgets everything that was
+// After any error the sender ends its session: it forgets everything that was
 // gathered or sent, goes back to its cursor, opens each instrument's stream with
 // the next epoch when it meets the instrument again, and passes over what the
 // shard then says it holds. An epoch has the incarnation with which the exchange
@@ -28,9 +28,9 @@
 //     the outbox for which the grant holds. A Process never takes an incarnation by
 //     itself. Otherwise the Process of an exchange that was replaced could take the
 //     streams back.
-//   - Each lane takes a tenure of the incarnation before it delivers. The upper 16 bits of
-//     a session's number are the tenure. The lane opens all streams of its shard in a tenure
-//     above the one that refuses it. The lane of an earlier Process is refused from then
+//   - Each sender takes a tenure of the incarnation before it delivers. The upper 16 bits of
+//     a session's number are the tenure. The sender opens all streams of its shard in a tenure
+//     above the one that refuses it. The sender of an earlier Process is refused from then
 //     on and ends with ErrSuperseded. Tenures need no file.
 //   - A lock in the outbox's directory, see outbox.HoldSubscriber, keeps a second Process
 //     out to begin with.
@@ -39,14 +39,14 @@
 // The Process then releases its cursors and waits for the next grant. What it delivers in
 // between under the earlier grant is of the same history, and ends with the fence.
 //
-// The exchange has a Follower. It learns from the lanes' cursors, which are mapped files,
-// what is durable, and from a report why a lane stopped for good. A Process in the same
+// The exchange has a Follower. It learns from the senders' cursors, which are mapped files,
+// what is durable, and from a report why a sender stopped for good. A Process in the same
 // process tells it both at once.
 package subscriber
 
 import "errors"
 
-// Why a lane stops for good; test with errors.Is. Every other error is retried.
+// Why a sender stops for good; test with errors.Is. Every other error is retried.
 var (
 	// ErrFenced means that an exchange with a higher incarnation writes the
 	// shard's streams: this process is the old one and must end.

@@ -20,7 +20,7 @@ const reportEvery = 100 * time.Millisecond
 // FollowerConfig says what a Follower looks at.
 type FollowerConfig struct {
 	// OutboxDir is the outbox's directory; its writer has opened it and made the
-	// lanes' cursors.
+	// senders' cursors.
 	OutboxDir string
 	// Opening is the outbox's incarnation: reports for another one do not count.
 	Opening uint64
@@ -36,18 +36,18 @@ type FollowerConfig struct {
 }
 
 // Follower tells an exchange what the Process that carries its records, here or in another
-// process, has made durable. It learns that from the lanes' cursors, which are mapped files. Its
+// process, has made durable. It learns that from the senders' cursors, which are mapped files. Its
 // methods may be called from anywhere, but Run once only.
 type Follower struct {
-	config FollowerConfig
-	lanes  atomic.Pointer[[]laneView] // in the order of the map, then in that of their coming
-	whole  watermark
-	waits  chan struct{} // holds one token when somebody waits
-	delay  atomic.Pointer[delay]
+	config  FollowerConfig
+	senders atomic.Pointer[[]senderView] // in the order of the map, then in that of their coming
+	whole   watermark
+	waits   chan struct{} // holds one token when somebody waits
+	delay   atomic.Pointer[delay]
 }
 
-// laneView is what can be seen of a lane from outside.
-type laneView struct {
+// senderView is what can be seen of a sender from outside.
+type senderView struct {
 	shard  string
 	cursor *outbox.CursorView
 }
@@ -60,10 +60,10 @@ type delay struct {
 	oldest map[string]int64 // see Delayed
 }
 
-// NewFollower opens views of the lanes' cursors.
+// NewFollower opens views of the senders' cursors.
 func NewFollower(c FollowerConfig) (*Follower, error) {
 	f := &Follower{config: c, waits: make(chan struct{}, 1)}
-	f.lanes.Store(new([]laneView))
+	f.senders.Store(new([]senderView))
 	for i := range c.Shards.Shards {
 		if err := f.Add(c.Shards.Shards[i].Name); err != nil {
 			return nil, err
@@ -72,13 +72,13 @@ func NewFollower(c FollowerConfig) (*Follower, error) {
 	return f, nil
 }
 
-// Add looks at the lane of a shard, too, unless it does already. Only then may the exchange have records
-// for that shard: else they would be called durable too soon. It fails while the lane has not begun or is
+// Add looks at the sender of a shard, too, unless it does already. Only then may the exchange have records
+// for that shard: else they would be called durable too soon. It fails while the sender has not begun or is
 // behind the others. It is for one goroutine.
 func (f *Follower) Add(shard string) error {
-	lanes := *f.lanes.Load()
-	for _, l := range lanes {
-		if l.shard == shard {
+	senders := *f.senders.Load()
+	for _, sd := range senders {
+		if sd.shard == shard {
 			return nil
 		}
 	}
@@ -87,10 +87,10 @@ func (f *Follower) Add(shard string) error {
 		return fmt.Errorf("subscriber: shard %s: %w", shard, err)
 	}
 	if at, whole := v.Global(), f.whole.load(); at < whole {
-		return fmt.Errorf("subscriber: shard %s: its lane is at record %d, the others are at %d", shard, at, whole)
+		return fmt.Errorf("subscriber: shard %s: its sender is at record %d, the others are at %d", shard, at, whole)
 	}
-	lanes = append(slices.Clip(lanes), laneView{shard, v})
-	f.lanes.Store(&lanes)
+	senders = append(slices.Clip(senders), senderView{shard, v})
+	f.senders.Store(&senders)
 	return nil
 }
 
@@ -98,10 +98,10 @@ func (f *Follower) Add(shard string) error {
 // somebody waits; who carries the records in this process calls it as soon as a cursor
 // has moved.
 func (f *Follower) Look() {
-	lanes := *f.lanes.Load()
-	lowest := lanes[0].cursor.Global()
-	for _, l := range lanes[1:] {
-		lowest = min(lowest, l.cursor.Global())
+	senders := *f.senders.Load()
+	lowest := senders[0].cursor.Global()
+	for _, sd := range senders[1:] {
+		lowest = min(lowest, sd.cursor.Global())
 	}
 	f.whole.raise(lowest)
 }
@@ -191,7 +191,7 @@ func (f *Follower) Delayed(err error, oldest map[string]int64) {
 	f.delay.Store(d)
 }
 
-// Stopped ends all waits, because a lane has stopped for good, and calls OnStop. What is
+// Stopped ends all waits, because a sender has stopped for good, and calls OnStop. What is
 // durable by then stays so.
 func (f *Follower) Stopped(shard string, err error) {
 	f.Look()
@@ -231,12 +231,12 @@ func (f *Follower) WaitDrained(ctx context.Context) error {
 	return f.WaitDurable(ctx, f.config.Published())
 }
 
-// Lanes returns what is known of each lane: its cursor and how far that is behind.
-func (f *Follower) Lanes() []Stats {
-	lanes := *f.lanes.Load()
-	all := make([]Stats, len(lanes))
-	for i, l := range lanes {
-		s := Stats{Shard: l.shard, State: StateExternal, Cursor: l.cursor.Global()}
+// Senders returns what is known of each sender: its cursor and how far that is behind.
+func (f *Follower) Senders() []Stats {
+	senders := *f.senders.Load()
+	all := make([]Stats, len(senders))
+	for i, sd := range senders {
+		s := Stats{Shard: sd.shard, State: StateExternal, Cursor: sd.cursor.Global()}
 		if published := f.config.Published(); published > s.Cursor {
 			s.LagRecords = published - s.Cursor
 		}
@@ -257,14 +257,14 @@ func (f *Follower) Lanes() []Stats {
 	return all
 }
 
-// Stats returns what is known of all lanes together: the lowest cursor and the
+// Stats returns what is known of all senders together: the lowest cursor and the
 // greatest lag.
 func (f *Follower) Stats() Stats {
-	lanes := f.Lanes()
-	sum := lanes[0]
+	senders := f.Senders()
+	sum := senders[0]
 	sum.Shard = ""
-	for _, l := range lanes[1:] {
-		sum.Cursor, sum.LagRecords, sum.LagAge = min(sum.Cursor, l.Cursor), max(sum.LagRecords, l.LagRecords), max(sum.LagAge, l.LagAge)
+	for _, sd := range senders[1:] {
+		sum.Cursor, sum.LagRecords, sum.LagAge = min(sum.Cursor, sd.Cursor), max(sum.LagRecords, sd.LagRecords), max(sum.LagAge, sd.LagAge)
 	}
 	if f.config.Lost != nil {
 		sum.Lost = f.config.Lost()
@@ -272,7 +272,7 @@ func (f *Follower) Stats() Stats {
 	return sum
 }
 
-// Collector returns the lanes' lags as Prometheus metrics, and why nothing is delivered
+// Collector returns the senders' lags as Prometheus metrics, and why nothing is delivered
 // while that is known here; the other process has the rest.
 func (f *Follower) Collector() prometheus.Collector { return followerCollector{f} }
 
@@ -287,14 +287,14 @@ func (c followerCollector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c followerCollector) Collect(ch chan<- prometheus.Metric) {
-	for _, l := range c.f.Lanes() {
-		ch <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, float64(l.LagRecords), l.Shard)
-		if l.State == StateExternal || l.State == StateStopped {
+	for _, sd := range c.f.Senders() {
+		ch <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, float64(sd.LagRecords), sd.Shard)
+		if sd.State == StateExternal || sd.State == StateStopped {
 			continue
 		}
-		ch <- prometheus.MustNewConstMetric(lagAgeDesc, prometheus.GaugeValue, l.LagAge.Seconds(), l.Shard)
-		ch <- prometheus.MustNewConstMetric(errorsDesc, prometheus.CounterValue, float64(l.Errors), l.Shard)
-		ch <- prometheus.MustNewConstMetric(stateDesc, prometheus.GaugeValue, 1, l.Shard, l.State.String())
+		ch <- prometheus.MustNewConstMetric(lagAgeDesc, prometheus.GaugeValue, sd.LagAge.Seconds(), sd.Shard)
+		ch <- prometheus.MustNewConstMetric(errorsDesc, prometheus.CounterValue, float64(sd.Errors), sd.Shard)
+		ch <- prometheus.MustNewConstMetric(stateDesc, prometheus.GaugeValue, 1, sd.Shard, sd.State.String())
 	}
 	if c.f.config.Lost != nil {
 		ch <- prometheus.MustNewConstMetric(lostDesc, prometheus.CounterValue, float64(c.f.config.Lost()))

@@ -17,7 +17,7 @@ type group struct {
 	since       time.Time // when the first record came
 }
 
-// batcher holds the groups of a lane and says which are due. It knows neither
+// batcher holds the groups of a sender and says which are due. It knows neither
 // the clock nor the network.
 type batcher struct {
 	size   int

@@ -81,7 +81,7 @@ func (g *Grant) Fits(m *client.Map) error {
 // ErrOtherShards means that exchange and subscriber were given different maps.
 var ErrOtherShards = errors.New("the shard map is not the exchange's")
 
-// Report is a subscriber's word that a lane stopped for good, after which the
+// Report is a subscriber's word that a sender stopped for good, after which the
 // exchange must not trade on.
 type Report struct {
 	Format  int       `json:"format"`  // 1

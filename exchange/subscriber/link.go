@@ -21,7 +21,7 @@ const (
 type link struct {
 	stream  Stream
 	cancel  context.CancelFunc
-	answers chan answer // holds every answer that can come: Recv never waits for the lane
+	answers chan answer // holds every answer that can come: Recv never waits for the sender
 	flight  []sent      // in the order of sending; at most Options.Window
 	// watch ends the stream when an answer is overdue: a Send that waits for a
 	// hung leader returns then, too.
@@ -44,10 +44,10 @@ type answer struct {
 }
 
 // connect starts a stream to the leader.
-func (l *lane) connect(ctx context.Context) error {
+func (sd *sender) connect(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
-	late := time.AfterFunc(l.options.OpenTimeout, cancel)
-	stream, err := l.storage.Append(ctx, l.shard)
+	late := time.AfterFunc(sd.options.OpenTimeout, cancel)
+	stream, err := sd.storage.Append(ctx, sd.shard)
 	if !late.Stop() && err == nil {
 		stream.Close()
 		err = context.DeadlineExceeded
@@ -56,10 +56,10 @@ func (l *lane) connect(ctx context.Context) error {
 		cancel()
 		return fmt.Errorf("append: %w", err)
 	}
-	k := &link{stream: stream, cancel: cancel, answers: make(chan answer, l.options.Window+1), timeout: l.options.AckTimeout}
+	k := &link{stream: stream, cancel: cancel, answers: make(chan answer, sd.options.Window+1), timeout: sd.options.AckTimeout}
 	k.watch = time.AfterFunc(k.timeout, k.late)
 	k.watch.Stop()
-	l.link = k
+	sd.link = k
 	go k.receive()
 	return nil
 }
@@ -72,7 +72,7 @@ func (k *link) receive() {
 		select {
 		case k.answers <- answer{ack, err}:
 		default:
-			return // more answers than batches: the lane sees that from the first of them
+			return // more answers than batches: the sender sees that from the first of them
 		}
 		if err != nil {
 			return
@@ -103,23 +103,23 @@ func (k *link) oldest() (uint64, bool) {
 	return lowest, found
 }
 
-func (l *lane) inFlight() int {
-	if l.link == nil {
+func (sd *sender) inFlight() int {
+	if sd.link == nil {
 		return 0
 	}
-	return len(l.link.flight)
+	return len(sd.link.flight)
 }
 
 // flush sends what is due, as far as the window allows, and returns how many
 // batches that were.
-func (l *lane) flush(ctx context.Context, now time.Time) (int, error) {
-	idle, n := l.inFlight() == 0, 0
-	for l.inFlight() < l.options.Window {
-		s := l.batcher.due(now, idle)
+func (sd *sender) flush(ctx context.Context, now time.Time) (int, error) {
+	idle, n := sd.inFlight() == 0, 0
+	for sd.inFlight() < sd.options.Window {
+		s := sd.batcher.due(now, idle)
 		if s == nil {
 			break
 		}
-		if err := l.send(ctx, s); err != nil {
+		if err := sd.send(ctx, s); err != nil {
 			return n, err
 		}
 		n++
@@ -128,41 +128,41 @@ func (l *lane) flush(ctx context.Context, now time.Time) (int, error) {
 }
 
 // send sends a stream's group.
-func (l *lane) send(ctx context.Context, s *stream) error {
-	if l.link == nil {
-		if err := l.connect(ctx); err != nil {
+func (sd *sender) send(ctx context.Context, s *stream) error {
+	if sd.link == nil {
+		if err := sd.connect(ctx); err != nil {
 			return err
 		}
 	}
-	g := l.batcher.remove(s)
-	batch, err := g.seal(Epoch(l.incarnation, l.session))
+	g := sd.batcher.remove(s)
+	batch, err := g.seal(Epoch(sd.incarnation, sd.session))
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrOutbox, err)
 	}
-	k := l.link
+	k := sd.link
 	k.flight = append(k.flight, sent{
 		stream: s, firstSeq: g.firstSeq, lastSeq: g.firstSeq + uint64(g.count) - 1,
 		firstGlobal: g.firstGlobal, batch: batch,
 	})
-	l.stats.inFlight.Store(int64(len(k.flight)))
+	sd.stats.inFlight.Store(int64(len(k.flight)))
 	if len(k.flight) == 1 {
 		k.watch.Reset(k.timeout)
 	}
 	if err := k.stream.Send(batch); err != nil {
-		return l.sendError(err)
+		return sd.sendError(err)
 	}
 	return nil
 }
 
 // sendError prefers the reason that Recv gives: Send often knows only that the
 // stream has ended.
-func (l *lane) sendError(err error) error {
-	wait := time.NewTimer(l.options.RetryMin)
+func (sd *sender) sendError(err error) error {
+	wait := time.NewTimer(sd.options.RetryMin)
 	defer wait.Stop()
 	for {
 		select {
-		case a := <-l.link.answers:
-			if failed := l.takeAnswer(a); failed != nil {
+		case a := <-sd.link.answers:
+			if failed := sd.takeAnswer(a); failed != nil {
 				return failed
 			}
 		case <-wait.C:
@@ -172,14 +172,14 @@ func (l *lane) sendError(err error) error {
 }
 
 // takeAnswers takes the answers that have come and returns how many.
-func (l *lane) takeAnswers() (int, error) {
-	if l.link == nil {
+func (sd *sender) takeAnswers() (int, error) {
+	if sd.link == nil {
 		return 0, nil
 	}
 	for n := 0; ; n++ {
 		select {
-		case a := <-l.link.answers:
-			if err := l.takeAnswer(a); err != nil {
+		case a := <-sd.link.answers:
+			if err := sd.takeAnswer(a); err != nil {
 				return n, err
 			}
 		default:
@@ -188,24 +188,24 @@ func (l *lane) takeAnswers() (int, error) {
 	}
 }
 
-func (l *lane) takeAnswer(a answer) error {
-	k := l.link
+func (sd *sender) takeAnswer(a answer) error {
+	k := sd.link
 	if a.err != nil {
-		return l.answerError(a.err)
+		return sd.answerError(a.err)
 	}
 	if len(k.flight) == 0 {
 		return fmt.Errorf("answer for %s seq %d: nothing is on its way", a.ack.Instrument, a.ack.FirstSeq)
 	}
 	head := k.flight[0]
-	if err := l.refused(a.ack, head); err != nil {
+	if err := sd.refused(a.ack, head); err != nil {
 		return err
 	}
 	k.flight = append(k.flight[:0], k.flight[1:]...)
-	l.stats.inFlight.Store(int64(len(k.flight)))
-	l.stats.batches.Add(1)
-	l.batcher.giveBack(head.batch)
+	sd.stats.inFlight.Store(int64(len(k.flight)))
+	sd.stats.batches.Add(1)
+	sd.batcher.giveBack(head.batch)
 	head.stream.durable = max(head.stream.durable, head.lastSeq)
-	l.countDurable(head.stream)
+	sd.countDurable(head.stream)
 	if len(k.flight) > 0 {
 		k.watch.Reset(k.timeout)
 	} else {
@@ -214,24 +214,24 @@ func (l *lane) takeAnswer(a answer) error {
 	return nil
 }
 
-// answerError names the cause that the lane itself has for a stream's end.
-func (l *lane) answerError(err error) error {
-	if l.link.overdue.Load() {
-		return fmt.Errorf("no answer within %v: %w", l.link.timeout, err)
+// answerError names the cause that the sender itself has for a stream's end.
+func (sd *sender) answerError(err error) error {
+	if sd.link.overdue.Load() {
+		return fmt.Errorf("no answer within %v: %w", sd.link.timeout, err)
 	}
 	if r := refusal.FromError(err); r != nil {
-		return l.refusal(r)
+		return sd.refusal(r)
 	}
 	return fmt.Errorf("append: %w", err)
 }
 
 // refused reports an answer that is not the success of the batch head. A
 // duplicate is one: the shard has the batch.
-func (l *lane) refused(ack client.Ack, head sent) error {
+func (sd *sender) refused(ack client.Ack, head sent) error {
 	r := ack.Refusal
 	switch {
 	case r != nil && !errors.Is(r, refusal.ErrDuplicate):
-		return l.refusal(r)
+		return sd.refusal(r)
 	case ack.Instrument != head.stream.sym || ack.FirstSeq != head.firstSeq || ack.LastSeq < head.lastSeq:
 		return fmt.Errorf("answer for %s seq %d to %d: expected %s seq %d to %d", ack.Instrument, ack.FirstSeq, ack.LastSeq,
 			head.stream.sym, head.firstSeq, head.lastSeq)
@@ -239,37 +239,37 @@ func (l *lane) refused(ack client.Ack, head sent) error {
 	return nil
 }
 
-func (l *lane) refusal(r *refusal.Error) error {
-	if errors.Is(r, refusal.ErrFenced) && l.superseded(r.Epoch) {
-		return fmt.Errorf("%w: shard %s: %w", ErrSuperseded, l.shard, r)
+func (sd *sender) refusal(r *refusal.Error) error {
+	if errors.Is(r, refusal.ErrFenced) && sd.superseded(r.Epoch) {
+		return fmt.Errorf("%w: shard %s: %w", ErrSuperseded, sd.shard, r)
 	}
-	if errors.Is(r, refusal.ErrFenced) && IncarnationOf(r.Epoch) > l.incarnation {
-		return fmt.Errorf("%w: it has incarnation %d, this process has %d: %w", ErrFenced, IncarnationOf(r.Epoch), l.incarnation, r)
+	if errors.Is(r, refusal.ErrFenced) && IncarnationOf(r.Epoch) > sd.incarnation {
+		return fmt.Errorf("%w: it has incarnation %d, this process has %d: %w", ErrFenced, IncarnationOf(r.Epoch), sd.incarnation, r)
 	}
 	return fmt.Errorf("append: %w", r)
 }
 
-// rests reports whether only a new record, or the next look at the shard, gives the lane something to do.
-func (l *lane) rests(active time.Time) bool {
-	_, gathered := l.batcher.oldest()
-	return l.grown != nil && time.Since(active) >= outbox.RestAfter && !gathered && l.inFlight() == 0 && l.asked == nil &&
-		l.reader.Position() == l.reader.Published()
+// rests reports whether only a new record, or the next look at the shard, gives the sender something to do.
+func (sd *sender) rests(active time.Time) bool {
+	_, gathered := sd.batcher.oldest()
+	return sd.grown != nil && time.Since(active) >= outbox.RestAfter && !gathered && sd.inFlight() == 0 && sd.asked == nil &&
+		sd.reader.Position() == sd.reader.Published()
 }
 
 // rest returns when there is a record, or when it is time to look at the shard.
-func (l *lane) rest(ctx context.Context) error {
-	timer := time.NewTimer(time.Until(l.lookAt))
+func (sd *sender) rest(ctx context.Context) error {
+	timer := time.NewTimer(time.Until(sd.lookAt))
 	defer timer.Stop()
 	var answers chan answer
-	if l.link != nil {
-		answers = l.link.answers // tells if the stream breaks
+	if sd.link != nil {
+		answers = sd.link.answers // tells if the stream breaks
 	}
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
 	case a := <-answers:
-		return l.takeAnswer(a)
-	case <-l.grown(l.reader.Position()):
+		return sd.takeAnswer(a)
+	case <-sd.grown(sd.reader.Position()):
 	case <-timer.C:
 	}
 	return nil
@@ -278,16 +278,16 @@ func (l *lane) rest(ctx context.Context) error {
 // wait returns when an answer has come, or after pause to look for records, or
 // when a group has lingered. While a full group can not be sent only an answer
 // helps, and the watch makes sure that there is one.
-func (l *lane) wait(ctx context.Context, pause time.Duration, blocked bool) error {
+func (sd *sender) wait(ctx context.Context, pause time.Duration, blocked bool) error {
 	var answers chan answer
-	if l.link != nil {
-		answers = l.link.answers
+	if sd.link != nil {
+		answers = sd.link.answers
 	}
 	if blocked {
-		pause = l.options.AckTimeout
+		pause = sd.options.AckTimeout
 	}
-	if l.inFlight() < l.options.Window {
-		if d, ok := l.batcher.untilDue(time.Now()); ok {
+	if sd.inFlight() < sd.options.Window {
+		if d, ok := sd.batcher.untilDue(time.Now()); ok {
 			pause = min(pause, d)
 		}
 	}
@@ -297,8 +297,8 @@ func (l *lane) wait(ctx context.Context, pause time.Duration, blocked bool) erro
 	case <-ctx.Done():
 		return ctx.Err()
 	case a := <-answers:
-		err := l.takeAnswer(a)
-		l.moveCursor()
+		err := sd.takeAnswer(a)
+		sd.moveCursor()
 		return err
 	case <-timer.C:
 		return nil

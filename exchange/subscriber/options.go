@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// Options tune the lanes. The zero value of a field means its default.
+// Options tune the senders. The zero value of a field means its default.
 type Options struct {
 	// BatchRecords is the size at which a batch is sent, 1 to
 	// record.MaxBatchRecords. Default 100.
@@ -23,7 +23,7 @@ type Options struct {
 	// OpenTimeout bounds one search for the leader, after which the error is
 	// noted and the search begins anew. Default 5 s.
 	OpenTimeout time.Duration
-	// AckTimeout is how long a lane waits for the next answer before it takes
+	// AckTimeout is how long a sender waits for the next answer before it takes
 	// the leader for hung and begins a new session. Default 5 s.
 	AckTimeout time.Duration
 	// RetryMin and RetryMax bound the pause after an error; it doubles, with
@@ -116,13 +116,13 @@ type Config struct {
 	// Lost, if set, tells how many records the exchange dropped because the
 	// outbox was full; it only goes into the statistics.
 	Lost func() uint64
-	// OnMoved, if set, is called after a lane's cursor has moved, from the lane's
+	// OnMoved, if set, is called after a sender's cursor has moved, from the sender's
 	// goroutine. It must not block.
 	OnMoved func()
-	// OnStop, if set, is called once for each lane that stops for good, from
-	// the lane's goroutine.
+	// OnStop, if set, is called once for each sender that stops for good, from
+	// the sender's goroutine.
 	OnStop func(shard string, err error)
-	// Grown, if set, is outbox.Writer.Grown of a writer in this process. Without it, lanes
+	// Grown, if set, is outbox.Writer.Grown of a writer in this process. Without it, senders
 	// look for records all the time.
 	Grown func(global uint64) <-chan struct{}
 	// Known spares the first look for records that a shard has lost what it surely has.
@@ -144,10 +144,10 @@ func (c *Config) complete() error {
 	return c.Options.complete()
 }
 
-// CursorName returns the name of the outbox cursor of a shard's lane.
+// CursorName returns the name of the outbox cursor of a shard's sender.
 func CursorName(shard string) string { return "storage-" + shard }
 
-// CursorNames returns the cursors of all lanes, for outbox.Options.Cursors.
+// CursorNames returns the cursors of all senders, for outbox.Options.Cursors.
 func CursorNames(m *client.Map) []string {
 	names := make([]string, len(m.Shards))
 	for i := range m.Shards {

@@ -44,9 +44,9 @@ type ProcessConfig struct {
 	OnMoved func()
 	Grown   func(global uint64) <-chan struct{}
 	Lost    func() uint64
-	// Waiting, if set, gives the metrics of the lanes while there are none.
+	// Waiting, if set, gives the metrics of the senders while there are none.
 	Waiting prometheus.Collector
-	// OnStop is told why a lane has stopped for good, if the exchange must hear of it.
+	// OnStop is told why a sender has stopped for good, if the exchange must hear of it.
 	// Default: it is written into a file, which the exchange's Follower reads.
 	OnStop func(shard string, err error)
 	// Log takes what an operator should know. Default: nothing is logged.
@@ -59,12 +59,12 @@ type ProcessConfig struct {
 type Process struct {
 	config ProcessConfig
 	hold   *outbox.Hold
-	failed outbox.Identity // under its incarnation a lane stopped for good
+	failed outbox.Identity // under its incarnation a sender stopped for good
 	cause  error           // valid with failed
 
-	current atomic.Pointer[Subscriber] // nil while it waits, except after all lanes have stopped for good
+	current atomic.Pointer[Subscriber] // nil while it waits, except after all senders have stopped for good
 
-	reporting sync.Mutex // held while a lane writes its report, since several stop at once
+	reporting sync.Mutex // held while a sender writes its report, since several stop at once
 
 	mu     sync.Mutex
 	word   string // what it waits for, empty while it carries
@@ -201,7 +201,7 @@ func (p *Process) carry(ctx context.Context, grant *Grant) error {
 	c := Config{
 		OutboxDir: p.config.OutboxDir, Incarnation: grant.Incarnation, Shards: p.config.Storage.Shards(), Storage: p.config.Storage,
 		Options: p.config.Options, Known: grant.Known, OnMoved: p.config.OnMoved, Grown: p.config.Grown, Lost: p.config.Lost,
-		OnStop: func(shard string, err error) { p.laneStopped(grant, shard, err, cancel) }, Log: p.config.Log,
+		OnStop: func(shard string, err error) { p.senderStopped(grant, shard, err, cancel) }, Log: p.config.Log,
 	}
 	s, err := New(c)
 	switch {
@@ -214,7 +214,7 @@ func (p *Process) carry(ctx context.Context, grant *Grant) error {
 	}
 	p.current.Store(s)
 	p.say("")
-	p.config.Log.Info("carrying", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.lanes[0].reader.Published())
+	p.config.Log.Info("carrying", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.senders[0].reader.Published())
 	var watching sync.WaitGroup
 	watching.Go(func() { p.watch(ctx, grant, len(c.Shards.Shards), cancel) })
 	err = s.Run(ctx)
@@ -223,7 +223,7 @@ func (p *Process) carry(ctx context.Context, grant *Grant) error {
 	switch {
 	case errors.Is(cause, context.Canceled): // by the owner, who may still ask for the statistics
 	case unknown == nil && id.Incarnation == grant.Opening && cause == nil:
-		p.failed, p.cause = id, err // every lane stopped for good, which the metrics go on to show
+		p.failed, p.cause = id, err // every sender stopped for good, which the metrics go on to show
 	default:
 		p.current.Store(nil)
 	}
@@ -242,7 +242,7 @@ var (
 )
 
 // watch ends the carrying when the grant does not hold any more, or when there are more shards: then it
-// begins again with a lane for each.
+// begins again with a sender for each.
 func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel context.CancelCauseFunc) {
 	pause := grantPoll
 	if p.inside() {
@@ -266,16 +266,16 @@ func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel co
 	}
 }
 
-// laneStopped looks at why a lane stopped for good. The exchange hears of it, unless
-// it is the exchange's own start that has fenced the lane.
-func (p *Process) laneStopped(grant *Grant, shard string, err error, cancel context.CancelCauseFunc) {
+// senderStopped looks at why a sender stopped for good. The exchange hears of it, unless
+// it is the exchange's own start that has fenced the sender.
+func (p *Process) senderStopped(grant *Grant, shard string, err error, cancel context.CancelCauseFunc) {
 	log := p.config.Log.With("shard", shard, "error", err)
 	switch {
 	case errors.Is(err, ErrSuperseded):
 		cancel(err)
 		return
 	case errors.Is(err, ErrSessions):
-		log.Warn("the lanes take the next tenure")
+		log.Warn("the shard senders take the next tenure")
 		cancel(errNextTenure)
 		return
 	}
@@ -284,7 +284,7 @@ func (p *Process) laneStopped(grant *Grant, shard string, err error, cancel cont
 		log.Info("fenced by the exchange's start")
 		return
 	}
-	log.Error("the lane stops; the exchange is told and stops, too")
+	log.Error("the shard sender stops; the exchange is told and stops, too")
 	if p.config.OnStop != nil {
 		p.config.OnStop(shard, err)
 		return
@@ -298,7 +298,7 @@ func (p *Process) laneStopped(grant *Grant, shard string, err error, cancel cont
 	}
 }
 
-// Stats returns the statistics of all lanes together, false while there are no lanes.
+// Stats returns the statistics of all senders together, false while there are no senders.
 func (p *Process) Stats() (Stats, bool) {
 	s := p.current.Load()
 	if s == nil {
@@ -307,17 +307,17 @@ func (p *Process) Stats() (Stats, bool) {
 	return s.Stats(), true
 }
 
-// Lanes returns the statistics of each lane, nil while there are no lanes.
-func (p *Process) Lanes() []Stats {
+// Senders returns the statistics of each sender, nil while there are no senders.
+func (p *Process) Senders() []Stats {
 	if s := p.current.Load(); s != nil {
-		return s.Lanes()
+		return s.Senders()
 	}
 	return nil
 }
 
 var readyDesc = desc("ready", "1 while the process carries records under the exchange's grant, 0 while it waits for one.", nil)
 
-// Collector returns the lanes' Prometheus metrics, to be registered once. They count
+// Collector returns the senders' Prometheus metrics, to be registered once. They count
 // from each start of the exchange on.
 func (p *Process) Collector() prometheus.Collector { return processCollector{p} }
 

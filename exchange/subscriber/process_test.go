@@ -275,7 +275,7 @@ func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 	if s := f.Stats(); s.State != StateFenced || s.LagRecords != 2 {
 		t.Errorf("statistics %+v", s)
 	}
-	r.publish("D") // so that both lanes learn it
+	r.publish("D") // so that both senders learn it
 	run.awaitWord("the next is waited for")
 	r.openWriter(0)
 	r.fence(6)
@@ -284,7 +284,7 @@ func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 	r.compare()
 }
 
-// The exchange's own start fences the lanes before they can see it; nobody is told.
+// The exchange's own start fences the senders before they can see it; nobody is told.
 func TestTheOwnStartIsNoFence(t *testing.T) {
 	r := newRig(t)
 	r.fence(1)
@@ -342,7 +342,7 @@ func TestAnotherMapOrClusterEndsTheProcess(t *testing.T) {
 	}
 }
 
-// Sessions of a tenure that are used up end no process: the lane takes the next tenure.
+// Sessions of a tenure that are used up end no process: the sender takes the next tenure.
 func TestTheNextTerm(t *testing.T) {
 	r := newRig(t)
 	for sym := range r.fake.held {
@@ -357,9 +357,9 @@ func TestTheNextTerm(t *testing.T) {
 			t.Errorf("epoch %#x", e)
 		}
 	})
-	l := &lane{begun: true, session: lastSession(5) + 1, last: lastSession(5)}
+	l := &sender{begun: true, session: lastSession(5) + 1, last: lastSession(5)}
 	if err := l.runSession(t.Context()); !errors.Is(err, ErrSessions) {
-		t.Errorf("beyond its tenure a lane ended with %v", err)
+		t.Errorf("beyond its tenure a sender ended with %v", err)
 	}
 	r.compare()
 }
@@ -426,8 +426,8 @@ func TestACursorIsReleasedLate(t *testing.T) {
 	}
 }
 
-// All lanes are fenced at once: the exchange is told.
-func TestLanesReportAtOnce(t *testing.T) {
+// All senders are fenced at once: the exchange is told.
+func TestSendersReportAtOnce(t *testing.T) {
 	r := newRig(t)
 	var log strings.Builder
 	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: testMap(), Storage: r.fake, Log: slog.New(slog.NewTextHandler(&log, nil))})
@@ -435,13 +435,13 @@ func TestLanesReportAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := NewGrant(testMap(), r.writer.Incarnation(), 1, Known{})
-	var lanes sync.WaitGroup
+	var senders sync.WaitGroup
 	for i := range 16 {
-		lanes.Go(func() {
-			p.laneStopped(g, "s1", fmt.Errorf("%w%s", ErrFenced, strings.Repeat(".", 500*i)), func(error) {})
+		senders.Go(func() {
+			p.senderStopped(g, "s1", fmt.Errorf("%w%s", ErrFenced, strings.Repeat(".", 500*i)), func(error) {})
 		})
 	}
-	lanes.Wait()
+	senders.Wait()
 	if told, err := readReport(r.dir); err != nil || !errors.Is(told.cause(), ErrFenced) || strings.Contains(log.String(), "was not told") {
 		t.Errorf("the report is %.80v, %v; the log has %d failures", told, err, strings.Count(log.String(), "was not told"))
 	}
@@ -489,8 +489,8 @@ func TestTheFirstLookEndsWhereEverythingIsKnownToBeHeld(t *testing.T) {
 	}
 }
 
-// A lane without records does not look for them, and misses none.
-func TestALaneRestsUntilThereIsARecord(t *testing.T) {
+// A sender without records does not look for them, and misses none.
+func TestASenderRestsUntilThereIsARecord(t *testing.T) {
 	r := newRig(t)
 	rests := make(chan uint64, 1000)
 	s, err := New(Config{
@@ -517,6 +517,6 @@ func TestALaneRestsUntilThereIsARecord(t *testing.T) {
 		t.Error(err)
 	}
 	if n := len(rests); n > 20 {
-		t.Errorf("the lanes woke up %d times without a record", n)
+		t.Errorf("the senders woke up %d times without a record", n)
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// State is what a lane does.
+// State is what a sender does.
 type State int32
 
-// The states of a lane.
+// The states of a sender.
 const (
 	StateStarting State = iota // has not reached its shard yet
 	StateRunning
@@ -22,7 +22,7 @@ const (
 	StateDiverged
 	StateMissing
 	StateFailed
-	StateExternal // another process has the lane and knows its state
+	StateExternal // another process has the sender and knows its state
 )
 
 var stateNames = [...]string{"starting", "running", "retrying", "stopped", "fenced", "diverged", "missing", "failed", "external"}
@@ -42,8 +42,8 @@ func stateOf(err error) State {
 	return StateFailed
 }
 
-// laneStats are written by the lane and read from anywhere.
-type laneStats struct {
+// senderStats are written by the sender and read from anywhere.
+type senderStats struct {
 	received, persisted, batches, errors atomic.Uint64
 	inFlight                             atomic.Int64
 	oldest                               atomic.Int64 // time of the record after the cursor, Unix nanoseconds
@@ -53,14 +53,14 @@ type laneStats struct {
 	lastAt time.Time
 }
 
-func (s *laneStats) note(err error) {
+func (s *senderStats) note(err error) {
 	s.errors.Add(1)
 	s.mu.Lock()
 	s.last, s.lastAt = err, time.Now()
 	s.mu.Unlock()
 }
 
-// Stats are the statistics of one lane, or of all of them together. Records are
+// Stats are the statistics of one sender, or of all of them together. Records are
 // counted once, however often they are read again and sent again.
 type Stats struct {
 	Shard       string // empty for all together
@@ -80,56 +80,56 @@ type Stats struct {
 	Lost   uint64 // dropped by the exchange before the outbox; only for all together
 }
 
-func (l *lane) snapshot(now time.Time) Stats {
+func (sd *sender) snapshot(now time.Time) Stats {
 	s := Stats{
-		Shard: l.shard, State: State(l.state.Load()),
-		Persisted: l.stats.persisted.Load(), Batches: l.stats.batches.Load(),
-		Errors: l.stats.errors.Load(), InFlight: int(l.stats.inFlight.Load()),
-		Cursor: l.cursor.load(),
+		Shard: sd.shard, State: State(sd.state.Load()),
+		Persisted: sd.stats.persisted.Load(), Batches: sd.stats.batches.Load(),
+		Errors: sd.stats.errors.Load(), InFlight: int(sd.stats.inFlight.Load()),
+		Cursor: sd.cursor.load(),
 	}
-	s.Received = l.stats.received.Load() // after Persisted, so that it is not less
-	if published := l.reader.Published(); published > s.Cursor {
+	s.Received = sd.stats.received.Load() // after Persisted, so that it is not less
+	if published := sd.reader.Published(); published > s.Cursor {
 		s.LagRecords = published - s.Cursor
-		if t := l.stats.oldest.Load(); t > 0 {
+		if t := sd.stats.oldest.Load(); t > 0 {
 			s.LagAge = max(0, now.Sub(time.Unix(0, t)))
 		}
 	}
-	l.stats.mu.Lock()
-	s.LastError, s.LastErrorAt = l.stats.last, l.stats.lastAt
-	l.stats.mu.Unlock()
+	sd.stats.mu.Lock()
+	s.LastError, s.LastErrorAt = sd.stats.last, sd.stats.lastAt
+	sd.stats.mu.Unlock()
 	return s
 }
 
-// Lanes returns the statistics of each lane, in the order of the shard map.
-func (s *Subscriber) Lanes() []Stats {
+// Senders returns the statistics of each sender, in the order of the shard map.
+func (s *Subscriber) Senders() []Stats {
 	now := time.Now()
-	all := make([]Stats, len(s.lanes))
-	for i, l := range s.lanes {
-		all[i] = l.snapshot(now)
+	all := make([]Stats, len(s.senders))
+	for i, sd := range s.senders {
+		all[i] = sd.snapshot(now)
 	}
 	return all
 }
 
-// Stats returns the statistics of all lanes together: sums, the lowest cursor,
-// the greatest lag, the last error, and the state of the lane that is worst off.
+// Stats returns the statistics of all senders together: sums, the lowest cursor,
+// the greatest lag, the last error, and the state of the sender that is worst off.
 func (s *Subscriber) Stats() Stats {
 	var sum Stats
-	for i, l := range s.Lanes() {
-		sum.Received += l.Received
-		sum.Persisted += l.Persisted
-		sum.Batches += l.Batches
-		sum.InFlight += l.InFlight
-		sum.Errors += l.Errors
-		sum.LagRecords = max(sum.LagRecords, l.LagRecords)
-		sum.LagAge = max(sum.LagAge, l.LagAge)
-		if i == 0 || l.Cursor < sum.Cursor {
-			sum.Cursor = l.Cursor
+	for i, sd := range s.Senders() {
+		sum.Received += sd.Received
+		sum.Persisted += sd.Persisted
+		sum.Batches += sd.Batches
+		sum.InFlight += sd.InFlight
+		sum.Errors += sd.Errors
+		sum.LagRecords = max(sum.LagRecords, sd.LagRecords)
+		sum.LagAge = max(sum.LagAge, sd.LagAge)
+		if i == 0 || sd.Cursor < sum.Cursor {
+			sum.Cursor = sd.Cursor
 		}
-		if l.LastErrorAt.After(sum.LastErrorAt) {
-			sum.LastError, sum.LastErrorAt = l.LastError, l.LastErrorAt
+		if sd.LastErrorAt.After(sum.LastErrorAt) {
+			sum.LastError, sum.LastErrorAt = sd.LastError, sd.LastErrorAt
 		}
-		if i == 0 || severity(l.State) > severity(sum.State) {
-			sum.State = l.State
+		if i == 0 || severity(sd.State) > severity(sum.State) {
+			sum.State = sd.State
 		}
 	}
 	if s.config.Lost != nil {
@@ -138,7 +138,7 @@ func (s *Subscriber) Stats() Stats {
 	return sum
 }
 
-// severity ranks a lane that still starts above one that runs.
+// severity ranks a sender that still starts above one that runs.
 func severity(s State) State {
 	switch s {
 	case StateStarting:
@@ -158,12 +158,12 @@ var (
 	receivedDesc  = desc("received_records_total", "Records of the shard read from the outbox.", shardLabel)
 	persistedDesc = desc("persisted_records_total", "Records that are durable on a quorum of the shard.", shardLabel)
 	batchesDesc   = desc("batches_total", "Batches acknowledged by the shard.", shardLabel)
-	errorsDesc    = desc("errors_total", "Errors after which the lane went back to its cursor, and its stop.", shardLabel)
+	errorsDesc    = desc("errors_total", "Errors after which the shard sender went back to its cursor, and its stop.", shardLabel)
 	inFlightDesc  = desc("in_flight_batches", "Batches on their way to the shard.", shardLabel)
-	lagDesc       = desc("lag_records", "Records in the outbox after the lane's cursor.", shardLabel)
-	lagAgeDesc    = desc("lag_age_seconds", "Age of the first record after the lane's cursor.", shardLabel)
+	lagDesc       = desc("lag_records", "Records in the outbox after the shard sender's cursor.", shardLabel)
+	lagAgeDesc    = desc("lag_age_seconds", "Age of the first record after the shard sender's cursor.", shardLabel)
 	lostDesc      = desc("lost_records_total", "Records dropped by the exchange because the outbox was full.", nil)
-	stateDesc     = desc("state", "1 for the state that the lane is in.", []string{"shard", "state"})
+	stateDesc     = desc("state", "1 for the state that the shard sender is in.", []string{"shard", "state"})
 )
 
 func desc(name, help string, labels []string) *prometheus.Desc {
@@ -190,15 +190,15 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	for _, l := range c.s.Lanes() {
-		count(receivedDesc, l.Received, l.Shard)
-		count(persistedDesc, l.Persisted, l.Shard)
-		count(batchesDesc, l.Batches, l.Shard)
-		count(errorsDesc, l.Errors, l.Shard)
-		gauge(inFlightDesc, float64(l.InFlight), l.Shard)
-		gauge(lagDesc, float64(l.LagRecords), l.Shard)
-		gauge(lagAgeDesc, l.LagAge.Seconds(), l.Shard)
-		gauge(stateDesc, 1, l.Shard, l.State.String())
+	for _, sd := range c.s.Senders() {
+		count(receivedDesc, sd.Received, sd.Shard)
+		count(persistedDesc, sd.Persisted, sd.Shard)
+		count(batchesDesc, sd.Batches, sd.Shard)
+		count(errorsDesc, sd.Errors, sd.Shard)
+		gauge(inFlightDesc, float64(sd.InFlight), sd.Shard)
+		gauge(lagDesc, float64(sd.LagRecords), sd.Shard)
+		gauge(lagAgeDesc, sd.LagAge.Seconds(), sd.Shard)
+		gauge(stateDesc, 1, sd.Shard, sd.State.String())
 	}
 	if c.s.config.Lost != nil {
 		count(lostDesc, c.s.config.Lost())

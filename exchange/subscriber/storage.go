@@ -7,7 +7,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// Storage is the part of the storage client that lanes use. Lanes call it
+// Storage is the part of the storage client that senders use. Senders call it
 // concurrently.
 type Storage interface {
 	// Shards says which shard owns which instrument now. Both may become more, and are not changed.
@@ -18,7 +18,7 @@ type Storage interface {
 	// Append starts a stream of batches to a shard's leader, until ctx ends.
 	Append(ctx context.Context, shard string) (Stream, error)
 	// Held returns the last seq of each stream that a shard has. Those are left out that a restore
-	// has opened: until the lane does so again, an exchange before this one could.
+	// has opened: until the sender does so again, an exchange before this one could.
 	Held(ctx context.Context, shard string) (map[record.Symbol]uint64, error)
 }
 

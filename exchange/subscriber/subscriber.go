@@ -12,14 +12,14 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Subscriber holds a lane for each shard. Its methods may be called from
+// Subscriber holds a sender for each shard. Its methods may be called from
 // anywhere, but Run once only.
 type Subscriber struct {
-	config Config
-	lanes  []*lane
+	config  Config
+	senders []*sender
 }
 
-// New opens the lanes' cursors, which keeps the outbox's records from then on.
+// New opens the senders' cursors, which keeps the outbox's records from then on.
 // It does not connect to a shard.
 func New(c Config) (*Subscriber, error) {
 	if err := c.complete(); err != nil {
@@ -27,14 +27,14 @@ func New(c Config) (*Subscriber, error) {
 	}
 	s := &Subscriber{config: c}
 	for i := range c.Shards.Shards {
-		if err := s.addLane(i); err != nil {
+		if err := s.addSender(i); err != nil {
 			return nil, errors.Join(err, s.closeReaders())
 		}
 	}
 	return s, nil
 }
 
-func (s *Subscriber) addLane(i int) error {
+func (s *Subscriber) addSender(i int) error {
 	shard := &s.config.Shards.Shards[i]
 	reader, err := outbox.OpenReader(s.config.OutboxDir, CursorName(shard.Name))
 	if err != nil {
@@ -44,7 +44,7 @@ func (s *Subscriber) addLane(i int) error {
 	if moved == nil {
 		moved = func() {}
 	}
-	l := &lane{
+	sd := &sender{
 		shard: shard.Name, incarnation: s.config.Incarnation, options: o, storage: s.config.Storage,
 		ahead: s.config.Ahead, moved: moved, grown: s.config.Grown, reader: reader, streams: map[record.Symbol]*stream{}, elsewhere: map[record.Symbol]bool{},
 		batcher: batcher{size: o.BatchRecords, linger: o.Linger},
@@ -54,24 +54,24 @@ func (s *Subscriber) addLane(i int) error {
 	}
 	for _, name := range shard.Instruments {
 		sym := record.MustSymbol(name)
-		l.streams[sym] = &stream{sym: sym}
+		sd.streams[sym] = &stream{sym: sym}
 	}
-	l.cursor.raise(reader.Cursor())
-	s.lanes = append(s.lanes, l)
+	sd.cursor.raise(reader.Cursor())
+	s.senders = append(s.senders, sd)
 	return nil
 }
 
-// Run carries records until ctx ends. A lane that stops for good does not stop
+// Run carries records until ctx ends. A sender that stops for good does not stop
 // the others; Run returns their errors, joined, when all have ended. What was
 // not acknowledged by then stays in the outbox for the next Subscriber.
 func (s *Subscriber) Run(ctx context.Context) error {
-	errs := make([]error, len(s.lanes))
+	errs := make([]error, len(s.senders))
 	var wg sync.WaitGroup
-	for i, l := range s.lanes {
+	for i, sd := range s.senders {
 		wg.Go(func() {
-			errs[i] = l.run(ctx)
+			errs[i] = sd.run(ctx)
 			if errs[i] != nil && s.config.OnStop != nil {
-				s.config.OnStop(l.shard, errs[i])
+				s.config.OnStop(sd.shard, errs[i])
 			}
 		})
 	}
@@ -82,19 +82,19 @@ func (s *Subscriber) Run(ctx context.Context) error {
 // closeReaders releases the cursors; they stay where they are.
 func (s *Subscriber) closeReaders() error {
 	var errs []error
-	for _, l := range s.lanes {
-		errs = append(errs, l.reader.Close())
+	for _, sd := range s.senders {
+		errs = append(errs, sd.reader.Close())
 	}
 	return errors.Join(errs...)
 }
 
 // WaitDrained returns when everything that was published before the call is
-// durable on a quorum of its shard. It fails when ctx ends or a lane stops.
+// durable on a quorum of its shard. It fails when ctx ends or a sender stops.
 func (s *Subscriber) WaitDrained(ctx context.Context) error {
-	target := s.lanes[0].reader.Published()
-	for _, l := range s.lanes {
-		if err := l.cursor.wait(ctx, target); err != nil {
-			return fmt.Errorf("subscriber: shard %s: %w", l.shard, err)
+	target := s.senders[0].reader.Published()
+	for _, sd := range s.senders {
+		if err := sd.cursor.wait(ctx, target); err != nil {
+			return fmt.Errorf("subscriber: shard %s: %w", sd.shard, err)
 		}
 	}
 	return nil

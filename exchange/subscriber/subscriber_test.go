@@ -130,7 +130,7 @@ func bounded(t *testing.T) context.Context {
 func (r *rig) drain(s *Subscriber) {
 	r.t.Helper()
 	if err := s.WaitDrained(bounded(r.t)); err != nil {
-		r.t.Fatalf("%v; %+v", err, s.Lanes())
+		r.t.Fatalf("%v; %+v", err, s.Senders())
 	}
 }
 
@@ -175,7 +175,7 @@ func TestEverythingArrivesOnceInOrderUnderMischief(t *testing.T) {
 		if err := stop(); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
-		for _, l := range s.lanes {
+		for _, l := range s.senders {
 			if n := len(l.batcher.free); n > len(l.streams)+r.options.Window {
 				t.Errorf("seed %d: %d buffers kept", seed, n)
 			}
@@ -267,21 +267,21 @@ func TestStorageAwayForLong(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	for _, l := range s.lanes {
+	for _, l := range s.senders {
 		if n := len(l.batcher.free); n > len(l.streams)+r.options.Window {
 			t.Errorf("%d buffers after a long backlog", n)
 		}
 	}
 }
 
-// A lane that has delivered everything must not show the age of what it delivered
+// A sender that has delivered everything must not show the age of what it delivered
 // when the next record, of any shard, is published.
-func TestALaneThatIsDoneHasNoAge(t *testing.T) {
+func TestASenderThatIsDoneHasNoAge(t *testing.T) {
 	r := newRig(t)
 	r.fake.down = true
 	s, stop := r.start(1)
 	r.publish("A", "C")
-	for _, l := range s.lanes {
+	for _, l := range s.senders {
 		for l.snapshot(time.Now()).LagAge == 0 {
 			time.Sleep(time.Millisecond)
 		}
@@ -292,7 +292,7 @@ func TestALaneThatIsDoneHasNoAge(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.publish("B")
-	for _, l := range s.lanes {
+	for _, l := range s.senders {
 		if st := l.snapshot(time.Now().Add(time.Hour)); st.LagRecords == 0 || st.LagAge != 0 {
 			t.Errorf("%+v", st)
 		}
@@ -327,13 +327,13 @@ func TestFencedByALaterIncarnationStopsForGood(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.publish("A", "C")
-	if err := s.lanes[1].cursor.wait(bounded(t), 4); err != nil {
+	if err := s.senders[1].cursor.wait(bounded(t), 4); err != nil {
 		t.Errorf("the other shard goes on: %v", err)
 	}
 	if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrFenced) {
 		t.Errorf("got %v", err)
 	}
-	if got := s.Lanes()[0].State; got != StateFenced {
+	if got := s.Senders()[0].State; got != StateFenced {
 		t.Errorf("state %v", got)
 	}
 	if err := stop(); !errors.Is(err, ErrFenced) {
@@ -364,7 +364,7 @@ func TestDivergedShardStopsForGood(t *testing.T) {
 	if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrDiverged) {
 		t.Fatalf("got %v", err)
 	}
-	if err := stop(); !errors.Is(err, ErrDiverged) || s.Lanes()[0].State != StateDiverged {
+	if err := stop(); !errors.Is(err, ErrDiverged) || s.Senders()[0].State != StateDiverged {
 		t.Errorf("got %v", err)
 	}
 }
@@ -459,8 +459,8 @@ func TestWhatIsLostBehindTheCursorIsDeliveredAgain(t *testing.T) {
 	r.publish(append([]string{"B"}, slices.Repeat([]string{"A"}, r.options.BatchRecords)...)...) // a full batch of A goes first
 	s, _ := r.start(1)
 	gate <- struct{}{}
-	r.until("no batch is acknowledged", func() bool { return s.Lanes()[0].Batches == 1 })
-	if held, cursor := len(r.fake.records(record.MustSymbol("A"))), s.Lanes()[0].Cursor; held != r.options.BatchRecords || cursor != 0 {
+	r.until("no batch is acknowledged", func() bool { return s.Senders()[0].Batches == 1 })
+	if held, cursor := len(r.fake.records(record.MustSymbol("A"))), s.Senders()[0].Cursor; held != r.options.BatchRecords || cursor != 0 {
 		t.Fatalf("the shard has %d records of A, and the cursor is at %d", held, cursor)
 	}
 	r.forget("A", 1)
@@ -482,7 +482,7 @@ func TestOtherRecordsInPlaceOfLostOnesAreDiverged(t *testing.T) {
 	}
 }
 
-// The outbox has not all of them any more: the lane stops, and names those that are lost.
+// The outbox has not all of them any more: the sender stops, and names those that are lost.
 func TestWhatNobodyHasIsNamed(t *testing.T) {
 	r := newRig(t)
 	r.publish("A", "A", "A")
@@ -513,7 +513,7 @@ func TestNewInstrumentWaitsForItsShard(t *testing.T) {
 	r := newRig(t)
 	r.publish("A", "X", "C", "X")
 	s, _ := r.start(1)
-	for _, l := range s.lanes {
+	for _, l := range s.senders {
 		if err := l.cursor.wait(bounded(t), 1); err != nil {
 			t.Fatal(err)
 		}
@@ -577,7 +577,7 @@ func TestDamagedRecordIsNotShipped(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			err = s.Run(bounded(t)) // ends by itself: every lane reads every record
+			err = s.Run(bounded(t)) // ends by itself: every sender reads every record
 			for _, says := range []string{file, "offset " + c.says, fmt.Sprintf("global %d", damaged)} {
 				if !errors.Is(err, ErrOutbox) || !errors.Is(err, outbox.ErrDamaged) || !strings.Contains(err.Error(), says) {
 					t.Errorf("%q is not in: %v", says, err)
@@ -655,7 +655,7 @@ func TestDurableMeansAllBefore(t *testing.T) {
 	r.publish("A", "C", "A")
 	s, _ := r.start(1)
 	f := r.follow(nil)
-	if err := s.lanes[0].cursor.wait(bounded(t), 3); err != nil {
+	if err := s.senders[0].cursor.wait(bounded(t), 3); err != nil {
 		t.Fatal(err)
 	}
 	called := make(chan error, 1)
@@ -780,7 +780,7 @@ func TestManyStreamsTakeLongToOpen(t *testing.T) {
 	}
 }
 
-// A stream that a restore has opened counts as lost, though it has all records: the lane opens it again,
+// A stream that a restore has opened counts as lost, though it has all records: the sender opens it again,
 // and no exchange before can.
 func TestRestoredStreamsAreOpenedAgain(t *testing.T) {
 	held, err := heldIn([]*storagepb.InstrumentStats{

@@ -128,11 +128,11 @@ type lastWords struct {
 var _ io.Writer = (*lastWords)(nil)
 
 func (l *lastWords) Write(b []byte) (int, error) {
-	const most = 4 << 10
+	const bytesMax = 4 << 10
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.text = append(l.text, b...)
-	l.text = l.text[max(0, len(l.text)-most):]
+	l.text = l.text[max(0, len(l.text)-bytesMax):]
 	return len(b), nil
 }
 

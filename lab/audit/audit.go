@@ -50,8 +50,8 @@ type Result struct {
 	// stream and that no HistoryCut declares void. It begins after the last record that has
 	// left.
 	Lost uint64
-	// GivenUp counts the missing global sequence numbers that a HistoryCut declares void.
-	GivenUp uint64
+	// Voided counts the missing global sequence numbers that a HistoryCut declares void.
+	Voided uint64
 	// Duplicated counts records with the global sequence number of another record.
 	Duplicated uint64
 	// Beyond counts records with an invalid global sequence number: 0, or above the last
@@ -97,22 +97,22 @@ func Run(ctx context.Context, source Source, streams []Stream, published uint64,
 			return a.result, fmt.Errorf("audit of %s: %w", s.Instrument, err)
 		}
 	}
-	a.giveUp()
+	a.countVoided()
 	if a.left < published {
-		a.result.Lost = published - a.left - a.seenIn(a.left+1, published) - a.result.GivenUp
+		a.result.Lost = published - a.left - a.seenIn(a.left+1, published) - a.result.Voided
 	}
 	return a.result, nil
 }
 
-// giveUp counts the void numbers without a record. Cuts may overlap, because a cut that
+// countVoided counts the void numbers without a record. Cuts may overlap, because a cut that
 // was not stored as a whole is repeated.
-func (a *auditor) giveUp() {
+func (a *auditor) countVoided() {
 	cuts := slices.SortedFunc(maps.Keys(a.cuts), func(c, d cut) int { return cmp.Compare(c.first, d.first) })
 	next := a.left + 1
 	for _, c := range cuts {
 		first, last := max(c.first, next), min(c.last, a.last)
 		if first <= last {
-			a.result.GivenUp += last - first + 1 - a.seenIn(first, last)
+			a.result.Voided += last - first + 1 - a.seenIn(first, last)
 			next = last + 1
 		}
 	}

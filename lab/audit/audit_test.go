@@ -162,7 +162,7 @@ func TestEveryKindOfDamageIsFound(t *testing.T) {
 }
 
 // Missing numbers in a HistoryCut are not lost. Missing numbers next to it are.
-func TestGivenUpIsNotLost(t *testing.T) {
+func TestVoidedIsNotLost(t *testing.T) {
 	r, streams := healthy()
 	const end = 2 * perStream
 	for _, m := range r {
@@ -172,14 +172,14 @@ func TestGivenUpIsNotLost(t *testing.T) {
 		rec.HistoryCut().From, rec.HistoryCut().To = end-10, end+4
 		m[symA] = append(m[symA], rec)
 	}
-	if got := run(t, r, streams, end+7); got.GivenUp != 4 || got.Lost != 2 || !got.Identical() {
+	if got := run(t, r, streams, end+7); got.Voided != 4 || got.Lost != 2 || !got.Identical() {
 		t.Errorf("%+v", got)
 	}
 }
 
 // Each void number counts once, even if cuts overlap, touch, or extend beyond the last
 // published number.
-func TestGivenUpIsCountedOnce(t *testing.T) {
+func TestVoidedIsCountedOnce(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		last := 1 + rng.Uint64N(300)
@@ -200,8 +200,8 @@ func TestGivenUpIsCountedOnce(t *testing.T) {
 				}
 			}
 		}
-		if a.giveUp(); a.result.GivenUp != want {
-			t.Fatalf("seed %d: %d of %v, want %d", seed, a.result.GivenUp, a.cuts, want)
+		if a.countVoided(); a.result.Voided != want {
+			t.Fatalf("seed %d: %d of %v, want %d", seed, a.result.Voided, a.cuts, want)
 		}
 	}
 }

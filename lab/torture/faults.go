@@ -70,8 +70,8 @@ func (in *incident) event(format string, args ...any) {
 	in.t.event("#%d %s %s: %s", in.number, in.s.name, in.kind, fmt.Sprintf(format, args...))
 }
 
-func (in *incident) between(least, most time.Duration) time.Duration {
-	return least + time.Duration(in.random.Int64N(int64(most-least)+1))
+func (in *incident) between(shortest, longest time.Duration) time.Duration {
+	return shortest + time.Duration(in.random.Int64N(int64(longest-shortest)+1))
 }
 
 // plan determines the n-th fault of a run.

@@ -28,17 +28,17 @@ type stall struct {
 
 // check returns an error with the reason if a shard has lagged for too long without
 // progress.
-func (s *stall) check(lanes []subscriber.Stats, now time.Time) error {
+func (s *stall) check(senders []subscriber.Stats, now time.Time) error {
 	if s.since == nil {
-		s.cursors, s.since = make([]uint64, len(lanes)), make([]time.Time, len(lanes))
+		s.cursors, s.since = make([]uint64, len(senders)), make([]time.Time, len(senders))
 	}
-	for i, l := range lanes {
-		if s.since[i].IsZero() || l.Cursor != s.cursors[i] || l.LagRecords == 0 {
-			s.cursors[i], s.since[i] = l.Cursor, now
+	for i, sd := range senders {
+		if s.since[i].IsZero() || sd.Cursor != s.cursors[i] || sd.LagRecords == 0 {
+			s.cursors[i], s.since[i] = sd.Cursor, now
 			continue
 		}
 		if waited := now.Sub(s.since[i]); waited > s.max {
-			return fmt.Errorf("shard %s has taken no records for %.0f s: %w", l.Shard, waited.Seconds(), reasonOf(l))
+			return fmt.Errorf("shard %s has taken no records for %.0f s: %w", sd.Shard, waited.Seconds(), reasonOf(sd))
 		}
 	}
 	return nil
@@ -52,11 +52,11 @@ func reasonOf(l subscriber.Stats) error {
 }
 
 // trouble returns for a progress line why shards accept no records at the moment, or "".
-func trouble(lanes []subscriber.Stats) string {
+func trouble(senders []subscriber.Stats) string {
 	var b strings.Builder
-	for _, l := range lanes {
-		if l.State != subscriber.StateRunning && l.LastError != nil {
-			fmt.Fprintf(&b, "  %s: %v", l.Shard, l.LastError)
+	for _, sd := range senders {
+		if sd.State != subscriber.StateRunning && sd.LastError != nil {
+			fmt.Fprintf(&b, "  %s: %v", sd.Shard, sd.LastError)
 		}
 	}
 	return b.String()
@@ -75,7 +75,7 @@ func (t *trial) watchStall(ctx context.Context) error {
 			return fmt.Errorf("the exchange stopped: %w", t.ex.Err())
 		case <-tick.C:
 		}
-		if err := s.check(t.ex.Stats().Lanes, time.Now()); err != nil {
+		if err := s.check(t.ex.Stats().Senders, time.Now()); err != nil {
 			return err
 		}
 	}

@@ -62,7 +62,7 @@ func TestOneShardWhileTheExchangeRuns(t *testing.T) {
 	drained := func() {
 		t.Helper()
 		if err := x.WaitDrained(ctx); err != nil {
-			t.Fatalf("%v; %+v", err, x.Stats().Lanes)
+			t.Fatalf("%v; %+v", err, x.Stats().Senders)
 		}
 	}
 	lake, err := warehouse.Open(ctx, t.TempDir(), warehouse.Options{})

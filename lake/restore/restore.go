@@ -76,7 +76,7 @@ type run struct {
 	Config
 	contents *readback.Contents
 	streams  map[record.Symbol]*stream
-	lanes    map[string]*lane // by shard
+	senders  map[string]*sender // by shard
 	done     uint64
 }
 
@@ -101,7 +101,7 @@ func Run(ctx context.Context, c Config) ([]Stream, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := &run{Config: c, contents: contents, streams: make(map[record.Symbol]*stream), lanes: make(map[string]*lane)}
+		r := &run{Config: c, contents: contents, streams: make(map[record.Symbol]*stream), senders: make(map[string]*sender)}
 		restored, err := r.all(ctx)
 		var damaged *readback.DamagedError
 		if !errors.As(err, &damaged) || !damaged.Missing {
@@ -223,7 +223,7 @@ func (r *run) store(ctx context.Context, only record.Symbol) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	for _, shard := range r.shards() {
-		r.lanes[shard.Name] = newLane(ctx, r.Client, shard.Name, cancel)
+		r.senders[shard.Name] = newSender(ctx, r.Client, shard.Name, cancel)
 	}
 	all := only == record.Symbol{}
 	err := r.contents.Read(ctx, 0, r.Cut.Global, only, func(rs []record.Record) error {
@@ -232,8 +232,8 @@ func (r *run) store(ctx context.Context, only record.Symbol) error {
 		}
 		return r.take(ctx, rs)
 	})
-	for _, l := range r.lanes {
-		err = errors.Join(err, l.end())
+	for _, sd := range r.senders {
+		err = errors.Join(err, sd.end())
 	}
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
@@ -260,7 +260,7 @@ func (r *run) take(ctx context.Context, rs []record.Record) error {
 		}
 	}
 	if fresh < len(rs) && !s.stays {
-		if err := r.lanes[s.shard].send(ctx, s.epoch, rs[fresh:]); err != nil {
+		if err := r.senders[s.shard].send(ctx, s.epoch, rs[fresh:]); err != nil {
 			return err
 		}
 	}

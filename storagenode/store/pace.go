@@ -16,9 +16,9 @@ const (
 	paceStepBytes = 1 << 20
 	// paceRest is how long a writer that is ahead of the pace sleeps between checks.
 	paceRest = time.Millisecond
-	// paceLeastRate is the minimum pace in bytes per second, however little is
+	// paceRateMin is the minimum pace in bytes per second, however little is
 	// appended.
-	paceLeastRate = 64 << 20
+	paceRateMin = 64 << 20
 	// A flush must be faster than the appends, or memory would run out. A compaction
 	// must be faster still, because a record is compacted up to twice, see
 	// compactionRange.
@@ -74,7 +74,7 @@ func (p *pace) wrote(n int) {
 // ahead reports whether the writer is ahead of the pace. after is the time since it
 // began, appended the current value of metrics.records.
 func (p *pace) ahead(after time.Duration, appended uint64) bool {
-	due := max(p.factor*float64(appended-p.appended)*record.Size, after.Seconds()*paceLeastRate)
+	due := max(p.factor*float64(appended-p.appended)*record.Size, after.Seconds()*paceRateMin)
 	return float64(p.written) > due
 }
 

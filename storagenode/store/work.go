@@ -178,10 +178,10 @@ func (w *work) nextFlush(s *Shard) (*instrument, bool) {
 
 func (s *Shard) largestMemtable() *instrument {
 	var best *instrument
-	var most int64
+	var largest int64
 	for _, in := range s.owned.Load().sorted {
-		if n := in.view.Load().memBytes; n > most {
-			best, most = in, n
+		if n := in.view.Load().memBytes; n > largest {
+			best, largest = in, n
 		}
 	}
 	return best

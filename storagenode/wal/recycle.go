@@ -346,8 +346,8 @@ func zeroPause(rate, filled, grown int64, after time.Duration) time.Duration {
 	if soonest := secondsFor(filled, rate) - after; soonest > 0 {
 		return soonest
 	}
-	least := max(rate/zeroRateParts, 1)
-	return min(max(secondsFor(filled-zeroLead*grown, least)-after, 0), zeroLookInterval)
+	rateMin := max(rate/zeroRateParts, 1)
+	return min(max(secondsFor(filled-zeroLead*grown, rateMin)-after, 0), zeroLookInterval)
 }
 
 func secondsFor(bytes, rate int64) time.Duration {

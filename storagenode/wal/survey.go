@@ -123,10 +123,10 @@ func (v *survey) open(id uint64) (*surveyed, error) {
 	return s, nil
 }
 
-// load reads the first most bytes of the file, or the whole file if it is shorter,
+// load reads the first bytesMax bytes of the file, or the whole file if it is shorter,
 // while look processes them. The results of look count only if load returns nil. The
 // bytes are valid until the next call.
-func (v *survey) load(path string, most int64, look func(*load)) error {
+func (v *survey) load(path string, bytesMax int64, look func(*load)) error {
 	f, err := v.fs.Open(path, vfs.SequentialReadsOption)
 	if err != nil {
 		return fmt.Errorf("wal: open %s: %w", path, err)
@@ -136,7 +136,7 @@ func (v *survey) load(path string, most int64, look func(*load)) error {
 	if err != nil {
 		return fmt.Errorf("wal: stat %s: %w", path, err)
 	}
-	n := min(info.Size(), most)
+	n := min(info.Size(), bytesMax)
 	if int64(cap(v.buf)) < n {
 		v.buf = make([]byte, n)
 	}

@@ -26,40 +26,40 @@ type batch struct {
 	last  uint64 // seq
 }
 
-// lane brings batches to one shard, in their order. send and end are for one goroutine.
-type lane struct {
+// sender brings batches to one shard, in their order. send and end are for one goroutine.
+type sender struct {
 	client *client.Client
 	shard  string
 	in     chan batch
 	ended  chan struct{}
 	err    error // set before ended is closed
 
-	// For the lane's own goroutine.
+	// For the sender's own goroutine.
 	sent   []batch // without an answer, the oldest first
 	closed bool    // nothing comes any more
 	moved  time.Time
 }
 
-// newLane starts a lane. It calls failed if it can not go on.
-func newLane(ctx context.Context, c *client.Client, shard string, failed context.CancelCauseFunc) *lane {
-	l := &lane{client: c, shard: shard, in: make(chan batch), ended: make(chan struct{}), moved: time.Now()}
+// newSender starts a sender. It calls failed if it can not go on.
+func newSender(ctx context.Context, c *client.Client, shard string, failed context.CancelCauseFunc) *sender {
+	sd := &sender{client: c, shard: shard, in: make(chan batch), ended: make(chan struct{}), moved: time.Now()}
 	go func() {
-		defer close(l.ended)
-		if l.err = l.run(ctx); l.err != nil {
-			failed(l.err)
+		defer close(sd.ended)
+		if sd.err = sd.run(ctx); sd.err != nil {
+			failed(sd.err)
 		}
 	}()
-	return l
+	return sd
 }
 
 // send takes a run of a stream's records, which may change after the call.
-func (l *lane) send(ctx context.Context, epoch uint64, rs []record.Record) error {
+func (sd *sender) send(ctx context.Context, epoch uint64, rs []record.Record) error {
 	bytes, err := record.AppendBatch(nil, epoch, rs)
 	if err != nil {
 		return err
 	}
 	select {
-	case l.in <- batch{bytes, rs[len(rs)-1].Seq}:
+	case sd.in <- batch{bytes, rs[len(rs)-1].Seq}:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -67,22 +67,22 @@ func (l *lane) send(ctx context.Context, epoch uint64, rs []record.Record) error
 }
 
 // end waits until the shard has all batches.
-func (l *lane) end() error {
-	close(l.in)
-	<-l.ended
-	return l.err
+func (sd *sender) end() error {
+	close(sd.in)
+	<-sd.ended
+	return sd.err
 }
 
-func (l *lane) run(ctx context.Context) error {
+func (sd *sender) run(ctx context.Context) error {
 	for {
-		err := l.session(ctx)
+		err := sd.session(ctx)
 		switch {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case lasting(err) || time.Since(l.moved) > stallTimeout:
-			return fmt.Errorf("shard %s takes no records: %w", l.shard, err)
+		case lasting(err) || time.Since(sd.moved) > stallTimeout:
+			return fmt.Errorf("shard %s takes no records: %w", sd.shard, err)
 		}
 		select {
 		case <-time.After(retryPause):
@@ -106,12 +106,12 @@ type answer struct {
 
 // session connects to the shard's leader, and sends the batches without an answer and then
 // new ones. It returns nil when all have their answers and no more will come.
-func (l *lane) session(ctx context.Context) error {
+func (sd *sender) session(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stalled := time.AfterFunc(stallTimeout, cancel)
 	defer stalled.Stop()
-	to, err := l.client.Append(ctx, l.shard)
+	to, err := sd.client.Append(ctx, sd.shard)
 	if err != nil {
 		return err
 	}
@@ -123,33 +123,33 @@ func (l *lane) session(ctx context.Context) error {
 			answers <- a
 		}
 	}()
-	for i := range l.sent {
-		_ = to.Send(l.sent[i].bytes) // if this fails, Recv says why
+	for i := range sd.sent {
+		_ = to.Send(sd.sent[i].bytes) // if this fails, Recv says why
 	}
 	for {
-		in := l.in
+		in := sd.in
 		switch {
-		case len(l.sent) == 0 && l.closed:
+		case len(sd.sent) == 0 && sd.closed:
 			return nil
-		case len(l.sent) == 0:
+		case len(sd.sent) == 0:
 			stalled.Stop()
-		case len(l.sent) == windowBatches || l.closed:
+		case len(sd.sent) == windowBatches || sd.closed:
 			in = nil
 		}
 		select {
 		case b, more := <-in:
 			if !more {
-				l.closed = true
+				sd.closed = true
 				continue
 			}
-			if len(l.sent) == 0 {
-				l.moved = time.Now()
+			if len(sd.sent) == 0 {
+				sd.moved = time.Now()
 				stalled.Reset(stallTimeout)
 			}
-			l.sent = append(l.sent, b)
+			sd.sent = append(sd.sent, b)
 			_ = to.Send(b.bytes)
 		case a := <-answers:
-			if err := l.answered(a); err != nil {
+			if err := sd.answered(a); err != nil {
 				return err
 			}
 			stalled.Reset(stallTimeout)
@@ -160,16 +160,16 @@ func (l *lane) session(ctx context.Context) error {
 }
 
 // answered takes the answer to the oldest batch.
-func (l *lane) answered(a answer) error {
+func (sd *sender) answered(a answer) error {
 	switch {
 	case a.err != nil:
 		return a.err
-	case len(l.sent) == 0:
+	case len(sd.sent) == 0:
 		return errors.New("an answer came without a batch")
-	case a.Refusal != nil && (a.Refusal.Code != storagepb.Code_CODE_DUPLICATE || a.LastSeq < l.sent[0].last):
+	case a.Refusal != nil && (a.Refusal.Code != storagepb.Code_CODE_DUPLICATE || a.LastSeq < sd.sent[0].last):
 		return a.Refusal
 	}
-	l.sent, l.moved = l.sent[1:], time.Now()
+	sd.sent, sd.moved = sd.sent[1:], time.Now()
 	return nil
 }
 

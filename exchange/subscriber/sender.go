@@ -25,7 +25,7 @@ import (
 type stream struct {
 	sym record.Symbol
 
-	// For the lane's goroutine only.
+	// For the sender's goroutine only.
 	opened   bool
 	durable  uint64         // last seq on a quorum, as far as is known
 	next     uint64         // the seq to be gathered next
@@ -35,9 +35,9 @@ type stream struct {
 	counted  uint64 // up to here seqs are in stats.persisted
 }
 
-// lane carries one shard's records. All but the watermarks, the statistics and
+// sender carries one shard's records. All but the watermarks, the statistics and
 // the published counter belongs to its goroutine.
-type lane struct {
+type sender struct {
 	shard       string
 	incarnation uint64
 	ahead       uint64
@@ -49,8 +49,8 @@ type lane struct {
 	unowned     bool                   // the next record's instrument has no shard yet
 
 	session uint32
-	last    uint32 // the highest session that this lane may use
-	begun   bool   // the streams are open in this lane's tenure, whose end last is
+	last    uint32 // the highest session that this sender may use
+	begun   bool   // the streams are open in this sender's tenure, whose end last is
 	batcher batcher
 	link    *link  // nil until the first batch of a session
 	seen    uint64 // highest global ever read
@@ -65,48 +65,48 @@ type lane struct {
 	cursor watermark
 	moved  func()                              // called after each rise of cursor, and after its failure
 	grown  func(global uint64) <-chan struct{} // see Config
-	stats  laneStats
+	stats  senderStats
 	state  atomic.Int32
 }
 
-// readMax is how many records a lane looks at between two looks at its answers.
+// readMax is how many records a sender looks at between two looks at its answers.
 const readMax = 4096
 
 // run carries records until ctx ends, which is not an error, or for good.
-func (l *lane) run(ctx context.Context) error {
-	defer l.looking.Wait()
+func (sd *sender) run(ctx context.Context) error {
+	defer sd.looking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	pause := l.options.RetryMin
+	pause := sd.options.RetryMin
 	for {
-		l.beginSession()
-		before := l.stats.batches.Load()
-		err := l.runSession(ctx)
-		l.endSession()
+		sd.beginSession()
+		before := sd.stats.batches.Load()
+		err := sd.runSession(ctx)
+		sd.endSession()
 		switch {
 		case ctx.Err() != nil:
-			return l.stop(StateStopped, ErrStopped)
+			return sd.stop(StateStopped, ErrStopped)
 		case fatal(err):
-			l.stats.note(err)
-			return l.stop(stateOf(err), fmt.Errorf("subscriber: shard %s: %w", l.shard, err))
+			sd.stats.note(err)
+			return sd.stop(stateOf(err), fmt.Errorf("subscriber: shard %s: %w", sd.shard, err))
 		}
-		l.stats.note(err)
-		if l.stats.batches.Load() > before {
-			pause = l.options.RetryMin
+		sd.stats.note(err)
+		if sd.stats.batches.Load() > before {
+			pause = sd.options.RetryMin
 		}
-		l.state.Store(int32(StateRetrying))
-		l.noteOldest()
+		sd.state.Store(int32(StateRetrying))
+		sd.noteOldest()
 		if !sleep.For(ctx, pause/2+rand.N(pause/2+1)) {
-			return l.stop(StateStopped, ErrStopped)
+			return sd.stop(StateStopped, ErrStopped)
 		}
-		pause = min(2*pause, l.options.RetryMax)
+		pause = min(2*pause, sd.options.RetryMax)
 	}
 }
 
-func (l *lane) stop(s State, err error) error {
-	l.state.Store(int32(s))
-	l.cursor.fail(err)
-	l.moved()
+func (sd *sender) stop(s State, err error) error {
+	sd.state.Store(int32(s))
+	sd.cursor.fail(err)
+	sd.moved()
 	if s == StateStopped {
 		return nil
 	}
@@ -123,37 +123,37 @@ func fatal(err error) bool {
 }
 
 // beginSession goes back to the cursor.
-func (l *lane) beginSession() {
-	l.session++
-	l.batcher.clear()
-	for _, s := range l.streams {
+func (sd *sender) beginSession() {
+	sd.session++
+	sd.batcher.clear()
+	for _, s := range sd.streams {
 		s.opened = false
 	}
-	l.link = nil
+	sd.link = nil
 	// The cursor lies between itself and what is published: this can not fail.
-	_ = l.reader.Seek(l.reader.Cursor())
-	l.noteOldest()
+	_ = sd.reader.Seek(sd.reader.Cursor())
+	sd.noteOldest()
 }
 
 // sorted returns the shard's streams, always in the same order.
-func (l *lane) sorted() []*stream {
-	return slices.SortedFunc(maps.Values(l.streams), func(a, b *stream) int { return bytes.Compare(a.sym[:], b.sym[:]) })
+func (sd *sender) sorted() []*stream {
+	return slices.SortedFunc(maps.Values(sd.streams), func(a, b *stream) int { return bytes.Compare(a.sym[:], b.sym[:]) })
 }
 
-func (l *lane) endSession() {
-	if l.link != nil {
-		l.link.close()
+func (sd *sender) endSession() {
+	if sd.link != nil {
+		sd.link.close()
 	}
 }
 
 // runSession carries records until the first error.
-func (l *lane) runSession(ctx context.Context) error {
-	if l.begun && l.session > l.last {
+func (sd *sender) runSession(ctx context.Context) error {
+	if sd.begun && sd.session > sd.last {
 		return ErrSessions
 	}
-	if !l.begun {
-		if err := l.begin(ctx); err != nil {
-			l.passForeign()
+	if !sd.begun {
+		if err := sd.begin(ctx); err != nil {
+			sd.passForeign()
 			return err
 		}
 	}
@@ -162,30 +162,30 @@ func (l *lane) runSession(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := l.look(ctx); err != nil {
+		if err := sd.look(ctx); err != nil {
 			return err
 		}
-		answered, err := l.takeAnswers()
+		answered, err := sd.takeAnswers()
 		if err != nil {
 			return err
 		}
-		read, blocked, err := l.read(ctx)
+		read, blocked, err := sd.read(ctx)
 		if err != nil {
 			return err
 		}
-		sent, err := l.flush(ctx, time.Now())
+		sent, err := sd.flush(ctx, time.Now())
 		if err != nil {
 			return err
 		}
 		if answered+read+sent > 0 {
-			l.moveCursor()
+			sd.moveCursor()
 			pause, active = pollMin, time.Now()
 			continue
 		}
-		if l.rests(active) {
-			err = l.rest(ctx)
+		if sd.rests(active) {
+			err = sd.rest(ctx)
 		} else {
-			err = l.wait(ctx, pause, blocked)
+			err = sd.wait(ctx, pause, blocked)
 		}
 		if err != nil {
 			return err
@@ -197,9 +197,9 @@ func (l *lane) runSession(ctx context.Context) error {
 // read gathers records until the outbox is empty, a full group can not be sent,
 // or it is time to look at the answers again. It returns how many it has taken
 // in, and whether a full group stopped it.
-func (l *lane) read(ctx context.Context) (n int, blocked bool, err error) {
-	rs := l.reader.PeekWhole(readMax)
-	if err := l.reader.Err(); err != nil && l.settled() {
+func (sd *sender) read(ctx context.Context) (n int, blocked bool, err error) {
+	rs := sd.reader.PeekWhole(readMax)
+	if err := sd.reader.Err(); err != nil && sd.settled() {
 		return 0, false, fmt.Errorf("%w: %w", ErrOutbox, err)
 	}
 	if len(rs) == 0 {
@@ -207,61 +207,61 @@ func (l *lane) read(ctx context.Context) (n int, blocked bool, err error) {
 	}
 	now := time.Now()
 	for i := range rs {
-		taken, err := l.take(ctx, &rs[i], now)
+		taken, err := sd.take(ctx, &rs[i], now)
 		if err != nil || !taken {
-			l.reader.Advance(i)
-			return i, !taken && !l.unowned, err
+			sd.reader.Advance(i)
+			return i, !taken && !sd.unowned, err
 		}
 	}
-	l.reader.Advance(len(rs))
+	sd.reader.Advance(len(rs))
 	return len(rs), false, nil
 }
 
 // settled reports whether everything read is durable, and moves the cursor if
-// so: what stands before damage is delivered before the lane ends.
-func (l *lane) settled() bool {
-	if _, gathered := l.batcher.oldest(); gathered || l.inFlight() > 0 {
+// so: what stands before damage is delivered before the sender ends.
+func (sd *sender) settled() bool {
+	if _, gathered := sd.batcher.oldest(); gathered || sd.inFlight() > 0 {
 		return false
 	}
-	l.moveCursor()
+	sd.moveCursor()
 	return true
 }
 
-// take gathers r if it belongs to this lane. It returns false when the group
+// take gathers r if it belongs to this sender. It returns false when the group
 // that r belongs to is full, or when no shard owns the instrument yet.
-func (l *lane) take(ctx context.Context, r *record.Record, now time.Time) (bool, error) {
-	s := l.streams[r.Instrument]
+func (sd *sender) take(ctx context.Context, r *record.Record, now time.Time) (bool, error) {
+	s := sd.streams[r.Instrument]
 	if s == nil {
-		if s = l.meet(r); s == nil {
-			return !l.unowned, nil
+		if s = sd.meet(r); s == nil {
+			return !sd.unowned, nil
 		}
 	}
 	if !s.opened {
-		if err := l.open(ctx, s); err != nil {
+		if err := sd.open(ctx, s); err != nil {
 			return true, err
 		}
 	}
-	if l.batcher.full(s) {
+	if sd.batcher.full(s) {
 		return false, nil
 	}
-	l.count(s, r)
+	sd.count(s, r)
 	if r.Seq < s.next {
-		return true, l.passStored(s, r)
+		return true, sd.passStored(s, r)
 	}
 	if r.Seq > s.next {
-		return true, missing(l.shard, []gap{{s.sym, s.next, r.Seq - 1}})
+		return true, missing(sd.shard, []gap{{s.sym, s.next, r.Seq - 1}})
 	}
 	s.next++
-	l.batcher.add(s, r, now)
-	if l.batcher.full(s) && l.inFlight() < l.options.Window {
-		return true, l.send(ctx, s)
+	sd.batcher.add(s, r, now)
+	if sd.batcher.full(s) && sd.inFlight() < sd.options.Window {
+		return true, sd.send(ctx, s)
 	}
 	return true, nil
 }
 
 // passStored passes over a record that the shard has, unless what it has under
 // that number must be another one.
-func (l *lane) passStored(s *stream, r *record.Record) error {
+func (sd *sender) passStored(s *stream, r *record.Record) error {
 	last := s.stored
 	switch {
 	case last == nil || r.Seq > last.Seq || r.Seq < last.Seq && r.Global < last.Global:
@@ -269,141 +269,141 @@ func (l *lane) passStored(s *stream, r *record.Record) error {
 	case r.Seq == last.Seq && bytes.Equal(r.Bytes(), last.Bytes()):
 		return nil
 	}
-	return Differ(l.shard, last, r)
+	return Differ(sd.shard, last, r)
 }
 
 // count takes a record that is read for the first time into the statistics.
-func (l *lane) count(s *stream, r *record.Record) {
-	if r.Global <= l.seen {
+func (sd *sender) count(s *stream, r *record.Record) {
+	if r.Global <= sd.seen {
 		return
 	}
-	l.seen = r.Global
-	l.stats.received.Add(1)
+	sd.seen = r.Global
+	sd.stats.received.Add(1)
 	if s.received == 0 {
 		s.counted = r.Seq - 1
 	}
 	s.received = r.Seq
-	l.countDurable(s)
+	sd.countDurable(s)
 }
 
-func (l *lane) countDurable(s *stream) {
+func (sd *sender) countDurable(s *stream) {
 	if d := min(s.durable, s.received); d > s.counted {
-		l.stats.persisted.Add(d - s.counted)
+		sd.stats.persisted.Add(d - s.counted)
 		s.counted = d
 	}
 }
 
-// meet returns the stream of a record whose instrument this lane has not carried yet, nil if that
-// is another shard's, or nobody's: then the lane waits until somebody owns it. Instruments are
+// meet returns the stream of a record whose instrument this sender has not carried yet, nil if that
+// is another shard's, or nobody's: then the sender waits until somebody owns it. Instruments are
 // listed while trading goes on, and the exchange may know of their shard before this process.
-func (l *lane) meet(r *record.Record) *stream {
-	if l.elsewhere[r.Instrument] || outbox.Void(r) {
+func (sd *sender) meet(r *record.Record) *stream {
+	if sd.elsewhere[r.Instrument] || outbox.Void(r) {
 		return nil
 	}
 	owner := ""
-	if shard := l.storage.Shards().ShardOf(r.Instrument.String()); shard != nil {
+	if shard := sd.storage.Shards().ShardOf(r.Instrument.String()); shard != nil {
 		owner = shard.Name
 	}
-	switch waited := l.unowned; {
+	switch waited := sd.unowned; {
 	case owner == "" && !waited:
-		l.stats.note(fmt.Errorf("%w: %s seq %d waits in the outbox; add the instrument to a shard", ErrUnowned, r.Instrument, r.Seq))
-		l.state.Store(int32(StateRetrying))
+		sd.stats.note(fmt.Errorf("%w: %s seq %d waits in the outbox; add the instrument to a shard", ErrUnowned, r.Instrument, r.Seq))
+		sd.state.Store(int32(StateRetrying))
 	case owner != "" && waited:
-		l.state.Store(int32(StateRunning))
+		sd.state.Store(int32(StateRunning))
 	}
-	if l.unowned = owner == ""; l.unowned {
+	if sd.unowned = owner == ""; sd.unowned {
 		return nil
 	}
-	if owner != l.shard {
-		l.elsewhere[r.Instrument] = true
+	if owner != sd.shard {
+		sd.elsewhere[r.Instrument] = true
 		return nil
 	}
 	s := &stream{sym: r.Instrument}
-	l.streams[r.Instrument] = s
+	sd.streams[r.Instrument] = s
 	return s
 }
 
 // passForeign moves the cursor past records of other shards, while this one does not answer yet. It may
 // be new and still be formed: then it must not hold the outbox.
-func (l *lane) passForeign() {
+func (sd *sender) passForeign() {
 	for {
-		rs := l.reader.PeekWhole(readMax)
+		rs := sd.reader.PeekWhole(readMax)
 		n := 0
-		for n < len(rs) && l.streams[rs[n].Instrument] == nil && l.meet(&rs[n]) == nil && !l.unowned {
+		for n < len(rs) && sd.streams[rs[n].Instrument] == nil && sd.meet(&rs[n]) == nil && !sd.unowned {
 			n++
 		}
-		l.reader.Advance(n)
+		sd.reader.Advance(n)
 		if n == 0 || n < len(rs) {
 			break
 		}
 	}
-	l.moveCursor()
+	sd.moveCursor()
 }
 
 // open opens a stream with this session's epoch and finds out where to go on.
-func (l *lane) open(ctx context.Context, s *stream) error {
-	ctx, cancel := context.WithTimeout(ctx, l.options.OpenTimeout)
+func (sd *sender) open(ctx context.Context, s *stream) error {
+	ctx, cancel := context.WithTimeout(ctx, sd.options.OpenTimeout)
 	defer cancel()
-	res, err := l.storage.OpenStream(ctx, s.sym, Epoch(l.incarnation, l.session))
+	res, err := sd.storage.OpenStream(ctx, s.sym, Epoch(sd.incarnation, sd.session))
 	if err != nil {
-		return l.fenced(s, err)
+		return sd.fenced(s, err)
 	}
-	return l.resume(s, res)
+	return sd.resume(s, res)
 }
 
 // fenced looks at an error of OpenStream. Where the stream is open with an epoch
 // of this process, an attempt whose answer was lost has got through.
-func (l *lane) fenced(s *stream, err error) error {
+func (sd *sender) fenced(s *stream, err error) error {
 	r := refusal.FromError(err)
 	if r == nil || !errors.Is(r, refusal.ErrFenced) {
 		return err
 	}
 	other, last := IncarnationOf(r.Epoch), uint32(r.Epoch)
 	switch {
-	case l.superseded(r.Epoch):
-		return fmt.Errorf("%w: shard %s: stream %s was opened by another process that carries the same outbox", ErrSuperseded, l.shard, s.sym)
-	case other > l.incarnation:
+	case sd.superseded(r.Epoch):
+		return fmt.Errorf("%w: shard %s: stream %s was opened by another process that carries the same outbox", ErrSuperseded, sd.shard, s.sym)
+	case other > sd.incarnation:
 		return fmt.Errorf("%w: shard %s: stream %s was opened by an exchange that started after this one (incarnation %d, this one's is %d); "+
-			"one at a time may run", ErrFenced, l.shard, s.sym, other, l.incarnation)
-	case other < l.incarnation || last < l.session:
+			"one at a time may run", ErrFenced, sd.shard, s.sym, other, sd.incarnation)
+	case other < sd.incarnation || last < sd.session:
 		return err
-	case last == l.last:
+	case last == sd.last:
 		return ErrSessions
 	}
-	l.session = last // the next session is above it
+	sd.session = last // the next session is above it
 	return err
 }
 
 // resume compares what the shard says with the outbox and goes on from there.
-func (l *lane) resume(s *stream, res client.OpenResult) error {
-	if err := l.compare(s, res); err != nil {
+func (sd *sender) resume(s *stream, res client.OpenResult) error {
+	if err := sd.compare(s, res); err != nil {
 		return err
 	}
-	if l.begun && res.LastSeq < s.durable {
-		l.begun = false
+	if sd.begun && res.LastSeq < s.durable {
+		sd.begun = false
 		return errForgotten
 	}
 	s.opened, s.next, s.stored = true, res.LastSeq+1, res.LastRecord
 	s.durable = max(s.durable, res.LastSeq)
-	l.countDurable(s)
-	l.state.Store(int32(StateRunning))
+	sd.countDurable(s)
+	sd.state.Store(int32(StateRunning))
 	return nil
 }
 
-func (l *lane) compare(s *stream, res client.OpenResult) error {
+func (sd *sender) compare(s *stream, res client.OpenResult) error {
 	last := res.LastRecord
 	if res.LastSeq == 0 || last == nil {
 		return nil
 	}
-	if last.Global > max(l.reader.Published(), l.ahead) {
+	if last.Global > max(sd.reader.Published(), sd.ahead) {
 		return fmt.Errorf("%w: shard %s holds %s seq %d with global %d, and the outbox has published %d only: "+
-			"another exchange has written since", ErrDiverged, l.shard, s.sym, last.Seq, last.Global, l.reader.Published())
+			"another exchange has written since", ErrDiverged, sd.shard, s.sym, last.Seq, last.Global, sd.reader.Published())
 	}
-	own, ok := l.reader.At(last.Global)
+	own, ok := sd.reader.At(last.Global)
 	if !ok || outbox.Void(own) || bytes.Equal(own.Bytes(), last.Bytes()) {
 		return nil
 	}
-	return Differ(l.shard, last, own)
+	return Differ(sd.shard, last, own)
 }
 
 // Differ returns an ErrDiverged that says in which fields a shard's record is
@@ -415,30 +415,30 @@ func Differ(shard string, stored, own *record.Record) error {
 }
 
 // moveCursor sets the cursor before the lowest global that is not durable.
-func (l *lane) moveCursor() {
-	done := l.reader.Position()
-	if g, ok := l.batcher.oldest(); ok {
+func (sd *sender) moveCursor() {
+	done := sd.reader.Position()
+	if g, ok := sd.batcher.oldest(); ok {
 		done = min(done, g-1)
 	}
-	if l.link != nil {
-		if g, ok := l.link.oldest(); ok {
+	if sd.link != nil {
+		if g, ok := sd.link.oldest(); ok {
 			done = min(done, g-1)
 		}
 	}
-	if done > l.reader.Cursor() {
-		l.reader.SetCursor(done)
-		l.cursor.raise(done)
-		l.moved()
+	if done > sd.reader.Cursor() {
+		sd.reader.SetCursor(done)
+		sd.cursor.raise(done)
+		sd.moved()
 	}
-	l.noteOldest()
+	sd.noteOldest()
 }
 
 // noteOldest remembers the time of the first record that is not done with, 0 for
 // none: the time of one that is done with would be the age of the next one.
-func (l *lane) noteOldest() {
+func (sd *sender) noteOldest() {
 	var t int64
-	if r, ok := l.reader.At(l.reader.Cursor() + 1); ok {
+	if r, ok := sd.reader.At(sd.reader.Cursor() + 1); ok {
 		t = r.Time
 	}
-	l.stats.oldest.Store(t)
+	sd.stats.oldest.Store(t)
 }
