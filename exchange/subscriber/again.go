@@ -20,14 +20,14 @@ import (
 // one opens all streams anew, and delivers them again.
 var errForgotten = errors.New("the shard lacks records that it had acknowledged, as after a restore")
 
-// Known is what the streams ended with after a global record, as in a checkpoint. The zero value is that
-// of the beginning.
+// Known holds the last seq of each stream at a global sequence number, as a checkpoint does.
+// The zero value stands for an empty history.
 type Known struct {
 	Global   uint64            `json:"global"`
 	LastSeqs map[string]uint64 `json:"last_seqs"` // by stream
 }
 
-// NewKnown returns what is known of streams that ended with lastSeqs after a global record.
+// NewKnown returns a Known for streams that ended at lastSeqs at a global sequence number.
 func NewKnown(global uint64, lastSeqs map[record.Symbol]uint64) Known {
 	k := Known{Global: global, LastSeqs: make(map[string]uint64, len(lastSeqs))}
 	for sym, seq := range lastSeqs {
@@ -46,13 +46,13 @@ func (k *Known) heldAll(held map[record.Symbol]client.OpenResult) bool {
 	return k.Global > 0
 }
 
-// Rewind sets the cursor of a shard's sender back if the shard has lost records that it had
-// acknowledged, as when it was restored from a backup, and the outbox still has them. It returns
-// how many they are. Those after the global record upTo may have been acknowledged since the shard was
-// asked, and do not count. held is what each stream of the shard ends with, and acked the last seq that is
-// known to have been there. If the outbox lacks some of the records, the error wraps ErrMissing and
-// names them. If it has another record than a LastRecord, the error wraps ErrDiverged. A shard that has all
-// that is known is only asked about for what came later, which spares the outbox's older records a look.
+// Rewind moves a sender's cursor back if its shard has lost acknowledged records, for example
+// in a restore, and the outbox still has them. It returns their number. Records after upTo do
+// not count: they may have been acknowledged after the shard was asked. held is the current
+// end of each stream, and acked the last seq known to have been acknowledged. The error wraps
+// ErrMissing, and names the records, if the outbox lacks some. It wraps ErrDiverged if a
+// LastRecord differs from the outbox's. If the shard has everything in known, only later
+// records of the outbox are scanned.
 func Rewind(
 	r *outbox.Reader, shard string, upTo uint64, held map[record.Symbol]client.OpenResult, acked map[record.Symbol]uint64, known Known,
 ) (again uint64, err error) {
@@ -98,8 +98,8 @@ func Rewind(
 	return again, nil
 }
 
-// waiting adds to first what the shard had acknowledged, and lacks, after the cursor: that waits for
-// records of other streams that came before.
+// waiting adds to first the lost records that lie after the cursor. The cursor can be behind
+// acknowledged records, because it waits for earlier records of other streams.
 func waiting(r *outbox.Reader, held map[record.Symbol]client.OpenResult, acked, first map[record.Symbol]uint64) {
 	wanted := 0
 	for sym, seq := range acked {
@@ -119,13 +119,13 @@ func waiting(r *outbox.Reader, held map[record.Symbol]client.OpenResult, acked, 
 	}
 }
 
-// cursorPause is how long RewindAll waits before it looks again whether a cursor is free.
+// cursorPause is how often RewindAll checks whether a cursor has been released.
 const cursorPause = 20 * time.Millisecond
 
-// RewindAll does what Rewind does for all shards, before a Process carries the records of the outbox
-// in dir. It returns up to which global records were delivered before that are delivered again, 0 for
-// none. stored is the last seq of each stream, and acked the cursor of each shard before it was asked for
-// them, which is set back with it. One that carried them for an earlier exchange may have the cursors for a moment yet, and move them.
+// RewindAll rewinds all shards before a Process starts on the outbox in dir. It returns the
+// global sequence number up to which records will be redelivered, or 0. stored is the last seq
+// of each stream. acked is each shard's cursor from before stored was read; it is rewound too.
+// The Process of an earlier exchange may still hold and move the cursors for a moment.
 func RewindAll(
 	ctx context.Context, dir string, m *client.Map, acked map[string]uint64, stored map[record.Symbol]uint64, known Known,
 ) (again uint64, err error) {
@@ -182,8 +182,8 @@ func missing(shard string, gaps []gap) error {
 		"or give up what followed: start once with an empty outbox and --accept-loss", ErrMissing, shard, total, strings.Join(names, ", "))
 }
 
-// again has the records delivered again that the shard has lost. ends are what the streams end
-// with, in the order of sorted. If it succeeds, the sender goes on with the first of them.
+// again rewinds the sender to the first record that the shard has lost. ends are the ends of
+// the streams, in the order of sorted.
 func (sd *sender) again(ends []client.OpenResult) error {
 	held, acked := make(map[record.Symbol]client.OpenResult, len(ends)), make(map[record.Symbol]uint64, len(ends))
 	for i, s := range sd.sorted() {
@@ -198,8 +198,8 @@ func (sd *sender) again(ends []client.OpenResult) error {
 	return err
 }
 
-// look asks the shard, once in an AckTimeout, whether it still has what it has acknowledged. A
-// stream without new records would not show it.
+// look checks once per AckTimeout that the shard still has the records it acknowledged.
+// Otherwise a loss on an idle stream would go unnoticed.
 func (sd *sender) look(ctx context.Context) error {
 	select {
 	case held := <-sd.held:

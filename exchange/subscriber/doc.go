@@ -1,30 +1,27 @@
-// Package subscriber carries the outbox's records to the shards that own them,
-// exactly once.
+// Package subscriber delivers the outbox's records to the shards that own them, exactly once.
 //
-// Each shard has a sender: a goroutine with a durable cursor of its own. It reads
-// the outbox in order, gathers the records of its shard's instruments into one
-// batch per instrument, and sends a batch when it is full, when its first record
-// has waited for the linger time, or at once when nothing is on its way to the
-// shard. Up to a window of batches are on their way at a time.
+// Each shard has a sender: a goroutine with its own durable cursor. It reads the outbox in
+// order and collects its shard's records into one batch per instrument. It sends a batch when
+// the batch is full, when its first record has waited for the linger time, or at once if
+// nothing is in flight. The window limits the number of batches in flight.
 //
-// After any error the sender ends its session: it forgets everything that was
-// gathered or sent, goes back to its cursor, opens each instrument's stream with
-// the next epoch when it meets the instrument again, and passes over what the
-// shard then says it holds. An epoch has the incarnation with which the exchange
-// fenced in its upper 32 bits, and the session in the lower.
+// After any error the sender ends its session: it drops all batches and goes back to its
+// cursor. It reopens each stream with the next epoch when it reads that stream's next record,
+// and skips the records that the shard already has. The upper 32 bits of an epoch are the
+// exchange's incarnation, the lower 32 the session.
 //
-// The cursor is the highest global up to which every record of the shard is
-// durable on a quorum. Memory is bounded by (instruments + window) × batch size;
-// while a shard is away, its records stay in the outbox.
+// The cursor is the global sequence number up to which every record of the shard is durable on
+// a quorum. Memory is bounded by (instruments + window) × batch size; while a shard is down,
+// its records stay in the outbox.
 //
 // # In the exchange's process or beside it
 //
-// A Process carries the records of an exchange. It is the same whether it is a goroutine
-// of the exchange or runs in another process that shares the outbox's directory: the two
-// know each other by files of that directory. Who may write follows from three things:
+// A Process delivers the records of one exchange. It runs as a goroutine of the exchange or in
+// another process; either way, the two communicate through files in the outbox's directory.
+// Three rules decide who may write:
 //
 //   - The exchange fences. At its start it opens all streams with an incarnation above
-//     all earlier ones. Only then it writes a Grant: the incarnation, and the opening of
+//     all earlier ones. Only then does it write a Grant: the incarnation, and the opening of
 //     the outbox for which the grant holds. A Process never takes an incarnation by
 //     itself. Otherwise the Process of an exchange that was replaced could take the
 //     streams back.
@@ -35,13 +32,13 @@
 //   - A lock in the outbox's directory, see outbox.HoldSubscriber, keeps a second Process
 //     out to begin with.
 //
-// A grant is void once a writer has opened the outbox again, or the machine went down.
-// The Process then releases its cursors and waits for the next grant. What it delivers in
-// between under the earlier grant is of the same history, and ends with the fence.
+// A grant expires when a writer reopens the outbox or the machine goes down. The Process then
+// releases its cursors and waits for the next grant. Until it notices, it may still deliver
+// records. They belong to the same history, and the new exchange's fence stops them.
 //
-// The exchange has a Follower. It learns from the senders' cursors, which are mapped files,
-// what is durable, and from a report why a sender stopped for good. A Process in the same
-// process tells it both at once.
+// The exchange has a Follower, which reads the senders' memory-mapped cursors to learn what is
+// durable, and a report file to learn why a sender stopped for good. An in-process Process
+// notifies it of both directly.
 package subscriber
 
 import "errors"

@@ -17,7 +17,7 @@ import (
 // reportEvery is how often a Follower looks for the other process's report.
 const reportEvery = 100 * time.Millisecond
 
-// FollowerConfig says what a Follower looks at.
+// FollowerConfig configures a Follower.
 type FollowerConfig struct {
 	// OutboxDir is the outbox's directory; its writer has opened it and made the
 	// senders' cursors.
@@ -25,19 +25,18 @@ type FollowerConfig struct {
 	// Opening is the outbox's incarnation: reports for another one do not count.
 	Opening uint64
 	Shards  *client.Map
-	// Published returns the last published global.
+	// Published returns the last published global sequence number.
 	Published func() uint64
 	// Lost is Config.Lost.
 	Lost func() uint64
-	// External says that another process carries the records, whose reports are looked for.
+	// External means that another process delivers the records, so Run polls for its reports.
 	External bool
 	// OnStop, if set, is called once with what the other process reports.
 	OnStop func(shard string, err error)
 }
 
-// Follower tells an exchange what the Process that carries its records, here or in another
-// process, has made durable. It learns that from the senders' cursors, which are mapped files. Its
-// methods may be called from anywhere, but Run once only.
+// Follower tells an exchange which records are durable, by reading the senders' memory-mapped
+// cursors. Its methods are safe for concurrent use; call Run only once.
 type Follower struct {
 	config  FollowerConfig
 	senders atomic.Pointer[[]senderView] // in the order of the map, then in that of their coming
@@ -46,7 +45,7 @@ type Follower struct {
 	delay   atomic.Pointer[delay]
 }
 
-// senderView is what can be seen of a sender from outside.
+// senderView is a read-only view of a sender's cursor.
 type senderView struct {
 	shard  string
 	cursor *outbox.CursorView
@@ -72,9 +71,9 @@ func NewFollower(c FollowerConfig) (*Follower, error) {
 	return f, nil
 }
 
-// Add looks at the sender of a shard, too, unless it does already. Only then may the exchange have records
-// for that shard: else they would be called durable too soon. It fails while the sender has not begun or is
-// behind the others. It is for one goroutine.
+// Add starts following a shard's sender, if it is new. The exchange must not publish records
+// for that shard earlier, or they would be reported durable too soon. Add fails until the
+// sender has started and caught up with the others. It is not safe for concurrent use.
 func (f *Follower) Add(shard string) error {
 	senders := *f.senders.Load()
 	for _, sd := range senders {
@@ -94,9 +93,8 @@ func (f *Follower) Add(shard string) error {
 	return nil
 }
 
-// Look ends the waits for what has become durable. Run calls it again and again while
-// somebody waits; who carries the records in this process calls it as soon as a cursor
-// has moved.
+// Look wakes the waiters whose records have become durable. Run polls it while there are
+// waiters; an in-process subscriber calls it whenever a cursor moves.
 func (f *Follower) Look() {
 	senders := *f.senders.Load()
 	lowest := senders[0].cursor.Global()
@@ -106,8 +104,7 @@ func (f *Follower) Look() {
 	f.whole.raise(lowest)
 }
 
-// Run follows the cursors until ctx ends. It costs nothing while nobody waits, but
-// for a look for reports.
+// Run follows the cursors until ctx is done. Without waiters it only polls for reports.
 func (f *Follower) Run(ctx context.Context) {
 	defer f.whole.fail(ErrStopped)
 	var look <-chan time.Time
@@ -130,8 +127,7 @@ func (f *Follower) Run(ctx context.Context) {
 	}
 }
 
-// follow looks at the cursors until nobody waits any more, or it is time to look
-// for a report.
+// follow polls the cursors until no waiter is left or it is time to check for a report.
 func (f *Follower) follow(ctx context.Context, until <-chan time.Time) {
 	pause, last := pollMin, f.whole.load()
 	timer := time.NewTimer(pause)
@@ -176,9 +172,9 @@ func (f *Follower) reported() bool {
 	return true
 }
 
-// Delayed notes for the statistics why nothing can be delivered yet, and by shard the
-// time of the first record that waits, in Unix nanoseconds; a nil err ends that. It is
-// for one goroutine.
+// Delayed records, for the statistics, why delivery cannot start yet and the time of each
+// shard's oldest waiting record, in Unix nanoseconds. A nil err clears both. It is not safe
+// for concurrent use.
 func (f *Follower) Delayed(err error, oldest map[string]int64) {
 	if err == nil {
 		f.delay.Store(nil)
@@ -231,7 +227,7 @@ func (f *Follower) WaitDrained(ctx context.Context) error {
 	return f.WaitDurable(ctx, f.config.Published())
 }
 
-// Senders returns what is known of each sender: its cursor and how far that is behind.
+// Senders returns the cursor and lag of each sender.
 func (f *Follower) Senders() []Stats {
 	senders := *f.senders.Load()
 	all := make([]Stats, len(senders))
@@ -257,8 +253,7 @@ func (f *Follower) Senders() []Stats {
 	return all
 }
 
-// Stats returns what is known of all senders together: the lowest cursor and the
-// greatest lag.
+// Stats returns the lowest cursor and the largest lag of all senders.
 func (f *Follower) Stats() Stats {
 	senders := f.Senders()
 	sum := senders[0]
@@ -272,8 +267,8 @@ func (f *Follower) Stats() Stats {
 	return sum
 }
 
-// Collector returns the senders' lags as Prometheus metrics, and why nothing is delivered
-// while that is known here; the other process has the rest.
+// Collector exports the senders' lags and the delay set by Delayed. The subscriber's process
+// exports the other metrics.
 func (f *Follower) Collector() prometheus.Collector { return followerCollector{f} }
 
 type followerCollector struct{ f *Follower }

@@ -7,8 +7,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// group gathers records of one instrument for a batch. They are copied once,
-// to the place in the batch's bytes where they are sent from.
+// group collects one instrument's records for a batch. Each record is copied once, directly
+// into the send buffer.
 type group struct {
 	buffer      []byte // header, then room for the batch's records; nil when empty
 	count       int
@@ -39,8 +39,8 @@ func (b *batcher) takeBuffer() []byte {
 	return make([]byte, b.bufferBytes())
 }
 
-// giveBack takes the buffer of an answered batch. After an error buffers are
-// left to the collector: a transport may still be reading them.
+// giveBack recycles the buffer of an acknowledged batch. After an error, buffers are left to
+// the garbage collector: a transport may still be reading them.
 func (b *batcher) giveBack(buf []byte) { b.free = append(b.free, buf[:b.bufferBytes()]) }
 
 func (b *batcher) full(s *stream) bool { return s.group.count == b.size }
@@ -103,7 +103,7 @@ func (b *batcher) clear() {
 	b.order = b.order[:0]
 }
 
-// oldest returns the lowest global that is gathered and not sent.
+// oldest returns the lowest global sequence number that is collected but not yet sent.
 func (b *batcher) oldest() (uint64, bool) {
 	lowest, found := uint64(0), false
 	for _, s := range b.order {

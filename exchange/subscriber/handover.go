@@ -16,17 +16,16 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// The files in an outbox's directory by which an exchange and a subscriber in
-// another process hear of each other. Both are void once a writer opens the outbox again,
-// which every one does after the machine went down.
+// An exchange and its subscriber communicate through these files in the outbox's directory.
+// Both expire when a writer reopens the outbox, as it must after a reboot.
 const (
 	grantName      = "grant"
 	reportName     = "report"
 	handoverFormat = 1
 )
 
-// Grant is an exchange's word that it has fenced all writers before it, and that
-// what its outbox holds may be carried under its incarnation.
+// Grant states that an exchange has fenced all earlier writers, and that its outbox may be
+// delivered under its incarnation.
 type Grant struct {
 	Format  int    `json:"format"` // 1
 	Cluster string `json:"cluster"`
@@ -37,7 +36,7 @@ type Grant struct {
 	Incarnation uint64 `json:"incarnation"`
 	// Shards are the streams of each shard, by name.
 	Shards map[string][]string `json:"shards"`
-	// Known spares the first look for records that a shard has lost what the shards had at that point.
+	// Known is what the shards held at some point. The first check for lost records starts there.
 	Known Known `json:"known"`
 }
 
@@ -64,8 +63,8 @@ func ReadGrant(dir string) (*Grant, error) {
 	return g, load(dir, grantName, g, &g.Format)
 }
 
-// Fits reports as an error which of the exchange's streams m gives to another shard or to none.
-// m may have more: the exchange takes in new shards and instruments while it runs.
+// Fits returns an error if m assigns one of the exchange's streams to another shard or to none. m may
+// have extra streams: the exchange picks up new shards and instruments while it runs.
 func (g *Grant) Fits(m *client.Map) error {
 	own := streamsOf(m)
 	for _, name := range slices.Sorted(maps.Keys(g.Shards)) {
@@ -81,8 +80,7 @@ func (g *Grant) Fits(m *client.Map) error {
 // ErrOtherShards means that exchange and subscriber were given different maps.
 var ErrOtherShards = errors.New("the shard map is not the exchange's")
 
-// Report is a subscriber's word that a sender stopped for good, after which the
-// exchange must not trade on.
+// Report tells the exchange that a sender has stopped for good, so trading must stop.
 type Report struct {
 	Format  int       `json:"format"`  // 1
 	Opening uint64    `json:"opening"` // of the grant under which it happened
@@ -114,7 +112,7 @@ func (r *Report) cause() error {
 	return reportedError{kind: kind, text: r.Error}
 }
 
-// reportedError has the words of another process's error.
+// reportedError carries the text of another process's error.
 type reportedError struct {
 	kind error
 	text string

@@ -17,7 +17,7 @@ const (
 	pollMax = time.Millisecond
 )
 
-// link is a session's stream to the shard's leader and what is on its way.
+// link is a session's stream to the shard's leader, with the batches in flight.
 type link struct {
 	stream  Stream
 	cancel  context.CancelFunc
@@ -64,8 +64,8 @@ func (sd *sender) connect(ctx context.Context) error {
 	return nil
 }
 
-// receive hands answers on until the stream ends. There are no more of them
-// than batches on their way, and one error.
+// receive forwards answers until the stream ends: at most one per batch in flight, and one
+// error.
 func (k *link) receive() {
 	for {
 		ack, err := k.stream.Recv()
@@ -110,8 +110,7 @@ func (sd *sender) inFlight() int {
 	return len(sd.link.flight)
 }
 
-// flush sends what is due, as far as the window allows, and returns how many
-// batches that were.
+// flush sends the batches that are due, as far as the window allows, and returns their number.
 func (sd *sender) flush(ctx context.Context, now time.Time) (int, error) {
 	idle, n := sd.inFlight() == 0, 0
 	for sd.inFlight() < sd.options.Window {
@@ -171,7 +170,7 @@ func (sd *sender) sendError(err error) error {
 	}
 }
 
-// takeAnswers takes the answers that have come and returns how many.
+// takeAnswers handles the answers received so far and returns their number.
 func (sd *sender) takeAnswers() (int, error) {
 	if sd.link == nil {
 		return 0, nil
@@ -214,7 +213,7 @@ func (sd *sender) takeAnswer(a answer) error {
 	return nil
 }
 
-// answerError names the cause that the sender itself has for a stream's end.
+// answerError prefers the sender's own reason for ending a stream.
 func (sd *sender) answerError(err error) error {
 	if sd.link.overdue.Load() {
 		return fmt.Errorf("no answer within %v: %w", sd.link.timeout, err)
@@ -225,8 +224,8 @@ func (sd *sender) answerError(err error) error {
 	return fmt.Errorf("append: %w", err)
 }
 
-// refused reports an answer that is not the success of the batch head. A
-// duplicate is one: the shard has the batch.
+// refused returns an error unless ack confirms the batch head. A duplicate counts as
+// confirmed: the shard has the batch.
 func (sd *sender) refused(ack client.Ack, head sent) error {
 	r := ack.Refusal
 	switch {
@@ -249,7 +248,7 @@ func (sd *sender) refusal(r *refusal.Error) error {
 	return fmt.Errorf("append: %w", r)
 }
 
-// rests reports whether only a new record, or the next look at the shard, gives the sender something to do.
+// rests reports whether the sender is idle until a new record or the next check of the shard.
 func (sd *sender) rests(active time.Time) bool {
 	_, gathered := sd.batcher.oldest()
 	return sd.grown != nil && time.Since(active) >= outbox.RestAfter && !gathered && sd.inFlight() == 0 && sd.asked == nil &&
@@ -275,9 +274,8 @@ func (sd *sender) rest(ctx context.Context) error {
 	return nil
 }
 
-// wait returns when an answer has come, or after pause to look for records, or
-// when a group has lingered. While a full group can not be sent only an answer
-// helps, and the watch makes sure that there is one.
+// wait blocks until an answer arrives, pause has passed or a group's linger time is over. If a
+// full group is blocked, it waits only for an answer; the watch timer guarantees one.
 func (sd *sender) wait(ctx context.Context, pause time.Duration, blocked bool) error {
 	var answers chan answer
 	if sd.link != nil {

@@ -15,16 +15,16 @@ type Options struct {
 	// BatchRecords is the size at which a batch is sent, 1 to
 	// record.MaxBatchRecords. Default 100.
 	BatchRecords int
-	// Linger is how long a batch's first record waits for company while other
-	// batches are on their way. Default 10 ms.
+	// Linger is how long a batch waits for more records while other batches are in flight. Default
+	// 10 ms.
 	Linger time.Duration
-	// Window is how many batches of a shard may be on their way. Default 8.
+	// Window is the maximum number of batches in flight to a shard. Default 8.
 	Window int
 	// OpenTimeout bounds one search for the leader, after which the error is
 	// noted and the search begins anew. Default 5 s.
 	OpenTimeout time.Duration
-	// AckTimeout is how long a sender waits for the next answer before it takes
-	// the leader for hung and begins a new session. Default 5 s.
+	// AckTimeout is how long a sender waits for an answer before it considers the leader hung and
+	// starts a new session. Default 5 s.
 	AckTimeout time.Duration
 	// RetryMin and RetryMax bound the pause after an error; it doubles, with
 	// jitter. Default 10 ms and 1 s.
@@ -97,7 +97,7 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// Config says what a Subscriber connects.
+// Config configures a Subscriber.
 type Config struct {
 	// OutboxDir is the directory of the outbox.
 	OutboxDir string
@@ -109,9 +109,8 @@ type Config struct {
 	// Storage reaches the shards; see FromClient.
 	Storage Storage
 	Options Options
-	// Ahead is the global up to which the shards may hold records that the outbox
-	// lost when the machine went down; 0 for none, which makes such a record
-	// ErrDiverged.
+	// Ahead is the global sequence number up to which the shards may hold records that the outbox
+	// lost in a machine crash. If it is 0, any such record is ErrDiverged.
 	Ahead uint64
 	// Lost, if set, tells how many records the exchange dropped because the
 	// outbox was full; it only goes into the statistics.
@@ -122,10 +121,9 @@ type Config struct {
 	// OnStop, if set, is called once for each sender that stops for good, from
 	// the sender's goroutine.
 	OnStop func(shard string, err error)
-	// Grown, if set, is outbox.Writer.Grown of a writer in this process. Without it, senders
-	// look for records all the time.
+	// Grown, if set, is outbox.Writer.Grown of a writer in this process. Without it, senders poll.
 	Grown func(global uint64) <-chan struct{}
-	// Known spares the first look for records that a shard has lost what it surely has.
+	// Known is what the shards held at some point. The first check for lost records starts there.
 	Known Known
 	// Log, if set, is told when a shard has lost records.
 	Log *slog.Logger
@@ -159,13 +157,12 @@ func CursorNames(m *client.Map) []string {
 // Epoch returns the epoch of a session of an incarnation.
 func Epoch(incarnation uint64, session uint32) uint64 { return incarnation<<32 | uint64(session) }
 
-// RestoreEpoch returns the epoch with which a restore from a backup first opens streams. An exchange
-// of the same incarnation goes on there afterwards, since its tenures begin at 1.
+// RestoreEpoch returns the epoch with which a restore opens streams. An exchange of the same
+// incarnation can take them over afterwards, because its tenures start at 1.
 func RestoreEpoch(incarnation uint64) uint64 { return Epoch(incarnation, 1) }
 
-// incarnationsPassed is how many incarnations an exchange leaves out after a restore. The backup
-// names the incarnation of its last order. The exchange may have been started again since, and have
-// given ids to its clients.
+// incarnationsPassed is how many incarnations an exchange skips after a restore. The backup
+// only has the incarnation of its last order; later ones may have handed out ids too.
 const incarnationsPassed = 100
 
 // Restored reports whether an epoch is that of a restore: no exchange has opened the stream since.

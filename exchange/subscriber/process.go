@@ -18,17 +18,16 @@ import (
 )
 
 const (
-	// grantPoll is how often a Process looks for the exchange's grant, and whether
-	// the one it carries under still holds.
+	// grantPoll is how often a Process checks for a new or expired grant.
 	grantPoll = 50 * time.Millisecond
-	// shardPoll is how often one in the exchange's process looks for new shards, which come
-	// from a file that is read every second.
+	// shardPoll is how often an in-process Process checks for new shards. The shard map is
+	// reloaded every second.
 	shardPoll = 200 * time.Millisecond
-	// sameWordEvery is how often a Process that waits for the same thing says so.
+	// sameWordEvery is how often a waiting Process repeats its log message.
 	sameWordEvery = 30 * time.Second
 )
 
-// ProcessConfig says what a Process connects.
+// ProcessConfig configures a Process.
 type ProcessConfig struct {
 	// OutboxDir is the outbox's directory. The outbox need not be there yet.
 	OutboxDir string
@@ -37,8 +36,8 @@ type ProcessConfig struct {
 	// Storage reaches the shards; see FromClient.
 	Storage Storage
 	Options Options
-	// Hold is the right to carry the outbox's records, if the caller has taken it, which
-	// then is the exchange itself; the Process takes it by itself otherwise.
+	// Hold is the outbox's subscriber lock, if the exchange itself has taken it. Otherwise the
+	// Process takes it.
 	Hold *outbox.Hold
 	// OnMoved, Grown and Lost are those of Config.
 	OnMoved func()
@@ -49,13 +48,13 @@ type ProcessConfig struct {
 	// OnStop is told why a sender has stopped for good, if the exchange must hear of it.
 	// Default: it is written into a file, which the exchange's Follower reads.
 	OnStop func(shard string, err error)
-	// Log takes what an operator should know. Default: nothing is logged.
+	// Log receives messages for operators. Default: nothing is logged.
 	Log *slog.Logger
 }
 
-// Process carries the records of an exchange that runs in this process or in another one,
-// through its restarts. It carries under a grant of the exchange only, see Grant; without
-// one it waits. Its methods may be called from anywhere, but Run once only.
+// Process delivers the records of an exchange in this process or another, across the
+// exchange's restarts. It waits while it has no Grant. Its methods are safe for concurrent
+// use; call Run only once.
 type Process struct {
 	config ProcessConfig
 	hold   *outbox.Hold
@@ -83,10 +82,9 @@ func NewProcess(c ProcessConfig) (*Process, error) {
 	return &Process{config: c, hold: c.Hold, word: "has not begun"}, nil
 }
 
-// Run carries records until ctx ends, which is no error. It ends with an error when
-// another process carries this outbox's records (outbox.ErrSubscribed,
-// ErrSuperseded), or when outbox and shard map are not of one exchange
-// (outbox.ErrWrongCluster, ErrOtherShards).
+// Run delivers records until ctx is done, and then returns nil. It fails if another process
+// delivers this outbox (outbox.ErrSubscribed, ErrSuperseded), or if the outbox and the shard
+// map belong to different exchanges (outbox.ErrWrongCluster, ErrOtherShards).
 func (p *Process) Run(ctx context.Context) error {
 	defer p.release()
 	for {
@@ -132,7 +130,7 @@ func (p *Process) await(ctx context.Context) (*Grant, error) {
 // while it runs, so that a grant holds until the end.
 func (p *Process) inside() bool { return p.config.Hold != nil }
 
-// look returns the grant that can be used, or what is waited for.
+// look returns a usable grant, or the reason to keep waiting.
 func (p *Process) look() (grant *Grant, waits string, err error) {
 	dir := p.config.OutboxDir
 	if p.inside() && !p.hold.Valid() {
@@ -173,7 +171,7 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 	return g, "", nil
 }
 
-// say notes what is waited for, and logs it when it changes and from time to time.
+// say records the reason for waiting, and logs it periodically and when it changes.
 func (p *Process) say(word string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -186,15 +184,14 @@ func (p *Process) say(word string) {
 	}
 }
 
-// Waits returns what is waited for, empty while records are carried.
+// Waits returns the reason for waiting, or "" while records are being delivered.
 func (p *Process) Waits() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.word
 }
 
-// carry carries records for as long as the grant holds. An error is one after which
-// this process must end.
+// carry delivers records while the grant is valid. Any error is fatal for this process.
 func (p *Process) carry(ctx context.Context, grant *Grant) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -241,8 +238,8 @@ var (
 	errNewShard   = errors.New("there is a new shard")
 )
 
-// watch ends the carrying when the grant does not hold any more, or when there are more shards: then it
-// begins again with a sender for each.
+// watch stops delivery when the grant expires or a shard is added. Delivery then restarts with
+// a sender for each shard.
 func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel context.CancelCauseFunc) {
 	pause := grantPoll
 	if p.inside() {
@@ -266,8 +263,8 @@ func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel co
 	}
 }
 
-// senderStopped looks at why a sender stopped for good. The exchange hears of it, unless
-// it is the exchange's own start that has fenced the sender.
+// senderStopped tells the exchange why a sender stopped for good, unless the exchange's own
+// restart fenced the sender.
 func (p *Process) senderStopped(grant *Grant, shard string, err error, cancel context.CancelCauseFunc) {
 	log := p.config.Log.With("shard", shard, "error", err)
 	switch {

@@ -35,8 +35,8 @@ type stream struct {
 	counted  uint64 // up to here seqs are in stats.persisted
 }
 
-// sender carries one shard's records. All but the watermarks, the statistics and
-// the published counter belongs to its goroutine.
+// sender delivers one shard's records. Its goroutine owns all fields except the watermarks,
+// the statistics and the published counter.
 type sender struct {
 	shard       string
 	incarnation uint64
@@ -69,10 +69,10 @@ type sender struct {
 	state  atomic.Int32
 }
 
-// readMax is how many records a sender looks at between two looks at its answers.
+// readMax is how many records a sender reads before it checks for answers.
 const readMax = 4096
 
-// run carries records until ctx ends, which is not an error, or for good.
+// run delivers records until ctx is done, which is not an error, or a permanent error occurs.
 func (sd *sender) run(ctx context.Context) error {
 	defer sd.looking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -130,7 +130,7 @@ func (sd *sender) beginSession() {
 		s.opened = false
 	}
 	sd.link = nil
-	// The cursor lies between itself and what is published: this can not fail.
+	// Seeking to the cursor cannot fail.
 	_ = sd.reader.Seek(sd.reader.Cursor())
 	sd.noteOldest()
 }
@@ -146,7 +146,7 @@ func (sd *sender) endSession() {
 	}
 }
 
-// runSession carries records until the first error.
+// runSession delivers records until the first error.
 func (sd *sender) runSession(ctx context.Context) error {
 	if sd.begun && sd.session > sd.last {
 		return ErrSessions
@@ -217,8 +217,8 @@ func (sd *sender) read(ctx context.Context) (n int, blocked bool, err error) {
 	return len(rs), false, nil
 }
 
-// settled reports whether everything read is durable, and moves the cursor if
-// so: what stands before damage is delivered before the sender ends.
+// settled reports whether every record read is durable, and if so moves the cursor. This way
+// the records before a damaged one are delivered before the sender stops.
 func (sd *sender) settled() bool {
 	if _, gathered := sd.batcher.oldest(); gathered || sd.inFlight() > 0 {
 		return false
@@ -259,8 +259,8 @@ func (sd *sender) take(ctx context.Context, r *record.Record, now time.Time) (bo
 	return true, nil
 }
 
-// passStored passes over a record that the shard has, unless what it has under
-// that number must be another one.
+// passStored skips a record that the shard already has. It fails if the shard's record with
+// that number must be a different one.
 func (sd *sender) passStored(s *stream, r *record.Record) error {
 	last := s.stored
 	switch {
@@ -293,9 +293,9 @@ func (sd *sender) countDurable(s *stream) {
 	}
 }
 
-// meet returns the stream of a record whose instrument this sender has not carried yet, nil if that
-// is another shard's, or nobody's: then the sender waits until somebody owns it. Instruments are
-// listed while trading goes on, and the exchange may know of their shard before this process.
+// meet returns the stream for an instrument that is new to this sender. It returns nil if
+// another shard owns the instrument, or if none does yet, in which case the sender waits. The
+// exchange can list an instrument before this process has learned of its shard.
 func (sd *sender) meet(r *record.Record) *stream {
 	if sd.elsewhere[r.Instrument] || outbox.Void(r) {
 		return nil
@@ -323,8 +323,8 @@ func (sd *sender) meet(r *record.Record) *stream {
 	return s
 }
 
-// passForeign moves the cursor past records of other shards, while this one does not answer yet. It may
-// be new and still be formed: then it must not hold the outbox.
+// passForeign moves the cursor past other shards' records while this shard is unreachable. A
+// new shard that is still bootstrapping must not make the outbox fill up.
 func (sd *sender) passForeign() {
 	for {
 		rs := sd.reader.PeekWhole(readMax)
@@ -351,8 +351,8 @@ func (sd *sender) open(ctx context.Context, s *stream) error {
 	return sd.resume(s, res)
 }
 
-// fenced looks at an error of OpenStream. Where the stream is open with an epoch
-// of this process, an attempt whose answer was lost has got through.
+// fenced classifies an error of OpenStream. If the stream is open with an epoch of this
+// process, an earlier attempt succeeded and its answer was lost.
 func (sd *sender) fenced(s *stream, err error) error {
 	r := refusal.FromError(err)
 	if r == nil || !errors.Is(r, refusal.ErrFenced) {
@@ -406,15 +406,15 @@ func (sd *sender) compare(s *stream, res client.OpenResult) error {
 	return Differ(sd.shard, last, own)
 }
 
-// Differ returns an ErrDiverged that says in which fields a shard's record is
-// another one than the outbox's of the same global.
+// Differ returns an ErrDiverged that lists the fields in which a shard's record differs from
+// the outbox's record with the same global sequence number.
 func Differ(shard string, stored, own *record.Record) error {
 	return fmt.Errorf("%w: record %d in shard %s is not what the outbox has in its place: %s: "+
 		"they are of two histories; move the outbox away to go on from the stores, or give the exchange its own stores",
 		ErrDiverged, stored.Global, shard, strings.Join(stored.Diff(own), ", "))
 }
 
-// moveCursor sets the cursor before the lowest global that is not durable.
+// moveCursor moves the cursor to just before the first record that is not durable.
 func (sd *sender) moveCursor() {
 	done := sd.reader.Position()
 	if g, ok := sd.batcher.oldest(); ok {
@@ -433,8 +433,8 @@ func (sd *sender) moveCursor() {
 	sd.noteOldest()
 }
 
-// noteOldest remembers the time of the first record that is not done with, 0 for
-// none: the time of one that is done with would be the age of the next one.
+// noteOldest stores the time of the oldest pending record, or 0 if there is none. A stale time
+// would be reported as the age of the next record.
 func (sd *sender) noteOldest() {
 	var t int64
 	if r, ok := sd.reader.At(sd.reader.Cursor() + 1); ok {

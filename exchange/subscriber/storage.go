@@ -10,15 +10,15 @@ import (
 // Storage is the part of the storage client that senders use. Senders call it
 // concurrently.
 type Storage interface {
-	// Shards says which shard owns which instrument now. Both may become more, and are not changed.
+	// Shards returns the current shard map. Shards and instruments may be added, but never change.
 	Shards() *client.Map
 	// OpenStream opens an instrument's stream with an epoch, as
 	// client.Client.OpenStream does.
 	OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (client.OpenResult, error)
 	// Append starts a stream of batches to a shard's leader, until ctx ends.
 	Append(ctx context.Context, shard string) (Stream, error)
-	// Held returns the last seq of each stream that a shard has. Those are left out that a restore
-	// has opened: until the sender does so again, an exchange before this one could.
+	// Held returns the last seq of each stream of a shard. It omits streams last opened by a
+	// restore: until the sender reopens them, an earlier exchange could.
 	Held(ctx context.Context, shard string) (map[record.Symbol]uint64, error)
 }
 

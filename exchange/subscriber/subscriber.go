@@ -12,8 +12,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Subscriber holds a sender for each shard. Its methods may be called from
-// anywhere, but Run once only.
+// Subscriber holds a sender for each shard. Its methods are safe for concurrent use; call Run
+// only once.
 type Subscriber struct {
 	config  Config
 	senders []*sender
@@ -61,7 +61,7 @@ func (s *Subscriber) addSender(i int) error {
 	return nil
 }
 
-// Run carries records until ctx ends. A sender that stops for good does not stop
+// Run delivers records until ctx ends. A sender that stops for good does not stop
 // the others; Run returns their errors, joined, when all have ended. What was
 // not acknowledged by then stays in the outbox for the next Subscriber.
 func (s *Subscriber) Run(ctx context.Context) error {

@@ -14,8 +14,8 @@ import (
 // openParallel is how many streams of a shard are opened at a time.
 const openParallel = 16
 
-// begin opens all streams of the shard in a tenure above all before, and compares
-// what they end with. From then on no process that began earlier can write there.
+// begin opens all streams of the shard in a new, higher tenure, and compares their ends with
+// the outbox. From then on no earlier process can write to them.
 func (sd *sender) begin(ctx context.Context) error {
 	sd.session = max(sd.session, firstSession(1))
 	for {
@@ -40,8 +40,8 @@ func (sd *sender) begin(ctx context.Context) error {
 	}
 }
 
-// openAll opens all streams of the shard with the session's epoch. Where a higher
-// one is open it returns the refusal with the highest, too. Any other error ends it.
+// openAll opens all streams of the shard with the session's epoch. If some are open with a
+// higher epoch, it also returns the error with the highest. It stops at any other error.
 func (sd *sender) openAll(ctx context.Context) (ends []client.OpenResult, refused *refusal.Error, err error) {
 	streams := sd.sorted()
 	ends = make([]client.OpenResult, len(streams))
@@ -71,7 +71,7 @@ func (sd *sender) openAll(ctx context.Context) (ends []client.OpenResult, refuse
 	return ends, refused, err
 }
 
-// adopt goes on from what the streams end with.
+// adopt resumes each stream at its end.
 func (sd *sender) adopt(ends []client.OpenResult) error {
 	for i, s := range sd.sorted() {
 		if err := sd.compare(s, ends[i]); err != nil {

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// watermark is a number that only rises, and those who wait for it. Reading it
-// costs one atomic load; a rise costs only those waiters that it reaches.
+// watermark is a rising number with waiters. Reading it costs one atomic load; raising it
+// touches only the waiters that it reaches.
 type watermark struct {
 	value atomic.Uint64
 
@@ -17,7 +17,7 @@ type watermark struct {
 	err     error // set when it will not rise any more
 }
 
-// waiter is called once, when the watermark reaches at or will not any more.
+// waiter is called once, when the watermark reaches at or fails.
 type waiter struct {
 	at    uint64
 	call  func(error)
@@ -26,7 +26,7 @@ type waiter struct {
 
 func (m *watermark) load() uint64 { return m.value.Load() }
 
-// raise sets the watermark if it is higher and calls who waited for that.
+// raise moves the watermark up, never down, and calls the waiters that it reaches.
 func (m *watermark) raise(v uint64) {
 	if v <= m.value.Load() {
 		return
@@ -67,8 +67,8 @@ func (m *watermark) failure() error {
 	return m.err
 }
 
-// notify calls call once at has been reached, at once if it has, and returns
-// the waiter, nil if call was made already.
+// notify calls call when the watermark reaches at. It returns the waiter, or nil if it made
+// the call immediately.
 func (m *watermark) notify(at uint64, call func(error)) *waiter {
 	m.mu.Lock()
 	reached := at <= m.value.Load()
@@ -106,7 +106,7 @@ func (m *watermark) wait(ctx context.Context, at uint64) error {
 	return m.waitAnd(ctx, at, func() {})
 }
 
-// waitAnd is wait that calls waiting once it does.
+// waitAnd is like wait, but calls waiting before it blocks.
 func (m *watermark) waitAnd(ctx context.Context, at uint64, waiting func()) error {
 	if at <= m.load() {
 		return nil
