@@ -11,11 +11,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
-
-// reportEvery is how often a Follower looks for the other process's report.
-const reportEvery = 100 * time.Millisecond
 
 // FollowerConfig configures a Follower.
 type FollowerConfig struct {
@@ -107,28 +105,28 @@ func (f *Follower) Look() {
 // Run follows the cursors until ctx is done. Without waiters it only polls for reports.
 func (f *Follower) Run(ctx context.Context) {
 	defer f.whole.fail(ErrStopped)
-	var look <-chan time.Time
+	next := func() <-chan struct{} { return nil }
 	if f.config.External {
-		reports := time.NewTicker(reportEvery)
-		defer reports.Stop()
-		look = reports.C
+		changes := dirwatch.New(f.config.OutboxDir, recheckEvery)
+		defer changes.Close()
+		next = changes.Next
 	}
-	for {
+	for changed := next(); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-look:
-			if f.reported() {
+		case <-changed:
+			if changed = next(); f.reported() {
 				return
 			}
 		case <-f.waits:
-			f.follow(ctx, look)
+			f.follow(ctx, changed)
 		}
 	}
 }
 
 // follow polls the cursors until no waiter is left or it is time to check for a report.
-func (f *Follower) follow(ctx context.Context, until <-chan time.Time) {
+func (f *Follower) follow(ctx context.Context, until <-chan struct{}) {
 	pause, last := pollMin, f.whole.load()
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
@@ -138,7 +136,6 @@ func (f *Follower) follow(ctx context.Context, until <-chan time.Time) {
 			return
 		case <-until:
 			f.wake()
-			f.reported()
 			return
 		case <-timer.C:
 		}

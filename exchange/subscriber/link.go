@@ -257,6 +257,10 @@ func (sd *sender) rests(active time.Time) bool {
 
 // rest returns when there is a record, or when it is time to look at the shard.
 func (sd *sender) rest(ctx context.Context) error {
+	grown := sd.grown(sd.reader.Position())
+	if sd.reader.Published() > sd.reader.Position() {
+		return nil
+	}
 	timer := time.NewTimer(time.Until(sd.lookAt))
 	defer timer.Stop()
 	var answers chan answer
@@ -268,7 +272,7 @@ func (sd *sender) rest(ctx context.Context) error {
 		return ctx.Err()
 	case a := <-answers:
 		return sd.takeAnswer(a)
-	case <-sd.grown(sd.reader.Position()):
+	case <-grown:
 	case <-timer.C:
 	}
 	return nil

@@ -121,7 +121,8 @@ type Config struct {
 	// OnStop, if set, is called once for each sender that stops for good, from
 	// the sender's goroutine.
 	OnStop func(shard string, err error)
-	// Grown, if set, is outbox.Writer.Grown of a writer in this process. Without it, senders poll.
+	// Grown, if set, returns a channel that is closed at the next record or sooner, such as outbox.Writer.Grown.
+	// Without it, idle senders poll.
 	Grown func(global uint64) <-chan struct{}
 	// Known is what the shards held at some point. The first check for lost records starts there.
 	Known Known

@@ -13,16 +13,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 const (
-	// grantPoll is how often a Process checks for a new or expired grant.
-	grantPoll = 50 * time.Millisecond
-	// shardPoll is how often an in-process Process checks for new shards. The shard map is
-	// reloaded every second.
-	shardPoll = 200 * time.Millisecond
+	// recheckEvery is how often a Process or Follower checks the outbox's directory and the shard map although it was told of no change.
+	recheckEvery = time.Second
+	// cursorRetry is how long a Process waits for a cursor that somebody else has open.
+	cursorRetry = 50 * time.Millisecond
 	// sameWordEvery is how often a waiting Process repeats its log message.
 	sameWordEvery = 30 * time.Second
 )
@@ -56,10 +56,11 @@ type ProcessConfig struct {
 // exchange's restarts. It waits while it has no Grant. Its methods are safe for concurrent
 // use; call Run only once.
 type Process struct {
-	config ProcessConfig
-	hold   *outbox.Hold
-	failed outbox.Identity // under its incarnation a sender stopped for good
-	cause  error           // valid with failed
+	config  ProcessConfig
+	changes *dirwatch.Watch // of the outbox; set by Run
+	hold    *outbox.Hold
+	failed  outbox.Identity // under its incarnation a sender stopped for good
+	cause   error           // valid with failed
 
 	current atomic.Pointer[Subscriber] // nil while it waits, except after all senders have stopped for good
 
@@ -87,6 +88,8 @@ func NewProcess(c ProcessConfig) (*Process, error) {
 // map belong to different exchanges (outbox.ErrWrongCluster, ErrOtherShards).
 func (p *Process) Run(ctx context.Context) error {
 	defer p.release()
+	p.changes = dirwatch.New(p.config.OutboxDir, recheckEvery)
+	defer p.changes.Close()
 	for {
 		grant, err := p.await(ctx)
 		if ctx.Err() != nil {
@@ -115,12 +118,13 @@ func (p *Process) release() {
 // await returns the exchange's grant once there is one that can be used.
 func (p *Process) await(ctx context.Context) (*Grant, error) {
 	for {
+		changed := p.changes.Next()
 		grant, waits, err := p.look()
 		if err != nil || grant != nil {
 			return grant, err
 		}
 		p.say(waits)
-		if !sleep.For(ctx, grantPoll) {
+		if !sleep.Until(ctx, changed) {
 			return nil, ctx.Err()
 		}
 	}
@@ -200,13 +204,16 @@ func (p *Process) carry(ctx context.Context, grant *Grant) error {
 		Options: p.config.Options, Known: grant.Known, OnMoved: p.config.OnMoved, Grown: p.config.Grown, Lost: p.config.Lost,
 		OnStop: func(shard string, err error) { p.senderStopped(grant, shard, err, cancel) }, Log: p.config.Log,
 	}
+	if c.Grown == nil && p.changes.Prompt() {
+		c.Grown = func(uint64) <-chan struct{} { return p.changes.Next() }
+	}
 	s, err := New(c)
 	switch {
 	case err != nil && p.inside() && !errors.Is(err, outbox.ErrCursorInUse):
 		return err
 	case err != nil: // such as a cursor that a starting exchange reads with, or one that was killed
 		p.say(err.Error())
-		sleep.For(ctx, grantPoll)
+		sleep.For(ctx, cursorRetry)
 		return nil
 	}
 	p.current.Store(s)
@@ -241,11 +248,9 @@ var (
 // watch stops delivery when the grant expires or a shard is added. Delivery then restarts with
 // a sender for each shard.
 func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel context.CancelCauseFunc) {
-	pause := grantPoll
-	if p.inside() {
-		pause = shardPoll
-	}
-	for sleep.Together(ctx, pause) {
+	var changed <-chan struct{}
+	for ; ctx.Err() == nil; sleep.Until(ctx, changed) {
+		changed = p.changes.Next()
 		if now := len(p.config.Storage.Shards().Shards); now > shards {
 			p.config.Log.Info("a shard is new", "shards", now)
 			cancel(errNewShard)

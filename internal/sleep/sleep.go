@@ -19,6 +19,16 @@ func For(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// Until waits until event is closed. It returns false as soon as ctx ends.
+func Until(ctx context.Context, event <-chan struct{}) bool {
+	select {
+	case <-event:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // began is when the process began, roughly.
 var began = time.Now()
 

@@ -75,7 +75,7 @@ func (w *Watch) Prompt() bool { return w.prompt.Load() }
 // Close ends the watch.
 func (w *Watch) Close() {
 	if w.closed.Store(true); w.events != nil {
-		_ = w.events.Close()
+		go w.events.Close() // the kernel takes some 10 ms for it, which a handover would wait for
 	}
 }
 
