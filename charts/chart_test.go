@@ -25,7 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-var rewrite = flag.Bool("rewrite", false, "rewrite the golden files and the chart's README")
+var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
 // everything turns on all there is.
 //

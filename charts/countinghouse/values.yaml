@@ -1,4 +1,4 @@
-# Names of the objects begin with this; the release's name when empty.
+# Prefix of object names; the release name when empty.
 fullnameOverride: ""
 # Labels of every object.
 commonLabels: {}
@@ -10,39 +10,39 @@ image:
   # The chart's appVersion when empty.
   tag: ""
   pullPolicy: IfNotPresent
-# Secrets, by name, with which the image is pulled.
+# Names of image pull secrets.
 imagePullSecrets: []
 
-# Namespaces whose InstrumentShards the operator looks after; all when empty. With a
-# list the operator gets a Role in each of them, which must exist, and no ClusterRole.
+# Namespaces that the operator manages; all when empty. With a list it gets a Role in each (they
+# must exist) and one for its lease, but no ClusterRole.
 watchNamespaces: []
 
 rbac:
-  # Create roles and their bindings. Without them somebody else must.
+  # Create roles and role bindings.
   create: true
 
 serviceAccount:
   # Create the operator's service account.
   create: true
-  # Its name; made of the release's name when empty.
+  # Derived from the release name when empty.
   name: ""
-  # Such as those of a cloud's workload identity.
+  # For example, for a cloud's workload identity.
   annotations: {}
 
 operator:
   # Run it. One is enough for a cluster: other releases can run an exchange without it.
   enabled: true
-  # One works, the others wait.
+  # One is active, the others stand by.
   replicas: 1
-  # Image of storage nodes where a shard names none; the chart's image when empty.
+  # Default image of storage nodes; the chart's image when empty. Changing it restarts nothing.
   storageImage: ""
-  # Shards that are reconciled at a time.
+  # Number of shards reconciled concurrently.
   workers: 4
   # debug, info, warn or error.
   logLevel: info
   # text or json.
   logFormat: json
-  # Further flags.
+  # Extra flags.
   extraArgs: []
   resources:
     requests: {cpu: 50m, memory: 128Mi}
@@ -57,10 +57,10 @@ operator:
     # Keep drains from taking away all operators at once; needs two or more replicas.
     enabled: false
   networkPolicy:
-    # Let nothing in but reads of metrics and health, and nothing out but what the
-    # operator needs: DNS, the API server and storage nodes.
+    # Allow ingress only to metrics and health, and egress only to DNS, the API server and
+    # storage nodes.
     enabled: false
-    # Port of the API server, as it is behind the kubernetes Service.
+    # The API server's real port, behind the kubernetes Service.
     apiServerPort: 6443
 
 metrics:
@@ -84,35 +84,33 @@ metrics:
     enabled: false
     labels: {}
   dashboard:
-    # A ConfigMap with a Grafana dashboard, as its sidecar finds it.
+    # A ConfigMap with the dashboard, for Grafana's sidecar.
     enabled: false
     labels: {grafana_dashboard: "1"}
 
-# An exchange in front of the InstrumentShards of the release's namespace. There is
-# one of a cluster; a second one would take its streams over.
+# An exchange for the InstrumentShards in the release's namespace. Enable it in only one release
+# per exchange.cluster: a second would fence the first.
 exchange:
   # Run it.
   enabled: false
   # spec.cluster of the InstrumentShards.
   cluster: countinghouse
-  # Let the first start of a cluster, which nothing is stored of, do without storage
-  # nodes that answer. Take it back when the exchange has started.
+  # Let the very first start accept orders before the shards answer. Turn it off afterwards.
   init: false
-  # Run a second exchange, on another node if there is one. It follows the first, and takes
-  # over when that is silent or restarted. Either takes requests.
+  # Run a standby, on another node if possible. It takes over when the active exchange is silent
+  # or restarts. Clients can use either.
   standby: true
-  # After what silence the second exchange takes over. Nodes that are short of processor
-  # time need more.
+  # How long a silence triggers a takeover. Raise it on nodes that are short of CPU.
   takeoverAfter: 600ms
   # The instruments' terms: the text of a file as --instruments takes it. A change applies
   # within about a minute, without a restart. IF2501, IC2501 and IH2501 when empty.
   instruments: ""
-  # Bound of the outbox's files; the volume must have some room beside it.
+  # Maximum size of the outbox; the volume must be somewhat larger.
   quota: 4GiB
   # Delivery settings: default or production.
   preset: default
-  # Who carries the records to the shards: external, a sidecar of its pod, which goes on when the
-  # exchange's process dies, so that nothing is lost with it; or internal, the exchange.
+  # Who delivers records to the shards: external (a sidecar, so a crash of the exchange loses
+  # nothing) or internal (the exchange itself).
   subscriber: external
   # Resources of the sidecar.
   subscriberResources:
@@ -120,18 +118,18 @@ exchange:
     limits: {memory: 1Gi}
   # How long a start waits for shards.
   storageWait: 2m
-  # How long the end waits for the delivery of what the outbox holds.
+  # How long shutdown waits for the outbox to be delivered.
   closeWait: 20s
-  # Seconds until the exchange is killed: closeWait and what its state takes.
+  # Allow for closeWait plus the time to save the state.
   terminationGracePeriodSeconds: 60
   # debug, info, warn or error.
   logLevel: info
   # text or json.
   logFormat: json
-  # Further flags.
+  # Extra flags.
   extraArgs: []
   storage:
-    # Size of an outbox's volume. It can not be changed.
+    # Size of each outbox volume. It cannot be changed. The claims survive an uninstall.
     size: 10Gi
     # The cluster's default when empty.
     className: ""
@@ -152,8 +150,8 @@ exchange:
     requests: {cpu: "1", memory: 1Gi}
     limits: {memory: 4Gi}
   podDisruptionBudget:
-    # Keep drains from evicting both exchanges at once. Without a standby a drain waits until
-    # somebody deletes the pod, for nothing trades while it moves.
+    # Keep drains from evicting both exchanges at once. Without a standby, a drain waits until
+    # you delete the pod, because trading stops while it moves.
     enabled: true
   podAnnotations: {}
   nodeSelector: {}
@@ -161,31 +159,29 @@ exchange:
   tolerations: []
   priorityClassName: ""
 
-# Doors to the exchange for browsers, trading bots and FIX clients: REST, gRPC-Web, gRPC and a page
-# on one port. Gateways keep nothing: the number of replicas can change at any time.
+# Gateways for browsers, trading bots and FIX clients: REST, gRPC-Web, gRPC and a web page on
+# one port. The number of replicas can change at any time.
 gateway:
   # Run them.
   enabled: false
   replicas: 2
-  # What their certificate allows, and so at most what anybody may do through them: reader for
-  # the page and market data, operator to halt and move money as well, or trader or
-  # trader-PARTICIPANT for orders. For several of these, install several releases.
+  # The gateways' role, which limits what callers can do: reader for the page and market data,
+  # operator to also halt and move money, trader or trader-PARTICIPANT for orders. Install one
+  # release per role.
   role: reader
   # host:port of each exchange, separated by a comma; those of this release when empty.
   exchanges: ""
-  # Let everybody who reaches them have the market data of trading bots, also without a key.
+  # Serve the trading bots' market data without a key.
   publicMarketData: false
-  # Secret whose key keys has a line for each person and bot without a certificate, made by
-  # `gateway new-key`.
+  # Secret with the output of `gateway new-key` under the key "keys".
   keysSecretName: ""
   tls:
     # Secret with tls.crt, tls.key and ca.crt; <cluster>-<role>-tls when empty.
     secretName: ""
-    # Secret with tls.crt and tls.key for the host names that browsers and bots use, of an
-    # authority that they trust, as cert-manager makes it.
+    # TLS secret for the host names that browsers and bots use, from a CA that they trust.
     hostSecretName: ""
   fix:
-    # Answer FIX 4.4 clients, too. That takes the role of a trader.
+    # Serve FIX 4.4. Requires a trader role.
     enabled: false
     # Port of the Service.
     port: 9878
@@ -197,7 +193,7 @@ gateway:
   logLevel: info
   # text or json.
   logFormat: json
-  # Further flags.
+  # Extra flags.
   extraArgs: []
   resources:
     requests: {cpu: 100m, memory: 128Mi}
@@ -225,11 +221,11 @@ history:
   # Where the lake is: s3://BUCKET/PREFIX. A volume claim when empty.
   lake: ""
   storage:
-    # Size of the lake's volume.
+    # Size of the lake's volume. The claim survives an uninstall.
     size: 50Gi
     # The cluster's default when empty.
     className: ""
-    # A volume claim that is there already, instead of one of the chart's.
+    # Use this claim instead of creating one.
     existingClaim: ""
   s3:
     # Secret whose keys become environment variables: AWS_ACCESS_KEY_ID and
@@ -237,17 +233,16 @@ history:
     secretName: ""
     # Region of the bucket.
     region: ""
-    # URL of storage that is not Amazon's.
+    # URL of S3-compatible storage other than Amazon's.
     endpoint: ""
-    # Secret whose ca.crt holds the authorities of this storage; the public ones when
-    # empty.
+    # Secret with the endpoint's CAs in ca.crt; public CAs when empty.
     authoritiesSecretName: ""
-  # Let records leave the shards after this time, such as 168h, once the lake is proved to
-  # have them. For ever when empty.
+  # Trim records from the shards after this time, such as 168h, once they are verified in the
+  # lake. Never when empty.
   keepHot: ""
-  # Time between two commits while records come.
+  # Commit interval.
   interval: 3s
-  # How long files that a compaction has replaced stay for queries that use them.
+  # How long compacted files are kept for running queries.
   keepFiles: 1h
   tls:
     # Connect to storage nodes with mTLS.
@@ -258,28 +253,28 @@ history:
   logLevel: info
   # text or json.
   logFormat: json
-  # Further flags of the exporter.
+  # Extra flags of the exporter.
   extraArgs: []
   serviceAccount:
-    # Such as those of a cloud's workload identity.
+    # For example, for a cloud's workload identity.
     annotations: {}
   # Resources of the exporter.
   resources:
     requests: {cpu: 200m, memory: 512Mi}
     limits: {memory: 2Gi}
   sql:
-    # Answer SQL to PostgreSQL clients, over TLS.
+    # Serve PostgreSQL clients, over TLS.
     enabled: false
-    # Secret whose key passwords has a line for each user, made by `countinghouse-sql
-    # password`. Without it clients show a certificate.
+    # Secret with the output of `countinghouse-sql password` under the key "passwords". Without
+    # it, clients need a certificate.
     passwordSecretName: ""
-    # What queries may hold in memory; more goes to the node's disk, up to 10 GiB.
+    # Memory for queries; up to 10 GiB more spills to the node's disk.
     memory: 1GiB
-    # Clients that may be connected.
+    # Maximum number of connections.
     connectionsMax: 100
-    # Time after which a query ends, unless its client asks for more.
+    # Default query timeout; clients can raise it.
     statementTimeout: 5m
-    # Further flags.
+    # Extra flags.
     extraArgs: []
     flight:
       # Answer Arrow Flight SQL clients, too, for Python and large results. They log in as
@@ -299,7 +294,7 @@ history:
     # Serve the lake's tables to Trino, Spark and others, as an Iceberg REST catalog. It is
     # not encrypted, and has a Service of its own for clients in the cluster.
     enabled: false
-    # Secret whose key token holds what clients must show.
+    # Secret with the clients' bearer token under the key "token".
     tokenSecretName: ""
     # Port of the Service.
     port: 8181

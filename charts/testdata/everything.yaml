@@ -304,7 +304,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Latency of requests",
+          "title": "Request latency",
           "id": 3,
           "datasource": {
             "type": "prometheus",
@@ -390,7 +390,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Outbox: room",
+          "title": "Outbox: free space",
           "id": 5,
           "datasource": {
             "type": "prometheus",
@@ -466,7 +466,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Age of what waits",
+          "title": "Delivery lag",
           "id": 7,
           "datasource": {
             "type": "prometheus",
@@ -585,7 +585,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Instruments that wait for a restart",
+          "title": "Instruments awaiting a restart",
           "id": 10,
           "datasource": {
             "type": "prometheus",
@@ -623,7 +623,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Records that a start would replay",
+          "title": "Records since the last checkpoint",
           "id": 31,
           "datasource": {
             "type": "prometheus",
@@ -661,7 +661,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Which exchange takes requests",
+          "title": "Active exchange",
           "id": 32,
           "datasource": {
             "type": "prometheus",
@@ -699,7 +699,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "What the standby lacks",
+          "title": "Standby lag",
           "id": 33,
           "datasource": {
             "type": "prometheus",
@@ -907,7 +907,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Time of an append",
+          "title": "Append latency",
           "id": 14,
           "datasource": {
             "type": "prometheus",
@@ -945,7 +945,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "What members lack",
+          "title": "Replication lag",
           "id": 15,
           "datasource": {
             "type": "prometheus",
@@ -983,7 +983,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Sync of the log",
+          "title": "Log sync latency",
           "id": 16,
           "datasource": {
             "type": "prometheus",
@@ -1280,7 +1280,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Records the lake lacks",
+          "title": "Export lag",
           "id": 25,
           "datasource": {
             "type": "prometheus",
@@ -1318,7 +1318,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Records brought to the lake",
+          "title": "Records exported",
           "id": 26,
           "datasource": {
             "type": "prometheus",
@@ -1442,7 +1442,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "SQL: time of a query",
+          "title": "SQL: query latency",
           "id": 29,
           "datasource": {
             "type": "prometheus",
@@ -2780,7 +2780,7 @@ spec:
           for: 2m
           labels: {severity: critical}
           annotations:
-            summary: No operator reports on shards any more, and none is looked after.
+            summary: No operator reports on shards any more, so none is managed.
             runbook: docs/alerts.md#countinghouseoperatorsilent
         - alert: CountinghouseMemberDamaged
           expr: storagenode_raft_damaged == 1 or countinghouse_store_poisoned == 1 or countinghouse_wal_out_of_service == 1
@@ -2792,7 +2792,7 @@ spec:
           expr: increase(countinghouse_store_corrupt_reads_total[15m]) > 0
           labels: {severity: warning}
           annotations:
-            summary: Member {{ $labels.pod }} met damage in what it was asked for.
+            summary: Member {{ $labels.pod }} found corrupt data while serving a read.
             runbook: docs/alerts.md#countinghousecorruptreads
         - alert: CountinghouseDiskFull
           expr: storagenode_raft_disk_full == 1
@@ -2812,7 +2812,7 @@ spec:
           expr: increase(storagenode_replica_slow_disk_writes_total[10m]) > 3
           labels: {severity: warning}
           annotations:
-            summary: The disk of {{ $labels.pod }} is so slow that needless elections come of it.
+            summary: The disk of {{ $labels.pod }} is so slow that it causes needless elections.
             runbook: docs/alerts.md#countinghouseslowdisk
         - alert: CountinghouseMemberRestartsRaft
           expr: increase(storagenode_replica_raft_restarts_total[1h]) > 2
@@ -2905,7 +2905,7 @@ spec:
           for: 5m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $value }} instruments came, left or moved since {{ $labels.pod }} started; it takes that up when it is restarted."
+            summary: "{{ $value }} instruments left their shard or moved since {{ $labels.pod }} started; restart it to apply that."
             runbook: docs/alerts.md#countinghouseinstrumentsignored
     - name: countinghouse-history
       rules:

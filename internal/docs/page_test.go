@@ -1,10 +1,10 @@
 package docs
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -67,9 +67,22 @@ func anchor(heading string) string {
 	return strings.ReplaceAll(notAnchor.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }
 
+// allPages returns the project's Markdown files.
+func allPages(t *testing.T) (all []string) {
+	t.Helper()
+	for _, pattern := range []string{"*.md", "bench/*.md", "docs/*.md", "docs/*/*.md", "bench/*/README.md", "charts/*/README.md", "*/*/DESIGN.md"} {
+		found, err := fs.Glob(os.DirFS(root), pattern)
+		if err != nil || len(found) == 0 {
+			t.Fatalf("no page matches %s: %v", pattern, err)
+		}
+		all = append(all, found...)
+	}
+	return all
+}
+
 func TestLinksLeadSomewhere(t *testing.T) {
 	followed := 0
-	for _, l := range readPages(t, slices.Concat(pages, operations, []string{security, guarantees, "README.md", "ARCHITECTURE.md", "docs/performance.md", "bench/RESULTS.md", "docs/metrics.md", "docs/flags.md"})) {
+	for _, l := range readPages(t, allPages(t)) {
 		for _, m := range linkPattern.FindAllStringSubmatch(l.text, -1) {
 			if strings.HasPrefix(m[1], "https://") {
 				continue

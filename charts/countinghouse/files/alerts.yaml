@@ -30,7 +30,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: No operator reports on shards any more, and none is looked after.
+          summary: No operator reports on shards any more, so none is managed.
           runbook: docs/alerts.md#countinghouseoperatorsilent
       - alert: CountinghouseMemberDamaged
         expr: storagenode_raft_damaged == 1 or countinghouse_store_poisoned == 1 or countinghouse_wal_out_of_service == 1
@@ -42,7 +42,7 @@ groups:
         expr: increase(countinghouse_store_corrupt_reads_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: Member {{ $labels.pod }} met damage in what it was asked for.
+          summary: Member {{ $labels.pod }} found corrupt data while serving a read.
           runbook: docs/alerts.md#countinghousecorruptreads
       - alert: CountinghouseDiskFull
         expr: storagenode_raft_disk_full == 1
@@ -62,7 +62,7 @@ groups:
         expr: increase(storagenode_replica_slow_disk_writes_total[10m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.pod }} is so slow that needless elections come of it.
+          summary: The disk of {{ $labels.pod }} is so slow that it causes needless elections.
           runbook: docs/alerts.md#countinghouseslowdisk
       - alert: CountinghouseMemberRestartsRaft
         expr: increase(storagenode_replica_raft_restarts_total[1h]) > 2
@@ -155,7 +155,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} instruments came, left or moved since {{ $labels.pod }} started; it takes that up when it is restarted."
+          summary: "{{ $value }} instruments left their shard or moved since {{ $labels.pod }} started; restart it to apply that."
           runbook: docs/alerts.md#countinghouseinstrumentsignored
   - name: countinghouse-history
     rules:

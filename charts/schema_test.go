@@ -1,0 +1,58 @@
+package charts
+
+import (
+	"encoding/json"
+	"regexp"
+	"slices"
+	"testing"
+
+	yamlv3 "go.yaml.in/yaml/v3"
+)
+
+const valuesFile = "countinghouse/values.yaml"
+
+// Every value has a place in the schema, and the schema has no others.
+func TestSchemaHasTheValues(t *testing.T) {
+	var document yamlv3.Node
+	if err := yamlv3.Unmarshal(read(t, valuesFile), &document); err != nil {
+		t.Fatal(err)
+	}
+	var schema map[string]any
+	if err := json.Unmarshal(read(t, "countinghouse/values.schema.json"), &schema); err != nil {
+		t.Fatal(err)
+	}
+	compare(t, "", document.Content[0], schema)
+}
+
+// ownedByOthers are in the schema, and not the chart's: Helm gives every chart global.
+var ownedByOthers = regexp.MustCompile(`^(global|.*resources\.claims)$`)
+
+func compare(t *testing.T, prefix string, n *yamlv3.Node, schema map[string]any) {
+	t.Helper()
+	properties, _ := schema["properties"].(map[string]any)
+	if properties == nil {
+		return
+	}
+	if schema["additionalProperties"] != false {
+		t.Errorf("%q takes properties that it does not know", prefix)
+	}
+	has := map[string]bool{}
+	for i := 0; i < len(n.Content); i += 2 {
+		name := n.Content[i].Value
+		has[name] = true
+		below, ok := properties[name].(map[string]any)
+		if !ok {
+			t.Errorf("the schema lacks %s%s", prefix, name)
+			continue
+		}
+		if required, _ := schema["required"].([]any); below["properties"] != nil && name != "resources" && !slices.Contains(required, any(name)) {
+			t.Errorf("%s%s is not required: templates would fail without a hint if it is null", prefix, name)
+		}
+		compare(t, prefix+name+".", n.Content[i+1], below)
+	}
+	for name := range properties {
+		if !has[name] && !ownedByOthers.MatchString(prefix+name) {
+			t.Errorf("values.yaml lacks %s%s", prefix, name)
+		}
+	}
+}
