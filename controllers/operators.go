@@ -15,22 +15,22 @@ import (
 )
 
 const (
-	// tenureRenew is how often an operator notes that it looks after a namespace.
+	// tenureRenew is how often an operator notes that it manages a namespace.
 	tenureRenew = 10 * time.Second
 	// tenureMax is after what silence another operator takes the namespace.
 	tenureMax = 30 * time.Second
 )
 
-// tenure says until when an operator need not look who looks after a namespace.
+// tenure caches, until a deadline, which operator manages a namespace.
 type tenure struct {
 	own   bool
 	until time.Time
 }
 
-// worksIn reports whether this operator looks after the shards of a namespace. Two would undo
-// what the other does, for ever, as with two releases of the chart. So the one that works notes
-// it in the namespace, in a ConfigMap: each operator of a shard may read and write those. The
-// lease of an operator in another namespace may be out of reach.
+// worksIn reports whether this operator manages a namespace's shards. Two operators, as from
+// two chart releases, would undo each other's work forever. So the managing one records itself
+// in a ConfigMap in that namespace. Every operator can access it, unlike another operator's
+// lease.
 func (r *Reconciler) worksIn(ctx context.Context, namespace string) (bool, error) {
 	if r.Lease == "" {
 		return true, nil
@@ -53,7 +53,7 @@ func (r *Reconciler) worksIn(ctx context.Context, namespace string) (bool, error
 	return own, nil
 }
 
-// renew notes that this operator looks after a namespace, unless another one does.
+// renew notes that this operator manages a namespace, unless another one does.
 func (r *Reconciler) renew(ctx context.Context, namespace string, now time.Time) (own bool, err error) {
 	want := resource.TenureObject(namespace, r.Lease, now)
 	have := new(corev1.ConfigMap)

@@ -182,7 +182,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return ctrl.Result{RequeueAfter: p.again()}, nil
 }
 
-// leave deletes what a shard that is gone has left and nobody needs.
+// leave cleans up after a deleted shard.
 func (r *Reconciler) leave(ctx context.Context, shard types.NamespacedName) (ctrl.Result, error) {
 	err := errors.Join(r.dropClaims(ctx, shard), r.dropCertificates(ctx, shard.Namespace), r.leaveNamespace(ctx, shard.Namespace))
 	if apierrors.IsConflict(err) {
@@ -230,8 +230,7 @@ type pass struct {
 	waits []string
 	// stalled is the first of them that only a person can end, "" for none.
 	stalled string
-	// upkeep is set while the cluster's authority is changed. The shard is what its spec says
-	// all the same.
+	// upkeep is set during a CA rotation. The shard still matches its spec.
 	upkeep bool
 	// replaceable holds the results of mustReplace, by member.
 	replaceable map[string]bool
@@ -282,8 +281,8 @@ func (p *pass) reconcile(ctx context.Context) error {
 	return p.report(ctx)
 }
 
-// surround does first what a drain or a deletion at any time depends on. If the API server
-// refuses a part, the rest goes on, and so do the members.
+// surround runs first, because a drain or deletion can come at any time and depends on its
+// objects. A rejected write stops neither the other writes nor the members.
 func (p *pass) surround(ctx context.Context) error {
 	if err := p.surroundings(ctx); err != nil {
 		return err
@@ -307,7 +306,7 @@ func (p *pass) later(format string, args ...any) {
 	}
 }
 
-// stall records what the shard waits for until somebody intervenes.
+// stall records a problem that needs intervention.
 func (p *pass) stall(format string, args ...any) {
 	what := fmt.Sprintf(format, args...)
 	p.later("%s", what)
@@ -332,7 +331,7 @@ func (p *pass) next() string {
 	return text
 }
 
-// numbers are those that stand alone, not those in names.
+// numbers matches standalone numbers, not digits within names.
 var numbers = regexp.MustCompile(`(^| )[0-9]+\b`)
 
 // observe lists pods and claims, and asks the shard's leader for its members.
@@ -413,8 +412,8 @@ func (p *pass) ask(ctx context.Context) error {
 	return nil
 }
 
-// asking returns a context for one question to the shard's members, which has what is left of
-// askTimeout. Its cancel function must be called when the members have answered.
+// asking returns a context for one call to the shard's members, limited to the rest of
+// askTimeout. Cancel it as soon as they have answered.
 func (p *pass) asking(ctx context.Context) (context.Context, context.CancelFunc) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, askTimeout-p.asked)

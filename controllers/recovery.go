@@ -77,7 +77,7 @@ func (p *pass) quorumLost() (lost, members int32, is bool) {
 	return lost, members, st.Bootstrapped && p.raft == nil && members-lost < resource.Quorum(members)
 }
 
-// mayNotRecover returns why the shard can not continue from a member, or "".
+// mayNotRecover returns why the shard cannot continue from a member, or "".
 func (p *pass) mayNotRecover(name string) string {
 	if p.raft != nil {
 		return fmt.Sprintf("member %s leads the shard: there is a quorum, and nothing is to be recovered", p.raft.Leader)

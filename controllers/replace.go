@@ -17,8 +17,8 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-// replaceUntested is the age of a pod that does not start from which it is replaced though
-// nobody can tell whether another one would be different.
+// replaceUntested is the age at which a pod that does not start is replaced, even without
+// evidence that a new one would differ.
 const replaceUntested = 3 * time.Minute
 
 // correct replaces a pod that does not run and would be built differently now. It may

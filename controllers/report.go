@@ -160,8 +160,8 @@ func (p *pass) tooFewReady(kind string, ready, voters int32) {
 	p.condition(kind, false, "TooFewReady", fmt.Sprintf("%d of %d members that vote are ready, a quorum is %d", ready, voters, resource.Quorum(voters)))
 }
 
-// warn stores at once that the shard is not available if the pods show it. The members, who
-// are asked next, may take askTimeout to answer then.
+// warn marks the shard unavailable as soon as its pods show it, because asking the members may
+// then take askTimeout.
 func (p *pass) warn(ctx context.Context) error {
 	ready, voters := decide.ReadyVoters(p.shard, p.raft, p.pods)
 	if ready >= resource.Quorum(voters) || !meta.IsStatusConditionTrue(p.status().Conditions, v1.ConditionAvailable) {
@@ -172,8 +172,8 @@ func (p *pass) warn(ctx context.Context) error {
 	return p.remember(ctx)
 }
 
-// hibernates reports whether the shard is out of service because somebody wants it so. One
-// that was paused before goes on.
+// hibernates reports whether the shard is deliberately out of service. A shard that was paused
+// first keeps running.
 func (p *pass) hibernates() bool {
 	return p.shard.Spec.Hibernated && (!p.shard.Spec.Paused || len(p.pods) == 0)
 }

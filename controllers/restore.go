@@ -70,7 +70,7 @@ func (p *pass) fill(ctx context.Context, pod *corev1.Pod) error {
 	return nil
 }
 
-// restoreCondition sets the condition for a shard that is, was or can not be restored.
+// restoreCondition sets the condition for a shard that is, was or cannot be restored.
 func (p *pass) restoreCondition() {
 	is, reason, message := decide.Restored(p.shard, p.stalled)
 	if reason == "" {

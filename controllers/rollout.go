@@ -163,8 +163,8 @@ func (p *pass) freshPods(ctx context.Context) (map[string]*corev1.Pod, error) {
 	return out, nil
 }
 
-// stays reports whether a member is in the shard for good. The pod of one that has lost its
-// volume claim votes until its replacement does, and would not come back.
+// stays reports whether a member is permanent. A member that has lost its claim votes until it
+// is replaced, but its pod would not survive a restart.
 func (p *pass) stays(id string) bool {
 	return slices.ContainsFunc(p.status().Members, func(m v1.MemberStatus) bool { return m.ID == id && decide.Stays(&m) })
 }

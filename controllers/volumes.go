@@ -183,9 +183,9 @@ func (p *pass) grow(ctx context.Context, claim *corev1.PersistentVolumeClaim) (r
 	return "", err
 }
 
-// retain makes what has to outlast the shard independent of it: a deletion needs no running
-// operator, which may be deleted at the same time. A shard owns the claims that it creates
-// until it is formed, because they are empty. From then on the policy decides.
+// retain detaches the objects that must outlive the shard, so that deletion needs no running
+// operator. Until the shard is formed its claims are empty, and it owns them. After that the
+// retention policy decides.
 func (p *pass) retain(ctx context.Context) error {
 	if !p.status().Bootstrapped {
 		return nil // a claim without an owner may have the records of an earlier shard
@@ -223,8 +223,8 @@ func (p *pass) retain(ctx context.Context) error {
 	return nil
 }
 
-// forming reports whether volume claims are those of a shard that was never formed to its end.
-// If it is deleted, some of them may be gone already: no other shard could go on from the rest.
+// forming reports whether the claims belong to a shard that never finished bootstrapping.
+// Deleting it may have removed some, and no other shard could use the rest.
 func forming(claims []*corev1.PersistentVolumeClaim) bool {
 	return slices.ContainsFunc(claims, func(c *corev1.PersistentVolumeClaim) bool { return c.Annotations[resource.AnnotationForming] != "" })
 }

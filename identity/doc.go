@@ -1,5 +1,4 @@
-// Package identity says who is at the other end of a connection, and what they
-// may do there.
+// Package identity authenticates the peer of a connection and authorizes its calls.
 //
 // Every party holds a certificate whose only URI is its identity, such as
 // spiffe://demo/exchange or spiffe://demo/node/futures. Both sides of a connection show

@@ -18,7 +18,7 @@ const (
 	Exchange Role = "exchange"
 	// Reader reads records and market data.
 	Reader Role = "reader"
-	// Exporter copies records to the lake. What is there may leave the shards.
+	// Exporter copies records to the lake, and may then trim them from the shards.
 	Exporter Role = "exporter"
 	// Operator administers shards, and reads.
 	Operator Role = "operator"
@@ -38,13 +38,13 @@ type Identity struct {
 	Cluster string
 	Role    Role
 	Shard   string // of a Node; empty for the others
-	// Participant is whom a Trader acts for; empty for the accounts that belong to nobody, and for
-	// the other roles.
+	// Participant is the participant that a Trader acts for. It is empty for unowned accounts and
+	// for other roles.
 	Participant string
 }
 
 // URL returns the identity as it is written in a certificate. It fails for names that
-// can not be written there.
+// cannot be written there.
 func (i Identity) URL() (*url.URL, error) {
 	u := i.url()
 	back, err := url.Parse(u.String())

@@ -29,7 +29,7 @@ type Options struct {
 	Poll time.Duration
 	// Now returns the time at which certificates must be valid; default time.Now.
 	Now func() time.Time
-	// Logger logs changes of the files, and files that can not be used; default: none.
+	// Logger logs changes of the files, and files that cannot be used; default: none.
 	Logger *slog.Logger
 }
 
@@ -174,7 +174,7 @@ func (s *Source) refresh() {
 		"authorities_changed", !slices.Equal(before.fingerprints, next.fingerprints))
 }
 
-// keep notes that the files can not be used. REQUIRES: mu held.
+// keep notes that the files cannot be used. REQUIRES: mu held.
 func (s *Source) keep(err error) {
 	if s.problem == err.Error() {
 		return

@@ -171,8 +171,8 @@ type OrderAmend struct {
 // OrderNameMax is how many bytes a text has at most by which an order is named.
 const OrderNameMax = 56
 
-// OrderNamed has the text that a ClientOrderID stands for. It comes before the order's first record with that
-// ClientOrderID and before its OrderTriggered, in the same transaction. Numbers that can be turned into their text have none.
+// OrderNamed holds the text of a ClientOrderID. It precedes the order's first record with that id, and
+// its OrderTriggered, in the same transaction. It is omitted if the id itself encodes the text.
 type OrderNamed struct {
 	Header
 	OrderID       uint64             // 48
@@ -211,10 +211,10 @@ type TradeExecuted struct {
 // AccountUpdate states an account after the record's transaction. Positions, Realised
 // and Fees are those in the record's instrument; in AccountStream they are zero.
 //
-// If the instrument exchanges a Base asset (see TradingState), the account has no positions in it. LongToday is its balance of
-// Base then, and LongHistory what its live orders lock of that; ShortToday and ShortHistory are the same of Quote, or zero if
-// that is the accounts' currency. All four are minor units. Realised is what the account was paid in the currency less what it
-// paid. It and Fees are zero with another Quote.
+// An instrument with a Base asset (see TradingState) has no positions, and the fields are reused, in
+// minor units. LongToday is the balance of Base, and LongHistory the part locked by live orders.
+// ShortToday and ShortHistory are the same for Quote, or zero if Quote is the accounts' currency.
+// Realised is the net cash received. Realised and Fees are zero with any other Quote.
 type AccountUpdate struct {
 	Header
 	Account      uint64 // 48
@@ -241,8 +241,8 @@ type AccountOpened struct {
 	_           [40]byte
 }
 
-// CashMove is the body of Deposit and Withdraw: of money or a named asset in AccountStream, of lots of a spot instrument in
-// its stream. A named asset leaves the money as it is: Amount is 0.
+// CashMove is the body of Deposit and Withdraw. In AccountStream it moves cash or a named
+// asset; in a spot instrument's stream it moves lots. For a named asset, Amount is 0.
 type CashMove struct {
 	Header
 	Account   uint64 // 48
@@ -324,7 +324,7 @@ func (f Fee) String() string { return fmt.Sprintf("%dppb+%d", f.PPB(), f.Lot()) 
 // Lot returns the minor units for each lot.
 func (f Fee) Lot() int64 { return int64(f >> feeShareBits) }
 
-// Options are those of an instrument's terms, a bit each.
+// Options is a bit set of an instrument's options.
 type Options uint8
 
 // The options.
@@ -421,8 +421,8 @@ type TradingState struct {
 	NextPhase Phase  // 51: that begins at PhaseEnds
 	LastDay   uint32 // 52: yyyymmdd of the last trading day, 0 for none
 	PhaseEnds int64  // 56: Unix nanoseconds, 0 if the phase has no end
-	// Base is the asset that is bought and sold, and Quote the one that it is paid with. Base is zero if lots are positions,
-	// Quote if that is the accounts' currency. A minor unit of an asset is 10^-decimals of it.
+	// Base is the traded asset, and Quote the asset that pays for it. Base is zero if lots are
+	// positions; Quote is zero for the accounts' currency. An asset's minor unit is 10^-decimals.
 	BaseLot       int64  // 64: minor units of Base in a lot
 	Base          Symbol // 72
 	Quote         Symbol // 88

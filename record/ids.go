@@ -107,7 +107,7 @@ func (r *Record) hasAccount(id uint64) bool {
 
 // IndexID returns the position of the first record in rs that HasID, or −1.
 //
-// Matches are rare, and a CPU can not predict the record types. So each search first
+// Matches are rare, and a CPU cannot predict the record types. So each search first
 // compares the words where an id of this kind may be, whatever the record's type. Those
 // branches are hardly ever taken.
 func IndexID(rs []Record, id ID) int {

@@ -80,7 +80,7 @@ func newReferences(zero *words) (r references) {
 }
 
 // PackBatch appends b to dst in packed form and returns the result. It returns false if
-// b can not be packed.
+// b cannot be packed.
 func PackBatch(dst []byte, b *Batch) ([]byte, bool) {
 	if len(b.Records) == 0 || b.Records[0].Seq != b.FirstSeq || b.Records[0].Instrument != b.Instrument {
 		return dst, false
@@ -93,7 +93,7 @@ func PackBatch(dst []byte, b *Batch) ([]byte, bool) {
 }
 
 // PackRecords appends rs to dst in packed form and returns the result. It returns false
-// if rs can not be packed, for example because they are not of one instrument and
+// if rs cannot be packed, for example because they are not of one instrument and
 // consecutive in seq. rs must not be empty.
 func PackRecords(dst []byte, rs []Record) ([]byte, bool) {
 	start, first := len(dst), (*words)(unsafe.Pointer(&rs[0]))
@@ -187,7 +187,7 @@ func unclearedBatch(header []byte, size int) []byte {
 	return unsafe.Slice(unsafe.StringData(b.String()), size)
 }
 
-// packedCount returns the header's record count, or an error if packed can not hold
+// packedCount returns the header's record count, or an error if packed cannot hold
 // that many.
 func packedCount(packed []byte) (int, error) {
 	if len(packed) < BatchHeaderSize {

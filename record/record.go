@@ -117,8 +117,8 @@ type Record struct {
 	Body [BodySize]byte
 }
 
-// Errors of everything that is read from a disk or a network, in this package and those
-// above it. They are wrapped with the name of what was read.
+// Decoding errors, shared by this package and all packages above it. They are wrapped with the
+// name of the object that was read.
 var (
 	// ErrVersion means that the version is unknown to this build; a newer build may know
 	// it.

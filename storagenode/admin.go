@@ -173,7 +173,7 @@ func (a *admin) Verify(_ *storagepb.VerifyRequest, stream grpc.ServerStreamingSe
 	})
 }
 
-// verifySender sends findings and progress. If it can not send, it cancels the check.
+// verifySender sends findings and progress. If it cannot send, it cancels the check.
 type verifySender struct {
 	mu     sync.Mutex
 	stream grpc.ServerStreamingServer[storagepb.VerifyResponse]

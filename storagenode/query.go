@@ -285,8 +285,8 @@ func (t *tail) step(ctx context.Context) (<-chan struct{}, error) {
 // instrumentsWaitMax bounds how long Instruments waits for news.
 const instrumentsWaitMax = 10 * time.Second
 
-// awaitNews returns when the member has applied an entry after the one that the caller knows of, when the
-// caller's time is up, or when there is nothing to wait for any more.
+// awaitNews blocks until the member applies an entry newer than the caller's, the wait
+// expires, or no entry can arrive.
 func (q *query) awaitNews(ctx context.Context, req *storagepb.InstrumentsRequest) {
 	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(req.WaitMillis)*time.Millisecond, instrumentsWaitMax))
 	defer cancel()

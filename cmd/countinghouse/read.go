@@ -73,7 +73,7 @@ func (w *recordWriter) line(b *strings.Builder, r *record.Record) {
 	fmt.Fprintln(b, line)
 }
 
-// closing returns what is to be said after the last record, "" for nothing.
+// closing returns the note to print after the last record, or "".
 func (w *recordWriter) closing() string {
 	switch {
 	case w.format == output.JSON:

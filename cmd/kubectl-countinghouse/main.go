@@ -1,6 +1,5 @@
-// Command kubectl-countinghouse is a kubectl plugin: on the PATH it is "kubectl
-// countinghouse". It shows shards and what the operator does with them, says what a
-// change would do, and carries out what only a person may decide.
+// Command kubectl-countinghouse is the plugin behind "kubectl countinghouse". It shows the
+// state of shards, previews changes, and runs the operations that need a human decision.
 package main
 
 import (

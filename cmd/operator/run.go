@@ -142,8 +142,8 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	return m, m.AddReadyzCheck("alive", healthz.Ping)
 }
 
-// cache keeps what belongs to shards, and the pods of exchanges, and nothing of others: its
-// size is that of the shards, however large the cluster is.
+// cache holds only the shards' objects and the exchanges' pods, so its size does not depend on
+// the size of the cluster.
 func (f *flags) cache() cache.Options {
 	own := cache.ByObject{Label: labels.SelectorFromSet(resource.AllLabels())}
 	o := cache.Options{

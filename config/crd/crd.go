@@ -28,8 +28,8 @@ const (
 	Unproved State = "not readable for the operator"
 )
 
-// Update brings the cluster's CustomResourceDefinition to this version. Helm installs it, but
-// never upgrades it. It belongs to no release, and stays as it is if it is newer.
+// Update upgrades the cluster's CustomResourceDefinition, which Helm installs but never
+// upgrades. It leaves a newer one unchanged.
 func Update(ctx context.Context, c client.Client) (State, error) {
 	want := new(extensionsv1.CustomResourceDefinition)
 	if err := yaml.UnmarshalStrict(InstrumentShards, want); err != nil {

@@ -1,5 +1,5 @@
-// Package decide has the decisions of the operator that need nothing but the state of a
-// shard: pure functions, which also tell people in advance what the operator would do.
+// Package decide holds the operator's decisions as pure functions of a shard's state. The same
+// functions produce previews of a change.
 package decide
 
 import (

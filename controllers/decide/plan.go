@@ -35,8 +35,8 @@ type Step struct {
 	What   string   `json:"what"` // for people
 }
 
-// Plan lists the steps that the operator would take. Pods are replaced one after the
-// other, and beside the other steps, which are in order too.
+// Plan lists the steps that the operator would take. Pod replacements run one at a time,
+// concurrently with the sequence of other steps.
 type Plan struct {
 	Steps    []Step   `json:"steps"`
 	Warnings []string `json:"warnings"`
@@ -57,9 +57,9 @@ type Situation struct {
 	Claims map[string]*corev1.PersistentVolumeClaim // by member
 }
 
-// MakePlan returns what the operator would do if the shard's spec was that of Wanted. It
-// calls the operator's own decision functions, one step after the other. The shard may
-// reject a step at first. The operator then retries it.
+// MakePlan returns the steps that would bring the shard to the spec of Wanted, using the
+// operator's own decision functions. The shard may reject a step at first; the operator then
+// retries it.
 func MakePlan(in Situation) (*Plan, error) {
 	p := &planner{in: in, plan: &Plan{Steps: []Step{}, Warnings: []string{}}}
 	hash, err := resource.SpecHash(in.Wanted)

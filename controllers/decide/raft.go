@@ -47,7 +47,7 @@ func (v *View) Voters() (n int32) {
 	return n
 }
 
-// Problems says what is wrong with members that run, or "". The view may be nil.
+// Problems describes the problems of running members, or returns "". The view may be nil.
 func (v *View) Problems() string {
 	if v == nil {
 		return ""

@@ -21,9 +21,9 @@ import (
 //     remembered or none.
 //   - The shard gets the stream __RESTORE__ with its instruments. Its leader then refuses everybody
 //     but a restore.
-//   - A pod restores, as often as it takes. It goes on where it was.
+//   - A pod restores, as often as it takes. It continues where it was.
 //   - When it has succeeded, the status says so first. Then the stream is taken off the list, and
-//     the exchange goes on.
+//     the exchange continues.
 
 // FirstRestore returns the status of the restore of a shard that is created, nil for none.
 func FirstRestore(s *v1.InstrumentShard, now time.Time) *v1.RestoreStatus {
@@ -76,9 +76,9 @@ type RestoreStep struct {
 	Stuck  string      // why only a person can get the restore on, "" if it does get on
 }
 
-// NextRestore decides about the next step. assigned says whether the shard has its instruments, and
-// takes records of a restore only. pod is the one that restores, nil for none; ends says that it is
-// of an earlier shard or being deleted.
+// NextRestore returns the next step of a restore. assigned means that the shard has its
+// instruments and accepts only restored records. pod is the restore pod, or nil; ends means
+// that it is being deleted or belongs to an earlier shard.
 func NextRestore(s *v1.InstrumentShard, assigned bool, pod *corev1.Pod, ends bool) (RestoreStep, error) {
 	switch {
 	case s.Spec.Restore == nil:
@@ -128,8 +128,8 @@ func restoreFailure(pod *corev1.Pod) (why string, lasts bool) {
 	return podstate.Failure(pod), false
 }
 
-// Restored returns what v1.ConditionRestored says, or an empty reason if there is nothing to say.
-// stuck is what the shard waits for until somebody intervenes, "" for nothing.
+// Restored returns the content of v1.ConditionRestored, or an empty reason if it does not
+// apply. stuck describes a problem that needs intervention, or is "".
 func Restored(s *v1.InstrumentShard, stuck string) (is bool, reason, message string) {
 	switch r := s.Status.Restore; {
 	case r != nil && r.Phase == v1.RestoreDone:

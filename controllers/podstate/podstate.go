@@ -1,4 +1,4 @@
-// Package podstate says what the status of a storage node's pod means.
+// Package podstate interprets the status of a storage node's pod.
 package podstate
 
 import (

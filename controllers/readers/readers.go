@@ -1,4 +1,4 @@
-// Package readers says which exchanges clients that only read are led to: those that stand by.
+// Package readers routes read-only clients to standby exchanges.
 //
 // The chart's Service for readers selects pods by resource.LabelReads. Pods are created with
 // it, so without an operator the Service leads to every exchange.
@@ -36,8 +36,8 @@ const (
 // labelRelease is on all pods of a release of the chart.
 const labelRelease = "app.kubernetes.io/instance"
 
-// Reconciler takes the exchange that takes orders out of the readers' Service, while another
-// one of its release stands by. A request names the release.
+// Reconciler removes the active exchange from the readers' Service while its release has a
+// standby. A request names the release.
 type Reconciler struct {
 	client.Client
 	ask http.Client
@@ -85,7 +85,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return ctrl.Result{RequeueAfter: again}, nil
 }
 
-// role reports what an exchange does. One that does not answer does neither.
+// role reports whether an exchange is active or a standby. An unreachable one is neither.
 func (r *Reconciler) role(ctx context.Context, pod *corev1.Pod) (active, standsBy bool) {
 	if !podstate.Ready(pod) || !pod.DeletionTimestamp.IsZero() || r.health(ctx, pod, "") != http.StatusOK {
 		return false, false

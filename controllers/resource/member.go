@@ -59,7 +59,7 @@ func storageOf(s *v1.InstrumentShard) string {
 }
 
 // ClaimIsWrong reports whether a claim has no volume yet and was made for another storage
-// class or size than the spec now says. It may wait for ever, for example for a class that
+// class or size than the spec now says. It may wait forever, for example for a class that
 // does not exist.
 func ClaimIsWrong(s *v1.InstrumentShard, c *corev1.PersistentVolumeClaim) bool {
 	return c.Spec.VolumeName == "" && c.Annotations[AnnotationBuilt] != storageOf(s)

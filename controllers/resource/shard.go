@@ -40,7 +40,7 @@ func service(s *v1.InstrumentShard, name string) *corev1.Service {
 }
 
 // DisruptionBudget prevents drains from removing more members than the shard can spare. A
-// budget can not distinguish voters from other pods. So a quorum of voters plus the
+// budget cannot distinguish voters from other pods. So a quorum of voters plus the
 // number of other pods must stay. The budget sets a minimum of available pods and not a
 // maximum of unavailable ones, because Kubernetes would count the latter from
 // spec.replicas, and the shard may have more or fewer members.

@@ -7,13 +7,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Keys of the ConfigMap that says which operator looks after the shards of its namespace.
+// Keys of the ConfigMap that says which operator manages the shards of its namespace.
 const (
 	tenureOperator = "operator" // its lease, as namespace/name
 	tenureRenewed  = "renewed"
 )
 
-// TenureObject returns the ConfigMap that says which operator looks after the shards of a
+// TenureObject returns the ConfigMap that says which operator manages the shards of a
 // namespace.
 func TenureObject(namespace, operator string, renewed time.Time) *corev1.ConfigMap {
 	return &corev1.ConfigMap{

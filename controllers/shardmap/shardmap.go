@@ -1,5 +1,5 @@
-// Package shardmap publishes where the shards of a cluster are, as a ConfigMap. Those who
-// store or read records mount it, and need no access to the API server.
+// Package shardmap publishes a cluster's shard map as a ConfigMap. Clients mount it, so they
+// need no access to the API server.
 package shardmap
 
 import (

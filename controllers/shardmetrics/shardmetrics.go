@@ -1,5 +1,5 @@
-// Package shardmetrics exports the conditions of shards as metrics. So alerts fire also for
-// shards of which no member is left to report anything.
+// Package shardmetrics exports the conditions of shards as metrics, so that alerts fire even
+// when a shard has no running member.
 package shardmetrics
 
 import (

@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	// What changes something may also come from the other exchange, which has checked the role
-	// of who called it.
+	// The standby forwards mutating calls after checking the caller's role, so exchanges may make
+	// them.
 	traders   = []identity.Role{identity.Trader, identity.Exchange}
 	watchers  = []identity.Role{identity.Trader, identity.Reader, identity.Operator}
 	operators = []identity.Role{identity.Operator, identity.Exchange}
@@ -24,7 +24,7 @@ var (
 // Methods says which roles may call which method of an exchange with certificates. It
 // names every method that a server serves.
 var Methods = identity.Access{
-	// The operator closes out accounts that can not pay: it may send closing orders.
+	// The operator closes out accounts that cannot pay: it may send closing orders.
 	pb.OrderEntry_Submit_FullMethodName:  {identity.Trader, identity.Operator, identity.Exchange},
 	pb.OrderEntry_Cancel_FullMethodName:  traders,
 	pb.OrderEntry_Amend_FullMethodName:   traders,

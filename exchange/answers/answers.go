@@ -1,5 +1,5 @@
-// Package answers remembers what an exchange answered to the last requests that had their
-// sender's own id, so that a request sent twice counts once.
+// Package answers remembers the answers to recent requests with a client id, so that a retried
+// request executes only once.
 package answers
 
 import "github.com/countinghouse/countinghouse/record"
@@ -58,8 +58,8 @@ func (a *List) Add() *Answer {
 	return a.young.add()
 }
 
-// Chunks returns all answers, the oldest first. The exchange goes on with the same memory,
-// so they must not be changed.
+// Chunks returns all answers, oldest first. They share memory with the exchange and must not
+// be modified.
 func (a *List) Chunks() [][]Answer {
 	all := make([][]Answer, 0, len(a.old.chunks)+len(a.young.chunks))
 	return append(append(all, a.old.chunks...), a.young.chunks...)

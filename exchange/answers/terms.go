@@ -8,8 +8,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// TermsOf returns a hash of what a request for an order says: the order, what it waits for, its last
-// day, zero for none, and how many lots others see at a time, zero for all.
+// TermsOf hashes an order request: the order, its trigger, its last day (zero for none) and
+// its display size (zero for all).
 func (a *List) TermsOf(instrument record.Symbol, o *order.Order, trigger record.Trigger, triggerPrice int64, until uint32, display int64) uint32 {
 	price := o.Price
 	if o.Kind == record.Market {

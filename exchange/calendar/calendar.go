@@ -1,5 +1,5 @@
-// Package calendar says in which phase of its trading day an instrument is. What it knows of a venue
-// stands in the instrument file.
+// Package calendar computes an instrument's trading phase from the sessions in the instrument
+// file.
 package calendar
 
 import (
@@ -78,9 +78,9 @@ func (c *Calendar) At(now int64) Phase {
 	return p
 }
 
-// After returns what an instrument in phase p has to enter at a time in Unix nanoseconds. An auction whose end has passed must
-// end, even if there is another one by now. So it returns first what came then, and the phase of the time when it is called with
-// that.
+// After returns the phase that an instrument in phase p must enter at a time in Unix
+// nanoseconds. An overdue auction must end even if another has begun since. So After first
+// returns the phase that followed that auction; call it again to get the current one.
 func (c *Calendar) After(p Phase, now int64) Phase {
 	if p.Now.Collects() && p.Ends != 0 {
 		now = min(now, p.Ends)

@@ -73,8 +73,8 @@ func (d Dir) list() ([]uint64, error) {
 	return globals, nil
 }
 
-// Newest returns the newest checkpoint that is whole, nil if there is none. damaged says
-// what is wrong with newer ones. Err is a checkpoint of another cluster.
+// Newest returns the newest intact checkpoint, or nil. damaged holds the errors of newer ones.
+// A checkpoint of another cluster is an error.
 func (d Dir) Newest() (s *core.Snapshot, damaged []error, err error) {
 	globals, err := d.list()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 )
 
-// Source returns the newest checkpoint of somebody else, nil if that reflects no record after
+// Source fetches another process's newest checkpoint. It returns nil unless that is newer than
 // the given global sequence number.
 type Source func(ctx context.Context, after uint64) (io.ReadCloser, error)
 

@@ -1,8 +1,8 @@
-// Package clientid turns the texts by which people name their orders into the exchange's numbers.
+// Package clientid maps textual client order ids to the exchange's numeric ones.
 //
-// A decimal number stands for itself, unless it is that of a short text. A short text stands for its letters, and any other text
-// for its hash. So a text finds its
-// order through every gateway. The way back from a hash is in the order's records: see record.OrderNamed.
+// A decimal number maps to itself, unless it collides with an encoded short text. A short text
+// is encoded letter by letter, and any other text is hashed. So every gateway finds the same
+// order. record.OrderNamed maps a hash back to its text.
 package clientid
 
 import (
@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// The two highest bits tell what a number is made from. People number from 1 on: they do not meet.
+// The top two bits identify the encoding. Clients count from 1, so their numbers do not collide.
 const (
 	madeFrom  = 3 << 62
 	fromHash  = 2 << 62
@@ -26,10 +26,10 @@ const (
 	letterBits = 6
 )
 
-// letters are those of short texts. The first one stands for 1: 0 ends a text.
+// letters is the alphabet of short texts. Codes start at 1; 0 ends a text.
 const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-"
 
-// Of returns the number of a text, never 0. hashed is whether Text can not turn it back.
+// Of returns the number of a text, never 0. hashed is whether Text cannot turn it back.
 func Of(text string) (number uint64, hashed bool) {
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil && n != 0 && strconv.FormatUint(n, 10) == text && unpack(n) == "" {
 		return n, false

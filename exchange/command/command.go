@@ -1,5 +1,4 @@
-// Package command runs an exchange as a process of its own: its command line, its start and
-// its end.
+// Package command runs an exchange process: command line, startup and shutdown.
 package command
 
 import (

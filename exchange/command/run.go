@@ -35,7 +35,7 @@ func logProgress(log *slog.Logger) func(exchange.Progress) {
 	}
 }
 
-// run runs an exchange until ctx ends or it can not go on.
+// run runs an exchange until ctx ends or it cannot continue.
 func (f *flags) run(ctx context.Context, cmd *cobra.Command) (err error) {
 	log, err := f.log.Logger(cmd.ErrOrStderr())
 	if err != nil {
@@ -72,7 +72,7 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) (err error) {
 }
 
 // serve answers on l, and on readers and metrics unless they are nil: while the exchange
-// recovers only to say so, and then until ctx ends or the exchange can not go on.
+// recovers only to say so, and then until ctx ends or the exchange cannot continue.
 func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.Config, l, readers, metrics net.Listener) error {
 	shards := f.mapFile(config.Log)
 	config.Follow = shards.Follow
@@ -147,7 +147,7 @@ func (f *flags) pair(cmd *cobra.Command, config *exchange.Config, l net.Listener
 	return n, nil
 }
 
-// trade runs an exchange until ctx ends or it can not go on.
+// trade runs an exchange until ctx ends or it cannot continue.
 func (f *flags) trade(ctx context.Context, cmd *cobra.Command, config exchange.Config, s *server.Server, l net.Listener) error {
 	x, err := exchange.Open(ctx, config)
 	if errors.Is(err, exchange.ErrConfig) {
@@ -179,7 +179,7 @@ func opened(cmd *cobra.Command, x *exchange.Exchange, l net.Listener) {
 	fmt.Fprintf(cmd.OutOrStdout(), "exchange %s takes orders on %s; %d records so far\n", x.Config().Shards.Cluster, l.Addr(), r.Global)
 }
 
-// follow answers queries until ctx ends or the records can not be followed.
+// follow answers queries until ctx ends or the records cannot be followed.
 func (f *flags) follow(ctx context.Context, cmd *cobra.Command, config exchange.Config, s *server.Server, l net.Listener) error {
 	if len(config.Archives) > 0 { // or it would apply all that the shards have
 		config.FetchCheckpoint = config.Archives[0]

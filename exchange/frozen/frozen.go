@@ -1,4 +1,4 @@
-// Package frozen says how much money orders freeze.
+// Package frozen computes the funds that orders freeze.
 package frozen
 
 import (
@@ -15,9 +15,9 @@ func Price(d *order.Order, b *matching.Book, t *order.Instrument) {
 	d.FrozenFee = t.LotFee(d.Offset, worst) * d.Remaining
 }
 
-// Again has the orders of a book freeze what they need from now on, because the book begins or ends to collect orders for an
-// auction. Those that covered refuses stay as they are, and are returned as short. Its d is o with the new amounts. undo takes
-// everything back.
+// Again recomputes the frozen funds of a book's orders when an auction starts or ends. covered
+// gets each order o, and d, which is o with the new amounts. Orders that it rejects stay
+// unchanged and are returned in short. undo reverts all changes.
 func Again(l *account.Ledger, instrument int, b *matching.Book, t *order.Instrument, covered func(d, o *order.Order) bool) (short []*order.Order, undo func()) {
 	type amounts struct {
 		of          *order.Order

@@ -1,5 +1,4 @@
-// Package launch is what the programs that run an exchange, or carry its records,
-// have in common: the flags of delivery, and certificates.
+// Package launch holds the delivery and TLS flags shared by the exchange and the subscriber.
 package launch
 
 import (
@@ -32,8 +31,8 @@ func (d *Delivery) Bind(cmd *cobra.Command) {
 	d.cmd = cmd
 }
 
-// Settings returns the preset's settings, with those that were given in their place.
-// Its errors wrap program.ErrUsage and name the flag.
+// Settings returns the preset, overridden by explicit flags. Its errors wrap program.ErrUsage
+// and name the flag.
 func (d *Delivery) Settings() (subscriber.Options, error) {
 	s, err := subscriber.Preset(d.preset)
 	if err != nil {

@@ -1,5 +1,4 @@
-// Package listing compares the instruments of an exchange with those that an instrument file
-// wants, and makes the changes.
+// Package listing reconciles an exchange's instruments with an instrument file.
 package listing
 
 import (
@@ -15,8 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// ErrTerms means that an instrument's tick, or what a tick is worth, is not what it was listed
-// with.
+// ErrTerms means that an instrument's tick size or tick value has changed since its listing.
 var ErrTerms = errors.New("instrument was listed with other terms")
 
 // List is where instruments are listed. Its methods are those of core.Exchange, without the time.
@@ -50,9 +48,8 @@ type Changes struct {
 	Opens  bool // some are new, so that streams begin
 }
 
-// Difference compares a list with what is wanted. Instruments whose last trading day is settled
-// are not wanted any more. If only is set, instruments that are not wanted leave the list. It
-// fails for a tick that changed.
+// Difference compares a list with the wanted instruments, ignoring expired ones. If only is
+// set, all others are delisted. A changed tick is an error.
 func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err error) {
 	listed := make(map[record.Symbol]core.InstrumentView)
 	for _, view := range l.Instruments() {
@@ -82,7 +79,7 @@ func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err er
 }
 
 // reconcile returns the terms that a listed instrument shall have. Its tick is
-// for ever; its limits follow from the last settlement once there was one.
+// forever; its limits follow from the last settlement once there was one.
 func reconcile(have *core.InstrumentView, want order.Instrument) (order.Instrument, error) {
 	t := &have.Terms
 	if t.TickSize != want.TickSize || t.Decimals != want.Decimals || t.TickValue != want.TickValue {
@@ -111,7 +108,7 @@ func KeepsMoney(has order.Asset, set *order.Set) error {
 		wants.Name, wants.Decimals, has.Name, has.Decimals)
 }
 
-// Apply makes the changes, and returns how many. An instrument that can not take its change in
+// Apply makes the changes, and returns how many. An instrument that cannot take its change in
 // the state it is in keeps its terms, and postponed says why. err is any other failure, after
 // which nothing more is changed.
 func (c *Changes) Apply(l List) (done int, postponed []error, err error) {
@@ -142,8 +139,8 @@ func (c *Changes) Apply(l List) (done int, postponed []error, err error) {
 	return done, postponed, nil
 }
 
-// File is an instrument file that is read again when it changes. Path may be empty, for none. Another currency than that of the
-// accounts' money is an error.
+// File is an instrument file that is reloaded when it changes. Path may be empty. Its currency
+// must match the accounts'.
 type File struct {
 	Path  string
 	Money order.Asset
@@ -151,8 +148,8 @@ type File struct {
 	said  string
 }
 
-// writtenFor is how long a file must have stayed as it is: half of one can be an instrument file, too, and would take others off
-// the list.
+// writtenFor is how long a file must be unchanged before it is used. A half-written file can
+// be valid, and would delist the missing instruments.
 const writtenFor = time.Second
 
 // Next returns the file's content if it has changed since the last call. It returns the same

@@ -7,7 +7,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 )
 
-// Index finds live orders by id. It is for one goroutine. It has open addressing with linear probing, is at
+// Index finds live orders by id. It is not goroutine-safe. It has open addressing with linear probing, is at
 // most half full, and has no tombstones, so that a steady flow of orders neither
 // allocates nor slows it down.
 //

@@ -1,4 +1,4 @@
-// Package loss tells what was lost when another exchange took over.
+// Package loss reports the records lost in a takeover.
 package loss
 
 import (
@@ -14,8 +14,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 )
 
-// Loss tells of records that an exchange had written, and that do not count since another one took
-// over: those that no shard has, and what shards have of the later ones, which it gave up.
+// Loss describes the records that an exchange lost in a takeover: the ones that reached no
+// shard, and the later ones that its successor voided.
 type Loss struct {
 	Records uint64
 	Orders  uint64 // that were accepted, among them
@@ -62,9 +62,9 @@ func Prune(dir string) error {
 	return err
 }
 
-// FirstMissing returns the global of the first of a stream's consecutive records that its shard does
-// not have, 0 if it has all. Records that have left the shard count as missing, unless it still has
-// one that follows them.
+// FirstMissing returns the global sequence number of the first of a stream's consecutive
+// records that its shard lacks, or 0. Trimmed records count as missing unless the shard still
+// has a later one.
 func FirstMissing(ctx context.Context, c *client.Client, rs []record.Record) (uint64, error) {
 	if len(rs) == 0 {
 		return 0, nil

@@ -1,5 +1,5 @@
-// Package market holds what an exchange keeps of one instrument: its terms, the book, the orders that wait, and the
-// phase of its trading day.
+// Package market holds the state of one instrument: terms, book, stop orders and trading
+// phase.
 package market
 
 import (
@@ -39,7 +39,7 @@ type Market struct {
 	Traffic order.Traffic
 }
 
-// New returns a market without orders, whose stream goes on after seq.
+// New returns an empty market whose stream continues after seq.
 func New(terms *order.Instrument, seq uint64) *Market {
 	return &Market{
 		Terms: *terms, Book: matching.New(), Orders: liveindex.New(), Until: make(map[uint64]uint32), Names: make(map[uint64]string),
@@ -55,8 +55,8 @@ func (m *Market) State() gateway.TradingState {
 // Traded reports whether the market has a last price: of a trade, or of a settlement.
 func (m *Market) Traded() bool { return m.Settled || m.Traffic.Volume > 0 }
 
-// Closed returns why no order of a time in force can come in, risk.OK if it can. Those that rest can be
-// changed and wait at the same times. After the end of a phase none comes in until the next one has begun.
+// Closed returns why the market rejects orders with this time in force, or risk.OK. Amends and stop orders
+// follow the rule for resting orders. Once a phase has ended, no order is accepted until the next begins.
 func (m *Market) Closed(now int64, tif record.TimeInForce) risk.Reason {
 	switch {
 	case m.Expired:
@@ -71,8 +71,8 @@ func (m *Market) Closed(now int64, tif record.TimeInForce) risk.Reason {
 	return risk.WrongPhase
 }
 
-// Accepts reports why the market can not go on with other terms, as a *risk.Error. paused says that the orders in the book
-// are taken off it before.
+// Accepts returns a *risk.Error if the market cannot switch to the new terms. paused means
+// that the book will be emptied first.
 func (m *Market) Accepts(terms *order.Instrument, paused bool) error {
 	refused := func(format string, args ...any) error {
 		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf("instrument %s: %s", terms.Symbol, fmt.Sprintf(format, args...))}
@@ -136,7 +136,7 @@ func (m *Market) Keep(o *order.Order, s *order.Stop) {
 	m.Book.SetIceberg(o, s.Iceberg)
 }
 
-// Carry has an order that has left the book wait, to come back with the elected ones.
+// Carry queues an order that has left the book, to re-enter with the triggered orders.
 func (m *Market) Carry(o *order.Order) {
 	s := m.Stated(o)
 	s.Elected = true
@@ -154,7 +154,7 @@ func (m *Market) Release(o *order.Order) {
 	m.Book.Release(o)
 }
 
-// Outlives reports whether an order goes on after the settlement of day.
+// Outlives reports whether an order survives the settlement of day.
 func (m *Market) Outlives(tif record.TimeInForce, until, day uint32) bool {
 	return !m.Terms.ExpiresBy(day) && (tif == record.GTC || tif == record.GTD && until > day)
 }
@@ -164,7 +164,7 @@ func (m *Market) AllOutlive() bool {
 	return !slices.ContainsFunc(m.Book.All(), func(o *order.Order) bool { return o.TimeInForce == record.GFD })
 }
 
-// EndWith returns the live orders that the settlement of day takes away, and those in the book that come back after it.
+// EndWith returns the live orders that the settlement of day cancels, and the resting orders that it carries over.
 func (m *Market) EndWith(day uint32) []*order.Order {
 	orders := m.Book.All()
 	for _, s := range m.Stops.All() {
@@ -195,7 +195,7 @@ func (m *Market) RecordsMax(o *order.Order, own []*order.Order) int {
 	return len(own) + request.RecordsMax(m.Book.FillsExact(&reach))
 }
 
-// Own returns the orders in the book of an account, which has so many there.
+// Own returns an account's resting orders, given their number.
 func (m *Market) Own(account uint32, resting int) []*order.Order {
 	return m.Book.Of(resting, func(o *order.Order) bool { return o.AccountIndex == account })
 }

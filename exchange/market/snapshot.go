@@ -8,8 +8,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Snapshot copies the market. last is its last price in ticks. Its ledger knows what a lot adds to the worth of positions, in
-// minor units, all accounts' positions, and what they have opened, which are not copied.
+// Snapshot copies the market. last is its last price in ticks. The other arguments come from the ledger and are
+// not copied: a lot's value in minor units, and all accounts' positions and opened lots.
 func (m *Market) Snapshot(last, lotWorth int64, positions []account.Position, opened account.Opened) snapshot.Market {
 	return snapshot.Market{
 		Terms: m.Terms, Seq: m.Stream.Seq, Phase: m.Phase, Halted: m.Halted, Expired: m.Expired, Last: last,

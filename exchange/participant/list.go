@@ -1,4 +1,4 @@
-// Package participant keeps whom accounts belong to, and what participants and accounts may do.
+// Package participant tracks the owners of accounts, and the restrictions on both.
 package participant
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// List has all accounts, by their indexes in the ledger. It is for one goroutine. The zero value is
+// List has all accounts, by their indexes in the ledger. It is not goroutine-safe. The zero value is
 // empty.
 //
 // Invariant: rules follows from the other fields.
@@ -22,8 +22,8 @@ type List struct {
 	participants map[record.Symbol]*record.ParticipantState
 }
 
-// rule is what is to be checked for an account: the stricter record.Trading of its own and its participant's, and
-// whether the participant has limits.
+// rule holds an account's checks: the stricter of its own and its participant's
+// record.Trading, and whether the participant has limits.
 type rule uint8
 
 const (
@@ -37,7 +37,7 @@ func (l *List) Open(participant record.Symbol) {
 	l.update(uint32(len(l.of) - 1))
 }
 
-// Of returns whom account i belongs to, zero for nobody.
+// Of returns the owner of account i, or zero.
 func (l *List) Of(i uint32) record.Symbol { return l.of[i] }
 
 // All returns whom each account belongs to. The caller must not change it.
@@ -83,8 +83,8 @@ func (l *List) Restricted() (accounts []uint32) {
 	return accounts
 }
 
-// State returns what is set for account i, whose id is account, or for a participant if account is 0.
-// Its header is zero.
+// State returns the restrictions of account i, whose id is account, or of a participant if
+// account is 0. Its header is zero.
 func (l *List) State(participant record.Symbol, account uint64, i uint32) record.ParticipantState {
 	state := l.participants[participant]
 	if account != 0 {
@@ -144,8 +144,7 @@ func (l *List) update(i uint32) {
 	}
 }
 
-// States returns what is set as records, of which only the body counts: participants first, by name,
-// then accounts, by id.
+// States returns all restrictions as record bodies: participants by name, then accounts by id.
 func (l *List) States() []record.Record {
 	all := slices.AppendSeq(slices.Collect(maps.Values(l.participants)), maps.Values(l.accounts))
 	slices.SortFunc(all, func(a, b *record.ParticipantState) int {

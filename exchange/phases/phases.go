@@ -1,5 +1,5 @@
-// Package phases has the instruments of an exchange follow their calendars. It has the clock that the exchange's core
-// lacks.
+// Package phases switches trading phases by the instruments' calendars, since the core has no
+// clock.
 package phases
 
 import (
@@ -29,12 +29,12 @@ type Keeper struct {
 // auction whose instrument was halted.
 const lookEvery = time.Second
 
-// pauseMin is the shortest pause. If the machine's clock was set back, that of the exchange stands still for a while, maybe
-// right before the end of a phase.
+// pauseMin prevents spinning. If the system clock is set back, the exchange's clock stands
+// still, possibly just before a phase ends.
 const pauseMin = time.Millisecond
 
-// Begin has all instruments enter the phase of a time, in Unix nanoseconds, before requests are taken. What was due
-// while no exchange took any happens here.
+// Begin moves all instruments to their phase at a time in Unix nanoseconds, before requests
+// are accepted. It catches up on changes that fell due while no exchange was active.
 func (k *Keeper) Begin(e *core.Exchange, now int64, log *slog.Logger) {
 	k.log = log
 	for _, v := range e.Instruments() {

@@ -51,7 +51,7 @@ func (s *Slice) Next() (*record.Record, error) {
 	return &s.Records[s.at-1], nil
 }
 
-// Rebuilder applies records. It is for one goroutine.
+// Rebuilder applies records. It is not goroutine-safe.
 //
 // It applies a transaction only when it has the last record. So its state is always one
 // that the exchange was in.
@@ -70,7 +70,7 @@ func New() *Rebuilder {
 	return &Rebuilder{replay: core.NewReplayer(), seqs: make(map[record.Symbol]*uint64)}
 }
 
-// After returns a rebuilder that goes on after a snapshot. Errors wrap core.ErrSnapshot.
+// After returns a rebuilder that starts from a snapshot. Errors wrap core.ErrSnapshot.
 func After(s *core.Snapshot) (*Rebuilder, error) {
 	replay, err := core.Restore(s)
 	if err != nil {

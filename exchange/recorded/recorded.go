@@ -1,5 +1,5 @@
-// Package recorded compares what records and checkpoints state with the orders that they are about. A replay does so
-// before it applies them.
+// Package recorded validates records and checkpoints against the orders they refer to, before
+// a replay applies them.
 package recorded
 
 import (
@@ -31,7 +31,7 @@ func Same(what string, have, stated int64) error {
 	return nil
 }
 
-// Cancel reports why o can not have been cancelled as b says.
+// Cancel reports why o cannot have been cancelled as b says.
 func Cancel(b *record.OrderCancel, o *order.Order) error {
 	if o.Remaining == 0 {
 		return fmt.Errorf("order %d is filled", o.ID)
@@ -49,7 +49,7 @@ func Cancel(b *record.OrderCancel, o *order.Order) error {
 	return nil
 }
 
-// Trade reports why two orders can not have traded as b says. price is the maker's, or that of an auction.
+// Trade reports why two orders cannot have traded as b says. price is the maker's, or that of an auction.
 func Trade(b *record.TradeExecuted, maker, taker *order.Order, price int64) error {
 	switch {
 	case maker.AccountIndex == taker.AccountIndex || maker.Side == taker.Side:
@@ -93,7 +93,7 @@ func Stop(s *order.Stop) error {
 	return nil
 }
 
-// Resting reports why an order can not be in the book after the settlement of a day.
+// Resting reports why an order cannot be in the book after the settlement of a day.
 func Resting(o *order.Stop, settled uint32) error {
 	switch {
 	case risk.Form(o.Side, o.Offset, o.Kind, o.TimeInForce) != risk.OK || !o.TimeInForce.Rests() || !order.LastDayFits(o.TimeInForce, o.ValidUntil, settled):
@@ -106,7 +106,7 @@ func Resting(o *order.Stop, settled uint32) error {
 	return nil
 }
 
-// Entry reports why an order can not have come in: its terms, or what was frozen for it.
+// Entry reports why an order's terms or frozen funds are impossible.
 func Entry(t *order.Instrument, d *order.Order) error {
 	if r := risk.Terms(t, d.Remaining, d.Price); r != risk.OK {
 		return fmt.Errorf("order %d: %s", d.ID, r.Message())
@@ -117,7 +117,7 @@ func Entry(t *order.Instrument, d *order.Order) error {
 	return nil
 }
 
-// Triggered reports why an order that waited can not have become active as b says. s is nil for none.
+// Triggered reports why an order that waited cannot have become active as b says. s is nil for none.
 func Triggered(b *record.OrderInsert, s *order.Stop) error {
 	switch {
 	case s == nil || !s.Elected:
@@ -128,7 +128,7 @@ func Triggered(b *record.OrderInsert, s *order.Stop) error {
 	return nil
 }
 
-// Amend reports why o can not have become d as b says. waits is whether it waits for its trigger price.
+// Amend reports why o cannot have become d as b says. waits is whether it waits for its trigger price.
 func Amend(b *record.OrderAmend, o, d *order.Order, waits bool) error {
 	if b.OldPrice != o.Price || b.OldVolume != o.Remaining {
 		return fmt.Errorf("order %d is %d lots at %d by the records before it, but stated as %d at %d", o.ID, o.Remaining, o.Price, b.OldVolume, b.OldPrice)
@@ -147,7 +147,7 @@ func Frozen(o, d *order.Order) error {
 	return Same("frozen fee", o.FrozenFee, d.FrozenFee)
 }
 
-// State reports why a market can not have got other terms, or another phase, as b says. day is the last settled day.
+// State reports why a market cannot have got other terms, or another phase, as b says. day is the last settled day.
 func State(b *record.TradingState, m *market.Market, terms *order.Instrument, day uint32) error {
 	switch {
 	case m.Orders.Len() > 0 && !m.Terms.SameCharges(terms):

@@ -1,4 +1,4 @@
-// Package replay makes an exchange of its records.
+// Package replay reconstructs an exchange from its records.
 package replay
 
 import (
@@ -23,8 +23,8 @@ type Replay struct {
 // context and the caller's progress.
 const portionRecords = 1 << 14
 
-// Run replays src to its end. When the records are not whole the error wraps
-// rebuild.ErrGap or rebuild.ErrTorn, and the rebuilder stands where they still are.
+// Run replays src to its end. If records are missing, the error wraps rebuild.ErrGap or
+// rebuild.ErrTorn, and the rebuilder stays at the last complete transaction.
 func (p *Replay) Run(ctx context.Context, src rebuild.Source) (*rebuild.Rebuilder, error) {
 	b, err := p.begin()
 	if err != nil {

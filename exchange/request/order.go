@@ -6,8 +6,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Order fills d with the order that is asked for, but for the account's index. terms is nil for an instrument that is not
-// listed. It returns false if there is no such order.
+// Order fills d with the requested order, except for the account's index. terms is nil for an
+// unlisted instrument. It returns false if the request describes no possible order.
 func (n *NewOrder) Order(terms *order.Instrument, d *order.Order) bool {
 	kind, tif := n.defaults()
 	offset := n.Offset

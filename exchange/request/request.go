@@ -1,4 +1,4 @@
-// Package request has what callers ask of the exchange, and what they are told.
+// Package request defines the exchange's requests and results.
 package request
 
 import (
@@ -60,8 +60,8 @@ type AmendOrder struct {
 	Name          string // as in NewOrder
 	Price         int64  // ticks; 0 keeps the price, unless ToZero is set
 	ToZero        bool   // the new price is 0 ticks
-	// Volume is how many lots shall trade in all, with those that have; 0 keeps it. If as
-	// many have traded, what is left of the order is cancelled.
+	// Volume is the new total, including filled lots; 0 leaves it unchanged. If that many have
+	// already traded, the rest of the order is cancelled.
 	Volume int64
 	// Open, if above 0, is how many lots shall be left open, in place of Volume. It suits
 	// market data, which states these.

@@ -52,7 +52,7 @@ type PositionView struct {
 // account has ever traded or has live orders, in the order of their listing.
 type AccountView struct {
 	ID uint64
-	// Participant is whom the account belongs to, zero for nobody.
+	// Participant is the account's owner, or zero.
 	Participant record.Symbol
 	Trading     record.Trading // which orders are taken from the account
 	Balance     int64

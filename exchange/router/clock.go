@@ -14,8 +14,8 @@ type systemClock struct {
 	unix int64     // the same in nanoseconds
 }
 
-// SystemClock returns a function that returns Unix nanoseconds, for one goroutine at a
-// time. It may follow a step of the system's clock a millisecond late.
+// SystemClock returns a clock in Unix nanoseconds that is not safe for concurrent use. It may
+// notice a step of the system clock a millisecond late.
 func SystemClock() func() int64 { return new(systemClock).now }
 
 // now returns Unix nanoseconds.

@@ -5,10 +5,9 @@ import (
 	"time"
 )
 
-// Lease is the right of an exchange to take requests although another one may take over. A
-// Router with a Lease refuses requests while it does not hold, and withholds the answers to
-// those during which it ran out. It goes by the monotonic clock, so changes of the time do
-// not matter. It may be used from anywhere.
+// Lease is a paired exchange's right to accept requests. A Router rejects requests while its
+// Lease is expired, and withholds the answer if it expires during a request. It uses the
+// monotonic clock and is safe for concurrent use.
 type Lease struct {
 	until atomic.Int64 // nanoseconds after epoch
 }

@@ -1,5 +1,4 @@
-// Package router is the exchange's entry for any number of callers, and the lease that says
-// whether requests may be taken.
+// Package router serializes concurrent calls to the exchange, and enforces its lease.
 package router
 
 import (
@@ -57,9 +56,9 @@ func (r *Router) Start(ex *core.Exchange) {
 	}
 }
 
-// ActivateElected is Exchange.ActivateElected, if requests are taken and the outbox has room for orders. Until
-// then, what is left of it belongs to cancels. It reports whether there may be something left to do, even if nobody
-// makes a request.
+// ActivateElected calls Exchange.ActivateElected if requests are accepted and the outbox has
+// room for orders; the headroom is for cancels. It reports whether work may remain even
+// without new requests.
 func (r *Router) ActivateElected() (unfinished bool) {
 	began := r.do(func(now int64, e *core.Exchange) {
 		if r.lease.Holds() && e.Unfinished() && e.Gateway().HasRoom(1, gateway.Orders) {

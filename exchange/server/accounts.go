@@ -317,7 +317,7 @@ func (c *control) settlementPrice(day uint32, name, text string) (p core.Settlem
 	return p, bad
 }
 
-// Role tells what the exchange does.
+// Role returns the exchange's current role, such as active or standby.
 func (c *control) Role(context.Context, *pb.RoleRequest) (*pb.RoleResponse, error) {
 	now := c.x.Load()
 	if now == nil {

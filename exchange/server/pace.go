@@ -13,8 +13,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// pace holds a participant to so many requests a second. Cancels are counted alone: who has sent too
-// many orders can take them back.
+// pace limits a participant's request rate. Cancels are counted separately, so a participant
+// that has sent too many orders can still cancel them.
 type pace struct {
 	requests                 uint32
 	orders, cancels, queries *rate.Limiter
@@ -48,8 +48,8 @@ func (t *tenure) learnPaces() {
 	t.paces.Store(&all)
 }
 
-// early says that a request comes too early after the others of its participant, and returns nil for all others. The
-// exchange does not see it, so that a flood is no burden on it. A trader is held to its own limit whatever account it names.
+// early rejects a request that exceeds its participant's rate, and otherwise returns nil. It runs before the
+// core, so a flood slows nobody else. A trader's own limit applies, whichever account it names.
 func (s *Server) early(who caller, account uint64, cancel bool) *reject {
 	t := s.x.Load()
 	paces := t.paces.Load()

@@ -167,7 +167,7 @@ func (s *restrictions) restriction(r *record.ParticipantState) *pb.Restriction {
 	return out
 }
 
-// Restrictions lists what is set. A trader sees what is set for its own participant and accounts.
+// Restrictions lists stops and limits. A trader sees only its own participant and accounts.
 func (s *restrictions) Restrictions(ctx context.Context, r *pb.RestrictionsRequest) (*pb.RestrictionsResponse, error) {
 	who, of := callerOf(ctx), subjects{everybody: r.Participant == "", participant: r.Participant}
 	if who.trader {
@@ -194,7 +194,7 @@ func (s subjects) have(participant record.Symbol) bool {
 	return s.everybody || participant.String() == s.participant
 }
 
-// set returns what is set for the subjects.
+// set returns the subjects' restrictions.
 func (s *restrictions) set(subjects subjects) (out []*pb.Restriction) {
 	all := s.x.Router().Restrictions()
 	for i := range all {

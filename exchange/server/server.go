@@ -211,7 +211,7 @@ func (s *Server) tell(status grpc_health_v1.HealthCheckResponse_ServingStatus) {
 	}
 }
 
-// admit refuses calls to the exchange's own services that the present tenure can not answer.
+// admit refuses calls to the exchange's own services that the present tenure cannot answer.
 func (s *Server) admit(method string) error {
 	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
 	if !slices.Contains(services, service) {
@@ -257,9 +257,9 @@ func (s *Server) admitStream(srv any, stream grpc.ServerStream, info *grpc.Strea
 // Serve accepts connections on l until Stop is called.
 func (s *Server) Serve(l net.Listener) error { return serve(s.grpc, l) }
 
-// ServeReaders is Serve for clients that only read. After Options.ReaderAge they are asked to connect
-// anew: their address may lead to an exchange that stands by, and which one that is changes. No
-// call fails because of it.
+// ServeReaders is Serve for read-only clients. It asks them to reconnect after
+// Options.ReaderAge, so that they follow the standby when roles change. Reconnecting fails no
+// call.
 func (s *Server) ServeReaders(l net.Listener) error { return serve(s.readers, l) }
 
 func serve(g *grpc.Server, l net.Listener) error {

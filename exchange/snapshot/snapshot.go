@@ -1,5 +1,5 @@
-// Package snapshot holds an exchange's whole state as a value: a copy from which an exchange can go
-// on, and its canonical text, by which two exchanges are compared.
+// Package snapshot holds an exchange's whole state as a value, to restore an exchange from,
+// and as canonical text, to compare two exchanges.
 package snapshot
 
 import (
@@ -10,9 +10,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Snapshot is a copy of an exchange after one of its transactions. It is copied in a few
-// large pieces, so that the exchange is blocked only for a short time. Restore makes an
-// exchange of it that goes on from there.
+// Snapshot is a copy of an exchange between two transactions. It is copied in a few large
+// pieces, so trading pauses only briefly. Restore turns it back into an exchange.
 type Snapshot struct {
 	Global      uint64 // global sequence number of the last record that it reflects
 	Time        int64  // Unix nanoseconds; no record up to Global is later. The exchange does not know it, a router.Router does
@@ -66,8 +65,8 @@ func (m *Market) Stated(o *order.Order) order.Stop {
 	return order.Stop{Order: *o, ValidUntil: m.Until[o.ID], Name: m.Names[o.ID], Iceberg: m.Icebergs[o.ID]}
 }
 
-// Participant returns whom account i belongs to, zero for nobody, which is also true of accounts that
-// Participants lacks.
+// Participant returns the owner of account i, or zero if it has none or is not in
+// Participants.
 func (s *Snapshot) Participant(i int) (of record.Symbol) {
 	if i < len(s.Participants) {
 		of = s.Participants[i]
@@ -92,11 +91,11 @@ func (s *Snapshot) LastSeqs() map[record.Symbol]uint64 {
 
 var accountStream = record.MustSymbol(record.AccountStream)
 
-// Former is what is kept of an instrument that has left the list, or whose listing a
-// HistoryCut excluded.
+// Former is the remaining state of an instrument that was delisted, or whose listing a
+// HistoryCut voided.
 type Former struct {
 	Seq uint64 // last of its stream, which goes on if the name is listed again
-	// Its tick, zero if it was never listed. The name has this one for ever, because stored
+	// Its tick, zero if it was never listed. The name has this one forever, because stored
 	// prices are in ticks.
 	TickValue int64
 	TickSize  uint32

@@ -1,5 +1,5 @@
-// Package statefile keeps what an exchange last knew of its own state, beside its outbox. The
-// next start compares the state that it replays with it.
+// Package statefile stores an exchange's last known state next to its outbox. The next start
+// checks its replay against it.
 package statefile
 
 import (
@@ -32,11 +32,11 @@ type State struct {
 	// NeedsStores is set from the first start after the machine went down until
 	// one has compared outbox and stores: what the outbox lost only they know.
 	NeedsStores bool `json:"needs_stores,omitempty"`
-	// Dropped is how many records the policy Drop has cost, as last noted. Above
-	// zero, what outbox and stores hold is no whole history any more.
+	// Dropped is the last known number of records lost to the policy Drop. If it is not zero, the
+	// history is incomplete.
 	Dropped uint64 `json:"dropped,omitempty"`
-	// CRC32C is that of the file with an empty string here and without its last line
-	// feed, 8 hexadecimal digits.
+	// CRC32C is the file's checksum in 8 hex digits, computed with this field empty and without
+	// the final newline.
 	CRC32C string `json:"crc32c"`
 
 	path    string
@@ -94,8 +94,7 @@ func (s *State) checksum() (string, error) {
 	return fmt.Sprintf("%08x", crc32.Checksum(b, record.Castagnoli)), err
 }
 
-// Store replaces the state file: either the old or the new one is there, whole,
-// at any instant.
+// Store replaces the state file atomically.
 func (s *State) Store() error {
 	var err error
 	if s.CRC32C, err = s.checksum(); err != nil {
@@ -111,7 +110,7 @@ func (s *State) Store() error {
 	return nil
 }
 
-// Compare checks the replay, which stands at Global, against the known state.
+// Compare checks a replay that has reached Global against the known state.
 func (s *State) Compare(b *rebuild.Rebuilder) error {
 	if b.Global() != s.Global {
 		return fmt.Errorf("%w: %s notes a state after record %d, which does not end a transaction", ErrDiffers, s.path, s.Global)

@@ -28,7 +28,7 @@ const (
 	aheadPauseMax = 5 * time.Minute
 )
 
-// Follower reads all records after a global sequence number. It is for one goroutine.
+// Follower reads all records after a global sequence number. It is not goroutine-safe.
 type Follower struct {
 	client  *client.Client
 	through uint64
@@ -59,8 +59,8 @@ func FollowAfter(c *client.Client, through uint64, last map[record.Symbol]uint64
 	return f
 }
 
-// Await has each Read wait until a shard has something new, at most for d, which is well below a second. By default
-// it returns at once.
+// Await makes each Read wait up to d for new records. d must be well below a second. By
+// default Read does not wait.
 func (f *Follower) Await(d time.Duration) { f.news.wait = d }
 
 // Through returns the global sequence number of the last record that was yielded. Before

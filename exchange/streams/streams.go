@@ -196,7 +196,7 @@ func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
 const inFlightRecordsMax = 1 << 20
 
 // Reader yields the records of several streams in the order of their global sequence
-// numbers. A goroutine reads each stream. Next is for one goroutine. Records from the
+// numbers. A goroutine reads each stream. Next is not goroutine-safe. Records from the
 // shards stay valid; records from extra sources are valid as long as their source says.
 type Reader struct {
 	rebuild.Source
@@ -279,8 +279,8 @@ func (s *streamSource) Next() (*record.Record, error) {
 	return r, nil
 }
 
-// From returns the parts of the streams from the global sequence number first on, without what
-// has left the shards.
+// From returns the untrimmed parts of the streams, starting at the global sequence number
+// first.
 func (e Ends) From(ctx context.Context, c *client.Client, first uint64) ([]Part, error) {
 	parts := make([]Part, 0, len(e))
 	var mu sync.Mutex

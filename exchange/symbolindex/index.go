@@ -1,4 +1,4 @@
-// Package symbolindex finds what belongs to an instrument by its name, fast.
+// Package symbolindex is a fast map keyed by instrument name.
 package symbolindex
 
 import (
@@ -10,7 +10,7 @@ import (
 
 // Index maps names to values. It uses open addressing with linear probing, is at most half full,
 // and never removes an entry. Every request searches it; a Go map would cost as much as matching
-// does. It is for one goroutine.
+// does. It is not goroutine-safe.
 //
 // Invariant: between a name's home slot and the slot it is in, none is empty.
 type Index[V any] struct {

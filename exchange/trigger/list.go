@@ -1,4 +1,4 @@
-// Package trigger keeps the orders of one instrument that wait for a price.
+// Package trigger holds one instrument's stop orders.
 package trigger
 
 import (
@@ -18,7 +18,7 @@ const OrdersMax = 1 << 16
 const AccountOrdersMax = 1 << 10
 
 // List holds orders until a price elects them, and then until they become active. The zero value is
-// empty. It is for one goroutine.
+// empty. It is not goroutine-safe.
 //
 // Invariants: each order is in byID and in one of the slices: in elected if and only if its Elected is
 // set. accounts has how many orders each account has, by account index, and no zeros.

@@ -1,4 +1,4 @@
-// Package venues has instrument files of real venues. They are data: no code knows a venue.
+// Package venues embeds instrument files of real venues. No code is specific to a venue.
 package venues
 
 import (

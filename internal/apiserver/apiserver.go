@@ -54,8 +54,8 @@ func Main(m *testing.M) int {
 	return code
 }
 
-// Config returns how to reach the package's API server as one who may do anything.
-// The first call starts it, and builds it where it is missing.
+// Config returns an administrator's configuration for the package's API server. The first call
+// starts the server, building it if necessary.
 func Config(t *testing.T) *rest.Config {
 	t.Helper()
 	shared.Lock()

@@ -1,4 +1,4 @@
-// Package hugepages spares processes that fill much memory most of their page faults.
+// Package hugepages reduces page faults in processes that use a lot of memory.
 package hugepages
 
 import (

@@ -1,5 +1,5 @@
-// Package output prints what the command line has to say: aligned tables and
-// progress for people, JSON for machines.
+// Package output formats command-line output: tables and progress for people, JSON for
+// machines.
 package output
 
 import (
@@ -40,8 +40,8 @@ func (f *Format) Set(s string) error {
 	return fmt.Errorf("unknown output format %q: use %q or %q", s, Human, JSON)
 }
 
-// Printer writes results to one stream and progress to another. Its methods may be
-// called by several goroutines at once; what each prints stays together.
+// Printer writes results to one stream and progress to another. It is safe for concurrent use,
+// and calls never interleave.
 type Printer struct {
 	Format Format
 	colour bool
@@ -108,8 +108,8 @@ func (p *Printer) Line(format string, args ...any) {
 // tellEvery is the pause between two lines of the same work where they add up.
 const tellEvery = 400 * time.Millisecond
 
-// Progress shows what long work is doing: one line that replaces the one before
-// on a terminal, a line of its own now and then elsewhere.
+// Progress shows the state of long-running work: in place on a terminal, otherwise as an
+// occasional new line.
 func (p *Printer) Progress(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -140,7 +140,7 @@ func (p *Printer) Note(format string, args ...any) {
 	fmt.Fprintf(p.live, format+"\n", args...)
 }
 
-// Done takes the progress line off the screen, before somebody else writes there.
+// Done clears the progress line. Call it before other output.
 func (p *Printer) Done() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Log are the flags of what is logged.
+// Log holds the logging flags.
 type Log struct {
 	Level  string // debug, info, warn or error
 	Format string // text or json

@@ -41,7 +41,7 @@ func Registry() *prometheus.Registry {
 	return r
 }
 
-// Probes are served beside a command's work.
+// Probes are the endpoints that a command serves while it runs.
 type Probes struct {
 	Metrics      http.Handler // at /metrics; see Handler
 	Alive, Ready http.Handler // at /healthz and /readyz; default: always 200

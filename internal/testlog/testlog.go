@@ -1,4 +1,4 @@
-// Package testlog keeps what a tested program logs.
+// Package testlog captures the log of a program under test.
 package testlog
 
 import (
@@ -36,14 +36,14 @@ func (b *Buffer) Write(p []byte) (int, error) {
 	return b.text.Write(p)
 }
 
-// String returns what is kept.
+// String returns the captured text.
 func (b *Buffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.text.String()
 }
 
-// Await waits until the text contains some words. The test fails if they do not come.
+// Await waits until the log contains the given words, or fails the test.
 func (b *Buffer) Await(t testing.TB, words string) {
 	t.Helper()
 	late := time.After(awaitMax)

@@ -22,8 +22,8 @@ import (
 const (
 	// turnTime is about how long a test is repeated before another one has its turn.
 	turnTime = 2 * time.Second
-	// turnRunsMax bounds the runs of a turn: what is over in microseconds and does the
-	// same each time need not fill it.
+	// turnRunsMax limits the runs per turn, so that a tiny deterministic test does not fill its
+	// turn.
 	turnRunsMax = 1000
 	// testTimeout ends a run that hangs.
 	testTimeout = 8 * time.Minute
@@ -40,8 +40,8 @@ type hardTest struct {
 	failed int
 }
 
-// repeatAll repeats the tests of the packages with the race detector for so long,
-// several at a time, and prints what failed how often.
+// repeatAll runs the packages' tests repeatedly and in parallel under the race detector for
+// the given time, and prints how often each failed.
 func repeatAll(ctx context.Context, out *screen, long time.Duration, seed uint64, packages []string) error {
 	tmp, err := os.MkdirTemp("", "countinghouse-tests-")
 	if err != nil {

@@ -35,8 +35,8 @@ type step struct {
 // as long.
 var single = []string{"controllers", "exchange/account", "exchange/core", "exchange/matching", "exchange/order", "exchange/rebuild"}
 
-// steps lists what make test runs, in this order. What needs a processor for
-// itself, or minutes, has a step of its own without the race detector.
+// steps lists the steps of make test in order. Slow tests, and tests that need a whole CPU,
+// run separately without the race detector.
 func steps(shards int, fresh bool) []step {
 	all := []step{
 		{what: "build a Kubernetes API server and etcd, for the operator's tests", needs: []string{"run", "./internal/apiserver/build"}},
@@ -106,8 +106,8 @@ func (s *step) goArgs() []string {
 	return append(append(append(args, s.which...), s.packages...), s.args...)
 }
 
-// repeat returns what to type to run one test of the step again; no test stands
-// for the whole package.
+// repeat returns the command that reruns one test of the step, or the whole package if none is
+// named.
 func (s *step) repeat(pkg, test string) string {
 	words := []string{"go"}
 	if s.dir != "" {

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// checkEvery is how often the exporter looks whether the lake's files are there.
+	// checkEvery is how often the exporter checks that the lake's files exist.
 	checkEvery = 10 * time.Minute
 	// damagesNamed bounds how many damaged files of a table a check names.
 	damagesNamed = 10
 )
 
-// Check looks whether each data file of the lake exists and has its size. The error names
-// the damaged ones and wraps warehouse.ErrDamaged.
+// Check verifies the existence and size of each data file. The error names the damaged ones
+// and wraps warehouse.ErrDamaged.
 func (x *Exporter) Check(ctx context.Context) error {
 	total, damaged := 0, error(nil)
 	for _, t := range tables.All {

@@ -61,7 +61,7 @@ type Config struct {
 	Log  *slog.Logger
 }
 
-// Exporter exports. Run and Once are for one goroutine.
+// Exporter copies records to the lake. Run and Once must not be called concurrently.
 type Exporter struct {
 	Config
 	metrics  *meters
@@ -335,7 +335,7 @@ func (x *Exporter) repeat(ctx context.Context, t *tables.Table, change func(cont
 }
 
 // load is make for a table that gets rows of the batch. It refuses a lake that was set back since
-// place looked: the rows between its end and the batch would be missing for ever.
+// place looked: the rows between its end and the batch would be missing forever.
 func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, error) {
 	loaded, err := x.make(ctx, t)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package history reads the records of all shards and what the lake must know to store
-// them in decimals.
+// Package history reads the records of all shards, with the scales that convert them to
+// decimals.
 package history
 
 import (
@@ -18,7 +18,7 @@ import (
 // answerTimeout bounds how long shards may take to find a record.
 const answerTimeout = 15 * time.Second
 
-// Follower reads all records after a global sequence number. It is for one goroutine.
+// Follower reads all records after a global sequence number. It is not goroutine-safe.
 type Follower struct {
 	*streams.Follower
 	client *client.Client

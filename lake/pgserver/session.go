@@ -22,7 +22,7 @@ const (
 	portalsMax    = 8    // open portals of a session; each has a connection to the engine
 )
 
-// The transaction states of PostgreSQL's protocol. Clients can not write, so a
+// The transaction states of PostgreSQL's protocol. Clients cannot write, so a
 // transaction consists only of its state.
 const (
 	idle          = 'I'

@@ -39,7 +39,7 @@ var defaultSettings = map[string]string{
 	"transaction_isolation": "read committed", "transaction_read_only": "on",
 }
 
-// fixedSettings can not be changed, because values are always sent in these formats.
+// fixedSettings cannot be changed, because values are always sent in these formats.
 var fixedSettings = map[string]string{
 	"client_encoding": "Clients must use UTF8.", "datestyle": "Dates are written as ISO 8601.",
 	"intervalstyle": "", "server_version": "", "server_version_num": "", "timezone": "Times are shown in UTC: use AT TIME ZONE.",

@@ -42,7 +42,7 @@ func (e *Engine) Define(ctx context.Context, script string) error {
 }
 
 // Conn is a connection that streams its results. It holds only a few megabytes of a
-// result in memory. One result can be open at a time. Conn is for one goroutine.
+// result in memory. One result can be open at a time. Conn is not goroutine-safe.
 type Conn struct {
 	window
 	conn bindings.Connection

@@ -30,8 +30,8 @@ const (
 	// lakeFor is how long the engine uses the lake's files before it checks whether a
 	// compaction has replaced some. Replaced files stay much longer.
 	lakeFor = 5 * time.Minute
-	// remoteFor is how long the engine uses what it knows of a lake that is not on this machine before it looks again.
-	// What came since is in the shards.
+	// remoteFor is how long the engine caches the state of a remote lake. Newer records come from
+	// the shards.
 	remoteFor = 5 * time.Second
 )
 

@@ -42,7 +42,7 @@ type Config struct {
 	// SpillBytes bounds what queries spill to Dir; default 10 GiB.
 	SpillBytes int64
 	// CopyBytes bounds the local copies of a remote lake's files in Dir; default 10 GiB.
-	// A larger lake can not be queried.
+	// A larger lake cannot be queried.
 	CopyBytes int64
 	// Threads is the number of threads for queries; default: the number of processors.
 	Threads int
@@ -128,7 +128,7 @@ func (e *Engine) start() error {
 		return err
 	}
 	spill := filepath.Join(e.dir, "spill")
-	// Statements can reach only the data directories. They can not write there, because
+	// Statements can reach only the data directories. They cannot write there, because
 	// sessions reject every statement that is not a query.
 	allowed := []string{quote(e.dir)}
 	if e.Lake != nil {
@@ -175,7 +175,7 @@ func (e *Engine) Close() error {
 // quote returns s as an SQL string literal.
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
-// Session is a connection with its own tables and views. It is for one goroutine.
+// Session is a connection with its own tables and views. It is not goroutine-safe.
 type Session struct {
 	window
 	conn *sql.Conn

@@ -8,10 +8,10 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
-// DuckDB puts the text of a macro's arguments in the place of its parameters. A column that a query gives to a view would then
-// mean the view's own column of that name: statement(account) would be that of all accounts. So each view exists twice. The one
-// that queries name reads its arguments where no table has columns. The other one, whose name begins with constantPrefix, is for
-// arguments without columns: only with these are files left out that have no rows of the time or the instrument.
+// DuckDB substitutes macro arguments as text, so a column passed to a view would resolve to the view's
+// own column of that name: statement(account) would cover all accounts. So each view exists twice. The
+// public one evaluates its arguments in a scope without columns. The one named with constantPrefix
+// takes constant arguments, which let DuckDB skip files by time and instrument.
 
 const constantPrefix = "constant_"
 

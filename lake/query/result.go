@@ -51,7 +51,7 @@ var typeNames = map[bindings.Type]string{
 	bindings.TypeTimestampS: "TIMESTAMP_S", bindings.TypeTimestampMS: "TIMESTAMP_MS", bindings.TypeTimestampNS: "TIMESTAMP_NS",
 }
 
-// typeOf returns a type, or an error if its values can not be read.
+// typeOf returns a type, or an error if its values cannot be read.
 func typeOf(l bindings.LogicalType) (*Type, error) {
 	t := &Type{ID: bindings.GetTypeId(l)}
 	child := func(of bindings.LogicalType) error {

@@ -90,7 +90,7 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 	return nil, first
 }
 
-// guesses are tried in this order for parameters whose type DuckDB can not infer, as in
+// guesses are tried in this order for parameters whose type DuckDB cannot infer, as in
 // "$1 || name", "price * $1" and "time - $1".
 var guesses = []string{"VARCHAR", "DOUBLE", "INTERVAL"}
 

@@ -76,7 +76,7 @@ func (w *window) show(ctx context.Context, c *cut) error {
 	return execAll(ctx, w.exec, viewStatements)
 }
 
-// reason says why a table's files can not be read. DuckDB's error says only that it found
+// reason says why a table's files cannot be read. DuckDB's error says only that it found
 // no files.
 func reason(files []string, err error) error {
 	for _, path := range files {

@@ -26,8 +26,8 @@ import (
 // Shards are the flags that say where the shards are.
 type Shards struct {
 	File, TLSDir string
-	// New, if set, are the streams for which Run makes a cluster in --data-dir if there is
-	// none. A cluster that is there gets those that it lacks.
+	// New, if set, lists streams that the cluster in --data-dir must have. Run creates the
+	// cluster, or adds the missing streams.
 	New     []string
 	dataDir string
 }
@@ -112,7 +112,7 @@ func (s *Shards) with(ctx context.Context, m *client.Map, certificates *identity
 	return next, err
 }
 
-// Certificates returns those of --tls-dir, nil without that flag. The caller runs them.
+// Certificates returns the certificate source for --tls-dir, or nil. The caller must run it.
 func (s *Shards) Certificates(log *slog.Logger) (*identity.Source, error) {
 	if s.TLSDir == "" {
 		return nil, nil

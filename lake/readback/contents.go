@@ -28,7 +28,7 @@ type file struct {
 	table *tables.Table
 }
 
-// Contents are the files that a lake had at one moment. Its methods are for one goroutine.
+// Contents are the files that a lake had at one moment. Its methods are not goroutine-safe.
 type Contents struct {
 	// Through is the global sequence number up to which the lake is complete.
 	Through uint64

@@ -42,10 +42,9 @@ func (s *Stream) Add(r *record.Record) error {
 	return nil
 }
 
-// Read yields the records after a global sequence number up to another one, which
-// should both end a transaction. It yields runs of one stream, in the order of seq; they are valid only during the call. Of
-// different streams, records come in no particular order. With only, Read yields that stream
-// alone.
+// Read yields the records after one global sequence number and up to another; both should end
+// a transaction. Each run belongs to one stream, is ordered by seq, and is valid only during
+// the call. Streams interleave arbitrarily. If only is set, Read yields just that stream.
 func (c *Contents) Read(ctx context.Context, after, through uint64, only record.Symbol, yield func([]record.Record) error) error {
 	for _, group := range c.groups {
 		if group[0].First > through {

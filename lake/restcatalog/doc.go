@@ -6,7 +6,7 @@
 //
 // Only the exporter creates tables and adds rows. Clients may compact, expire snapshots,
 // tag them, and set statistics. The catalog rejects a commit with any other update, so
-// clients can not change the schema or a property such as countinghouse.through. A new
+// clients cannot change the schema or a property such as countinghouse.through. A new
 // snapshot of the main branch must follow the current one. By its manifest list it must
 // have as many rows, and no delete files. The catalog does not read the data files: it
 // trusts that a compaction writes the rows that it has read.

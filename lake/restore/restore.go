@@ -44,8 +44,8 @@ type Config struct {
 	Client *client.Client
 	Lake   *warehouse.Lake
 	Cut    readback.Cut
-	// Shard, if set, is the only one that is restored. It must have record.RestoreStream, which
-	// keeps others from writing there. The exchange may run meanwhile.
+	// Shard, if set, restricts the restore to one shard. It must own record.RestoreStream, which
+	// locks out other writers. The exchange may keep running.
 	Shard string
 	// Fence keeps an exchange that ran before from going on. It is always kept from that if all
 	// shards are restored.
@@ -63,7 +63,7 @@ type Stream struct {
 	Chain      string `json:"chain"` // CRC32C over all its bytes, as the shard states it
 }
 
-// incarnationsFenced is how many incarnations after that of the lake's last order can not write to
+// incarnationsFenced is how many incarnations after that of the lake's last order cannot write to
 // the restored shards. The old exchange may have been started again since.
 const incarnationsFenced = 100
 
@@ -217,7 +217,7 @@ func (r *run) checkFirst(ctx context.Context, sym record.Symbol, had *storagepb.
 	})
 }
 
-// store reads one stream of the lake, or all but those that were read, and stores what the
+// store reads one stream of the lake, or all unread ones, and stores the records that the
 // shards lack.
 func (r *run) store(ctx context.Context, only record.Symbol) error {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -270,7 +270,7 @@ func (r *run) take(ctx context.Context, rs []record.Record) error {
 }
 
 // open opens all streams. After that, no earlier writer can add records, unless one shard alone is
-// restored: then the exchange goes on there later. An exchange that starts on the shards finds the
+// restored: then the exchange continues there later. An exchange that starts on the shards finds the
 // epoch's incarnation and numbers its orders after it.
 func (r *run) open(ctx context.Context) error {
 	incarnation := order.IncarnationOf(r.contents.LastOrderID())
@@ -306,7 +306,7 @@ func (r *run) open(ctx context.Context) error {
 	return nil
 }
 
-// compare compares what the shards hold in the end with what was read.
+// compare checks the restored shards against the records read from the lake.
 func (r *run) compare(ctx context.Context) ([]Stream, error) {
 	held, err := r.held(ctx)
 	if err != nil {

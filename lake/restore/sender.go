@@ -26,7 +26,7 @@ type batch struct {
 	last  uint64 // seq
 }
 
-// sender brings batches to one shard, in their order. send and end are for one goroutine.
+// sender brings batches to one shard, in their order. send and end are not goroutine-safe.
 type sender struct {
 	client *client.Client
 	shard  string
@@ -40,7 +40,7 @@ type sender struct {
 	moved  time.Time
 }
 
-// newSender starts a sender. It calls failed if it can not go on.
+// newSender starts a sender. It calls failed if it cannot continue.
 func newSender(ctx context.Context, c *client.Client, shard string, failed context.CancelCauseFunc) *sender {
 	sd := &sender{client: c, shard: shard, in: make(chan batch), ended: make(chan struct{}), moved: time.Now()}
 	go func() {

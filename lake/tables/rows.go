@@ -107,7 +107,7 @@ type CashMovement struct {
 	Balance   int64  `parquet:"balance,delta" money:"yes"`
 	Reference int64  `parquet:"reference,delta"`
 	Volume    int64  `parquet:"volume,dict"` // lots, or minor units of asset; 0 for money
-	// Of a named asset: the money stays as it is.
+	// For a named asset. The cash balance does not change.
 	Asset        string `parquet:"asset,dict,optional"`
 	AssetBalance int64  `parquet:"asset_balance_units,delta"` // minor units, after
 	Currency     string `parquet:"currency,dict,optional"`

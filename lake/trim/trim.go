@@ -1,15 +1,14 @@
-// Package trim lets records leave the shards once the lake has them.
+// Package trim removes records from the shards once the lake has them.
 //
 // # Why nothing is lost
 //
-// Before records leave, they are read back from the lake and replayed. Only if they lead to
-// a whole state is that written to the lake as a checkpoint, with which an exchange can
-// start without them. Then the shards compare the chain hash of what was read with their
-// own records, and refuse if it differs.
+// It first reads the records back from the lake and replays them. If that succeeds, it writes
+// the state to the lake as a checkpoint, so an exchange can start without them. Each shard
+// then compares their chain hash with its own, and refuses to trim if it differs.
 //
 // # Why it can be stopped at any instant
 //
-// A round goes on from the newest checkpoint after which no shard has lost a record that
+// A round continues from the newest checkpoint after which no shard has lost a record that
 // the round needs. The one before stays until the shards have trimmed.
 package trim
 
@@ -61,7 +60,7 @@ type Config struct {
 	Log  *slog.Logger
 }
 
-// Trimmer trims. Run and Once are for one goroutine.
+// Trimmer trims the shards. Run and Once must not be called concurrently.
 type Trimmer struct {
 	Config
 	metrics *meters

@@ -180,7 +180,7 @@ func (c *ownCatalog) checkStorage(ctx context.Context) error {
 // An error rejects the commit.
 type Check func(before, after *table.Table) error
 
-// ErrInvalidCommit means that the updates of a commit can not be applied to the table.
+// ErrInvalidCommit means that the updates of a commit cannot be applied to the table.
 var ErrInvalidCommit = errors.New("invalid commit")
 
 // CommitTable creates the next version of the table. If another writer was first, or a

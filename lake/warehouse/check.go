@@ -18,7 +18,7 @@ import (
 // ErrDamaged means that data files of the lake were removed or changed.
 var ErrDamaged = errors.New("files of the lake are damaged: put them back from a copy, or export to a new lake, which gets all records that are still in the shards")
 
-// Damage is what is wrong with a data file.
+// Damage describes a damaged data file.
 type Damage struct {
 	Path    string
 	Bytes   int64 // that it should have

@@ -41,7 +41,7 @@ func (l *Lake) Checkpoints(ctx context.Context) ([]uint64, error) {
 	return globals, nil
 }
 
-// PutCheckpoint writes a checkpoint, all of it or nothing. One that exists stays.
+// PutCheckpoint writes a checkpoint atomically. It never overwrites one.
 func (l *Lake) PutCheckpoint(ctx context.Context, global uint64, content []byte) error {
 	to, err := l.open(ctx)
 	if err != nil {

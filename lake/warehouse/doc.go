@@ -6,7 +6,7 @@
 // metadata is metadata/vN.metadata.json. metadata/version-hint.text names an existing
 // version, which may be older than the newest.
 //
-// # Why two writers can not both commit
+// # Why two writers cannot both commit
 //
 // Version N+1 is created only if no file of that name exists: by a hard link in a
 // directory, by a conditional write in a bucket. Creating a table fails on storage that

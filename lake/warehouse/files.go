@@ -136,7 +136,7 @@ func checkDir(root string) error {
 }
 
 // MakeRoot makes the directory of the lake, if it is in one, and returns an error if files
-// can not be created there.
+// cannot be created there.
 func (l *Lake) MakeRoot() error {
 	u, err := url.Parse(l.root)
 	if err != nil || u.Scheme != "file" {

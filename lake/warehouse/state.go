@@ -44,8 +44,8 @@ func (l *Lake) State(ctx context.Context) (State, error) {
 	return s, err
 }
 
-// Contents is State, and also returns all tables, of which those that do not exist are nil. last is the one that is
-// committed last, as loaded before. The others may have later rows, too.
+// Contents is like State, but also returns all tables, with nil for missing ones. last is the
+// table that is committed last. It is loaded first, so the others may have newer rows.
 func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []*table.Table, err error) {
 	s.Last = last.Properties()[lastProperty]
 	if s.Through, err = Through(last); err != nil {

@@ -33,8 +33,7 @@ func (c *Client) Status(ctx context.Context, shardName, member string) (*storage
 	return unary(ctx, c, shardName, Replica{member}, &storagepb.StatusRequest{}, storagepb.AdminClient.Status)
 }
 
-// Leader returns the status of the member that leads the shard, which it looks
-// for until ctx ends.
+// Leader returns the status of the shard's leader, searching until ctx is done.
 func (c *Client) Leader(ctx context.Context, shardName string) (*storagepb.StatusResponse, error) {
 	s, err := c.shardByName(shardName)
 	if err != nil {
@@ -76,10 +75,9 @@ func (c *Client) Remove(ctx context.Context, shardName, id string, prevIndex uin
 	return answer.GetMembershipIndex(), err
 }
 
-// TransferLeadership moves the leadership to the named member, or to the voter
-// that is furthest on, and returns who leads then. When the answer is lost it
-// returns an error and leaves it there: the shard may have a leader by then who
-// would have to go at once. It takes as long as ctx allows.
+// TransferLeadership moves leadership to the named member, or to the most up-to-date voter,
+// and returns the new leader. If the answer is lost, it fails without retrying: a retry could
+// depose the new leader. Only ctx limits its duration.
 func (c *Client) TransferLeadership(ctx context.Context, shardName, id string) (string, error) {
 	s, err := c.shardByName(shardName)
 	if err != nil {

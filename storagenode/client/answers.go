@@ -9,8 +9,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 )
 
-// answers are the last errors of a call that was tried on several members, so that
-// the error in the end says what is wrong and not only whom was asked last.
+// answers collects the last errors from several members, so that the final error shows the
+// cause and not just the last attempt.
 type answers struct {
 	addresses []string // in the order in which they last answered
 	byAddress map[string]error

@@ -161,12 +161,11 @@ func (c *Client) dialOptions(s *shard) []grpc.DialOption {
 	return append(options, o.Dial...)
 }
 
-// Map returns the shard map that New was given, with what Extend has added. Its members are those of
-// that time; see Members.
+// Map returns the shard map given to New, plus additions by Extend. Its member lists may be
+// stale; see Members.
 func (c *Client) Map() *Map { return c.m.Load() }
 
-// Extend adds the shards and the instruments that a newer map has and this client's did not. What has
-// moved or gone stays where it is.
+// Extend adds the new shards and instruments of a newer map. It ignores moves and removals.
 func (c *Client) Extend(newer *Map) {
 	if c.extend(newer) && c.o.LookAhead {
 		c.lookAhead()
@@ -214,10 +213,9 @@ func (c *Client) Members(shardName string) []Member {
 	return slices.Clone(s.members)
 }
 
-// SetMembers replaces a shard's members while the client is in use. Calls and
-// streams that are under way go on; the next attempt of each, and every further
-// call, goes to one of these members. The connection to a member that is gone is
-// closed once no call uses it. An error leaves the members as they are.
+// SetMembers replaces a shard's members while the client is in use. Running calls and streams
+// continue; retries and new calls use the new members. Connections to removed members close
+// once idle. On error nothing changes.
 func (c *Client) SetMembers(shardName string, members []Member) error {
 	s, err := c.shardByName(shardName)
 	if err != nil {
@@ -305,8 +303,8 @@ func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Conte
 	}
 }
 
-// meetAgain looks whether a member that refuses the client's timeline is of a new shard of the
-// same name, which is restored from a backup: its timelines begin anew.
+// meetAgain checks whether a member that rejects the client's timeline belongs to a restored
+// shard of the same name, whose timelines start over.
 func (c *Client) meetAgain(ctx context.Context, s *shard, address string, refused error) {
 	if r := refusal.FromError(refused); r == nil || !errors.Is(r, refusal.ErrAbandoned) {
 		return
@@ -398,8 +396,7 @@ func once(err error) error {
 	return errOnce{err}
 }
 
-// pauser waits longer from time to time, with jitter so that clients do not
-// come back all at once.
+// pauser backs off, with jitter so that clients do not all retry together.
 type pauser struct {
 	min, max, next time.Duration
 }

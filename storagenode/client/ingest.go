@@ -86,9 +86,9 @@ type Appender struct {
 	address string
 }
 
-// Append starts a stream to the shard's leader, which it looks for until ctx
-// ends. The stream lasts until ctx ends, Close is called, or it fails; then the
-// caller opens its instruments' streams again and starts another one.
+// Append opens a stream to the shard's leader, searching until ctx is done. The stream lasts
+// until ctx is done, Close is called, or it fails. The caller must then reopen its
+// instruments' streams and call Append again.
 func (c *Client) Append(ctx context.Context, shardName string) (*Appender, error) {
 	s, err := c.shardByName(shardName)
 	if err != nil {
@@ -137,9 +137,9 @@ const StateLeader = "leader"
 // Leader returns the address that the stream goes to.
 func (a *Appender) Leader() string { return a.address }
 
-// Send sends a batch as record.AppendBatch has made it, packed if that can be done. The
-// bytes may not be copied and must stay as they are until their answer has come; after an
-// error, for good. It blocks while the connection's window is full.
+// Send sends a batch built by record.AppendBatch, packed if possible. It might not copy the
+// bytes, so do not modify them until the answer arrives, or ever after an error. It blocks
+// while the connection's window is full.
 func (a *Appender) Send(batch []byte) error {
 	if b, err := record.TrustBatch(batch); err == nil {
 		if packed, ok := record.PackBatch(nil, &b); ok {
@@ -149,8 +149,8 @@ func (a *Appender) Send(batch []byte) error {
 	return a.stream.Send(&storagepb.AppendRequest{Batch: batch})
 }
 
-// Recv returns the next answer. After an error the stream is of no further use,
-// and the shard's leader is looked for anew.
+// Recv returns the next answer. After an error the stream is unusable, and the client forgets
+// the leader.
 func (a *Appender) Recv() (Ack, error) {
 	answer, err := a.stream.Recv()
 	if err != nil {

@@ -46,9 +46,8 @@ type errYield struct{ error }
 
 func (e errYield) Unwrap() error { return e.error }
 
-// Scan reads a range of an instrument's records in order of seq. When the leader
-// changes it goes on with the next record. If some of the records have left the shard, the
-// error is a refusal.ErrTrimmed that says where they are.
+// Scan reads a range of an instrument's records in seq order, resuming after leader changes.
+// If some were trimmed, it returns a refusal.ErrTrimmed that says where they are.
 func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: max(r.FromSeq, 1), limit: r.Limit}
 	return c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
@@ -72,9 +71,8 @@ func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Repl
 // asked. If there is nothing new, it says so every second.
 const tailQuietMax = 3 * time.Second
 
-// Tail follows an instrument's stream from fromSeq on, 0 for what comes after
-// the call, until ctx ends, whose error it then returns. When the leader changes
-// it goes on with the next record: none is missed or seen twice.
+// Tail follows an instrument's stream from fromSeq, or from now if that is 0, and returns
+// ctx's error when ctx is done. It resumes after leader changes without gaps or duplicates.
 func (c *Client) Tail(ctx context.Context, sym record.Symbol, fromSeq uint64, from Replica, yield Yield) error {
 	if fromSeq == 0 {
 		last, err := c.LastSeq(ctx, sym, from)
@@ -145,8 +143,8 @@ func (c *Client) Instruments(ctx context.Context, shardName string, from Replica
 	return c.instruments(ctx, shardName, from, &storagepb.InstrumentsRequest{Stale: from.stale()})
 }
 
-// News is Instruments for a caller that knows the answer with the given applied_index. If there is nothing new, the
-// answer comes after wait, in whole milliseconds up to 10 s. It must be well below Options.AttemptTimeout.
+// News is a long-polling Instruments: it waits for a change after the given applied_index.
+// wait is in whole milliseconds, at most 10 s, and must be well below Options.AttemptTimeout.
 func (c *Client) News(ctx context.Context, shardName string, from Replica, applied uint64, wait time.Duration) (*storagepb.InstrumentsResponse, error) {
 	return c.instruments(ctx, shardName, from, &storagepb.InstrumentsRequest{
 		Stale: from.stale(), AfterIndex: applied, WaitMillis: uint32(wait.Milliseconds()),
@@ -201,7 +199,7 @@ func (c *Client) read(ctx context.Context, sym record.Symbol, from Replica, call
 	return err
 }
 
-// resume remembers how far a read has come, so that another replica can go on.
+// resume tracks a read's position, so that it can continue on another replica.
 type resume struct {
 	sym   record.Symbol
 	next  uint64 // seq that is wanted next; earlier ones have been yielded
@@ -250,7 +248,7 @@ func (p *resume) drain(stream receiver, yield Yield, dense bool) error {
 	}
 }
 
-// check reports records that are not what was asked for.
+// check rejects records that do not match the request.
 func (p *resume) check(rs []record.Record, dense bool) error {
 	next := p.next
 	for i := range rs {

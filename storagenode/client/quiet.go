@@ -15,8 +15,8 @@ type receiver interface {
 	Recv() (*storagepb.Records, error)
 }
 
-// quiet ends a stream on which no message comes in time, so that the read goes
-// on at another node. The time the caller takes for a message does not count.
+// quiet cancels a stream that falls silent, so that the read moves to another node. Time spent
+// in the caller does not count.
 type quiet struct {
 	receiver
 	within time.Duration

@@ -126,7 +126,7 @@ func (s *shard) sweep() {
 	}
 }
 
-// outgoing adds to ctx what tells a node that the call is meant for it.
+// outgoing adds the metadata that identifies the shard to ctx.
 func (s *shard) outgoing(ctx context.Context) context.Context {
 	ctx = metadata.AppendToOutgoingContext(ctx, ClusterKey, s.cluster, ShardKey, s.def.Name)
 	if t := s.timeline.Load(); t > 0 {
@@ -141,8 +141,8 @@ func WithTimeline(ctx context.Context, timeline uint64) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, TimelineKey, strconv.FormatUint(timeline, 10))
 }
 
-// Restoring returns a context whose calls are those of a restore: they may write to a shard that
-// has record.RestoreStream.
+// Restoring marks a context's calls as part of a restore, so they may write to a shard that
+// owns record.RestoreStream.
 func Restoring(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, RestoreKey, "true")
 }
@@ -196,8 +196,8 @@ func (s *shard) acquire(address string) (*grpc.ClientConn, error) {
 	return l.conn, nil
 }
 
-// hold acquires the connection to an address once more, for as long as ctx lasts.
-// The caller has it already, so it is there unless the client is closed.
+// hold keeps another reference to an address's connection until ctx is done. The caller
+// already holds one, so it exists unless the client is closed.
 func (s *shard) hold(ctx context.Context, address string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -205,7 +205,7 @@ func (d *Disk) usable() error {
 }
 
 // change runs a write of the given size through the file system. On a full disk it
-// makes room and runs write once more, which must go on where it stopped.
+// makes room and runs write once more, which must continue where it stopped.
 func (d *Disk) change(op, name string, bytes int64, write func() error) error {
 	if err := d.usable(); err != nil {
 		return err

@@ -1,5 +1,5 @@
-// Package hosts keeps members reachable while names can not be looked up, as when a
-// cluster's DNS is away at the very moment when a leader is replaced.
+// Package hosts caches addresses, so that members stay reachable during a DNS outage, even in
+// a failover.
 package hosts
 
 import (
@@ -21,7 +21,7 @@ const (
 	lookupTimeout  = 5 * time.Second
 	// refreshEvery is how often the names that Watch was given are looked up.
 	refreshEvery = 30 * time.Second
-	// guessesMax bounds the connections to one host that are kept while names can not be
+	// guessesMax bounds the connections to one host that are kept while names cannot be
 	// looked up.
 	guessesMax = 16
 )
@@ -75,9 +75,9 @@ func New(dial DialFunc, lookup LookupFunc) *Book {
 	}
 }
 
-// Dial connects to host:port. While the name server does not answer it goes to the address
-// that the host had last, and the connection is closed if the host turns out to have moved. A
-// host that the name server does not know any more has no address.
+// Dial connects to host:port. If DNS does not answer, it uses the last known address, and
+// closes the connection later if the host has moved. A host that DNS reports as unknown has no
+// address.
 func (b *Book) Dial(ctx context.Context, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || host == "" || net.ParseIP(host) != nil {
@@ -159,8 +159,8 @@ func unknown(err error) bool {
 	return errors.As(err, &e) && e.IsNotFound
 }
 
-// ask returns the lookup of a host that is under way, or begins one, and what is known
-// already. The lookup goes on without its caller, and is then remembered.
+// ask joins or starts a lookup of a host, and also returns its cached result. The lookup
+// outlives its caller and updates the cache.
 func (b *Book) ask(host string) (a *answer, known []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -194,8 +194,7 @@ func (b *Book) run(host string, a *answer) {
 	close(a.done)
 }
 
-// Watch replaces the list of addresses whose hosts are looked up ahead, and looks them up.
-// What is known of other hosts is forgotten.
+// Watch sets the addresses to resolve in advance, resolves them, and forgets all other hosts.
 func (b *Book) Watch(addresses []string) {
 	b.mu.Lock()
 	clear(b.watched)
@@ -226,7 +225,7 @@ func (b *Book) refresh() {
 	}
 }
 
-// Run looks the watched hosts up from time to time until ctx ends.
+// Run resolves the watched hosts periodically until ctx is done.
 func (b *Book) Run(ctx context.Context) {
 	ticker := time.NewTicker(refreshEvery)
 	defer ticker.Stop()

@@ -33,7 +33,7 @@ type node struct {
 	served   chan error // receives the result of the server's Serve
 }
 
-// Run runs a node until ctx is done or the node can not continue. Errors name the remedy.
+// Run runs a node until ctx is done or the node cannot continue. Errors name the remedy.
 //
 // After a disk failure, Run returns without closing anything, because closing would wait
 // for the disk. The process should then end.

@@ -1,6 +1,5 @@
-// Package raftlog stands between Raft and the files of its log and vote, which are those
-// of packages wal and stablestore. It writes the log behind Raft, and makes room on a full
-// disk.
+// Package raftlog adapts packages wal and stablestore to Raft. It writes the log
+// asynchronously, and frees space on a full disk.
 package raftlog
 
 import (
@@ -17,7 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/disk"
 )
 
-// Log lets Raft go on while its entries are being written. StoreLogs takes commands into
+// Log lets Raft continue while its entries are being written. StoreLogs takes commands into
 // memory and returns. One goroutine writes everything that has gathered, as one group,
 // again and again. So a leader sends an entry while its own disk writes it, and a
 // follower takes the next request while its disk writes the one before.

@@ -10,8 +10,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/disk"
 )
 
-// Stable keeps a member's term and vote on a watched disk. On a full disk it makes room
-// once. A write that fails all the same ends the node: Raft can not go on without it.
+// Stable stores a member's term and vote on a watched disk. On a full disk it frees space and
+// retries once. Another failure stops the node, because Raft needs this write.
 type Stable struct {
 	raft.StableStore
 	disk *disk.Disk
@@ -32,8 +32,8 @@ func (s *Stable) write(write func() error) error {
 
 func never(error) bool { return false }
 
-// boltIsFull tells a write that did not fit, which bbolt rolls back, from a sync that
-// failed: only the former is a *PathError.
+// boltIsFull distinguishes a write that did not fit, which bbolt rolls back, from a failed
+// sync. Only the write returns a *PathError.
 func boltIsFull(err error) bool {
 	var own *os.PathError
 	return errors.As(err, &own) && errors.Is(own.Err, unix.ENOSPC)

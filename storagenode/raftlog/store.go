@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/wal"
 )
 
-// EntryID tells a log entry from all others of its shard.
+// EntryID identifies a log entry within its shard.
 type EntryID struct{ Index, Term uint64 }
 
 // store is a log store on a watched disk. It also knows the last entry of the newest

@@ -15,8 +15,8 @@ import (
 
 // health is what a leader has last found out about the members of its shard.
 type health struct {
-	// problems says, by member, what is wrong with it. Members without a problem are
-	// missing. The texts have no changing numbers, so that they can be stored.
+	// problems describes each unhealthy member. The texts contain no changing numbers, so that
+	// they can be stored.
 	problems map[string]string
 	// noRoom says why appends are refused although the leader's own disk has room; ""
 	// while they are taken.

@@ -102,7 +102,7 @@ func (r *Replica) interruptUntil(ended <-chan error) error {
 }
 
 // restartRaft replaces the Raft instance by one that starts from the state on disk. The
-// library can not leave these states by itself:
+// library cannot leave these states by itself:
 //
 //   - A follower has installed a snapshot although its log went beyond the snapshot or
 //     disagreed with it. The instance keeps the old last index and term in memory. It

@@ -98,7 +98,7 @@ func (r *Replica) AddLearner(ctx context.Context, id, address string, prev uint6
 }
 
 // Promote makes a learner a voter. It fails until the learner has caught up: a voter that
-// lags raises the quorum but can not help to reach it.
+// lags raises the quorum but cannot help to reach it.
 func (r *Replica) Promote(ctx context.Context, id string, prev uint64) (uint64, error) {
 	servers, index, err := r.members(ctx)
 	if err != nil {

@@ -154,7 +154,7 @@ func (r *Replica) answered(bytes int64) {
 // TakesRecords returns why a record would be refused now, nil if none would.
 func (r *Replica) TakesRecords() error { return r.mayPropose(new(raft.Log)) }
 
-// mayPropose refuses a proposal that can not succeed, before it costs anything.
+// mayPropose refuses a proposal that cannot succeed, before it costs anything.
 func (r *Replica) mayPropose(entry *raft.Log) error {
 	switch {
 	case r.closed.Load() || r.broken.Load():

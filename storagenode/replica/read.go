@@ -19,8 +19,8 @@ func (r *Replica) Read(ctx context.Context, stale bool) (*statemachine.View, err
 	return r.ReadSince(ctx, stale, time.Time{})
 }
 
-// ReadSince is Read for a caller that has waited since the given time: a linearizable view shows everything that was
-// acknowledged before that. If a quorum has accepted heartbeats meanwhile, nobody is asked.
+// ReadSince is like Read, but a linearizable view need only show writes acknowledged before
+// the given time. If a quorum has accepted heartbeats since, it needs no round trip.
 func (r *Replica) ReadSince(ctx context.Context, stale bool, since time.Time) (*statemachine.View, error) {
 	if r.closed.Load() {
 		return nil, unavailable("the node is stopping")

@@ -21,7 +21,7 @@ import (
 // probeTimeout is how long a member that would be abandoned has to answer.
 const probeTimeout = 2 * time.Second
 
-// ErrNoRecovery means that this member must not or can not become its shard's only voter.
+// ErrNoRecovery means that this member must not or cannot become its shard's only voter.
 // The error says why.
 var ErrNoRecovery = errors.New("not recovered")
 
@@ -74,7 +74,7 @@ func (r *Replica) decide(all []datadir.Recovery, token string) ([]datadir.Recove
 	return r.carryOut(all)
 }
 
-// planRecovery returns the plan, or an error if the member can not or must not be
+// planRecovery returns the plan, or an error if the member cannot or must not be
 // recovered.
 func (r *Replica) planRecovery(token string) (*datadir.Recovery, error) {
 	last, servers, err := r.logState()

@@ -313,7 +313,7 @@ func (s *Store) open(id string) (*raft.SnapshotMeta, *streamReader, error) {
 	return &m.Raft, r, nil
 }
 
-// noteDamage records that a snapshot can not be sent. Later reads fail at once, so the
+// noteDamage records that a snapshot cannot be sent. Later reads fail at once, so the
 // leader's attempts cost nothing, and Raft makes them less and less often.
 func (s *Store) noteDamage(id string, err error) {
 	s.mu.Lock()

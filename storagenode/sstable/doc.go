@@ -19,7 +19,7 @@
 //	 r+d+i  256  footer
 //
 // A page is 32 records; the last one may have fewer. Each page is packed by itself, so
-// that a search unpacks no more than it needs. A page that can not be packed holds the
+// that a search unpacks no more than it needs. A page that cannot be packed holds the
 // plain records, which its length shows. A block is 512 records. The index has the time
 // range of each block.
 //

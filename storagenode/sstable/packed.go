@@ -46,7 +46,7 @@ func (t *Table) checkPages() error {
 	return nil
 }
 
-// packPage appends a page of records to dst. If they can not be packed, it appends them
+// packPage appends a page of records to dst. If they cannot be packed, it appends them
 // as they are, which unpackPage sees by the length.
 func packPage(dst []byte, rs []record.Record) []byte {
 	if out, ok := record.PackRecords(dst, rs); ok {

@@ -343,7 +343,7 @@ func (t *Table) checksum(b []byte) (crc uint32, err error) {
 }
 
 // firstLook calls look, which reads a part of the mapping for the first time. If the
-// disk can not deliver a page, the kernel raises a fault there. firstLook returns it as
+// disk cannot deliver a page, the kernel raises a fault there. firstLook returns it as
 // an error.
 func (t *Table) firstLook(look func()) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))

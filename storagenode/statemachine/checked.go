@@ -53,7 +53,7 @@ func (c *checkedBatches) count() float64 {
 // packBuffers are reused to pack batches. The log gets a copy without spare capacity.
 var packBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// pack returns b in its packed form, in memory of its own, or nil if b can not be packed.
+// pack returns b in its packed form, in memory of its own, or nil if b cannot be packed.
 func pack(b *record.Batch) []byte {
 	buf := packBuffers.Get().(*[]byte)
 	defer packBuffers.Put(buf)

@@ -35,7 +35,7 @@ type Options struct {
 	WantSnapshot func()
 	// OnMembers is called with each new membership. It must not block.
 	OnMembers func([]raft.Server)
-	// OnFatal is called if an entry can not be applied. Without it this member would
+	// OnFatal is called if an entry cannot be applied. Without it this member would
 	// differ from the others.
 	OnFatal func(error)
 	Logger  *slog.Logger
@@ -181,7 +181,7 @@ func (m *Machine) Applied() (uint64, <-chan struct{}) {
 	return m.applied, m.changed
 }
 
-// Membership is who belongs to the shard since the entry at Index.
+// Membership lists the shard's members as of the entry at Index.
 type Membership struct {
 	Index   uint64
 	Servers []raft.Server // not to be changed
@@ -191,8 +191,8 @@ func membershipOf(s *snapshots.Meta) *Membership {
 	return &Membership{Index: s.Raft.ConfigurationIndex, Servers: s.Raft.Configuration.Servers}
 }
 
-// Membership returns the last membership that was applied, and so committed. That of the
-// Raft instance may be newer: it holds from the moment when it is in the log.
+// Membership returns the last applied, and so committed, membership. Raft's may be newer,
+// because it takes effect as soon as it is in the log.
 func (m *Machine) Membership() Membership { return *m.membership.Load() }
 
 func (m *Machine) setApplied(index uint64) {

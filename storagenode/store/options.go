@@ -22,7 +22,7 @@ type Options struct {
 	FullDiskRetry time.Duration
 	// OnFatal is called once, on its own goroutine, with the first fatal error. The
 	// shard then takes no more writes, but still serves reads. The process should exit:
-	// the shard can not make its memtables durable any more.
+	// the shard cannot make its memtables durable any more.
 	OnFatal func(error)
 }
 

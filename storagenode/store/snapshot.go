@@ -181,7 +181,7 @@ func (c *Snapshot) persistCut(cut *cut, dir string) ([]sharddir.ListedFile, erro
 
 // settle makes the cut durable in the shard. It returns tables that hold the records of
 // the cut. If they are not the whole cut, the others are in its own runs. Usually the live
-// tables hold all of them. They can not be used if a flush or compaction has meanwhile
+// tables hold all of them. They cannot be used if a flush or compaction has meanwhile
 // written a table that extends beyond the cut, or if records of the cut have left the shard.
 func (c *Snapshot) settle(cut *cut) (tables []*table, whole bool, err error) {
 	in, v := cut.in, cut.v

@@ -17,8 +17,7 @@ type StreamTrim struct {
 	sharddir.Trim
 }
 
-// AppendTrims appends, for each of trims, the 16 bytes of its instrument and those of its
-// sharddir.Trim.
+// AppendTrims encodes each trim as its 16-byte instrument followed by its sharddir.Trim.
 func AppendTrims(b []byte, trims []StreamTrim) []byte {
 	for i := range trims {
 		b = trims[i].Append(append(b, trims[i].Instrument[:]...))
@@ -147,11 +146,10 @@ func (v *view) chainAt(seq uint64, each func([]record.Record)) (uint32, error) {
 	return chain, nil
 }
 
-// Trim lets records leave the shard. From then on readers do not see them, and are told
-// where they are. Their tables are deleted in the background, whole tables at a time,
-// after the shard has checked that the chain of its own records is that of the trim. An
-// instrument whose records have left already stays as it is. trims come from PlanTrim, on
-// any member. FSM goroutine only.
+// Trim removes records from the shard. Readers that ask for them are told where they are now.
+// Whole tables are deleted in the background, after their chain hash is checked against the
+// trim's. Repeating a trim has no effect. trims come from PlanTrim, on any member. FSM
+// goroutine only.
 func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 	if err := s.writable(); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 )
 
 // DeleteRange deletes the entries from lowest to highest, both inclusive. The range
-// must include the start of the log, its end, or both: the log can not have a hole.
+// must include the start of the log, its end, or both: the log cannot have a hole.
 // When DeleteRange returns nil, the change is on disk, and a later Open finds no
 // deleted entry.
 func (w *WAL) DeleteRange(lowest, highest uint64) error {

@@ -216,7 +216,7 @@ func (w *WAL) Recovery() Recovery { return w.recovery }
 // Metrics returns the log's collectors. The caller registers them.
 func (w *WAL) Metrics() prometheus.Collector { return w.metrics }
 
-// usable returns an error if the log can not be changed. The caller holds writing or
+// usable returns an error if the log cannot be changed. The caller holds writing or
 // mu.
 func (w *WAL) usable() error {
 	if err := w.outOfService(); err != nil {
@@ -227,7 +227,7 @@ func (w *WAL) usable() error {
 
 // open returns an error if the log is closed. Reads check nothing else, so they still
 // work after an I/O error: acknowledged entries are on disk, and the Raft library
-// panics if it can not read them, before the error is reported. The caller holds
+// panics if it cannot read them, before the error is reported. The caller holds
 // writing or mu.
 func (w *WAL) open() error {
 	if w.closed {

@@ -1,5 +1,4 @@
-// Package participants implements the commands that say which orders an exchange takes from a
-// participant.
+// Package participants implements the commands that stop, resume and limit participants.
 package participants
 
 import (
@@ -27,7 +26,7 @@ type command struct {
 	timeout time.Duration
 }
 
-// Command returns the command participant. format is that of its output. Its errors contain their exit
+// Command returns the participant command. format selects its output. Its errors carry exit
 // codes.
 func Command(format *output.Format) *cobra.Command {
 	c := &command{format: format}
@@ -112,7 +111,7 @@ func (c *command) set(cmd *cobra.Command, args []string, trading pb.Trading) err
 	})
 }
 
-// tell prints what is in force after a command.
+// tell prints the restrictions in force after a command.
 func (c *command) tell(cmd *cobra.Command, answer any, now *pb.Restriction, durable bool, more string) error {
 	p := c.printer(cmd)
 	if *c.format == output.JSON {

@@ -1,5 +1,5 @@
-// Package processes has the hidden commands by which the program runs itself as another: a node, an
-// exchange or a gateway of a cluster on one machine.
+// Package processes implements the hidden commands with which the program starts itself as a
+// node, exchange or gateway of a local cluster.
 package processes
 
 import (

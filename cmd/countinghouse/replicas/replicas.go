@@ -161,9 +161,9 @@ func sortedKeys[V any](m map[string]V) []string {
 	return keys
 }
 
-// findings returns the differences, and what was not at the same place at the end.
-// Unless that is steady it is harmless: a replica may be behind, or the stream may
-// be written.
+// findings returns the differences, and the streams whose replicas ended at different
+// positions. Such a gap is harmless unless it persists: a replica may lag, or the stream may
+// be in use.
 func (c *comparison) findings(shard client.Shard) []Finding {
 	all := []Finding{}
 	for _, d := range c.differences {

@@ -1,4 +1,4 @@
-// Package roles prints what the exchanges of a cluster do.
+// Package roles prints which exchange of a cluster is active and which stands by.
 package roles
 
 import (

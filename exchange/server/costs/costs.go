@@ -1,4 +1,4 @@
-// Package costs tells clients what an instrument costs to trade.
+// Package costs describes an instrument's margins and fees to clients.
 package costs
 
 import (

@@ -1,4 +1,4 @@
-// Package metrics has the metrics of an exchange that answers clients.
+// Package metrics defines the metrics of the exchange's server.
 package metrics
 
 import (

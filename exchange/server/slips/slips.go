@@ -1,4 +1,4 @@
-// Package slips finds settlements that look like typing errors: nobody can undo one.
+// Package slips detects likely typos in settlements, which cannot be undone.
 package slips
 
 import (
@@ -14,7 +14,8 @@ import (
 // daysMax is how many days a settlement may be after the one before. No market closes for longer.
 const daysMax = 31
 
-// Find returns what looks wrong in a settlement of day, both days yyyymmdd, and last 0 before the first one. It is nil if nothing does.
+// Find returns what looks wrong in a settlement of day, or nil. last is the previous settlement's day,
+// or 0. Both are yyyymmdd.
 func Find(day, last uint32, calendars map[record.Symbol]*calendar.Calendar, listed []core.InstrumentView, prices []core.SettlementPrice) error {
 	if gap := date(day).Sub(date(last)) / (24 * time.Hour); last != 0 && order.ValidDay(day) && gap > daysMax {
 		return fmt.Errorf("day: %d is %d days after %d, which was settled last", day, gap, last)

@@ -1,6 +1,5 @@
-// Package binaries builds a Kubernetes API server and etcd from Go modules: what
-// tools/kubernetes/go.mod pins, nothing is downloaded but through the Go module
-// proxy.
+// Package binaries builds the Kubernetes API server and etcd pinned in
+// tools/kubernetes/go.mod. It downloads only from the Go module proxy.
 package binaries
 
 import (
@@ -41,10 +40,9 @@ type pinned struct {
 	dir                   string // of the binaries; another go.mod has another one
 }
 
-// Build returns the directory that has the binaries, below bin/ of the repository
-// that the working directory is in. Those that are missing are built, which takes
-// minutes the first time; progress says so. One process builds at a time, others
-// wait for it.
+// Build returns the binaries' directory, under bin/ of the current repository. It builds
+// missing ones, which takes minutes, and reports that to progress. Concurrent processes wait
+// for each other.
 func Build(ctx context.Context, progress io.Writer) (dir string, err error) {
 	root, err := Repository(ctx)
 	if err != nil {

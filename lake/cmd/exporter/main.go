@@ -27,8 +27,8 @@ func main() {
 	os.Exit(program.Run(context.Background(), newCommand(), os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// trimGrace is longer than an exchange that starts needs to read what has come between two
-// checkpoints of the lake.
+// trimGrace gives a starting exchange time to read the records between two checkpoints of the
+// lake.
 const trimGrace = 5 * time.Minute
 
 type flags struct {

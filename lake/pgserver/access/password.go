@@ -84,14 +84,14 @@ func parseVerifier(s string) (v verifier, err error) {
 var errWrong = errors.New("the name or the password is wrong")
 
 // unknown is a secret. lookup derives the salts of unknown users from it, so that an
-// attacker can not find out which names exist.
+// attacker cannot find out which names exist.
 var unknown = func() []byte {
 	b := make([]byte, sha256.Size)
 	_, _ = rand.Read(b) // never fails
 	return b
 }()
 
-// CheckPasswords returns an error that names the first line of a password file that can not be used.
+// CheckPasswords returns an error that names the first line of a password file that cannot be used.
 func CheckPasswords(file string) error {
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -114,7 +114,7 @@ func CheckPasswords(file string) error {
 
 var errUnreadable = errors.New("the server can not read its passwords at the moment")
 
-// lookup returns the verifier of a user. For an unknown user, or one with a line that can not be used, it returns one that
+// lookup returns the verifier of a user. For an unknown user, or one with a line that cannot be used, it returns one that
 // matches no password. Its errors are for clients, and tell them nothing.
 func (r *Rules) lookup(user string) (verifier, error) {
 	b, err := os.ReadFile(r.Passwords)

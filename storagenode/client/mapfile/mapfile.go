@@ -30,7 +30,7 @@ const lookEvery = time.Second
 // called from any goroutine.
 type File struct {
 	Path string
-	// Cluster is the one that the map must be of, "" for any.
+	// Cluster is the required cluster name, or "" for any.
 	Cluster string
 	Log     *slog.Logger
 
@@ -51,8 +51,8 @@ func (f *File) Read() (*client.Map, error) {
 	return m, nil
 }
 
-// Await returns the map once the file is there and each instrument has a shard. If ctx ends
-// before, it returns the last map that it has read, nil for none.
+// Await returns the map once the file exists and each instrument has a shard. If ctx is done
+// first, it returns the last map read, or nil.
 func (f *File) Await(ctx context.Context, instruments []string) (*client.Map, error) {
 	said := ""
 	for {
@@ -101,7 +101,7 @@ func listed(names []string) string {
 }
 
 // Next returns the first map that differs from last, which may be nil. If there is no last
-// one, a file that can not be read is an error; otherwise Next logs why and waits.
+// one, a file that cannot be read is an error; otherwise Next logs why and waits.
 func (f *File) Next(ctx context.Context, last *client.Map) (*client.Map, error) {
 	var seen os.FileInfo
 	said := ""
@@ -182,7 +182,7 @@ func ids(members []client.Member) string {
 	return strings.Join(names, " ")
 }
 
-// note keeps what Collect tells, and logs which instruments wait for the next start.
+// note updates the metrics, and logs the instruments whose change needs a restart.
 func (f *File) note(c *client.Client, m *client.Map) {
 	members := make(map[string]int)
 	for _, s := range c.Map().Shards {

@@ -142,8 +142,8 @@ func (c *Checker) table(path string, s *Stream, t *Table) error {
 	return errors.Join(err, open.Close())
 }
 
-// border checks that the records of a table, up to the last one that may leave the shard,
-// are those that were compared before they could leave.
+// border checks that a table's records up to the trim point match the ones verified for the
+// trim.
 func (c *Checker) border(path string, open *sstable.Table, t *Trim) error {
 	chain, err := open.ChainAt(t.Seq, func([]record.Record) {})
 	if err == nil && chain != t.Chain {

@@ -61,7 +61,7 @@ func create(fs vfs.FS, dir string) (*State, error) {
 }
 
 // Used reports whether the shard in dir has applied any log entry. It returns false if
-// a crash interrupted the creation of an empty shard, and true if the shard can not be
+// a crash interrupted the creation of an empty shard, and true if the shard cannot be
 // read.
 func Used(fs vfs.FS, dir string) (bool, error) {
 	state, err := readShard(fs, dir)
