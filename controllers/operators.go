@@ -67,12 +67,12 @@ func (r *Reconciler) renew(ctx context.Context, namespace string, now time.Time)
 	operator, renewed := resource.Tenure(have)
 	switch silence := now.Sub(renewed); {
 	case operator == "":
-		log.FromContext(ctx).Info("a ConfigMap is somebody else's: other operators do not know that this one looks after the namespace", "name", have.Name)
+		log.FromContext(ctx).Info("a ConfigMap is somebody else's: other operators do not know that this one manages the namespace", "name", have.Name)
 		return true, nil
 	case operator == r.Lease && silence < tenureRenew:
 		return true, nil // the operator was restarted
 	case operator != r.Lease && silence < tenureMax:
-		log.FromContext(ctx).V(1).Info("another operator looks after the namespace", "lease", operator)
+		log.FromContext(ctx).V(1).Info("another operator manages the namespace", "lease", operator)
 		return false, nil
 	}
 	want.ResourceVersion = have.ResourceVersion
@@ -86,7 +86,7 @@ func (r *Reconciler) noted(ctx context.Context, err error) (own bool, _ error) {
 	case apierrors.IsAlreadyExists(err) || apierrors.IsConflict(err):
 		return false, nil // another operator was faster
 	case apierrors.IsForbidden(err) || apierrors.IsInvalid(err):
-		log.FromContext(ctx).Info("other operators do not know that this one looks after the namespace", "because", err.Error())
+		log.FromContext(ctx).Info("other operators do not know that this one manages the namespace", "because", err.Error())
 		return true, nil
 	}
 	return err == nil, err

@@ -52,7 +52,7 @@ func (i Identity) URL() (*url.URL, error) {
 		return nil, fmt.Errorf("identity %s: %w", i, err)
 	}
 	if parsed, err := Parse(back); err != nil || parsed != i {
-		return nil, fmt.Errorf("identity %s: the names of cluster, shard and participant can not stand in a certificate: use letters, digits, dots and hyphens", i)
+		return nil, fmt.Errorf("identity %s: the names of cluster, shard and participant are not valid in a certificate: use letters, digits, dots and hyphens", i)
 	}
 	return back, nil
 }

@@ -53,7 +53,7 @@ func (o Options) withDefaults() Options {
 func Expect(want Identity) func(Identity) error {
 	return func(got Identity) error {
 		if got != want {
-			return fmt.Errorf("the certificate is that of %s, not of %s", got, want)
+			return fmt.Errorf("the certificate belongs to %s, not to %s", got, want)
 		}
 		return nil
 	}
@@ -218,7 +218,7 @@ func (s *Source) judge(certPEM, keyPEM, trustPEM []byte) (*set, error) {
 		return nil, err
 	}
 	if now := s.current.Load(); now != nil && now.self != next.self {
-		return nil, fmt.Errorf("the certificate is that of %s, while this process is %s", next.self, now.self)
+		return nil, fmt.Errorf("the certificate belongs to %s, while this process is %s", next.self, now.self)
 	}
 	return next, next.usable(s.options.Now())
 }

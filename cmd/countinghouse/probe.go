@@ -36,7 +36,7 @@ func newProbe(s *settings) *cobra.Command {
 			}
 			for _, arg := range args {
 				if u, err := url.Parse(arg); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-					return fmt.Errorf("%q is no URL: use http://host:port/path", arg)
+					return fmt.Errorf("%q is not a URL: use http://host:port/path", arg)
 				}
 			}
 			if timeout <= 0 {

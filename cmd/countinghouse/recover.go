@@ -72,7 +72,7 @@ func (r *recovery) run(p *output.Printer, in io.Reader) error {
 		return program.Exit(program.ExitUsage, errors.New("name the member: --data-dir and --member are required"))
 	}
 	if p.Format == output.JSON && r.accept == "" {
-		return program.Exit(program.ExitUsage, fmt.Errorf("nobody can answer: add --yes-i-accept-loss=%s", r.member))
+		return program.Exit(program.ExitUsage, fmt.Errorf("cannot ask for confirmation: add --yes-i-accept-loss=%s", r.member))
 	}
 	if r.token == "" {
 		r.token = "by-hand-" + time.Now().UTC().Format("20060102T150405Z")

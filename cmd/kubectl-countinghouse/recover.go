@@ -53,7 +53,7 @@ func newRecover(s *settings) *cobra.Command {
 			return sess.recover(cmd.Context(), s.printer(cmd), cmd.InOrStdin(), shard, &r)
 		},
 	}
-	cmd.Flags().StringVar(&r.survivor, "survivor", "", "the member from which the shard goes on (required)")
+	cmd.Flags().StringVar(&r.survivor, "survivor", "", "the member to recover the shard from (required)")
 	cmd.Flags().StringVar(&r.accept, "yes-i-accept-loss", "", "the survivor's name once more, instead of typing it")
 	cmd.Flags().DurationVar(&r.wait, "wait", time.Hour, "how long to follow the operator; 0: not at all")
 	return cmd
@@ -168,7 +168,7 @@ func mayRecover(v *view, r *recovery, held []holding) error {
 		return program.Exit(program.ExitFailed, fmt.Errorf("shard %s has not lost its quorum: too few of its members have lost their volume. "+
 			"Bring the others back; if the disk of one is gone for good though its volume claim is there, delete the claim", v.shard.Name))
 	case r.survivor == "":
-		return program.Exit(program.ExitUsage, fmt.Errorf("--survivor: name the member from which the shard goes on%s", suggestion(held)))
+		return program.Exit(program.ExitUsage, fmt.Errorf("--survivor: name the member to recover the shard from%s", suggestion(held)))
 	}
 	if err := checkMember(v.shard, r.survivor); err != nil {
 		return err
@@ -217,7 +217,7 @@ func (r *recovery) confirm(p *output.Printer, in io.Reader, shard *v1.Instrument
 	}
 	given := r.accept
 	if given == "" && p.Format == output.JSON {
-		return program.Exit(program.ExitUsage, fmt.Errorf("nobody can answer: add --yes-i-accept-loss=%s", r.survivor))
+		return program.Exit(program.ExitUsage, fmt.Errorf("cannot ask for confirmation: add --yes-i-accept-loss=%s", r.survivor))
 	}
 	if given == "" {
 		p.Line("")
@@ -257,7 +257,7 @@ func (s *session) follow(ctx context.Context, p *output.Printer, before *v1.Inst
 			p.Progress("the operator has not seen it yet")
 		}
 		if s.now().After(deadline) {
-			return program.Exit(program.ExitUnavailable, fmt.Errorf("shard %s is not recovered yet; the operator goes on: kubectl countinghouse status %s", shard.Name, shard.Name))
+			return program.Exit(program.ExitUnavailable, fmt.Errorf("shard %s is not recovered yet; the operator is still working on it: kubectl countinghouse status %s", shard.Name, shard.Name))
 		}
 		select {
 		case <-time.After(s.poll):

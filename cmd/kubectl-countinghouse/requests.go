@@ -196,7 +196,7 @@ func (s *session) await(ctx context.Context, p *output.Printer, shard *v1.Instru
 			p.Note("%s", text)
 		}
 		if s.now().After(deadline) {
-			return program.Exit(program.ExitFailed, fmt.Errorf("shard %s: not done after %s: %s; the operator goes on", shard.Name, r.wait, said))
+			return program.Exit(program.ExitFailed, fmt.Errorf("shard %s: not done after %s: %s; the operator is still working on it", shard.Name, r.wait, said))
 		}
 		select {
 		case <-time.After(s.poll):

@@ -61,7 +61,7 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.metricsListen, "metrics-listen", ":8080", "host:port to serve Prometheus metrics on, at /metrics; 0 for none")
 	fs.StringVar(&f.healthListen, "health-listen", ":8081", "host:port to serve /healthz and /readyz on; 0 for none")
 	fs.BoolVar(&f.leaderElect, "leader-elect", false, "work only while holding a lease in --namespace")
-	fs.DurationVar(&f.stopGrace, "stop-grace", 10*time.Second, "how long the end waits for reconciliations to finish")
+	fs.DurationVar(&f.stopGrace, "stop-grace", 10*time.Second, "how long shutdown waits for reconciliations to finish")
 	fs.DurationVar(&f.propagation, "secret-propagation", controllers.DefaultPropagation, "how long a change of a secret may take to reach every process that has it mounted: twice the kubelet's sync period and its cache's age; a change of the authority waits for it")
 	fs.IntVar(&f.workers, "workers", 4, "shards that are reconciled at a time")
 	f.log.Bind(fs)

@@ -60,7 +60,7 @@ func ParseAuthority(p Pair) (*Authority, error) {
 	}
 	key, ok := both.PrivateKey.(*ecdsa.PrivateKey)
 	if !ok || !both.Leaf.IsCA {
-		return nil, errors.New("authority: the certificate is not one that was issued here")
+		return nil, errors.New("authority: the certificate was not issued here")
 	}
 	return &Authority{cert: both.Leaf, key: key, pair: p}, nil
 }

@@ -163,7 +163,7 @@ func ParseState(data map[string][]byte, step Step, generation int64, token strin
 	case step != Steady && step != Introducing && step != Retiring:
 		return nil, fmt.Errorf("step %q is unknown", step)
 	case (step == Introducing) != (s.Next != nil), step != Introducing && s.Signing == nil:
-		return nil, fmt.Errorf("step %s does not go with the authorities that are there", step)
+		return nil, fmt.Errorf("step %s does not match the existing authorities", step)
 	}
 	for _, a := range []*Authority{s.Signing, s.Next} {
 		if a != nil && !slices.ContainsFunc(s.Trusted, a.cert.Equal) {

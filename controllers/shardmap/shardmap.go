@@ -112,7 +112,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, err
 	}
 	if exists && have.Labels[resource.LabelCluster] != req.Name {
-		return ctrl.Result{}, fmt.Errorf("ConfigMap %s is there already and not the operator's: rename it, or the cluster", have.Name)
+		return ctrl.Result{}, fmt.Errorf("ConfigMap %s already exists and is not the operator's: rename it, or the cluster", have.Name)
 	}
 	if !slices.ContainsFunc(shards.Items, func(s v1.InstrumentShard) bool { return s.Spec.Cluster == req.Name }) {
 		if !exists {

@@ -116,7 +116,7 @@ func (f *Session) session() (s session, err error) {
 		s.match += dayMinutes
 	}
 	if s.ends <= s.begins || s.match < s.ends {
-		return s, fmt.Errorf("%s: %q ends before it begins, or after its match; only a session with night: true goes on after midnight", field, span)
+		return s, fmt.Errorf("%s: %q ends before it begins, or after its match; only a session with night: true may continue past midnight", field, span)
 	}
 	return s, nil
 }

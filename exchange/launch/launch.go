@@ -27,7 +27,7 @@ func (d *Delivery) Bind(cmd *cobra.Command) {
 	fs.StringVar(&d.preset, "preset", "default", "delivery settings: default (100 records, 10ms) or production (1000 records, 5ms)")
 	fs.IntVar(&d.batchSize, "batch-size", 0, "records in a batch (default: the preset's)")
 	fs.DurationVar(&d.linger, "linger", 0, "how long a batch waits to be filled (default: the preset's)")
-	fs.IntVar(&d.window, "window", 0, "batches on their way to a shard (default: the preset's)")
+	fs.IntVar(&d.window, "window", 0, "batches in flight to a shard (default: the preset's)")
 	d.cmd = cmd
 }
 

@@ -49,7 +49,7 @@ func (m *merge) Next() (*record.Record, error) {
 			return r, nil
 		}
 		if *r != m.last {
-			return nil, fmt.Errorf("%w: record %d stands twice, as %q and as %q", record.ErrCorrupt, r.Global, m.last.String(), r.String())
+			return nil, fmt.Errorf("%w: record %d occurs twice, as %q and as %q", record.ErrCorrupt, r.Global, m.last.String(), r.String())
 		}
 	}
 }

@@ -55,7 +55,7 @@ func Trade(b *record.TradeExecuted, maker, taker *order.Order, price int64) erro
 	case maker.AccountIndex == taker.AccountIndex || maker.Side == taker.Side:
 		return fmt.Errorf("trade %d: orders %d and %d are of one account or on one side", b.TradeID, maker.ID, taker.ID)
 	case b.TakerSide != taker.Side || b.TakerOffset != taker.Offset || b.MakerOffset != maker.Offset:
-		return fmt.Errorf("trade %d: side or offsets are not those of the orders", b.TradeID)
+		return fmt.Errorf("trade %d: side or offsets do not match the orders", b.TradeID)
 	case b.Volume <= 0 || b.Volume > taker.Remaining || b.Volume > maker.Remaining:
 		return fmt.Errorf("trade %d: %d lots, but maker has %d and taker %d", b.TradeID, b.Volume, maker.Remaining, taker.Remaining)
 	case b.Price != price || !matching.Reaches(maker, b.Price) || !matching.Reaches(taker, b.Price):

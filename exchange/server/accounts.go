@@ -28,7 +28,7 @@ func (a *accounts) OpenAccount(_ context.Context, r *pb.OpenAccountRequest) (*pb
 	participant := record.Symbol{}
 	if r.Participant != "" {
 		if _, err := (identity.Identity{Cluster: "any", Role: identity.Trader, Participant: r.Participant}).URL(); err != nil {
-			return nil, invalid("participant", "%q can not stand in a certificate: use letters, digits, dots and hyphens", r.Participant)
+			return nil, invalid("participant", "%q are not valid in a certificate: use letters, digits, dots and hyphens", r.Participant)
 		}
 		var err error
 		if participant, err = record.MakeSymbol(r.Participant); err != nil {

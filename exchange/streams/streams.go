@@ -258,7 +258,7 @@ func (s *streamSource) read(ctx context.Context, c *client.Client, p Part, porti
 			return fmt.Errorf("read %s from seq %d: %w", s.sym, next, err)
 		}
 		if want != 0 {
-			return fmt.Errorf("read %s: %d records of seq %d to %d did not come: %w", s.sym, want, r.FromSeq, r.ToSeq, rebuild.ErrGap)
+			return fmt.Errorf("read %s: %d records of seq %d to %d did not arrive: %w", s.sym, want, r.FromSeq, r.ToSeq, rebuild.ErrGap)
 		}
 	}
 	return nil

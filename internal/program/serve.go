@@ -61,7 +61,7 @@ func (p Probes) Serve(l net.Listener, log *slog.Logger) *http.Server {
 	s := &http.Server{Handler: mux, ReadHeaderTimeout: probeHeaderTimeout}
 	go func() {
 		if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			log.Error("metrics are not served any more", "error", err)
+			log.Error("metrics are no longer served", "error", err)
 		}
 	}()
 	log.Info("metrics", "url", "http://"+l.Addr().String()+"/metrics")

@@ -142,7 +142,7 @@ func (x *Exporter) turn(ctx context.Context) (other bool, err error) {
 		return true, nil
 	}
 	if x.standby.Load() {
-		x.Log.Info("no other exporter is at work any more; this one goes on", "through", through)
+		x.Log.Info("no other exporter is active; this one takes over", "through", through)
 	}
 	x.standby.Store(false)
 	x.mine, x.looked = through, true
@@ -242,7 +242,7 @@ func (x *Exporter) noteLag(stored uint64) {
 	}
 	x.metrics.stuck.Set(time.Since(since).Seconds())
 	if time.Since(since) > time.Minute {
-		x.Log.Warn("a record is missing, and the lake can not go on without it", "global", missing, "stored", stored, "for", time.Since(since).Round(time.Second))
+		x.Log.Warn("a record is missing, and the export cannot continue without it", "global", missing, "stored", stored, "for", time.Since(since).Round(time.Second))
 	}
 }
 

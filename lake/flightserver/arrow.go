@@ -54,7 +54,7 @@ func typeOf(t *query.Type) (arrow.DataType, error) {
 		}
 		return arrow.StructOf(fields...), nil
 	}
-	return nil, fmt.Errorf("there is no type of Arrow for %s: cast it to VARCHAR", t)
+	return nil, fmt.Errorf("there is no Arrow type for %s: cast it to VARCHAR", t)
 }
 
 func schemaOf(columns []query.Column) (*arrow.Schema, error) {

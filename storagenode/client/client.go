@@ -96,7 +96,7 @@ func New(m *Map, o Options) (*Client, error) {
 		return nil, err
 	}
 	if o.TLS != nil && o.TLS.Self().Cluster != m.Cluster {
-		return nil, fmt.Errorf("shard map of cluster %s: the certificate is that of %s: use one of the same cluster", m.Cluster, o.TLS.Self())
+		return nil, fmt.Errorf("shard map of cluster %s: the certificate belongs to %s: use one of the same cluster", m.Cluster, o.TLS.Self())
 	}
 	setDefault(&o.AttemptTimeout, defaultAttemptTimeout)
 	setDefault(&o.RetryPauseMin, defaultRetryPauseMin)

@@ -94,9 +94,9 @@ func (c *Config) Bind(fs *pflag.FlagSet) {
 func (c *Config) bindTimeouts(fs *pflag.FlagSet) {
 	fs.DurationVar(&c.HeartbeatTimeout, "heartbeat-timeout", time.Second, "how long a follower waits for its leader before an election; well above the slowest fsync")
 	fs.DurationVar(&c.ElectionTimeout, "election-timeout", 0, "how long a candidate waits for votes (default: heartbeat-timeout)")
-	fs.DurationVar(&c.LeaderLease, "leader-lease", 0, "how long a leader goes on without a quorum (default: half of heartbeat-timeout)")
+	fs.DurationVar(&c.LeaderLease, "leader-lease", 0, "how long a leader stays in office without a quorum (default: half of heartbeat-timeout)")
 	fs.DurationVar(&c.CommitTimeout, "commit-timeout", 10*time.Millisecond, "how late a quiet follower may learn what is committed")
-	fs.DurationVar(&c.HungDiskTimeout, "hung-disk-timeout", 10*time.Second, "a write that takes longer ends the node")
+	fs.DurationVar(&c.HungDiskTimeout, "hung-disk-timeout", 10*time.Second, "a write that takes longer stops the node")
 	fs.DurationVar(&c.StopGrace, "stop-grace", 5*time.Second, "time to hand leadership over before the node stops")
 }
 
@@ -107,16 +107,16 @@ func (c *Config) bindBounds(fs *pflag.FlagSet) {
 	fs.Uint64Var(&c.SnapshotEntries, "snapshot-entries", 16384, "log entries after which a snapshot is taken")
 	fs.Int64Var(&c.SnapshotBytes, "snapshot-bytes", 512<<20, "bytes of batches, before they are packed, after which a snapshot is taken")
 	fs.Int64Var(&c.SnapshotSendBytes, "snapshot-send-bytes-per-second", 100<<20,
-		"bytes a second that are sent of snapshots, to all members together; negative: no bound")
+		"bytes per second for sending snapshots, to all members together; negative: no bound")
 	fs.Uint64Var(&c.TrailingEntries, "trailing-entries", 1024, "log entries kept behind a snapshot")
 	fs.Int64Var(&c.InFlightBytes, "in-flight-bytes", 64<<20, "bytes of batches that are proposed and not yet applied")
 	fs.Int64Var(&c.DiskReserveBytes, "disk-reserve-bytes", 256<<20, "free disk space below which appends are refused; negative: no check")
-	fs.Int64Var(&c.BallastBytes, "ballast-bytes", 16<<20, "size of a file that is given up when the disk is full; negative: none")
+	fs.Int64Var(&c.BallastBytes, "ballast-bytes", 16<<20, "size of a file that is deleted when the disk is full; negative: none")
 	fs.IntVar(&c.AppendWindow, "append-window", 64, "unanswered batches of one append stream")
 	fs.IntVar(&c.QueriesMax, "queries-max", 256, "queries at a time")
 	fs.IntVar(&c.AppendStreamsMax, "append-streams-max", 256, "append streams at a time")
-	fs.IntVar(&c.ConnectionsMax, "connections-max", 4096, "connections at a time, those of the shard's other members among them")
-	fs.DurationVar(&c.ReaderTimeout, "reader-timeout", time.Minute, "after how long a client that takes nothing of what it is sent loses its stream")
+	fs.IntVar(&c.ConnectionsMax, "connections-max", 4096, "connections at a time, including the shard's other members")
+	fs.DurationVar(&c.ReaderTimeout, "reader-timeout", time.Minute, "how long a client may stop reading before its stream is closed")
 }
 
 // Default returns the configuration for an empty command line.

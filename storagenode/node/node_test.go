@@ -215,7 +215,7 @@ func TestAHangAtStartOrStopEndsTheProcess(t *testing.T) {
 		<-hangs
 		return nil
 	})
-	if err == nil || !strings.Contains(err.Error(), "member m0 can not go on: the disk hangs") {
+	if err == nil || !strings.Contains(err.Error(), "member m0 cannot continue: the disk hangs") {
 		t.Errorf("got %v", err)
 	}
 	if err := n.unlessFatal(func() error { return nil }); err != nil {

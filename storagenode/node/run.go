@@ -79,7 +79,7 @@ func (n *node) unlessFatal(do func() error) error {
 }
 
 func (n *node) ended(err error) error {
-	return fmt.Errorf("member %s can not go on: %w", n.cfg.ID, err)
+	return fmt.Errorf("member %s cannot continue: %w", n.cfg.ID, err)
 }
 
 // start opens the port before the data directory. The replica needs the address, and a

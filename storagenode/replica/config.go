@@ -202,7 +202,7 @@ func (c *Config) checkPeers() error {
 			return fmt.Errorf("Peers: %q=%q: give each peer an id and an address", p.ID, p.Address)
 		}
 		if ids[p.ID] || addresses[p.Address] {
-			return fmt.Errorf("Peers: %s=%s: id or address is there twice", p.ID, p.Address)
+			return fmt.Errorf("Peers: %s=%s: id or address appears twice", p.ID, p.Address)
 		}
 		ids[p.ID], addresses[p.Address] = true, true
 	}

@@ -39,7 +39,7 @@ func (f failover) watch() {
 		}
 		if l, follows := f.follows(); follows && !r.transport.Hears(l.id) {
 			if err := f.succeed(l); err != nil {
-				r.cfg.Logger.Info("the leader sends nothing any more; its heartbeat timeout decides", "leader", l.id, "reason", err)
+				r.cfg.Logger.Info("the leader has stopped sending; its heartbeat timeout decides", "leader", l.id, "reason", err)
 			}
 		}
 	}

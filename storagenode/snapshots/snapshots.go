@@ -320,7 +320,7 @@ func (s *Store) noteDamage(id string, err error) {
 	defer s.mu.Unlock()
 	if s.bad[id] == nil {
 		s.bad[id] = fmt.Errorf("snapshot %s is damaged and not sent: %w", id, err)
-		s.o.Logger.Error("snapshot is damaged: it is not sent any more; replace the member", "id", id, "error", err)
+		s.o.Logger.Error("snapshot is damaged: it will not be sent again; replace the member", "id", id, "error", err)
 	}
 }
 

@@ -207,7 +207,7 @@ func (g *staging) hold(h *Header) (held []Held, size int64, err error) {
 	again := before[sharddir.ListingName] == listingOf(h)
 	for i, f := range h.Files {
 		if wanted[f.Path] {
-			return nil, 0, fmt.Errorf("snapshot stream: %w: file %q is there twice", record.ErrCorrupt, f.Path)
+			return nil, 0, fmt.Errorf("snapshot stream: %w: file %q appears twice", record.ErrCorrupt, f.Path)
 		}
 		wanted[f.Path] = true
 		// SHARD and the manifests end with their own checksum, so the CRC of the whole file
@@ -305,7 +305,7 @@ func (g *staging) before() (map[string]File, error) {
 		}
 	}
 	if !errors.Is(err, os.ErrNotExist) {
-		g.s.o.Logger.Warn("a transfer begins anew: what an earlier one has brought is not known", "error", err)
+		g.s.o.Logger.Warn("restarting a transfer: the progress of the previous one is unknown", "error", err)
 	}
 	return files, g.drop()
 }

@@ -111,7 +111,7 @@ func (f *carrier) run(cmd *cobra.Command) error {
 	if err := p.Run(ctx); err != nil {
 		return err
 	}
-	log.Info("stopped; what is not delivered stays in the outbox")
+	log.Info("stopped; undelivered records stay in the outbox")
 	return nil
 }
 

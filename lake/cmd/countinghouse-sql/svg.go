@@ -116,7 +116,7 @@ func parseTime(s string) (float64, error) {
 			return float64(t.UnixMicro()) / 1e6, nil
 		}
 	}
-	return 0, fmt.Errorf("%q is no time", s)
+	return 0, fmt.Errorf("%q is not a time", s)
 }
 
 func drawPanel(w io.Writer, name string, points []point, labels []string, candles bool, top int) {

@@ -40,7 +40,7 @@ func (f *flags) serveCatalog(lake *warehouse.Lake, log *slog.Logger) (*http.Serv
 	s := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}
 	go func() {
 		if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			log.Error("the catalog is not served any more", "error", err)
+			log.Error("the catalog is no longer served", "error", err)
 		}
 	}()
 	log.Info("Iceberg REST catalog", "url", "http://"+l.Addr().String())

@@ -30,7 +30,7 @@ func (f *flags) serveCheckpoints(ctx context.Context, lake *warehouse.Lake, log 
 	s := trim.NewServer(lake, certificates)
 	go func() {
 		if err := s.Serve(l); err != nil {
-			log.Error("checkpoints are not served any more", "error", err)
+			log.Error("checkpoints are no longer served", "error", err)
 		}
 	}()
 	log.Info("checkpoints for exchanges", "address", l.Addr().String())

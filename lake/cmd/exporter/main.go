@@ -68,17 +68,17 @@ func newCommand() *cobra.Command {
 	f.log.Bind(cmd.Flags())
 	f.metrics.Bind(cmd)
 	fs := cmd.Flags()
-	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake, which is made when it is not there")
-	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of an Iceberg REST catalog that is to manage the tables (default: the lake does itself)")
+	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake, which is created if missing")
+	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of an Iceberg REST catalog that is to manage the tables (default: the lake is its own catalog)")
 	fs.StringVar(&f.tokenFile, "catalog-token-file", "", "`file` with the token that this catalog wants")
 	fs.BoolVar(&f.once, "once", false, "export what the shards hold now, and end")
 	fs.VarP(&f.format, "output", "o", "with --once: \"table\" for people, \"json\" for machines")
 	fs.DurationVar(&f.interval, "interval", 3*time.Second, "`time` between two commits while records come")
-	fs.DurationVar(&f.keep, "keep-files", time.Hour, "`time` for which files stay that the tables do not need any more, for queries that use them")
+	fs.DurationVar(&f.keep, "keep-files", time.Hour, "`time` to keep unreferenced files for running queries")
 	fs.StringVar(&f.catalogListen, "catalog-listen", "", "`host:port` to serve the Iceberg REST catalog on, for Trino, Spark and others (default: none)")
 	fs.StringVar(&f.catalogToken, "catalog-listen-token-file", "", "`file` with the token that clients of that catalog must show")
-	fs.DurationVar(&f.keepHot, "keep-hot", 0, "let records leave the shards after this `time`, such as 168h, once the lake is proved to have them (default: they stay for ever)")
-	fs.StringVar(&f.checkpoints, "checkpoint-listen", "", "`host:port` where exchanges get the state before the records that are still in the shards (default: none)")
+	fs.DurationVar(&f.keepHot, "keep-hot", 0, "trim records from the shards after this `time`, such as 168h, once they are verified in the lake (default: never)")
+	fs.StringVar(&f.checkpoints, "checkpoint-listen", "", "`host:port` where exchanges fetch the checkpoint that replaces trimmed records (default: none)")
 	return cmd
 }
 
@@ -89,7 +89,7 @@ func (f *flags) check() error {
 	case f.keep < time.Minute:
 		return fmt.Errorf("%w: --keep-files: %v: use at least 1m: queries need their files", program.ErrUsage, f.keep)
 	case f.keepHot != 0 && f.keepHot < time.Second:
-		return fmt.Errorf("%w: --keep-hot: %v: use at least 1s, better days: what has left the shards is read from the lake only", program.ErrUsage, f.keepHot)
+		return fmt.Errorf("%w: --keep-hot: %v: use at least 1s, preferably days: trimmed records can be read only from the lake", program.ErrUsage, f.keepHot)
 	case f.keepHot != 0 && f.checkpoints == "":
 		return fmt.Errorf("%w: --keep-hot: needs --checkpoint-listen: without a checkpoint no exchange starts on shards that lack old records", program.ErrUsage)
 	case f.keepHot != 0 && f.once:
