@@ -79,8 +79,8 @@ func (r *Reconciler) renew(ctx context.Context, namespace string, now time.Time)
 	return r.noted(ctx, r.Update(ctx, want))
 }
 
-// noted interprets the result of a write. If the API server refuses the note, such as beyond a
-// quota, the shards are looked after all the same.
+// noted interprets the result of a write. The operator manages the shards even if the API
+// server rejects the note, for example because of a quota.
 func (r *Reconciler) noted(ctx context.Context, err error) (own bool, _ error) {
 	switch {
 	case apierrors.IsAlreadyExists(err) || apierrors.IsConflict(err):

@@ -50,9 +50,8 @@ const (
 	// againLater is the delay for a shard that needs nothing. No watch reports that its
 	// leader refuses records, for example because disks are full.
 	againLater = 10 * time.Second
-	// failedFirst and failedMax bound the delay after an error, such as a write that the API
-	// server refuses. What it refuses today, such as a pod beyond a quota, it may accept as
-	// soon as somebody has corrected the cause, and no watch reports that.
+	// failedFirst and failedMax bound the retry delay after an error. Retries must continue,
+	// because no watch reports that the cause, such as a quota, has been fixed.
 	failedFirst = 100 * time.Millisecond
 	failedMax   = 15 * time.Second
 	// A shard that has been waiting for t is reconciled again after t/againShare.

@@ -75,8 +75,8 @@ func (p *pass) differs(ctx context.Context, pod *corev1.Pod) (bool, error) {
 	return podstate.Stuck(pod, p.now()) && p.admittedDifferently(ctx, pod), nil
 }
 
-// isFenced reports whether a member is to be taken out of service. Of the members that
-// somebody has named, the first ones are, as long as the others are a quorum.
+// isFenced reports whether a member should be taken out of service. Requested members are
+// fenced in order, as long as the rest form a quorum.
 func (p *pass) isFenced(id string) bool {
 	if !p.shard.Fenced(id) || p.recovering() {
 		return false

@@ -178,7 +178,7 @@ func (p *pass) hibernates() bool {
 	return p.shard.Spec.Hibernated && (!p.shard.Spec.Paused || len(p.pods) == 0)
 }
 
-// summarize sets the conditions that tools wait for. It follows those that it is made of.
+// summarize derives the conditions that tools wait for. Call it after the others are set.
 func (p *pass) summarize() {
 	message := p.stalled
 	for _, of := range []struct {

@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-// restore has a pod fill the shard, and deletes the pod when it has; see decide.NextRestore.
+// restore runs a pod that fills the shard, and then deletes it; see decide.NextRestore.
 func (p *pass) restore(ctx context.Context) error {
 	if p.status().Restore == nil {
 		return nil

@@ -259,7 +259,7 @@ type CashMove struct {
 // Trading says which orders are taken from a participant or an account.
 type Trading uint8
 
-// What may be sent. Cancels always may.
+// Which orders are allowed. Cancels always are.
 const (
 	Allowed     Trading = 0 // all orders
 	ClosingOnly Trading = 1 // orders that close positions

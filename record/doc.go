@@ -7,8 +7,8 @@
 // the same layout in memory and on disk, so reading is a bounds check, a checksum and a
 // cast. The package does not compile for big-endian hosts.
 //
-// A record has no checksum of its own. In a batch, a table and an outbox segment it lies
-// under theirs.
+// A record has no checksum of its own. The batch, table or outbox segment that holds it has
+// one.
 //
 // # Record, 128 bytes
 //

@@ -74,8 +74,7 @@ func (t *target) bounded(ctx context.Context) (context.Context, context.CancelFu
 	return context.WithTimeout(ctx, t.timeout.orDefault())
 }
 
-// reached gives an error the exit code that tells a wrong request from a server
-// that does not answer.
+// reached adds an exit code that distinguishes a bad request from an unreachable server.
 func reached(err error) error {
 	var r *refusal.Error
 	switch {

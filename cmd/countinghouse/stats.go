@@ -128,8 +128,7 @@ func printStats(p *output.Printer, all []memberStats) {
 	p.Table([]string{"instrument", "member", "first", "last", "in memory", "in tables", "tables", "epoch", "chain"}, held)
 }
 
-// stateOf prints a member's state, whether its data is damaged, and how much has
-// come of a snapshot that it receives.
+// stateOf prints a member's state, any damage, and the progress of an incoming snapshot.
 func stateOf(p *output.Printer, st *storagepb.StatusResponse) string {
 	if x := st.Receiving; x != nil && x.TotalBytes > 0 {
 		return fmt.Sprintf("%s, snapshot %d %% of %s", st.State, 100*x.DoneBytes/x.TotalBytes, output.Bytes(x.TotalBytes))

@@ -51,9 +51,8 @@ func forwarder(config *rest.Config) (reach, error) {
 	}, nil
 }
 
-// withoutWebsockets reports whether the API server, or a proxy before it, knows no
-// websockets. The error of the dialer is of one package, that of its transport of
-// another.
+// withoutWebsockets reports whether the API server or its proxy lacks WebSocket support. The
+// dialer and its transport use error types from different packages.
 func withoutWebsockets(err error) bool {
 	return httpstream.IsUpgradeFailure(err) || streaming.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
 }

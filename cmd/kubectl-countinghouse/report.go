@@ -99,7 +99,7 @@ func newArchive(w io.Writer, at time.Time) *archive {
 	return &archive{zip: zip, tar: tar.NewWriter(zip), at: at}
 }
 
-// secretive finds values of flags and variables whose names tell that they are secret.
+// secretive matches the values of flags and variables whose names suggest a secret.
 var secretive = regexp.MustCompile(`(?i)([\w-]*(?:password|passwd|secret|token|credential|access[-_]?key)[\w-]*["']?[ \t]*[=:][ \t]*["']?)[^\s"',}]+`)
 
 func (a *archive) add(name string, text []byte) error {

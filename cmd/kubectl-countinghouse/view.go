@@ -33,7 +33,7 @@ type view struct {
 	asked map[string]answer
 	// leader is the status of the member that leads in the latest term, nil for none.
 	leader *storagepb.StatusResponse
-	// silent is since when no operator works, zero if one does or nobody knows.
+	// silent is when the operator fell silent, or zero if it is active or its state is unknown.
 	silent time.Time
 }
 
@@ -64,8 +64,8 @@ func (s *session) members(ctx context.Context, shard *v1.InstrumentShard, ids []
 	}})
 }
 
-// certificate is the one with which the members of a shard are met, nil where they
-// want none: the operator's, which whoever administers shares.
+// certificate returns the operator's certificate, which administrators also use to call a
+// shard's members, or nil if the shard has no TLS.
 func (s *session) certificate(ctx context.Context, shard *v1.InstrumentShard) (*identity.Source, error) {
 	name := resource.OperatorSecret(shard)
 	if name == "" {
@@ -114,8 +114,8 @@ func (s *session) look(ctx context.Context, shard *v1.InstrumentShard) (*view, e
 	return v, nil
 }
 
-// operatorSilent returns since when the operator that maintains a shard's status has not
-// renewed its lease, or zero. Without the right to read the lease nobody knows.
+// operatorSilent returns since when a shard's operator has failed to renew its lease. It
+// returns zero if the lease is current or may not be read.
 func (s *session) operatorSilent(ctx context.Context, shard *v1.InstrumentShard) time.Time {
 	namespace, name, _ := strings.Cut(shard.Status.Operator, "/")
 	if name == "" {

@@ -48,7 +48,7 @@ func leaseName(namespaces []string) string {
 	return fmt.Sprintf("%s-%08x", name, sum.Sum32())
 }
 
-// The API client's rate: a thousand shards at once are worked off at it.
+// The API client's rate limit, sized for a thousand shards.
 const (
 	clientQPS   = 50
 	clientBurst = 100

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// again is the time after which exchanges are asked again. Nothing else tells of a takeover.
+	// again is how often exchanges are polled. No event signals a takeover.
 	again = 2 * time.Second
 	// askTimeout bounds one question.
 	askTimeout = time.Second

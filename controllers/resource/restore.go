@@ -13,7 +13,7 @@ import (
 // RestorePod returns the name of the pod that restores a shard.
 func RestorePod(shard string) string { return shard + "-restore" }
 
-// The lake on a volume is where the exporter has it: its tables name their files by full path.
+// Mount the lake at the exporter's path: its tables use absolute file names.
 const lakeMount = "/lake"
 
 // Restore returns the pod that fills a shard from the lake of its spec. The kubelet starts its

@@ -30,8 +30,7 @@ import (
 // are created at once change it for minutes.
 const settle = 500 * time.Millisecond
 
-// again is the time after which a map is looked at without a change of a shard: somebody may
-// have deleted it.
+// again is how often an unchanged map is checked, in case it was deleted.
 const again = time.Minute
 
 // Of returns the map of the shards of a cluster that are formed and have instruments. Members
@@ -148,8 +147,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return ctrl.Result{RequeueAfter: again}, r.hasten(ctx, want)
 }
 
-// hasten has the kubelets bring the new map to the pods that mount it. By themselves they
-// would take a minute or more; a change of the pod makes them look at once.
+// hasten touches the pods that mount the map, so that their kubelets refresh it immediately
+// instead of after a minute or more.
 func (r *Reconciler) hasten(ctx context.Context, m *corev1.ConfigMap) error {
 	var pods corev1.PodList
 	if err := r.Uncached.List(ctx, &pods, client.InNamespace(m.Namespace), client.MatchingLabels{resource.LabelAccess: resource.AccessAllowed}); err != nil {

@@ -9,8 +9,8 @@
 //	8  version, 4 bytes: 1
 //	12 zero, 4 bytes
 //
-// Then come the messages checkpointpb.Part, each behind its length and its CRC32C of 4
-// bytes each. The last one says that it is the last.
+// checkpointpb.Part messages follow, each prefixed by a 4-byte length and a 4-byte CRC32C. The
+// last one is marked.
 package checkpoint
 
 import (

@@ -183,7 +183,7 @@ func (f *flags) checkArchives() error {
 	return nil
 }
 
-// archives returns where checkpoints are besides those of exchanges.
+// archives returns the checkpoint sources other than exchanges.
 func (f *flags) archives(c *exchange.Config) (all []checkpoint.Source) {
 	transport := insecure.NewCredentials()
 	if c.Client.TLS != nil {

@@ -131,7 +131,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	return err
 }
 
-// pair returns the node of two exchanges, nil for one that is alone.
+// pair returns this exchange's node of the pair, or nil if it has no partner.
 func (f *flags) pair(cmd *cobra.Command, config *exchange.Config, l net.Listener) (*pair.Node, error) {
 	if f.partner == "" {
 		return nil, nil
@@ -171,7 +171,7 @@ func (f *flags) trade(ctx context.Context, cmd *cobra.Command, config exchange.C
 	return errors.Join(err, closeErr)
 }
 
-// opened tells that the exchange takes orders.
+// opened announces that the exchange accepts orders.
 func opened(cmd *cobra.Command, x *exchange.Exchange, l net.Listener) {
 	r := x.Recovery()
 	x.Config().Log.Info("recovered", "records", r.Records, "checkpoint", r.Checkpoint, "from_outbox", r.FromOutbox, "drained", r.Drained,
@@ -199,7 +199,7 @@ func (f *flags) follow(ctx context.Context, cmd *cobra.Command, config exchange.
 	return errors.Join(err, x.Close())
 }
 
-// standing tells that this process follows an exchange.
+// standing announces that this process is a standby.
 func standing(cmd *cobra.Command, s *exchange.Standby, l net.Listener) {
 	fmt.Fprintf(cmd.OutOrStdout(), "exchange %s stands by on %s; %d records so far\n", s.Config().Shards.Cluster, l.Addr(), s.Stats().Outbox.Published)
 }

@@ -78,8 +78,8 @@ func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err er
 	return c, nil
 }
 
-// reconcile returns the terms that a listed instrument shall have. Its tick is
-// forever; its limits follow from the last settlement once there was one.
+// reconcile returns the new terms of a listed instrument. Its tick never changes, and its
+// limits come from the last settlement, if any.
 func reconcile(have *core.InstrumentView, want order.Instrument) (order.Instrument, error) {
 	t := &have.Terms
 	if t.TickSize != want.TickSize || t.Decimals != want.Decimals || t.TickValue != want.TickValue {

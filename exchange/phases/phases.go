@@ -25,8 +25,8 @@ type Keeper struct {
 	log       *slog.Logger
 }
 
-// lookEvery is the pause between two looks when no phase begins before: at instruments that could not follow, such as an
-// auction whose instrument was halted.
+// lookEvery is how often blocked phase changes are retried, such as the end of a halted
+// auction.
 const lookEvery = time.Second
 
 // pauseMin prevents spinning. If the system clock is set back, the exchange's clock stands
@@ -55,7 +55,7 @@ func (k *Keeper) DayAfter(instrument record.Symbol, day uint32) uint32 {
 	return (*k.calendars.Load())[instrument].DayAfter(day)
 }
 
-// Follow has all instruments enter the phases that are due. It returns after which time to call it again.
+// Follow moves all instruments to their current phase. It returns the delay until the next call.
 func (k *Keeper) Follow(r *router.Router) (next time.Duration) {
 	next = lookEvery
 	for _, v := range r.Instruments() {
@@ -75,8 +75,8 @@ func (k *Keeper) Follow(r *router.Router) (next time.Duration) {
 	return next
 }
 
-// follow has an instrument enter the phase of a time, after those that it must not miss. It returns when to look again. As no
-// other request runs meanwhile, calendars that were replaced never count again.
+// follow moves an instrument to its phase at a time, through any phases that it must not skip. It returns when
+// to check again. No other request runs meanwhile, so it never applies a replaced calendar.
 func (k *Keeper) follow(e *core.Exchange, now int64, instrument record.Symbol) (res core.Receipt, left time.Duration) {
 	for {
 		v, _ := e.Instrument(instrument)

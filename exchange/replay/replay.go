@@ -19,8 +19,7 @@ type Replay struct {
 	Known    *statefile.State         // looked for on the way, nil for none
 }
 
-// portionRecords is how many records are applied between two looks at the
-// context and the caller's progress.
+// portionRecords is how many records are applied between context checks and progress reports.
 const portionRecords = 1 << 14
 
 // Run replays src to its end. If records are missing, the error wraps rebuild.ErrGap or

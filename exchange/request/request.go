@@ -63,8 +63,8 @@ type AmendOrder struct {
 	// Volume is the new total, including filled lots; 0 leaves it unchanged. If that many have
 	// already traded, the rest of the order is cancelled.
 	Volume int64
-	// Open, if above 0, is how many lots shall be left open, in place of Volume. It suits
-	// market data, which states these.
+	// Open, if positive, is the number of lots to leave open, and replaces Volume. Recorded market
+	// data states amends this way.
 	Open       int64
 	PriceFault risk.Reason // as in NewOrder
 }

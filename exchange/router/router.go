@@ -43,7 +43,7 @@ func New(clock func() int64) *Router {
 	return &Router{clock: clock}
 }
 
-// Bind has the router take requests only while the lease holds. Call it before Start.
+// Bind makes the router accept requests only while the lease is valid. Call it before Start.
 func (r *Router) Bind(l *Lease) { r.lease = l }
 
 // Start lets callers in to ex. From then on, only the Router may use ex.

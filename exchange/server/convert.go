@@ -54,8 +54,8 @@ func (s *Server) listed(sym record.Symbol) *order.Instrument {
 	return &view.Terms
 }
 
-// tickOf returns terms of which only the tick counts, also for an instrument that has left the list.
-// It returns nil for one that never was on it, or when the exchange has ended.
+// tickOf returns terms in which only the tick is meaningful, even for a delisted instrument.
+// It returns nil if the instrument was never listed or the exchange has stopped.
 func (s *Server) tickOf(sym record.Symbol) *order.Instrument {
 	if terms := s.listed(sym); terms != nil {
 		return terms
@@ -205,7 +205,7 @@ func form(n *core.NewOrder, r *pb.SubmitRequest, spot bool) *reject {
 	return bad
 }
 
-// iceberg checks how many lots of an order others shall see at a time.
+// iceberg validates an order's display size.
 func iceberg(r *pb.SubmitRequest) *reject {
 	switch {
 	case r.Kind == pb.Kind_KIND_MARKET || !record.TimeInForce(r.TimeInForce).Rests():

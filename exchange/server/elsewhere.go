@@ -26,7 +26,7 @@ const (
 	elsewhereMax = 5 * time.Second
 	// One waiting request is tried again after elsewherePause, the others when that one is through or after elsewherePauseMax.
 	elsewherePause, elsewherePauseMax = 2 * time.Millisecond, 50 * time.Millisecond
-	// answerMax is how long an exchange that takes no requests any more may take to say so.
+	// answerMax is how long to wait for a deposed exchange to reject a request.
 	answerMax = 200 * time.Millisecond
 	// forwardedKey marks calls that another exchange has passed on. They are not passed on
 	// again.
@@ -43,8 +43,8 @@ func (s *Server) passesOn(ctx context.Context) bool {
 	return s.options.Elsewhere != nil && len(metadata.ValueFromIncomingContext(ctx, forwardedKey)) == 0
 }
 
-// elsewhere has the other exchange answer a request, once one of the two takes it. here tries
-// this one, which may have taken over meanwhile, and reports whether it did.
+// elsewhere forwards a request to the other exchange, retrying until one of the two accepts it. here
+// tries this exchange, which may have taken over meanwhile, and reports whether it accepted.
 func (s *Server) elsewhere(ctx context.Context, method string, in, out proto.Message, here func() bool) error {
 	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(callerOf(ctx).tell(ctx), forwardedKey, "1"), elsewhereMax)
 	defer cancel()
@@ -72,8 +72,8 @@ func (s *Server) elsewhere(ctx context.Context, method string, in, out proto.Mes
 	}
 }
 
-// whenOver gives up a call a while after this exchange has taken over: the other one may hang, and
-// answer nothing.
+// whenOver cancels a forwarded call shortly after this exchange takes over, because the other
+// may be hung.
 func (s *Server) whenOver(ctx context.Context, giveUp func()) {
 	tick := time.NewTicker(answerMax)
 	defer tick.Stop()
@@ -139,8 +139,7 @@ func (s *Server) passOn(ctx context.Context, in any, info *grpc.UnaryServerInfo,
 	return out, failed
 }
 
-// passStream has the other exchange answer a call that subscribes to something. The stream ends
-// with the present tenure.
+// passStream forwards a subscription to the other exchange. It ends with the current tenure.
 func (s *Server) passStream(stream grpc.ServerStream, method string) error {
 	d := methodOf(method)
 	in := emptyOf(d.Input())

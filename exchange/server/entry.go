@@ -30,7 +30,7 @@ type request struct {
 	enter  func() (core.Result, *reject)
 	method string
 	in     proto.Message
-	// instrument and account are those that it is made for.
+	// instrument and account identify the request's target.
 	instrument string
 	account    uint64
 	refuse     func(why risk.Reason) core.Result
@@ -90,8 +90,8 @@ func (e *orderEntry) amend(r *pb.AmendRequest) request {
 
 func isMalformed(bad *reject) bool { return bad != nil && bad.why == risk.Malformed }
 
-// run runs a request here, or has the other exchange answer it, if that takes requests. An
-// answer from there is as durable as was asked. who is the caller of ctx.
+// run executes a request here, or forwards it if the other exchange is active. A forwarded
+// answer already has the requested durability. who is the caller of ctx.
 func (e *orderEntry) run(ctx context.Context, who caller, r *request) *pb.OrderResponse {
 	if out := e.hurries(who, r); out != nil {
 		return out

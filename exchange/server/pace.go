@@ -20,7 +20,7 @@ type pace struct {
 	orders, cancels, queries *rate.Limiter
 }
 
-// queriesMore is how many queries may come for each order: a gateway asks some on behalf of its clients.
+// queriesMore is the number of queries allowed per order: gateways query on behalf of their clients.
 const queriesMore = 10
 
 // learnPaces reads the limits on requests from the exchange, which has them from its records.
@@ -68,7 +68,7 @@ func (s *Server) early(who caller, account uint64, cancel bool) *reject {
 	if cancel {
 		limiter, what = p.cancels, "cancels"
 	}
-	// While another exchange takes over, the same request comes again and again until one of the two takes it.
+	// During a takeover, the same request is retried until one exchange accepts it.
 	if limiter.Allow() || !t.backend.Router().Takes() {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (s *Server) asksTooOften(who caller) error {
 	return nil
 }
 
-// hurries refuses a request that comes too early, and returns nil for all others.
+// hurries rejects a request that exceeds the rate limit, and otherwise returns nil.
 func (e *orderEntry) hurries(who caller, r *request) *pb.OrderResponse {
 	bad := e.early(who, r.account, r.name == "cancel")
 	if bad == nil {

@@ -15,7 +15,7 @@ import (
 // believed from an exchange only.
 const participantKey = "countinghouse-participant"
 
-// caller is on whose behalf a call comes.
+// caller identifies on whose behalf a call is made.
 type caller struct {
 	trader      bool // who may use the accounts of its participant only
 	participant string

@@ -75,7 +75,7 @@ func (s *restrictions) subject(who caller, participant string, account uint64) (
 	return name, nil
 }
 
-// storedMax is how long an answer waits until its record is durable, if it may come without.
+// storedMax limits the wait for durability when an answer does not require it.
 const storedMax = time.Second
 
 // stored reports whether a record is durable before storedMax has passed. If too many requests wait for that, it does not wait.
@@ -184,7 +184,7 @@ func (s *restrictions) Restrictions(ctx context.Context, r *pb.RestrictionsReque
 	return &pb.RestrictionsResponse{Restrictions: restrictions[:min(len(restrictions), pageMax)], More: more}, nil
 }
 
-// subjects are all participants, or one with its accounts: empty for the accounts of nobody.
+// subjects selects all participants, or one with its accounts. An empty name selects unowned accounts.
 type subjects struct {
 	everybody   bool
 	participant string

@@ -40,8 +40,8 @@ type tenure struct {
 	over    chan struct{} // closed when the next tenure begins
 	money   order.Set     // of which only the currency counts
 
-	// What does not change while the backend runs. The next one may know other accounts and listings,
-	// if those that this one has taken were lost.
+	// Constant for one backend. The next may have different accounts and listings, if this one's
+	// records were lost.
 	terms        sync.Map // record.Symbol → *order.Instrument, of which only the tick counts
 	participants sync.Map // account → record.Symbol, for accounts that traders asked about, and all while paces are set
 
@@ -49,7 +49,7 @@ type tenure struct {
 	learning sync.Mutex                              // held while paces change
 }
 
-// current is a Backend: that of the present tenure.
+// current is the Backend of the current tenure.
 type current struct{ atomic.Pointer[tenure] }
 
 func (c *current) Router() *router.Router               { return c.Load().backend.Router() }
@@ -85,8 +85,7 @@ func (s *Server) StandBy(x Backend) error {
 	return nil
 }
 
-// ActiveService is the name under which the health service tells whether an exchange takes
-// requests itself.
+// ActiveService is the health service name that only the active exchange serves.
 const ActiveService = "active"
 
 func (s *Server) begin(next *tenure) error {

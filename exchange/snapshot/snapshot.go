@@ -100,7 +100,7 @@ type Former struct {
 	TickValue int64
 	TickSize  uint32
 	Decimals  uint8
-	// What it exchanged. Stored balances are in minor units of these assets.
+	// The instrument's assets. Stored balances are in their minor units.
 	order.Pair
 }
 

@@ -57,7 +57,7 @@ func (s *Snapshot) State() State {
 	return State{Lines: lines, Global: s.Global}
 }
 
-// answersLine stands for the remembered answers with their number and hash.
+// answersLine summarizes the remembered answers by count and hash.
 func (s *Snapshot) answersLine() string {
 	n, h := 0, sha256.New()
 	var b []byte

@@ -55,7 +55,7 @@ func (n *news) learn(shard string, applied uint64) {
 	n.applied[shard] = applied
 }
 
-// forget has all shards answer at once next time.
+// forget makes the next poll of each shard return immediately.
 func (n *news) forget() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

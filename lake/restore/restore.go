@@ -63,8 +63,8 @@ type Stream struct {
 	Chain      string `json:"chain"` // CRC32C over all its bytes, as the shard states it
 }
 
-// incarnationsFenced is how many incarnations after that of the lake's last order cannot write to
-// the restored shards. The old exchange may have been started again since.
+// incarnationsFenced is how many incarnations after the lake's last order are locked out of
+// the restored shards. The old exchange may have restarted since that order.
 const incarnationsFenced = 100
 
 // answerTimeout bounds how long shards may take to state what they hold. It is longer than

@@ -104,8 +104,8 @@ type answer struct {
 	err error
 }
 
-// session connects to the shard's leader, and sends the batches without an answer and then
-// new ones. It returns nil when all have their answers and no more will come.
+// session connects to the shard's leader, resends unacknowledged batches, and then sends new
+// ones. It returns nil once the last batch is acknowledged.
 func (sd *sender) session(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

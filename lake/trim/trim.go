@@ -315,9 +315,9 @@ func (t *Trimmer) trim(ctx context.Context, held map[record.Symbol]*stream) erro
 	return nil
 }
 
-// removeOthers removes all checkpoints before that with which a round ended, but that after which it began,
-// from which it may have to begin again. Later ones stay: if a shard was restored, rounds begin anew for it,
-// while an exchange still needs the checkpoint up to which records have left the others.
+// removeOthers removes the checkpoints older than a round's final one, except its starting
+// one, which a retry needs. Newer ones stay: rounds start over for a restored shard, but an
+// exchange still needs the checkpoint up to which the other shards are trimmed.
 func (t *Trimmer) removeOthers(ctx context.Context, begin, end uint64) error {
 	globals, err := t.Lake.Checkpoints(ctx)
 	if err != nil {

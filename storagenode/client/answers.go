@@ -39,8 +39,8 @@ func (a *answers) failed(shard string, cause error) error {
 	return fmt.Errorf("shard %s: %w: last answer, from %s: %w%s", shard, cause, main, typed(a.byAddress[main]), others.String())
 }
 
-// main returns the address whose answer says most: the last one that says more
-// than that another member leads, else the last one.
+// main returns the address with the most informative error: the last that is not a redirect to
+// the leader, or else the last.
 func (a *answers) main() string {
 	for _, address := range slices.Backward(a.addresses) {
 		if !errors.Is(typed(a.byAddress[address]), refusal.ErrNotLeader) {

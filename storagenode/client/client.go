@@ -36,7 +36,7 @@ const (
 	RestoreKey = "countinghouse-restore"
 )
 
-// RestoreStream is record.RestoreStream, for those who know nothing of records.
+// RestoreStream is record.RestoreStream, for callers that do not import record.
 const RestoreStream = record.RestoreStream
 
 // Options tune a Client. The zero value of a field takes its default.
@@ -265,10 +265,10 @@ func (c *Client) shardOf(sym record.Symbol) (*shard, error) {
 	return nil, fmt.Errorf("no shard of cluster %s owns instrument %s: add it to the shard map", c.Map().Cluster, sym)
 }
 
-// onLeader runs call on the shard's leader, again and elsewhere as long as its
-// error can pass and ctx lasts. Call must be safe to repeat. There is no pause before
-// every member was asked: after the death of a leader, the others elect one within
-// milliseconds, and all but that one name the old leader or none.
+// onLeader calls the shard's leader. While the error is temporary and ctx is not done, it
+// retries, on the other members too, so call must be safe to repeat. It backs off only after
+// trying every member: a new leader is elected within milliseconds, but at first only that
+// member knows.
 func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Context, *grpc.ClientConn) error) error {
 	pauses := pauser{min: c.o.RetryPauseMin, max: c.o.RetryPauseMax}
 	asked := map[string]bool{} // since the last pause

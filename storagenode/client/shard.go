@@ -20,8 +20,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// shard holds the connections to one Raft group. What does not change is def's
-// name and instruments; the members are those that SetMembers gave last.
+// shard holds the connections to one Raft group. def's name and instruments are constant;
+// SetMembers replaces the members.
 type shard struct {
 	cluster string
 	def     *Shard
@@ -147,8 +147,8 @@ func Restoring(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, RestoreKey, "true")
 }
 
-// met notes the timeline of a member that leads, and refuses one of an earlier
-// timeline than the client has met: members that a recovery has abandoned.
+// met records a leader's timeline. It rejects a timeline older than one already seen, because
+// that leader is an abandoned member.
 func (s *shard) met(st *storagepb.StatusResponse) error {
 	for {
 		highest := s.timeline.Load()
@@ -174,9 +174,8 @@ func (s *shard) on(ctx context.Context, address string, call func(context.Contex
 	return call(s.outgoing(ctx), conn)
 }
 
-// acquire returns the connection to an address, which it makes when there is none
-// and which stays until release. Addresses come from the map and from the nodes'
-// own hints; a hint outside the map is used as well, since members move.
+// acquire returns the connection to an address, creating it if necessary, and holds it until
+// release. It also accepts leader hints that are not in the map, because members move.
 func (s *shard) acquire(address string) (*grpc.ClientConn, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -50,7 +50,7 @@ type guess struct {
 	conn net.Conn
 }
 
-// answer is that of a name server, valid once done is closed.
+// answer is the result of a lookup, valid once done is closed.
 type answer struct {
 	done chan struct{}
 	ips  []string
@@ -111,7 +111,7 @@ func (b *Book) dialFirstOf(ctx context.Context, n int, address string) (net.Conn
 	return b.dial(ctx, address)
 }
 
-// guessed keeps a connection until the next answer tells whether it leads to the host.
+// guessed tracks a connection to a cached address until the next lookup confirms or refutes it.
 func (b *Book) guessed(host string, g guess) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

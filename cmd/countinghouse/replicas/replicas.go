@@ -34,7 +34,7 @@ func (r *Result) OK() bool {
 	return !slices.ContainsFunc(r.Findings, func(f Finding) bool { return !f.Harmless })
 }
 
-// comparePause is between two looks at replicas that are not at the same place.
+// comparePause is the delay before replicas at different positions are compared again.
 const comparePause = 100 * time.Millisecond
 
 // Compare compares the replicas of a shard that answer, until they are at the same

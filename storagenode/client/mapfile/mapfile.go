@@ -23,7 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// lookEvery is the pause between two looks at the file.
+// lookEvery is how often the file is polled.
 const lookEvery = time.Second
 
 // File is the file with a shard map. Its fields must be set before use. The methods may be
