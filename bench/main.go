@@ -35,10 +35,11 @@ import (
 	"github.com/countinghouse/countinghouse/bench/picture"
 	"github.com/countinghouse/countinghouse/bench/reads"
 	"github.com/countinghouse/countinghouse/bench/recovery"
+	"github.com/countinghouse/countinghouse/bench/waiting"
 )
 
 // suites in the order in which they run.
-var suites = []measure.Suite{handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), doors.Suite()}
+var suites = []measure.Suite{handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), doors.Suite(), waiting.Suite()}
 
 const (
 	exitFailed = 1

@@ -66,7 +66,7 @@ func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
 			lost.Kept = fmt.Sprintf("%s.lost-%s", dir, time.Now().UTC().Format("20060102T150405.000000000"))
 			err = errors.Join(os.Rename(dir, lost.Kept), loss.Prune(dir))
 		} else {
-			err = os.RemoveAll(dir)
+			err = outbox.Remove(dir)
 		}
 	}
 	if removeErr := os.Remove(statefile.Path(dir)); !errors.Is(removeErr, os.ErrNotExist) {

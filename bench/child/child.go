@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/bench/history"
+	"github.com/countinghouse/countinghouse/cmd/countinghouse/carrier"
 	"github.com/countinghouse/countinghouse/exchange/command"
 	gateways "github.com/countinghouse/countinghouse/gateways/command"
 	"github.com/countinghouse/countinghouse/internal/program"
@@ -30,6 +31,9 @@ const (
 	startRole = "start"
 )
 
+// Subscriber is the first argument that runs this program as a subscriber.
+const Subscriber = "subscriber"
+
 // Main returns at once unless a command of this package was used to start the process: then
 // the process is a storage node, an exchange or a gateway, and ends as one.
 func Main() {
@@ -41,6 +45,8 @@ func Main() {
 		os.Exit(program.Run(context.Background(), command.New(), os.Args[2:], os.Stdout, os.Stderr))
 	case gateway:
 		os.Exit(program.Run(context.Background(), gateways.New(), os.Args[2:], os.Stdout, os.Stderr))
+	case Subscriber:
+		os.Exit(program.Run(context.Background(), carrier.Command(), os.Args[2:], os.Stdout, os.Stderr))
 	case fillRole:
 		var n uint64
 		if n, err = strconv.ParseUint(args[2], 10, 64); err == nil {

@@ -104,3 +104,15 @@ func (s *Spare) Discard() error {
 	s.w.keeper.unmapAll()
 	return errors.Join(s.w.lock.Close(), os.RemoveAll(s.w.dir))
 }
+
+// Remove deletes the outbox in dir. Neither a subscriber nor the next start sees a part of it.
+func Remove(dir string) error {
+	aside := filepath.Clean(dir) + spareSuffix
+	if err := os.RemoveAll(aside); err != nil {
+		return err
+	}
+	if err := files.Rename(dir, aside); err != nil {
+		return err
+	}
+	return os.RemoveAll(aside)
+}

@@ -153,7 +153,9 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 		p.release()
 	}
 	if p.hold == nil {
-		if p.hold, err = outbox.HoldSubscriber(dir); err != nil {
+		if p.hold, err = outbox.HoldSubscriber(dir); errors.Is(err, fs.ErrNotExist) {
+			return nil, "the outbox was just removed", nil
+		} else if err != nil {
 			return nil, "", fmt.Errorf("%w: one at a time may; end that one first", err)
 		}
 		p.failed, p.cause = outbox.Identity{}, nil

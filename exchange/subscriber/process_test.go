@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -518,5 +519,26 @@ func TestASenderRestsUntilThereIsARecord(t *testing.T) {
 	}
 	if n := len(rests); n > 20 {
 		t.Errorf("the senders woke up %d times without a record", n)
+	}
+}
+
+// An exchange that has handed over removes its outbox, and the subscriber must live to deliver the next one.
+func TestAnOutboxThatGoesWhileItIsOpenedIsWaitedFor(t *testing.T) {
+	dir := t.TempDir()
+	w, err := outbox.Open(dir, outbox.Options{Cluster: "test", SegmentRecords: 256, QuotaBytes: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Close()
+	files.OnStep = func(s files.Step, _, _ string) error {
+		if s == files.StepCreate {
+			return outbox.Remove(dir)
+		}
+		return nil
+	}
+	defer func() { files.OnStep = nil }()
+	p := &Process{config: ProcessConfig{OutboxDir: dir, Shards: testMap()}}
+	if _, waits, err := p.look(); err != nil || !strings.Contains(waits, "removed") {
+		t.Errorf("waits for %q: %v", waits, err)
 	}
 }
