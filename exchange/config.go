@@ -80,9 +80,6 @@ type Config struct {
 	// must return then.
 	Follow func(ctx context.Context, c *client.Client)
 
-	// NewsWait is how long the shards may let a standby wait while there are no new records. Default 200 ms, at most 1 s.
-	NewsWait time.Duration
-
 	// Lease, if set, says when requests may be taken; see router.Lease.
 	Lease *router.Lease
 	// Yield, if set, is told when all exchanges before this one were fenced. No request is
@@ -164,7 +161,6 @@ func (c *Config) complete() error {
 	setDefault(&c.OfflineAfter, 5*time.Second)
 	setDefault(&c.CloseWait, DefaultCloseWait)
 	setDefault(&c.CheckpointEvery, time.Minute)
-	setDefault(&c.NewsWait, 200*time.Millisecond)
 	if c.Progress == nil {
 		c.Progress = func(Progress) {}
 	}
@@ -252,13 +248,10 @@ func (c *Config) checkWaits() error {
 	for _, w := range []struct {
 		name string
 		wait time.Duration
-	}{{"StorageWait", c.StorageWait}, {"OfflineAfter", c.OfflineAfter}, {"CloseWait", c.CloseWait}, {"NewsWait", c.NewsWait}} {
+	}{{"StorageWait", c.StorageWait}, {"OfflineAfter", c.OfflineAfter}, {"CloseWait", c.CloseWait}} {
 		if w.wait < 0 {
 			return fmt.Errorf("%s: %v is negative; use 1ns for no wait", w.name, w.wait)
 		}
-	}
-	if c.NewsWait > time.Second {
-		return fmt.Errorf("NewsWait: %v; use at most 1s", c.NewsWait)
 	}
 	return nil
 }

@@ -27,6 +27,9 @@ import (
 // followPause is how long a standby waits before it asks the shards for new records again.
 const followPause = 20 * time.Millisecond
 
+// newsWait is how long the shards may hold back their answer while there are no new records.
+const newsWait = time.Second
+
 // Standby has the state of an exchange that runs elsewhere. It follows the shards, answers
 // queries, and can take over. It changes nothing before. Its methods may be called from
 // anywhere.
@@ -40,6 +43,7 @@ type Standby struct {
 	saved       checkpoint.Newest
 	spare       atomic.Pointer[outbox.Spare] // nil unless it is one of a pair
 
+	hurry   chan struct{} // see Reaches
 	end     context.CancelFunc
 	ended   sync.WaitGroup
 	rebuilt *rebuild.Rebuilder // run's; TakeOver's when that has ended
@@ -101,7 +105,7 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 		return nil, err
 	}
 	s := &Standby{
-		config: config, client: c, router: router.New(config.Clock), failed: make(chan struct{}),
+		config: config, client: c, router: router.New(config.Clock), failed: make(chan struct{}), hurry: make(chan struct{}),
 		checkpoints: CheckpointDir(config),
 	}
 	s.router.Bind(new(router.Lease)) // so that it refuses everything but queries
@@ -128,7 +132,7 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	if config.Follow != nil {
 		s.ended.Go(func() { config.Follow(running, c) })
 	}
-	f.Await(config.NewsWait)
+	f.Await(newsWait, s.hurry)
 	s.ended.Go(func() { s.run(running, f) })
 	return s, nil
 }
@@ -333,6 +337,21 @@ func (s *Standby) Silence() time.Duration {
 	s.lag.mu.Lock()
 	defer s.lag.mu.Unlock()
 	return time.Since(s.lag.current)
+}
+
+// Reaches reports whether all shards have answered within the last d. An idle standby asks them rarely, so it
+// asks now if it has to, and waits until ctx ends.
+func (s *Standby) Reaches(ctx context.Context, d time.Duration) bool {
+	for s.Silence() > d {
+		select {
+		case s.hurry <- struct{}{}:
+		default:
+		}
+		if !sleep.For(ctx, time.Millisecond) {
+			return false
+		}
+	}
+	return true
 }
 
 // Failed is closed when the standby can not follow any more. Err then says why.

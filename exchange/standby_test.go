@@ -265,9 +265,9 @@ func TestAnIdleStandbyAsksRarely(t *testing.T) {
 	caughtUp(t, s, x.Stats().Outbox.Published)
 	before := calls.Load()
 	time.Sleep(2 * time.Second)
-	// It asks two shards once in NewsWait, 200 ms, and both once more if there was something new.
-	if n := calls.Load() - before; n > 30 {
-		t.Errorf("%d calls in 2 s without a record, expected at most 30", n)
+	// It asks two shards once in newsWait, and both once more if there was something new.
+	if n := calls.Load() - before; n > 12 {
+		t.Errorf("%d calls in 2 s without a record, expected at most 12", n)
 	}
 	if silence := s.Silence(); silence > 10*time.Second {
 		t.Errorf("the shards have been silent for %v", silence)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 // DefaultPoll is how often Run checks the files.
@@ -103,16 +104,9 @@ func FromPEM(certPEM, keyPEM, trustPEM []byte, o Options) (*Source, error) {
 // Run follows the files and ends connections whose peers are not trusted any more. It
 // returns when ctx ends.
 func (s *Source) Run(ctx context.Context) {
-	ticker := time.NewTicker(s.options.Poll)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			s.Refresh()
-			s.Sweep()
-		case <-ctx.Done():
-			return
-		}
+	for sleep.Together(ctx, s.options.Poll) {
+		s.Refresh()
+		s.Sweep()
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	settleTime = 2 * time.Second
+	settleTime = 20 * time.Second // in which new members fill their next log segment with zeros
 	idleTime   = 15 * time.Second
 	rounds     = 10  // of a second each
 	rate       = 500 // orders a second
@@ -45,7 +45,6 @@ func run(ctx context.Context, b *measure.Bench) error {
 			if err := w.start(ctx, dir, exchanges); err != nil {
 				return measure.Sample{}, err
 			}
-			sleep.For(ctx, settleTime)
 			return do(w, ctx)
 		}
 	}
@@ -79,6 +78,7 @@ func (w *world) idle(ctx context.Context) (measure.Sample, error) {
 			s.More[name] += sign * 1000 * float64(t.Nano()) / float64(idleTime)
 		}
 	}
+	sleep.For(ctx, settleTime)
 	read(-1)
 	sleep.For(ctx, idleTime)
 	read(1)

@@ -141,7 +141,7 @@ func New(c Config) (*Node, error) {
 	n.names.Watch([]string{c.Partner})
 	options := append([]grpc.DialOption{grpc.WithTransportCredentials(transport), grpc.WithContextDialer(n.names.Dial), grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff: backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: c.TakeoverAfter}, MinConnectTimeout: c.TakeoverAfter,
-	})}, c.Dial...)
+	}), grpc.WithStaticStreamWindowSize(server.WindowBytes), grpc.WithStaticConnWindowSize(server.WindowBytes)}, c.Dial...)
 	var err error
 	// The name is looked up for each connection: gRPC's own resolver would use the address of a
 	// pod for half a minute after another one has taken its name.
@@ -414,7 +414,6 @@ func (n *Node) pause(ctx context.Context) { sleep.For(ctx, n.config.TakeoverAfte
 func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 	c := n.base
 	c.Lease = &n.lease
-	c.NewsWait = min(n.config.TakeoverAfter/3, 200*time.Millisecond) // see Silence in standBy
 	c.Leave = func() {
 		n.lease.End()
 		if n.failed.Load() {
@@ -515,7 +514,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 				continue
 			}
 		}
-		if s.Silence() > n.config.TakeoverAfter {
+		if !n.silent() || !n.reachesShards(ctx, s) {
 			// Nobody can take over without the shards. The exchange before may come back meanwhile, and
 			// go on with records that only it has.
 			continue
@@ -537,6 +536,21 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		return x, err
 	}
 }
+
+func (n *Node) reachesShards(ctx context.Context, s *exchange.Standby) bool {
+	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/20)
+	defer cancel()
+	return s.Reaches(ctx, n.config.TakeoverAfter)
+}
+
+// silent reports whether the active exchange has left, or has been silent for too long.
+func (n *Node) silent() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.silentLocked()
+}
+
+func (n *Node) silentLocked() bool { return n.away || time.Since(n.confirmed) >= n.silenceMax() }
 
 // postpone counts the silence of the active exchange from now on.
 func (n *Node) postpone() {
@@ -595,7 +609,7 @@ func (n *Node) restFor() time.Duration {
 func (n *Node) claimIfSilent() (confirmed time.Time, left, yes bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !n.away && time.Since(n.confirmed) < n.silenceMax() {
+	if !n.silentLocked() {
 		return n.confirmed, false, false
 	}
 	n.take(pb.PairRole_PAIR_ROLE_ACTIVE)
@@ -748,6 +762,6 @@ func (n *Node) tell(ctx context.Context) {
 			n.doubtLater()
 		}
 		n.covered.Store(standsBy && n.published() < answer.Global+behindMax)
-		sleep.Together(ctx, n.config.TakeoverAfter/6)
+		sleep.Together(ctx, n.config.TakeoverAfter/4)
 	}
 }

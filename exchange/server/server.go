@@ -168,11 +168,15 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
+// WindowBytes is the flow control window. It is fixed because gRPC would send a ping for each call to estimate it.
+const WindowBytes = 1 << 20
+
 // serving returns a gRPC server for all services. It asks clients to connect anew when a
 // connection has lasted for age; 0 for never.
 func (s *Server) serving(age time.Duration) *grpc.Server {
 	g := grpc.NewServer(append(s.protection(),
 		grpc.MaxConcurrentStreams(uint32(s.options.ConnectionStreamsMax)),
+		grpc.StaticStreamWindowSize(WindowBytes), grpc.StaticConnWindowSize(WindowBytes),
 		grpc.MaxRecvMsgSize(s.options.MessageBytesMax),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second, MaxConnectionAge: age}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),

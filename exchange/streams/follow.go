@@ -59,9 +59,11 @@ func FollowAfter(c *client.Client, through uint64, last map[record.Symbol]uint64
 	return f
 }
 
-// Await makes each Read wait up to d for new records. d must be well below a second. By
-// default Read does not wait.
-func (f *Follower) Await(d time.Duration) { f.news.wait = d }
+// Await makes each Read wait until a shard has something new, until hurry yields, or for d, which is at most a second. By default
+// Read returns at once.
+func (f *Follower) Await(d time.Duration, hurry <-chan struct{}) {
+	f.news.wait, f.news.hurry = d, hurry
+}
 
 // Through returns the global sequence number of the last record that was yielded. Before
 // the first, it is the number after which the follower began.

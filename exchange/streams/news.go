@@ -12,7 +12,8 @@ import (
 // news asks the shards for the ends of their streams, and lets them wait with the answer while there is nothing new:
 // a follower of an idle exchange would ask all the time.
 type news struct {
-	wait time.Duration // 0 for answers at once
+	wait  time.Duration   // 0 for answers at once
+	hurry <-chan struct{} // ends one wait
 
 	mu      sync.Mutex
 	applied map[string]uint64 // of the last answer, by shard
@@ -25,6 +26,13 @@ func (n *news) ends(ctx context.Context, c *client.Client) (Ends, error) {
 	}
 	quiet, end := context.WithCancel(ctx)
 	defer end()
+	go func() {
+		select {
+		case <-n.hurry:
+			end()
+		case <-quiet.Done():
+		}
+	}()
 	leader := func(string) client.Replica { return client.Replica{} }
 	return readEnds(ctx, c.Map().Shards, leader, func(ctx context.Context, shard string, from client.Replica) (*storagepb.InstrumentsResponse, error) {
 		known := n.known(shard)

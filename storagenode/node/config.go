@@ -40,7 +40,7 @@ type Config struct {
 
 	HeartbeatTimeout time.Duration
 	ElectionTimeout  time.Duration // 0: HeartbeatTimeout
-	LeaderLease      time.Duration // 0: half of HeartbeatTimeout
+	LeaderLease      time.Duration // 0: HeartbeatTimeout
 	CommitTimeout    time.Duration
 	HungDiskTimeout  time.Duration
 	StopGrace        time.Duration // for the leadership transfer
@@ -94,7 +94,7 @@ func (c *Config) Bind(fs *pflag.FlagSet) {
 func (c *Config) bindTimeouts(fs *pflag.FlagSet) {
 	fs.DurationVar(&c.HeartbeatTimeout, "heartbeat-timeout", time.Second, "how long a follower waits for its leader before an election; well above the slowest fsync")
 	fs.DurationVar(&c.ElectionTimeout, "election-timeout", 0, "how long a candidate waits for votes (default: heartbeat-timeout)")
-	fs.DurationVar(&c.LeaderLease, "leader-lease", 0, "how long a leader stays in office without a quorum (default: half of heartbeat-timeout)")
+	fs.DurationVar(&c.LeaderLease, "leader-lease", 0, "how long a leader stays in office without a quorum (default: heartbeat-timeout)")
 	fs.DurationVar(&c.CommitTimeout, "commit-timeout", 10*time.Millisecond, "how late a quiet follower may learn what is committed")
 	fs.DurationVar(&c.HungDiskTimeout, "hung-disk-timeout", 10*time.Second, "a write that takes longer stops the node")
 	fs.DurationVar(&c.StopGrace, "stop-grace", 5*time.Second, "time to hand leadership over before the node stops")

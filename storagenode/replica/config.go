@@ -72,7 +72,7 @@ type Config struct {
 	// HeartbeatTimeout.
 	ElectionTimeout time.Duration
 	// LeaderLease is how long a leader keeps leading without contact to a quorum; default
-	// half of HeartbeatTimeout, at most all of it.
+	// HeartbeatTimeout, and at most that.
 	LeaderLease time.Duration
 	// CommitTimeout bounds how late an idle follower learns that entries are committed:
 	// twice this; default 10 ms.
@@ -145,7 +145,7 @@ func (c Config) withDefaults() Config {
 	}
 	c.HeartbeatTimeout = cmp.Or(c.HeartbeatTimeout, defaultHeartbeatTimeout)
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, c.HeartbeatTimeout)
-	c.LeaderLease = cmp.Or(c.LeaderLease, c.HeartbeatTimeout/2)
+	c.LeaderLease = cmp.Or(c.LeaderLease, c.HeartbeatTimeout)
 	c.CommitTimeout = cmp.Or(c.CommitTimeout, 10*time.Millisecond)
 	c.MaxAppendEntries = cmp.Or(c.MaxAppendEntries, 256)
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, 16384)
@@ -161,6 +161,9 @@ func (c Config) withDefaults() Config {
 	c.HungDiskTimeout = cmp.Or(c.HungDiskTimeout, 10*time.Second)
 	c.Transport.Cluster, c.Transport.Shard, c.Transport.Address = c.Cluster, c.Shard, c.Address
 	c.Transport.HeartbeatTimeout = cmp.Or(c.Transport.HeartbeatTimeout, 2*c.HeartbeatTimeout)
+	if c.LeaderLease >= defaultHeartbeatTimeout { // shorter ones need the margin for pauses of the machine
+		c.Transport.HeartbeatEvery = c.LeaderLease / 3
+	}
 	c.Transport.VoteTimeout = cmp.Or(c.Transport.VoteTimeout, c.ElectionTimeout)
 	if c.Transport.Logger == nil {
 		c.Transport.Logger = c.Logger

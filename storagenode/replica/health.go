@@ -27,11 +27,19 @@ type health struct {
 // problem: elections and short pauses are none.
 const behindFor = 10 * time.Second
 
+// idleChecks is after how many intervals a leader checks healthy members while nothing is written.
+const idleChecks = 3
+
 // watchMembers makes a leader check the members at every interval. It notices a full
 // voter within two intervals.
 func (r *Replica) watchMembers() {
 	behind := make(map[string]time.Time) // since when, by member
-	for sleep.Together(r.ctx, r.cfg.DiskCheckInterval) {
+	for n, last := 0, uint64(0); sleep.Together(r.ctx, r.cfg.DiskCheckInterval); n++ {
+		index := r.raft().LastIndex()
+		if index == last && len(r.health.Load().problems) == 0 && n%idleChecks != 0 {
+			continue
+		}
+		last = index
 		now := r.examine(behind)
 		was := r.health.Swap(now)
 		if now.noRoom != "" && was.noRoom == "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -104,9 +105,10 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	beats := isHeartbeat(args)
 	if beats {
 		stream, timeout = &p.heartbeats, t.opts.HeartbeatTimeout
-		t.beats.wait(calls, time.Duration(p.beat.Load())+t.opts.HeartbeatTimeout/beatShare)
+		t.beats.wait(calls, time.Duration(p.beat.Load()))
 	}
 	sent := time.Now()
+	next := sent.Sub(began) + sleep.Left(max(t.opts.HeartbeatEvery, 1))
 	m, err := stream.call(calls, p.raft, t.messages(args), timeout)
 	if t.noteRefused(err) != nil {
 		t.forgetWrong(target, p, err)
@@ -115,7 +117,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	responseFromProto(m, resp)
 	t.progress.answered(id, args, resp)
 	if beats {
-		p.beat.Store(int64(time.Since(began)))
+		p.beat.Store(int64(next))
 		if resp.Success && resp.Term == args.Term {
 			t.progress.followed(id, args.Term, sent)
 		}
@@ -188,7 +190,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 // the time, to tell an idle follower what is committed, and this one knows it. They would
 // make up most of what an idle shard does. Heartbeats go on meanwhile.
 func (p *pipeline) rest(last uint64) {
-	timer := time.NewTimer(p.t.opts.HeartbeatTimeout / restShare)
+	timer := time.NewTimer(sleep.Left(p.t.opts.HeartbeatTimeout / restShare))
 	defer timer.Stop()
 	select {
 	case <-p.t.opts.Log.Grown(last):

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 // growingLog is a log on disk that gets an entry when grown is closed.
@@ -31,6 +33,7 @@ func TestIdleFollowerIsLeftAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(sleep.Left(timeout / restShare))
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				grown := make(chan struct{})

@@ -18,11 +18,11 @@ func TestHeartbeatsGoTogether(t *testing.T) {
 		"alone": {nil, most},
 		"another heartbeat is due": {func(tr *Transport, _ context.CancelFunc) {
 			start := time.Now()
-			tr.beats.wait(context.Background(), time.Since(began)+most)
-			if took := time.Since(start); took != 0 {
+			tr.beats.wait(context.Background(), time.Since(began)+most-other)
+			if took := time.Since(start); took != most-other {
 				t.Errorf("the other one waits for %s", took)
 			}
-		}, other},
+		}, most},
 		"a read begins":     {func(tr *Transport, _ context.CancelFunc) { tr.Hurry() }, other},
 		"leadership ends":   {func(tr *Transport, _ context.CancelFunc) { tr.EndRests() }, other},
 		"calls are aborted": {func(_ *Transport, cancel context.CancelFunc) { cancel() }, other},

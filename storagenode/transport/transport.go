@@ -89,6 +89,8 @@ type Options struct {
 	AppendTimeout time.Duration
 	// HeartbeatTimeout is how long a peer may take to answer a heartbeat; default 2 s.
 	HeartbeatTimeout time.Duration
+	// HeartbeatEvery is the time between two heartbeats, unless the library waits longer.
+	HeartbeatEvery time.Duration
 	// VoteTimeout is the timeout of vote requests and TimeoutNow; default 1 s.
 	VoteTimeout time.Duration
 	// SnapshotIdleTimeout ends a snapshot transfer without progress; default 30 s.
@@ -284,7 +286,7 @@ type peer struct {
 	// heartbeats is a separate stream, because heartbeats must not queue behind entries.
 	heartbeats callStream
 	appends    callStream
-	beat       atomic.Int64 // when the last heartbeat was answered, in nanoseconds since began
+	beat       atomic.Int64 // when the next heartbeat is due, in nanoseconds since began
 }
 
 // peer returns the connection to a, and the context for a call. It dials when a is first
