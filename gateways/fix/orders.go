@@ -89,32 +89,6 @@ func (r *request) number(tag int, name string) (uint64, error) {
 	return number, nil
 }
 
-// lots returns a volume, which may be written like 2.000; 0 if there is none.
-func (r *request) lots(tag int, name string) (int64, error) {
-	text := r.Get(tag)
-	if text == "" {
-		return 0, nil
-	}
-	whole, fraction, _ := strings.Cut(text, ".")
-	n, ok := wire.Number(whole)
-	if !ok || n == 0 || strings.Trim(fraction, "0") != "" {
-		return 0, &faults.Fault{Tag: tag, Reason: "bad-volume", Text: fmt.Sprintf("%s (%d): %.30q: use whole lots", name, tag, text)}
-	}
-	return n, nil
-}
-
-func (r *request) side() (pb.Side, error) {
-	switch r.Get(tags.Side) {
-	case "":
-		return 0, faults.Missing(tags.Side, "Side")
-	case "1":
-		return pb.Side_SIDE_BUY, nil
-	case "2":
-		return pb.Side_SIDE_SELL, nil
-	}
-	return 0, faults.Wrong(tags.Side, "Side", r.Get(tags.Side), "1 (buy) or 2 (sell)")
-}
-
 // newOrder reads an order, but for account and offset.
 func (r *request) newOrder() (*pb.SubmitRequest, error) {
 	number, err := r.number(tags.ClOrdID, "ClOrdID")
@@ -126,14 +100,14 @@ func (r *request) newOrder() (*pb.SubmitRequest, error) {
 		return nil, err
 	}
 	o := &pb.SubmitRequest{Instrument: in.Name, ClientOrderId: number, ClientOrderText: r.Get(tags.ClOrdID), Price: r.Get(tags.Price)}
-	if o.Side, err = r.side(); err != nil {
+	if o.Side, err = terms.Side(r.Message); err != nil {
 		return nil, err
 	}
-	if o.Volume, err = r.lots(tags.OrderQty, "OrderQty"); err == nil && o.Volume == 0 {
+	if o.Volume, err = terms.Lots(r.Message, tags.OrderQty, "OrderQty"); err == nil && o.Volume == 0 {
 		err = faults.Missing(tags.OrderQty, "OrderQty")
 	}
 	if err == nil {
-		o.Display, err = r.lots(tags.MaxFloor, "MaxFloor")
+		o.Display, err = terms.Lots(r.Message, tags.MaxFloor, "MaxFloor")
 	}
 	if err != nil {
 		return nil, err
@@ -558,7 +532,7 @@ func (r *request) replace() error {
 	if err := terms.Read(r.Message, o); err != nil {
 		return err
 	}
-	if o.Volume, err = r.lots(tags.OrderQty, "OrderQty"); err != nil {
+	if o.Volume, err = terms.Lots(r.Message, tags.OrderQty, "OrderQty"); err != nil {
 		return err
 	}
 	if err := r.keeps(c.now); err != nil {
@@ -577,8 +551,8 @@ func (r *request) keeps(o *state) error {
 		return nil // the exchange refuses it
 	}
 	stop, err := o.In.Ticks.ParsePrice(r.Get(tags.StopPx))
-	display, errDisplay := r.lots(tags.MaxFloor, "MaxFloor")
-	total, _ := r.lots(tags.OrderQty, "OrderQty") // it was checked
+	display, errDisplay := terms.Lots(r.Message, tags.MaxFloor, "MaxFloor")
+	total, _ := terms.Lots(r.Message, tags.OrderQty, "OrderQty") // it was checked
 	shown := min(o.Display, cmp.Or(total, o.Volume))
 	for _, f := range []struct {
 		tag       int
@@ -800,7 +774,7 @@ func (r *request) noOrder(kind string, f *faults.Fault) wire.Body {
 	b.Add(tags.Account, r.Get(tags.Account))
 	b.Add(tags.Symbol, symbol)
 	b.Add(tags.Side, side)
-	if lots, err := r.lots(tags.OrderQty, "OrderQty"); err == nil && lots > 0 {
+	if lots, err := terms.Lots(r.Message, tags.OrderQty, "OrderQty"); err == nil && lots > 0 {
 		b.Int(tags.OrderQty, lots) // a client may refuse a report that repeats what is no number
 	}
 	b.Int(tags.LeavesQty, 0)
@@ -814,7 +788,7 @@ func (r *request) noOrder(kind string, f *faults.Fault) wire.Body {
 // refuseOrder reports that an order was refused, or that there is none. Of an order that may be there, it says nothing.
 func (r *request) refuseOrder(f *faults.Fault) {
 	asks := r.Get(tags.MsgType) == "H"
-	_, errSide := r.side()
+	_, errSide := terms.Side(r.Message)
 	switch {
 	case r.incomplete(tags.ClOrdID, tags.Symbol):
 		r.trader.session.Reject(r.Message, max(f.Session, 1), f.Tag, f.Text)

@@ -3,6 +3,8 @@ package terms
 
 import (
 	"cmp"
+	"fmt"
+	"strings"
 	"time"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -179,4 +181,31 @@ func Age(m wire.Message, waited time.Duration) time.Duration {
 		return waited
 	}
 	return waited + again.Sub(first)
+}
+
+// Lots returns a volume, which may be written like 2.000; 0 if there is none.
+func Lots(m wire.Message, tag int, name string) (int64, error) {
+	text := m.Get(tag)
+	if text == "" {
+		return 0, nil
+	}
+	whole, fraction, _ := strings.Cut(text, ".")
+	n, ok := wire.Number(whole)
+	if !ok || n == 0 || strings.Trim(fraction, "0") != "" {
+		return 0, &faults.Fault{Tag: tag, Reason: "bad-volume", Text: fmt.Sprintf("%s (%d): %.30q: use whole lots", name, tag, text)}
+	}
+	return n, nil
+}
+
+// Side returns the side of an order.
+func Side(m wire.Message) (pb.Side, error) {
+	switch m.Get(tags.Side) {
+	case "":
+		return 0, faults.Missing(tags.Side, "Side")
+	case "1":
+		return pb.Side_SIDE_BUY, nil
+	case "2":
+		return pb.Side_SIDE_SELL, nil
+	}
+	return 0, faults.Wrong(tags.Side, "Side", m.Get(tags.Side), "1 (buy) or 2 (sell)")
 }
