@@ -70,6 +70,7 @@ func (t *trader) catchUp(has map[uint64]had.Reports, hold int) {
 	}
 	switch {
 	case errors.Is(err, errAnew):
+	case ctx.Err() != nil: // the gateway stops, and the next process sends the rest
 	case err != nil:
 		t.server.options.Log.Warn("a FIX client does not get its old reports", "client", t.session.Client(), "error", err)
 		why := "the shards do not answer: log on again"
