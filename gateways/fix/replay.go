@@ -3,7 +3,6 @@ package fix
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -52,23 +51,31 @@ func (s *Server) awaitStart(ctx context.Context, in *instrument) error {
 // catchUp tells a client all reports of its accounts that it lacks.
 func (t *trader) catchUp(has map[uint64]had.Reports, hold int) {
 	ctx := t.server.running
-	known, err := t.server.traded(ctx, has)
-	if err == nil {
-		var all errgroup.Group
-		searches := make(chan struct{}, searchesMax)
-		for _, in := range known {
-			all.Go(func() error {
-				if err := t.server.awaitStart(ctx, in); err != nil { // the others do not wait for its shard
-					return err
-				}
-				searches <- struct{}{}
-				defer func() { <-searches }()
-				return t.repeat(ctx, in, has, hold)
-			})
+	known, err := t.server.listed.Known(ctx, listed.Kept)
+	for ; err != nil; known, err = t.server.listed.Known(ctx, listed.Kept) {
+		if !sleep.For(ctx, loadEvery) || !t.out.Holds(hold) {
+			return
 		}
-		err = all.Wait()
 	}
-	switch {
+	var all errgroup.Group
+	searches := make(chan struct{}, searchesMax)
+	replay := func(in *instrument) {
+		all.Go(func() error {
+			if err := t.server.awaitStart(ctx, in); err != nil { // the others do not wait for its shard
+				return err
+			}
+			searches <- struct{}{}
+			defer func() { <-searches }()
+			return t.repeat(ctx, in, has, hold)
+		})
+	}
+	for _, in := range known.All {
+		replay(in)
+	}
+	for _, shard := range t.server.options.Storage.Map().Shards {
+		all.Go(func() error { return t.server.eachFormer(ctx, shard.Name, known, has, replay) })
+	}
+	switch err := all.Wait(); {
 	case errors.Is(err, errAnew):
 	case ctx.Err() != nil: // the gateway stops, and the next process sends the rest
 	case err != nil:
@@ -83,37 +90,30 @@ func (t *trader) catchUp(has map[uint64]had.Reports, hold int) {
 	}
 }
 
-// traded returns the instruments of which a client may lack reports: those that are listed, and those that have left the list since.
-func (s *Server) traded(ctx context.Context, has map[uint64]had.Reports) ([]*instrument, error) {
-	known, err := s.listed.Known(ctx, listed.Kept)
+// eachFormer calls yield with each instrument of a shard that has left the list, if a client may lack reports of it.
+func (s *Server) eachFormer(ctx context.Context, shard string, known *listed.Known, has map[uint64]had.Reports, yield func(*instrument)) error {
+	held, err := s.options.Storage.Instruments(ctx, shard, client.Replica{})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	all := slices.Clone(known.All)
-	for _, shard := range s.options.Storage.Map().Shards {
-		held, err := s.options.Storage.Instruments(ctx, shard.Name, client.Replica{})
+	for _, st := range held.Instruments {
+		lacks := false
+		for _, h := range has {
+			last, named := h.Read[st.Instrument]
+			lacks = lacks || named && last < st.LastSeq || !named && st.LastTime >= h.Until.UnixNano()
+		}
+		if known.Find(st.Instrument) != nil || !lacks {
+			continue
+		}
+		in, err := s.past.Former(ctx, known, st.Instrument)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		for _, st := range held.Instruments {
-			lacks := false
-			for _, h := range has {
-				last, named := h.Read[st.Instrument]
-				lacks = lacks || named && last < st.LastSeq || !named && st.LastTime >= h.Until.UnixNano()
-			}
-			if known.Find(st.Instrument) != nil || !lacks {
-				continue
-			}
-			in, err := s.past.Former(ctx, known, st.Instrument)
-			if err != nil {
-				return nil, err
-			}
-			if in != nil {
-				all = append(all, in)
-			}
+		if in != nil {
+			yield(in)
 		}
 	}
-	return all, nil
+	return nil
 }
 
 var errAnew = errors.New("the client has logged on anew")

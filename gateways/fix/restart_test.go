@@ -2,11 +2,15 @@ package fix
 
 import (
 	"context"
+	"slices"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // rest places an order of an account over gRPC.
@@ -67,4 +71,46 @@ func TestAStopDuringTheReplayKeepsTheSession(t *testing.T) {
 	f.serve(address)
 	b.awaitLogon(false)
 	b.next("35=8|150=0|11=missed|97=|")
+}
+
+// A shard without a leader does not delay the reports of other shards.
+func TestTheReplayDoesNotWaitForOtherShards(t *testing.T) {
+	f, b, address := interrupted(t, "one")
+	shards := *f.cluster.Map()
+	shards.Shards = append(slices.Clone(shards.Shards), client.Shard{Name: "s2", Instruments: []string{"OTHER"}, Members: []client.Member{{ID: "s2-0", Address: "127.0.0.1:1"}}})
+	storage, err := client.New(&shards, client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { storage.Close() })
+	f.options.Storage = storage
+	f.serve(address)
+	b.awaitLogon(false)
+	b.next("35=8|150=0|11=missed|")
+	b.send(limit + "11=later|38=1|44=3900|")
+	b.next("35=8|150=0|11=later|")
+}
+
+// The replay waits for an exchange that does not list its instruments for a while.
+func TestTheReplayWaitsForAnExchange(t *testing.T) {
+	t.Parallel() // it waits for the cached list to expire
+	f, b, address := interrupted(t, "one")
+	if _, err := f.entry.CancelAll(t.Context(), &pb.CancelAllRequest{Account: 1}); err != nil { // so that only the replay needs the list
+		t.Fatal(err)
+	}
+	x := &away{ClientConnInterface: f.options.Exchange, method: pb.MarketData_Instruments_FullMethodName}
+	f.options.Exchange = x
+	release := f.stall()
+	g, _ := f.serve(address)
+	b.awaitLogon(false)
+	if err := g.followRecords(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	x.calls.Store(1_000_000)
+	for err := error(nil); err == nil; time.Sleep(insistEvery) {
+		_, err = g.listed.Known(t.Context(), listed.Kept)
+	}
+	x.calls.Store(3)
+	release()
+	b.next("35=8|150=0|11=missed|")
 }
