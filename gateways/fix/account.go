@@ -336,7 +336,7 @@ func (a *account) tell(in *instrument, r *record.Record, body wire.Body) {
 	a.telling.Lock()
 	defer a.telling.Unlock()
 	for c := range a.clients {
-		c.out.Send(outlet.Report{Instrument: in.Name, Seq: r.Seq, Body: body, Again: again})
+		c.out.Send(outlet.Report{Account: a.id, Instrument: in.Name, Seq: r.Seq, Body: body, Again: again})
 	}
 }
 

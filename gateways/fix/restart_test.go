@@ -114,3 +114,18 @@ func TestTheReplayWaitsForAnExchange(t *testing.T) {
 	release()
 	b.next("35=8|150=0|11=missed|")
 }
+
+// A client that starts to trade for a second account during the replay of the first gets the reports of both.
+func TestAnotherAccountTradesDuringTheReplay(t *testing.T) {
+	f, b, address := interrupted(t, "desk")
+	release := f.stall()
+	f.serve(address)
+	b.awaitLogon(false)
+	witness := f.connect("witness", address)
+	witness.send("35=AF|1=2|584=all|585=7|")
+	witness.next("35=8|911=0|")
+	b.send(limit + "1=2|11=second|38=1|44=3900|")
+	witness.next("35=8|150=0|11=second|")
+	release()
+	b.both("11=second|150=0|", "11=missed|150=0|")
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -84,7 +85,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 		_, _ = t.follow(h.Account) // who sends an order gets the error
 		return
 	}
-	hold := t.out.Hold()
+	hold := t.out.Hold(h.Account)
 	a, err := t.follow(h.Account)
 	if err != nil {
 		t.out.End(hold)
@@ -119,11 +120,15 @@ func (t *trader) note(first uint64) {
 
 // resume tells a client what has happened since another process has told it of its accounts.
 func (t *trader) resume(before *session.Before) {
-	hold, has, all := t.out.Hold(), map[uint64]had.Reports{}, []*account{}
+	has, all := map[uint64]had.Reports{}, []*account{}
 	for _, note := range before.Notes {
 		id, _ := strconv.ParseUint(note, 10, 64)
+		has[id] = had.Told(id, before.Since, before.Reports)
+	}
+	hold := t.out.Hold(slices.Collect(maps.Keys(has))...)
+	for id := range has {
 		if a, err := t.follow(id); err == nil {
-			has[id], all = had.Told(id, before.Since, before.Reports), append(all, a)
+			all = append(all, a)
 		}
 	}
 	t.server.working.Go(func() {

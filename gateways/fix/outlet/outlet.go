@@ -2,6 +2,7 @@
 package outlet
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
@@ -17,6 +18,7 @@ type Outlet struct {
 
 	mu       sync.Mutex // taken last
 	holding  bool       // guarded by mu, like what follows
+	accounts []uint64   // whose old reports are sent; reports of other accounts pass
 	held     []Report
 	released map[string]uint64 // by instrument whose reports are not held back any more: the last record that the client has
 	holds    int               // how often reports were held back
@@ -24,6 +26,7 @@ type Outlet struct {
 
 // Report is an ExecutionReport that a record has made.
 type Report struct {
+	Account    uint64
 	Instrument string
 	Seq        uint64 // of the record
 	Body       wire.Body
@@ -39,6 +42,8 @@ func (o *Outlet) Send(r Report) {
 	defer o.mu.Unlock()
 	through, released := o.released[r.Instrument]
 	switch {
+	case !slices.Contains(o.accounts, r.Account):
+		o.send(&r)
 	case released && r.Seq <= through:
 	case !o.holding || released:
 		o.send(&r)
@@ -57,11 +62,11 @@ func (o *Outlet) send(r *Report) {
 	}
 }
 
-// Hold holds back all reports. It returns what Old, Release and End want. They do nothing if the client has logged on anew since.
-func (o *Outlet) Hold() int {
+// Hold holds back the reports of some accounts. It returns what Old, Release and End want. They do nothing if the client has logged on anew since.
+func (o *Outlet) Hold(accounts ...uint64) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.holding, o.held, o.released = true, nil, map[string]uint64{}
+	o.holding, o.accounts, o.held, o.released = true, accounts, nil, map[string]uint64{}
 	o.holds++
 	return o.holds
 }
