@@ -129,3 +129,25 @@ func TestAnotherAccountTradesDuringTheReplay(t *testing.T) {
 	release()
 	b.both("11=second|150=0|", "11=missed|150=0|")
 }
+
+// A drop copy of an account that is not open yet still waits for it after a restart.
+func TestAnAccountIsOpenedAfterARestart(t *testing.T) {
+	f := start(t)
+	f.options.Sessions, f.options.Access = t.TempDir(), passwords{later: 77}
+	g, stop := f.serve("127.0.0.1:0")
+	b := f.connect("later", g.Addr().String())
+	stop()
+	f.serve(g.Addr().String())
+	b.awaitLogon(false)
+	b.send(limit + "11=early|38=1|44=3900|")
+	b.next("35=8|150=8|103=15|11=early|")
+	accounts := pb.NewAccountsClient(f.options.Exchange)
+	if _, err := accounts.OpenAccount(t.Context(), &pb.OpenAccountRequest{Account: 77}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := accounts.Deposit(t.Context(), &pb.CashRequest{Account: 77, Money: "1000000"}); err != nil {
+		t.Fatal(err)
+	}
+	f.rest(77, "now")
+	b.next("35=8|150=0|11=now|")
+}

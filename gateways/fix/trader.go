@@ -72,7 +72,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 	t.mu.Unlock()
 	t.unsubscribeAll() // a new connection asks anew
 	if s.Before != nil {
-		t.resume(s.Before)
+		t.resume(s.Before, h.Account)
 		return
 	}
 	if s.Anew {
@@ -118,8 +118,9 @@ func (t *trader) note(first uint64) {
 	}
 }
 
-// resume tells a client what has happened since another process has told it of its accounts.
-func (t *trader) resume(before *session.Before) {
+// resume tells a client what has happened since another process has told it of its accounts. own is the only account of
+// the login, or 0.
+func (t *trader) resume(before *session.Before, own uint64) {
 	has, all := map[uint64]had.Reports{}, []*account{}
 	for _, note := range before.Notes {
 		id, _ := strconv.ParseUint(note, 10, 64)
@@ -133,7 +134,11 @@ func (t *trader) resume(before *session.Before) {
 	}
 	t.server.working.Go(func() {
 		for _, a := range all {
-			if refused, err := a.await(t.server.running); err != nil {
+			if a.id == own { // it may not be open yet
+				if t.attend(a, hold) == nil {
+					delete(has, own)
+				}
+			} else if refused, err := a.await(t.server.running); err != nil {
 				if delete(has, a.id); refused {
 					t.forgo(a)
 				}
