@@ -365,6 +365,7 @@ func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start 
 	reset := asked || s.in == 0 && number != 1
 	if start.Anew {
 		// This end does not know the session, or the client wants a new one. If it counts on, it has to begin again too.
+		s.begun, s.notes = time.Now(), nil
 		s.restart()
 		if number == 1 {
 			s.in = 2
@@ -387,7 +388,7 @@ func tooLow(expected, received int64) error {
 // restart begins to count at 1. REQUIRES: mu held.
 func (s *Session) restart() {
 	s.in, s.out, s.kept, s.keptBytes, s.forgotten, s.gap = 1, 1, nil, 0, 0, gap{}
-	s.begun, s.reserved, s.notes = time.Now(), numbersAhead, nil
+	s.reserved = numbersAhead
 	s.file.Replace(s.state())
 }
 

@@ -639,3 +639,18 @@ func TestClock(t *testing.T) {
 		}
 	}
 }
+
+// A client that resets its numbers while it is logged on stays subscribed, so the application's notes must stay too.
+func TestNotesOutliveAResetWithinAConnection(t *testing.T) {
+	kept, _ := keep(t, "")
+	e := startWith(t, kept)
+	p := e.connect()
+	p.say(logon)
+	p.hear("35=A|")
+	e.all()[0].Note("account")
+	p.say(logon + "141=Y|")
+	p.hear("35=A|34=1|141=Y|")
+	if was := kept.File("\x00THEM").Load(); len(was.Notes) != 1 {
+		t.Errorf("the file has the notes %q", was.Notes)
+	}
+}
