@@ -406,6 +406,7 @@ func (s *Session) resume() {
 	s.begun, s.in, s.out, s.reserved, s.forgotten, s.notes, s.kept = was.Begun, was.In, was.Out, was.Out, was.Forgotten, was.Notes, was.Sent
 	for i := range s.kept {
 		s.keptBytes += size(&s.kept[i])
+		s.out = max(s.out, s.kept[i].Number+1) // a report is stored before its number is reserved
 	}
 	s.before = &Before{Since: s.begun, Notes: s.notes, Reports: s.kept}
 	if s.forgotten > 0 && len(s.kept) > 0 {

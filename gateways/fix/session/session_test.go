@@ -654,3 +654,12 @@ func TestNotesOutliveAResetWithinAConnection(t *testing.T) {
 		t.Errorf("the file has the notes %q", was.Notes)
 	}
 }
+
+// A process can be killed after it has stored a report, and before it has reserved more numbers.
+func TestTheNumberOfAStoredReportIsNotReused(t *testing.T) {
+	kept, _ := keep(t, "")
+	kept.File("\x00THEM").Replace(&journal.State{In: 2, Out: 1000, Sent: []message{{Kind: "8", Number: 1000, Body: wire.Body("58=last\x01")}}})
+	p := startWith(t, kept).connect()
+	p.say("35=A|34=2|108=30|", "35=2|34=3|7=1000|16=0|")
+	p.hear("35=A|34=1001|", "35=8|34=1000|58=last|")
+}
