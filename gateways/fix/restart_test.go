@@ -2,6 +2,8 @@ package fix
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -150,4 +152,37 @@ func TestAnAccountIsOpenedAfterARestart(t *testing.T) {
 	}
 	f.rest(77, "now")
 	b.next("35=8|150=0|11=now|")
+}
+
+// noReports lets clients log on, but not see executions.
+type noReports struct{ passwords }
+
+func (n noReports) Login(state *tls.ConnectionState, username, password string) (*Holder, error) {
+	h, err := n.passwords.Login(state, username, password)
+	if err != nil {
+		return nil, err
+	}
+	h.May = func(method string) error {
+		if method == pb.MarketData_Executions_FullMethodName {
+			return errors.New("not allowed")
+		}
+		return nil
+	}
+	return h, nil
+}
+
+// A login that may not see the executions of its account does not get them after a restart either.
+func TestARestartGrantsNoReports(t *testing.T) {
+	f := start(t)
+	f.options.Sessions, f.options.Access = t.TempDir(), noReports{}
+	g, stop := f.serve("127.0.0.1:0")
+	b := f.connect("one", g.Addr().String())
+	stop()
+	g, _ = f.serve(g.Addr().String())
+	b.awaitLogon(false)
+	b.send("35=x|320=list|559=4|") // it is answered once the logon is complete
+	b.next("35=y|")
+	if g.follower(1) != nil {
+		t.Error("the client gets the reports of account 1")
+	}
 }

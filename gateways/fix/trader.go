@@ -71,6 +71,9 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 	t.holder = h
 	t.mu.Unlock()
 	t.unsubscribeAll() // a new connection asks anew
+	if h.May(pb.MarketData_Executions_FullMethodName) != nil {
+		return
+	}
 	if s.Before != nil {
 		t.resume(s.Before, h.Account)
 		return
@@ -78,7 +81,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 	if s.Anew {
 		t.note(h.Account)
 	}
-	if h.Account == 0 || h.May(pb.MarketData_Executions_FullMethodName) != nil {
+	if h.Account == 0 {
 		return
 	}
 	if !s.Anew { // the session sends again what the client has missed, and an account that is not open yet is waited for already
