@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/had"
+	"github.com/countinghouse/countinghouse/gateways/fix/outlet"
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/sleep"
@@ -134,7 +135,7 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]had.
 			if !h.Lack(r) || r.Seq <= through || r.Seq > last {
 				return nil
 			}
-			if !t.out.Old(hold, o.Report(e), h.Doubtful(r)) {
+			if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Body: o.Report(e), Again: h.Doubtful(r)}) {
 				return errAnew
 			}
 			through = r.Seq

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -185,4 +186,44 @@ func TestARestartGrantsNoReports(t *testing.T) {
 	if g.follower(1) != nil {
 		t.Error("the client gets the reports of account 1")
 	}
+}
+
+// A restart does not change which reports a client has asked for with RawData.
+func TestRawDataOutlivesTheGateway(t *testing.T) {
+	f := start(t)
+	g, stop := f.serve("127.0.0.1:0")
+	b, address := f.connect("one", g.Addr().String()), g.Addr().String()
+	b.send(limit + "11=first|38=1|44=3900|")
+	first := b.next("35=8|150=0|11=first|")
+	stop()
+	f.rest(1, "missed")
+	b.since.Store(field(first, "60") + " " + field(first, "17"))
+	f.options.Sessions = t.TempDir()
+	release := f.stall()
+	_, stop = f.serve(address)
+	b.awaitLogon(true)
+	stop()
+	release()
+	f.serve(address)
+	b.awaitLogon(false)
+	b.next("35=8|150=0|11=missed|")
+}
+
+// A report that is too old to be resent does not come a second time after a restart.
+func TestEvictedReportsAreNotReplayed(t *testing.T) {
+	f := start(t)
+	f.options.Sessions = t.TempDir()
+	g, stop := f.serve("127.0.0.1:0")
+	b := f.connect("one", g.Addr().String())
+	b.send(limit + "11=first|38=1|44=3900|")
+	b.next("35=8|150=0|11=first|")
+	for range 250 { // enough to have the session's file rewritten
+		b.send("35=H|55=IF2501|54=1|11=first|790=" + strings.Repeat("x", 60_000) + "|")
+		b.receive()
+	}
+	stop()
+	f.rest(1, "missed")
+	f.serve(g.Addr().String())
+	b.awaitLogon(false)
+	b.next("35=8|150=0|11=missed|")
 }

@@ -79,7 +79,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 		return
 	}
 	if s.Anew {
-		t.note(h.Account)
+		t.note(in)
 	}
 	if h.Account == 0 {
 		return
@@ -110,25 +110,26 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 }
 
 // note has the accounts of which the client is told known to another process that goes on with the session.
-func (t *trader) note(first uint64) {
+func (t *trader) note(in *login) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if first != 0 {
-		t.session.Note(strconv.FormatUint(first, 10))
+	if in.Account != 0 {
+		t.session.Note(had.Note(in.Account, time.Now(), in.had))
 	}
 	for id := range t.accounts {
-		t.session.Note(strconv.FormatUint(id, 10))
+		t.session.Note(had.Note(id, time.Now(), had.Reports{}))
 	}
 }
 
 // resume tells a client what has happened since another process has told it of its accounts. own is the only account of
 // the login, or 0.
 func (t *trader) resume(before *session.Before, own uint64) {
-	has, all := map[uint64]had.Reports{}, []*account{}
-	for _, note := range before.Notes {
-		id, _ := strconv.ParseUint(note, 10, 64)
-		has[id] = had.Told(id, before.Since, before.Reports)
+	notes := before.Notes
+	if own != 0 && len(notes) == 0 { // the process was killed during the first logon
+		notes = []string{had.Note(own, before.Since, had.Reports{})}
+		t.session.Note(notes[0])
 	}
+	has, all := had.Told(notes, before.Cursors), []*account{}
 	hold := t.out.Hold(slices.Collect(maps.Keys(has))...)
 	for id := range has {
 		if a, err := t.follow(id); err == nil {
@@ -275,7 +276,7 @@ func (r *request) account() (*account, error) {
 			r.trader.forgo(a)
 		}
 		if err == nil {
-			r.trader.session.Note(strconv.FormatUint(id, 10))
+			r.trader.session.Note(had.Note(id, r.began, had.Reports{}))
 		}
 		if !refused || a.began.After(r.began) {
 			return a, err

@@ -4,12 +4,10 @@ package had
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/countinghouse/countinghouse/gateways/fix/journal"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/record"
@@ -45,22 +43,41 @@ func By(logon wire.Message) (has Reports, err error) {
 	return has, nil
 }
 
-// Told returns which reports of an account a session has sent since a time. Of instruments that none is about, it had none to send.
-func Told(account uint64, since time.Time, sent []journal.Message) Reports {
-	has := Reports{Until: since.Add(-lateMax), Read: map[string]uint64{}, sure: since}
-	own := "1=" + strconv.FormatUint(account, 10)
-	for i := range sent {
-		fields := strings.Split(string(sent[i].Body), "\x01")
-		if sent[i].Kind != "8" || !slices.Contains(fields, own) {
+// Note returns a text for Told. It says that a session reports on an account since a time, and which reports its client had then.
+func Note(account uint64, since time.Time, has Reports) string {
+	if has.Until.IsZero() {
+		has.Until = since.Add(-lateMax)
+	}
+	note := fmt.Appendf(nil, "%d %d %d", account, since.UnixMicro(), has.Until.UnixMicro())
+	for instrument, seq := range has.Read {
+		note = fmt.Appendf(note, " %s-%d", instrument, seq)
+	}
+	return string(note)
+}
+
+// Told returns which reports the client of a session has, by account. cursors has the last record that
+// the session has reported, by names like "1000 IF2501".
+func Told(notes []string, cursors map[string]uint64) map[uint64]Reports {
+	all := map[uint64]Reports{}
+	for _, note := range notes {
+		var account uint64
+		var since, until int64
+		if _, err := fmt.Sscanf(note, "%d %d %d", &account, &since, &until); err != nil {
 			continue
 		}
-		for _, f := range fields {
-			if id, is := strings.CutPrefix(f, "17="); is {
-				has.add(id)
+		has := Reports{Until: time.UnixMicro(until), Read: map[string]uint64{}, sure: time.UnixMicro(since)}
+		fields := strings.Fields(note)
+		for _, id := range fields[3:] {
+			has.add(id)
+		}
+		for stream, seq := range cursors {
+			if instrument, own := strings.CutPrefix(stream, fields[0]+" "); own {
+				has.Read[instrument] = seq
 			}
 		}
+		all[account] = has
 	}
-	return has
+	return all
 }
 
 // add notes that the client has a report and all before it of the same instrument.

@@ -1,6 +1,7 @@
 package had
 
 import (
+	"maps"
 	"testing"
 	"time"
 
@@ -38,5 +39,18 @@ func TestWhatAClientLacks(t *testing.T) {
 		if r.Instrument, r.Seq, r.Time = symbol, c.seq, c.made.UnixNano(); has.Lack(&r) != c.lacks {
 			t.Errorf("%s: lacks %s-%d of %s: %v", c.has, c.instrument, c.seq, c.made, !c.lacks)
 		}
+	}
+}
+
+// Each account of a session has its own start, and a cursor counts more than what the client has said.
+func TestWhatASessionHasTold(t *testing.T) {
+	at := time.Date(2026, 12, 22, 9, 30, 0, 0, time.UTC)
+	said := Reports{Until: at.Add(-time.Hour), Read: map[string]uint64{"IF2501": 5, "BTC-USD": 6}}
+	all := Told([]string{Note(1, at, said), Note(11, at.Add(time.Hour), Reports{})}, map[string]uint64{"1 IF2501": 9, "11 IC2501": 3})
+	if h := all[1]; !h.Until.Equal(said.Until) || !maps.Equal(h.Read, map[string]uint64{"IF2501": 9, "BTC-USD": 6}) {
+		t.Errorf("account 1: %+v", h)
+	}
+	if h := all[11]; !h.Until.Equal(at.Add(time.Hour-lateMax)) || !maps.Equal(h.Read, map[string]uint64{"IC2501": 3}) {
+		t.Errorf("account 11: %+v", h)
 	}
 }

@@ -31,17 +31,32 @@ type Message struct {
 	Number int64
 	At     time.Time
 	Body   wire.Body
-	Resent bool `json:",omitempty"` // with another number before, perhaps in another session
+	Resent bool   `json:",omitempty"` // with another number before, perhaps in another session
+	Stream string `json:",omitempty"` // the application's stream that it reports on, if any
+	Seq    uint64 `json:",omitempty"` // its position in Stream
+}
+
+// Advance moves the cursor of the message's stream, and returns the cursors. They may be nil at first.
+func (m *Message) Advance(cursors map[string]uint64) map[string]uint64 {
+	if m.Stream == "" {
+		return cursors
+	}
+	if cursors == nil {
+		cursors = map[string]uint64{}
+	}
+	cursors[m.Stream] = m.Seq
+	return cursors
 }
 
 // State is a session as it was last.
 type State struct {
 	Begun     time.Time
-	In        int64     // number of the next message from the client
-	Out       int64     // all numbers to the client that were used are below
-	Forgotten int64     `json:",omitempty"` // highest number of a message that can not be sent again
-	Notes     []string  `json:",omitempty"` // the application's
-	Sent      []Message `json:"-"`          // those that can be sent again, ascending
+	In        int64             // number of the next message from the client
+	Out       int64             // all numbers to the client that were used are below
+	Forgotten int64             `json:",omitempty"` // highest number of a message that can not be sent again
+	Notes     []string          `json:",omitempty"` // the application's
+	Cursors   map[string]uint64 `json:",omitempty"` // by Stream: Seq of the last message, even if that can not be sent again
+	Sent      []Message         `json:"-"`          // those that can be sent again, ascending
 }
 
 // line is one of a file. One of its fields is set.
@@ -163,6 +178,7 @@ func (f *File) Load() *State {
 		case s == nil:
 		case l.Sent != nil:
 			s.Sent = append(s.Sent, *l.Sent)
+			s.Cursors = l.Sent.Advance(s.Cursors)
 		case l.Note != "":
 			s.Notes = append(s.Notes, l.Note)
 		default:

@@ -30,7 +30,7 @@ func TestKilledAtAnyByte(t *testing.T) {
 		t.Fatal("a session that never was is known")
 	}
 	at := time.Unix(1_800_000_000, 0).UTC()
-	now := State{Begun: at, In: 1, Out: 1000, Sent: []Message{{"8", 2, at, []byte("58=a\x01"), false}}}
+	now := State{Begun: at, In: 1, Out: 1000, Sent: []Message{{"8", 2, at, []byte("58=a\x01"), false, "", 0}}}
 	f.Replace(&now)
 	least := f.Bytes()
 	known := []State{now}
@@ -40,8 +40,8 @@ func TestKilledAtAnyByte(t *testing.T) {
 		change(&next)
 		known = append(known, next)
 	}
-	m := Message{"3", 3, at, []byte("58=\nb\x01"), true}
-	change(func() { f.Sent(&m) }, func(s *State) { s.Sent = append(s.Sent[:1:1], m) })
+	m := Message{"3", 3, at, []byte("58=\nb\x01"), true, "stream", 7}
+	change(func() { f.Sent(&m) }, func(s *State) { s.Sent, s.Cursors = append(s.Sent[:1:1], m), map[string]uint64{"stream": 7} })
 	change(func() { f.In(2) }, func(s *State) { s.In = 2 })
 	change(func() { f.Out(2000) }, func(s *State) { s.Out = 2000 })
 	change(func() { f.Note("account") }, func(s *State) { s.Notes = []string{"account"} })

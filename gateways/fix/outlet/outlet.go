@@ -3,6 +3,7 @@ package outlet
 
 import (
 	"slices"
+	"strconv"
 	"sync"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
@@ -54,12 +55,9 @@ func (o *Outlet) Send(r Report) {
 	}
 }
 
+// send names the stream of a report by its account and instrument. had.Told reads that name.
 func (o *Outlet) send(r *Report) {
-	if r.Again {
-		o.session.Repeat("8", r.Body)
-	} else {
-		o.session.Report("8", r.Body)
-	}
+	o.session.Execution(strconv.FormatUint(r.Account, 10)+" "+r.Instrument, r.Seq, r.Body, r.Again)
 }
 
 // Hold holds back the reports of some accounts. It returns what Old, Release and End want. They do nothing if the client has logged on anew since.
@@ -78,12 +76,12 @@ func (o *Outlet) Holds(hold int) bool {
 	return hold == o.holds
 }
 
-// Old sends an old report, which the client may have if it is doubtful. It returns false if the client has logged on anew.
-func (o *Outlet) Old(hold int, body wire.Body, doubtful bool) bool {
+// Old sends an old report. It returns false if the client has logged on anew.
+func (o *Outlet) Old(hold int, r Report) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if hold == o.holds {
-		o.send(&Report{Body: body, Again: doubtful})
+		o.send(&r)
 	}
 	return hold == o.holds
 }

@@ -95,8 +95,8 @@ type Start struct {
 
 // Before is what another process has sent in a session, and its notes.
 type Before struct {
-	Since   time.Time // when the session began, or the first of Reports was sent, if there were others before
-	Reports []journal.Message
+	Since   time.Time         // when the session began
+	Cursors map[string]uint64 // by stream: the position of the last report; see Session.Execution
 	Notes   []string
 }
 

@@ -3,7 +3,9 @@ package session
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -52,7 +54,8 @@ type Session struct {
 	noted     int64 // in, as the file says
 	file      *journal.File
 	notes     []string
-	before    *Before // until the first logon
+	cursors   map[string]uint64 // by stream; see Execution
+	before    *Before           // until the first logon
 }
 
 type message = journal.Message
@@ -99,18 +102,22 @@ func (s *Session) Waiting() int {
 }
 
 // Report sends a message that the client gets for certain: it is sent again if the client has missed it.
-func (s *Session) Report(kind string, body wire.Body) { s.report(kind, body, false) }
+func (s *Session) Report(kind string, body wire.Body) { s.report(message{Kind: kind, Body: body}) }
 
-// Repeat is Report for a message that the client may have from an earlier session.
-func (s *Session) Repeat(kind string, body wire.Body) { s.report(kind, body, true) }
+// Execution is Report for an ExecutionReport that has the position seq in a stream. The session keeps a cursor for each stream.
+// resent says that the client may have the report from an earlier session.
+func (s *Session) Execution(stream string, seq uint64, body wire.Body, resent bool) {
+	s.report(message{Kind: "8", Body: body, Resent: resent, Stream: stream, Seq: seq})
+}
 
-func (s *Session) report(kind string, body wire.Body, resent bool) {
+func (s *Session) report(m message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.out == 0 {
 		return // the first logon is not answered yet
 	}
-	m := message{Kind: kind, Number: s.out, At: time.Now(), Body: body, Resent: resent}
+	m.Number, m.At = s.out, time.Now()
+	s.cursors = m.Advance(s.cursors)
 	s.kept = append(s.kept, m)
 	s.keptBytes += size(&m)
 	for s.keptBytes > keptBytesMax {
@@ -365,7 +372,7 @@ func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start 
 	reset := asked || s.in == 0 && number != 1
 	if start.Anew {
 		// This end does not know the session, or the client wants a new one. If it counts on, it has to begin again too.
-		s.begun, s.notes = time.Now(), nil
+		s.begun, s.notes, s.cursors = time.Now(), nil, nil
 		s.restart()
 		if number == 1 {
 			s.in = 2
@@ -394,7 +401,7 @@ func (s *Session) restart() {
 
 // state returns what outlives the process. REQUIRES: mu held.
 func (s *Session) state() *journal.State {
-	return &journal.State{Begun: s.begun, In: s.in, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Sent: s.kept}
+	return &journal.State{Begun: s.begun, In: s.in, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Cursors: s.cursors, Sent: s.kept}
 }
 
 // resume goes on with what another process had of the session.
@@ -408,18 +415,22 @@ func (s *Session) resume() {
 		s.keptBytes += size(&s.kept[i])
 		s.out = max(s.out, s.kept[i].Number+1) // a report is stored before its number is reserved
 	}
-	s.before = &Before{Since: s.begun, Notes: s.notes, Reports: s.kept}
-	if s.forgotten > 0 && len(s.kept) > 0 {
-		s.before.Since = s.kept[0].At
-	}
+	s.cursors = maps.Clone(was.Cursors)
+	s.before = &Before{Since: s.begun, Notes: s.notes, Cursors: was.Cursors}
 	s.file.Replace(s.state())
 }
 
-// Note keeps a text with the session. Another process that goes on with it has the text in Before.
+// Note keeps a text with the session, unless an earlier one has the same first word. Another process that goes on with the
+// session has the text in Before.
 func (s *Session) Note(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !slices.Contains(s.notes, text) {
+	key, _, _ := strings.Cut(text, " ")
+	same := func(note string) bool {
+		first, _, _ := strings.Cut(note, " ")
+		return first == key
+	}
+	if !slices.ContainsFunc(s.notes, same) {
 		s.notes = append(slices.Clip(s.notes), text)
 		s.file.Note(text)
 	}
