@@ -120,15 +120,20 @@ func (s *Session) report(m message) {
 	s.cursors = m.Advance(s.cursors)
 	s.kept = append(s.kept, m)
 	s.keptBytes += size(&m)
+	s.evict()
+	if s.file.Sent(&m); s.file.Bytes() > fileBytesMax {
+		s.file.Replace(s.state())
+	}
+	s.send(&m)
+}
+
+// evict drops the oldest reports until the rest fit keptBytesMax. REQUIRES: mu held.
+func (s *Session) evict() {
 	for s.keptBytes > keptBytesMax {
 		s.keptBytes -= size(&s.kept[0])
 		s.forgotten = s.kept[0].Number
 		s.kept = s.kept[1:]
 	}
-	if s.file.Sent(&m); s.file.Bytes() > fileBytesMax {
-		s.file.Replace(s.state())
-	}
-	s.send(&m)
 }
 
 // Send sends a message that is of no use later. Without a connection it is dropped.
@@ -415,6 +420,7 @@ func (s *Session) resume() {
 		s.keptBytes += size(&s.kept[i])
 		s.out = max(s.out, s.kept[i].Number+1) // a report is stored before its number is reserved
 	}
+	s.evict()
 	s.cursors = maps.Clone(was.Cursors)
 	s.before = &Before{Since: s.begun, Notes: s.notes, Cursors: was.Cursors}
 	s.file.Replace(s.state())

@@ -663,3 +663,16 @@ func TestTheNumberOfAStoredReportIsNotReused(t *testing.T) {
 	p.say("35=A|34=2|108=30|", "35=2|34=3|7=1000|16=0|")
 	p.hear("35=A|34=1001|", "35=8|34=1000|58=last|")
 }
+
+// A file holds more reports than a connection can queue. A client that asks for all of them is told what to do, as before the restart.
+func TestAResumedSessionKeepsItsBound(t *testing.T) {
+	kept, _ := keep(t, "")
+	was := &journal.State{In: 2, Out: 1000}
+	for n := range int64(90) {
+		was.Sent = append(was.Sent, message{Kind: "8", Number: n + 2, Body: wire.Body("58=" + strings.Repeat("x", 100_000) + "\x01")})
+	}
+	kept.File("\x00THEM").Replace(was)
+	p := startWith(t, kept).connect()
+	p.say("35=A|34=2|108=30|", "35=2|34=3|7=1|16=0|")
+	p.hear("35=A|", "35=5|58=BeginSeqNo (7)|")
+}
