@@ -374,3 +374,16 @@ func TestReportsOfAFormerContract(t *testing.T) {
 	b.send(limit + "11=too late|38=1|44=3900|")
 	b.next("35=8|150=8|103=1|11=too late|")
 }
+
+// A replace can not add a field that its order lacks, and the refusal says to leave it out.
+func TestAReplaceOfANetOrder(t *testing.T) {
+	f := start(t)
+	g, _ := f.serve("127.0.0.1:0")
+	b := f.connect("one", g.Addr().String())
+	b.send("35=D|55=IF2501|54=1|40=2|44=3900|11=net|38=1|")
+	b.next("35=8|150=0|77=|")
+	b.send("35=G|55=IF2501|54=1|40=2|44=3900|11=more|41=net|38=2|77=O|")
+	if got := b.next("35=9|11=more|"); !strings.Contains(got, ": leave it out, or cancel") {
+		t.Errorf("no remedy in %s", got)
+	}
+}

@@ -569,7 +569,11 @@ func (r *request) keeps(o *state) error {
 		{tags.MaxFloor, "MaxFloor", strconv.FormatInt(o.Display, 10), errDisplay == nil && (display == o.Display || display == shown)},
 	} {
 		if asked := r.Get(f.tag); asked != "" && asked != f.now && !f.unchanged {
-			return &faults.Fault{Tag: f.tag, Reason: "malformed", Text: fmt.Sprintf("%s (%d): %.40q: a replace keeps what the order has: use %s, or cancel the order and send a new one", f.name, f.tag, asked, f.now)}
+			remedy := "use " + f.now
+			if f.now == "" {
+				remedy = "leave it out"
+			}
+			return &faults.Fault{Tag: f.tag, Reason: "malformed", Text: fmt.Sprintf("%s (%d): %.40q: a replace keeps what the order has: %s, or cancel the order and send a new one", f.name, f.tag, asked, remedy)}
 		}
 	}
 	return nil
