@@ -1947,6 +1947,10 @@ metadata:
     team: records
 spec:
   type: LoadBalancer
+  # Only one pod knows a FIX session, so its client must come back to that pod. The timeout counts from the last connect.
+  sessionAffinity: ClientIP
+  sessionAffinityConfig:
+    clientIP: {timeoutSeconds: 86400}
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway

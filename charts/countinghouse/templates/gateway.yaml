@@ -28,6 +28,12 @@ metadata:
   {{- end }}
 spec:
   type: {{ $g.service.type }}
+  {{- if $g.fix.enabled }}
+  # Only one pod knows a FIX session, so its client must come back to that pod. The timeout counts from the last connect.
+  sessionAffinity: ClientIP
+  sessionAffinityConfig:
+    clientIP: {timeoutSeconds: 86400}
+  {{- end }}
   selector:
     {{- include "countinghouse.gatewaySelector" . | nindent 4 }}
   ports:
