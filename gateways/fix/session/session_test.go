@@ -342,6 +342,9 @@ func TestAnotherProcessGoesOn(t *testing.T) {
 	p.say(logon, "35=B|34=2|58=one|", "35=B|34=3|58=two|")
 	p.hear("35=A|34=1|", "35=8|34=2|58=one|", "35=8|34=3|58=two|")
 	for range 2 { // the second one is killed, too
+		for kept.File("\x00THEM").Load().In != 4 { // a message is noted after it is answered
+			time.Sleep(time.Millisecond)
+		}
 		kept, path = keep(t, path)
 		p = startWith(t, kept).connect()
 		p.say("35=A|34=4|108=30|", "35=2|34=5|7=2|16=0|")
