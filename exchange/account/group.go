@@ -23,18 +23,17 @@ type sides struct {
 	frozen [2]int64 // of opening orders
 }
 
-// larger returns the margin that counts, first that of positions alone, then with all orders filled.
-func (s *sides) larger() (held, all int64) {
-	return max(s.held[0], s.held[1]), max(s.held[0]+s.frozen[0], s.held[1]+s.frozen[1])
+// growth returns by how much the larger side grows, with all orders filled, if margin is added to one side.
+func (s *sides) growth(side record.Side, margin int64) int64 {
+	n := (side - record.Buy) & 1
+	return growth(s.held[n]+s.frozen[n]-s.held[n^1]-s.frozen[n^1], margin)
 }
 
-func (s *sides) add(side record.Side, held, frozen int64) {
-	n := 0
-	if side == record.Sell {
-		n = 1
-	}
-	s.held[n] += held
-	s.frozen[n] += frozen
+// growth returns by how much the larger of two amounts grows if more is added to one, which exceeds the other by lead. Either is as
+// likely to be the larger, so it does without a branch.
+func growth(lead, more int64) int64 {
+	after := lead + more
+	return after&^(after>>63) - lead&^(lead>>63)
 }
 
 // tie changes the margins that an account has in an instrument, of positions and of orders that open them. A buyer's are
@@ -43,10 +42,11 @@ func (l *Ledger) tie(b *book, i uint32, side record.Side, held, frozen int64) {
 	a := &l.accounts[i]
 	if b.group != nil {
 		s := &b.group.accounts[i]
-		heldBefore, allBefore := s.larger()
-		s.add(side, held, frozen)
-		heldNow, all := s.larger()
-		held, frozen = heldNow-heldBefore, all-allBefore-(heldNow-heldBefore)
+		n := (side - record.Buy) & 1
+		all, positions := s.growth(side, held+frozen), growth(s.held[n]-s.held[n^1], held)
+		s.held[n] += held
+		s.frozen[n] += frozen
+		held, frozen = positions, all-positions
 	}
 	a.Margin += held
 	a.FrozenMargin += frozen
@@ -85,11 +85,7 @@ func (l *Ledger) Commits(instrument int, d, old *order.Order) int64 {
 		margin, fee = margin-old.FrozenMargin, fee-old.FrozenFee
 	}
 	if g := l.books[instrument].group; g != nil {
-		s := g.accounts[d.AccountIndex]
-		_, before := s.larger()
-		s.add(d.Side, 0, margin)
-		_, after := s.larger()
-		margin = after - before
+		margin = g.accounts[d.AccountIndex].growth(d.Side, margin)
 	}
 	return margin + fee
 }

@@ -30,7 +30,9 @@ func (l *Ledger) freeze(b *book, o *order.Order, margin, fee int64) {
 // order's frozen amounts but not Remaining, which belongs to matching. Call it before
 // lowering Remaining.
 func (l *Ledger) Release(instrument int, o *order.Order, volume int64) (margin, fee int64) {
-	margin, fee = o.FrozenMargin/o.Remaining*volume, o.FrozenFee/o.Remaining*volume
+	if margin, fee = o.FrozenMargin, o.FrozenFee; volume != o.Remaining {
+		margin, fee = margin/o.Remaining*volume, fee/o.Remaining*volume
+	}
 	l.release(instrument, o, volume, margin, fee)
 	return margin, fee
 }

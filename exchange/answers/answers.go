@@ -2,7 +2,11 @@
 // request executes only once.
 package answers
 
-import "github.com/countinghouse/countinghouse/record"
+import (
+	"sync/atomic"
+
+	"github.com/countinghouse/countinghouse/record"
+)
 
 // Kept is how many answers a List remembers at least. It forgets the oldest ones when it
 // has twice as many.
@@ -133,13 +137,22 @@ func (g *generation) index() {
 	if g.slots == nil {
 		g.slots = make([]uint32, answersSlots)
 	}
-	for ; g.indexed < g.count; g.indexed++ {
-		a := g.at(g.indexed)
-		h := hashID(a.Account, a.ID)
+	// No branch depends on the first look at each slot, so that the cache misses overlap.
+	var hashes [answersBatch]uint64
+	batch := hashes[:g.count-g.indexed]
+	for n := range batch {
+		a := g.at(g.indexed + n)
+		batch[n] = hashID(a.Account, a.ID)
+	}
+	for _, h := range batch {
+		atomic.LoadUint32(&g.slots[h>>answersShift]) // which the compiler does not leave out
+	}
+	for _, h := range batch {
+		g.indexed++
 		i := h >> answersShift
 		for g.slots[i] != 0 {
 			i = (i + 1) & (answersSlots - 1)
 		}
-		g.slots[i] = uint32(h)&^slotPosition | uint32(g.indexed+1)
+		g.slots[i] = uint32(h)&^slotPosition | uint32(g.indexed)
 	}
 }

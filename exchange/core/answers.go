@@ -10,9 +10,9 @@ import (
 )
 
 // remember keeps the result of an order, amend or cancel, if that had an id.
-func (e *Exchange) remember(typ record.Type, instrument record.Symbol, account uint32, id uint64, terms uint32, res Result) {
+func (e *Exchange) remember(typ record.Type, instrument record.Symbol, account uint32, id uint64, terms uint32, res *Result) {
 	if id != 0 {
-		e.rememberResult(typ, instrument, account, id, terms, &res)
+		e.rememberResult(typ, instrument, account, id, terms, res)
 	}
 }
 
@@ -82,24 +82,22 @@ func (e *Exchange) answeredFormerly(n *NewOrder) *answers.Answer {
 	return nil
 }
 
-// changedBefore returns the answer to an amend or cancel whose id was used before. An
+// changedBefore reports whether the id of an amend or cancel was used before, and if so puts the answer into res. An
 // amend may have led to a cancel.
-func (e *Exchange) changedBefore(now int64, c change, typ record.Type) (res Result, known bool) {
-	if c.id == 0 {
-		return res, false
-	}
+func (e *Exchange) changedBefore(now int64, c *change, typ record.Type, res *Result) bool {
 	i, ok := e.ledger.Find(c.account)
 	if !ok {
-		return res, false
+		return false
 	}
-	first := e.answered(i, c.id)
-	switch {
+	switch first := e.answered(i, c.id); {
 	case first == nil:
-		return Result{}, false
+		return false
 	case first.OrderID != c.orderID || first.Request != typ && first.Request != record.TypeOrderCancel:
-		return e.refuseChange(now, c, nil, risk.DuplicateID), true
+		*res = e.refuseChange(now, c, nil, risk.DuplicateID)
+	default:
+		*res = request.Repeat(first)
 	}
-	return request.Repeat(first), true
+	return true
 }
 
 // movedBefore returns the answer to a deposit or withdrawal whose reference was used

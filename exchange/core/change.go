@@ -11,9 +11,9 @@ import (
 
 // Cancel takes an order off the book. It works while trading is halted, and may use the
 // headroom that orders leave in the outbox.
-func (e *Exchange) Cancel(now int64, c *CancelOrder) Result {
-	asked := change{c.Instrument, c.Account, c.OrderID, c.ClientOrderID, c.Name}
-	if res, known := e.changedBefore(now, asked, record.TypeOrderCancel); known {
+func (e *Exchange) Cancel(now int64, c *CancelOrder) (res Result) {
+	asked := &change{c.Instrument, c.Account, c.OrderID, c.ClientOrderID, c.Name}
+	if asked.id != 0 && e.changedBefore(now, asked, record.TypeOrderCancel, &res) {
 		return res
 	}
 	if !e.finish(now) {
@@ -23,7 +23,8 @@ func (e *Exchange) Cancel(now int64, c *CancelOrder) Result {
 	if reason != risk.OK {
 		return e.refuseChange(now, asked, o, reason)
 	}
-	return e.cancelAsked(now, m, o, asked)
+	e.cancelAsked(now, m, o, asked, &res)
+	return res
 }
 
 // CancelAll cancels all live orders of an account in an instrument, and returns how many. If
@@ -51,32 +52,34 @@ func (e *Exchange) CancelAll(now int64, account uint64, instrument record.Symbol
 }
 
 // cancelAsked cancels a live order on request.
-func (e *Exchange) cancelAsked(now int64, m *market.Market, o *order.Order, asked change) Result {
+func (e *Exchange) cancelAsked(now int64, m *market.Market, o *order.Order, asked *change, res *Result) {
 	if !e.gw.Begin(1+min(len(asked.name), 1), gateway.Urgent) {
-		return e.refuseChange(now, asked, o, risk.BacklogFull)
+		*res = e.refuseChange(now, asked, o, risk.BacklogFull)
+		return
 	}
 	e.rename(now, m, o, asked)
 	account := o.AccountIndex
-	res := Result{OrderID: o.ID, ClientOrderID: o.ClientOrderID, Status: Canceled, Remaining: o.Remaining}
+	res.OrderID, res.ClientOrderID, res.Status, res.Remaining = o.ID, o.ClientOrderID, Canceled, o.Remaining
 	e.cancel(now, m, o, record.CancelByUser)
 	res.Seq, res.Global = m.Stream.Seq, e.gw.End()
 	e.remember(record.TypeOrderCancel, m.Terms.Symbol, account, asked.id, 0, res)
 	e.announce(m)
-	return res
 }
 
 // find returns the live order that a cancel or amend names.
-func (e *Exchange) find(c change) (*market.Market, *order.Order, risk.Reason) {
+func (e *Exchange) find(c *change) (*market.Market, *order.Order, risk.Reason) {
 	m := e.bySymbol.Get(c.instrument)
 	if m == nil {
 		return nil, nil, risk.UnknownInstrument
 	}
-	if _, ok := e.ledger.Find(c.account); !ok {
-		return nil, nil, risk.UnknownAccount
-	}
 	o := m.Orders.Get(c.orderID)
 	if s := m.Stops.Get(c.orderID); s != nil {
 		o = &s.Order
+	}
+	if o == nil || o.Account != c.account { // else the order proves that the account is open
+		if _, ok := e.ledger.Find(c.account); !ok {
+			return nil, nil, risk.UnknownAccount
+		}
 	}
 	switch {
 	case c.orderID == 0 || c.orderID > e.lastOrderID:
@@ -115,7 +118,7 @@ type change struct {
 }
 
 // rename records and applies the id of the request that changes an order.
-func (e *Exchange) rename(now int64, m *market.Market, o *order.Order, c change) {
+func (e *Exchange) rename(now int64, m *market.Market, o *order.Order, c *change) {
 	if c.id != 0 {
 		m.Rename(o, c.id, c.name)
 		e.gw.Named(&m.Stream, now, o, c.name)
@@ -124,14 +127,14 @@ func (e *Exchange) rename(now int64, m *market.Market, o *order.Order, c change)
 
 // RefuseChange is Refuse for a cancel or an amend.
 func (e *Exchange) RefuseChange(now int64, instrument record.Symbol, account, id uint64, why risk.Reason) Result {
-	c := change{instrument: instrument, account: account, orderID: id}
+	c := &change{instrument: instrument, account: account, orderID: id}
 	_, o, _ := e.find(c)
 	return e.refuseChange(now, c, o, why)
 }
 
 // refuseChange answers a refused cancel or amend and tells the drop copy. o is the
 // order, or nil if it is unknown or belongs to another account.
-func (e *Exchange) refuseChange(now int64, c change, o *order.Order, why risk.Reason) Result {
+func (e *Exchange) refuseChange(now int64, c *change, o *order.Order, why risk.Reason) Result {
 	res := Result{OrderID: c.orderID, Reason: why}
 	if o != nil {
 		res.ClientOrderID = o.ClientOrderID
@@ -146,10 +149,10 @@ func (e *Exchange) refuseChange(now int64, c change, o *order.Order, why risk.Re
 }
 
 // Amend changes a resting order; see AmendOrder.
-func (e *Exchange) Amend(now int64, a *AmendOrder) Result {
+func (e *Exchange) Amend(now int64, a *AmendOrder) (res Result) {
 	e.sweep(now)
-	asked := change{a.Instrument, a.Account, a.OrderID, a.ClientOrderID, a.Name}
-	if res, known := e.changedBefore(now, asked, record.TypeOrderAmend); known {
+	asked := &change{a.Instrument, a.Account, a.OrderID, a.ClientOrderID, a.Name}
+	if asked.id != 0 && e.changedBefore(now, asked, record.TypeOrderAmend, &res) {
 		return res
 	}
 	if !e.finish(now) {
@@ -170,27 +173,27 @@ func (e *Exchange) Amend(now int64, a *AmendOrder) Result {
 	case a.Volume > max(o.Volume, m.Terms.MaxOrderVolume):
 		return e.refuseChange(now, asked, o, risk.BadVolume)
 	case a.Volume > 0 && a.Volume <= traded && risk.Priced(&m.Terms, 1, draft.Price, a.PriceFault) == risk.OK:
-		return e.cancelAsked(now, m, o, asked)
+		e.cancelAsked(now, m, o, asked, &res)
+		return res
 	case a.Volume != 0:
 		draft.Remaining = a.Volume - traded
 	}
 	draft.Volume = traded + draft.Remaining
 	if reason = e.admitAmend(now, m, o, &draft, a.PriceFault); reason != risk.OK {
-		res := e.refuseChange(now, asked, o, reason)
+		res = e.refuseChange(now, asked, o, reason)
 		e.explain(&res, m, &draft, o, draft.Remaining-o.Remaining)
 		return res
 	}
 	e.rename(now, m, o, asked)
-	var res Result
 	switch {
 	case m.Stops.Get(o.ID) != nil:
 		res = e.amendStop(now, m, o, &draft)
 	case o.KeepsPlace(&draft):
 		res = e.shrink(now, m, o, draft.Remaining)
 	default:
-		res = e.requeue(now, m, o, &draft)
+		e.requeue(now, m, o, &draft, &res)
 	}
-	e.remember(record.TypeOrderAmend, m.Terms.Symbol, draft.AccountIndex, asked.id, 0, res)
+	e.remember(record.TypeOrderAmend, m.Terms.Symbol, draft.AccountIndex, asked.id, 0, &res)
 	if res.Filled > 0 && m.Stops.Len() > 0 {
 		e.trigger(now, m)
 	}
@@ -258,13 +261,13 @@ func (e *Exchange) shrink(now int64, m *market.Market, o *order.Order, remaining
 
 // requeue takes o off the book, gives it the values of d, and matches it like a new
 // order.
-func (e *Exchange) requeue(now int64, m *market.Market, o, d *order.Order) Result {
+func (e *Exchange) requeue(now int64, m *market.Market, o, d *order.Order, res *Result) {
 	oldPrice, oldRemaining := o.Price, o.Remaining
 	e.lift(m, o)
 	o.Become(d)
 	e.ledger.Freeze(m.Index, o)
 	e.gw.Amended(&m.Stream, now, o, oldPrice, oldRemaining, false)
-	return e.run(now, m, o)
+	e.run(now, m, o, res)
 }
 
 // lift takes a resting order off the book and releases what it froze, but keeps the

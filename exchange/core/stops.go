@@ -27,7 +27,7 @@ func (e *Exchange) wait(now int64, m *market.Market, n *NewOrder, d *order.Order
 	res := Result{OrderID: s.ID, ClientOrderID: s.ClientOrderID, Status: Waiting, Remaining: s.Remaining}
 	res.Seq, res.Global = m.Stream.Seq, e.gw.End()
 	terms := e.answers.TermsOf(n.Instrument, d, s.Trigger, s.TriggerPrice, s.ValidUntil, s.Display)
-	e.remember(record.TypeOrderInsert, m.Terms.Symbol, s.AccountIndex, s.ClientOrderID, terms, res)
+	e.remember(record.TypeOrderInsert, m.Terms.Symbol, s.AccountIndex, s.ClientOrderID, terms, &res)
 	return res
 }
 
@@ -125,7 +125,7 @@ func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
 	m.Keep(o, s)
 	e.ledger.Freeze(m.Index, o)
 	e.gw.Stop(&m.Stream, now, record.TypeOrderTriggered, &d)
-	e.run(now, m, o)
+	e.run(now, m, o, new(Result))
 	m.Elect(e.fills)
 	return true
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Submit checks an order, matches it, and rests or cancels the remainder.
-func (e *Exchange) Submit(now int64, n *NewOrder) Result {
+func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 	e.sweep(now)
 	var draft order.Order
 	var own []*order.Order
@@ -40,7 +40,7 @@ func (e *Exchange) Submit(now int64, n *NewOrder) Result {
 		}
 	}
 	if reason != risk.OK {
-		res := e.Refuse(now, n, reason)
+		res = e.Refuse(now, n, reason)
 		e.explain(&res, m, &draft, nil, draft.Volume)
 		return res
 	}
@@ -60,9 +60,9 @@ func (e *Exchange) Submit(now int64, n *NewOrder) Result {
 		m.Keep(o, &stated)
 		e.gw.Stop(&m.Stream, now, record.TypeOrderInsert, &stated)
 	}
-	res := e.run(now, m, o)
+	e.run(now, m, o, &res)
 	if n.ClientOrderID != 0 {
-		e.remember(record.TypeOrderInsert, m.Terms.Symbol, draft.AccountIndex, n.ClientOrderID, e.answers.TermsOf(n.Instrument, &draft, 0, 0, n.ValidUntil, n.Display), res)
+		e.remember(record.TypeOrderInsert, m.Terms.Symbol, draft.AccountIndex, n.ClientOrderID, e.answers.TermsOf(n.Instrument, &draft, 0, 0, n.ValidUntil, n.Display), &res)
 	}
 	if m.Stops.Len() > 0 {
 		e.trigger(now, m)
@@ -201,19 +201,22 @@ func (e *Exchange) Refuse(now int64, n *NewOrder, why risk.Reason) Result {
 }
 
 // run matches o and ends the transaction. o is frozen and recorded, but not in the
-// book.
-func (e *Exchange) run(now int64, m *market.Market, o *order.Order) Result {
-	res := Result{OrderID: o.ID, ClientOrderID: o.ClientOrderID}
+// book. The answer is filled in place: a copy of a struct that was just written waits for all earlier stores.
+func (e *Exchange) run(now int64, m *market.Market, o *order.Order, res *Result) {
+	res.OrderID, res.ClientOrderID = o.ID, o.ClientOrderID
 	open := o.Remaining
 	e.fills = m.Book.Match(o, e.fills[:0])
-	res.Turnover, res.Fees = e.book(now, m, o, open)
+	if len(e.fills) > 0 {
+		res.Turnover, res.Fees = e.book(now, m, o, open)
+	}
 	res.Remaining, res.Filled = o.Remaining, open-o.Remaining
 	taker := o.AccountIndex
 	res.Status = e.place(now, m, o, res.Filled)
-	e.restate(now, m, taker)
+	if len(e.fills) > 0 {
+		e.restate(now, m, taker)
+	}
 	res.Seq, res.Global = m.Stream.Seq, e.gw.End()
 	e.announce(m)
-	return res
 }
 
 // book enters the fills of taker into records and accounts, and forgets filled makers.
@@ -300,9 +303,6 @@ func (e *Exchange) unlist(m *market.Market, o *order.Order) {
 
 // restate writes the accounts that the fills touched, the taker's last.
 func (e *Exchange) restate(now int64, m *market.Market, taker uint32) {
-	if len(e.fills) == 0 {
-		return
-	}
 	for _, i := range e.touched {
 		e.ledger.Update(m.Index, i, e.gw.Account(&m.Stream, now))
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Order fills d with the requested order, except for the account's index. terms is nil for an
+// Order fills d, which must be zero, with the requested order, except for the account's index. terms is nil for an
 // unlisted instrument. It returns false if the request describes no possible order.
 func (n *NewOrder) Order(terms *order.Instrument, d *order.Order) bool {
 	kind, tif := n.defaults()
@@ -21,11 +21,9 @@ func (n *NewOrder) Order(terms *order.Instrument, d *order.Order) bool {
 	if n.Display != 0 && !order.DisplayFits(active, n.Display, n.Volume) {
 		return false
 	}
-	*d = order.Order{
-		ClientOrderID: n.ClientOrderID, Account: n.Account,
-		Side: n.Side, Offset: offset, Kind: kind, TimeInForce: tif,
-		Price: n.Price, Volume: n.Volume, Remaining: n.Volume,
-	}
+	d.ClientOrderID, d.Account = n.ClientOrderID, n.Account
+	d.Side, d.Offset, d.Kind, d.TimeInForce = n.Side, offset, kind, tif
+	d.Price, d.Volume, d.Remaining = n.Price, n.Volume, n.Volume
 	if terms == nil {
 		return true
 	}

@@ -1,6 +1,8 @@
 package risk
 
 import (
+	"math/bits"
+
 	"github.com/countinghouse/countinghouse/exchange/account"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
@@ -67,7 +69,8 @@ func Holdings(t *order.Instrument, p *account.Position, side record.Side, offset
 // lots that the account holds and will open within order.MaxAmount. Closing orders
 // pass.
 func Worth(a *account.Account, lotWorth int64, offset record.Offset, volume int64) Reason {
-	if offset.Opens() && volume > 0 && lotWorth > 0 && volume > (order.MaxAmount-a.Worth)/lotWorth {
+	high, worth := bits.Mul64(uint64(volume), uint64(lotWorth))
+	if offset.Opens() && volume > 0 && lotWorth > 0 && (high != 0 || worth > uint64(max(0, order.MaxAmount-a.Worth))) {
 		return PositionLimit
 	}
 	return OK

@@ -101,25 +101,31 @@ func (r *Router) now() int64 {
 }
 
 // Submit is Exchange.Submit.
-func (r *Router) Submit(n *core.NewOrder) core.Result {
+func (r *Router) Submit(n *core.NewOrder) (res core.Result) {
 	r.mu.Lock()
-	res := core.Result{ClientOrderID: n.ClientOrderID, Reason: risk.Unavailable}
 	if r.ex != nil && r.lease.Holds() {
-		res = r.sureOf(r.ex.Submit(r.now(), n))
+		res = r.ex.Submit(r.now(), n)
+		r.sureOf(&res)
+	} else {
+		res = core.Result{ClientOrderID: n.ClientOrderID, Reason: risk.Unavailable}
 	}
 	r.mu.Unlock()
-	return r.counted(res)
+	r.count(res.Reason)
+	return res
 }
 
 // Cancel is Exchange.Cancel.
-func (r *Router) Cancel(c *core.CancelOrder) core.Result {
+func (r *Router) Cancel(c *core.CancelOrder) (res core.Result) {
 	r.mu.Lock()
-	res := core.Result{OrderID: c.OrderID, Reason: risk.Unavailable}
 	if r.ex != nil && r.lease.Holds() {
-		res = r.sureOf(r.ex.Cancel(r.now(), c))
+		res = r.ex.Cancel(r.now(), c)
+		r.sureOf(&res)
+	} else {
+		res = core.Result{OrderID: c.OrderID, Reason: risk.Unavailable}
 	}
 	r.mu.Unlock()
-	return r.counted(res)
+	r.count(res.Reason)
+	return res
 }
 
 // CancelAll is Exchange.CancelAll.
@@ -135,14 +141,17 @@ func (r *Router) CancelAll(account uint64, instrument record.Symbol) (canceled i
 }
 
 // Amend is Exchange.Amend.
-func (r *Router) Amend(a *core.AmendOrder) core.Result {
+func (r *Router) Amend(a *core.AmendOrder) (res core.Result) {
 	r.mu.Lock()
-	res := core.Result{OrderID: a.OrderID, Reason: risk.Unavailable}
 	if r.ex != nil && r.lease.Holds() {
-		res = r.sureOf(r.ex.Amend(r.now(), a))
+		res = r.ex.Amend(r.now(), a)
+		r.sureOf(&res)
+	} else {
+		res = core.Result{OrderID: a.OrderID, Reason: risk.Unavailable}
 	}
 	r.mu.Unlock()
-	return r.counted(res)
+	r.count(res.Reason)
+	return res
 }
 
 // Refuse is Exchange.Refuse. The counters include it like any other refusal.
@@ -153,7 +162,8 @@ func (r *Router) Refuse(n *core.NewOrder, why risk.Reason) core.Result {
 		res = r.ex.Refuse(r.now(), n, why)
 	}
 	r.mu.Unlock()
-	return r.counted(res)
+	r.count(res.Reason)
+	return res
 }
 
 // RefuseChange is Exchange.RefuseChange, counted likewise.
@@ -164,7 +174,8 @@ func (r *Router) RefuseChange(instrument record.Symbol, account, id uint64, why 
 		res = r.ex.RefuseChange(r.now(), instrument, account, id, why)
 	}
 	r.mu.Unlock()
-	return r.counted(res)
+	r.count(res.Reason)
+	return res
 }
 
 // sure replaces the answer to a request during which the lease ran out: another exchange may
@@ -176,18 +187,16 @@ func (r *Router) sure(why *risk.Reason) {
 }
 
 // sureOf is sure for orders. It says no more than which order it was about.
-func (r *Router) sureOf(res core.Result) core.Result {
+func (r *Router) sureOf(res *core.Result) {
 	if r.sure(&res.Reason); res.Reason == risk.Uncertain {
-		return core.Result{OrderID: res.OrderID, ClientOrderID: res.ClientOrderID, Reason: risk.Uncertain}
+		*res = core.Result{OrderID: res.OrderID, ClientOrderID: res.ClientOrderID, Reason: risk.Uncertain}
 	}
-	return res
 }
 
-func (r *Router) counted(res core.Result) core.Result {
-	if res.Reason != risk.OK {
-		r.refused[res.Reason%riskReasons].Add(1)
+func (r *Router) count(why risk.Reason) {
+	if why != risk.OK {
+		r.refused[why%riskReasons].Add(1)
 	}
-	return res
 }
 
 // Refused returns how many orders, cancels and amends were refused for a reason.
