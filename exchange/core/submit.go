@@ -117,7 +117,7 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	var holders []*order.Order
 	if r := m.CheckLots(e.ledger, p, d, d.Remaining); r != risk.OK {
 		needed, free := e.ledger.ToClose(m.Index, d, d.Remaining)
-		if n.CancelOwn && (d.TimeInForce.Rests() || m.Book.Crosses(d) && (d.TimeInForce != record.FOK || m.Book.CanFill(d.Side, d.Price, d.Remaining))) { // else they would go for nothing
+		if n.CancelOwn && m.TakesEffect(d) { // else they would go for nothing
 			for _, o := range m.Closers(d, e.ledger.Resting(m.Index, d.AccountIndex)) {
 				if free < needed {
 					holders, free = append(holders, o), free+o.Remaining
@@ -127,6 +127,9 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 		if holders == nil || free < needed {
 			return nil, r
 		}
+	}
+	if d.Offset == record.Net {
+		holders = m.Overtaken(p, d)
 	}
 	if risk.MayMeetItself(p, d.Side, d.Price) && m.Book.MeetsOwn(d) {
 		if !n.CancelOwn {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/exchange/account"
+	"github.com/countinghouse/countinghouse/exchange/matching"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/record"
@@ -52,4 +53,38 @@ func (m *Market) CheckWorth(l *account.Ledger, terms *order.Instrument) error {
 			"instrument %s: the balance of account %d, which holds it, is too far from zero; withdraw or deposit first", terms.Symbol, id)}
 	}
 	return nil
+}
+
+// TakesEffect reports whether an incoming order will trade or rest.
+func (m *Market) TakesEffect(d *order.Order) bool {
+	return d.TimeInForce.Rests() || m.Book.Crosses(d) && (d.TimeInForce != record.FOK || m.Book.CanFill(d.Side, d.Price, d.Remaining))
+}
+
+// Overtaken returns the account's resting closing orders whose lots will be gone before their turn, once the net order d
+// has come in. If they stayed, they would turn the position round.
+func (m *Market) Overtaken(p *account.Position, d *order.Order) (closers []*order.Order) {
+	h := p.Holding(d.Side, record.CloseAny)
+	left, free := h.Volume(), h.Unordered(&m.Terms)
+	if free == left || free >= d.Remaining+p.Holding(d.Side, record.Net).Opening || !m.TakesEffect(d) {
+		return nil
+	}
+	counted, own := false, p.Quotes(d.Side).Orders
+	m.Book.Each(d.Side, func(o *order.Order) bool {
+		if o.AccountIndex != d.AccountIndex {
+			return true
+		}
+		if !counted && !matching.Reaches(o, d.Price) { // d has the better price
+			counted, left = true, left-d.Remaining
+		}
+		switch {
+		case o.Offset == record.Open:
+		case o.Offset != record.Net && o.Remaining > left && counted:
+			closers = append(closers, o)
+		default:
+			left -= o.Remaining
+		}
+		own--
+		return own > 0
+	})
+	return closers
 }
