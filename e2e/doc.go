@@ -13,6 +13,6 @@
 //	E2E_CLUSTER      the name of the kind cluster, default countinghouse-e2e; one that is there is used and stays
 //	E2E_KEEP         if set, the kind cluster stays
 //	E2E_KILLS        how often a leader is killed, default 20 (make e2e: 4)
-//	E2E_TAKEOVERS    how often the active exchange is ended in each of three ways, default 2
+//	E2E_TAKEOVERS    how often the active exchange is ended in each of four ways, default 1
 //	E2E_OUT          where figures and, after a failure, logs are written; default out
 package e2e

@@ -21,6 +21,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -196,7 +197,7 @@ func (s *suite) restartExchange(t *testing.T) {
 // takeOver gives the exchange a standby for a while. Meanwhile the active one of the two is
 // ended in good order, killed without notice, and loses its node, again and again.
 func (s *suite) takeOver(t *testing.T) {
-	times, err := strconv.Atoi(cmp.Or(os.Getenv("E2E_TAKEOVERS"), "2"))
+	times, err := strconv.Atoi(cmp.Or(os.Getenv("E2E_TAKEOVERS"), "1"))
 	if err != nil || times < 1 {
 		t.Fatalf("E2E_TAKEOVERS=%q: use a number, 1 or more", os.Getenv("E2E_TAKEOVERS"))
 	}
@@ -219,7 +220,8 @@ func (s *suite) takeOver(t *testing.T) {
 	}
 	durable("true")
 	two(true)
-	s.repeat(t, "pod evicted, as by a drain", times, func() {
+	s.planned(t, "rolling upgrade", times, func() { s.rollExchanges(t) })
+	s.planned(t, "pod evicted, as by a drain", times, func() {
 		s.endActive(t, func(ctx context.Context, p *corev1.Pod) error {
 			return s.set.PolicyV1().Evictions(namespace).Evict(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: p.Name}})
 		})
@@ -233,6 +235,46 @@ func (s *suite) takeOver(t *testing.T) {
 	two(false)
 	s.trader.trades(t)
 	durable("false")
+}
+
+// planned is repeat for an end in good order, in which the trader must get every answer and no refusal.
+func (s *suite) planned(t *testing.T, how string, times int, end func()) {
+	t.Helper()
+	var waits []int64
+	s.repeat(t, how, times, func() {
+		s.active(t)
+		s.trader.trades(t)
+		s.trader.step(t, how)
+		end()
+		all := s.figures(t)
+		f := all[len(all)-1]
+		if f.Lost+f.Skipped+f.Rejected["unavailable"] > 0 {
+			t.Errorf("%s: requests were refused or not answered: %+v", how, f)
+		}
+		waits = append(waits, f.MaxMicros/1000)
+		s.trader.step(t, "standby")
+	})
+	slices.Sort(waits)
+	t.Logf("active exchange's %s, longest wait for a durable answer until the new pod is ready: p50 %d ms, max %d ms", how, waits[times/2], waits[times-1])
+}
+
+// rollExchanges changes the pods' template, as an upgrade does, and waits until both are replaced.
+func (s *suite) rollExchanges(t *testing.T) {
+	t.Helper()
+	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: exchangeName}}
+	patch := fmt.Appendf(nil, `{"spec":{"template":{"metadata":{"annotations":{"rolled":"%d"}}}}}`, time.Now().UnixNano())
+	if err := s.Patch(t.Context(), set, client.RawPatch(types.MergePatchType, patch)); err != nil {
+		t.Fatal(err)
+	}
+	await(t, readyWait, "both exchanges are replaced", func(ctx context.Context) error {
+		if err := s.Get(ctx, client.ObjectKeyFromObject(set), set); err != nil {
+			return err
+		}
+		if st := set.Status; st.ObservedGeneration < set.Generation || st.UpdatedReplicas < 2 || st.ReadyReplicas < 2 {
+			return fmt.Errorf("%+v", st)
+		}
+		return nil
+	})
 }
 
 // repeat ends the active exchange again and again, and logs for how long nobody took requests.
