@@ -284,7 +284,7 @@ func (p *Process) senderStopped(grant *Grant, shard string, err error, cancel co
 		return
 	}
 	id, unknown := outbox.Identify(p.config.OutboxDir)
-	if !p.inside() && (unknown != nil || id.Incarnation != grant.Opening) {
+	if !p.inside() && (unknown != nil || id.Incarnation != grant.Opening || !p.hold.Valid()) {
 		log.Info("fenced by the exchange's start")
 		return
 	}

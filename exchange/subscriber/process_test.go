@@ -435,7 +435,12 @@ func TestSendersReportAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := NewGrant(testMap(), r.writer.Incarnation(), 1, Known{})
+	defer p.release()
+	r.grant(1)
+	g, waits, err := p.look()
+	if g == nil {
+		t.Fatal(waits, err)
+	}
 	var senders sync.WaitGroup
 	for i := range 16 {
 		senders.Go(func() {
@@ -540,5 +545,30 @@ func TestAnOutboxThatGoesWhileItIsOpenedIsWaitedFor(t *testing.T) {
 	p := &Process{config: ProcessConfig{OutboxDir: dir, Shards: testMap()}}
 	if _, waits, err := p.look(); err != nil || !strings.Contains(waits, "removed") {
 		t.Errorf("waits for %q: %v", waits, err)
+	}
+}
+
+// A subscriber that was frozen while its exchange handed over and took over again finds its senders fenced. That must not stop
+// the exchange, whose new outbox has the same incarnation as the old one.
+func TestNoReportToTheNextOutbox(t *testing.T) {
+	r := newRig(t)
+	r.grant(1)
+	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: testMap(), Storage: r.fake})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.release()
+	g, waits, err := p.look()
+	if g == nil {
+		t.Fatal(waits, err)
+	}
+	r.writer.Close()
+	if err := outbox.Remove(r.dir); err != nil {
+		t.Fatal(err)
+	}
+	r.openWriter(0)
+	p.senderStopped(g, "s1", ErrFenced, func(error) {})
+	if told, err := readReport(r.dir); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("there is a report: %v, %v", told, err)
 	}
 }
