@@ -159,7 +159,7 @@ func (r *recovery) openOutbox(startGlobal uint64) (err error) {
 	dir, o := r.config.OutboxDir, r.config.outboxOptions()
 	o.StartGlobal, o.BootChanged = startGlobal, r.noteBoot
 	if spare := r.standby.takeSpare(); spare != nil {
-		if r.outbox, err = spare.Open(startGlobal, o.Cursors); err != nil { // such as where the directory is a mount point
+		if r.outbox, err = spare.Open(startGlobal, o.Cursors); err != nil { // such as where the directory is not empty
 			r.config.Log.Warn("the spare outbox cannot be used, so the takeover takes longer", "error", err)
 		}
 	}

@@ -310,6 +310,9 @@ func (n *Node) take(role pb.PairRole) {
 // Run runs the exchange until ctx ends, or until it can not go on. host answers the calls to
 // it. Run sets Lease and Yield of the configuration.
 func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
+	if err := checkMovable(c.OutboxDir); err != nil {
+		return err
+	}
 	c.FetchCheckpoint = n.fetch
 	n.base, n.host = c, host
 	dir := exchange.CheckpointDir(c)

@@ -1,0 +1,22 @@
+package pair
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/exchange"
+)
+
+// checkMovable refuses an outbox directory that cannot be renamed and replaced, as each change of roles does. A mount point
+// would keep this exchange from ever standing by again, and a link would give way to a directory on another disk.
+func checkMovable(dir string) error {
+	var s unix.Statx_t
+	err := unix.Statx(unix.AT_FDCWD, filepath.Clean(dir), unix.AT_SYMLINK_NOFOLLOW, unix.STATX_TYPE, &s)
+	if err == nil && (s.Mode&unix.S_IFMT == unix.S_IFLNK || s.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0) {
+		return fmt.Errorf("%w: OutboxDir: %s is a mount point or a symbolic link, but an exchange with a partner renames its outbox: "+
+			"use a directory inside it", exchange.ErrConfig, dir)
+	}
+	return nil
+}
