@@ -93,6 +93,7 @@ type Node struct {
 	draw      uint64 // Run's: the last incarnation, and 32 random bits
 	role      pb.PairRole
 	confirmed time.Time // when the active exchange was last told that this one stands by, or said that it leaves
+	noticed   time.Time // when the standby last noticed a silence; see silent
 	known     bool      // it was told so since this one stands by
 	away      bool      // the partner is not active
 	left      bool      // the partner was active and has ended its lease
@@ -546,14 +547,30 @@ func (n *Node) reachesShards(ctx context.Context, s *exchange.Standby) bool {
 	return s.Reaches(ctx, n.config.TakeoverAfter)
 }
 
-// silent reports whether the active exchange has left, or has been silent for too long.
+// silent reports whether the active exchange has left, or has been silent for too long. The standby must have been awake for the
+// last third of TakeoverAfter, which is longer than the pause between two calls: it may have been the one that was frozen.
 func (n *Node) silent() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if !n.listens() && n.untilDue() <= 0 {
+		n.noticed = time.Now()
+	}
 	return n.silentLocked()
 }
 
-func (n *Node) silentLocked() bool { return n.away || time.Since(n.confirmed) >= n.silenceMax() }
+func (n *Node) silentLocked() bool { return n.away || n.listens() && n.untilDue() <= 0 }
+
+// listens reports whether the standby has noticed the present silence. The caller holds mu.
+func (n *Node) listens() bool { return n.noticed.After(n.confirmed) }
+
+// untilDue returns the time until a silence is to be noticed or, after that, until it is too long. The caller holds mu.
+func (n *Node) untilDue() time.Duration {
+	listen := n.config.TakeoverAfter / 3
+	if n.listens() {
+		return listen - time.Since(n.noticed)
+	}
+	return n.silenceMax() - listen - time.Since(n.confirmed)
+}
 
 // postpone counts the silence of the active exchange from now on.
 func (n *Node) postpone() {
@@ -595,8 +612,8 @@ func (n *Node) silenceMax() time.Duration {
 	return after << n.fenced
 }
 
-// restFor returns for how long a standby has nothing to do if nobody calls: until the active exchange has been silent for
-// too long. While that is so, or it has not been heard, the standby looks again and again.
+// restFor returns for how long a standby has nothing to do if nobody calls. While the active exchange has been silent for
+// too long, or has not been heard, the standby looks again and again.
 func (n *Node) restFor() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -604,7 +621,7 @@ func (n *Node) restFor() time.Duration {
 	if !n.known || n.away {
 		return often
 	}
-	return min(max(n.silenceMax()-time.Since(n.confirmed), often), n.config.TakeoverAfter)
+	return min(max(n.untilDue(), often), n.config.TakeoverAfter)
 }
 
 // claimIfSilent makes this exchange the active one if the other one is silent. It then confirms nothing more.

@@ -57,11 +57,14 @@ type world struct {
 	direct  *client.Map // past the faults
 	shards  *client.Map // through them
 	current [2]atomic.Pointer[exchange.Exchange]
+	nodes   [2]*Node
 	logs    [2]*testlog.Buffer
 	servers [2]string // of the exchanges, past the faults
 	end     [2]context.CancelFunc
 	// closeWait is exchange.Config.CloseWait.
 	closeWait time.Duration
+	// takeoverAfter is Config.TakeoverAfter.
+	takeoverAfter time.Duration
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
@@ -82,6 +85,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		t.Fatal(err)
 	}
 	w := &world{t: t, net: netfault.New(seed), direct: c.Map(), logs: [2]*testlog.Buffer{{}, {}}, closeWait: 500 * time.Millisecond}
+	w.takeoverAfter = 300 * time.Millisecond
 	t.Cleanup(w.net.Close)
 	address, err := w.net.Serve(store, w.direct.Shards[0].Members[0].Address)
 	if err != nil {
@@ -119,7 +123,7 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 		options := []grpc.DialOption{grpc.WithContextDialer(dial)}
 		logger := slog.New(slog.NewTextHandler(w.logs[i], nil))
 		n, err := New(Config{
-			Cluster: "test", Partner: addresses[1-i], Dial: options, TakeoverAfter: 300 * time.Millisecond, Log: logger,
+			Cluster: "test", Partner: addresses[1-i], Dial: options, TakeoverAfter: w.takeoverAfter, Log: logger,
 			OnActive:  func(x *exchange.Exchange) { w.current[i].Store(x) },
 			OnStandby: func(*exchange.Standby) { w.current[i].Store(nil) },
 		})
@@ -136,7 +140,7 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 			}
 		})
 		own, end := context.WithCancel(ctx)
-		w.end[i] = end
+		w.nodes[i], w.end[i] = n, end
 		running.Go(func() {
 			defer s.Stop(0)
 			defer n.Close()

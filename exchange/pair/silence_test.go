@@ -1,0 +1,33 @@
+package pair
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+)
+
+// A standby that was frozen has heard nothing for long, but that says nothing about the active exchange.
+func TestAStandbyThatWasFrozenListensFirst(t *testing.T) {
+	w := newWorld(t, 1)
+	w.takeoverAfter = 3 * time.Second
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	w.start(ctx, &running)
+	active, _, _ := w.connect(w.fund())
+	n := w.nodes[1-active]
+	for !n.heard() {
+		time.Sleep(time.Millisecond)
+	}
+	time.Sleep(w.takeoverAfter / 8) // between two calls
+	n.mu.Lock()
+	n.confirmed = n.confirmed.Add(-time.Minute)
+	n.mu.Unlock()
+	signal(n.hurry) // as its timer does when it wakes up
+	time.Sleep(w.takeoverAfter / 2)
+	if w.takeovers() > 0 {
+		t.Error("it takes over from an exchange that was never silent")
+	}
+}
