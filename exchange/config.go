@@ -87,8 +87,8 @@ type Config struct {
 	Yield func(ctx context.Context, fenced time.Time) error
 
 	// Leave, if set, is called at the end, when no request is taken any more and nothing more
-	// is delivered: another exchange may take over.
-	Leave func()
+	// is delivered by this process: another exchange may take over. See Exchange.Backlog.
+	Leave func(backlog uint64)
 
 	// Init declares the first start of a cluster, which nothing is stored of:
 	// it may then start without its storage. It has no effect on an outbox that

@@ -175,6 +175,15 @@ func (x *Exchange) Recovery() Recovery { return x.recovery }
 // Published returns the global sequence number of the last published record. It does not wait for the request that runs.
 func (x *Exchange) Published() uint64 { return x.outbox.Published() }
 
+// Backlog returns Published if a subscriber in another process has yet to deliver the record due, else 0. Such a subscriber
+// can deliver after this exchange has ended.
+func (x *Exchange) Backlog(due uint64) uint64 {
+	if x.config.ExternalSubscriber && x.delivery.Stats().Cursor < due {
+		return x.Published()
+	}
+	return 0
+}
+
 // WaitDurable returns when every record up to global is on disk on a quorum of its
 // shard, with ctx's error before that, or with subscriber.ErrStopped when the
 // exchange ends. A rebuild needs all records before one, those of other
@@ -274,7 +283,7 @@ func (x *Exchange) close() (out Closed, err error) {
 	x.end()
 	x.background.Wait()
 	if x.config.Leave != nil {
-		x.config.Leave()
+		x.config.Leave(x.Backlog(x.Published()))
 	}
 	switch {
 	case ex != nil:

@@ -99,6 +99,8 @@ type Node struct {
 	left      bool      // the partner was active and has ended its lease
 	fenced    int       // how often the partner has taken over lately while this one lived
 	fencedAt  time.Time // the last time
+	backlog   uint64    // ConfirmRequest.BacklogThrough of the active exchange, whichever that is
+	wait      backlogWait
 	standby   *exchange.Standby
 	active    *exchange.Exchange // while it is open
 
@@ -257,8 +259,10 @@ func (n *Node) Confirm(_ context.Context, r *pb.ConfirmRequest) (*pb.ConfirmResp
 		switch r.Role {
 		case pb.PairRole_PAIR_ROLE_ACTIVE:
 			n.confirmed, n.away, n.left, n.known = time.Now(), false, false, true
+			n.backlog, n.wait = r.BacklogThrough, backlogWait{}
 		case pb.PairRole_PAIR_ROLE_LEAVING:
 			n.confirmed, n.away, n.left = time.Now(), true, true // nobody takes requests from now on
+			n.backlog, n.wait = r.BacklogThrough, backlogWait{}
 		case pb.PairRole_PAIR_ROLE_STARTING:
 			n.away = r.Draw>>drawBits == 0 // else it goes on with what it has left
 		}
@@ -282,10 +286,10 @@ func (n *Node) ask(ctx context.Context, role pb.PairRole) (*pb.ConfirmResponse, 
 	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/3)
 	defer cancel()
 	n.mu.Lock()
-	draw := n.draw
+	draw, backlog := n.draw, n.backlog
 	n.mu.Unlock()
 	answer, err := n.partner.Confirm(ctx, &pb.ConfirmRequest{
-		Cluster: n.config.Cluster, Role: role, Draw: draw, TakeoverAfter: int64(n.config.TakeoverAfter),
+		Cluster: n.config.Cluster, Role: role, Draw: draw, TakeoverAfter: int64(n.config.TakeoverAfter), BacklogThrough: backlog,
 	})
 	if refused := status.Code(err) == codes.FailedPrecondition; refused != n.refused.Swap(refused) && refused {
 		n.log.Error("the other exchange does not work together with this one", "because", status.Convert(err).Message())
@@ -297,6 +301,7 @@ func (n *Node) become(role pb.PairRole, s *exchange.Standby) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.take(role)
+	n.backlog = 0
 	n.standby, n.confirmed, n.known, n.away, n.left = s, time.Now(), false, false, false
 }
 
@@ -418,13 +423,13 @@ func (n *Node) pause(ctx context.Context) { sleep.For(ctx, n.config.TakeoverAfte
 func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 	c := n.base
 	c.Lease = &n.lease
-	c.Leave = func() {
+	c.Leave = func(backlog uint64) {
 		n.lease.End()
 		if n.failed.Load() {
 			return
 		}
 		n.mu.Lock()
-		n.role = pb.PairRole_PAIR_ROLE_LEAVING
+		n.role, n.backlog = pb.PairRole_PAIR_ROLE_LEAVING, backlog
 		n.mu.Unlock()
 		if _, err := n.ask(context.Background(), pb.PairRole_PAIR_ROLE_LEAVING); err != nil {
 			n.log.Warn("the other exchange was not told to take over", "error", err)
@@ -518,7 +523,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 				continue
 			}
 		}
-		if !n.silent() || !n.reachesShards(ctx, s) {
+		if !n.silent() || !n.reachesShards(ctx, s) || n.awaitsBacklog(s.Published()) {
 			// Nobody can take over without the shards. The exchange before may come back meanwhile, and
 			// go on with records that only it has.
 			continue
@@ -617,12 +622,14 @@ func (n *Node) silenceMax() time.Duration {
 func (n *Node) restFor() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	often := n.config.TakeoverAfter / 20
+	often := n.restMin()
 	if !n.known || n.away {
 		return often
 	}
 	return min(max(n.untilDue(), often), n.config.TakeoverAfter)
 }
+
+func (n *Node) restMin() time.Duration { return n.config.TakeoverAfter / 20 }
 
 // claimIfSilent makes this exchange the active one if the other one is silent. It then confirms nothing more.
 // confirmed is when it last did, and left says that the active one has ended.
@@ -633,6 +640,7 @@ func (n *Node) claimIfSilent() (confirmed time.Time, left, yes bool) {
 		return n.confirmed, false, false
 	}
 	n.take(pb.PairRole_PAIR_ROLE_ACTIVE)
+	n.backlog = 0
 	return n.confirmed, n.left, true
 }
 
@@ -763,7 +771,7 @@ const behindMax = 1_000_000
 // tell tells the standby again and again that this exchange is active, while it is, also
 // while it starts. The answers extend the lease.
 func (n *Node) tell(ctx context.Context) {
-	for ctx.Err() == nil {
+	for due := uint64(0); ctx.Err() == nil; {
 		n.mu.Lock()
 		active := n.role == pb.PairRole_PAIR_ROLE_ACTIVE
 		n.mu.Unlock()
@@ -774,6 +782,7 @@ func (n *Node) tell(ctx context.Context) {
 			}
 			continue
 		}
+		due = n.noteBacklog(due)
 		asked := time.Now()
 		answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_ACTIVE)
 		standsBy := err == nil && answer.Role == pb.PairRole_PAIR_ROLE_STANDBY

@@ -65,6 +65,8 @@ type world struct {
 	closeWait time.Duration
 	// takeoverAfter is Config.TakeoverAfter.
 	takeoverAfter time.Duration
+	// external is exchange.Config.ExternalSubscriber.
+	external bool
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
@@ -146,7 +148,8 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 			defer n.Close()
 			err := n.Run(own, exchange.Config{
 				Shards: w.shards, Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20,
-				StorageWait: 3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait, CheckpointEvery: 100 * time.Millisecond,
+				ExternalSubscriber: w.external,
+				StorageWait:        3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait, CheckpointEvery: 100 * time.Millisecond,
 				Client: client.Options{AttemptTimeout: 300 * time.Millisecond, RetryPauseMax: 50 * time.Millisecond, Dial: options}, Log: logger,
 			}, s)
 			if err != nil && !errors.Is(err, context.Canceled) {

@@ -1,0 +1,43 @@
+package pair
+
+import "time"
+
+// backlogPatience is how long a standby waits for the next record of a backlog. After an outage of the shards, a subscriber
+// takes up to half as long to reconnect and retry.
+const backlogPatience = 3 * time.Second
+
+// noteBacklog notes whether the active exchange's external subscriber is late: whether it has yet to deliver due, which the
+// call before has returned.
+func (n *Node) noteBacklog(due uint64) (published uint64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.active == nil {
+		return 0
+	}
+	n.backlog = n.active.Backlog(due)
+	return n.active.Published()
+}
+
+// backlogWait is for how long a standby has waited for a record after applied.
+type backlogWait struct {
+	applied uint64
+	waited  time.Duration
+}
+
+// awaitsBacklog reports whether a takeover must wait for the other exchange's subscriber, which it would fence. It counts
+// its calls and not the clock, so that time without the shards does not count.
+func (n *Node) awaitsBacklog(applied uint64) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.backlog == 0 {
+		return false
+	}
+	if applied = min(applied, n.backlog); applied > n.wait.applied {
+		n.wait = backlogWait{applied: applied}
+	}
+	n.wait.waited += n.restMin()
+	if applied == n.backlog {
+		return n.wait.waited < n.config.TakeoverAfter/4 // for what was published after the last call
+	}
+	return n.wait.waited < backlogPatience
+}
