@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/exchange/clientid"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -225,5 +226,35 @@ func TestEvictedReportsAreNotReplayed(t *testing.T) {
 	f.rest(1, "missed")
 	f.serve(g.Addr().String())
 	b.awaitLogon(false)
+	b.next("35=8|150=0|11=missed|")
+}
+
+// A gateway that stops before a replay must not send newer reports: the next one would replay only what comes after them.
+func TestAStopDoesNotReleaseHeldReports(t *testing.T) {
+	f, b, address := interrupted(t, "one")
+	b.since.Store(time.Now().UTC().Format("20060102-15:04:05"))
+	f.options.Sessions = t.TempDir()
+	release := f.stall()
+	g, stop := f.serve(address)
+	b.awaitLogon(true)
+	for g.follower(1) == nil {
+		time.Sleep(time.Millisecond)
+	}
+	in, err := g.instrument(t.Context(), "IF2501")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(g.followRecords(t.Context()), g.awaitStart(t.Context(), in)); err != nil {
+		t.Fatal(err)
+	}
+	f.rest(1, "held")
+	for held, _ := clientid.Of("held"); g.follower(1).find(0, held) == nil; {
+		time.Sleep(time.Millisecond)
+	}
+	stop()
+	release()
+	f.serve(address)
+	b.awaitLogon(false)
+	b.next("35=8|150=0|11=first|")
 	b.next("35=8|150=0|11=missed|")
 }

@@ -96,6 +96,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 	}
 	t.server.working.Go(func() {
 		switch a := t.attend(a, hold); {
+		case t.server.running.Err() != nil: // a held report would move the cursor past those that the next process must replay
 		case a == nil:
 			t.out.End(hold)
 		case in.had.Until.IsZero():
