@@ -51,7 +51,7 @@ type Session struct {
 	lost      bool // the client lacks what it can not get any more: its next logon begins anew
 	begun     time.Time
 	reserved  int64 // numbers to the client below it are used, as the file says
-	noted     int64 // in, as the file says
+	noted     int64 // in, as the file says: without the message that is being carried out
 	file      *journal.File
 	notes     []string
 	cursors   map[string]uint64 // by stream; see Execution
@@ -400,13 +400,13 @@ func tooLow(expected, received int64) error {
 // restart begins to count at 1. REQUIRES: mu held.
 func (s *Session) restart() {
 	s.in, s.out, s.kept, s.keptBytes, s.forgotten, s.gap = 1, 1, nil, 0, 0, gap{}
-	s.reserved = numbersAhead
+	s.reserved, s.noted = numbersAhead, s.in
 	s.file.Replace(s.state())
 }
 
 // state returns what outlives the process. REQUIRES: mu held.
 func (s *Session) state() *journal.State {
-	return &journal.State{Begun: s.begun, In: s.in, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Cursors: s.cursors, Sent: s.kept}
+	return &journal.State{Begun: s.begun, In: s.noted, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Cursors: s.cursors, Sent: s.kept}
 }
 
 // resume goes on with what another process had of the session.
@@ -421,7 +421,7 @@ func (s *Session) resume() {
 		s.out = max(s.out, s.kept[i].Number+1) // a report is stored before its number is reserved
 	}
 	s.evict()
-	s.cursors = maps.Clone(was.Cursors)
+	s.noted, s.cursors = was.In, maps.Clone(was.Cursors)
 	s.before = &Before{Since: s.begun, Notes: s.notes, Cursors: was.Cursors}
 	s.file.Replace(s.state())
 }

@@ -679,3 +679,20 @@ func TestAResumedSessionKeepsItsBound(t *testing.T) {
 	p.say("35=A|34=2|108=30|", "35=2|34=3|7=1|16=0|")
 	p.hear("35=A|", "35=5|58=BeginSeqNo (7)|")
 }
+
+// The file counts exactly the messages that were carried out, also after it is rewritten.
+func TestARewrittenFileCountsFinishedMessages(t *testing.T) {
+	kept, _ := keep(t, "")
+	s := &Session{file: kept.File("one")}
+	for range 2 {
+		s.restart()
+		s.in = 2
+		if s.noteIn(); s.file.Load().In != 2 {
+			t.Error("the Logon of a reset is not counted")
+		}
+	}
+	s.advance(3)
+	if s.file.Replace(s.state()); s.file.Load().In != 2 {
+		t.Error("a request is counted before it is carried out, so a crash would lose it")
+	}
+}
