@@ -387,3 +387,19 @@ func TestAReplaceOfANetOrder(t *testing.T) {
 		t.Errorf("no remedy in %s", got)
 	}
 }
+
+func TestAResentMassCancelSparesNewerOrders(t *testing.T) {
+	f := start(t)
+	g, _ := f.serve("127.0.0.1:0")
+	b := f.connect("one", g.Addr().String())
+	b.send("35=q|11=all|530=7|")
+	b.next("35=r|533=0|")
+	b.send(limit + "11=newer|38=1|44=3900|")
+	b.next("35=8|150=0|11=newer|")
+	for _, flag := range []string{"97=Y|", "43=Y|"} {
+		b.send("35=q|11=all|530=7|" + flag)
+		b.next("35=j|372=q|379=all|")
+	}
+	b.send("35=q|11=new|530=7|")
+	b.both("35=r|533=1|", "35=8|150=4|")
+}

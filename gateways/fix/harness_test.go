@@ -316,7 +316,7 @@ func (b *bot) send(fields string) {
 		n, _ := wire.Number(text)
 		tag, group := quickfix.Tag(n), groups[kind+text]
 		switch {
-		case tag == 35 || tag == 97:
+		case tag == 35 || tag == 43 || tag == 97:
 			m.Header.SetString(tag, value)
 		case group != 0:
 			if repeated[group] == nil {

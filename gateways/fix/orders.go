@@ -691,7 +691,11 @@ func (r *request) which(tag int, name, value string) (string, error) {
 	return "", faults.Wrong(tag, name, value, "1 (of one Symbol) or 7 (all)")
 }
 
+// massCancel refuses a resent request. The exchange does not remember mass cancels, so it would cancel newer orders too.
 func (r *request) massCancel() error {
+	if r.comesAgain() {
+		return &faults.Fault{Unsure: true, Text: "PossDupFlag (43), PossResend (97): a resent mass cancel is not executed, because it could cancel newer orders: send a new one"}
+	}
 	if _, err := r.number(tags.ClOrdID, "ClOrdID"); err != nil {
 		return err
 	}
