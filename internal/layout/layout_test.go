@@ -141,7 +141,7 @@ var allowed = map[string][]string{
 	"gateways/fix/session":    {"gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},
 	"gateways/fix/tags":       {},
 	"gateways/fix/sent":       {},
-	"gateways/fix/journal":    {"exchange/outbox/kernel", "gateways/fix/wire"},
+	"gateways/fix/journal":    {"exchange/outbox/kernel", "gateways/fix/wire", "internal/atomicfile"},
 	"gateways/fix/unread":     {},
 	"gateways/fix/books":      {"exchange/exchangepb"},
 	"gateways/fix/faults":     {"exchange/exchangepb"},

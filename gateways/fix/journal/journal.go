@@ -1,8 +1,8 @@
 // Package journal keeps FIX sessions in files, so that they outlive the process: their numbers, and the messages that can be sent
 // again.
 //
-// A session has a file with a line of JSON for each change. Nothing is synced: what a process has written outlives it, but not the
-// machine. So the files of an earlier run of the machine do not count.
+// A session has a file with a line of JSON for each change. Files are synced only when the directory is closed. They survive a
+// killed process, but after a reboot or on another machine they count only if the last process closed the directory.
 package journal
 
 import (
@@ -17,12 +17,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/internal/atomicfile"
 )
 
 // Message is one that was sent to a client.
@@ -69,23 +71,32 @@ type line struct {
 	Note string   `json:",omitempty"`
 }
 
-const suffix = ".session"
+const (
+	suffix = ".session"
+	// closedName is a file that exists from Close to the next Open. It says that all sessions are on the disk.
+	closedName = "closed"
+)
 
 // Dir is a directory of sessions. A nil one keeps nothing. It is safe for concurrent use.
 type Dir struct {
 	path, boot string
 	lock       *os.File
 	log        *slog.Logger
+	closed     atomic.Bool
 }
 
 // Open opens a directory, and makes it if there is none. Only one process can have it. Sessions that were left more than kept ago are
 // forgotten, and of the others all but the newest most.
 func Open(path string, kept time.Duration, most int, log *slog.Logger) (*Dir, error) {
-	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, err
-	}
 	boot, err := kernel.BootID()
 	if err != nil {
+		return nil, err
+	}
+	return openOn(boot, path, kept, most, log)
+}
+
+func openOn(boot, path string, kept time.Duration, most int, log *slog.Logger) (*Dir, error) {
+	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, err
 	}
 	lock, err := os.OpenFile(filepath.Join(path, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
@@ -95,11 +106,61 @@ func Open(path string, kept time.Duration, most int, log *slog.Logger) (*Dir, er
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: another gateway keeps its sessions here: give each a directory of its own: %w", path, err), lock.Close())
 	}
-	d := &Dir{path, boot, lock, log}
-	if err := d.clean(kept, most); err != nil {
-		return nil, errors.Join(err, d.Close())
+	d := &Dir{path: path, boot: boot, lock: lock, log: log}
+	if err = d.clean(kept, most); err == nil {
+		err = d.adopt()
+	}
+	if err != nil {
+		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
+}
+
+// adopt takes over the files of other boots if the directory was closed, and removes them otherwise.
+func (d *Dir) adopt() error {
+	closed := filepath.Join(d.path, closedName)
+	_, notClosed := os.Stat(closed)
+	own, err := json.Marshal(line{Boot: d.boot})
+	if err != nil {
+		return err
+	}
+	err = d.each(func(name string) error {
+		content, err := os.ReadFile(name)
+		first, _, _ := bytes.Cut(content, []byte("\n"))
+		if bytes.Equal(first, own) {
+			return nil
+		}
+		if err = cmp.Or(err, notClosed); err == nil {
+			err = rewrite(name, slices.Concat(own, content[len(first):]))
+		}
+		if err == nil {
+			return nil
+		}
+		d.log.Warn("a FIX session from another boot or machine is reset", "file", name, "error", err)
+		return os.Remove(name)
+	})
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.RemoveAll(closed), atomicfile.SyncDir(d.path))
+}
+
+// rewrite replaces a file durably. It keeps the modification time, by which sessions expire.
+func rewrite(name string, content []byte) error {
+	was, err := os.Stat(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(atomicfile.Write(name, content), os.Chmod(name, was.Mode()), os.Chtimes(name, time.Time{}, was.ModTime()))
+}
+
+// each calls do with the path of each session's file.
+func (d *Dir) each(do func(name string) error) error {
+	names, err := filepath.Glob(filepath.Join(d.path, "*"+suffix))
+	for _, name := range names {
+		err = errors.Join(err, do(name))
+	}
+	return err
 }
 
 func (d *Dir) clean(kept time.Duration, most int) error {
@@ -124,12 +185,22 @@ func (d *Dir) clean(kept time.Duration, most int) error {
 	return nil
 }
 
-// Close lets another process have the directory.
+// Close syncs the sessions and hands the directory to the next process, on any machine. No File may be written afterwards.
 func (d *Dir) Close() error {
-	if d == nil {
+	if d == nil || d.closed.Swap(true) {
 		return nil
 	}
-	return d.lock.Close()
+	err := d.each(func(name string) error {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		return errors.Join(f.Sync(), f.Close())
+	})
+	if err = errors.Join(err, atomicfile.SyncDir(d.path)); err == nil {
+		err = atomicfile.Write(filepath.Join(d.path, closedName), nil)
+	}
+	return errors.Join(err, d.lock.Close())
 }
 
 // File returns the file of a session.

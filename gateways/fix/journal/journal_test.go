@@ -132,3 +132,30 @@ func TestADiskThatTakesNothing(t *testing.T) {
 		t.Error("without a directory, nothing is kept")
 	}
 }
+
+// Sessions move to another machine with their volume, but only after a clean stop.
+func TestAnotherMachine(t *testing.T) {
+	path := t.TempDir()
+	for i, step := range []struct {
+		boot          string
+		known, killed bool
+	}{{"a", true, false}, {"b", true, false}, {"c", true, true}, {"c", true, true}, {"d", false, false}, {"c", false, false}} {
+		d, err := openOn(step.boot, path, time.Hour, 3, quiet)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := d.File("one")
+		if i == 0 {
+			f.Replace(&State{In: 1})
+			f.In(7)
+		}
+		if s := f.Load(); (s != nil) != step.known || s != nil && s.In != 7 {
+			t.Errorf("step %d, %+v: the session is %+v", i, step, s)
+		}
+		if step.killed {
+			d.lock.Close()
+		} else if err := d.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
