@@ -326,12 +326,11 @@ func TestSchemaRefuses(t *testing.T) {
 		}
 	}
 	for values, remedy := range map[string]string{ // what does not fit together
-		"serviceAccount: {create: false}":                                                                    "serviceAccount.name",
-		"history: {enabled: true, tls: {enabled: false}, sql: {enabled: true}}":                              "history.tls.enabled",
-		"gateway: {enabled: true}":                                                                           "gateway.exchanges",
-		"exchange: {enabled: true, tls: {enabled: false}}\ngateway: {enabled: true}":                         "exchange.tls.enabled",
-		"exchange: {enabled: true}\ngateway: {enabled: true, fix: {enabled: true}}":                          "gateway.role",
-		"exchange: {enabled: true}\ngateway: {enabled: true, role: trader, fix: {enabled: true, port: 443}}": "gateway.fix.port",
+		"serviceAccount: {create: false}":                                            "serviceAccount.name",
+		"history: {enabled: true, tls: {enabled: false}, sql: {enabled: true}}":      "history.tls.enabled",
+		"gateway: {enabled: true}":                                                   "gateway.exchanges",
+		"exchange: {enabled: true, tls: {enabled: false}}\ngateway: {enabled: true}": "exchange.tls.enabled",
+		"exchange: {enabled: true}\ngateway: {enabled: true, fix: {enabled: true}}":  "gateway.role",
 	} {
 		if _, stderr, err := template(t, values); err == nil || !strings.Contains(stderr, remedy) {
 			t.Errorf("%s: %v, %s", values, err, stderr)

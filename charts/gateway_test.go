@@ -12,7 +12,8 @@ import (
 // A trader's gateway reads the shards with a certificate that may do so, and each flag finds its file.
 func TestGateway(t *testing.T) {
 	objects := render(t, everything)
-	all, volumes := containers(t, objects, "x-gateway")
+	spec := &find[appsv1.StatefulSet](t, objects, "StatefulSet", "x-gateway").Spec.Template.Spec
+	all, volumes := partsOf(spec)
 	c := all["gateway"]
 	for _, f := range []struct{ flag, volume, secret string }{
 		{"--tls-dir=", "tls", "demo-trader-alice-tls"}, {"--shards-tls-dir=", "shards-tls", "demo-reader-tls"},
@@ -35,10 +36,10 @@ func TestGateway(t *testing.T) {
 			t.Errorf("the Service leads to %s, the gateway has %v", p.TargetPort.StrVal, portNames(&c))
 		}
 	}
-	if len(service.Ports) != 2 || service.Ports[0].Port != 443 || service.Ports[1].Port != 9878 {
+	if len(service.Ports) != 1 || service.Ports[0].Port != 443 {
 		t.Errorf("the Service has the ports %+v", service.Ports)
 	}
-	findsShards(t, &find[appsv1.Deployment](t, objects, "Deployment", "x-gateway").Spec.Template.Spec, "demo-shards")
+	findsShards(t, spec, "demo-shards")
 	if budget := find[policyv1.PodDisruptionBudget](t, objects, "PodDisruptionBudget", "x-gateway").Spec; budget.MaxUnavailable.IntValue() != 1 {
 		t.Errorf("a drain may take away %v gateways", budget.MaxUnavailable)
 	}
@@ -63,6 +64,22 @@ func TestAGatewaysSecretsMayHaveAnyName(t *testing.T) {
 	for volume, want := range map[string]string{"keys": "2025", "tls": "1e3", "host-tls": "true"} {
 		if got := volumes[volume].Secret.SecretName; got != want {
 			t.Errorf("volume %s has the secret %s, want %s", volume, got, want)
+		}
+	}
+}
+
+// The pod that replaces another has the same sessions and the same FIX address.
+func TestFIXSessionsOutliveTheirPod(t *testing.T) {
+	objects := render(t, everything)
+	set := find[appsv1.StatefulSet](t, objects, "StatefulSet", "x-gateway").Spec
+	c := &set.Template.Spec.Containers[0]
+	if claims := set.VolumeClaimTemplates; len(claims) != 1 || !slices.Contains(c.Args, "--fix-sessions="+mounts(c)[claims[0].Name]) {
+		t.Errorf("the sessions are not on a claim: %v, %+v", c.Args, claims)
+	}
+	for _, n := range []string{"0", "1"} {
+		s := find[corev1.Service](t, objects, "Service", "x-gateway-fix-"+n).Spec
+		if s.Selector[appsv1.StatefulSetPodNameLabel] != "x-gateway-"+n || s.Ports[0].Port != 9878 || !slices.Contains(portNames(c), s.Ports[0].TargetPort.StrVal) {
+			t.Errorf("the Service of pod %s is %+v", n, s)
 		}
 	}
 }

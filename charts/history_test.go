@@ -13,7 +13,10 @@ import (
 // containers returns those of a Deployment by name, and the sources of its volumes.
 func containers(t *testing.T, objects []object, name string) (map[string]corev1.Container, map[string]corev1.VolumeSource) {
 	t.Helper()
-	spec := find[appsv1.Deployment](t, objects, "Deployment", name).Spec.Template.Spec
+	return partsOf(&find[appsv1.Deployment](t, objects, "Deployment", name).Spec.Template.Spec)
+}
+
+func partsOf(spec *corev1.PodSpec) (map[string]corev1.Container, map[string]corev1.VolumeSource) {
 	all, volumes := map[string]corev1.Container{}, map[string]corev1.VolumeSource{}
 	for _, c := range spec.Containers {
 		all[c.Name] = c

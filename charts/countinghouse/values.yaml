@@ -183,8 +183,16 @@ gateway:
   fix:
     # Serve FIX 4.4. Requires a trader role.
     enabled: false
-    # Port of the Service.
+    # Port of each pod's Service, <release>-gateway-fix-<n>.
     port: 9878
+    service:
+      type: ClusterIP
+      annotations: {}
+    storage:
+      # Size of each pod's volume for sessions. It cannot be changed. The claims survive an uninstall.
+      size: 2Gi
+      # The cluster's default when empty.
+      className: ""
   service:
     type: ClusterIP
     port: 443

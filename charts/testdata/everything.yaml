@@ -1947,16 +1947,61 @@ metadata:
     team: records
 spec:
   type: LoadBalancer
-  # Only one pod knows a FIX session, so its client must come back to that pod. The timeout counts from the last connect.
-  sessionAffinity: ClientIP
-  sessionAffinityConfig:
-    clientIP: {timeoutSeconds: 86400}
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
     app.kubernetes.io/instance: x
   ports:
     - {name: https, port: 443, targetPort: https, protocol: TCP}
+---
+# Source: countinghouse/templates/gateway.yaml
+# Only one pod knows a FIX session, so each pod has its own address.
+apiVersion: v1
+kind: Service
+metadata:
+  name: x-gateway-fix-0
+  namespace: system
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+    team: records
+spec:
+  type: LoadBalancer
+  selector:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/instance: x
+    statefulset.kubernetes.io/pod-name: x-gateway-0
+  ports:
+    - {name: fix, port: 9878, targetPort: fix, protocol: TCP}
+---
+# Source: countinghouse/templates/gateway.yaml
+# Only one pod knows a FIX session, so each pod has its own address.
+apiVersion: v1
+kind: Service
+metadata:
+  name: x-gateway-fix-1
+  namespace: system
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+    team: records
+spec:
+  type: LoadBalancer
+  selector:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/instance: x
+    statefulset.kubernetes.io/pod-name: x-gateway-1
+  ports:
     - {name: fix, port: 9878, targetPort: fix, protocol: TCP}
 ---
 # Source: countinghouse/templates/history.yaml
@@ -2048,129 +2093,6 @@ spec:
     app.kubernetes.io/instance: x
   ports:
     - {name: metrics, port: 8080, targetPort: metrics, protocol: TCP}
----
-# Source: countinghouse/templates/gateway.yaml
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: x-gateway
-  namespace: system
-  labels:
-    app.kubernetes.io/name: countinghouse
-    app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
-    helm.sh/chart: countinghouse-0.1.0
-    app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.1.0"
-    team: records
-spec:
-  replicas: 2
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: countinghouse
-      app.kubernetes.io/component: gateway
-      app.kubernetes.io/instance: x
-  template:
-    metadata:
-      labels:
-        app.kubernetes.io/name: countinghouse
-        app.kubernetes.io/component: gateway
-        app.kubernetes.io/instance: x
-        countinghouse.io/storage-access: "true"
-    spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      imagePullSecrets:
-        - name: registry
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      containers:
-        - name: gateway
-          image: registry.example/countinghouse:v1
-          imagePullPolicy: IfNotPresent
-          command: [/gateway]
-          args:
-            - --exchange=x-exchange-0.x-exchange-pods:7070,x-exchange-1.x-exchange-pods:7070
-            - --shards=/shards/shards.yaml
-            - --listen=:8443
-            - --metrics-listen=:7400
-            - --tls-dir=/tls
-            - --host-tls-dir=/host-tls
-            - --log-level=info
-            - --log-format=json
-            # A trader's certificate may not read records.
-            - --shards-tls-dir=/shards-tls
-            - --fix-listen=:9878
-            - --fix-sessions=/fix-sessions
-            - --keys=/keys/keys
-            - --public-market-data
-          env:
-            - name: GOMEMLIMIT
-              valueFrom:
-                resourceFieldRef: {resource: limits.memory}
-          ports:
-            - {name: https, containerPort: 8443, protocol: TCP}
-            - {name: metrics, containerPort: 7400, protocol: TCP}
-            - {name: fix, containerPort: 9878, protocol: TCP}
-          livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 10
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 2
-            failureThreshold: 2
-          resources:
-            limits:
-              memory: 1Gi
-            requests:
-              cpu: 100m
-              memory: 128Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: shards, mountPath: /shards, readOnly: true}
-            - {name: tls, mountPath: /tls, readOnly: true}
-            - {name: shards-tls, mountPath: /shards-tls, readOnly: true}
-            - {name: host-tls, mountPath: /host-tls, readOnly: true}
-            - {name: keys, mountPath: /keys, readOnly: true}
-            - {name: fix-sessions, mountPath: /fix-sessions}
-      volumes:
-        # The operator writes it when the shards are formed: before, the pod does not start.
-        - name: shards
-          configMap: {name: demo-shards}
-        - name: tls
-          secret:
-            secretName: "demo-trader-alice-tls"
-        - name: shards-tls
-          secret:
-            secretName: demo-reader-tls
-        - name: host-tls
-          secret:
-            secretName: "gateway-host"
-        - name: keys
-          secret:
-            secretName: "gateway-keys"
-        - name: fix-sessions # a container that is started again goes on with them
-          emptyDir: {}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: countinghouse
-                    app.kubernetes.io/component: gateway
-                    app.kubernetes.io/instance: x
 ---
 # Source: countinghouse/templates/history.yaml
 # Exporter and SQL server share a pod, since most volumes can be mounted on one node only.
@@ -2617,6 +2539,140 @@ spec:
         storageClassName: fast
         resources:
           requests: {storage: 10Gi}
+---
+# Source: countinghouse/templates/gateway.yaml
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: x-gateway
+  namespace: system
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+    team: records
+spec:
+  replicas: 2
+  serviceName: x-gateway
+  podManagementPolicy: Parallel
+  volumeClaimTemplates:
+    - metadata:
+        name: fix-sessions
+        labels:
+          app.kubernetes.io/name: countinghouse
+          app.kubernetes.io/component: gateway
+          app.kubernetes.io/instance: x
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 2Gi}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: countinghouse
+      app.kubernetes.io/component: gateway
+      app.kubernetes.io/instance: x
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: countinghouse
+        app.kubernetes.io/component: gateway
+        app.kubernetes.io/instance: x
+        countinghouse.io/storage-access: "true"
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      imagePullSecrets:
+        - name: registry
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: gateway
+          image: registry.example/countinghouse:v1
+          imagePullPolicy: IfNotPresent
+          command: [/gateway]
+          args:
+            - --exchange=x-exchange-0.x-exchange-pods:7070,x-exchange-1.x-exchange-pods:7070
+            - --shards=/shards/shards.yaml
+            - --listen=:8443
+            - --metrics-listen=:7400
+            - --tls-dir=/tls
+            - --host-tls-dir=/host-tls
+            - --log-level=info
+            - --log-format=json
+            # A trader's certificate may not read records.
+            - --shards-tls-dir=/shards-tls
+            - --fix-listen=:9878
+            - --fix-sessions=/fix-sessions
+            - --keys=/keys/keys
+            - --public-market-data
+          env:
+            - name: GOMEMLIMIT
+              valueFrom:
+                resourceFieldRef: {resource: limits.memory}
+          ports:
+            - {name: https, containerPort: 8443, protocol: TCP}
+            - {name: metrics, containerPort: 7400, protocol: TCP}
+            - {name: fix, containerPort: 9878, protocol: TCP}
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            periodSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 2
+            failureThreshold: 2
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 100m
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: shards, mountPath: /shards, readOnly: true}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            - {name: shards-tls, mountPath: /shards-tls, readOnly: true}
+            - {name: host-tls, mountPath: /host-tls, readOnly: true}
+            - {name: keys, mountPath: /keys, readOnly: true}
+            - {name: fix-sessions, mountPath: /fix-sessions}
+      volumes:
+        # The operator writes it when the shards are formed: before, the pod does not start.
+        - name: shards
+          configMap: {name: demo-shards}
+        - name: tls
+          secret:
+            secretName: "demo-trader-alice-tls"
+        - name: shards-tls
+          secret:
+            secretName: demo-reader-tls
+        - name: host-tls
+          secret:
+            secretName: "gateway-host"
+        - name: keys
+          secret:
+            secretName: "gateway-keys"
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: countinghouse
+                    app.kubernetes.io/component: gateway
+                    app.kubernetes.io/instance: x
 ---
 # Source: countinghouse/templates/shards.yaml
 apiVersion: countinghouse.io/v1

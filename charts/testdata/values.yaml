@@ -31,7 +31,7 @@ gateway:
   publicMarketData: true
   keysSecretName: gateway-keys
   tls: {hostSecretName: gateway-host}
-  fix: {enabled: true}
+  fix: {enabled: true, service: {type: LoadBalancer}}
   service: {type: LoadBalancer}
 history:
   enabled: true

@@ -12,9 +12,6 @@
 {{- if not (or .Values.exchange.enabled $g.exchanges) }}
 {{- fail "gateway.exchanges: is required where the release has no exchange: give the host:port of each" }}
 {{- end }}
-{{- if and $g.fix.enabled (eq (int $g.fix.port) (int $g.service.port)) }}
-{{- fail (printf "gateway.fix.port: %d is gateway.service.port, too: use another one" (int $g.fix.port)) }}
-{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,22 +25,37 @@ metadata:
   {{- end }}
 spec:
   type: {{ $g.service.type }}
-  {{- if $g.fix.enabled }}
-  # Only one pod knows a FIX session, so its client must come back to that pod. The timeout counts from the last connect.
-  sessionAffinity: ClientIP
-  sessionAffinityConfig:
-    clientIP: {timeoutSeconds: 86400}
-  {{- end }}
   selector:
     {{- include "countinghouse.gatewaySelector" . | nindent 4 }}
   ports:
     - {name: https, port: {{ $g.service.port }}, targetPort: https, protocol: TCP}
-    {{- if $g.fix.enabled }}
+{{- if $g.fix.enabled }}
+{{- range $i := until (int $g.replicas) }}
+---
+# Only one pod knows a FIX session, so each pod has its own address.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-fix-{{ $i }}
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- include "countinghouse.gatewayLabels" $ | nindent 4 }}
+  {{- with $g.fix.service.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ $g.fix.service.type }}
+  selector:
+    {{- include "countinghouse.gatewaySelector" $ | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ $name }}-{{ $i }}
+  ports:
     - {name: fix, port: {{ $g.fix.port }}, targetPort: fix, protocol: TCP}
-    {{- end }}
+{{- end }}
+{{- end }}
 ---
 apiVersion: apps/v1
-kind: Deployment
+kind: {{ if $g.fix.enabled }}StatefulSet{{ else }}Deployment{{ end }}
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
@@ -51,6 +63,22 @@ metadata:
     {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
 spec:
   replicas: {{ $g.replicas }}
+  {{- if $g.fix.enabled }}
+  serviceName: {{ $name }}
+  podManagementPolicy: Parallel
+  volumeClaimTemplates:
+    - metadata:
+        name: fix-sessions
+        labels:
+          {{- include "countinghouse.gatewaySelector" . | nindent 10 }}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $g.fix.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ $g.fix.storage.size }}}
+  {{- end }}
   selector:
     matchLabels:
       {{- include "countinghouse.gatewaySelector" . | nindent 6 }}
@@ -163,10 +191,6 @@ spec:
         - name: keys
           secret:
             secretName: {{ . | quote }}
-        {{- end }}
-        {{- if $g.fix.enabled }}
-        - name: fix-sessions # a container that is started again goes on with them
-          emptyDir: {}
         {{- end }}
       {{- with $g.priorityClassName }}
       priorityClassName: {{ . | quote }}
