@@ -57,6 +57,7 @@ func (o *state) writeConditional() object {
 		"algoId": o.id, "clientAlgoId": o.client.String(), "algoType": "CONDITIONAL", "orderType": kinds.Type(o.kind, o.side, o.trigger), "symbol": o.instrument,
 		"side": kinds.Side(o.side), "positionSide": "BOTH", "timeInForce": kinds.Force(o.kind, o.force), "quantity": decimalInt(o.volume), "algoStatus": o.phase(),
 		"triggerPrice": o.tick.FormatPrice(o.triggerPrice), "price": o.limit(), "workingType": "CONTRACT_PRICE", "closePosition": false, "triggerTime": o.triggered / 1e6,
+		"reduceOnly": o.reduceOnly(),
 	}
 	if !o.waits() {
 		out["actualOrderId"] = o.id

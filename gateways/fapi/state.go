@@ -53,6 +53,11 @@ const (
 
 func (o *state) done() bool { return o.status != statusNew && o.status != statusPartly }
 
+// reduceOnly reports whether the order can only close lots.
+func (o *state) reduceOnly() bool {
+	return o.offset == pb.Offset_OFFSET_CLOSE || o.offset == pb.Offset_OFFSET_CLOSE_TODAY || o.offset == pb.Offset_OFFSET_CLOSE_ANY
+}
+
 // resting returns the state of an order that rests.
 func resting(l *pb.LiveOrder, in *instrument) *state {
 	o := &state{
@@ -153,7 +158,7 @@ func (o *state) write(in *instrument) object {
 	out := object{
 		"orderId": o.id, "clientOrderId": o.client.String(), "symbol": o.instrument, "status": o.status, "side": kinds.Side(o.side), "positionSide": "BOTH",
 		"type": kinds.Type(o.kind, o.side, 0), "origType": kinds.Type(o.kind, o.side, 0), "timeInForce": kinds.Force(o.kind, o.force), "price": o.limit(),
-		"origQty": decimalInt(o.volume), "executedQty": decimalInt(o.filled), "closePosition": false,
+		"origQty": decimalInt(o.volume), "executedQty": decimalInt(o.filled), "reduceOnly": o.reduceOnly(), "closePosition": false,
 	}
 	if average := o.average(); average != "" {
 		out["avgPrice"] = average

@@ -379,13 +379,13 @@ func (t *trader) tell(in *instrument, e *pb.Execution, o *state, what string, mo
 	if o.waits() {
 		t.send(object{"e": "ALGO_UPDATE", "E": time.Now().UnixMilli(), "T": e.Time / 1e6, "o": object{
 			"caid": o.client.String(), "aid": o.id, "at": "CONDITIONAL", "o": kinds.Type(o.kind, o.side, o.trigger), "s": o.instrument, "S": kinds.Side(o.side), "ps": "BOTH",
-			"f": kinds.Force(o.kind, o.force), "q": decimalInt(o.volume), "X": o.phase(), "tp": o.tick.FormatPrice(o.triggerPrice), "p": o.limit(), "wt": "CONTRACT_PRICE",
+			"f": kinds.Force(o.kind, o.force), "q": decimalInt(o.volume), "X": o.phase(), "tp": o.tick.FormatPrice(o.triggerPrice), "p": o.limit(), "wt": "CONTRACT_PRICE", "R": o.reduceOnly(),
 		}})
 		return
 	}
 	body := object{
 		"s": o.instrument, "c": o.client.String(), "S": kinds.Side(o.side), "o": kinds.Type(o.kind, o.side, 0), "ot": kinds.Type(o.kind, o.side, 0), "f": kinds.Force(o.kind, o.force), "q": decimalInt(o.volume),
-		"p": o.limit(), "x": what, "X": o.status, "i": o.id, "l": "0", "z": decimalInt(o.filled), "T": e.Time / 1e6, "ps": "BOTH",
+		"p": o.limit(), "x": what, "X": o.status, "i": o.id, "l": "0", "z": decimalInt(o.filled), "T": e.Time / 1e6, "ps": "BOTH", "R": o.reduceOnly(),
 	}
 	if average := o.average(); average != "" {
 		body["ap"], body["Z"] = average, in.Worth(in.Tick, o.cost)

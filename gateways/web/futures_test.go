@@ -190,7 +190,7 @@ func TestFuturesConditionalOrders(t *testing.T) {
 			t.Errorf("%s: %s, want %s", c.params, got, c.want)
 		}
 	}
-	if got := ask("GET", "openAlgoOrders", ""); strings.Count(got, "algoId") != 2 || !strings.Contains(got, `"orderType":"TAKE_PROFIT"`) {
+	if got := ask("GET", "openAlgoOrders", ""); strings.Count(got, "algoId") != 2 || strings.Count(got, `"reduceOnly":true`) != 2 || !strings.Contains(got, `"orderType":"TAKE_PROFIT"`) {
 		t.Errorf("open conditional orders: %s", got)
 	}
 	b.order("side=BUY&type=LIMIT&quantity=1&price=3800")

@@ -118,6 +118,11 @@ test('a position is opened and closed', async () => {
   const during = await x.fetchBalance()
   assert.ok(during.CNY.used > 0 && during.CNY.free < before.CNY.free)
   await assert.rejects(x.createOrder(s, 'market', 'sell', 4, undefined, { reduceOnly: true }), ccxt.InvalidOrder)
+  for (const reduceOnly of [true, false]) {
+    const { id } = await x.createOrder(s, 'limit', 'sell', 1, 4100, { reduceOnly })
+    assert.equal((await x.fetchOpenOrders(s)).find(open => open.id === id).reduceOnly, reduceOnly)
+    assert.equal((await x.cancelOrder(id, s)).reduceOnly, reduceOnly)
+  }
   await x.createOrder(s, 'market', 'sell', 3, undefined, { reduceOnly: true })
   assert.deepEqual(await x.fetchPositions([s]), [])
   const mine = await until('my trades', async () => { const all = await x.fetchMyTrades(s); return all.reduce((n, t) => n + t.amount, 0) >= 6 && all })
