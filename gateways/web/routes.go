@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"mime"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -70,8 +71,13 @@ func verbOf(rule *annotations.HttpRule) (verb, path string) {
 // request returns the message that a URL states. What it does not know is an error: a filter
 // with a wrong name must not become a request without one.
 func (r *route) request(from *http.Request) (proto.Message, error) {
+	query, err := url.ParseQuery(from.URL.RawQuery)
+	if err != nil {
+		return nil, status.Errorf(codes.InvalidArgument, "the query is malformed: %v", err)
+	}
 	fields := map[string]string{}
-	for name, values := range from.URL.Query() {
+	for name, values := range query {
+		name = strings.ToValidUTF8(name, "?") // errors repeat it
 		if len(values) != 1 {
 			return nil, status.Errorf(codes.InvalidArgument, "%s: is given %d times", name, len(values))
 		}
