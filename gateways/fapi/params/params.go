@@ -44,7 +44,7 @@ func (v Values) Lots(name string) (int64, error) {
 		return 0, err
 	}
 	whole, fraction, _ := strings.Cut(text, ".")
-	if strings.Trim(fraction, "0") != "" {
+	if whole == "" || strings.Trim(fraction, "0") != "" {
 		return 0, errcode.Fail(errcode.Volume, "%s: %.40q: use whole lots", name, text)
 	}
 	return Values{name: whole}.Integer(name, 1, math.MaxInt64, 0)

@@ -24,3 +24,22 @@ func TestLists(t *testing.T) {
 		}
 	}
 }
+
+func FuzzValues(f *testing.F) {
+	for _, seed := range []string{"2.000", ".0", "1800000000000", `[1, "a"]`, `[{"quantity": 2}]`} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		v := Values{"x": text}
+		if lots, err := v.Lots("x"); err == nil && lots < 1 {
+			t.Errorf("%q is %d lots", text, lots)
+		}
+		if at, err := v.Millis("x", 0); err == nil && at < 0 {
+			t.Errorf("%q is the time %d", text, at)
+		}
+		list, _ := v.List("x")
+		if objects, err := v.Objects("x"); err == nil && (len(objects) == 0 || len(list) > 0) {
+			t.Errorf("%q is the objects %v and the list %v", text, objects, list)
+		}
+	})
+}
