@@ -2,8 +2,10 @@ package socket
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -52,4 +54,27 @@ func TestConnectedClientsMissNothing(t *testing.T) {
 	if follows.Load() {
 		t.Error("a client that has left follows its stream")
 	}
+}
+
+// Whatever a client sends, the socket tracks each stream that it has joined, so that it can leave them all.
+func FuzzAsk(f *testing.F) {
+	f.Add(`{"method": "SUBSCRIBE", "params": ["a", "b", "a"], "id": 1}
+{"method": "UNSUBSCRIBE", "params": ["a", "c"]}
+{"method": "LIST_SUBSCRIPTIONS"}`)
+	f.Fuzz(func(t *testing.T, lines string) {
+		joined := 0
+		s := New(Options{Join: func(context.Context, string, *Socket) (func(), error) {
+			joined++
+			return func() { joined-- }, nil
+		}})
+		for line := range strings.Lines(lines) {
+			var a ask
+			if json.Unmarshal([]byte(line), &a) != nil {
+				continue
+			}
+			if _, err := s.carryOut(t.Context(), &a); joined != len(s.streams) || joined > streamsMax {
+				t.Fatalf("%d streams are joined and %d tracked: %v", joined, len(s.streams), err)
+			}
+		}
+	})
 }

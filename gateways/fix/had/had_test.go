@@ -54,3 +54,28 @@ func TestWhatASessionHasTold(t *testing.T) {
 		t.Errorf("account 11: %+v", h)
 	}
 }
+
+// RawData means the same after it was kept in a note.
+func FuzzRawData(f *testing.F) {
+	f.Add("20261222-09:30:00.000 IF2501-4711 IC2501-38-m BTC-USD-1-t 0")
+	f.Fuzz(func(t *testing.T, text string) {
+		has, err := By(wire.Message{{Tag: tags.RawData, Value: text}})
+		if err != nil || has.Until.IsZero() {
+			return
+		}
+		got := Told([]string{Note(1, time.Unix(1, 0), has)}, nil)[1]
+		if !maps.Equal(got.Read, has.Read) || got.Until.UnixMicro() != has.Until.UnixMicro() {
+			t.Errorf("%+v became %+v", has, got)
+		}
+	})
+}
+
+// A damaged note does not affect the next one.
+func FuzzNote(f *testing.F) {
+	f.Add("2 1800000000 1700000000 IF2501-4711")
+	f.Fuzz(func(t *testing.T, note string) {
+		if got := Told([]string{note, "1 2 3"}, map[string]uint64{"1 IF2501": 7})[1]; !maps.Equal(got.Read, map[string]uint64{"IF2501": 7}) {
+			t.Errorf("account 1 has %+v", got)
+		}
+	})
+}

@@ -1,0 +1,33 @@
+package journal
+
+import (
+	"maps"
+	"os"
+	"testing"
+)
+
+// A session that can be loaded is the same after its file is rewritten.
+func FuzzLoad(f *testing.F) {
+	f.Add([]byte(`{"Boot":"a"}
+{"Now":{"In":1,"Out":1000,"Cursors":{"1 IF2501":3}}}
+{"Sent":{"Kind":"8","Number":2,"Body":"NTg9YQE=","Stream":"1 IF2501","Seq":7}}
+{"Note":"1 2 3"}
+{"In":2}
+{"Out":20`))
+	d := &Dir{path: f.TempDir(), boot: "a", log: quiet}
+	f.Fuzz(func(t *testing.T, content []byte) {
+		file := d.File("one")
+		defer file.Remove()
+		if err := os.WriteFile(file.path, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		was := file.Load()
+		if was == nil {
+			return
+		}
+		file.Replace(was)
+		if now := file.Load(); now == nil || now.In != was.In || now.Out != was.Out || len(now.Sent) != len(was.Sent) || !maps.Equal(now.Cursors, was.Cursors) {
+			t.Errorf("%+v became %+v", was, now)
+		}
+	})
+}
