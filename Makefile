@@ -45,10 +45,14 @@ browser: build ## the page in a real browser (needs node, npm and chromium; pict
 ccxt: build ## trade on a playground with the library ccxt, as a bot does (needs node, npm and python3)
 	cd gateways/fapi/ccxt && npm ci --ignore-scripts --no-audit --no-fund && node --test trade.test.mjs
 
-fix: build ## trade on a playground with the libraries QuickFIX/C++ and jspurefix (needs g++, libquickfix-dev, node and npm)
+fix: build $(BIN)/fix-trade gateways/fix/jspurefix/node_modules/.package-lock.json ## trade on a playground with the libraries QuickFIX/C++ and jspurefix (needs g++, libquickfix-dev, node and npm)
+	cd gateways/fix && node --test clients.test.mjs
+
+$(BIN)/fix-trade: gateways/fix/quickfix/trade.cpp | build
 	g++ -std=c++14 -Wno-deprecated -o $(BIN)/fix-trade gateways/fix/quickfix/trade.cpp -lquickfix -lpthread
-	cd gateways/fix/quickfix && ../../../$(BIN)/fix-trade ../FIX44.xml
-	cd gateways/fix/jspurefix && npm ci --ignore-scripts --no-audit --no-fund && node --test trade.test.mjs
+
+gateways/fix/jspurefix/node_modules/.package-lock.json: gateways/fix/jspurefix/package-lock.json
+	cd gateways/fix/jspurefix && npm ci --ignore-scripts --no-audit --no-fund
 
 test-hard: ## repeat tests for TIME with the race detector, crowded: for who changes concurrent code (PKG=./storagenode/wal)
 	@$(GO) run ./internal/testrun -hard $(TIME) $(TEST_ARGS) $(PKG)

@@ -1,6 +1,7 @@
-// Trades on a playground with QuickFIX/C++, a library of many FIX clients. `make fix` builds and runs it.
+// A FIX client made with QuickFIX/C++. It reads commands from standard input and prints the messages that it receives.
+// ../clients.test.mjs drives it.
 #include <quickfix/Application.h>
-#include <quickfix/MessageStore.h>
+#include <quickfix/FileStore.h>
 #include <quickfix/Session.h>
 #include <quickfix/SessionSettings.h>
 #include <quickfix/SocketInitiator.h>
@@ -10,199 +11,96 @@
 #include <quickfix/fix44/OrderCancelRequest.h>
 #include <quickfix/fix44/OrderMassStatusRequest.h>
 
-#include <signal.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <chrono>
-#include <condition_variable>
-#include <deque>
+#include <algorithm>
+#include <cstdlib>
 #include <iostream>
-#include <mutex>
-#include <set>
 #include <sstream>
 
 using namespace FIX;
 
-static std::string get(const FieldMap &m, int tag) { return m.isSetField(tag) ? m.getField(tag) : ""; }
+static std::string env(const char *name) { return getenv(name) ? getenv(name) : ""; }
 
-// now returns the time of a request.
-static TransactTime now() { return TransactTime(UtcTimeStamp()); }
-
-static void fail(const std::string &what) { throw std::runtime_error(what); }
-
-static std::string readable(const Message &m) {
+static void print(const Message &m) {
   std::string text = m.toString();
-  for (char &c : text)
-    if (c == '\x01') c = '|';
-  return text;
+  std::replace(text.begin(), text.end(), '\x01', '|');
+  std::cout << text << std::endl;
 }
 
-// Playground is a whole exchange on this machine.
-struct Playground {
-  pid_t pid;
-  std::string where; // one line of JSON
-
-  Playground() {
-    int out[2];
-    if (pipe(out) != 0) fail("no pipe");
-    pid = fork();
-    if (pid == 0) {
-      dup2(out[1], 1);
-      close(out[0]);
-      execl("../../../bin/countinghouse", "countinghouse", "playground", "-o", "json", "--replicas", "1", (char *)0);
-      _exit(127);
-    }
-    close(out[1]);
-    for (char c; read(out[0], &c, 1) == 1 && c != '\n';) where += c;
-    if (where.empty()) fail("the playground did not start: run make build");
-  }
-  ~Playground() {
-    kill(pid, SIGINT);
-    waitpid(pid, 0, 0);
-  }
-  // after returns the value behind a name, from some other text on.
-  std::string after(const std::string &name, const std::string &from = "{") const {
-    size_t at = where.find("\"" + name + "\":", where.find(from));
-    if (at == std::string::npos) fail("no " + name + " in " + where);
-    at += name.size() + 3;
-    if (where[at] == '"') at++;
-    return where.substr(at, where.find_first_of("\",}", at) - at);
-  }
-};
-
-// Bot is logged on with an API key. It collects what it is told.
+// Bot logs on with an API key.
 struct Bot : NullApplication {
-  std::string key, secret;
   SessionID id;
-  std::mutex mu;
-  std::condition_variable news;
-  std::deque<Message> in;
-  int logons = 0;
-  std::set<std::string> seen; // ExecIDs
+  Message logon;
 
   void onCreate(const SessionID &s) { id = s; }
-  void onLogon(const SessionID &) {
-    std::lock_guard<std::mutex> l(mu);
-    logons++;
-    news.notify_all();
-  }
+  void onLogon(const SessionID &) { print(logon); }
   void toAdmin(Message &m, const SessionID &) {
-    std::string type = get(m.getHeader(), FIELD::MsgType);
-    if (type == "A") {
-      m.setField(FIELD::Username, key);
-      m.setField(FIELD::Password, secret);
-    }
-    if (type == "3") std::cerr << "the client has refused a message: " << readable(m) << std::endl, _exit(1);
+    std::string type = m.getHeader().getField(FIELD::MsgType), since = env("FIX_SINCE");
+    if (type == MsgType_Reject) print(m);
+    if (type != MsgType_Logon) return;
+    m.setField(Username(env("FIX_KEY")));
+    m.setField(Password(env("FIX_SECRET")));
+    if (since.empty()) return;
+    m.setField(RawDataLength(since.size()));
+    m.setField(RawData(since));
   }
-  void fromApp(const Message &m, const SessionID &) throw(FieldNotFound, IncorrectDataFormat, IncorrectTagValue, UnsupportedMessageType) {
-    std::lock_guard<std::mutex> l(mu);
-    if (get(m.getHeader(), FIELD::MsgType) == "8") {
-      if (get(m, FIELD::ExecID) != "0" && !seen.insert(get(m, FIELD::ExecID)).second) std::cerr << "this came twice: " << readable(m) << std::endl, _exit(1);
-    }
-    in.push_back(m);
-    news.notify_all();
+  void fromAdmin(const Message &m, const SessionID &) throw(FieldNotFound, IncorrectDataFormat, IncorrectTagValue, RejectLogon) {
+    std::string type = m.getHeader().getField(FIELD::MsgType);
+    if (type == MsgType_Logon) logon = m;
+    if (type == MsgType_Reject) print(m);
   }
-  void awaitLogon(int count) {
-    std::unique_lock<std::mutex> l(mu);
-    if (!news.wait_for(l, std::chrono::seconds(60), [&] { return logons >= count; })) fail("not logged on");
-  }
-  // next returns the next message, which must have these fields.
-  Message next(std::initializer_list<std::pair<int, std::string>> want) {
-    std::unique_lock<std::mutex> l(mu);
-    if (!news.wait_for(l, std::chrono::seconds(60), [&] { return !in.empty(); })) fail("no message came");
-    Message m = in.front();
-    in.pop_front();
-    for (auto &w : want)
-      if ((w.first == FIELD::MsgType ? get(m.getHeader(), w.first) : get(m, w.first)) != w.second)
-        fail("tag " + std::to_string(w.first) + " is not " + w.second + " in " + readable(m));
-    return m;
-  }
-  void send(Message &m) { Session::sendToTarget(m, id); }
-  void order(const std::string &name, char side, char type, double price, int lots) {
-    FIX44::NewOrderSingle m(ClOrdID(name), Side(side), now(), OrdType(type));
-    m.set(Symbol("IF2501"));
-    m.set(OrderQty(lots));
-    if (type == OrdType_LIMIT) m.set(Price(price));
-    send(m);
-  }
+  void fromApp(const Message &m, const SessionID &) throw(FieldNotFound, IncorrectDataFormat, IncorrectTagValue, UnsupportedMessageType) { print(m); }
 };
 
-static void trade(const Playground &p, Bot &c) {
-  c.awaitLogon(1);
-  c.order("first", Side_BUY, OrdType_LIMIT, 3800, 2);
-  c.next({{35, "8"}, {150, "0"}, {11, "first"}, {1, p.after("account")}, {44, "3800.0"}});
-  FIX44::OrderCancelReplaceRequest r(OrigClOrdID("first"), ClOrdID("second"), Side(Side_BUY), now(), OrdType(OrdType_LIMIT));
-  r.set(Symbol("IF2501"));
-  r.set(OrderQty(3));
-  r.set(Price(3800.2));
-  c.send(r);
-  c.next({{35, "8"}, {150, "5"}, {11, "second"}, {41, "first"}, {151, "3"}});
-  c.order("bought", Side_BUY, OrdType_MARKET, 0, 1);
-  c.next({{150, "0"}, {11, "bought"}});
-  c.next({{150, "F"}, {39, "2"}, {32, "1"}});
-  c.order("sold", Side_SELL, OrdType_MARKET, 0, 1);
-  c.next({{150, "0"}, {11, "sold"}});
-  c.next({{150, "F"}, {39, "2"}});
-  c.order("far off", Side_BUY, OrdType_LIMIT, 9999, 1);
-  c.next({{150, "8"}, {39, "8"}, {11, "far off"}});
-  std::cout << "traded" << std::endl;
-
-  FIX44::MarketDataRequest d(MDReqID("book"), SubscriptionRequestType(SubscriptionRequestType_SNAPSHOT), MarketDepth(5));
+static Message book(const std::string &name) {
+  FIX44::MarketDataRequest m(MDReqID(name), SubscriptionRequestType(SubscriptionRequestType_SNAPSHOT), MarketDepth(5));
   for (char type : {MDEntryType_BID, MDEntryType_OFFER}) {
     FIX44::MarketDataRequest::NoMDEntryTypes g;
     g.set(MDEntryType(type));
-    d.addGroup(g);
+    m.addGroup(g);
   }
   FIX44::MarketDataRequest::NoRelatedSym g;
   g.set(Symbol("IF2501"));
-  d.addGroup(g);
-  c.send(d);
-  Message book = c.next({{35, "W"}, {262, "book"}, {55, "IF2501"}});
-  if (book.groupCount(FIELD::NoMDEntries) < 2) fail("the book is empty: " + readable(book));
-  std::cout << "saw the book" << std::endl;
-
-  kill(std::stoi(p.after("pid", "\"name\":\"gateway\"")), SIGKILL);
-  c.awaitLogon(2);
-  FIX44::OrderMassStatusRequest s(MassStatusReqID("all"), MassStatusReqType(7));
-  c.send(s);
-  c.next({{35, "8"}, {150, "I"}, {11, "second"}, {38, "3"}, {911, "1"}});
-  std::cout << "found its order again after the gateway was killed" << std::endl;
-
-  kill(std::stoi(p.after("pid", "\"name\":\"exchange ")), SIGKILL); // the first one takes requests
-  FIX44::OrderCancelRequest x(OrigClOrdID("second"), ClOrdID("third"), Side(Side_BUY), now());
-  x.set(Symbol("IF2501"));
-  x.set(OrderQty(3));
-  c.send(x);
-  c.next({{35, "8"}, {150, "4"}, {11, "third"}, {41, "second"}, {151, "0"}});
-  std::cout << "cancelled it after an exchange was killed" << std::endl;
+  m.addGroup(g);
+  return m;
 }
 
-int main(int, char **args) try {
-  std::string dictionary = args[1] ? args[1] : "";
-  Playground p;
-  Bot c;
-  c.key = p.after("key");
-  c.secret = p.after("secret");
-  std::string at = p.after("fix");
+// request makes the message for a command: buy|sell NAME [PRICE], replace NAME OLD PRICE, cancel NAME OLD, book NAME or status NAME.
+static Message request(const std::string &line) {
+  std::istringstream words(line);
+  std::string verb, name, old;
+  double price = 0;
+  words >> verb >> name;
+  if (verb == "book") return book(name);
+  if (verb == "status") return FIX44::OrderMassStatusRequest(MassStatusReqID(name), MassStatusReqType(7));
+  if (verb == "replace" || verb == "cancel") words >> old;
+  words >> price;
+  Side side(verb == "sell" ? Side_SELL : Side_BUY);
+  OrdType type(price ? OrdType_LIMIT : OrdType_MARKET);
+  TransactTime now;
+  Message m = FIX44::NewOrderSingle(ClOrdID(name), side, now, type);
+  if (verb == "replace") m = FIX44::OrderCancelReplaceRequest(OrigClOrdID(old), ClOrdID(name), side, now, type);
+  if (verb == "cancel") m = FIX44::OrderCancelRequest(OrigClOrdID(old), ClOrdID(name), side, now);
+  m.setField(Symbol("IF2501"));
+  m.setField(OrderQty(1));
+  if (price) m.setField(Price(price));
+  return m;
+}
+
+int main() {
   std::stringstream text;
-  text << "[DEFAULT]\nConnectionType=initiator\nHeartBtInt=5\nReconnectInterval=1\nStartTime=00:00:00\nEndTime=00:00:00\n"
-       << "DataDictionary=" << dictionary << "\nSocketConnectHost=" << at.substr(0, at.find(':')) << "\nSocketConnectPort=" << at.substr(at.find(':') + 1)
-       << "\n[SESSION]\nBeginString=FIX.4.4\nSenderCompID=GUEST\nTargetCompID=COUNTINGHOUSE\n";
+  text << "[DEFAULT]\nConnectionType=initiator\nHeartBtInt=30\nReconnectInterval=1\nDataDictionary=FIX44.xml"
+       << "\nStartTime=" << env("FIX_DAY_START") << "\nEndTime=" << env("FIX_DAY_END")
+       << "\nSocketConnectHost=" << env("FIX_HOST") << "\nSocketConnectPort=" << env("FIX_PORT")
+       << "\n[SESSION]\nBeginString=FIX.4.4\nTargetCompID=COUNTINGHOUSE\nSenderCompID=" << env("FIX_SENDER") << "\n";
   SessionSettings settings(text);
-  MemoryStoreFactory store;
-  SocketInitiator initiator(c, store, settings);
+  Bot bot;
+  FileStoreFactory store(env("FIX_STORE"));
+  SocketInitiator initiator(bot, store, settings);
+  if (!env("FIX_REWIND").empty()) Session::lookupSession(bot.id)->setNextTargetMsgSeqNum(1);
   initiator.start();
-  std::string why;
-  try {
-    trade(p, c);
-  } catch (const std::exception &e) {
-    why = e.what();
+  for (std::string line; std::getline(std::cin, line);) {
+    Message m = request(line);
+    Session::sendToTarget(m, bot.id);
   }
   initiator.stop();
-  if (!why.empty()) fail(why);
-  return 0;
-} catch (const std::exception &e) {
-  std::cerr << e.what() << std::endl;
-  return 1;
 }
