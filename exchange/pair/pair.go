@@ -431,8 +431,17 @@ func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 		n.mu.Lock()
 		n.role, n.backlog = pb.PairRole_PAIR_ROLE_LEAVING, backlog
 		n.mu.Unlock()
-		if _, err := n.ask(context.Background(), pb.PairRole_PAIR_ROLE_LEAVING); err != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), n.config.TakeoverAfter/2)
+		defer cancel()
+		if _, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_LEAVING); err != nil {
 			n.log.Warn("the other exchange was not told to take over", "error", err)
+			return
+		}
+		// Waiting requests are passed on before this exchange writes its checkpoint and sends its clients away.
+		for sleep.For(ctx, 10*time.Millisecond) {
+			if n.partnerTakes(ctx) {
+				return
+			}
 		}
 	}
 	c.Yield = func(ctx context.Context, fenced time.Time) error {
@@ -537,6 +546,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		n.base.Shards = s.Shards() // which may have more instruments
 		x, err := s.TakeOver(ctx, n.settings(confirmed, left))
 		if err == nil {
+			n.lease.Extend(began.Add(n.config.TakeoverAfter / 3)) // the shards have confirmed it by opening the streams
 			n.takeover.Store(int64(time.Since(confirmed)))
 			n.log.Warn("taken over", "took", time.Since(began), "global", x.Recovery().Global)
 		} else if !errors.Is(err, exchange.ErrDiverged) && !errors.Is(err, exchange.ErrConfig) && !errors.Is(err, exchange.ErrTerms) {
@@ -652,7 +662,10 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	}
 	n.become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
 	n.use(x)
-	err := n.renewLease(ctx, x)
+	var err error
+	if n.lease.Left() < n.config.TakeoverAfter/5 {
+		err = n.renewLease(ctx, x)
+	}
 	if err == nil {
 		x.Router().ActivateElected() // before other requests; there was no lease when x began
 		err = n.host.Start(x)
