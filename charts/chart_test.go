@@ -231,7 +231,7 @@ func TestExchange(t *testing.T) {
 	if claims := set.Spec.VolumeClaimTemplates; len(claims) != 1 || claims[0].Name != "data" || set.Spec.PersistentVolumeClaimRetentionPolicy != nil {
 		t.Errorf("the outboxes' claims %+v would not stay: %+v", claims, set.Spec.PersistentVolumeClaimRetentionPolicy)
 	}
-	const partner = "--partner=x-exchange-0.x-exchange-pods:7070,x-exchange-1.x-exchange-pods:7070"
+	const partner = "--partner=x-exchange-0:7070,x-exchange-1:7070"
 	if *set.Spec.Replicas != 2 || !slices.Contains(args, partner) {
 		t.Errorf("%d replicas with %v", *set.Spec.Replicas, args)
 	}

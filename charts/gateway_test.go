@@ -27,7 +27,7 @@ func TestGateway(t *testing.T) {
 			t.Errorf("no %s%s in %v, or no secret %s: %+v", f.flag, path, c.Args, f.secret, volumes[f.volume])
 		}
 	}
-	if want := "--exchange=x-exchange-0.x-exchange-pods:7070,x-exchange-1.x-exchange-pods:7070"; !slices.Contains(c.Args, want) {
+	if want := "--exchange=x-exchange-0:7070,x-exchange-1:7070"; !slices.Contains(c.Args, want) {
 		t.Errorf("no %s in %v", want, c.Args)
 	}
 	service := find[corev1.Service](t, objects, "Service", "x-gateway").Spec

@@ -148,7 +148,7 @@ func (s *suite) startExchange(t *testing.T) {
 	delivers := func(pod int) string { // a sidecar of each exchange
 		return fmt.Sprintf("http://%s-%d.%s-pods.%s.svc:7072/metrics", exchangeName, pod, exchangeName, namespace)
 	}
-	s.trader.start(t, fmt.Sprintf("%s-pods.%s.svc:7070", exchangeName, namespace), delivers(0), delivers(1))
+	s.trader.start(t, fmt.Sprintf("%s.%s.svc:7070", exchangeName, namespace), delivers(0), delivers(1))
 }
 
 // upgrade changes the release while everything runs: members must not be restarted
@@ -220,12 +220,15 @@ func (s *suite) takeOver(t *testing.T) {
 	}
 	durable("true")
 	two(true)
+	s.active(t)
+	durable("false") // a planned end loses none of the others either
 	s.planned(t, "rolling upgrade", times, func() { s.rollExchanges(t) })
 	s.planned(t, "pod evicted, as by a drain", times, func() {
 		s.endActive(t, func(ctx context.Context, p *corev1.Pod) error {
 			return s.set.PolicyV1().Evictions(namespace).Evict(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: p.Name}})
 		})
 	})
+	durable("true")
 	s.repeat(t, "pod killed", times, func() {
 		s.endActive(t, func(ctx context.Context, p *corev1.Pod) error { return s.Delete(ctx, p, client.GracePeriodSeconds(0)) })
 	})
@@ -255,7 +258,7 @@ func (s *suite) planned(t *testing.T, how string, times int, end func()) {
 		s.trader.step(t, "standby")
 	})
 	slices.Sort(waits)
-	t.Logf("active exchange's %s, longest wait for a durable answer until the new pod is ready: p50 %d ms, max %d ms", how, waits[times/2], waits[times-1])
+	t.Logf("active exchange's %s, longest wait for an answer until the new pod is ready: p50 %d ms, max %d ms", how, waits[times/2], waits[times-1])
 }
 
 // rollExchanges changes the pods' template, as an upgrade does, and waits until both are replaced.

@@ -1907,7 +1907,59 @@ spec:
     - {name: grpc, port: 7070, targetPort: readers, protocol: TCP}
 ---
 # Source: countinghouse/templates/exchange.yaml
-# Names for the pods. Two exchanges find each other by them, also before they are ready.
+# An address that outlives the pod, for the other exchange and for gateways. A rolling upgrade
+# replaces both pods sooner than name servers and clients forget their addresses.
+apiVersion: v1
+kind: Service
+metadata:
+  name: x-exchange-0
+  namespace: system
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: exchange
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+    team: records
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: exchange
+    app.kubernetes.io/instance: x
+    statefulset.kubernetes.io/pod-name: x-exchange-0
+  ports:
+    - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
+---
+# Source: countinghouse/templates/exchange.yaml
+# An address that outlives the pod, for the other exchange and for gateways. A rolling upgrade
+# replaces both pods sooner than name servers and clients forget their addresses.
+apiVersion: v1
+kind: Service
+metadata:
+  name: x-exchange-1
+  namespace: system
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: exchange
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+    team: records
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: exchange
+    app.kubernetes.io/instance: x
+    statefulset.kubernetes.io/pod-name: x-exchange-1
+  ports:
+    - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
+---
+# Source: countinghouse/templates/exchange.yaml
+# Names for the pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -2467,7 +2519,7 @@ spec:
             - --log-format=json
             - --instruments=/instruments/instruments.yaml
             # Each takes the other one's.
-            - --partner=x-exchange-0.x-exchange-pods:7070,x-exchange-1.x-exchange-pods:7070
+            - --partner=x-exchange-0:7070,x-exchange-1:7070
             - --takeover-after=600ms
             - --checkpoints-from=x-history-checkpoints:7300
             - --init
@@ -2480,6 +2532,10 @@ spec:
             - {name: grpc, containerPort: 7070, protocol: TCP}
             - {name: metrics, containerPort: 7071, protocol: TCP}
             - {name: readers, containerPort: 7073, protocol: TCP}
+          # Until every node has heard that the pod goes, the Service still sends clients here.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 5}
           # A recovery may take long, and says so; it is not to be interrupted.
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}
@@ -2599,7 +2655,7 @@ spec:
           imagePullPolicy: IfNotPresent
           command: [/gateway]
           args:
-            - --exchange=x-exchange-0.x-exchange-pods:7070,x-exchange-1.x-exchange-pods:7070
+            - --exchange=x-exchange-0:7070,x-exchange-1:7070
             - --shards=/shards/shards.yaml
             - --listen=:8443
             - --metrics-listen=:7400

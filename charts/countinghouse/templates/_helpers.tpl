@@ -84,8 +84,8 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 {{/* Where the exchanges are, each by its own name: a gateway shows both. */}}
 {{- define "countinghouse.exchangeAddresses" -}}
 {{- $name := include "countinghouse.exchange" . -}}
-{{- printf "%s-0.%s-pods:7070" $name $name -}}
-{{- if .Values.exchange.standby }}{{ printf ",%s-1.%s-pods:7070" $name $name }}{{ end -}}
+{{- printf "%s-0:7070" $name -}}
+{{- if .Values.exchange.standby }}{{ printf ",%s-1:7070" $name }}{{ end -}}
 {{- end }}
 
 {{- define "countinghouse.serviceAccount" -}}

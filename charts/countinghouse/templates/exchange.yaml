@@ -61,8 +61,27 @@ spec:
     countinghouse.io/reads: "true"
   ports:
     - {name: grpc, port: {{ $x.service.port }}, targetPort: readers, protocol: TCP}
+{{- range until (ternary 2 1 $x.standby) }}
 ---
-# Names for the pods. Two exchanges find each other by them, also before they are ready.
+# An address that outlives the pod, for the other exchange and for gateways. A rolling upgrade
+# replaces both pods sooner than name servers and clients forget their addresses.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-{{ . }}
+  namespace: {{ $.Release.Namespace }}
+  labels:
+    {{- include "countinghouse.exchangeLabels" $ | nindent 4 }}
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "countinghouse.exchangeSelector" $ | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ $name }}-{{ . }}
+  ports:
+    - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
+{{- end }}
+---
+# Names for the pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -202,6 +221,12 @@ spec:
             - {name: grpc, containerPort: 7070, protocol: TCP}
             - {name: metrics, containerPort: 7071, protocol: TCP}
             - {name: readers, containerPort: 7073, protocol: TCP}
+          {{- if $x.standby }}
+          # Until every node has heard that the pod goes, the Service still sends clients here.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 5}
+          {{- end }}
           # A recovery may take long, and says so; it is not to be interrupted.
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}
