@@ -111,6 +111,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	next := sent.Sub(began) + sleep.Left(max(t.opts.HeartbeatEvery, 1))
 	m, err := stream.call(calls, p.raft, t.messages(args), timeout)
 	if t.noteRefused(err) != nil {
+		if beats {
+			t.wakePipelines() // the follower may have restarted, and forgotten what is committed
+		}
 		t.forgetWrong(target, p, err)
 		return fmt.Errorf("append entries to %s at %s: %w", id, target, err)
 	}
@@ -137,6 +140,7 @@ type pipeline struct {
 	// informed is the index of the last entry if the follower has it and knows that it is
 	// committed, else 0.
 	informed atomic.Uint64
+	rested   uint64 // the last entry at the last rest
 
 	unanswered chan *appendFuture // in the order sent
 	answered   chan raft.AppendFuture
@@ -190,7 +194,12 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 // the time, to tell an idle follower what is committed, and this one knows it. They would
 // make up most of what an idle shard does. Heartbeats go on meanwhile.
 func (p *pipeline) rest(last uint64) {
-	timer := time.NewTimer(sleep.Left(p.t.opts.HeartbeatTimeout / restShare))
+	rest := p.t.opts.HeartbeatTimeout / restShare
+	if last == p.rested {
+		rest *= idleRests
+	}
+	p.rested = last
+	timer := time.NewTimer(sleep.Left(rest))
 	defer timer.Stop()
 	select {
 	case <-p.t.opts.Log.Grown(last):
@@ -205,6 +214,10 @@ func (p *pipeline) rest(last uint64) {
 // the others from electing a leader.
 func (t *Transport) EndRests() {
 	t.Hurry()()
+	t.wakePipelines()
+}
+
+func (t *Transport) wakePipelines() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.restsEnd != nil {
@@ -225,6 +238,9 @@ func (t *Transport) restEnds() <-chan struct{} {
 // restShare bounds a rest to this part of the time that a heartbeat may take: the end of
 // the leadership, and of Raft, waits for it.
 const restShare = 2
+
+// idleRests is how many times as long each further rest lasts while the log does not grow.
+const idleRests = 6
 
 // Consumer implements raft.AppendPipeline.
 func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answered }

@@ -46,6 +46,14 @@ func TestIdleFollowerIsLeftAlone(t *testing.T) {
 				if got := time.Since(start); got != c.want {
 					t.Errorf("after %s, want %s", got, c.want)
 				}
+				if c.end != nil {
+					return
+				}
+				p.rest(7) // up to the next multiple
+				start = time.Now()
+				if p.rest(7); time.Since(start) != idleRests*c.want {
+					t.Errorf("a further rest takes %s", time.Since(start))
+				}
 			})
 		})
 	}
