@@ -375,7 +375,7 @@ func second[T any](_ T, err error) error { return err }
 func TestForeignCertificatesAreRefused(t *testing.T) {
 	ca := identitytest.Authority(t, "test")
 	for want, id := range map[string]identity.Identity{
-		"not to spiffe://test/node/s1":   role(identity.Exchange),
+		"not to spiffe://test/node/s1":      role(identity.Exchange),
 		"belongs to spiffe://other/node/s1": {Cluster: "other", Role: identity.Node, Shard: "s1"},
 		"belongs to spiffe://test/node/s2":  {Cluster: "test", Role: identity.Node, Shard: "s2"},
 	} {
