@@ -111,6 +111,7 @@ func NextRestart(raft *View, pods map[string]*corev1.Pod, outdated func(*corev1.
 	}
 	return slices.MinFunc(ids, func(a, b string) int {
 		return cmp.Or(cmp.Compare(last(a), last(b)), cmp.Compare(podstate.Unready(pods[b]), podstate.Unready(pods[a])),
+			cmp.Compare(raft.Members[b].Problem, raft.Members[a].Problem), // any before none
 			cmp.Compare(raft.Members[b].Lag, raft.Members[a].Lag), cmp.Compare(a, b))
 	}), true
 }

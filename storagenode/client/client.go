@@ -55,6 +55,8 @@ type Options struct {
 	// LookAhead makes the client look up the names of all members while it is open, so that
 	// it reaches a new leader also when DNS is away. It is for clients that stay.
 	LookAhead bool
+	// Lookup, if set, is used instead of DNS.
+	Lookup hosts.LookupFunc
 	// Dial holds further gRPC options.
 	Dial []grpc.DialOption
 }
@@ -101,7 +103,7 @@ func New(m *Map, o Options) (*Client, error) {
 	setDefault(&o.AttemptTimeout, defaultAttemptTimeout)
 	setDefault(&o.RetryPauseMin, defaultRetryPauseMin)
 	setDefault(&o.RetryPauseMax, defaultRetryPauseMax)
-	c := &Client{o: o, shards: make(map[string]*shard, len(m.Shards)), hosts: hosts.New(nil, nil)}
+	c := &Client{o: o, shards: make(map[string]*shard, len(m.Shards)), hosts: hosts.New(nil, o.Lookup)}
 	c.m.Store(m)
 	for i := range m.Shards {
 		c.add(&m.Shards[i])
@@ -121,12 +123,15 @@ func (c *Client) add(def *Shard) {
 	c.shards[def.Name] = s
 }
 
-// lookAhead looks up the names of the present members.
+// lookAhead looks up the names of the present members, and stays connected to them.
 func (c *Client) lookAhead() {
 	var addresses []string
 	for _, s := range c.Map().Shards {
 		for _, m := range c.Members(s.Name) {
 			addresses = append(addresses, m.Address)
+			if shard, err := c.shardByName(s.Name); err == nil && hosts.Named(m.Address) {
+				shard.keepConnected(m.Address)
+			}
 		}
 	}
 	c.hosts.Watch(addresses)

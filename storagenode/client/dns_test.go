@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -163,4 +164,36 @@ func TestAConnectionToTheWrongNodeEnds(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A member that restarts at another address is found before anybody needs it: DNS may be down by then.
+func TestAMemberThatMovesIsFoundWithoutACall(t *testing.T) {
+	g := &group{grown: make(chan struct{})}
+	first := g.start(t, "a", "127.0.0.1:0")
+	_, port, _ := net.SplitHostPort(first.address)
+	address := net.JoinHostPort("a.test", port)
+	var ip atomic.Value
+	ip.Store("127.0.0.1")
+	m := dialGroup(t, []Member{{ID: "a", Address: address}}, 1).Map()
+	c, err := New(m, Options{LookAhead: true, Lookup: func(context.Context, string) ([]string, error) { return []string{ip.Load().(string)}, nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	g.lead(first)
+	if _, err := c.OpenStream(bounded(t), testSymbol, 1); err != nil {
+		t.Fatal(err)
+	}
+	moved, err := net.Listen("tcp", net.JoinHostPort("127.0.0.2", port))
+	if err != nil {
+		t.Fatal(err)
+	}
+	context.AfterFunc(bounded(t), func() { moved.Close() })
+	ip.Store("127.0.0.2")
+	first.server.Stop()
+	conn, err := moved.Accept()
+	if err != nil {
+		t.Fatalf("nobody connects to the new address: %v", err)
+	}
+	conn.Close()
 }

@@ -43,6 +43,7 @@ type link struct {
 	conn   *grpc.ClientConn
 	socket net.Conn // that conn uses, nil before the first
 	users  int
+	kept   bool // see keepConnected
 }
 
 func newShard(cluster string, def *Shard, connect hosts.DialFunc) *shard {
@@ -193,6 +194,20 @@ func (s *shard) acquire(address string) (*grpc.ClientConn, error) {
 	}
 	l.users++
 	return l.conn, nil
+}
+
+// keepConnected stays connected to an address for as long as it is a member's.
+func (s *shard) keepConnected(address string) {
+	if _, err := s.acquire(address); err != nil {
+		return // the first call reports it
+	}
+	defer s.release(address)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l := s.links[address]; l != nil && !l.kept {
+		l.kept = true
+		go hosts.KeepConnected(l.conn)
+	}
 }
 
 // hold keeps another reference to an address's connection until ctx is done. The caller

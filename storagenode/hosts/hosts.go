@@ -11,6 +11,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 )
 
 const (
@@ -21,6 +24,8 @@ const (
 	lookupTimeout  = 5 * time.Second
 	// refreshEvery is how often the names that Watch was given are looked up.
 	refreshEvery = 30 * time.Second
+	// reconnectPause bounds the rate of connections to a host that hangs up each time.
+	reconnectPause = 100 * time.Millisecond
 	// guessesMax bounds the connections to one host that are kept while names cannot be
 	// looked up.
 	guessesMax = 16
@@ -79,10 +84,10 @@ func New(dial DialFunc, lookup LookupFunc) *Book {
 // closes the connection later if the host has moved. A host that DNS reports as unknown has no
 // address.
 func (b *Book) Dial(ctx context.Context, address string) (net.Conn, error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || host == "" || net.ParseIP(host) != nil {
+	if !Named(address) {
 		return b.dial(ctx, address)
 	}
+	host, port, _ := net.SplitHostPort(address)
 	ips, remembered, err := b.find(ctx, host)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
@@ -236,5 +241,23 @@ func (b *Book) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// Named reports whether host:port has a name that must be looked up.
+func Named(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && host != "" && net.ParseIP(host) == nil
+}
+
+// KeepConnected reconnects conn whenever it is idle, until it is closed. So a host that restarts at another address is
+// found at once, and not during the next failover, when DNS may be down.
+func KeepConnected(conn *grpc.ClientConn) {
+	for state := conn.GetState(); state != connectivity.Shutdown; state = conn.GetState() {
+		if state == connectivity.Idle {
+			time.Sleep(reconnectPause)
+			conn.Connect()
+		}
+		conn.WaitForStateChange(context.Background(), state)
 	}
 }

@@ -63,7 +63,7 @@ func (r *Replica) examine(behind map[string]time.Time) *health {
 		return h
 	}
 	servers := f.Configuration().Servers
-	answers := r.askAll(servers)
+	answers := r.askAll(r.ctx, servers)
 	var full []string
 	voters, room := 0, 0
 	for i, s := range servers {
@@ -99,7 +99,7 @@ func (r *Replica) examine(behind map[string]time.Time) *health {
 }
 
 // askAll returns the status of each server, nil for those that do not answer.
-func (r *Replica) askAll(servers []raft.Server) []*storagepb.StatusResponse {
+func (r *Replica) askAll(ctx context.Context, servers []raft.Server) []*storagepb.StatusResponse {
 	out := make([]*storagepb.StatusResponse, len(servers))
 	var wg sync.WaitGroup
 	for i, s := range servers {
@@ -111,7 +111,7 @@ func (r *Replica) askAll(servers []raft.Server) []*storagepb.StatusResponse {
 				}
 				return
 			}
-			ctx, cancel := context.WithTimeout(r.ctx, r.cfg.Transport.VoteTimeout)
+			ctx, cancel := context.WithTimeout(ctx, r.cfg.Transport.VoteTimeout)
 			defer cancel()
 			if st, err := r.statusOf(ctx, string(s.Address)); err == nil {
 				out[i] = st

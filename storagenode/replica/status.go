@@ -108,13 +108,18 @@ func (r *Replica) SafeToRestart(ctx context.Context, member string) (safe bool, 
 			return false, "leadership is changing"
 		}
 	}
-	return r.safeByStatus(st, member)
+	return r.safeByStatus(ctx, st, member)
 }
 
 // safeByStatus decides from the leader's status.
-func (r *Replica) safeByStatus(leader *storagepb.StatusResponse, member string) (bool, string) {
+func (r *Replica) safeByStatus(ctx context.Context, leader *storagepb.StatusResponse, member string) (bool, string) {
 	voters, fit, votes := 0, 0, false
-	missing := ""
+	missing, own, servers := "", map[string]*storagepb.StatusResponse{}, r.machine.Membership().Servers
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for i, st := range r.askAll(ctx, servers) { // the leader may not have noticed yet that a new pod is full
+		own[string(servers[i].ID)] = st
+	}
 	for _, m := range leader.Members {
 		if !m.Voter {
 			continue
@@ -127,6 +132,8 @@ func (r *Replica) safeByStatus(leader *storagepb.StatusResponse, member string) 
 			missing = fmt.Sprintf(": voter %s does not answer the leader", m.Id)
 		case !m.Leader && m.Lag > r.cfg.CaughtUpEntries:
 			missing = fmt.Sprintf(": voter %s lacks %d entries of the log", m.Id, m.Lag)
+		case own[m.Id].GetDiskFull() && own[member] != nil && !own[member].DiskFull:
+			missing = fmt.Sprintf(": the disk of voter %s is full", m.Id)
 		default:
 			fit++
 		}

@@ -306,6 +306,9 @@ func (t *Transport) peer(a raft.ServerAddress) (context.Context, *peer, error) {
 	}
 	p := &peer{conn: conn, raft: storagepb.NewRaftTransportClient(conn)}
 	t.peers[a] = p
+	if hosts.Named(string(a)) {
+		go hosts.KeepConnected(conn)
+	}
 	return t.calls, p, nil
 }
 
@@ -353,12 +356,15 @@ func (t *Transport) dialOptions() []grpc.DialOption {
 	}, t.opts.DialOptions...)
 }
 
-// Retain closes all connections except those to members, whose names it looks up ahead: a
+// Retain closes all connections except those to members, to which it connects ahead: a
 // member must reach the others also when DNS fails together with the leader.
 func (t *Transport) Retain(members map[raft.ServerAddress]bool) {
 	addresses := make([]string, 0, len(members))
 	for a := range members {
 		addresses = append(addresses, string(a))
+		if hosts.Named(string(a)) && string(a) != t.opts.Address {
+			_, _, _ = t.peer(a) // the first call reports the error
+		}
 	}
 	t.hosts.Watch(addresses)
 	t.mu.Lock()
