@@ -6,6 +6,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/hosts"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -37,15 +38,15 @@ type Admin interface {
 
 // Dial returns an Admin for the shard's members. It uses the operator's certificate, if
 // there is one.
-type Dial func(m *client.Map, tls *identity.Source) (Admin, error)
+type Dial func(m *client.Map, tls *identity.Source, lookup hosts.LookupFunc) (Admin, error)
 
 // attemptTimeout bounds how long one member may take to answer. If its node is down,
 // enough of askTimeout remains to ask the others.
 const attemptTimeout = 2 * time.Second
 
 // DialMembers is the Dial that uses gRPC.
-func DialMembers(m *client.Map, tls *identity.Source) (Admin, error) {
-	c, err := client.New(m, client.Options{AttemptTimeout: attemptTimeout, TLS: tls})
+func DialMembers(m *client.Map, tls *identity.Source, lookup hosts.LookupFunc) (Admin, error) {
+	c, err := client.New(m, client.Options{AttemptTimeout: attemptTimeout, TLS: tls, Lookup: lookup})
 	if err != nil {
 		return nil, err
 	}

@@ -264,7 +264,11 @@ func (p *pass) keep(ctx context.Context, state *certificates.State, name string,
 // unlessOthers returns the written secret, or nil if somebody else has written it at the
 // same time.
 func (p *pass) unlessOthers(s *corev1.Secret, err error) (*corev1.Secret, error) {
-	if apierrors.IsAlreadyExists(err) || apierrors.IsConflict(err) {
+	if apierrors.IsConflict(err) {
+		p.certificatesWait("Waiting", "secret "+s.Name+" has just changed, and is read again")
+		return nil, nil
+	}
+	if apierrors.IsAlreadyExists(err) {
 		p.certificatesWait("Waiting", contested(s.Name))
 		return nil, nil
 	}

@@ -390,3 +390,17 @@ func TestHibernationStopsNoRotation(t *testing.T) {
 	w.converge()
 	w.expect()
 }
+
+func TestAFenceOutlastsHibernation(t *testing.T) {
+	w := newWorld(t)
+	w.runs(3)
+	w.annotate(v1.AnnotationFence, "futures-1")
+	w.converge()
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Hibernated = true })
+	w.converge()
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Hibernated = false })
+	w.reconcileOnce()
+	if w.pod("futures-1").Annotations[built.AnnotationFenced] == "" {
+		t.Error("the member starts on the volume that is being inspected")
+	}
+}

@@ -34,6 +34,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/apiserver"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
 
 // fleet is a real operator with its caches, queue and workers, and many shards with
@@ -144,7 +145,7 @@ type held struct {
 	f *fleet
 }
 
-func (f *fleet) dial(m *storage.Map, _ *identity.Source) (Admin, error) {
+func (f *fleet) dial(m *storage.Map, _ *identity.Source, _ hosts.LookupFunc) (Admin, error) {
 	if err := m.Check(); err != nil {
 		return nil, err
 	}

@@ -35,10 +35,6 @@ import (
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// oldFinalizer is on shards that an earlier version of the operator has seen. It kept a
-// deleted shard until its volume claims were deleted or released.
-const oldFinalizer = "countinghouse.io/volumes"
-
 const (
 	// askTimeout bounds how long a reconciliation waits for a shard's members, all its
 	// questions together: the status is as old as that.
@@ -257,7 +253,7 @@ func (p *pass) run(ctx context.Context) error {
 func (p *pass) reconcile(ctx context.Context) error {
 	if !p.shard.DeletionTimestamp.IsZero() {
 		// Somebody else's finalizer may hold the shard. What it owns goes with it.
-		return errors.Join(p.retain(ctx), p.letGo(ctx))
+		return p.retain(ctx)
 	}
 	if p.shard.Spec.Paused {
 		if err := errors.Join(p.retain(ctx), p.certificates(ctx)); err != nil {
@@ -266,7 +262,7 @@ func (p *pass) reconcile(ctx context.Context) error {
 		p.later("the shard is paused")
 		return p.report(ctx)
 	}
-	phases := []func(context.Context) error{p.accept, p.surround, p.certify, p.bootstrap, p.storage, p.letGo}
+	phases := []func(context.Context) error{p.accept, p.surround, p.certify, p.bootstrap, p.storage}
 	if p.shard.Spec.Hibernated {
 		phases = append(phases, p.hibernate)
 	} else {
@@ -396,7 +392,7 @@ func (p *pass) ask(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	admin, err := p.r.Dial(m, tls)
+	admin, err := p.r.Dial(m, tls, podstate.Lookup(p.pods))
 	if err != nil {
 		return err
 	}
@@ -420,20 +416,6 @@ func (p *pass) asking(ctx context.Context) (context.Context, context.CancelFunc)
 		cancel()
 		p.asked += time.Since(began)
 	}
-}
-
-// letGo removes the finalizer of earlier versions. The garbage collector deletes what the
-// shard owns.
-func (p *pass) letGo(ctx context.Context) error {
-	if !slices.Contains(p.shard.Finalizers, oldFinalizer) {
-		return nil
-	}
-	before := p.shard.DeepCopy()
-	p.shard.Finalizers = slices.DeleteFunc(p.shard.Finalizers, func(f string) bool { return f == oldFinalizer })
-	status := p.shard.Status.DeepCopy()
-	err := p.r.Patch(ctx, p.shard, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
-	p.shard.Status = *status // the response contains the stored status
-	return client.IgnoreNotFound(err)
 }
 
 // remember stores the status before an action that must not be repeated.

@@ -90,8 +90,8 @@ func (p *pass) isFenced(id string) bool {
 	return false
 }
 
-// getsFenced reports whether a member's next pod is to be out of service: not while the
-// others are no quorum, even if the member was out of service before.
+// getsFenced reports whether a member's next pod is to be out of service. A fence begins only when the
+// others are a quorum, and then holds until it is lifted: somebody may be changing the volume.
 func (p *pass) getsFenced(id string) bool {
 	if !p.isFenced(id) {
 		return false
@@ -102,6 +102,9 @@ func (p *pass) getsFenced(id string) bool {
 	voters, _ := decide.Electorate(p.shard, p.raft, p.pods)
 	ready := int32(0)
 	for _, m := range p.status().Members {
+		if m.ID == id && m.Fenced {
+			return true
+		}
 		if pod := p.pods[m.ID]; m.ID != id && pod != nil && podstate.Ready(pod) && (m.Role == v1.RoleLeader || m.Role == v1.RoleFollower) {
 			ready++
 		}

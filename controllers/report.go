@@ -79,6 +79,7 @@ func (p *pass) describe(m *v1.MemberStatus) {
 	m.Pod, m.Ready = "", false
 	if pod != nil {
 		m.Pod, m.Ready = pod.Name, podstate.Ready(pod)
+		m.Fenced = pod.Annotations[resource.AnnotationFenced] != ""
 	}
 	if m.Role == v1.RoleLost || m.Role == v1.RoleLeaving {
 		return
@@ -131,8 +132,10 @@ func (p *pass) conditions() {
 		p.condition(v1.ConditionDegraded, false, v1.ReasonHibernated, "all members have their volume")
 	} else if st.ReadyReplicas < p.shard.Spec.Replicas || lost > 0 {
 		message := fmt.Sprintf("%d of %d members are ready, %d have lost their volume", st.ReadyReplicas, p.shard.Spec.Replicas, lost)
-		if fenced := p.shard.Annotations[v1.AnnotationFence]; fenced != "" {
-			message += "; taken out of service: " + fenced
+		for _, m := range st.Members {
+			if m.Fenced {
+				message += "; taken out of service: " + m.ID
+			}
 		}
 		p.condition(v1.ConditionDegraded, true, "MembersMissing", message)
 	} else if problems := p.raft.Problems(); problems != "" {
@@ -197,7 +200,6 @@ func (p *pass) summarize() {
 		}
 	}
 	// Each condition is set once: a change back and forth would be a new transition.
-	meta.RemoveStatusCondition(&p.status().Conditions, "Progressing") // of earlier versions, which is now Reconciling
 	switch {
 	case message != "": // Stalled and Reconciling exclude each other; the operator tries again all the same
 		p.condition(v1.ConditionStalled, true, "NeedsAttention", message)

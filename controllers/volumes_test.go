@@ -147,34 +147,6 @@ func createdBeforeCollection(t *testing.T, newWorld func(*testing.T) *world) {
 	}
 }
 
-// Shards of earlier versions have a finalizer. It is taken away from live and from deleted
-// ones.
-func TestOldFinalizerIsRemoved(t *testing.T) {
-	for name, deleted := range map[string]bool{"live": false, "deleted": true} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			w.runs(3)
-			s := w.shard()
-			s.Finalizers = []string{oldFinalizer, "test/other"}
-			if err := w.client.Update(t.Context(), s); err != nil {
-				t.Fatal(err)
-			}
-			if deleted {
-				if err := w.client.Delete(t.Context(), s); err != nil {
-					t.Fatal(err)
-				}
-			}
-			w.converge()
-			if s = w.shard(); len(s.Finalizers) != 1 || s.Finalizers[0] != "test/other" {
-				t.Errorf("%v", s.Finalizers)
-			}
-			if len(w.broken) > 0 {
-				t.Error(w.broken)
-			}
-		})
-	}
-}
-
 // A storage class that does not exist, or volumes that are too large, are corrected in the
 // spec, as long as there is no volume.
 func TestStorageIsCorrected(t *testing.T) {

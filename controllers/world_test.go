@@ -32,6 +32,7 @@ import (
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/identity"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/hosts"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -638,7 +639,7 @@ func (w *world) Close() error { return nil }
 func (w *world) reconciler() *Reconciler {
 	return &Reconciler{
 		Client: w.lagging(), Uncached: w.operator, Defaults: w.defaults, Namespace: "countinghouse-system",
-		Dial: func(m *storage.Map, tls *identity.Source) (Admin, error) {
+		Dial: func(m *storage.Map, tls *identity.Source, _ hosts.LookupFunc) (Admin, error) {
 			if err := errors.Join(m.Check(), w.mayDial(tls)); err != nil || w.admin == nil {
 				return w, err
 			}

@@ -59,6 +59,7 @@ func TestEverything(t *testing.T) {
 		{"history", s.exportHistory, false},
 		{"shard-restored", s.restoreShard, false},
 		{"leader-killed", s.killLeaders, false},
+		{"without-dns", s.withoutDNS, false},
 		{"scale", s.scale, false},
 		{"standby", s.takeOver, false}, // from here on every shard outlives a node
 		{"operator-killed", s.killOperator, false},

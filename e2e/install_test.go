@@ -212,23 +212,17 @@ func (s *suite) takeOver(t *testing.T) {
 			}
 		}))
 	}
-	durable := func(yes string) {
-		// Only such orders outlive an exchange that delivers its records itself.
-		if err := s.trader.call(t.Context(), "POST", "durable", map[string]string{"is": yes}, nil, nil); err != nil {
-			t.Fatal(err)
-		}
-	}
-	durable("true")
+	s.trader.durable(t, true)
 	two(true)
 	s.active(t)
-	durable("false") // a planned end loses none of the others either
+	s.trader.durable(t, false) // a planned end loses none of the others either
 	s.planned(t, "rolling upgrade", times, func() { s.rollExchanges(t) })
 	s.planned(t, "pod evicted, as by a drain", times, func() {
 		s.endActive(t, func(ctx context.Context, p *corev1.Pod) error {
 			return s.set.PolicyV1().Evictions(namespace).Evict(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: p.Name}})
 		})
 	})
-	durable("true")
+	s.trader.durable(t, true)
 	s.repeat(t, "pod killed", times, func() {
 		s.endActive(t, func(ctx context.Context, p *corev1.Pod) error { return s.Delete(ctx, p, client.GracePeriodSeconds(0)) })
 	})
@@ -237,7 +231,7 @@ func (s *suite) takeOver(t *testing.T) {
 	}
 	two(false)
 	s.trader.trades(t)
-	durable("false")
+	s.trader.durable(t, false)
 }
 
 // planned is repeat for an end in good order, in which the trader must get every answer and no refusal.

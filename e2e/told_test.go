@@ -3,12 +3,16 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
@@ -54,6 +58,16 @@ func (s *suite) told(t *testing.T) {
 
 	right := s.cluster.shard(t, aside, "options").Spec.Limits
 	s.change(t, aside, "options", func(x *v1.InstrumentShard) { x.Spec.Limits.DiskReserveBytes = 1 << 40 })
+	await(t, settleWait, "the rollout stops after the first member", func(context.Context) error {
+		all := s.cluster.shard(t, aside, "options").Status.Conditions
+		if c := meta.FindStatusCondition(all, v1.ConditionReconciling); !strings.Contains(c.Message, "the disk of voter") || !meta.IsStatusConditionTrue(all, v1.ConditionAvailable) {
+			return fmt.Errorf("%+v", all)
+		}
+		return nil
+	})
+	if err := s.DeleteAllOf(t.Context(), new(corev1.Pod), client.InNamespace(aside)); err != nil {
+		t.Fatal(err)
+	}
 	await(t, settleWait, "a quorum of members is full", func(context.Context) error {
 		c := meta.FindStatusCondition(s.cluster.shard(t, aside, "options").Status.Conditions, v1.ConditionAvailable)
 		if c.Status == metav1.ConditionFalse && c.Reason == "RecordsRefused" {
@@ -99,4 +113,47 @@ func (s *suite) back(t *testing.T, what, namespace, name string) {
 		return nil
 	})
 	t.Logf("%s: the shard is available after %.1f s", what, time.Since(began).Seconds())
+}
+
+// withoutDNS restarts a follower, takes DNS away, and deletes the leader's pod. Records must be stored again, and the
+// operator must say who leads.
+func (s *suite) withoutDNS(t *testing.T) {
+	if s.kind == nil {
+		t.Skip("the DNS of a cluster that was given is left alone")
+	}
+	scale := func(replicas int) {
+		dns := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "coredns"}}
+		if err := s.Patch(t.Context(), dns, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	members := s.cluster.shard(t, namespace, "futures").Status.Members
+	follower := new(corev1.Pod)
+	name := members[slices.IndexFunc(members, func(m v1.MemberStatus) bool { return m.Role == v1.RoleFollower })].ID
+	if err := s.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: name}, follower); err != nil {
+		t.Fatal(err)
+	}
+	s.kill(t, follower)
+	s.replaced(t, follower)
+	s.settled(t, namespace, "futures")
+	s.trader.trades(t)
+
+	scale(0)
+	defer scale(2)
+	if err := s.DeleteAllOf(t.Context(), new(corev1.Pod), client.InNamespace("kube-system"), client.MatchingLabels{"k8s-app": "kube-dns"}, client.GracePeriodSeconds(0)); err != nil {
+		t.Fatal(err)
+	}
+	s.trader.trades(t) // while the nodes hear of it
+	leader, began := s.leader(t, namespace, "futures"), time.Now()
+	s.kill(t, leader)
+	await(t, backWithin, "another member leads", func(context.Context) error {
+		if st := s.cluster.shard(t, namespace, "futures").Status; st.Leader == leader.Name || !meta.IsStatusConditionTrue(st.Conditions, v1.ConditionAvailable) {
+			return fmt.Errorf("%+v", st)
+		}
+		return nil
+	})
+	t.Logf("without DNS, the status names another leader after %.1f s", time.Since(began).Seconds())
+	s.trader.durable(t, true)
+	s.trader.trades(t)
+	s.trader.durable(t, false)
 }

@@ -209,3 +209,11 @@ func (tr *trader) trades(t *testing.T) {
 		return nil
 	})
 }
+
+// durable sets whether orders are answered only when they are on a quorum.
+func (tr *trader) durable(t *testing.T, yes bool) {
+	t.Helper()
+	if err := tr.call(t.Context(), "POST", "durable", map[string]string{"is": fmt.Sprint(yes)}, nil, nil); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -108,6 +108,8 @@ type MemberStatus struct {
 	Role MemberRole `json:"role,omitempty"`
 	// Ready is set while the member knows a leader and has caught up.
 	Ready bool `json:"ready,omitempty"`
+	// Fenced is set if the member's latest pod was taken out of service.
+	Fenced bool `json:"fenced,omitempty"`
 	// ClaimUID is that of the volume claim whose data the id stands for. A claim with
 	// another one is another disk, and the member is replaced.
 	ClaimUID types.UID `json:"claimUID,omitempty"`

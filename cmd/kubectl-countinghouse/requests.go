@@ -37,7 +37,10 @@ func newRestart(s *settings) *cobra.Command {
 		Short: "Replace all pods of a shard, one at a time, while it goes on",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.request(cmd, args[0], func(sess *session, _ *v1.InstrumentShard) (*request, error) {
+			return s.request(cmd, args[0], func(sess *session, now *v1.InstrumentShard) (*request, error) {
+				if now.Spec.Hibernated {
+					return nil, fmt.Errorf("shard %s is hibernated and has no pods: wake it with hibernate --off", now.Name)
+				}
 				r.change = func(shard *v1.InstrumentShard) {
 					annotate(shard, v1.AnnotationRestart, sess.now().UTC().Format(time.RFC3339))
 				}

@@ -1768,6 +1768,10 @@ spec:
                         ClaimUID is that of the volume claim whose data the id stands for. A claim with
                         another one is another disk, and the member is replaced.
                       type: string
+                    fenced:
+                      description: Fenced is set if the member's latest pod was taken
+                        out of service.
+                      type: boolean
                     first:
                       description: First is set for the members that form the shard.
                       type: boolean

@@ -3,8 +3,10 @@ package podstate
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -158,4 +160,19 @@ func AdmissionOf(pod *corev1.Pod) Admission {
 		}
 	}
 	return out
+}
+
+// Lookup resolves the members' host names from their pods, by name, so that the operator needs no DNS.
+func Lookup(pods map[string]*corev1.Pod) func(ctx context.Context, host string) ([]string, error) {
+	ips := make(map[string]string, len(pods))
+	for name, pod := range pods {
+		ips[name] = pod.Status.PodIP
+	}
+	return func(_ context.Context, host string) ([]string, error) {
+		name, _, _ := strings.Cut(host, ".")
+		if ips[name] == "" {
+			return nil, fmt.Errorf("pod %s has no address", name)
+		}
+		return []string{ips[name]}, nil
+	}
 }

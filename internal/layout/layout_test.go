@@ -170,7 +170,7 @@ var allowed = map[string][]string{
 
 	"api/v1":                   {},
 	"config/crd":               {},
-	"controllers":              {"api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "identity", "storagenode/client", "storagenode/storagepb"},
+	"controllers":              {"storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "identity", "storagenode/client", "storagenode/storagepb"},
 	"controllers/certificates": {"identity"},
 	"controllers/resource":     {"api/v1"},
 	"controllers/decide":       {"api/v1", "controllers/podstate", "controllers/resource", "storagenode/client", "storagenode/storagepb"},
