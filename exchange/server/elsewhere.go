@@ -119,7 +119,7 @@ func isUnavailable(err error) bool {
 // sessions go it too.
 func (s *Server) passOn(ctx context.Context, in any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	answer, err := next(ctx, in)
-	if !isUnavailable(err) || !s.passesOn(ctx) {
+	if !isUnavailable(err) || !s.passesOn(ctx) || info.FullMethod == pb.Control_Role_FullMethodName { // which asks about this process
 		return answer, err
 	}
 	request, ok := in.(proto.Message)

@@ -134,3 +134,15 @@ func TestRefusedStreamsFromElsewhereHaveNoHeader(t *testing.T) {
 		t.Errorf("a stream has the header %v, %v", header, err)
 	}
 }
+
+func TestAStartingExchangeDoesNotClaimTheOthersRole(t *testing.T) {
+	starting, err := New(Options{Elsewhere: startEmpty(t, Options{}, nil).conn})
+	if err != nil {
+		t.Fatal(err)
+	}
+	info := &grpc.UnaryServerInfo{FullMethod: pb.Control_Role_FullMethodName}
+	role, err := starting.passOn(t.Context(), &pb.RoleRequest{}, info, func(context.Context, any) (any, error) { return nil, starting.admit(info.FullMethod) })
+	if !isUnavailable(err) {
+		t.Errorf("%v, %v", role, err)
+	}
+}
