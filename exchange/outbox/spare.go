@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,8 +20,9 @@ const spareSuffix = ".spare"
 // outbox takes a dozen syncs in a row and fills its segments with zeros; using a Spare takes one round of syncs.
 // Call either Open or Discard, once.
 type Spare struct {
-	dir string
-	w   *Writer // its keeper does not run
+	dir     string
+	w       *Writer // its keeper does not run
+	filling sync.WaitGroup
 }
 
 // NewSpare creates a spare for the outbox in dir, in place of one that an earlier process has left.
@@ -36,14 +38,23 @@ func NewSpare(dir string, opts Options) (*Spare, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.keeper.prepare() // what fails now is tried again when the keeper runs
-	return &Spare{dir: dir, w: w}, nil
+	s := &Spare{dir: dir, w: w}
+	s.filling.Go(func() { w.keeper.prepare() }) // what is left or fails is made when the keeper runs
+	return s, nil
+}
+
+// stopFilling waits for the segment that is being made.
+func (s *Spare) stopFilling() {
+	close(s.w.keeper.stop)
+	s.filling.Wait()
+	s.w.keeper.stop = make(chan struct{})
 }
 
 // Open turns the spare into the outbox, whose first record follows startGlobal. cursors are added to Options.Cursors. The
 // outbox's directory must be empty or absent. Its name is durable once the caller has synced the parent directory; until
 // then a crash of the machine may leave no outbox, but never a damaged one. After an error the spare is gone.
 func (s *Spare) Open(startGlobal uint64, cursors []string) (*Writer, error) {
+	s.stopFilling()
 	w, k := s.w, s.w.keeper
 	err := s.renumber(startGlobal, cursors)
 	if err == nil {
@@ -101,6 +112,7 @@ func overwriteCursor(dir, name string, global uint64) error {
 
 // Discard removes the spare.
 func (s *Spare) Discard() error {
+	s.stopFilling()
 	s.w.keeper.unmapAll()
 	return errors.Join(s.w.lock.Close(), os.RemoveAll(s.w.dir))
 }

@@ -263,6 +263,8 @@ func handOver(t *testing.T, delay time.Duration) {
 	w.start(ctx, &running)
 	x := w.fund()
 	before := x.Stats().Core.Orders
+	_, _, other := w.connect(x)
+	awaitStandby(t, other)
 
 	w.askBoth()
 	before += 2
