@@ -419,6 +419,8 @@ func (q *requests) over(next http.RoundTripper) http.RoundTripper {
 			verb = "event"
 		case r.URL.Query().Get("watch") != "":
 			verb = "watch"
+		case r.URL.Query().Has("dryRun"): // for pods that a slow machine leaves unready for a minute; nothing is stored
+			verb = "dry run"
 		}
 		if err != nil || resp.StatusCode >= 400 {
 			verb += " refused"
