@@ -140,8 +140,9 @@ release: ## one container image for amd64 and arm64, the same each time, with bi
 	done
 	@$(GO) -C tools/image run . --version $(GIT_DESC) --out $(CURDIR)/$(BIN)/release/image $(if $(PUSH),--push $(PUSH)) $(CURDIR)/$(BIN)/release/linux-amd64 $(CURDIR)/$(BIN)/release/linux-arm64
 
+# Two tests need the page faults and madvise of a real kernel.
 test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated (qemu-aarch64-static)
-	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -count 1 -exec qemu-aarch64-static -skip TestFaultInMapping ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./exchange/outbox
+	CGO_ENABLED=0 GOARCH=arm64 TEST_EMULATOR=qemu-aarch64-static $(GO) test -count 1 -exec qemu-aarch64-static -skip 'TestFaultInMapping|TestPagesAhead' ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./exchange/outbox
 
 e2e: ## on a kind cluster that it creates: install, trade, and take away what can be (Docker; KIND_NODE_IMAGE, see e2e/doc.go)
 	E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 40m .

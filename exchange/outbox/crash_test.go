@@ -52,6 +52,9 @@ func child(t testing.TB, role, dir string, seed uint64) *exec.Cmd {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), exe)
+	if emulator := os.Getenv("TEST_EMULATOR"); emulator != "" {
+		cmd = exec.CommandContext(t.Context(), emulator, exe)
+	}
 	cmd.Env = append(os.Environ(), roleVar+"="+role, dirVar+"="+dir, seedVar+"="+strconv.FormatUint(seed, 10))
 	cmd.Stderr = os.Stderr
 	return cmd
