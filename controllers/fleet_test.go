@@ -40,6 +40,7 @@ import (
 // fleet is a real operator with its caches, queue and workers, and many shards with
 // simulated members. All are in one namespace of a real API server.
 type fleet struct {
+	began     time.Time
 	t         *testing.T
 	admin     client.WithWatch
 	namespace string
@@ -87,7 +88,9 @@ func newFleet(t *testing.T) *fleet {
 	if err != nil {
 		t.Fatal(err)
 	}
+	f.began = time.Now()
 	r := &Reconciler{
+		Now:    func() time.Time { return f.began }, // nobody binds the claims here, which the operator would look into after a minute
 		Client: &countedReads{m.GetClient(), &f.looks}, Defaults: built.Defaults{Image: "countinghouse:test"}, Namespace: "countinghouse-system",
 		Dial: f.dial, Events: m.GetEventRecorder("countinghouse"),
 	}
@@ -377,7 +380,11 @@ func (f *fleet) expectQuiet(names []string, rounds int) {
 	if looks < int64(rounds*len(names)) {
 		f.t.Errorf("%d reconciliations only", looks)
 	}
-	if n := after.writes() - before.writes(); n != 0 {
+	checked := 0 // status.checked goes by the real clock
+	if time.Since(f.began) > checkedEvery {
+		checked = min(after[http.MethodPut]-before[http.MethodPut], len(names))
+	}
+	if n := after.writes() - before.writes() - checked; n != 0 {
 		f.t.Errorf("%d writes for shards that had converged", n)
 	}
 }
@@ -419,8 +426,6 @@ func (q *requests) over(next http.RoundTripper) http.RoundTripper {
 			verb = "event"
 		case r.URL.Query().Get("watch") != "":
 			verb = "watch"
-		case r.URL.Query().Has("dryRun"): // for pods that a slow machine leaves unready for a minute; nothing is stored
-			verb = "dry run"
 		}
 		if err != nil || resp.StatusCode >= 400 {
 			verb += " refused"
