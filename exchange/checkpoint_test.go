@@ -80,7 +80,7 @@ func TestStartAfterACheckpoint(t *testing.T) {
 		x := open(t, c)
 		mustEqual(t, "the state", last, state(t, x))
 		r := x.Recovery()
-		if r.Checkpoint+r.Records != last.Global || (damaged == 2) != (r.Checkpoint == 0) {
+		if r.Checkpoint+r.Records != last.GlobalSeq || (damaged == 2) != (r.Checkpoint == 0) {
 			t.Errorf("%d damaged: %+v", damaged, r)
 		}
 		replayed = append(replayed, r.Records)
@@ -128,7 +128,7 @@ func TestStartWithoutStorageAfterACheckpoint(t *testing.T) {
 	config.OfflineAfter, config.StorageWait, config.CloseWait = 50*time.Millisecond, time.Second, time.Millisecond
 
 	x = open(t, config)
-	if r := x.Recovery(); !r.FromOutbox || r.Checkpoint != last.Global || r.Records != 0 {
+	if r := x.Recovery(); !r.FromOutbox || r.Checkpoint != last.GlobalSeq || r.Records != 0 {
 		t.Errorf("%+v", r)
 	}
 	mustEqual(t, "the state", last, state(t, x))

@@ -65,7 +65,7 @@ func TestLostOutbox(t *testing.T) {
 	mustRefuse(t, declared, ErrDiverged, "Init", "--init")
 
 	x := open(t, config)
-	if r := x.Recovery(); !r.StateChecked || r.FromOutbox || r.Global != last.State.Global {
+	if r := x.Recovery(); !r.StateChecked || r.FromOutbox || r.GlobalSeq != last.State.GlobalSeq {
 		t.Errorf("%+v", r)
 	}
 	mustEqual(t, "the state after the outbox was lost", last.State, state(t, x))
@@ -105,7 +105,7 @@ func TestOutboxOfAnotherHistory(t *testing.T) {
 
 	other := testConfig(t, noStorage())
 	longer := traded(t, storageless(other), 7)
-	if longer.State.Global == last.State.Global {
+	if longer.State.GlobalSeq == last.State.GlobalSeq {
 		t.Log("both histories are equally long")
 	}
 	other.Shards = storage.Map()
@@ -324,7 +324,7 @@ func TestStateFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	known, err := statefile.Load(config.OutboxDir, "test")
-	if err != nil || known.Global == 0 || len(known.Hash) != 64 {
+	if err != nil || known.GlobalSeq == 0 || len(known.Hash) != 64 {
 		t.Fatalf("%+v, %v", known, err)
 	}
 	known.Hash = strings.Repeat("0", 64)
@@ -360,7 +360,7 @@ func TestStateIsNotedNowAndThen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if known.Global == state(t, x).Global {
+		if known.GlobalSeq == state(t, x).GlobalSeq {
 			break
 		}
 		if time.Now().After(end) {

@@ -327,7 +327,7 @@ func (x *Exchange) Stats() Stats {
 }
 
 func (x *Exchange) checkpointStats() Checkpoints {
-	c := Checkpoints{Newest: x.saved.Global(), Time: x.saved.Time()}
+	c := Checkpoints{Newest: x.saved.GlobalSeq(), Time: x.saved.Time()}
 	c.Proved, c.False = x.proved.Load(), x.disproved.Load()
 	return c
 }

@@ -30,7 +30,7 @@ func TestRestartRecoversTheState(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 
 	x := open(t, config)
-	if r := x.Recovery(); r.FromOutbox || !r.Drained || r.Listed != 3 || r.Global != 6 || r.StateChecked {
+	if r := x.Recovery(); r.FromOutbox || !r.Drained || r.Listed != 3 || r.GlobalSeq != 6 || r.StateChecked {
 		t.Errorf("first start: %+v", r)
 	}
 	fund(t, x)
@@ -45,7 +45,7 @@ func TestRestartRecoversTheState(t *testing.T) {
 	mustRebuild(t, storage.Map(), before)
 
 	x = open(t, config)
-	if r := x.Recovery(); !r.StateChecked || r.Checkpoint != before.Global || r.Records != 0 || r.Listed != 0 || r.FromOutbox {
+	if r := x.Recovery(); !r.StateChecked || r.Checkpoint != before.GlobalSeq || r.Records != 0 || r.Listed != 0 || r.FromOutbox {
 		t.Errorf("second start: %+v", r)
 	}
 	mustEqual(t, "the recovered state", before, state(t, x))
@@ -93,7 +93,7 @@ func TestOrdersFlowWithoutStorage(t *testing.T) {
 	}
 
 	x = open(t, storageless(config))
-	if r := x.Recovery(); !r.FromOutbox || !r.StateChecked || r.Global != closed.State.Global {
+	if r := x.Recovery(); !r.FromOutbox || !r.StateChecked || r.GlobalSeq != closed.State.GlobalSeq {
 		t.Errorf("%+v", r)
 	}
 	mustEqual(t, "the state replayed from the outbox", closed.State, state(t, x))
@@ -308,7 +308,7 @@ func TestDropPolicy(t *testing.T) {
 	if _, err := x.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if known := noted(); known.Global != 0 || known.Hash != "" || known.Dropped != lost {
+	if known := noted(); known.GlobalSeq != 0 || known.Hash != "" || known.Dropped != lost {
 		t.Errorf("noted: %+v, want %d dropped", known, lost)
 	}
 	config.Policy = gateway.Reject

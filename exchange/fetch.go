@@ -32,8 +32,8 @@ func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.
 		if err != nil {
 			c.Log.Warn("a checkpoint from elsewhere can not be used", "error", err)
 		} else if s != nil {
-			c.Log.Info("fetched a checkpoint", "global", s.Global)
-			newest, after = s, s.Global
+			c.Log.Info("fetched a checkpoint", "global_seq", s.GlobalSeq)
+			newest, after = s, s.GlobalSeq
 		}
 	}
 	return newest
@@ -77,7 +77,7 @@ func (r *recovery) reach(ctx context.Context) error {
 	if r.base, err = rebuild.After(s); err != nil {
 		return err
 	}
-	r.recovery.Checkpoint = s.Global
+	r.recovery.Checkpoint = s.GlobalSeq
 	r.saved.Note(s)
 	return nil
 }

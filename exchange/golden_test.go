@@ -57,7 +57,7 @@ func TestGoldenOutbox(t *testing.T) {
 		t.Fatal(err)
 	}
 	known, err := statefile.Load(dir, "test")
-	if err != nil || known.Global < 300 {
+	if err != nil || known.GlobalSeq < 300 {
 		t.Fatalf("%+v, %v", known, err)
 	}
 	if got := replayed(t, dir); got != known.Hash {

@@ -213,8 +213,8 @@ func mustRebuild(t *testing.T, m *client.Map, want core.State) {
 		t.Fatal(err)
 	}
 	mustEqual(t, "the leaders' rebuild", want, built.State)
-	if built.Global != want.Global || built.Records != want.Global {
-		t.Fatalf("rebuilt %d records up to global %d of %d", built.Records, built.Global, want.Global)
+	if built.GlobalSeq != want.GlobalSeq || built.Records != want.GlobalSeq {
+		t.Fatalf("rebuilt %d records up to global %d of %d", built.Records, built.GlobalSeq, want.GlobalSeq)
 	}
 	for i := range m.Shards[0].Members {
 		awaitReplica(t, c, i, want)
@@ -233,7 +233,7 @@ func awaitReplica(t *testing.T, c *client.Client, i int, want core.State) {
 	}
 	for end := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
 		built, err := Rebuild(t.Context(), c, RebuildOptions{From: from})
-		if err == nil && built.Global == want.Global {
+		if err == nil && built.GlobalSeq == want.GlobalSeq {
 			mustEqual(t, "a replica's rebuild", want, built.State)
 			return
 		}

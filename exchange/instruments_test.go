@@ -155,7 +155,7 @@ func TestInstrumentsFollowTheirFile(t *testing.T) {
 	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); {
 		if r := x.Router().Deposit(1, 1, 0); r.Reason != risk.OK {
 			t.Fatal(r.Reason)
-		} else if err := x.WaitDurable(t.Context(), r.Global); err != nil {
+		} else if err := x.WaitDurable(t.Context(), r.GlobalSeq); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -166,7 +166,7 @@ func TestInstrumentsFollowTheirFile(t *testing.T) {
 	awaitListed(t, x, "IF2502", "IF2503")
 	buy.Instrument = record.MustSymbol("IF2503")
 	r2 := x.Router().Submit(&buy)
-	if err := x.WaitDurable(t.Context(), r2.Global); err != nil || r2.Reason != risk.OK {
+	if err := x.WaitDurable(t.Context(), r2.GlobalSeq); err != nil || r2.Reason != risk.OK {
 		t.Fatal(r2, err)
 	}
 	last := closeDrained(t, x)

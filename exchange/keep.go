@@ -41,7 +41,7 @@ func (x *Exchange) keepState() {
 	if every > 0 {
 		pause = min(pause, every)
 	}
-	last, global := time.Now(), x.saved.Global()
+	last, global := time.Now(), x.saved.GlobalSeq()
 	earliest := last
 	// It becomes a checkpoint once all its records are on a quorum. So a later start finds them
 	// in the shards, whatever the machine loses.
@@ -50,7 +50,7 @@ func (x *Exchange) keepState() {
 		if x.lost() > 0 && x.known.Dropped == 0 {
 			x.noteDrops()
 		}
-		if copied != nil && x.delivery.Durable() >= copied.Global {
+		if copied != nil && x.delivery.Durable() >= copied.GlobalSeq {
 			earliest = earliest.Add(checkpointShare * x.save(copied))
 			copied = nil
 		}
@@ -67,7 +67,7 @@ func (x *Exchange) keepState() {
 		if err := x.note(copied.State()); err != nil {
 			x.config.Log.Warn("the state was not noted", "error", err)
 		}
-		global, earliest = copied.Global, last.Add(max(copyShare*copying, checkpointShare*time.Since(last)))
+		global, earliest = copied.GlobalSeq, last.Add(max(copyShare*copying, checkpointShare*time.Since(last)))
 	}
 }
 
@@ -90,7 +90,7 @@ func (x *Exchange) keepActivating() {
 
 // save writes a checkpoint, and returns how long that took.
 func (x *Exchange) save(s *core.Snapshot) time.Duration {
-	began, before := time.Now(), x.saved.Global()
+	began, before := time.Now(), x.saved.GlobalSeq()
 	if err := x.saveCheckpoint(s); err != nil {
 		x.config.Log.Warn("there is no new checkpoint", "error", err)
 	} else {
@@ -115,9 +115,9 @@ func (x *Exchange) saveCheckpoint(s *core.Snapshot) error {
 // note writes the state file. Records that were dropped are in the state, but will not be
 // in a replay: then none is known.
 func (x *Exchange) note(s core.State) error {
-	x.known.Global, x.known.Hash = s.Global, s.Hash()
+	x.known.GlobalSeq, x.known.Hash = s.GlobalSeq, s.Hash()
 	if x.known.Dropped = x.lost(); x.known.Dropped > 0 {
-		x.known.Global, x.known.Hash = 0, ""
+		x.known.GlobalSeq, x.known.Hash = 0, ""
 	}
 	x.known.Time = time.Now().UTC()
 	return x.known.Store()
@@ -126,7 +126,7 @@ func (x *Exchange) note(s core.State) error {
 // noteDrops notes that this outbox holds a part of the history only.
 func (x *Exchange) noteDrops() {
 	x.known.Dropped = x.lost()
-	x.known.Global, x.known.Hash = 0, ""
+	x.known.GlobalSeq, x.known.Hash = 0, ""
 	x.config.Log.Warn("the outbox is full and records are dropped; the exchange can not be restarted or rebuilt any more", "dropped", x.known.Dropped)
 	if err := x.known.Store(); err != nil {
 		x.config.Log.Error("it was not noted that records are dropped", "error", err)

@@ -180,7 +180,7 @@ func mustRebuildFromLeaders(t *testing.T, m *client.Map, want core.State) {
 		t.Fatal(err)
 	}
 	mustEqual(t, "the leaders' rebuild", want, built.State)
-	if built.Global != want.Global || built.Records != want.Global {
-		t.Errorf("rebuilt %d records up to global %d of %d", built.Records, built.Global, want.Global)
+	if built.GlobalSeq != want.GlobalSeq || built.Records != want.GlobalSeq {
+		t.Errorf("rebuilt %d records up to global %d of %d", built.Records, built.GlobalSeq, want.GlobalSeq)
 	}
 }

@@ -47,7 +47,7 @@ func (x *Exchange) prove(ctx context.Context, from uint64, to *core.Snapshot) er
 	got := b.Snapshot()
 	got.Time = to.Time
 	if digest(got) != digest(to) {
-		return fmt.Errorf("%w: the records %d to %d do not lead from one checkpoint to the next: %q", ErrDiverged, from+1, to.Global, got.State().Diff(to.State()))
+		return fmt.Errorf("%w: the records %d to %d do not lead from one checkpoint to the next: %q", ErrDiverged, from+1, to.GlobalSeq, got.State().Diff(to.State()))
 	}
 	return nil
 }
@@ -70,15 +70,15 @@ func (x *Exchange) proveLater(from uint64, to *core.Snapshot) {
 		err := x.prove(x.alive, from, to)
 		switch {
 		case err == nil:
-			x.proved.Store(to.Global)
+			x.proved.Store(to.GlobalSeq)
 		case errors.Is(err, ErrDiverged):
 			x.disproved.Add(1)
-			x.config.Log.Error("the exchange is not what its records say; restart it in a quiet time to find out more", "checkpoint", to.Global, "error", err)
-			if err := x.checkpoints.RemoveOne(to.Global); err != nil {
+			x.config.Log.Error("the exchange is not what its records say; restart it in a quiet time to find out more", "checkpoint", to.GlobalSeq, "error", err)
+			if err := x.checkpoints.RemoveOne(to.GlobalSeq); err != nil {
 				x.config.Log.Error("a false checkpoint was not removed", "error", err)
 			}
 		case x.alive.Err() == nil:
-			x.config.Log.Warn("a checkpoint was not proved", "checkpoint", to.Global, "error", err)
+			x.config.Log.Warn("a checkpoint was not proved", "checkpoint", to.GlobalSeq, "error", err)
 		}
 	})
 }

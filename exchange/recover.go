@@ -33,7 +33,7 @@ type Recovery struct {
 	FromOutbox   bool   // the stores were not read
 	Drained      bool   // nothing waited for delivery when the replay began
 	Records      uint64 // replayed
-	Global       uint64 // of the last record, after new terms were recorded
+	GlobalSeq    uint64 // of the last record, after new terms were recorded
 	Fenced       bool   // no exchange before this one can write any more
 	StateChecked bool   // the replay passed the state file's state
 	Cut          *Cut   // records that were given up, nil for none
@@ -124,8 +124,8 @@ func (r *recovery) loadCheckpoint() error {
 	if r.base, err = rebuild.After(s); err != nil {
 		return err
 	}
-	r.recovery.Checkpoint = s.Global
-	r.checkpointed = subscriber.NewKnown(s.Global, s.LastSeqs())
+	r.recovery.Checkpoint = s.GlobalSeq
+	r.checkpointed = subscriber.NewKnown(s.GlobalSeq, s.LastSeqs())
 	r.saved.Note(s)
 	return nil
 }
@@ -137,7 +137,7 @@ func (r *recovery) succeed(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("%w: %w", ErrStores, err)
 	}
 	r.stored, r.known.NeedsStores = stored, true // the exchange before may go on until it is fenced
-	return stored.Global(), nil
+	return stored.GlobalSeq(), nil
 }
 
 // after returns the global of the last record that is not replayed.
@@ -145,7 +145,7 @@ func (r *recovery) after() uint64 {
 	if r.base == nil {
 		return 0
 	}
-	return r.base.Global()
+	return r.base.GlobalSeq()
 }
 
 func (c *Config) outboxOptions() outbox.Options {
@@ -157,7 +157,7 @@ func (c *Config) outboxOptions() outbox.Options {
 // openOutbox opens the outbox as its only writer, and its records.
 func (r *recovery) openOutbox(startGlobal uint64) (err error) {
 	dir, o := r.config.OutboxDir, r.config.outboxOptions()
-	o.StartGlobal, o.BootChanged = startGlobal, r.noteBoot
+	o.StartGlobalSeq, o.BootChanged = startGlobal, r.noteBoot
 	if spare := r.standby.takeSpare(); spare != nil {
 		if r.outbox, err = spare.Open(startGlobal, o.Cursors); err != nil { // such as where the directory is not empty
 			r.config.Log.Warn("the spare outbox cannot be used, so the takeover takes longer", "error", err)
@@ -283,7 +283,7 @@ func (r *recovery) agree(ctx context.Context) error {
 
 // checkAhead reports why the stores must not hold more than the outbox.
 func (r *recovery) checkAhead() error {
-	own, stored := r.outbox.Published(), r.stored.Global()
+	own, stored := r.outbox.Published(), r.stored.GlobalSeq()
 	switch {
 	case stored <= own:
 		return nil
@@ -298,7 +298,7 @@ func (r *recovery) checkAhead() error {
 
 // align lets the outbox go on after what is stored, if that is more.
 func (r *recovery) align(ctx context.Context) error {
-	own, stored := r.outbox.Published(), r.stored.Global()
+	own, stored := r.outbox.Published(), r.stored.GlobalSeq()
 	if stored <= own {
 		return nil
 	}
@@ -334,7 +334,7 @@ func (r *recovery) awaitAgain(ctx context.Context) error {
 	through := r.history.Again
 	if r.base != nil {
 		if _, err := r.stored.After(r.base.LastSeqs()); err != nil { // an earlier start was stopped while they were delivered again
-			through = max(through, min(r.base.Global(), r.outbox.Published()))
+			through = max(through, min(r.base.GlobalSeq(), r.outbox.Published()))
 		}
 	}
 	if through == 0 {
@@ -404,7 +404,7 @@ func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 		return nil, diverged(err)
 	}
 	r.recovery.Records, r.recovery.ReplayTook = b.Records()-before, time.Since(began)
-	return b, r.checkEnd(b.Global())
+	return b, r.checkEnd(b.GlobalSeq())
 }
 
 // sources returns the stored streams with what is not delivered yet, or the
@@ -489,7 +489,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 		return err
 	}
 	r.phases.Begin(ex, clock(), r.config.Log)
-	r.recovery.Global = r.outbox.Published()
+	r.recovery.GlobalSeq = r.outbox.Published()
 	if r.stored != nil && r.known.NeedsStores {
 		r.known.NeedsStores = false
 		if err := r.known.Store(); err != nil {

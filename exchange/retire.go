@@ -158,7 +158,7 @@ func count(l *loss.Loss, h *held.History, missing uint64) error {
 		if err != nil {
 			return err
 		}
-		if r.Global < missing {
+		if r.GlobalSeq < missing {
 			if transaction = append(transaction, *r); r.Flags&record.FlagLast != 0 {
 				transaction = transaction[:0]
 			}

@@ -168,7 +168,7 @@ func (s *Standby) load(ctx context.Context, elsewhere fetcher) (*streams.Followe
 	}
 	after := uint64(0)
 	if from != nil {
-		after = from.Global
+		after = from.GlobalSeq
 	}
 	if newer := elsewhere(ctx, after); newer != nil {
 		if err := s.checkpoints.Save(newer); err != nil {
@@ -183,9 +183,9 @@ func (s *Standby) load(ctx context.Context, elsewhere fetcher) (*streams.Followe
 	if s.rebuilt, err = rebuild.After(from); err != nil {
 		return nil, err
 	}
-	s.lag.set(from.Global)
+	s.lag.set(from.GlobalSeq)
 	s.saved.Note(from)
-	return streams.FollowAfter(s.client, from.Global, from.LastSeqs()), nil
+	return streams.FollowAfter(s.client, from.GlobalSeq, from.LastSeqs()), nil
 }
 
 // errLost keeps a standby from taking over: it would give up records that were called durable.
@@ -201,7 +201,7 @@ func (s *Standby) read(ctx context.Context, f *streams.Follower) error {
 					return
 				}
 			}
-			s.lag.set(s.rebuilt.Global())
+			s.lag.set(s.rebuilt.GlobalSeq())
 		})
 		return diverged(err)
 	})
@@ -326,7 +326,7 @@ func (s *Standby) Stats() Stats {
 	s.lag.mu.Lock()
 	global, stored := s.lag.global, s.lag.stored
 	s.lag.mu.Unlock()
-	out := Stats{Core: s.router.Totals(), Checkpoint: Checkpoints{Newest: s.saved.Global(), Time: s.saved.Time()}}
+	out := Stats{Core: s.router.Totals(), Checkpoint: Checkpoints{Newest: s.saved.GlobalSeq(), Time: s.saved.Time()}}
 	out.Outbox.Published, out.Subscriber.Cursor = global, global
 	out.Subscriber.LagRecords = max(stored, global) - global
 	return out

@@ -63,7 +63,7 @@ func TestStandbyTakesOver(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := state(t, x)
-		mustEqual(t, "the standby", want, caughtUp(t, s, want.Global))
+		mustEqual(t, "the standby", want, caughtUp(t, s, want.GlobalSeq))
 	}
 	if r := s.Router().OpenAccount(77); r.Reason == risk.OK {
 		t.Error("the standby opened an account")
@@ -145,7 +145,7 @@ func TestStandbyFetchesACheckpoint(t *testing.T) {
 			return r, err
 		}
 		s := follow(t, passive)
-		mustEqual(t, fmt.Sprintf("the standby, with a damaged checkpoint %t", damaged), want, caughtUp(t, s, want.Global))
+		mustEqual(t, fmt.Sprintf("the standby, with a damaged checkpoint %t", damaged), want, caughtUp(t, s, want.GlobalSeq))
 		if kept := len(checkpointsOf(t, passive)) > 0; kept == damaged {
 			t.Errorf("damaged %t, kept %t", damaged, kept)
 		}
@@ -222,7 +222,7 @@ func TestAStandbyWaitsForRecordsThatAShardHasLost(t *testing.T) {
 	s.stop()
 	defer s.client.Close()
 	x.Close()
-	f := streams.FollowAfter(s.client, s.rebuilt.Global(), s.rebuilt.LastSeqs())
+	f := streams.FollowAfter(s.client, s.rebuilt.GlobalSeq(), s.rebuilt.LastSeqs())
 	read := func() (err error, heard bool) {
 		s.lag.current = time.Time{}
 		err = s.read(bounded(t), f)

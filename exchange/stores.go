@@ -25,12 +25,12 @@ type RebuildOptions struct {
 // Rebuilt is an exchange that was made of stored records alone.
 type Rebuilt struct {
 	// Exchange has a gateway without room for further records.
-	Exchange *core.Exchange
-	State    core.State
-	Global   uint64 // of the last record
-	Records  uint64
-	LastSeqs map[record.Symbol]uint64 // by stream
-	Took     time.Duration
+	Exchange  *core.Exchange
+	State     core.State
+	GlobalSeq uint64 // of the last record
+	Records   uint64
+	LastSeqs  map[record.Symbol]uint64 // by stream
+	Took      time.Duration
 }
 
 // Rebuild replays what the shards of the client's map hold into an independent
@@ -49,8 +49,8 @@ func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt,
 	if err != nil {
 		return nil, err
 	}
-	out := &Rebuilt{Records: b.Records(), Global: b.Global(), LastSeqs: b.LastSeqs(), Took: time.Since(began)}
-	full := gateway.New(gateway.NewMemory(0, out.Global), gateway.Options{})
+	out := &Rebuilt{Records: b.Records(), GlobalSeq: b.GlobalSeq(), LastSeqs: b.LastSeqs(), Took: time.Since(began)}
+	full := gateway.New(gateway.NewMemory(0, out.GlobalSeq), gateway.Options{})
 	if out.Exchange, err = b.Exchange(full); err != nil {
 		return nil, err
 	}

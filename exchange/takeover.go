@@ -146,8 +146,8 @@ func (x *Exchange) claim(ctx context.Context, last uint64) (incarnation uint64, 
 	}
 	defer func() { err = errors.Join(err, h.Close()) }()
 	incarnation, err = x.fence(ctx, claimTimeout, last, nil, func(ctx context.Context, stored streams.Ends) error {
-		if own := x.outbox.Published(); stored.Global() > own {
-			return x.behind(stored.Global(), own, "")
+		if own := x.outbox.Published(); stored.GlobalSeq() > own {
+			return x.behind(stored.GlobalSeq(), own, "")
 		}
 		return h.Compare(ctx, x.client, stored, x.checkpointed)
 	})
@@ -177,7 +177,7 @@ func openAll(ctx context.Context, c *client.Client, incarnation uint64) (ends st
 				if err == nil {
 					end := streams.End{Symbol: sym, Seq: res.LastSeq, Epoch: res.Epoch}
 					if res.LastRecord != nil {
-						end.Global = res.LastRecord.Global
+						end.GlobalSeq = res.LastRecord.GlobalSeq
 					}
 					ends[sym] = end
 				}
@@ -263,7 +263,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 		return cause // the outbox itself has records that do not fit
 	}
 	records := b.Cut(r.config.Clock())
-	out := &Cut{From: b.Global(), To: b.Taken(), Records: make(map[record.Symbol]uint64), Cause: cause}
+	out := &Cut{From: b.GlobalSeq(), To: b.Taken(), Records: make(map[record.Symbol]uint64), Cause: cause}
 	for i := range records {
 		out.Records[records[i].Instrument] = records[i].HistoryCut().Records
 	}
@@ -276,8 +276,8 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 	}
 	for i := range records {
 		slot := r.outbox.Next()
-		if slot.Global != records[i].Global {
-			return fmt.Errorf("%w; the outbox goes on with record %d, not %d", cause, slot.Global, records[i].Global)
+		if slot.GlobalSeq != records[i].GlobalSeq {
+			return fmt.Errorf("%w; the outbox goes on with record %d, not %d", cause, slot.GlobalSeq, records[i].GlobalSeq)
 		}
 		*slot = records[i]
 	}

@@ -38,7 +38,7 @@ func durable(ctx context.Context, x *Exchange, sym record.Symbol, rng *rand.Rand
 	if res.Reason != risk.OK {
 		return &risk.Error{Reason: res.Reason}
 	}
-	return x.WaitDurable(ctx, res.Global)
+	return x.WaitDurable(ctx, res.GlobalSeq)
 }
 
 func bounded(t *testing.T) context.Context {
@@ -443,7 +443,7 @@ func resting(ctx context.Context, x *Exchange, sym record.Symbol) error {
 	if res.Reason != risk.OK {
 		return &risk.Error{Reason: res.Reason}
 	}
-	return x.WaitDurable(ctx, res.Global)
+	return x.WaitDurable(ctx, res.GlobalSeq)
 }
 
 // A machine goes down with records that were not delivered, another one goes on

@@ -75,16 +75,16 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 	after := func(what string, c Config, checkpoint uint64) {
 		t.Helper()
 		x := open(t, c)
-		if r := x.Recovery(); r.Checkpoint != checkpoint || r.Records != last.Global-checkpoint {
+		if r := x.Recovery(); r.Checkpoint != checkpoint || r.Records != last.GlobalSeq-checkpoint {
 			t.Errorf("%s: %+v", what, r)
 		}
 		mustEqual(t, what, last, state(t, x))
 		closeDrained(t, x)
 	}
-	after("with its own checkpoint", copyOf(t, config), last.Global)
+	after("with its own checkpoint", copyOf(t, config), last.GlobalSeq)
 	loses := copyOf(t, config)
 	loses.AcceptLoss = true
-	after("with its own checkpoint, and accepting losses", loses, last.Global)
+	after("with its own checkpoint, and accepting losses", loses, last.GlobalSeq)
 
 	without := copyOf(t, config)
 	if err := os.RemoveAll(without.OutboxDir + ".checkpoints"); err != nil {
@@ -93,10 +93,10 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 	mustRefuse(t, without, ErrNoCheckpoint, "the test's lake")
 	mustRefuse(t, without, ErrNoCheckpoint, "--checkpoints-from")
 	without.Archives = archives
-	after("with an archive", without, old.Global)
+	after("with an archive", without, old.GlobalSeq)
 	elsewhere := testConfig(t, storage.Map())
 	elsewhere.CheckpointEvery, elsewhere.Archives = -1, archives
-	after("elsewhere, with an archive", elsewhere, old.Global)
+	after("elsewhere, with an archive", elsewhere, old.GlobalSeq)
 
 	standby := testConfig(t, storage.Map())
 	if _, err := Follow(t.Context(), standby); !errors.Is(err, ErrNoCheckpoint) || !strings.Contains(err.Error(), "--checkpoints-from") {
@@ -104,7 +104,7 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 	}
 	standby.Archives = archives
 	s := follow(t, standby)
-	mustEqual(t, "the standby", last, caughtUp(t, s, last.Global))
+	mustEqual(t, "the standby", last, caughtUp(t, s, last.GlobalSeq))
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
@@ -143,7 +143,7 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	}
 	last := closeDrained(t, x)
 	s, _, err := CheckpointDir(config).Newest()
-	if err != nil || s == nil || s.Global != last.Global {
+	if err != nil || s == nil || s.GlobalSeq != last.GlobalSeq {
 		t.Fatal(s, err)
 	}
 	leave(t, storage.Map(), s.LastSeqs())

@@ -217,8 +217,8 @@ func (r *Record) Fields() []Field {
 // those of Fields.
 func (r *Record) MarshalJSON() ([]byte, error) {
 	var b strings.Builder
-	fmt.Fprintf(&b, `{"type":%q,"instrument":%q,"seq":%d,"global":%d,"time":%d,"last":%t`,
-		r.Type, r.Instrument, r.Seq, r.Global, r.Time, r.Flags&FlagLast != 0)
+	fmt.Fprintf(&b, `{"type":%q,"instrument":%q,"seq":%d,"global_seq":%d,"time":%d,"last":%t`,
+		r.Type, r.Instrument, r.Seq, r.GlobalSeq, r.Time, r.Flags&FlagLast != 0)
 	for _, f := range r.Fields() {
 		v, err := json.Marshal(f.Value)
 		if err != nil {
@@ -233,7 +233,7 @@ func (r *Record) MarshalJSON() ([]byte, error) {
 // String returns the record on one line: type, instrument, seq and fields.
 func (r *Record) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s %s seq=%d global=%d time=%d", r.Type, r.Instrument, r.Seq, r.Global, r.Time)
+	fmt.Fprintf(&b, "%s %s seq=%d global_seq=%d time=%d", r.Type, r.Instrument, r.Seq, r.GlobalSeq, r.Time)
 	for _, f := range r.Fields() {
 		fmt.Fprintf(&b, " %s=%v", f.Name, f.Value)
 	}
@@ -271,7 +271,7 @@ const headerFields = 6
 func (r *Record) described() []Field {
 	header := [headerFields]Field{
 		{"type", r.Type.String()}, {"instrument", r.Instrument.String()},
-		{"seq", r.Seq}, {"global", r.Global}, {"time", r.Time}, {"flags", r.Flags},
+		{"seq", r.Seq}, {"global_seq", r.GlobalSeq}, {"time", r.Time}, {"flags", r.Flags},
 	}
 	return append(header[:], r.Fields()...)
 }

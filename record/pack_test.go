@@ -56,7 +56,7 @@ func scrambled(rnd *rand.Rand, n int) []Record {
 		r := &rs[i]
 		r.Type = Type(1 + rnd.IntN(int(typeLimit)-1))
 		r.Flags = Flags(rnd.IntN(2))
-		r.Global, r.Time = 1+word()/2, int64(word())
+		r.GlobalSeq, r.Time = 1+word()/2, int64(word())
 		for at := 0; at < BodySize; at += 8 {
 			for k, v := 0, word(); k < 8; k, v = k+1, v>>8 {
 				r.Body[at+k] = byte(v)

@@ -105,7 +105,7 @@ type Header struct {
 	Flags      Flags
 	_          uint32
 	Seq        uint64 // in the instrument's stream, from 1, without gaps
-	Global     uint64 // global sequence number, over all streams, from 1, without gaps except where a HistoryCut states one
+	GlobalSeq  uint64 // global sequence number, over all streams, from 1, without gaps except where a HistoryCut states one
 	Time       int64  // Unix nanoseconds
 	Instrument Symbol
 }
@@ -145,8 +145,8 @@ func (r *Record) checkHeader() error {
 		return fmt.Errorf("record seq %d: %w: record type %d", r.Seq, ErrVersion, uint8(r.Type))
 	case r.Flags&^knownFlags != 0:
 		return fmt.Errorf("record seq %d: %w: flags %#x", r.Seq, ErrVersion, uint16(r.Flags))
-	case r.Seq == 0 || r.Global == 0:
-		return fmt.Errorf("record seq %d, global %d: %w: sequence numbers start at 1", r.Seq, r.Global, ErrCorrupt)
+	case r.Seq == 0 || r.GlobalSeq == 0:
+		return fmt.Errorf("record seq %d, global %d: %w: sequence numbers start at 1", r.Seq, r.GlobalSeq, ErrCorrupt)
 	}
 	return nil
 }

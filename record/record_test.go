@@ -22,7 +22,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 func sample(t Type) Record {
 	r := Record{Header: Header{
 		Version: Version, Type: t, Flags: FlagLast,
-		Seq: uint64(t), Global: 100 + uint64(t), Time: 1_735_689_600_000_000_000 + int64(t),
+		Seq: uint64(t), GlobalSeq: 100 + uint64(t), Time: 1_735_689_600_000_000_000 + int64(t),
 		Instrument: MustSymbol("IF2501"),
 	}}
 	switch t {
@@ -174,7 +174,7 @@ func TestCheckNamesWhatIsWrong(t *testing.T) {
 		{"type", func(r *Record) { r.Type = typeLimit }, ErrVersion, "record type 16"},
 		{"flags", func(r *Record) { r.Flags = 0x8000 }, ErrVersion, "flags 0x8000"},
 		{"seq", func(r *Record) { r.Seq = 0 }, ErrCorrupt, "start at 1"},
-		{"global", func(r *Record) { r.Global = 0 }, ErrCorrupt, "start at 1"},
+		{"global sequence number", func(r *Record) { r.GlobalSeq = 0 }, ErrCorrupt, "start at 1"},
 		{"instrument", func(r *Record) { r.Instrument = Symbol{} }, ErrCorrupt, "empty name"},
 	}
 	for _, c := range cases {
@@ -219,7 +219,7 @@ func run(n int) []Record {
 	rs := make([]Record, n)
 	for i := range rs {
 		rs[i] = sample(allTypes()[i%len(allTypes())])
-		rs[i].Seq, rs[i].Global = uint64(7+i), uint64(1000+3*i)
+		rs[i].Seq, rs[i].GlobalSeq = uint64(7+i), uint64(1000+3*i)
 	}
 	return rs
 }
@@ -429,9 +429,9 @@ func TestDiffNamesWhatDiffers(t *testing.T) {
 }
 
 func TestBeginAndSetLast(t *testing.T) {
-	h := Header{Version: 9, Type: 99, Flags: 0xffff, Seq: 1, Global: 2, Time: 3, Instrument: MustSymbol("X")}
+	h := Header{Version: 9, Type: 99, Flags: 0xffff, Seq: 1, GlobalSeq: 2, Time: 3, Instrument: MustSymbol("X")}
 	h.Begin(TypeDeposit)
-	want := Header{Version: Version, Type: TypeDeposit, Seq: 1, Global: 2, Time: 3, Instrument: MustSymbol("X")}
+	want := Header{Version: Version, Type: TypeDeposit, Seq: 1, GlobalSeq: 2, Time: 3, Instrument: MustSymbol("X")}
 	if h != want {
 		t.Errorf("begun: %+v", h)
 	}

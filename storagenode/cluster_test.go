@@ -283,7 +283,7 @@ func records(name string, first uint64, n int) []record.Record {
 	for i := range rs {
 		seq := first + uint64(i)
 		r := &rs[i]
-		r.Version, r.Type, r.Seq, r.Global, r.Time = record.Version, record.TypeOrderInsert, seq, seq, int64(seq)*1000
+		r.Version, r.Type, r.Seq, r.GlobalSeq, r.Time = record.Version, record.TypeOrderInsert, seq, seq, int64(seq)*1000
 		r.Instrument = record.MustSymbol(name)
 		o := r.OrderInsert()
 		o.OrderID, o.Account, o.Price, o.Volume = seq, seq%7+1, int64(seq%100), 1

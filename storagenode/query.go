@@ -324,8 +324,8 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 		out.Instruments = append(out.Instruments, &storagepb.InstrumentStats{
 			Instrument: st.Instrument.String(), Epoch: st.Epoch, LastSeq: st.LastSeq,
 			MemtableRecords: st.MemtableRecords, TableRecords: st.TableRecords, Tables: uint32(st.Tables),
-			TableBytes: st.TableBytes, Chain: st.Chain, FirstTime: st.FirstTime, LastTime: st.LastTime, LastGlobal: st.LastGlobal,
-			TrimmedSeq: st.TrimmedSeq, TrimmedGlobal: st.TrimmedGlobal, TrimmedChain: st.TrimmedChain, Where: st.Where,
+			TableBytes: st.TableBytes, Chain: st.Chain, FirstTime: st.FirstTime, LastTime: st.LastTime, LastGlobalSeq: st.LastGlobalSeq,
+			TrimmedSeq: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, TrimmedChain: st.TrimmedChain, Where: st.Where,
 		})
 	}
 	return out, nil

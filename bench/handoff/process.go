@@ -172,9 +172,9 @@ func (o *outboxSender) send(now int64) error {
 		runtime.Gosched()
 	}
 	slot := o.w.Next()
-	global := slot.Global
+	global := slot.GlobalSeq
 	*slot = o.record
-	slot.Global, slot.Time = global, now
+	slot.GlobalSeq, slot.Time = global, now
 	o.w.Commit()
 	return nil
 }

@@ -56,9 +56,9 @@ func (o *outboxWay) publish(r *record.Record) bool {
 		return false
 	}
 	slot := o.w.Next()
-	global := slot.Global
+	global := slot.GlobalSeq
 	*slot = *r
-	slot.Global = global
+	slot.GlobalSeq = global
 	o.w.Commit()
 	return true
 }

@@ -72,7 +72,7 @@ func (s *Stream) Batch(epoch, first uint64, n int) ([]byte, error) {
 func (s *Stream) fill(r *record.Record, seq uint64) {
 	group, at := (seq-1)/Group, (seq-1)%Group
 	*r = record.Record{Header: record.Header{
-		Version: 1, Seq: seq, Global: (seq-1)*s.of + s.number + 1, Time: 1_700_000_000_000_000_000 + int64(seq)*1000, Instrument: s.Symbol,
+		Version: 1, Seq: seq, GlobalSeq: (seq-1)*s.of + s.number + 1, Time: 1_700_000_000_000_000_000 + int64(seq)*1000, Instrument: s.Symbol,
 	}}
 	switch at {
 	case 0:

@@ -228,7 +228,7 @@ func (s *houseShard) build(batch []byte) ([]byte, error) {
 		}
 	}
 	for i := range s.records {
-		s.records[i].Seq, s.records[i].Global = s.next+uint64(i), s.next+uint64(i)
+		s.records[i].Seq, s.records[i].GlobalSeq = s.next+uint64(i), s.next+uint64(i)
 	}
 	s.next += uint64(len(s.records))
 	return record.AppendBatch(make([]byte, 0, record.BatchHeaderSize+len(batch)), houseEpoch, s.records)

@@ -28,7 +28,7 @@ func compareExport(ctx context.Context, b *measure.Bench, shards *laketest.Shard
 			Note: "reads the day of a synthetic flow from two shards of one replica; the processor time is that of the exporter, without the shards'",
 			Run: exportTo(b, len(day), func(ctx context.Context, dir string) error {
 				through, err := exportOnce(ctx, shards.Client, dir)
-				if last := day[len(day)-1].Global; err == nil && through != last {
+				if last := day[len(day)-1].GlobalSeq; err == nil && through != last {
 					err = fmt.Errorf("exported up to record %d, not %d", through, last)
 				}
 				return err
@@ -92,7 +92,7 @@ type plainRow struct {
 	Type       uint8                 `parquet:"type"`
 	Flags      uint16                `parquet:"flags"`
 	Seq        uint64                `parquet:"seq"`
-	Global     uint64                `parquet:"global"`
+	GlobalSeq  uint64                `parquet:"global"`
 	Time       int64                 `parquet:"time"`
 	Instrument string                `parquet:"instrument,dict"`
 	Body       [record.BodySize]byte `parquet:"body"`
@@ -117,7 +117,7 @@ func writePlain(path string, records []record.Record) error {
 				name = r.Instrument.String()
 				names[r.Instrument] = name
 			}
-			rows[i] = plainRow{uint8(r.Type), uint16(r.Flags), r.Seq, r.Global, r.Time, name, r.Body}
+			rows[i] = plainRow{uint8(r.Type), uint16(r.Flags), r.Seq, r.GlobalSeq, r.Time, name, r.Body}
 		}
 		if _, err := out.Write(rows[:n]); err != nil {
 			return err

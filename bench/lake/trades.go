@@ -45,14 +45,14 @@ func makeTrades(ctx context.Context, lake *warehouse.Lake, day []record.Record, 
 		m.scales[sym] = tables.ScaleOf(rs[0].InstrumentListed())
 	}
 	last := &day[len(day)-1]
-	step := later{numbers: last.Global, time: time.Duration(last.Time-day[0].Time).Truncate(time.Second) + time.Second}
+	step := later{numbers: last.GlobalSeq, time: time.Duration(last.Time-day[0].Time).Truncate(time.Second) + time.Second}
 	for made := 0; made < n; {
 		file := make(map[record.Symbol][]record.Record)
 		for end := min(made+fileTrades, n); made < end; made++ {
 			r := trades[made%len(trades)]
 			step.shift(&r, made/len(trades))
 			file[r.Instrument] = append(file[r.Instrument], r)
-			m.through = r.Global
+			m.through = r.GlobalSeq
 		}
 		path, err := m.add(ctx, tables.Trades, file)
 		if err != nil {
@@ -74,7 +74,7 @@ type later struct {
 // shift moves a trade by so many repetitions.
 func (l later) shift(r *record.Record, times int) {
 	by := l.numbers * uint64(times)
-	r.Seq, r.Global, r.Time = r.Seq+by, r.Global+by, r.Time+int64(l.time)*int64(times)
+	r.Seq, r.GlobalSeq, r.Time = r.Seq+by, r.GlobalSeq+by, r.Time+int64(l.time)*int64(times)
 	t := r.TradeExecuted()
 	t.TradeID, t.MakerOrderID, t.TakerOrderID = t.TradeID+by, t.MakerOrderID+by, t.TakerOrderID+by
 }

@@ -122,7 +122,7 @@ func (b *blindSink) Next() *record.Record {
 	b.global++
 	r := &b.slots[b.global%uint64(len(b.slots))]
 	*r = record.Record{}
-	r.Global = b.global
+	r.GlobalSeq = b.global
 	return r
 }
 

@@ -29,7 +29,7 @@ func Records(n int) ([]record.Record, error) {
 	var out []record.Record
 	for _, r := range sink.records[warm:] {
 		if len(out) < n && r.Instrument == f.terms[0].Symbol {
-			r.Seq, r.Global = uint64(len(out)+1), uint64(len(out)+1)
+			r.Seq, r.GlobalSeq = uint64(len(out)+1), uint64(len(out)+1)
 			out = append(out, *r)
 		}
 	}
@@ -49,6 +49,6 @@ func (k *keepingSink) Published() uint64 { return uint64(len(k.records)) }
 func (k *keepingSink) Next() *record.Record {
 	r := new(record.Record)
 	k.records = append(k.records, r)
-	r.Global = uint64(len(k.records))
+	r.GlobalSeq = uint64(len(k.records))
 	return r
 }

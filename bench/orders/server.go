@@ -108,7 +108,7 @@ type echo struct {
 }
 
 func echoed() *pb.OrderResponse {
-	return &pb.OrderResponse{OrderId: 1 << 20, ClientOrderId: 1 << 20, State: pb.OrderState_ORDER_STATE_RESTING, Remaining: 1, Seq: 1 << 20, Global: 1 << 21}
+	return &pb.OrderResponse{OrderId: 1 << 20, ClientOrderId: 1 << 20, State: pb.OrderState_ORDER_STATE_RESTING, Remaining: 1, Seq: 1 << 20, GlobalSeq: 1 << 21}
 }
 
 func (echo) Submit(context.Context, *pb.SubmitRequest) (*pb.OrderResponse, error) {

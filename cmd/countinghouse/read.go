@@ -54,8 +54,8 @@ func (w *recordWriter) yield(rs []record.Record) error {
 // line writes a record for people. On a terminal it leaves the global sequence number
 // and the date out, so that there is room for the first fields.
 func (w *recordWriter) line(b *strings.Builder, r *record.Record) {
-	head := fmt.Sprintf("%10s  %12s  %-30s  %-16s %s", "seq", "global", "time", "type", "fields")
-	line := fmt.Sprintf("%10d  %12d  %-30s  %-16s", r.Seq, r.Global, clock(r.Time), r.Type)
+	head := fmt.Sprintf("%10s  %12s  %-30s  %-16s %s", "seq", "global_seq", "time", "type", "fields")
+	line := fmt.Sprintf("%10d  %12d  %-30s  %-16s", r.Seq, r.GlobalSeq, clock(r.Time), r.Type)
 	if w.width > 0 {
 		head = fmt.Sprintf("%8s  %-15s  %-13s %s", "seq", "time", "type", "fields")
 		line = fmt.Sprintf("%8d  %s  %-13s", r.Seq, time.Unix(0, r.Time).UTC().Format("15:04:05.000000"), r.Type)

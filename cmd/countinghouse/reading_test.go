@@ -85,7 +85,7 @@ func fill(t *testing.T, m *client.Map) {
 	for i := range rs {
 		rs[i].Header = record.Header{
 			Version: record.Version, Type: record.TypeOrderInsert, Flags: record.FlagLast,
-			Seq: uint64(i + 1), Global: uint64(i + 1), Time: int64(1e18) + int64(i), Instrument: sym,
+			Seq: uint64(i + 1), GlobalSeq: uint64(i + 1), Time: int64(1e18) + int64(i), Instrument: sym,
 		}
 		o := rs[i].OrderInsert()
 		o.OrderID, o.Account, o.Price, o.Volume = uint64(i+1), uint64(i%7+1), 100, 1
@@ -181,7 +181,7 @@ func checkScan(t *testing.T, shards string) {
 func TestRecordsFitTheTerminal(t *testing.T) {
 	rs := make([]record.Record, 2)
 	for i := range rs {
-		rs[i].Header = record.Header{Version: record.Version, Type: record.TypeOrderInsert, Seq: 123456, Global: 7, Time: int64(1e18), Instrument: record.MustSymbol("IF2501")}
+		rs[i].Header = record.Header{Version: record.Version, Type: record.TypeOrderInsert, Seq: 123456, GlobalSeq: 7, Time: int64(1e18), Instrument: record.MustSymbol("IF2501")}
 		rs[i].OrderInsert().OrderID = 42
 	}
 	for _, width := range []int{0, 60, 80, 400} {

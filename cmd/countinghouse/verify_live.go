@@ -118,7 +118,7 @@ func auditAll(ctx context.Context, p *output.Printer, c *client.Client) (audit.R
 			return audit.Result{}, err
 		}
 		for _, st := range held.Instruments {
-			last = max(last, st.LastGlobal)
+			last = max(last, st.LastGlobalSeq)
 		}
 	}
 	return audit.Run(ctx, audit.Cluster{Client: c}, streams, last, func(records uint64) {

@@ -44,7 +44,7 @@ func verifyOutbox(dir string) verdict {
 	}
 	v.Outbox = &outboxState{Published: info.Published, Incarnation: info.Incarnation, Cursors: map[string]uint64{}, Good: []globals{}}
 	for _, c := range info.Cursors {
-		v.Outbox.Cursors[c.Name] = c.Global
+		v.Outbox.Cursors[c.Name] = c.GlobalSeq
 	}
 	for _, run := range info.Whole {
 		v.Outbox.Good = append(v.Outbox.Good, globals(run))

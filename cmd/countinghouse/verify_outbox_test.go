@@ -27,7 +27,7 @@ func writtenOutbox(t *testing.T) (string, *outbox.Writer) {
 			t.Fatal("no room in the outbox")
 		}
 		r := w.Next()
-		r.Version, r.Type, r.Instrument, r.Seq = record.Version, record.TypeDeposit, record.MustSymbol("A"), r.Global
+		r.Version, r.Type, r.Instrument, r.Seq = record.Version, record.TypeDeposit, record.MustSymbol("A"), r.GlobalSeq
 		w.Commit()
 	}
 	return dir, w

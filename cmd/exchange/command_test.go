@@ -150,11 +150,11 @@ func TestProgram(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, p.log)
 	}
 	var noted struct {
-		Global uint64
-		Hash   string
+		GlobalSeq uint64
+		Hash      string
 	}
 	text, err := os.ReadFile(outbox + ".state")
-	if err != nil || json.Unmarshal(text, &noted) != nil || noted.Hash != before.Hash || fmt.Sprint(noted.Global) != said[1] {
+	if err != nil || json.Unmarshal(text, &noted) != nil || noted.Hash != before.Hash || fmt.Sprint(noted.GlobalSeq) != said[1] {
 		t.Errorf("state file %s, %v", text, err)
 	}
 

@@ -240,17 +240,17 @@ func mustEqualReplay(t *testing.T, c *client.Client, p *process) (records, globa
 			t.Fatal(err)
 		}
 		built, err := exchange.Rebuild(t.Context(), c, exchange.RebuildOptions{})
-		if err == nil && built.Global == st.Global { // else some are on their way to the stores
+		if err == nil && built.GlobalSeq == st.GlobalSeq { // else some are on their way to the stores
 			if hash := built.State.Hash(); hash != st.Hash {
 				t.Fatalf("the exchange after its start is %s, the replay of %d records %s", st.Hash, built.Records, hash)
 			}
-			return built.Records, built.Global
+			return built.Records, built.GlobalSeq
 		}
 		if err == nil {
-			reached = built.Global
+			reached = built.GlobalSeq
 		}
 		if time.Now().After(end) {
-			t.Fatalf("the stores do not get up to record %d, but to %d: %v", st.Global, reached, err)
+			t.Fatalf("the stores do not get up to record %d, but to %d: %v", st.GlobalSeq, reached, err)
 		}
 	}
 }

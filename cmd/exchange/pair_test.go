@@ -185,7 +185,7 @@ func mustCount(t *testing.T, c *client.Client, acks map[ack]bool) {
 	for name := range stored(t, c) {
 		err := c.Scan(t.Context(), record.MustSymbol(name), client.Range{}, client.Replica{}, func(rs []record.Record) error {
 			for i := range rs {
-				globals[fmt.Sprint(name, rs[i].Seq)] = rs[i].Global
+				globals[fmt.Sprint(name, rs[i].Seq)] = rs[i].GlobalSeq
 				if rs[i].Type == record.TypeHistoryCut {
 					cuts[span{rs[i].HistoryCut().From, rs[i].HistoryCut().To}] = true
 				}

@@ -148,8 +148,8 @@ func newWorld(t *testing.T) *world {
 			{Instrument: "IC2501", LastSeq: 1000, TableRecords: 1000, Epoch: 1, Chain: 7}, {Instrument: "IF2501", LastSeq: 3000, TableRecords: 3000, Epoch: 1, Chain: 9},
 		}})
 	}
-	w.exchange("ch-exchange-0", &exchangepb.RoleResponse{Active: true, Global: 120_000, LagRecords: 12, CheckpointSeconds: 31, Covered: true, TakeoverSeconds: 0.8, LostRecords: 3})
-	w.exchange("ch-exchange-1", &exchangepb.RoleResponse{Global: 119_990, LagRecords: 10, CheckpointSeconds: 45})
+	w.exchange("ch-exchange-0", &exchangepb.RoleResponse{Active: true, GlobalSeq: 120_000, LagRecords: 12, CheckpointSeconds: 31, Covered: true, TakeoverSeconds: 0.8, LostRecords: 3})
+	w.exchange("ch-exchange-1", &exchangepb.RoleResponse{GlobalSeq: 119_990, LagRecords: 10, CheckpointSeconds: 45})
 	return w
 }
 

@@ -193,10 +193,10 @@ func (k *checker) read(ctx context.Context, sym record.Symbol, shard client.Shar
 
 func (k *checker) count(r *record.Record) {
 	at := fmt.Sprintf("%s/%d", r.Instrument, r.Seq)
-	if other, twice := k.globals[r.Global]; twice {
-		k.problem("global number %d is on %s and on %s", r.Global, other, at)
+	if other, twice := k.globals[r.GlobalSeq]; twice {
+		k.problem("global number %d is on %s and on %s", r.GlobalSeq, other, at)
 	}
-	k.globals[r.Global] = at
+	k.globals[r.GlobalSeq] = at
 	switch r.Type {
 	case record.TypeOrderCancel:
 		k.cancels[r.OrderCancel().OrderID]++

@@ -280,7 +280,7 @@ func (t *trader) submit(ctx context.Context, random *rand.Rand, due time.Time) {
 		t.steps.rejected(a.RejectReason)
 	default:
 		t.steps.answered(time.Since(due))
-		t.placed[id] = placed{instrument: r.Instrument, order: a.OrderId, seq: a.Seq, global: a.Global}
+		t.placed[id] = placed{instrument: r.Instrument, order: a.OrderId, seq: a.Seq, global: a.GlobalSeq}
 		if a.Remaining > 0 {
 			t.resting = append(t.resting, resting{r.Instrument, r.Account, a.OrderId, id})
 		}
@@ -300,20 +300,20 @@ func (t *trader) cancel(ctx context.Context, o resting, due time.Time) {
 	default:
 		t.steps.answered(time.Since(due))
 		p := t.placed[o.client]
-		p.canceled, p.global, p.seq = true, max(p.global, a.Global), a.Seq
+		p.canceled, p.global, p.seq = true, max(p.global, a.GlobalSeq), a.Seq
 		t.placed[o.client] = p
 	}
 }
 
 // state is what a trader has done.
 type state struct {
-	Accepted int            `json:"accepted"`
-	Unknown  int            `json:"unknown"`
-	Rejected int            `json:"rejected"`
-	Reasons  map[string]int `json:"reject_reasons,omitempty"`
-	Resting  int            `json:"resting"`
-	Global   uint64         `json:"global"`
-	Paused   bool           `json:"paused"`
+	Accepted  int            `json:"accepted"`
+	Unknown   int            `json:"unknown"`
+	Rejected  int            `json:"rejected"`
+	Reasons   map[string]int `json:"reject_reasons,omitempty"`
+	Resting   int            `json:"resting"`
+	GlobalSeq uint64         `json:"global_seq"`
+	Paused    bool           `json:"paused"`
 }
 
 func (t *trader) state() state {
@@ -321,7 +321,7 @@ func (t *trader) state() state {
 	defer t.mu.Unlock()
 	s := state{Accepted: len(t.placed), Unknown: len(t.unknown), Rejected: len(t.rejected), Resting: len(t.resting), Paused: t.paused.Load(), Reasons: map[string]int{}}
 	for _, p := range t.placed {
-		s.Global = max(s.Global, p.global)
+		s.GlobalSeq = max(s.GlobalSeq, p.global)
 	}
 	for _, reason := range t.rejected {
 		s.Reasons[reason]++

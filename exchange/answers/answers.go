@@ -21,7 +21,7 @@ type Answer struct {
 	Filled    int64  // as in core.Result; of a deposit or withdrawal the balance after it
 	Remaining int64  // as in core.Result; of a deposit or withdrawal its amount
 	Seq       uint64
-	Global    uint64
+	GlobalSeq uint64
 	// Of an order, amend or cancel:
 	Instrument record.Symbol
 	Turnover   int64 // as in core.Result

@@ -34,7 +34,7 @@ func (d Dir) Save(s *core.Snapshot) error {
 	if err := os.MkdirAll(d.Path, 0o755); err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
-	err := atomicfile.WriteFrom(d.file(s.Global), func(w io.Writer) error { return Write(w, d.Cluster, s) })
+	err := atomicfile.WriteFrom(d.file(s.GlobalSeq), func(w io.Writer) error { return Write(w, d.Cluster, s) })
 	if err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}

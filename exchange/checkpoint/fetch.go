@@ -24,8 +24,8 @@ func (d Dir) Fetch(ctx context.Context, from Source, after uint64) (*core.Snapsh
 	switch {
 	case err != nil:
 		return nil, err
-	case cluster != d.Cluster || newer.Global <= after:
-		return nil, fmt.Errorf("it is of record %d of cluster %q", newer.Global, cluster)
+	case cluster != d.Cluster || newer.GlobalSeq <= after:
+		return nil, fmt.Errorf("it is of record %d of cluster %q", newer.GlobalSeq, cluster)
 	}
 	if _, err := core.Restore(newer); err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func Write(to io.Writer, cluster string, s *core.Snapshot) error {
 	head := le.AppendUint32([]byte(magic), version)
 	_, w.err = w.w.Write(append(head, 0, 0, 0, 0))
 	w.part.Head = &pb.Head{
-		Cluster: cluster, Global: s.Global, Time: s.Time, LastOrderId: s.LastOrderID, LastTradeId: s.LastTradeID, Orders: s.Orders, Trades: s.Trades,
+		Cluster: cluster, GlobalSeq: s.GlobalSeq, Time: s.Time, LastOrderId: s.LastOrderID, LastTradeId: s.LastTradeID, Orders: s.Orders, Trades: s.Trades,
 		AccountSeq: s.AccountSeq, Day: s.Day, Currency: s.Money.Name.String(), CurrencyDecimals: uint32(s.Money.Decimals), Former: make(map[string]*pb.Former, len(s.Former)),
 	}
 	for sym, f := range s.Former {
@@ -92,7 +92,7 @@ func Write(to io.Writer, cluster string, s *core.Snapshot) error {
 }
 
 func encodeMarket(m *core.Market) *pb.Market {
-	r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeInstrumentListed, Seq: m.Seq, Global: 1, Instrument: m.Terms.Symbol}}
+	r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeInstrumentListed, Seq: m.Seq, GlobalSeq: 1, Instrument: m.Terms.Symbol}}
 	m.Terms.Listed(r.InstrumentListed())
 	return &pb.Market{Listed: bytes.Clone(r.Bytes()), Halted: m.Halted, Expired: m.Expired, LastDay: m.Terms.LastDay, LastPrice: m.Last, Settled: m.Settled, SettlementPrice: m.Settlement, FinalPrice: m.Final.Units, FinalDecimals: uint32(m.Final.Decimals), Volume: m.Volume, Turnover: m.Turnover, LotWorth: m.LotWorth,
 		LimitRounding: uint32(m.Terms.Rounding), LastDayLimit: uint32(m.Terms.LastLimit), CostByLot: m.Terms.CostByLot, Floating: uint32(m.Terms.Floating), MarginGroup: m.Terms.MarginGroup.String(),
@@ -247,7 +247,7 @@ func (w *writer) answer(to *pb.Answers, a *answers.Answer) {
 	}
 	to.Account, to.Id, to.OrderId = append(to.Account, a.Account), append(to.Id, a.ID), append(to.OrderId, a.OrderID)
 	to.Filled, to.Remaining = append(to.Filled, a.Filled), append(to.Remaining, a.Remaining)
-	to.Seq, to.Global = append(to.Seq, a.Seq), append(to.Global, a.Global)
+	to.Seq, to.GlobalSeq = append(to.Seq, a.Seq), append(to.GlobalSeq, a.GlobalSeq)
 	to.Request, to.Status, to.Terms = append(to.Request, uint32(a.Request)), append(to.Status, uint32(a.Status)), append(to.Terms, a.Terms)
 	to.Instrument, to.Turnover, to.Fees = append(to.Instrument, name), append(to.Turnover, a.Turnover), append(to.Fees, a.Fees)
 }
@@ -332,7 +332,7 @@ func (r *reader) take() error {
 	if h := r.part.Head; h != nil {
 		r.cluster = h.Cluster
 		r.s = core.Snapshot{
-			Global: h.Global, Time: h.Time, LastOrderID: h.LastOrderId, LastTradeID: h.LastTradeId, Orders: h.Orders, Trades: h.Trades,
+			GlobalSeq: h.GlobalSeq, Time: h.Time, LastOrderID: h.LastOrderId, LastTradeID: h.LastTradeId, Orders: h.Orders, Trades: h.Trades,
 			AccountSeq: h.AccountSeq, Day: h.Day, Former: make(map[record.Symbol]core.Former, len(h.Former)),
 		}
 		var err error
@@ -466,7 +466,7 @@ func decodeAsset(name string, decimals uint32) (a order.Asset, err error) {
 func decodeAnswers(from *pb.Answers) ([]answers.Answer, error) {
 	n := len(from.Account)
 	for _, other := range []int{
-		len(from.Id), len(from.OrderId), len(from.Filled), len(from.Remaining), len(from.Seq), len(from.Global), len(from.Request),
+		len(from.Id), len(from.OrderId), len(from.Filled), len(from.Remaining), len(from.Seq), len(from.GlobalSeq), len(from.Request),
 		len(from.Status), len(from.Terms), len(from.Instrument), len(from.Turnover), len(from.Fees),
 	} {
 		if other != n {
@@ -483,7 +483,7 @@ func decodeAnswers(from *pb.Answers) ([]answers.Answer, error) {
 			return nil, fmt.Errorf("instrument %d of %d", from.Instrument[i], len(names))
 		}
 		decoded[i] = answers.Answer{
-			Account: from.Account[i], ID: from.Id[i], OrderID: from.OrderId[i], Filled: from.Filled[i], Remaining: from.Remaining[i], Seq: from.Seq[i], Global: from.Global[i],
+			Account: from.Account[i], ID: from.Id[i], OrderID: from.OrderId[i], Filled: from.Filled[i], Remaining: from.Remaining[i], Seq: from.Seq[i], GlobalSeq: from.GlobalSeq[i],
 			Request: record.Type(from.Request[i]), Status: uint8(from.Status[i]), Terms: from.Terms[i], Instrument: names[from.Instrument[i]], Turnover: from.Turnover[i], Fees: from.Fees[i],
 		}
 	}

@@ -11,7 +11,7 @@ type Newest struct{ global, time atomic.Int64 }
 
 // Note notes that there is a checkpoint of s.
 func (n *Newest) Note(s *core.Snapshot) {
-	n.global.Store(int64(s.Global))
+	n.global.Store(int64(s.GlobalSeq))
 	n.time.Store(s.Time)
 }
 
@@ -21,8 +21,8 @@ func (n *Newest) Copy(from *Newest) {
 	n.time.Store(from.time.Load())
 }
 
-// Global returns the global sequence number of the last record that the checkpoint reflects, 0 if there is none.
-func (n *Newest) Global() uint64 { return uint64(n.global.Load()) }
+// GlobalSeq returns the global sequence number of the last record that the checkpoint reflects, 0 if there is none.
+func (n *Newest) GlobalSeq() uint64 { return uint64(n.global.Load()) }
 
 // Time returns when it was taken, in Unix nanoseconds.
 func (n *Newest) Time() int64 { return n.time.Load() }

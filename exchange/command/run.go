@@ -167,7 +167,7 @@ func (f *flags) trade(ctx context.Context, cmd *cobra.Command, config exchange.C
 	}
 	s.Drain()
 	closed, closeErr := x.Close()
-	config.Log.Info("stopped", "global", closed.State.Global, "everything_delivered", closed.Drained)
+	config.Log.Info("stopped", "global_seq", closed.State.GlobalSeq, "everything_delivered", closed.Drained)
 	return errors.Join(err, closeErr)
 }
 
@@ -176,7 +176,7 @@ func opened(cmd *cobra.Command, x *exchange.Exchange, l net.Listener) {
 	r := x.Recovery()
 	x.Config().Log.Info("recovered", "records", r.Records, "checkpoint", r.Checkpoint, "from_outbox", r.FromOutbox, "drained", r.Drained,
 		"state_checked", r.StateChecked, "replay_took", r.ReplayTook)
-	fmt.Fprintf(cmd.OutOrStdout(), "exchange %s takes orders on %s; %d records so far\n", x.Config().Shards.Cluster, l.Addr(), r.Global)
+	fmt.Fprintf(cmd.OutOrStdout(), "exchange %s takes orders on %s; %d records so far\n", x.Config().Shards.Cluster, l.Addr(), r.GlobalSeq)
 }
 
 // follow answers queries until ctx ends or the records cannot be followed.

@@ -28,7 +28,7 @@ func (e *Exchange) OpenAccountOf(now int64, id uint64, participant record.Symbol
 	e.money = e.gw.Money()
 	e.gw.Opened(&e.accounts, now, id, participant)
 	global := e.gw.End()
-	return Receipt{Seq: e.accounts.Seq, Global: global}
+	return Receipt{Seq: e.accounts.Seq, GlobalSeq: global}
 }
 
 func (e *Exchange) checkOpen(id uint64) risk.Reason {
@@ -99,7 +99,7 @@ func (e *Exchange) moved(now int64, typ record.Type, i uint32, in record.Symbol,
 	a := e.ledger.Account(i)
 	c.Account, c.Balance = a.ID, a.Balance
 	e.gw.CashMoved(&e.accounts, now, typ, c)
-	res := Receipt{Balance: a.Balance, Seq: e.accounts.Seq, Global: e.gw.End()}
+	res := Receipt{Balance: a.Balance, Seq: e.accounts.Seq, GlobalSeq: e.gw.End()}
 	e.rememberCash(typ, in, a.ID, amount, c.Reference, &res)
 	return res
 }
@@ -154,7 +154,7 @@ func (e *Exchange) MoveLots(now int64, typ record.Type, instrument record.Symbol
 	a := e.ledger.Account(i)
 	e.gw.CashMoved(&m.Stream, now, typ, &gateway.CashMove{Account: id, Amount: worth, Balance: a.Balance, Reference: reference, Volume: volume})
 	e.ledger.Update(m.Index, i, e.gw.Account(&m.Stream, now))
-	res := Receipt{Balance: a.Balance, Seq: m.Stream.Seq, Global: e.gw.End()}
+	res := Receipt{Balance: a.Balance, Seq: m.Stream.Seq, GlobalSeq: e.gw.End()}
 	e.rememberCash(typ, instrument, id, volume, reference, &res)
 	return res
 }

@@ -19,7 +19,7 @@ func (e *Exchange) remember(typ record.Type, instrument record.Symbol, account u
 func (e *Exchange) rememberResult(typ record.Type, instrument record.Symbol, account uint32, id uint64, terms uint32, res *Result) {
 	a := e.answers.Add()
 	a.Account, a.ID, a.OrderID, a.Filled, a.Remaining = e.ledger.Account(account).ID, id, res.OrderID, res.Filled, res.Remaining
-	a.Instrument, a.Turnover, a.Fees, a.Seq, a.Global = instrument, res.Turnover, res.Fees, res.Seq, res.Global
+	a.Instrument, a.Turnover, a.Fees, a.Seq, a.GlobalSeq = instrument, res.Turnover, res.Fees, res.Seq, res.GlobalSeq
 	a.Request, a.Status, a.Terms = typ, uint8(res.Status), terms
 	e.highestIDs[account] = max(e.highestIDs[account], id)
 }
@@ -43,7 +43,7 @@ func (e *Exchange) rememberCash(typ record.Type, in record.Symbol, account uint6
 	if reference == 0 {
 		return
 	}
-	*e.cash.Add() = answers.Answer{Instrument: in, Account: account, ID: reference, Filled: res.Balance, Remaining: amount, Seq: res.Seq, Global: res.Global, Request: typ}
+	*e.cash.Add() = answers.Answer{Instrument: in, Account: account, ID: reference, Filled: res.Balance, Remaining: amount, Seq: res.Seq, GlobalSeq: res.GlobalSeq, Request: typ}
 }
 
 // Answer returns the remembered answer to an order, amend or cancel by its sender's own
@@ -113,5 +113,5 @@ func (e *Exchange) movedBefore(typ record.Type, in record.Symbol, id uint64, amo
 	case first.Request != typ || first.Instrument != in || first.Remaining != amount:
 		return Receipt{Reason: risk.DuplicateID}, true
 	}
-	return Receipt{Balance: first.Filled, Seq: first.Seq, Global: first.Global}, true
+	return Receipt{Balance: first.Filled, Seq: first.Seq, GlobalSeq: first.GlobalSeq}, true
 }

@@ -61,7 +61,7 @@ func (e *Exchange) cancelAsked(now int64, m *market.Market, o *order.Order, aske
 	account := o.AccountIndex
 	res.OrderID, res.ClientOrderID, res.Status, res.Remaining = o.ID, o.ClientOrderID, Canceled, o.Remaining
 	e.cancel(now, m, o, record.CancelByUser)
-	res.Seq, res.Global = m.Stream.Seq, e.gw.End()
+	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
 	e.remember(record.TypeOrderCancel, m.Terms.Symbol, account, asked.id, 0, res)
 	e.announce(m)
 }
@@ -254,7 +254,7 @@ func (e *Exchange) shrink(now int64, m *market.Market, o *order.Order, remaining
 	m.Book.Amend(o, o.Price, remaining)
 	e.gw.Amended(&m.Stream, now, o, o.Price, old, true)
 	res := Result{OrderID: o.ID, ClientOrderID: o.ClientOrderID, Status: Resting, Remaining: remaining}
-	res.Seq, res.Global = m.Stream.Seq, e.gw.End()
+	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
 	e.announce(m)
 	return res
 }

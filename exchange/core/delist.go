@@ -31,7 +31,7 @@ func (e *Exchange) Delist(now int64, instrument record.Symbol) (Receipt, error) 
 	state.Delisted = true
 	e.gw.Stated(&m.Stream, now, state)
 	e.remove(m)
-	return Receipt{Seq: m.Stream.Seq, Global: e.gw.End()}, nil
+	return Receipt{Seq: m.Stream.Seq, GlobalSeq: e.gw.End()}, nil
 }
 
 // checkUnused reports why a market can not leave the list.

@@ -121,7 +121,7 @@ func (e *Exchange) ListInstrument(now int64, terms order.Instrument) (Receipt, e
 		e.gw.Stated(&m.Stream, now, m.State())
 	}
 	global := e.gw.End()
-	return Receipt{Seq: m.Stream.Seq, Global: global}, nil
+	return Receipt{Seq: m.Stream.Seq, GlobalSeq: global}, nil
 }
 
 // list applies a listing that has been checked.
@@ -182,7 +182,7 @@ func (e *Exchange) setHalted(now int64, instrument record.Symbol, halted bool) R
 	}
 	m.Halted = halted
 	e.gw.Stated(&m.Stream, now, m.State())
-	res := Receipt{Seq: m.Stream.Seq, Global: e.gw.End()}
+	res := Receipt{Seq: m.Stream.Seq, GlobalSeq: e.gw.End()}
 	e.activateElected(now, m)
 	return res
 }

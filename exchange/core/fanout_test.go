@@ -22,7 +22,7 @@ func TestDropPolicy(t *testing.T) {
 	copies := ex.Gateway().Fanout().Subscribe(gateway.Executions, 8)
 	n := NewOrder{Instrument: symbol(t, "X"), Account: 1, Side: record.Buy, Offset: record.Open, Price: 1000, Volume: 1}
 	res := ex.Submit(1, &n)
-	if res.Status != Resting || res.Global != 0 || res.Seq != 1 || ex.Gateway().Stats().Dropped != 1 {
+	if res.Status != Resting || res.GlobalSeq != 0 || res.Seq != 1 || ex.Gateway().Stats().Dropped != 1 {
 		t.Errorf("%+v, %+v", res, ex.Gateway().Stats())
 	}
 	var e gateway.Event
@@ -30,7 +30,7 @@ func TestDropPolicy(t *testing.T) {
 		t.Errorf("the drop copy lacks the order: %+v", e)
 	}
 	sink.room = 1000
-	if res := ex.Submit(1, &n); res.Global != 4 || res.Seq != 2 {
+	if res := ex.Submit(1, &n); res.GlobalSeq != 4 || res.Seq != 2 {
 		t.Errorf("%+v, want the next numbers", res)
 	}
 }
@@ -54,8 +54,8 @@ func TestRefusalsReachTheDropCopy(t *testing.T) {
 
 // Diff names the lines that differ.
 func TestStateDiff(t *testing.T) {
-	a := State{Lines: []string{"exchange global=1", "account 1 balance=5", "account 3 balance=1", "order X buy 0 id=1"}}
-	b := State{Lines: []string{"exchange global=1", "account 1 balance=6", "account 2 balance=1", "order X buy 0 id=1"}}
+	a := State{Lines: []string{"exchange global_seq=1", "account 1 balance=5", "account 3 balance=1", "order X buy 0 id=1"}}
+	b := State{Lines: []string{"exchange global_seq=1", "account 1 balance=6", "account 2 balance=1", "order X buy 0 id=1"}}
 	got := a.Diff(b)
 	want := []string{"- account 1 balance=5", "+ account 1 balance=6", "- account 3 balance=1", "+ account 2 balance=1"}
 	if len(got) != len(want) {

@@ -14,7 +14,7 @@ import (
 // not be sent any more are cancelled; it returns how many. If the outbox has no room for all, the reason is
 // BacklogFull, and the others are cancelled as soon as there is room, before anything else trades. If the
 // account's participant may do less than the account, the reason says who has stopped it. The receipt's
-// Global is that of the last record, also if nothing had to change.
+// GlobalSeq is that of the last record, also if nothing had to change.
 func (e *Exchange) Restrict(now int64, participant record.Symbol, account uint64, change func(*record.ParticipantState)) (res Receipt, canceled int) {
 	i, why := e.known(participant, account)
 	if why != risk.OK {
@@ -37,7 +37,7 @@ func (e *Exchange) Restrict(now int64, participant record.Symbol, account uint64
 	case account != 0 && e.participants.Trading(i) > state.Trading():
 		res.Reason = e.refusal(i, record.Open)
 	}
-	res.Seq, res.Global = e.accounts.Seq, e.gw.Published()
+	res.Seq, res.GlobalSeq = e.accounts.Seq, e.gw.Published()
 	return res, canceled
 }
 

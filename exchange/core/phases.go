@@ -32,7 +32,7 @@ func (e *Exchange) SetPhase(now int64, instrument record.Symbol, to calendar.Pha
 	if e.sweep(now); e.sweeping || !e.finish(now) || begins && !e.cover(now, m) || ends && !e.match(now, m) || !e.recordPhase(now, m, to) {
 		return Receipt{Reason: risk.BacklogFull}
 	}
-	res := Receipt{Seq: m.Stream.Seq, Global: e.gw.Published()}
+	res := Receipt{Seq: m.Stream.Seq, GlobalSeq: e.gw.Published()}
 	e.announce(m)
 	e.activateElected(now, m)
 	return res

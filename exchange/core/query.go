@@ -107,7 +107,7 @@ func (e *Exchange) Account(id uint64) (view AccountView, ok bool) {
 	a := e.ledger.Account(i)
 	view = AccountView{
 		ID: id, Participant: e.participants.Of(i), Trading: e.participants.Trading(i), Balance: a.Balance, Frozen: a.Frozen(), Margin: a.Margin, Available: e.ledger.Free(i, e.marks),
-		Assets: e.ledger.Owned(i), Seq: e.accounts.Seq, Global: e.published(),
+		Assets: e.ledger.Owned(i), Seq: e.accounts.Seq, GlobalSeq: e.published(),
 	}
 	for _, m := range e.markets {
 		p := *e.ledger.Position(m.Index, i)

@@ -46,8 +46,8 @@ type Replayer struct {
 // NewReplayer returns a replayer whose exchange is empty.
 func NewReplayer() *Replayer { return &Replayer{e: empty()} }
 
-// Global returns the global sequence number of the last record applied.
-func (p *Replayer) Global() uint64 { return p.global }
+// GlobalSeq returns the global sequence number of the last record applied.
+func (p *Replayer) GlobalSeq() uint64 { return p.global }
 
 // Money is Exchange.Money.
 func (p *Replayer) Money() order.Asset { return p.e.money }
@@ -66,7 +66,7 @@ func (p *Replayer) Apply(r *record.Record) error {
 	if err := p.apply(r); err != nil {
 		return fmt.Errorf("%w: %w", ErrReplay, err)
 	}
-	p.global = r.Global
+	p.global = r.GlobalSeq
 	if r.Flags&record.FlagLast == 0 {
 		return nil
 	}
@@ -193,7 +193,7 @@ func (p *Replayer) applyCash(typ record.Type, b *record.CashMove) error {
 		if r := risk.Move(asset, typ, i, b.Volume); r != risk.OK {
 			return fmt.Errorf("%d minor units of %s can not be moved: %s", b.Volume, b.Asset, r)
 		}
-		p.e.rememberCash(typ, b.Asset, b.Account, b.Volume, b.Reference, &Receipt{Balance: b.Balance, Seq: b.Seq, Global: b.Global})
+		p.e.rememberCash(typ, b.Asset, b.Account, b.Volume, b.Reference, &Receipt{Balance: b.Balance, Seq: b.Seq, GlobalSeq: b.GlobalSeq})
 		return recorded.Same("balance of "+b.Asset.String(), asset.Move(typ, i, b.Volume), b.AssetBalance)
 	}
 	switch {
@@ -204,7 +204,7 @@ func (p *Replayer) applyCash(typ record.Type, b *record.CashMove) error {
 	case !p.e.ledger.Deposit(i, b.Amount):
 		return fmt.Errorf("account %d cannot hold the deposit of %d", b.Account, b.Amount)
 	}
-	p.e.rememberCash(typ, accountSymbol, b.Account, b.Amount, b.Reference, &Receipt{Balance: b.Balance, Seq: b.Seq, Global: b.Global})
+	p.e.rememberCash(typ, accountSymbol, b.Account, b.Amount, b.Reference, &Receipt{Balance: b.Balance, Seq: b.Seq, GlobalSeq: b.GlobalSeq})
 	return recorded.Same("balance", p.e.ledger.Account(i).Balance, b.Balance)
 }
 
@@ -223,7 +223,7 @@ func (p *Replayer) applyLots(m *market.Market, typ record.Type, b *record.CashMo
 	}
 	p.e.moveLots(m, typ, i, b.Volume, worth)
 	// The account's update, the next record, ends the transaction.
-	p.e.rememberCash(typ, b.Instrument, b.Account, b.Volume, b.Reference, &Receipt{Balance: b.Balance, Seq: b.Seq + 1, Global: b.Global + 1})
+	p.e.rememberCash(typ, b.Instrument, b.Account, b.Volume, b.Reference, &Receipt{Balance: b.Balance, Seq: b.Seq + 1, GlobalSeq: b.GlobalSeq + 1})
 	return recorded.Same("balance", p.e.ledger.Account(i).Balance, b.Balance)
 }
 

@@ -37,14 +37,14 @@ func (e *Exchange) Settle(now int64, day uint32, prices []SettlementPrice) Settl
 		return refused
 	}
 	if len(byMarket) == 0 {
-		return Settled{Global: e.gw.Published()}
+		return Settled{GlobalSeq: e.gw.Published()}
 	}
 	if !e.finish(now) || !e.stateSettled(now) {
-		return Settled{Reason: risk.BacklogFull, Global: e.gw.Published()}
+		return Settled{Reason: risk.BacklogFull, GlobalSeq: e.gw.Published()}
 	}
 	canceled, ok := e.endDay(now, day)
 	if !ok || !e.gw.Begin(len(e.markets), gateway.Urgent) {
-		return Settled{Reason: risk.BacklogFull, OrdersCanceled: canceled, Global: e.gw.Published()}
+		return Settled{Reason: risk.BacklogFull, OrdersCanceled: canceled, GlobalSeq: e.gw.Published()}
 	}
 	res := Settled{OrdersCanceled: canceled}
 	e.remove(e.expired()...)
@@ -64,7 +64,7 @@ func (e *Exchange) Settle(now int64, day uint32, prices []SettlementPrice) Settl
 	e.stateSettled(now)
 	res.UpdatesLate = len(e.unstated)
 	e.ActivateElected(now)
-	res.Global = e.gw.Published()
+	res.GlobalSeq = e.gw.Published()
 	for _, m := range e.markets {
 		e.announce(m)
 	}

@@ -37,7 +37,7 @@ func TestStateIsCopiedAndThenWritten(t *testing.T) {
 		t.Errorf("%v allocations for a copy", n)
 	}
 	before := e.State()
-	s := e.snapshot(before.Global)
+	s := e.snapshot(before.GlobalSeq)
 	e.Cancel(2, &CancelOrder{Instrument: symbol(t, "X"), Account: 1, OrderID: 2})
 	e.Deposit(2, 7, 5, 0)
 	e.Settle(2, 20250102, []SettlementPrice{{Instrument: symbol(t, "X"), Price: 1010}})

@@ -25,7 +25,7 @@ func (e *Exchange) wait(now int64, m *market.Market, n *NewOrder, d *order.Order
 	m.Stops.Add(s)
 	e.gw.Stop(&m.Stream, now, record.TypeOrderInsert, s)
 	res := Result{OrderID: s.ID, ClientOrderID: s.ClientOrderID, Status: Waiting, Remaining: s.Remaining}
-	res.Seq, res.Global = m.Stream.Seq, e.gw.End()
+	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
 	terms := e.answers.TermsOf(n.Instrument, d, s.Trigger, s.TriggerPrice, s.ValidUntil, s.Display)
 	e.remember(record.TypeOrderInsert, m.Terms.Symbol, s.AccountIndex, s.ClientOrderID, terms, &res)
 	return res
@@ -152,6 +152,6 @@ func (e *Exchange) amendStop(now int64, m *market.Market, o, d *order.Order) Res
 	o.Become(d)
 	e.gw.Amended(&m.Stream, now, o, price, remaining, true)
 	res := Result{OrderID: o.ID, ClientOrderID: o.ClientOrderID, Status: Waiting, Remaining: o.Remaining}
-	res.Seq, res.Global = m.Stream.Seq, e.gw.End()
+	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
 	return res
 }

@@ -218,7 +218,7 @@ func (e *Exchange) run(now int64, m *market.Market, o *order.Order, res *Result)
 	if len(e.fills) > 0 {
 		e.restate(now, m, taker)
 	}
-	res.Seq, res.Global = m.Stream.Seq, e.gw.End()
+	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
 	e.announce(m)
 }
 

@@ -1135,8 +1135,8 @@ type OrderResponse struct {
 	RejectReason string `protobuf:"bytes,6,opt,name=reject_reason,json=rejectReason,proto3" json:"reject_reason,omitempty"`
 	Message      string `protobuf:"bytes,7,opt,name=message,proto3" json:"message,omitempty"`
 	// The order's last record in its instrument's stream; 0 when rejected.
-	Seq    uint64 `protobuf:"varint,8,opt,name=seq,proto3" json:"seq,omitempty"`
-	Global uint64 `protobuf:"varint,9,opt,name=global,proto3" json:"global,omitempty"`
+	Seq       uint64 `protobuf:"varint,8,opt,name=seq,proto3" json:"seq,omitempty"`
+	GlobalSeq uint64 `protobuf:"varint,9,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
 	// True when the answer waited until an exchange can be rebuilt with them. An
 	// answer to a durable request without it says in message why not; the order
 	// stands all the same, unless message says that another exchange has taken over.
@@ -1236,9 +1236,9 @@ func (x *OrderResponse) GetSeq() uint64 {
 	return 0
 }
 
-func (x *OrderResponse) GetGlobal() uint64 {
+func (x *OrderResponse) GetGlobalSeq() uint64 {
 	if x != nil {
-		return x.Global
+		return x.GlobalSeq
 	}
 	return 0
 }
@@ -4697,7 +4697,7 @@ type RoleResponse struct {
 	// It takes requests. Else it follows the one that does.
 	Active bool `protobuf:"varint,1,opt,name=active,proto3" json:"active,omitempty"`
 	// Last record that its state reflects.
-	Global uint64 `protobuf:"varint,2,opt,name=global,proto3" json:"global,omitempty"`
+	GlobalSeq uint64 `protobuf:"varint,2,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
 	// Records that it has not applied yet, of a standby; or not delivered, of the
 	// active one.
 	LagRecords uint64 `protobuf:"varint,3,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
@@ -4751,9 +4751,9 @@ func (x *RoleResponse) GetActive() bool {
 	return false
 }
 
-func (x *RoleResponse) GetGlobal() uint64 {
+func (x *RoleResponse) GetGlobalSeq() uint64 {
 	if x != nil {
-		return x.Global
+		return x.GlobalSeq
 	}
 	return 0
 }
@@ -5069,7 +5069,7 @@ type StateResponse struct {
 	// Hash of books, accounts, positions and numbering; equal states have equal
 	// hashes.
 	Hash          string `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
-	Global        uint64 `protobuf:"varint,2,opt,name=global,proto3" json:"global,omitempty"`
+	GlobalSeq     uint64 `protobuf:"varint,2,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
 	Published     uint64 `protobuf:"varint,3,opt,name=published,proto3" json:"published,omitempty"`
 	Durable       uint64 `protobuf:"varint,4,opt,name=durable,proto3" json:"durable,omitempty"`
 	Orders        uint64 `protobuf:"varint,5,opt,name=orders,proto3" json:"orders,omitempty"`
@@ -5115,9 +5115,9 @@ func (x *StateResponse) GetHash() string {
 	return ""
 }
 
-func (x *StateResponse) GetGlobal() uint64 {
+func (x *StateResponse) GetGlobalSeq() uint64 {
 	if x != nil {
-		return x.Global
+		return x.GlobalSeq
 	}
 	return 0
 }
@@ -5404,7 +5404,7 @@ type ConfirmResponse struct {
 	Role  PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
 	Draw  uint64                 `protobuf:"varint,2,opt,name=draw,proto3" json:"draw,omitempty"`
 	// Global sequence number of the last record that the standby has applied.
-	Global        uint64 `protobuf:"varint,3,opt,name=global,proto3" json:"global,omitempty"`
+	GlobalSeq     uint64 `protobuf:"varint,3,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5453,9 +5453,9 @@ func (x *ConfirmResponse) GetDraw() uint64 {
 	return 0
 }
 
-func (x *ConfirmResponse) GetGlobal() uint64 {
+func (x *ConfirmResponse) GetGlobalSeq() uint64 {
 	if x != nil {
-		return x.Global
+		return x.GlobalSeq
 	}
 	return 0
 }
@@ -5512,7 +5512,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x06volume\x18\x06 \x01(\x03R\x06volume\x12\x18\n" +
 	"\adurable\x18\a \x01(\bR\adurable\x12&\n" +
 	"\x0fclient_order_id\x18\b \x01(\x04R\rclientOrderId\x12*\n" +
-	"\x11client_order_text\x18\t \x01(\tR\x0fclientOrderText\"\xa4\x03\n" +
+	"\x11client_order_text\x18\t \x01(\tR\x0fclientOrderText\"\xab\x03\n" +
 	"\rOrderResponse\x12\x19\n" +
 	"\border_id\x18\x01 \x01(\x04R\aorderId\x12&\n" +
 	"\x0fclient_order_id\x18\x02 \x01(\x04R\rclientOrderId\x12;\n" +
@@ -5521,8 +5521,9 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\tremaining\x18\x05 \x01(\x03R\tremaining\x12#\n" +
 	"\rreject_reason\x18\x06 \x01(\tR\frejectReason\x12\x18\n" +
 	"\amessage\x18\a \x01(\tR\amessage\x12\x10\n" +
-	"\x03seq\x18\b \x01(\x04R\x03seq\x12\x16\n" +
-	"\x06global\x18\t \x01(\x04R\x06global\x12\x18\n" +
+	"\x03seq\x18\b \x01(\x04R\x03seq\x12\x1d\n" +
+	"\n" +
+	"global_seq\x18\t \x01(\x04R\tglobalSeq\x12\x18\n" +
 	"\adurable\x18\n" +
 	" \x01(\bR\adurable\x12#\n" +
 	"\raverage_price\x18\v \x01(\tR\faveragePrice\x12\x12\n" +
@@ -5849,10 +5850,11 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x11CloseOutsResponse\x12?\n" +
 	"\baccounts\x18\x01 \x03(\v2#.countinghouse.exchange.v1.CloseOutR\baccounts\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\r\n" +
-	"\vRoleRequest\"\x9f\x02\n" +
+	"\vRoleRequest\"\xa6\x02\n" +
 	"\fRoleResponse\x12\x16\n" +
-	"\x06active\x18\x01 \x01(\bR\x06active\x12\x16\n" +
-	"\x06global\x18\x02 \x01(\x04R\x06global\x12\x1f\n" +
+	"\x06active\x18\x01 \x01(\bR\x06active\x12\x1d\n" +
+	"\n" +
+	"global_seq\x18\x02 \x01(\x04R\tglobalSeq\x12\x1f\n" +
 	"\vlag_records\x18\x03 \x01(\x04R\n" +
 	"lagRecords\x12'\n" +
 	"\x0funsaved_records\x18\x04 \x01(\x04R\x0eunsavedRecords\x12-\n" +
@@ -5878,10 +5880,11 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0forders_canceled\x18\x02 \x01(\x04R\x0eordersCanceled\x12!\n" +
 	"\fupdates_late\x18\x03 \x01(\x04R\vupdatesLate\x12\x18\n" +
 	"\aexpired\x18\x04 \x03(\tR\aexpired\"\x0e\n" +
-	"\fStateRequest\"\xa3\x01\n" +
+	"\fStateRequest\"\xaa\x01\n" +
 	"\rStateResponse\x12\x12\n" +
-	"\x04hash\x18\x01 \x01(\tR\x04hash\x12\x16\n" +
-	"\x06global\x18\x02 \x01(\x04R\x06global\x12\x1c\n" +
+	"\x04hash\x18\x01 \x01(\tR\x04hash\x12\x1d\n" +
+	"\n" +
+	"global_seq\x18\x02 \x01(\x04R\tglobalSeq\x12\x1c\n" +
 	"\tpublished\x18\x03 \x01(\x04R\tpublished\x12\x18\n" +
 	"\adurable\x18\x04 \x01(\x04R\adurable\x12\x16\n" +
 	"\x06orders\x18\x05 \x01(\x04R\x06orders\x12\x16\n" +
@@ -5898,11 +5901,12 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x12\n" +
 	"\x04draw\x18\x03 \x01(\x04R\x04draw\x12%\n" +
 	"\x0etakeover_after\x18\x04 \x01(\x03R\rtakeoverAfter\x12'\n" +
-	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\"v\n" +
+	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\"}\n" +
 	"\x0fConfirmResponse\x127\n" +
 	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x12\n" +
-	"\x04draw\x18\x02 \x01(\x04R\x04draw\x12\x16\n" +
-	"\x06global\x18\x03 \x01(\x04R\x06global*9\n" +
+	"\x04draw\x18\x02 \x01(\x04R\x04draw\x12\x1d\n" +
+	"\n" +
+	"global_seq\x18\x03 \x01(\x04R\tglobalSeq*9\n" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +

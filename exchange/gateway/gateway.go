@@ -185,10 +185,10 @@ func (g *Gateway) next(s *Stream, t record.Type, now int64) *record.Record {
 		*r = record.Record{}
 	} else {
 		r = g.sink.Next()
-		global := r.Global
+		global := r.GlobalSeq
 		*r = record.Record{}
 		s.Seq++
-		r.Seq, r.Global = s.Seq, global
+		r.Seq, r.GlobalSeq = s.Seq, global
 	}
 	r.Begin(t)
 	r.Time, r.Instrument = now, s.Symbol

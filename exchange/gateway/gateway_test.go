@@ -18,11 +18,11 @@ type dirty struct{ *Memory }
 
 func (d dirty) Next() *record.Record {
 	r := d.Memory.Next()
-	global := r.Global
+	global := r.GlobalSeq
 	for i := range r.Bytes() {
 		r.Bytes()[i] = 0xEE
 	}
-	r.Global = global
+	r.GlobalSeq = global
 	return r
 }
 
@@ -46,7 +46,7 @@ func TestTransaction(t *testing.T) {
 		if err := r.Check(); err != nil {
 			t.Error(err)
 		}
-		if r.Seq != uint64(7+i) || r.Global != uint64(42+i) || r.Time != 99 || (r.Flags == record.FlagLast) != (i == 1) {
+		if r.Seq != uint64(7+i) || r.GlobalSeq != uint64(42+i) || r.Time != 99 || (r.Flags == record.FlagLast) != (i == 1) {
 			t.Errorf("record %s flags %d", r, r.Flags)
 		}
 	}

@@ -7,7 +7,7 @@ import "github.com/countinghouse/countinghouse/record"
 type Sink interface {
 	// Reserve reports whether the next n calls of Next will succeed.
 	Reserve(n int) bool
-	// Next returns the slot of the next record. Its Global is set; the caller
+	// Next returns the slot of the next record. Its GlobalSeq is set; the caller
 	// overwrites the rest. Readers do not see it until Commit.
 	Next() *record.Record
 	// Commit sets record.FlagLast on the last slot that Next returned, and publishes
@@ -39,7 +39,7 @@ func (m *Memory) Next() *record.Record {
 	m.records = append(m.records, record.Record{})
 	m.pending++
 	r := &m.records[len(m.records)-1]
-	r.Global = m.first + uint64(len(m.records)) - 1
+	r.GlobalSeq = m.first + uint64(len(m.records)) - 1
 	return r
 }
 

@@ -76,7 +76,7 @@ func (h *History) Delivered(m *client.Map) (map[string]uint64, error) {
 	}
 	byName := make(map[string]uint64, len(list))
 	for _, c := range list {
-		byName[c.Name] = c.Global
+		byName[c.Name] = c.GlobalSeq
 	}
 	cursors := make(map[string]uint64, len(m.Shards))
 	for i := range m.Shards {
@@ -160,7 +160,7 @@ func (s *outboxSource) wanted(r *record.Record) (bool, error) {
 		return false, fmt.Errorf("%w: the outbox holds %s seq %d, but the shard map gives %s to no shard: correct the shard map",
 			subscriber.ErrDiverged, r.Instrument, r.Seq, r.Instrument)
 	}
-	return r.Global > s.cursors[shard], nil
+	return r.GlobalSeq > s.cursors[shard], nil
 }
 
 // Compare checks, before anything is delivered, that what the outbox holds and
@@ -221,10 +221,10 @@ func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 		before, known := last[r.Instrument]
 		if known && r.Seq != before.Seq+1 {
 			return fmt.Errorf("%w: %s has seq %d with global %d and then seq %d with global %d",
-				subscriber.ErrDiverged, r.Instrument, before.Seq, before.Global, r.Seq, r.Global)
+				subscriber.ErrDiverged, r.Instrument, before.Seq, before.GlobalSeq, r.Seq, r.GlobalSeq)
 		}
 		last[r.Instrument] = r.Header
-		if own, ok := h.Reader.At(r.Global); ok && !outbox.Void(own) && *own != *r {
+		if own, ok := h.Reader.At(r.GlobalSeq); ok && !outbox.Void(own) && *own != *r {
 			return subscriber.Differ(h.owner[r.Instrument], r, own)
 		}
 		if r.Type == record.TypeHistoryCut && r.HistoryCut().From < waiting.last && r.HistoryCut().To >= waiting.first {
@@ -251,8 +251,8 @@ func (h *History) waiting(stored streams.Ends, cursors map[string]uint64) (span,
 		case err != nil:
 			return span{}, err
 		}
-		if w.last = r.Global; w.first == 0 {
-			w.first = r.Global
+		if w.last = r.GlobalSeq; w.first == 0 {
+			w.first = r.GlobalSeq
 		}
 		if seen[r.Instrument] {
 			continue
@@ -272,7 +272,7 @@ func (h *History) compareLast(ctx context.Context, c *client.Client, stored stre
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(16)
 	for _, end := range stored {
-		if end.Seq == 0 || end.Global <= h.Reader.Cursor() {
+		if end.Seq == 0 || end.GlobalSeq <= h.Reader.Cursor() {
 			continue
 		}
 		g.Go(func() error {
@@ -287,7 +287,7 @@ func (h *History) compareLast(ctx context.Context, c *client.Client, stored stre
 	}
 	close(last)
 	for r := range last {
-		if own, ok := h.Reader.At(r.Global); ok && !outbox.Void(own) && *own != r {
+		if own, ok := h.Reader.At(r.GlobalSeq); ok && !outbox.Void(own) && *own != r {
 			return subscriber.Differ(h.owner[r.Instrument], &r, own)
 		}
 	}

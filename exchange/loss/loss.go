@@ -80,7 +80,7 @@ func FirstMissing(ctx context.Context, c *client.Client, rs []record.Record) (ui
 		return firstMissingAfter(ctx, c, rs, refusal.FromError(err).FirstSeq)
 	}
 	if at := slices.Index(stored, false); err == nil && at >= 0 {
-		return rs[at].Global, nil
+		return rs[at].GlobalSeq, nil
 	}
 	return 0, err
 }
@@ -89,8 +89,8 @@ func FirstMissing(ctx context.Context, c *client.Client, rs []record.Record) (ui
 func firstMissingAfter(ctx context.Context, c *client.Client, rs []record.Record, kept uint64) (uint64, error) {
 	rest := rs[min(uint64(len(rs)), kept-rs[0].Seq):]
 	missing, err := FirstMissing(ctx, c, rest)
-	if err == nil && (len(rest) == 0 || missing == rest[0].Global) {
-		return rs[0].Global, nil
+	if err == nil && (len(rest) == 0 || missing == rest[0].GlobalSeq) {
+		return rs[0].GlobalSeq, nil
 	}
 	return missing, err
 }

@@ -68,9 +68,9 @@ func benchPublish(b *testing.B, tx int) {
 			}
 		}
 		r := w.Next()
-		g := r.Global
+		g := r.GlobalSeq
 		*r = benchRecord
-		r.Global, r.Seq = g, g
+		r.GlobalSeq, r.Seq = g, g
 		if i++; i%tx == 0 {
 			w.Commit()
 		}

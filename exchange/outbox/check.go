@@ -31,8 +31,8 @@ func (s *segment) checkSlot(i, g uint64) error {
 // there as the record of global g.
 func (s *segment) checkWhole(i, g uint64) error {
 	r := &s.slots[i]
-	if r.Global != g {
-		return fmt.Errorf("%w: offset %d: the slot of global %d holds global %d", ErrDamaged, slotOffset(i), g, r.Global)
+	if r.GlobalSeq != g {
+		return fmt.Errorf("%w: offset %d: the slot of global %d holds global %d", ErrDamaged, slotOffset(i), g, r.GlobalSeq)
 	}
 	if s.checks[i] != seal.Word(r) {
 		return fmt.Errorf("%w: offset %d: the record of global %d is not whole: its check word at offset %d differs",

@@ -104,23 +104,23 @@ type txChecker struct {
 
 func (c *txChecker) take(r *record.Record) error {
 	c.global++
-	if r.Global != c.global {
-		return fmt.Errorf("global %d where %d is expected", r.Global, c.global)
+	if r.GlobalSeq != c.global {
+		return fmt.Errorf("global %d where %d is expected", r.GlobalSeq, c.global)
 	}
 	n, i := int(r.Time>>32), int(r.Time&0xffffffff)
 	if c.left == 0 {
 		c.left = n
 	}
 	if i != n-c.left {
-		return fmt.Errorf("global %d is record %d of %d, %d are missing", r.Global, i, n, c.left)
+		return fmt.Errorf("global %d is record %d of %d, %d are missing", r.GlobalSeq, i, n, c.left)
 	}
 	c.left--
 	if last := r.Flags&record.FlagLast != 0; last != (c.left == 0) {
-		return fmt.Errorf("global %d: last is %v with %d to come", r.Global, last, c.left)
+		return fmt.Errorf("global %d: last is %v with %d to come", r.GlobalSeq, last, c.left)
 	}
 	copied := *r
-	copied.Time = int64(r.Global)
-	return checkFilled(&copied, r.Global)
+	copied.Time = int64(r.GlobalSeq)
+	return checkFilled(&copied, r.GlobalSeq)
 }
 
 // reaches reports whether a start may find what was published: what was read, and one transaction more if
@@ -235,9 +235,9 @@ func childEcho() {
 				time.Sleep(10 * time.Microsecond)
 			}
 			g := w.Next()
-			global := g.Global
+			global := g.GlobalSeq
 			*g = rs[i]
-			g.Global = global
+			g.GlobalSeq = global
 			w.Commit()
 		}
 		r.Advance(len(rs))

@@ -27,10 +27,10 @@ const (
 	cursorNameMax  = 64
 )
 
-// Cursor is a reader's durable place: it is done with everything up to Global.
+// Cursor is a reader's durable place: it is done with everything up to GlobalSeq.
 type Cursor struct {
-	Name   string
-	Global uint64
+	Name      string
+	GlobalSeq uint64
 }
 
 func cursorPath(dir, name string) string { return filepath.Join(dir, cursorPrefix+name) }
@@ -120,7 +120,7 @@ func ListCursors(dir string) ([]Cursor, error) {
 		if err != nil {
 			return nil, err
 		}
-		cursors = append(cursors, Cursor{Name: name, Global: v})
+		cursors = append(cursors, Cursor{Name: name, GlobalSeq: v})
 	}
 	return cursors, nil
 }
@@ -275,14 +275,14 @@ func ViewCursor(dir, name string) (*CursorView, error) {
 		return nil, fmt.Errorf("outbox: %s: %w", path, err)
 	}
 	v := &CursorView{page: page}
-	v.Global()
+	v.GlobalSeq()
 	runtime.AddCleanup(v, files.Unmap, page)
 	return v, nil
 }
 
-// Global returns the last global that the reader is done with, as far as can be
+// GlobalSeq returns the last global that the reader is done with, as far as can be
 // seen; it may be one step behind, as the reader itself after a restart.
-func (v *CursorView) Global() uint64 {
+func (v *CursorView) GlobalSeq() uint64 {
 	for range cursorLooks {
 		if global, err := decodeCursor(v.page); err == nil {
 			v.raise(global)

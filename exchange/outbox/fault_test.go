@@ -211,7 +211,7 @@ func (d *desk) mustEqualRebuilt(f *fault, history []record.Record) {
 			d.t.Fatalf("%v: %v", f, err)
 		}
 	}
-	again, err := b.Exchange(gateway.New(gateway.NewMemory(0, b.Global()), gateway.Options{}))
+	again, err := b.Exchange(gateway.New(gateway.NewMemory(0, b.GlobalSeq()), gateway.Options{}))
 	if err != nil || b.End() != nil || again.StateHash() != d.exchange.StateHash() {
 		d.t.Fatalf("%v: the records do not make the same exchange: %v %v", f, err, b.End())
 	}

@@ -103,7 +103,7 @@ func TestViewsOfAMovingCursor(t *testing.T) {
 	}()
 	var seen, listed uint64
 	for look := 0; seen < last; look++ {
-		next := v.Global()
+		next := v.GlobalSeq()
 		if next < seen || next > last {
 			t.Fatalf("%d after %d", next, seen)
 		}
@@ -115,10 +115,10 @@ func TestViewsOfAMovingCursor(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if next := list[0].Global; next < listed || next > last {
+		if next := list[0].GlobalSeq; next < listed || next > last {
 			t.Fatalf("%d is listed after %d", next, listed)
 		}
-		listed = list[0].Global
+		listed = list[0].GlobalSeq
 	}
 	<-done
 	if err := r.Close(); err != nil {
@@ -131,7 +131,7 @@ func TestViewsOfAMovingCursor(t *testing.T) {
 func TestReaderComesAmidARecovery(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	opened := func(start uint64) {
-		w, err := Open(dir, Options{Cluster: "test", SegmentRecords: 64, QuotaBytes: 1 << 20, StartGlobal: start})
+		w, err := Open(dir, Options{Cluster: "test", SegmentRecords: 64, QuotaBytes: 1 << 20, StartGlobalSeq: start})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -36,8 +36,8 @@ func TestWhatIsDoneWithIsKept(t *testing.T) {
 	}
 	done, lowest := r.Cursor(), uint64(0)
 	back, err := r.Rewind(func(rec *record.Record) (yes, more bool) {
-		lowest = rec.Global
-		return rec.Global > done-2*segment, true
+		lowest = rec.GlobalSeq
+		return rec.GlobalSeq > done-2*segment, true
 	})
 	if err != nil || !back || r.Cursor() != done-2*segment || r.Position() != r.Cursor() || lowest > done-3*segment {
 		t.Fatalf("%t, %v: the cursor is at %d of %d, and the oldest record is %d", back, err, r.Cursor(), done, lowest)

@@ -279,7 +279,7 @@ func (k *keeper) passed() (int, error) {
 	if err != nil || oldest.Name == "" {
 		return 0, err
 	}
-	done, writing := min(oldest.Global, k.public.Load()), k.writing.Load()
+	done, writing := min(oldest.GlobalSeq, k.public.Load()), k.writing.Load()
 	n := 0
 	for n < len(k.live) && k.live[n].number < writing && k.h.last(k.live[n].number) <= done {
 		n++
@@ -340,7 +340,7 @@ func (k *keeper) lastError() error {
 func (k *keeper) free(oldest Cursor, published uint64) uint64 {
 	kept := k.h.base + 1 // the first global that is still needed
 	if oldest.Name != "" {
-		kept = max(kept, oldest.Global+1)
+		kept = max(kept, oldest.GlobalSeq+1)
 	}
 	kept = min(kept, published+1)
 	end := k.h.last(k.h.number(kept) + uint64(k.quota) - 1)
@@ -368,7 +368,7 @@ func oldestCursor(dir string) (Cursor, error) {
 	}
 	var oldest Cursor
 	for _, c := range cursors {
-		if oldest.Name == "" || c.Global < oldest.Global {
+		if oldest.Name == "" || c.GlobalSeq < oldest.GlobalSeq {
 			oldest = c
 		}
 	}

@@ -41,10 +41,10 @@ type Options struct {
 	// Keep lets segments stay that every cursor has passed, up to a quarter of the quota, for
 	// Reader.Rewind. They go before the quota keeps the writer from anything.
 	Keep bool
-	// StartGlobal is the lowest value that Published may have after Open: the
+	// StartGlobalSeq is the lowest value that Published may have after Open: the
 	// highest global that the stores are known to hold. A fresh outbox, one
 	// that replaces a lost one, goes on from there.
-	StartGlobal uint64
+	StartGlobalSeq uint64
 	// Cursors are created before the oldest record kept when they do not
 	// exist, so that nothing is recycled before their readers first come.
 	Cursors []string

@@ -45,7 +45,7 @@ func openReader(t *testing.T, dir, name string) *Reader {
 
 // fill writes a record whose every field follows from its global.
 func fill(r *record.Record) {
-	g := r.Global
+	g := r.GlobalSeq
 	r.Version, r.Type, r.Seq, r.Time = record.Version, record.TypeDeposit, g, int64(g)
 	r.Instrument = record.MustSymbol(fmt.Sprintf("I%d", g%3))
 	for i := range r.Body {
@@ -55,7 +55,7 @@ func fill(r *record.Record) {
 
 func checkFilled(r *record.Record, g uint64) error {
 	var want record.Record
-	want.Global = g
+	want.GlobalSeq = g
 	fill(&want)
 	got := *r
 	got.Flags = 0
@@ -80,7 +80,7 @@ func publish(t testing.TB, w *Writer, n int) {
 	waitReserve(t, w, n)
 	for range n {
 		r := w.Next()
-		if *r != (record.Record{Header: record.Header{Global: r.Global}}) {
+		if *r != (record.Record{Header: record.Header{GlobalSeq: r.GlobalSeq}}) {
 			t.Fatalf("a slot must be zero but for its global: %+v", r)
 		}
 		fill(r)
@@ -165,7 +165,7 @@ func TestSegmentsAreRecycledWhenAllCursorsPassed(t *testing.T) {
 		b.SetCursor(b.Position())
 	}
 	s := w.Stats()
-	if s.Recycled == 0 || s.Segments > s.QuotaSegments || s.OldestCursor.Global != total {
+	if s.Recycled == 0 || s.Segments > s.QuotaSegments || s.OldestCursor.GlobalSeq != total {
 		t.Fatalf("%+v", s)
 	}
 }

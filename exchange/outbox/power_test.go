@@ -176,12 +176,12 @@ func (m *moment) mustServePrefix(t *testing.T, dir, cursor string) {
 	defer r.Close()
 	var last record.Record
 	whole := func() bool {
-		return last.Global == 0 || Void(&last) || last.Global == m.expect.open || slices.Contains(m.expect.ends, last.Global)
+		return last.GlobalSeq == 0 || Void(&last) || last.GlobalSeq == m.expect.open || slices.Contains(m.expect.ends, last.GlobalSeq)
 	}
 	for rs := r.Peek(); len(rs) > 0; rs = r.Peek() {
 		for i := range rs {
 			g := r.Position() + uint64(i) + 1
-			if void := Void(&rs[i]); void && (rs[i].Global != g || !whole()) {
+			if void := Void(&rs[i]); void && (rs[i].GlobalSeq != g || !whole()) {
 				t.Fatalf("%v: global %d is void behind %+v", m, g, last.Header)
 			} else if err := m.expect.check(&rs[i], g); !void && err != nil {
 				t.Fatalf("%v: %v", m, err)

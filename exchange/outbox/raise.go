@@ -9,13 +9,13 @@ import (
 )
 
 // raise brings published up to every global that is known to be used: those
-// that a cursor has passed and Options.StartGlobal. They are lost here, and to
+// that a cursor has passed and Options.StartGlobalSeq. They are lost here, and to
 // give them out again would number two records alike.
 func (r *recovered) raise() error {
 	published := r.control.published.Load()
-	to := max(published, r.options.StartGlobal)
+	to := max(published, r.options.StartGlobalSeq)
 	for _, c := range r.cursors {
-		to = max(to, c.Global)
+		to = max(to, c.GlobalSeq)
 	}
 	if to == published {
 		return nil
@@ -31,7 +31,7 @@ func (r *recovered) raise() error {
 // interrupted at any point: what it has done by then, raise takes up again.
 func (r *recovered) rebase(global uint64) error {
 	for _, c := range r.cursors {
-		if c.Global < global {
+		if c.GlobalSeq < global {
 			if err := r.moveCursor(c.Name, global); err != nil {
 				return err
 			}
@@ -87,7 +87,7 @@ func (r *recovered) fillVoids(from, to uint64) error {
 		}
 		i := h.slot(g)
 		files.Storing(files.StepRecord)
-		s.slots[i] = record.Record{Header: record.Header{Global: g, Flags: record.FlagLast}}
+		s.slots[i] = record.Record{Header: record.Header{GlobalSeq: g, Flags: record.FlagLast}}
 		files.Storing(files.StepCheck)
 		s.checks[i] = seal.Word(&s.slots[i])
 	}

@@ -110,7 +110,7 @@ func (r *recovered) create() error {
 	return createControl(r.dir, header{
 		generation:     1, // an odd one, as copy A has: the next goes to copy B
 		segmentRecords: uint64(r.options.SegmentRecords),
-		base:           r.options.StartGlobal,
+		base:           r.options.StartGlobalSeq,
 		bootID:         r.options.BootID,
 		cluster:        r.options.Cluster,
 	})
@@ -215,9 +215,9 @@ func (r *recovered) needed() uint64 {
 	if len(r.cursors) == 0 {
 		return 0
 	}
-	oldest := r.cursors[0].Global
+	oldest := r.cursors[0].GlobalSeq
 	for _, c := range r.cursors {
-		oldest = min(oldest, c.Global)
+		oldest = min(oldest, c.GlobalSeq)
 	}
 	h := &r.control.header
 	return h.number(max(oldest, h.base) + 1)
@@ -321,8 +321,8 @@ func (r *recovered) oldest() uint64 {
 		oldest = r.control.header.first(r.segments[0].number) - 1
 	}
 	for i, c := range r.cursors {
-		if i == 0 || c.Global < oldest {
-			oldest = c.Global
+		if i == 0 || c.GlobalSeq < oldest {
+			oldest = c.GlobalSeq
 		}
 	}
 	return oldest
@@ -331,7 +331,7 @@ func (r *recovered) oldest() uint64 {
 // oldestName returns the name of the cursor that oldest looks at.
 func (r *recovered) oldestName() string {
 	for _, c := range r.cursors {
-		if c.Global == r.oldest() {
+		if c.GlobalSeq == r.oldest() {
 			return c.Name
 		}
 	}
@@ -341,7 +341,7 @@ func (r *recovered) oldestName() string {
 // drained reports whether every cursor has reached published.
 func (r *recovered) drained(published uint64) bool {
 	for _, c := range r.cursors {
-		if c.Global < published {
+		if c.GlobalSeq < published {
 			return false
 		}
 	}

@@ -152,7 +152,7 @@ func TestUnpublishedSlotsAreCleared(t *testing.T) {
 		t.Fatalf("%+v", rep)
 	}
 	waitReserve(t, w, 1)
-	if r := w.Next(); *r != (record.Record{Header: record.Header{Global: 6}}) {
+	if r := w.Next(); *r != (record.Record{Header: record.Header{GlobalSeq: 6}}) {
 		t.Fatalf("a slot must be zero but for its global: %+v", r)
 	}
 	fill(&w.slots[w.at-1])
@@ -218,7 +218,7 @@ func TestGlobalsKnownElsewhereAreNotUsedAgain(t *testing.T) {
 	b := openReader(t, dir, "b")
 	for g := uint64(1); g <= 93; g++ {
 		rs := b.Peek()
-		if len(rs) == 0 || rs[0].Global != g || Void(&rs[0]) != (g > 40 && g <= 90) {
+		if len(rs) == 0 || rs[0].GlobalSeq != g || Void(&rs[0]) != (g > 40 && g <= 90) {
 			t.Fatalf("global %d: %v %+v", g, b.Err(), rs[:min(1, len(rs))])
 		}
 		b.Advance(1)
@@ -232,14 +232,14 @@ func TestGlobalsKnownElsewhereAreNotUsedAgain(t *testing.T) {
 	}
 }
 
-func TestStartGlobal(t *testing.T) {
+func TestStartGlobalSeq(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	o := wide()
-	o.StartGlobal = 1_000_000
+	o.StartGlobalSeq = 1_000_000
 	w := open(t, dir, o)
 	publish(t, w, 40)
 	r := openReader(t, dir, "a")
-	if rs := r.Peek(); len(rs) != 32 || rs[0].Global != 1_000_001 {
+	if rs := r.Peek(); len(rs) != 32 || rs[0].GlobalSeq != 1_000_001 {
 		t.Fatalf("%d records", len(rs))
 	}
 	readAll(t, r)
@@ -250,7 +250,7 @@ func TestStartGlobal(t *testing.T) {
 	b.Close()
 	w.Close()
 	// Everything is read: the outbox goes on at a higher place, without voids.
-	o.StartGlobal = 9_000_000
+	o.StartGlobalSeq = 9_000_000
 	w = open(t, dir, o)
 	if w.Published() != 9_000_000 || w.Incarnation() != 2 {
 		t.Fatalf("published %d", w.Published())
@@ -263,11 +263,11 @@ func TestStartGlobal(t *testing.T) {
 	r.Close()
 	w.Close()
 	// Records wait, and the bridge would not fit.
-	o.StartGlobal = 99_000_000
+	o.StartGlobalSeq = 99_000_000
 	if _, err := Open(dir, o); err == nil || !strings.Contains(err.Error(), "QuotaBytes") {
 		t.Fatalf("got %v", err)
 	}
-	o.StartGlobal = 5
+	o.StartGlobalSeq = 5
 	if got := open(t, dir, o).Published(); got != 9_000_002 {
 		t.Fatalf("published %d", got)
 	}
@@ -285,7 +285,7 @@ func TestInterruptedRebaseGoesOn(t *testing.T) {
 		}
 		w.Close()
 		o := wide()
-		o.StartGlobal = 500
+		o.StartGlobalSeq = 500
 		// The steps of rebase, cut short after each.
 		if step > 0 {
 			must(t, os.WriteFile(cursorPath(dir, "a"), encodeCursor(500), 0o644))

@@ -137,16 +137,16 @@ func (e *expectation) clone() expectation {
 
 // published returns what the counter may be after a recovery.
 func (e *expectation) published() []uint64 {
-	values := []uint64{max(e.ends[len(e.ends)-1], e.options.StartGlobal)}
+	values := []uint64{max(e.ends[len(e.ends)-1], e.options.StartGlobalSeq)}
 	if e.open != 0 {
-		values = append(values, max(e.open, e.options.StartGlobal))
+		values = append(values, max(e.open, e.options.StartGlobalSeq))
 	}
 	return values
 }
 
 func (e *expectation) check(r *record.Record, g uint64) error {
 	if g > e.voids[0] && g <= e.voids[1] {
-		if r.Global != g || !Void(r) {
+		if r.GlobalSeq != g || !Void(r) {
 			return fmt.Errorf("global %d is not a void: %+v", g, r.Header)
 		}
 		return nil
@@ -279,10 +279,10 @@ func (s *script) run() {
 	s.close()
 }
 
-// raise opens with a StartGlobal. Where b still waits for records, voids take
+// raise opens with a StartGlobalSeq. Where b still waits for records, voids take
 // the place of those that are skipped; else the cursors are moved.
 func (s *script) raise(to uint64, voids bool) {
-	s.expect.options.StartGlobal = to
+	s.expect.options.StartGlobalSeq = to
 	if voids {
 		s.expect.voids = [2]uint64{s.expect.ends[len(s.expect.ends)-1], to}
 	} else {
@@ -377,7 +377,7 @@ func (m *moment) mustServe(t *testing.T, dir string, published uint64) {
 		if err != nil {
 			t.Fatalf("%v: cursor %s: %v", m, name, err)
 		}
-		if raised := max(r.Cursor(), m.expect.options.StartGlobal); !slices.Contains(values, r.Cursor()) && !slices.Contains(values, raised) {
+		if raised := max(r.Cursor(), m.expect.options.StartGlobalSeq); !slices.Contains(values, r.Cursor()) && !slices.Contains(values, raised) {
 			t.Fatalf("%v: cursor %s is at %d, want one of %d", m, name, r.Cursor(), values)
 		}
 		for rs := r.Peek(); len(rs) > 0; rs = r.Peek() {

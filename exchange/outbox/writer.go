@@ -162,7 +162,7 @@ func (w *Writer) look(need uint64) bool {
 	return false
 }
 
-// Next returns the next slot, a zero record but for Global, in mapped memory,
+// Next returns the next slot, a zero record but for GlobalSeq, in mapped memory,
 // invisible until Commit. It may be filled up to then, also after further calls
 // of Next. Beyond what Reserve granted it returns nil when there is no slot.
 func (w *Writer) Next() *record.Record {
@@ -173,7 +173,7 @@ func (w *Writer) Next() *record.Record {
 	w.at++
 	w.global = g
 	files.Storing(files.StepRecord)
-	r.Global = g
+	r.GlobalSeq = g
 	return r
 }
 

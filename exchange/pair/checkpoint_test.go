@@ -15,7 +15,7 @@ import (
 // An exchange gets the other one's newest checkpoint, if its own is older.
 func TestFetch(t *testing.T) {
 	dir := checkpoint.Dir{Path: t.TempDir(), Cluster: "test"}
-	saved := core.Snapshot{Global: 100_001, AccountSeq: 100_000}
+	saved := core.Snapshot{GlobalSeq: 100_001, AccountSeq: 100_000}
 	for id := range uint64(100_000) { // several parts
 		saved.Accounts = append(saved.Accounts, account.Account{ID: id + 1, Balance: 1 << 50})
 		saved.Participants = append(saved.Participants, record.Symbol{})
@@ -39,17 +39,17 @@ func TestFetch(t *testing.T) {
 		t.Errorf("before the other one runs: %v, %v", r, err)
 	}
 	has.checkpoints.Store(&dir)
-	if r, err := needs.fetch(t.Context(), saved.Global); r != nil || err != nil {
+	if r, err := needs.fetch(t.Context(), saved.GlobalSeq); r != nil || err != nil {
 		t.Errorf("with one as new: %v, %v", r, err)
 	}
-	r, err := needs.fetch(t.Context(), saved.Global-1)
+	r, err := needs.fetch(t.Context(), saved.GlobalSeq-1)
 	if err != nil || r == nil {
 		t.Fatal(r, err)
 	}
 	defer r.Close()
 	cluster, got, err := checkpoint.Read(r)
-	if err != nil || cluster != "test" || got.Global != saved.Global || !reflect.DeepEqual(got.Accounts, saved.Accounts) {
-		t.Errorf("cluster %q, record %d, %d accounts, %v", cluster, got.Global, len(got.Accounts), err)
+	if err != nil || cluster != "test" || got.GlobalSeq != saved.GlobalSeq || !reflect.DeepEqual(got.Accounts, saved.Accounts) {
+		t.Errorf("cluster %q, record %d, %d accounts, %v", cluster, got.GlobalSeq, len(got.Accounts), err)
 	}
 }
 

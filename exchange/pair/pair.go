@@ -224,7 +224,7 @@ func (n *Node) prepared(ctx context.Context) error {
 				return status.Errorf(codes.FailedPrecondition, "this exchange goes on, since the shards do not take its records: %v", err)
 			}
 		}
-		if answer.Global >= published {
+		if answer.GlobalSeq >= published {
 			return nil
 		}
 		sleep.For(ctx, 5*time.Millisecond)
@@ -253,7 +253,7 @@ func (n *Node) Confirm(_ context.Context, r *pb.ConfirmRequest) (*pb.ConfirmResp
 	defer n.mu.Unlock()
 	out := &pb.ConfirmResponse{Role: n.role, Draw: n.draw}
 	if n.standby != nil {
-		out.Global = n.standby.Published()
+		out.GlobalSeq = n.standby.Published()
 	}
 	if n.role == pb.PairRole_PAIR_ROLE_STANDBY {
 		switch r.Role {
@@ -548,7 +548,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		if err == nil {
 			n.lease.Extend(began.Add(n.config.TakeoverAfter / 3)) // the shards have confirmed it by opening the streams
 			n.takeover.Store(int64(time.Since(confirmed)))
-			n.log.Warn("taken over", "took", time.Since(began), "global", x.Recovery().Global)
+			n.log.Warn("taken over", "took", time.Since(began), "global_seq", x.Recovery().GlobalSeq)
 		} else if !errors.Is(err, exchange.ErrDiverged) && !errors.Is(err, exchange.ErrConfig) && !errors.Is(err, exchange.ErrTerms) {
 			err = fmt.Errorf("%w: %w", exchange.ErrStores, err) // such as a connection that broke: try again
 		}
@@ -694,7 +694,7 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	n.use(nil)
 	closed, closeErr := x.Close()
 	n.base.Shards = x.Client().Map() // which may have more instruments
-	n.log.Info("stopped", "global", closed.State.Global, "everything_delivered", closed.Drained)
+	n.log.Info("stopped", "global_seq", closed.State.GlobalSeq, "everything_delivered", closed.Drained)
 	return errors.Join(err, closeErr)
 }
 
@@ -803,7 +803,7 @@ func (n *Node) tell(ctx context.Context) {
 			n.lease.Extend(asked.Add(n.config.TakeoverAfter))
 			n.doubtLater()
 		}
-		n.covered.Store(standsBy && n.published() < answer.Global+behindMax)
+		n.covered.Store(standsBy && n.published() < answer.GlobalSeq+behindMax)
 		sleep.Together(ctx, n.config.TakeoverAfter/4)
 	}
 }

@@ -51,7 +51,7 @@ func TestChainsGoOn(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			next := newSink(b.Global())
+			next := newSink(b.GlobalSeq())
 			ex, err := b.Exchange(gateway.New(next, gateway.Options{HeadroomRecords: 8}))
 			if err != nil {
 				t.Fatal(err)

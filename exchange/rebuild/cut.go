@@ -35,8 +35,8 @@ func (v *void) add(r *record.Record) {
 
 // noteGap reports whether no global sequence number up to r is missing.
 func (b *Rebuilder) noteGap(r *record.Record) (whole bool) {
-	if b.void.cause == nil && r.Global != b.global+1 && r.Type != record.TypeHistoryCut {
-		b.void.cause = fmt.Errorf("%s seq %d: global %d after %d: %w", r.Instrument, r.Seq, r.Global, b.global, ErrGap)
+	if b.void.cause == nil && r.GlobalSeq != b.global+1 && r.Type != record.TypeHistoryCut {
+		b.void.cause = fmt.Errorf("%s seq %d: global %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.global, ErrGap)
 	}
 	return b.void.cause == nil
 }
@@ -45,16 +45,16 @@ func (b *Rebuilder) noteGap(r *record.Record) (whole bool) {
 // last complete transaction are excluded.
 func (b *Rebuilder) addCut(r *record.Record) error {
 	v, body := &b.void, r.HistoryCut()
-	if body.From != b.replay.Global() {
+	if body.From != b.replay.GlobalSeq() {
 		return fmt.Errorf("rebuild: %s seq %d: %w: a history cut after record %d, but the last whole transaction ends with record %d",
-			r.Instrument, r.Seq, core.ErrReplay, body.From, b.replay.Global())
+			r.Instrument, r.Seq, core.ErrReplay, body.From, b.replay.GlobalSeq())
 	}
 	if len(v.cut) > 0 && v.cut[0].HistoryCut().To != body.To {
 		v.cut = v.cut[:0] // the earlier cut was not stored completely
 	}
-	if r.Global != body.To+1+uint64(len(v.cut)) {
+	if r.GlobalSeq != body.To+1+uint64(len(v.cut)) {
 		if v.cause == nil {
-			v.cause = fmt.Errorf("%s seq %d: global %d, of a history cut up to %d: %w", r.Instrument, r.Seq, r.Global, body.To, ErrGap)
+			v.cause = fmt.Errorf("%s seq %d: global %d, of a history cut up to %d: %w", r.Instrument, r.Seq, r.GlobalSeq, body.To, ErrGap)
 		}
 		v.add(r)
 		return nil
@@ -62,7 +62,7 @@ func (b *Rebuilder) addCut(r *record.Record) error {
 	v.cut = append(v.cut, *r)
 	if r.Flags&record.FlagLast == 0 {
 		if v.cause == nil {
-			v.cause = fmt.Errorf("record %d begins a history cut that has no end: %w", r.Global, ErrTorn)
+			v.cause = fmt.Errorf("record %d begins a history cut that has no end: %w", r.GlobalSeq, ErrTorn)
 		}
 		v.add(r)
 		return nil
@@ -101,11 +101,11 @@ func (b *Rebuilder) Cut(now int64) []record.Record {
 	for i, sym := range symbols {
 		r := &cut[i]
 		r.Header = record.Header{
-			Version: record.Version, Type: record.TypeHistoryCut, Seq: *b.seqs[sym] + 1, Global: b.global + 1 + uint64(i),
+			Version: record.Version, Type: record.TypeHistoryCut, Seq: *b.seqs[sym] + 1, GlobalSeq: b.global + 1 + uint64(i),
 			Time: now, Instrument: sym,
 		}
 		body := r.HistoryCut()
-		body.From, body.To, body.Records = b.replay.Global(), b.global, v.records[sym]
+		body.From, body.To, body.Records = b.replay.GlobalSeq(), b.global, v.records[sym]
 		body.LastOrderID, body.LastTradeID = v.orders, v.trades
 	}
 	cut[len(cut)-1].Flags = record.FlagLast

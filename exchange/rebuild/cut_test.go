@@ -50,7 +50,7 @@ func mapKeys(m map[record.Symbol]uint64) func(yield func(record.Symbol) bool) {
 func prefix(records []record.Record) []record.Record {
 	whole := 0
 	for i := range records {
-		if records[i].Global != uint64(i)+1 {
+		if records[i].GlobalSeq != uint64(i)+1 {
 			break
 		}
 		if records[i].Flags&record.FlagLast != 0 {
@@ -88,14 +88,14 @@ func TestCutHistory(t *testing.T) {
 				t.Fatalf("seed %d, round %d: a second call returned another cut", seed, round)
 			}
 			cuts += min(len(cut), 1)
-			checkCut(t, stored, cut, b.Global())
+			checkCut(t, stored, cut, b.GlobalSeq())
 			for i := range cut {
 				if err := b.Add(&cut[i]); err != nil {
 					t.Fatalf("seed %d, round %d: %v", seed, round, err)
 				}
 			}
 			all, kept = append(stored, cut...), len(stored)
-			f.sink = newSink(b.Global())
+			f.sink = newSink(b.GlobalSeq())
 			f.asked = [32]asked{} // their records may be cut
 			if f.ex, err = b.Exchange(gateway.New(f.sink, gateway.Options{HeadroomRecords: 8})); err != nil {
 				t.Fatalf("seed %d, round %d: %v", seed, round, err)
@@ -118,7 +118,7 @@ func checkCut(t *testing.T, stored, cut []record.Record, from uint64) {
 	t.Helper()
 	void := uint64(0)
 	for i := range stored {
-		if stored[i].Global > from {
+		if stored[i].GlobalSeq > from {
 			void++
 		}
 	}
@@ -126,8 +126,8 @@ func checkCut(t *testing.T, stored, cut []record.Record, from uint64) {
 	for i := range cut {
 		body := cut[i].HistoryCut()
 		stated += body.Records
-		if body.From != from || body.To != stored[len(stored)-1].Global {
-			t.Errorf("cut from %d to %d, want %d and %d", body.From, body.To, from, stored[len(stored)-1].Global)
+		if body.From != from || body.To != stored[len(stored)-1].GlobalSeq {
+			t.Errorf("cut from %d to %d, want %d and %d", body.From, body.To, from, stored[len(stored)-1].GlobalSeq)
 		}
 	}
 	if void != stated && len(cut) > 0 {
@@ -136,8 +136,8 @@ func checkCut(t *testing.T, stored, cut []record.Record, from uint64) {
 	if slices.ContainsFunc(stored, func(r record.Record) bool { return r.Type == record.TypeHistoryCut }) {
 		return
 	}
-	if good := prefix(stored); len(good) > 0 && good[len(good)-1].Global != from {
-		t.Errorf("cut after %d, want %d", from, good[len(good)-1].Global)
+	if good := prefix(stored); len(good) > 0 && good[len(good)-1].GlobalSeq != from {
+		t.Errorf("cut after %d, want %d", from, good[len(good)-1].GlobalSeq)
 	}
 }
 

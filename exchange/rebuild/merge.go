@@ -44,12 +44,12 @@ func (m *merge) Next() (*record.Record, error) {
 		}
 		r := m.heap[0].r
 		m.used = true
-		if r.Global != m.last.Global {
+		if r.GlobalSeq != m.last.GlobalSeq {
 			m.last = *r
 			return r, nil
 		}
 		if *r != m.last {
-			return nil, fmt.Errorf("%w: record %d occurs twice, as %q and as %q", record.ErrCorrupt, r.Global, m.last.String(), r.String())
+			return nil, fmt.Errorf("%w: record %d occurs twice, as %q and as %q", record.ErrCorrupt, r.GlobalSeq, m.last.String(), r.String())
 		}
 	}
 }
@@ -101,7 +101,7 @@ func (m *merge) sink(i int) {
 	for {
 		least := i
 		for child := 2*i + 1; child <= 2*i+2 && child < len(m.heap); child++ {
-			if m.heap[child].r.Global < m.heap[least].r.Global {
+			if m.heap[child].r.GlobalSeq < m.heap[least].r.GlobalSeq {
 				least = child
 			}
 		}

@@ -76,7 +76,7 @@ func After(s *core.Snapshot) (*Rebuilder, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Rebuilder{replay: replay, global: s.Global, latest: s.Time, seqs: make(map[record.Symbol]*uint64, len(s.Markets)+1)}
+	b := &Rebuilder{replay: replay, global: s.GlobalSeq, latest: s.Time, seqs: make(map[record.Symbol]*uint64, len(s.Markets)+1)}
 	for sym, seq := range s.LastSeqs() {
 		b.seqs[sym] = &seq
 	}
@@ -120,7 +120,7 @@ func (b *Rebuilder) Add(r *record.Record) error {
 	}
 	b.latest = max(b.latest, r.Time)
 	whole := b.noteGap(r)
-	b.global, *seq = r.Global, r.Seq
+	b.global, *seq = r.GlobalSeq, r.Seq
 	switch {
 	case r.Type == record.TypeHistoryCut:
 		return b.addCut(r)
@@ -149,12 +149,12 @@ func (b *Rebuilder) check(r *record.Record, last uint64) error {
 	if err := r.Check(); err != nil {
 		return err
 	}
-	global, seq := follows(r.Global, b.global), follows(r.Seq, last)
+	global, seq := follows(r.GlobalSeq, b.global), follows(r.Seq, last)
 	switch {
 	case global != nil && (seq != nil || errors.Is(global, ErrDoubled)):
-		return fmt.Errorf("%s seq %d: global %d after %d: %w", r.Instrument, r.Seq, r.Global, b.global, global)
+		return fmt.Errorf("%s seq %d: global %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.global, global)
 	case seq != nil:
-		return fmt.Errorf("%s: seq %d after %d (global %d): %w", r.Instrument, r.Seq, last, r.Global, seq)
+		return fmt.Errorf("%s: seq %d after %d (global %d): %w", r.Instrument, r.Seq, last, r.GlobalSeq, seq)
 	}
 	return nil
 }
@@ -187,14 +187,14 @@ func (b *Rebuilder) End() error {
 	if n := len(b.pending); n > 0 {
 		first := &b.pending[0]
 		return fmt.Errorf("rebuild: %w: records %d to %d, of which the first is %s seq %d, lack the end; the last whole transaction ends with record %d",
-			ErrTorn, first.Global, b.global, first.Instrument, first.Seq, b.replay.Global())
+			ErrTorn, first.GlobalSeq, b.global, first.Instrument, first.Seq, b.replay.GlobalSeq())
 	}
 	return nil
 }
 
-// Global returns the global sequence number of the last record of the last complete
+// GlobalSeq returns the global sequence number of the last record of the last complete
 // transaction.
-func (b *Rebuilder) Global() uint64 { return b.replay.Global() }
+func (b *Rebuilder) GlobalSeq() uint64 { return b.replay.GlobalSeq() }
 
 // State returns the state after the last complete transaction.
 func (b *Rebuilder) State() core.State { return b.replay.State() }

@@ -55,7 +55,7 @@ func rebuilt(t *testing.T, records []record.Record) (*core.Exchange, *sink) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newSink(b.Global())
+	s := newSink(b.GlobalSeq())
 	ex, err := b.Exchange(gateway.New(s, gateway.Options{HeadroomRecords: 8}))
 	if err != nil {
 		t.Fatal(err)
@@ -227,7 +227,7 @@ func TestDamageIsFound(t *testing.T) {
 			return rs
 		}, ErrGap, ""},
 		"doubled": {func(rs []record.Record) []record.Record {
-			rs[600].Global--
+			rs[600].GlobalSeq--
 			return rs
 		}, ErrDoubled, ""},
 		"torn": {func(rs []record.Record) []record.Record {
@@ -304,11 +304,11 @@ func TestTornEndLeavesWholeState(t *testing.T) {
 	if !errors.Is(err, ErrTorn) {
 		t.Fatalf("error %v, want ErrTorn", err)
 	}
-	whole := records[:b.Global()]
+	whole := records[:b.GlobalSeq()]
 	if whole[len(whole)-1].Flags&record.FlagLast == 0 {
-		t.Fatalf("record %d does not end a transaction", b.Global())
+		t.Fatalf("record %d does not end a transaction", b.GlobalSeq())
 	}
-	if _, err := b.Exchange(gateway.New(newSink(b.Global()), gateway.Options{})); !errors.Is(err, ErrTorn) {
+	if _, err := b.Exchange(gateway.New(newSink(b.GlobalSeq()), gateway.Options{})); !errors.Is(err, ErrTorn) {
 		t.Fatalf("a torn rebuild was allowed to go on: %v", err)
 	}
 }
@@ -319,7 +319,7 @@ func TestFinishRefusesAnotherOutbox(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Exchange(gateway.New(newSink(b.Global()+1), gateway.Options{})); !errors.Is(err, core.ErrReplay) {
+	if _, err := b.Exchange(gateway.New(newSink(b.GlobalSeq()+1), gateway.Options{})); !errors.Is(err, core.ErrReplay) {
 		t.Fatalf("error %v, want one that names the outbox's position", err)
 	}
 }

@@ -40,12 +40,12 @@ func (p *Replay) Run(ctx context.Context, src rebuild.Source) (*rebuild.Rebuilde
 			return b, b.End()
 		}
 		if err != nil {
-			return nil, fmt.Errorf("replay after record %d: %w", b.Global(), err)
+			return nil, fmt.Errorf("replay after record %d: %w", b.GlobalSeq(), err)
 		}
 		if err := b.Add(r); err != nil {
 			return nil, err
 		}
-		if p.Known != nil && r.Global == p.Known.Global {
+		if p.Known != nil && r.GlobalSeq == p.Known.GlobalSeq {
 			if err := p.Known.Compare(b); err != nil {
 				return nil, err
 			}
@@ -57,7 +57,7 @@ func (p *Replay) begin() (*rebuild.Rebuilder, error) {
 	if p.After == nil {
 		return rebuild.New(), nil
 	}
-	if p.Known != nil && p.Known.Global > 0 && p.Known.Global == p.After.Global() {
+	if p.Known != nil && p.Known.GlobalSeq > 0 && p.Known.GlobalSeq == p.After.GlobalSeq() {
 		return p.After, p.Known.Compare(p.After)
 	}
 	return p.After, nil

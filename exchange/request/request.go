@@ -98,7 +98,7 @@ type Result struct {
 	Turnover      int64  // ticks × lots of what this request traded
 	Fees          int64  // minor units that it was charged for that
 	Seq           uint64 // last record of the transaction in the instrument's stream
-	Global        uint64 // the same record's global sequence number; 0 when refused or dropped
+	GlobalSeq     uint64 // the same record's global sequence number; 0 when refused or dropped
 	// Needed and Available say how much was lacking: minor units if Reason is InsufficientFunds,
 	// OrderValue or CreditLimit; lots if it is PositionLimit, OrderLots or about lots to close, or minor units of the base
 	// asset that is to be sold. Both are 0 otherwise.
@@ -109,13 +109,13 @@ type Result struct {
 func Repeat(a *answers.Answer) Result {
 	return Result{
 		OrderID: a.OrderID, ClientOrderID: a.ID, Status: Status(a.Status), Filled: a.Filled, Remaining: a.Remaining,
-		Turnover: a.Turnover, Fees: a.Fees, Seq: a.Seq, Global: a.Global,
+		Turnover: a.Turnover, Fees: a.Fees, Seq: a.Seq, GlobalSeq: a.GlobalSeq,
 	}
 }
 
 // End completes the answer to a request with its last record. Status is set already if the order was cancelled or waits.
 func End(a *answers.Answer, last *record.Record) {
-	a.Seq, a.Global = last.Seq, last.Global
+	a.Seq, a.GlobalSeq = last.Seq, last.GlobalSeq
 	switch {
 	case Status(a.Status) == Canceled || Status(a.Status) == Waiting:
 	case a.Remaining == 0:
@@ -138,10 +138,10 @@ func RecordsMax(fills int) int {
 
 // Receipt answers account and control requests.
 type Receipt struct {
-	Reason  risk.Reason
-	Balance int64  // minor units, after; account requests only
-	Seq     uint64 // last record of the transaction in its stream
-	Global  uint64 // the same record's global sequence number; 0 when refused, dropped, or when nothing had to change
+	Reason    risk.Reason
+	Balance   int64  // minor units, after; account requests only
+	Seq       uint64 // last record of the transaction in its stream
+	GlobalSeq uint64 // the same record's global sequence number; 0 when refused, dropped, or when nothing had to change
 }
 
 // SettlementPrice is one instrument's settlement price.
@@ -162,5 +162,5 @@ type Settled struct {
 	Expired        []record.Symbol // instruments that were settled for the last time
 	// UpdatesLate counts AccountUpdates for which the outbox had no room. They are written once it has.
 	UpdatesLate int
-	Global      uint64 // global sequence number of the last record
+	GlobalSeq   uint64 // global sequence number of the last record
 }

@@ -63,7 +63,7 @@ type AccountView struct {
 	Positions   []PositionView
 	Assets      []account.Owned // other than money
 	Seq         uint64          // last record of the account stream that it reflects
-	Global      uint64          // global sequence number of the last record that it reflects
+	GlobalSeq   uint64          // global sequence number of the last record that it reflects
 }
 
 // Totals are an exchange's counters.

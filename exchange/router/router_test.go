@@ -130,7 +130,7 @@ func TestStartActivatesWhatWasElected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ex, err := p.Finish(gateway.New(gateway.NewMemory(1<<8, s.Global), gateway.Options{HeadroomRecords: -1}))
+	ex, err := p.Finish(gateway.New(gateway.NewMemory(1<<8, s.GlobalSeq), gateway.Options{HeadroomRecords: -1}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,11 +63,11 @@ func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type)
 	}
 	res, view := a.x.Router().AccountRequest(r.Account, do)
 	if r.Durable && res.Reason == risk.OK {
-		if res.Global == 0 {
+		if res.GlobalSeq == 0 {
 			return nil, refusal(risk.Uncertain, errDropped.Error())
 		}
 		stored := make(chan error, 1)
-		a.x.OnDurable(res.Global, func(err error) { stored <- err })
+		a.x.OnDurable(res.GlobalSeq, func(err error) { stored <- err })
 		select {
 		case err := <-stored:
 			if err != nil {
@@ -325,7 +325,7 @@ func (c *control) Role(context.Context, *pb.RoleRequest) (*pb.RoleResponse, erro
 	}
 	stats := now.backend.Stats()
 	out := &pb.RoleResponse{
-		Active: now.active, Global: stats.Outbox.Published, LagRecords: stats.Subscriber.LagRecords,
+		Active: now.active, GlobalSeq: stats.Outbox.Published, LagRecords: stats.Subscriber.LagRecords,
 		UnsavedRecords: stats.Outbox.Published - min(stats.Outbox.Published, stats.Checkpoint.Newest), CheckpointSeconds: metrics.CheckpointAge(&stats),
 	}
 	if c.options.Describe != nil {
@@ -343,7 +343,7 @@ func (c *control) State(context.Context, *pb.StateRequest) (*pb.StateResponse, e
 	}
 	stats := c.x.Stats()
 	return &pb.StateResponse{
-		Hash: state.Hash(), Global: state.Global, Published: stats.Outbox.Published, Durable: stats.Subscriber.Cursor,
+		Hash: state.Hash(), GlobalSeq: state.GlobalSeq, Published: stats.Outbox.Published, Durable: stats.Subscriber.Cursor,
 		Orders: stats.Core.Orders, Trades: stats.Core.Trades,
 	}, nil
 }

@@ -239,7 +239,7 @@ func (s *Server) amendOrder(r *pb.AmendRequest) (*core.AmendOrder, *reject) {
 func (s *Server) response(instrument string, res *core.Result, bad *reject) *pb.OrderResponse {
 	out := &pb.OrderResponse{
 		OrderId: res.OrderID, ClientOrderId: res.ClientOrderID, State: pb.OrderState(res.Status) + pb.OrderState_ORDER_STATE_REJECTED,
-		Filled: res.Filled, Remaining: res.Remaining, Seq: res.Seq, Global: res.Global, Fees: res.Fees,
+		Filled: res.Filled, Remaining: res.Remaining, Seq: res.Seq, GlobalSeq: res.GlobalSeq, Fees: res.Fees,
 	}
 	if res.Filled > 0 {
 		if sym, err := record.MakeSymbol(instrument); err == nil {

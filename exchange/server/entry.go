@@ -160,12 +160,12 @@ func (s *Server) whenDurable(out *pb.OrderResponse, done func()) {
 		}
 		done()
 	}
-	if out.Global == 0 {
+	if out.GlobalSeq == 0 {
 		finish(errDropped)
 		return
 	}
 	began := time.Now()
-	s.x.OnDurable(out.Global, func(err error) {
+	s.x.OnDurable(out.GlobalSeq, func(err error) {
 		s.metrics.Durable(time.Since(began))
 		finish(err)
 	})

@@ -224,7 +224,7 @@ func TestControl(t *testing.T) {
 		t.Fatalf("%v, %v", settled, err)
 	}
 	st, err := f.ctl.State(ctx, &pb.StateRequest{})
-	if err != nil || len(st.Hash) != 64 || st.Trades != 1 || st.Orders != 3 || st.Published != st.Global || st.Durable != 0 {
+	if err != nil || len(st.Hash) != 64 || st.Trades != 1 || st.Orders != 3 || st.Published != st.GlobalSeq || st.Durable != 0 {
 		t.Errorf("%v, %v", st, err)
 	}
 }

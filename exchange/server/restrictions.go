@@ -44,16 +44,16 @@ func (s *restrictions) SetTrading(ctx context.Context, r *pb.SetTradingRequest) 
 		now = *state
 	})
 	switch {
-	case res.Reason == risk.BacklogFull && res.Global > 0:
+	case res.Reason == risk.BacklogFull && res.GlobalSeq > 0:
 		return nil, refusal(res.Reason, fmt.Sprintf("it is in force, but not all orders are cancelled yet, only %d; the others follow before anything trades", canceled))
-	case res.Reason != risk.OK && res.Global > 0 && r.Account != 0:
+	case res.Reason != risk.OK && res.GlobalSeq > 0 && r.Account != 0:
 		return nil, refusal(res.Reason, fmt.Sprintf("account %d itself is set, but its participant is stopped, which counts", r.Account))
 	case res.Reason != risk.OK:
 		return nil, refusal(res.Reason, "")
 	case who.trader && trading < now.Operator:
 		return nil, refusal(risk.StoppedByOperator, "")
 	}
-	return &pb.SetTradingResponse{Restriction: s.restriction(&now), Canceled: uint64(canceled), Durable: s.stored(ctx, res.Global)}, nil
+	return &pb.SetTradingResponse{Restriction: s.restriction(&now), Canceled: uint64(canceled), Durable: s.stored(ctx, res.GlobalSeq)}, nil
 }
 
 // subject returns the participant that a request is for, zero if it is for an account. The caller
@@ -135,7 +135,7 @@ func (s *restrictions) SetLimits(ctx context.Context, r *pb.SetLimitsRequest) (*
 	if res.Reason != risk.OK {
 		return nil, refusal(res.Reason, "")
 	}
-	return &pb.SetLimitsResponse{Restriction: s.restriction(&now), Durable: s.stored(ctx, res.Global)}, nil
+	return &pb.SetLimitsResponse{Restriction: s.restriction(&now), Durable: s.stored(ctx, res.GlobalSeq)}, nil
 }
 
 // limit reads an amount of money, which may be left out.

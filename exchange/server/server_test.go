@@ -22,7 +22,7 @@ func TestOneOrderPerCall(t *testing.T) {
 	first := buy()
 	first.ClientOrderId = 7
 	b := f.submit(t, first)
-	if b.State != pb.OrderState_ORDER_STATE_RESTING || b.OrderId != 1 || b.ClientOrderId != 7 || b.Remaining != 2 || b.Seq == 0 || b.Global == 0 || b.Durable {
+	if b.State != pb.OrderState_ORDER_STATE_RESTING || b.OrderId != 1 || b.ClientOrderId != 7 || b.Remaining != 2 || b.Seq == 0 || b.GlobalSeq == 0 || b.Durable {
 		t.Errorf("buy: %v", b)
 	}
 	s := f.submit(t, sell())

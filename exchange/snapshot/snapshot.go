@@ -13,8 +13,8 @@ import (
 // Snapshot is a copy of an exchange between two transactions. It is copied in a few large
 // pieces, so trading pauses only briefly. Restore turns it back into an exchange.
 type Snapshot struct {
-	Global      uint64 // global sequence number of the last record that it reflects
-	Time        int64  // Unix nanoseconds; no record up to Global is later. The exchange does not know it, a router.Router does
+	GlobalSeq   uint64 // global sequence number of the last record that it reflects
+	Time        int64  // Unix nanoseconds; no record up to GlobalSeq is later. The exchange does not know it, a router.Router does
 	LastOrderID uint64
 	LastTradeID uint64
 	Orders      uint64 // accepted

@@ -20,15 +20,15 @@ import (
 // account, position and live order. Orders are in priority order, all other lines are
 // sorted.
 type State struct {
-	Lines  []string
-	Global uint64 // global sequence number of the last record that it reflects
+	Lines     []string
+	GlobalSeq uint64 // global sequence number of the last record that it reflects
 }
 
 // State returns the state at the time of the copy.
 func (s *Snapshot) State() State {
 	lines := []string{
-		fmt.Sprintf("exchange global=%d last_order=%d last_trade=%d day=%d account_seq=%d",
-			s.Global, s.LastOrderID, s.LastTradeID, s.Day, s.AccountSeq),
+		fmt.Sprintf("exchange global_seq=%d last_order=%d last_trade=%d day=%d account_seq=%d",
+			s.GlobalSeq, s.LastOrderID, s.LastTradeID, s.Day, s.AccountSeq),
 	}
 	if len(s.Answers)+len(s.Cash) > 0 {
 		lines = append(lines, s.answersLine())
@@ -54,7 +54,7 @@ func (s *Snapshot) State() State {
 		lines = m.appendOrders(lines, record.Sell, m.Asks)
 		lines = m.appendStops(lines)
 	}
-	return State{Lines: lines, Global: s.Global}
+	return State{Lines: lines, GlobalSeq: s.GlobalSeq}
 }
 
 // answersLine summarizes the remembered answers by count and hash.
@@ -65,7 +65,7 @@ func (s *Snapshot) answersLine() string {
 		b = b[:0]
 		for i := range chunk {
 			a := &chunk[i]
-			for _, v := range []uint64{a.Account, a.ID, a.OrderID, uint64(a.Filled), uint64(a.Remaining), a.Seq, a.Global, uint64(a.Turnover), uint64(a.Fees), uint64(a.Terms)<<32 | uint64(a.Request)<<8 | uint64(a.Status)} {
+			for _, v := range []uint64{a.Account, a.ID, a.OrderID, uint64(a.Filled), uint64(a.Remaining), a.Seq, a.GlobalSeq, uint64(a.Turnover), uint64(a.Fees), uint64(a.Terms)<<32 | uint64(a.Request)<<8 | uint64(a.Status)} {
 				b = binary.LittleEndian.AppendUint64(b, v)
 			}
 		}

@@ -23,10 +23,10 @@ var ErrDiffers = errors.New("the records and the state file differ")
 type State struct {
 	Format  int    `json:"format"` // 1
 	Cluster string `json:"cluster"`
-	// Global and Hash are the last known state; Global 0 means none is known.
-	Global uint64    `json:"global"`
-	Hash   string    `json:"hash"`
-	Time   time.Time `json:"time"`
+	// GlobalSeq and Hash are the last known state; GlobalSeq 0 means none is known.
+	GlobalSeq uint64    `json:"global"`
+	Hash      string    `json:"hash"`
+	Time      time.Time `json:"time"`
 	// Incarnation is the one that the subscriber used last.
 	Incarnation uint64 `json:"incarnation"`
 	// NeedsStores is set from the first start after the machine went down until
@@ -110,14 +110,14 @@ func (s *State) Store() error {
 	return nil
 }
 
-// Compare checks a replay that has reached Global against the known state.
+// Compare checks a replay that has reached GlobalSeq against the known state.
 func (s *State) Compare(b *rebuild.Rebuilder) error {
-	if b.Global() != s.Global {
-		return fmt.Errorf("%w: %s notes a state after record %d, which does not end a transaction", ErrDiffers, s.path, s.Global)
+	if b.GlobalSeq() != s.GlobalSeq {
+		return fmt.Errorf("%w: %s notes a state after record %d, which does not end a transaction", ErrDiffers, s.path, s.GlobalSeq)
 	}
 	if hash := b.State().Hash(); hash != s.Hash {
 		return fmt.Errorf("%w: the replay of records 1 to %d leads to state %.16s…, but %s notes %.16s… of %s",
-			ErrDiffers, s.Global, hash, s.path, s.Hash, s.Time.Format(time.RFC3339))
+			ErrDiffers, s.GlobalSeq, hash, s.path, s.Hash, s.Time.Format(time.RFC3339))
 	}
 	s.checked = true
 	return nil
@@ -126,9 +126,9 @@ func (s *State) Compare(b *rebuild.Rebuilder) error {
 // Reached reports whether a replay that ended at global came as far as the known
 // state.
 func (s *State) Reached(global uint64) error {
-	if global >= s.Global {
+	if global >= s.GlobalSeq {
 		return nil
 	}
 	return fmt.Errorf("%w: %s knows the state after record %d, but the records end with %d: %d are lost; "+
-		"if that is so and must be accepted, remove the file", ErrDiffers, s.path, s.Global, global, s.Global-global)
+		"if that is so and must be accepted, remove the file", ErrDiffers, s.path, s.GlobalSeq, global, s.GlobalSeq-global)
 }

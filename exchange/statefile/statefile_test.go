@@ -13,7 +13,7 @@ import (
 // read can be written and read again.
 func FuzzStateFile(f *testing.F) {
 	dir := f.TempDir()
-	known := State{Format: stateFormat, Cluster: "c", Global: 7, Hash: "ab", Incarnation: 3, path: filepath.Join(dir, "seed")}
+	known := State{Format: stateFormat, Cluster: "c", GlobalSeq: 7, Hash: "ab", Incarnation: 3, path: filepath.Join(dir, "seed")}
 	if err := known.Store(); err != nil {
 		f.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func FuzzStateFile(f *testing.F) {
 			t.Fatal(err)
 		}
 		again, err := Load(outbox, "c")
-		if err != nil || again.Global != s.Global || again.Hash != s.Hash || again.Incarnation != s.Incarnation {
+		if err != nil || again.GlobalSeq != s.GlobalSeq || again.Hash != s.Hash || again.Incarnation != s.Incarnation {
 			t.Fatalf("written and read again: %v, %+v, %+v", err, again, s)
 		}
 	})
@@ -51,7 +51,7 @@ func FuzzStateFile(f *testing.F) {
 func TestEveryFlipOfTheStateFileIsNoticed(t *testing.T) {
 	outbox := filepath.Join(t.TempDir(), "outbox")
 	known := State{
-		Format: stateFormat, Cluster: "c", Global: 7, Hash: strings.Repeat("ab", 32), Incarnation: 3, NeedsStores: true, Dropped: 5,
+		Format: stateFormat, Cluster: "c", GlobalSeq: 7, Hash: strings.Repeat("ab", 32), Incarnation: 3, NeedsStores: true, Dropped: 5,
 		Time: time.Now().In(time.FixedZone("", 3600)), path: Path(outbox),
 	}
 	if err := known.Store(); err != nil {
@@ -78,7 +78,7 @@ func TestEveryFlipOfTheStateFileIsNoticed(t *testing.T) {
 			t.Errorf("bit %d: the error does not name the file: %v", i, err)
 		case err != nil:
 			refused++
-		case got.CRC32C != want.CRC32C || got.Global != want.Global || got.NeedsStores != want.NeedsStores:
+		case got.CRC32C != want.CRC32C || got.GlobalSeq != want.GlobalSeq || got.NeedsStores != want.NeedsStores:
 			t.Errorf("bit %d: %+v, want %+v", i, got, want)
 		}
 	}

@@ -101,7 +101,7 @@ func (f *Follower) Read(ctx context.Context, yield func(Transactions) error) (st
 	for sym, next := range f.next {
 		f.lost = f.lost || next > ends[sym].Seq+1
 	}
-	if stored = ends.Global(); stored < f.through {
+	if stored = ends.GlobalSeq(); stored < f.through {
 		return stored, fmt.Errorf("the shards hold records up to %d, but %d were read before: is this the same exchange?", stored, f.through)
 	}
 	if err := f.locate(ctx, ends); err != nil {
@@ -139,7 +139,7 @@ func (f *Follower) locate(ctx context.Context, ends Ends) error {
 	}
 	next := make(map[record.Symbol]uint64, len(ends))
 	for sym, end := range ends {
-		if end.TrimmedGlobal > f.through {
+		if end.TrimmedGlobalSeq > f.through {
 			return end.left()
 		}
 		next[sym] = end.Seq + 1
@@ -187,7 +187,7 @@ func (f *Follower) advance(whole []*record.Record) {
 	for _, r := range whole {
 		f.next[r.Instrument] = r.Seq + 1
 	}
-	f.through = whole[len(whole)-1].Global
+	f.through = whole[len(whole)-1].GlobalSeq
 	f.missing = 0
 }
 

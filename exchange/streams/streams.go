@@ -23,15 +23,15 @@ import (
 
 // End describes the end of a stored stream.
 type End struct {
-	Symbol record.Symbol
-	From   client.Replica // the replica that reported it, which is also read from
-	Seq    uint64         // 0 for an empty stream
-	Global uint64         // global sequence number of the last record
-	Epoch  uint64         // of the last writer
+	Symbol    record.Symbol
+	From      client.Replica // the replica that reported it, which is also read from
+	Seq       uint64         // 0 for an empty stream
+	GlobalSeq uint64         // global sequence number of the last record
+	Epoch     uint64         // of the last writer
 
-	Trimmed       uint64 // seq of the last record that has left the shard, 0 for none
-	TrimmedGlobal uint64 // of that record
-	Where         string // where the records up to Trimmed are
+	Trimmed          uint64 // seq of the last record that has left the shard, 0 for none
+	TrimmedGlobalSeq uint64 // of that record
+	Where            string // where the records up to Trimmed are
 }
 
 // left returns the error for records that have left the shard.
@@ -94,8 +94,8 @@ func shardEnds(ctx context.Context, shard *client.Shard, from client.Replica, as
 			return nil, fmt.Errorf("shard %s holds %d records of %s, which the shard map does not give it: correct the shard map",
 				shard.Name, st.LastSeq, st.Instrument)
 		}
-		list = append(list, End{Symbol: sym, From: from, Seq: st.LastSeq, Global: st.LastGlobal, Epoch: st.Epoch,
-			Trimmed: st.TrimmedSeq, TrimmedGlobal: st.TrimmedGlobal, Where: st.Where})
+		list = append(list, End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
+			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where})
 	}
 	return list, nil
 }
@@ -126,17 +126,17 @@ func (e Ends) LastSeqs() map[record.Symbol]uint64 {
 	return last
 }
 
-// Global returns the highest global sequence number stored.
-func (e Ends) Global() (highest uint64) {
+// GlobalSeq returns the highest global sequence number stored.
+func (e Ends) GlobalSeq() (highest uint64) {
 	for _, end := range e {
-		highest = max(highest, end.Global)
+		highest = max(highest, end.GlobalSeq)
 	}
 	return highest
 }
 
 // Same reports whether no stream has grown since.
 func (e Ends) Same(since Ends) bool {
-	return maps.EqualFunc(e, since, func(a, b End) bool { return a.Seq == b.Seq && a.Global == b.Global })
+	return maps.EqualFunc(e, since, func(a, b End) bool { return a.Seq == b.Seq && a.GlobalSeq == b.GlobalSeq })
 }
 
 // Records returns the number of records in all streams.
@@ -287,7 +287,7 @@ func (e Ends) From(ctx context.Context, c *client.Client, first uint64) ([]Part,
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(16)
 	for _, end := range e {
-		if end.Seq == 0 || end.Global < first {
+		if end.Seq == 0 || end.GlobalSeq < first {
 			continue
 		}
 		g.Go(func() error {
@@ -309,7 +309,7 @@ func (e *End) seqFrom(ctx context.Context, c *client.Client, first uint64) (uint
 		middle := low + (high-low)/2
 		global := uint64(0)
 		err := c.Scan(ctx, e.Symbol, client.Range{FromSeq: middle, ToSeq: middle}, e.From, func(rs []record.Record) error {
-			global = rs[0].Global
+			global = rs[0].GlobalSeq
 			return nil
 		})
 		switch {

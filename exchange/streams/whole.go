@@ -29,14 +29,14 @@ func newCollector(through uint64) collector {
 // since the last whole transaction. The first voids of them do not count. The slice is
 // valid until the next call; it holds the pointers that were added.
 func (c *collector) add(r *record.Record) (whole []*record.Record, voids int, err error) {
-	if r.Global <= c.last {
-		return nil, 0, fmt.Errorf("%s seq %d: global sequence number %d after %d: %w", r.Instrument, r.Seq, r.Global, c.last, record.ErrCorrupt)
+	if r.GlobalSeq <= c.last {
+		return nil, 0, fmt.Errorf("%s seq %d: global sequence number %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, c.last, record.ErrCorrupt)
 	}
 	if c.through == c.last {
 		c.pending, c.broken, c.cut = c.pending[:0], false, -1
 	}
-	follows := r.Global == c.last+1
-	c.last = r.Global
+	follows := r.GlobalSeq == c.last+1
+	c.last = r.GlobalSeq
 	if r.Type == record.TypeHistoryCut {
 		return c.addCut(r)
 	}
@@ -58,10 +58,10 @@ func (c *collector) addCut(r *record.Record) ([]*record.Record, int, error) {
 	if c.cut >= 0 && c.pending[c.cut].HistoryCut().To != body.To {
 		c.cut = -1 // the earlier cut was not stored as a whole
 	}
-	if c.cut < 0 && r.Global == body.To+1 {
+	if c.cut < 0 && r.GlobalSeq == body.To+1 {
 		c.cut = len(c.pending)
 	}
-	goesOn := c.cut >= 0 && r.Global == body.To+1+uint64(len(c.pending)-c.cut)
+	goesOn := c.cut >= 0 && r.GlobalSeq == body.To+1+uint64(len(c.pending)-c.cut)
 	c.pending = append(c.pending, r)
 	if !goesOn || r.Flags&record.FlagLast == 0 {
 		c.broken = true

@@ -18,7 +18,7 @@ func taken(t *testing.T, rs ...record.Record) (out []int) {
 			t.Fatal(err)
 		}
 		for k := range whole {
-			n := int(whole[k].Global)
+			n := int(whole[k].GlobalSeq)
 			if k < voids {
 				n = -n
 			}
@@ -29,7 +29,7 @@ func taken(t *testing.T, rs ...record.Record) (out []int) {
 }
 
 func plain(global uint64, last bool) record.Record {
-	r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeTradeExecuted, Global: global}}
+	r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeTradeExecuted, GlobalSeq: global}}
 	if last {
 		r.Flags = record.FlagLast
 	}
@@ -72,7 +72,7 @@ func TestCollector(t *testing.T) {
 	c := newCollector(5)
 	for _, r := range []record.Record{plain(5, true), cut(8, 3, 7, true)} {
 		if _, _, err := c.add(&r); !errors.Is(err, record.ErrCorrupt) {
-			t.Errorf("record %d after 5: %v", r.Global, err)
+			t.Errorf("record %d after 5: %v", r.GlobalSeq, err)
 		}
 	}
 }

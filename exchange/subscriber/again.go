@@ -23,13 +23,13 @@ var errForgotten = errors.New("the shard lacks records that it had acknowledged,
 // Known holds the last seq of each stream at a global sequence number, as a checkpoint does.
 // The zero value stands for an empty history.
 type Known struct {
-	Global   uint64            `json:"global"`
-	LastSeqs map[string]uint64 `json:"last_seqs"` // by stream
+	GlobalSeq uint64            `json:"global"`
+	LastSeqs  map[string]uint64 `json:"last_seqs"` // by stream
 }
 
 // NewKnown returns a Known for streams that ended at lastSeqs at a global sequence number.
 func NewKnown(global uint64, lastSeqs map[record.Symbol]uint64) Known {
-	k := Known{Global: global, LastSeqs: make(map[string]uint64, len(lastSeqs))}
+	k := Known{GlobalSeq: global, LastSeqs: make(map[string]uint64, len(lastSeqs))}
 	for sym, seq := range lastSeqs {
 		k.LastSeqs[sym.String()] = seq
 	}
@@ -43,7 +43,7 @@ func (k *Known) heldAll(held map[record.Symbol]client.OpenResult) bool {
 			return false
 		}
 	}
-	return k.Global > 0
+	return k.GlobalSeq > 0
 }
 
 // Rewind moves a sender's cursor back if its shard has lost acknowledged records, for example
@@ -61,8 +61,8 @@ func Rewind(
 	all := known.heldAll(held)
 	if _, err := r.Rewind(func(r *record.Record) (yes, more bool) {
 		end, ours := held[r.Instrument]
-		more = !all || r.Global > known.Global
-		if !ours || outbox.Void(r) || r.Seq < end.LastSeq || r.Global > upTo {
+		more = !all || r.GlobalSeq > known.GlobalSeq
+		if !ours || outbox.Void(r) || r.Seq < end.LastSeq || r.GlobalSeq > upTo {
 			return false, more
 		}
 		if r.Seq == end.LastSeq {

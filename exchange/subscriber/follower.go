@@ -83,7 +83,7 @@ func (f *Follower) Add(shard string) error {
 	if err != nil {
 		return fmt.Errorf("subscriber: shard %s: %w", shard, err)
 	}
-	if at, whole := v.Global(), f.whole.load(); at < whole {
+	if at, whole := v.GlobalSeq(), f.whole.load(); at < whole {
 		return fmt.Errorf("subscriber: shard %s: its sender is at record %d, the others are at %d", shard, at, whole)
 	}
 	senders = append(slices.Clip(senders), senderView{shard, v})
@@ -95,9 +95,9 @@ func (f *Follower) Add(shard string) error {
 // waiters; an in-process subscriber calls it whenever a cursor moves.
 func (f *Follower) Look() {
 	senders := *f.senders.Load()
-	lowest := senders[0].cursor.Global()
+	lowest := senders[0].cursor.GlobalSeq()
 	for _, sd := range senders[1:] {
-		lowest = min(lowest, sd.cursor.Global())
+		lowest = min(lowest, sd.cursor.GlobalSeq())
 	}
 	f.whole.raise(lowest)
 }
@@ -229,7 +229,7 @@ func (f *Follower) Senders() []Stats {
 	senders := *f.senders.Load()
 	all := make([]Stats, len(senders))
 	for i, sd := range senders {
-		s := Stats{Shard: sd.shard, State: StateExternal, Cursor: sd.cursor.Global()}
+		s := Stats{Shard: sd.shard, State: StateExternal, Cursor: sd.cursor.GlobalSeq()}
 		if published := f.config.Published(); published > s.Cursor {
 			s.LagRecords = published - s.Cursor
 		}

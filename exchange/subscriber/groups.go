@@ -49,7 +49,7 @@ func (b *batcher) full(s *stream) bool { return s.group.count == b.size }
 func (b *batcher) add(s *stream, r *record.Record, now time.Time) {
 	g := &s.group
 	if g.count == 0 {
-		*g = group{buffer: b.takeBuffer(), firstSeq: r.Seq, firstGlobal: r.Global, since: now}
+		*g = group{buffer: b.takeBuffer(), firstSeq: r.Seq, firstGlobal: r.GlobalSeq, since: now}
 		b.order = append(b.order, s)
 	}
 	copy(g.buffer[record.BatchHeaderSize+g.count*record.Size:], r.Bytes())

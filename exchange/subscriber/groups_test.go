@@ -9,7 +9,7 @@ import (
 
 func testRecord(name string, seq uint64) *record.Record {
 	return &record.Record{Header: record.Header{
-		Version: record.Version, Type: record.TypeDeposit, Seq: seq, Global: seq, Instrument: record.MustSymbol(name),
+		Version: record.Version, Type: record.TypeDeposit, Seq: seq, GlobalSeq: seq, Instrument: record.MustSymbol(name),
 	}}
 }
 

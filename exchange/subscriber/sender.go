@@ -264,7 +264,7 @@ func (sd *sender) take(ctx context.Context, r *record.Record, now time.Time) (bo
 func (sd *sender) passStored(s *stream, r *record.Record) error {
 	last := s.stored
 	switch {
-	case last == nil || r.Seq > last.Seq || r.Seq < last.Seq && r.Global < last.Global:
+	case last == nil || r.Seq > last.Seq || r.Seq < last.Seq && r.GlobalSeq < last.GlobalSeq:
 		return nil
 	case r.Seq == last.Seq && bytes.Equal(r.Bytes(), last.Bytes()):
 		return nil
@@ -274,10 +274,10 @@ func (sd *sender) passStored(s *stream, r *record.Record) error {
 
 // count takes a record that is read for the first time into the statistics.
 func (sd *sender) count(s *stream, r *record.Record) {
-	if r.Global <= sd.seen {
+	if r.GlobalSeq <= sd.seen {
 		return
 	}
-	sd.seen = r.Global
+	sd.seen = r.GlobalSeq
 	sd.stats.received.Add(1)
 	if s.received == 0 {
 		s.counted = r.Seq - 1
@@ -395,11 +395,11 @@ func (sd *sender) compare(s *stream, res client.OpenResult) error {
 	if res.LastSeq == 0 || last == nil {
 		return nil
 	}
-	if last.Global > max(sd.reader.Published(), sd.ahead) {
+	if last.GlobalSeq > max(sd.reader.Published(), sd.ahead) {
 		return fmt.Errorf("%w: shard %s holds %s seq %d with global %d, and the outbox has published %d only: "+
-			"another exchange has written since", ErrDiverged, sd.shard, s.sym, last.Seq, last.Global, sd.reader.Published())
+			"another exchange has written since", ErrDiverged, sd.shard, s.sym, last.Seq, last.GlobalSeq, sd.reader.Published())
 	}
-	own, ok := sd.reader.At(last.Global)
+	own, ok := sd.reader.At(last.GlobalSeq)
 	if !ok || outbox.Void(own) || bytes.Equal(own.Bytes(), last.Bytes()) {
 		return nil
 	}
@@ -411,7 +411,7 @@ func (sd *sender) compare(s *stream, res client.OpenResult) error {
 func Differ(shard string, stored, own *record.Record) error {
 	return fmt.Errorf("%w: record %d in shard %s is not what the outbox has in its place: %s: "+
 		"they are of two histories; move the outbox away to go on from the stores, or give the exchange its own stores",
-		ErrDiverged, stored.Global, shard, strings.Join(stored.Diff(own), ", "))
+		ErrDiverged, stored.GlobalSeq, shard, strings.Join(stored.Diff(own), ", "))
 }
 
 // moveCursor moves the cursor to just before the first record that is not durable.

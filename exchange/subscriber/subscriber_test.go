@@ -57,7 +57,7 @@ func (r *rig) openWriter(start uint64) {
 		r.writer.Close()
 	}
 	w, err := outbox.Open(r.dir, outbox.Options{
-		Cluster: "test", SegmentRecords: 256, QuotaBytes: 4 << 20, AheadSegments: outbox.AheadMin, StartGlobal: start, Cursors: CursorNames(testMap()),
+		Cluster: "test", SegmentRecords: 256, QuotaBytes: 4 << 20, AheadSegments: outbox.AheadMin, StartGlobalSeq: start, Cursors: CursorNames(testMap()),
 	})
 	if err != nil {
 		r.t.Fatal(err)
@@ -86,7 +86,7 @@ func (r *rig) write(names []string) {
 		sym := record.MustSymbol(name)
 		slot.Version, slot.Type, slot.Instrument = record.Version, record.TypeDeposit, sym
 		slot.Seq, slot.Time = uint64(len(r.published[sym])+1), time.Now().UnixNano()
-		slot.CashMove().Amount = int64(slot.Global * 7)
+		slot.CashMove().Amount = int64(slot.GlobalSeq * 7)
 		slots = append(slots, slot)
 		r.published[sym] = append(r.published[sym], record.Record{})
 	}
@@ -374,7 +374,7 @@ func TestShardAheadOfTheOutboxIsDiverged(t *testing.T) {
 	r.publish("A")
 	a := record.MustSymbol("A")
 	ahead := r.published[a][0]
-	ahead.Global = 99
+	ahead.GlobalSeq = 99
 	r.fake.held[a].records = []record.Record{ahead}
 	s, _ := r.start(1)
 	if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrDiverged) {
@@ -587,7 +587,7 @@ func TestDamagedRecordIsNotShipped(t *testing.T) {
 			for sym, want := range r.published {
 				for i, got := range r.fake.records(sym) {
 					stored++
-					if got.Global >= damaged || got != want[i] {
+					if got.GlobalSeq >= damaged || got != want[i] {
 						t.Errorf("stored: %v", &got)
 					}
 				}

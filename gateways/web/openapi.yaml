@@ -1372,7 +1372,7 @@ components:
                 seq:
                     type: string
                     description: The order's last record in its instrument's stream; 0 when rejected.
-                global:
+                globalSeq:
                     type: string
                 durable:
                     type: boolean
@@ -1501,7 +1501,7 @@ components:
                 active:
                     type: boolean
                     description: It takes requests. Else it follows the one that does.
-                global:
+                globalSeq:
                     type: string
                     description: Last record that its state reflects.
                 lagRecords:
@@ -1631,7 +1631,7 @@ components:
                     description: |-
                         Hash of books, accounts, positions and numbering; equal states have equal
                          hashes.
-                global:
+                globalSeq:
                     type: string
                 published:
                     type: string

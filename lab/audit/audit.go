@@ -27,9 +27,9 @@ type Source interface {
 // Held says which records of an instrument there are.
 type Held struct {
 	Last uint64 // seq of the last one; 0 for none
-	// Left is the seq of the last one that has left the shard, and LeftGlobal its global
+	// Left is the seq of the last one that has left the shard, and LeftGlobalSeq its global
 	// sequence number; 0 for none.
-	Left, LeftGlobal uint64
+	Left, LeftGlobalSeq uint64
 }
 
 // Stream is one instrument's stream and the replicas that hold it.
@@ -141,7 +141,7 @@ func (a *auditor) stream(ctx context.Context, s Stream, progress func(uint64)) e
 	}
 	last := held.Last
 	a.result.Left += held.Left
-	a.left = max(a.left, held.LeftGlobal)
+	a.left = max(a.left, held.LeftGlobalSeq)
 	reference := make([]record.Record, 0, windowRecords)
 	for first := held.Left + 1; first <= last; first += windowRecords {
 		end := min(last, first+windowRecords-1)
@@ -178,7 +178,7 @@ func (a *auditor) lengths(ctx context.Context, s Stream) (Held, error) {
 		} else if held.Last != reference.Last {
 			a.differ("%s: %s holds %d records, %s holds %d", s.Instrument, s.Members[0], reference.Last, member, held.Last)
 		}
-		reference.Left, reference.LeftGlobal = max(reference.Left, held.Left), max(reference.LeftGlobal, held.LeftGlobal)
+		reference.Left, reference.LeftGlobalSeq = max(reference.Left, held.Left), max(reference.LeftGlobalSeq, held.LeftGlobalSeq)
 	}
 	return reference, nil
 }
@@ -194,7 +194,7 @@ func (a *auditor) count(s Stream, first, last uint64, rs []record.Record) {
 		if r.Seq != first+uint64(i) || r.Instrument != s.Instrument {
 			a.differ("%s: %s has %s seq %d in place of seq %d", s.Instrument, s.Members[0], r.Instrument, r.Seq, first+uint64(i))
 		}
-		a.mark(r.Global)
+		a.mark(r.GlobalSeq)
 		if r.Type == record.TypeHistoryCut {
 			a.cuts[cut{r.HistoryCut().From + 1, r.HistoryCut().To}] = true
 		}

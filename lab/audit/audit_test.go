@@ -18,7 +18,7 @@ func (r replicas) Held(_ context.Context, _, member string, sym record.Symbol) (
 	if rs := r[member][sym]; len(rs) > 0 {
 		h.Last = rs[len(rs)-1].Seq
 		if h.Left = rs[0].Seq - 1; h.Left > 0 {
-			h.LeftGlobal = rs[0].Global - 2 // the records of two streams take turns
+			h.LeftGlobalSeq = rs[0].GlobalSeq - 2 // the records of two streams take turns
 		}
 	}
 	return h, nil
@@ -65,7 +65,7 @@ func healthy() (replicas, []Stream) {
 	for s, sym := range []record.Symbol{symA, symB} {
 		for i := range uint64(perStream) {
 			rec := record.Record{Header: record.Header{
-				Version: record.Version, Type: record.TypeDeposit, Seq: i + 1, Global: 2*i + uint64(s) + 1, Instrument: sym,
+				Version: record.Version, Type: record.TypeDeposit, Seq: i + 1, GlobalSeq: 2*i + uint64(s) + 1, Instrument: sym,
 			}}
 			rec.CashMove().Amount = int64(i)
 			for _, m := range members {
@@ -136,7 +136,7 @@ func TestEveryKindOfDamageIsFound(t *testing.T) {
 			"A: m0 and m1 differ from seq 6 on"},
 		"the same global twice": {func(r replicas) {
 			for _, m := range r {
-				m[symB][far].Global = 7
+				m[symB][far].GlobalSeq = 7
 			}
 		}, 2 * perStream, 1, 1, 0, ""},
 		"a hole everywhere": {func(r replicas) {
@@ -167,7 +167,7 @@ func TestVoidedIsNotLost(t *testing.T) {
 	const end = 2 * perStream
 	for _, m := range r {
 		rec := record.Record{Header: record.Header{
-			Version: record.Version, Type: record.TypeHistoryCut, Seq: perStream + 1, Global: end + 5, Instrument: symA,
+			Version: record.Version, Type: record.TypeHistoryCut, Seq: perStream + 1, GlobalSeq: end + 5, Instrument: symA,
 		}}
 		rec.HistoryCut().From, rec.HistoryCut().To = end-10, end+4
 		m[symA] = append(m[symA], rec)

@@ -24,7 +24,7 @@ func (c Cluster) Held(ctx context.Context, shard, member string, sym record.Symb
 	}
 	for _, st := range held.Instruments {
 		if st.Instrument == sym.String() {
-			return Held{Last: st.LastSeq, Left: st.TrimmedSeq, LeftGlobal: st.TrimmedGlobal}, nil
+			return Held{Last: st.LastSeq, Left: st.TrimmedSeq, LeftGlobalSeq: st.TrimmedGlobalSeq}, nil
 		}
 	}
 	return Held{}, nil

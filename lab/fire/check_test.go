@@ -304,7 +304,7 @@ func makeRecords(instrument string, first uint64, n int, nonce uint64) []record.
 	rs := make([]record.Record, n)
 	for i := range rs {
 		r := &rs[i]
-		r.Version, r.Type, r.Seq, r.Global = record.Version, record.TypeOrderInsert, first+uint64(i), first+uint64(i)
+		r.Version, r.Type, r.Seq, r.GlobalSeq = record.Version, record.TypeOrderInsert, first+uint64(i), first+uint64(i)
 		r.Time = int64(r.Seq) * 1000
 		r.Instrument = record.MustSymbol(instrument)
 		o := r.OrderInsert()

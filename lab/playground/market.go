@@ -179,7 +179,7 @@ func (m *market) ask(instrument record.Symbol, send func(context.Context) (*pb.O
 func result(a *pb.OrderResponse) core.Result {
 	r := core.Result{
 		OrderID: a.OrderId, ClientOrderID: a.ClientOrderId, Status: core.Status(a.State - pb.OrderState_ORDER_STATE_REJECTED),
-		Filled: a.Filled, Remaining: a.Remaining, Seq: a.Seq, Global: a.Global,
+		Filled: a.Filled, Remaining: a.Remaining, Seq: a.Seq, GlobalSeq: a.GlobalSeq,
 	}
 	for _, why := range risk.Reasons() {
 		if a.RejectReason == why.String() {

@@ -112,7 +112,7 @@ func Start(ctx context.Context, dir string, out io.Writer) error {
 
 // end tells a state and waits to be killed.
 func end(ctx context.Context, tell *json.Encoder, s *core.Snapshot, t told) error {
-	t.Global, t.Hash = s.Global, s.State().Hash()
+	t.GlobalSeq, t.Hash = s.GlobalSeq, s.State().Hash()
 	if err := tell.Encode(t); err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ func Run(ctx context.Context, c Config) (r Report, err error) {
 	if _, err := c.exchange(ctx, append(slices.Clone(c.Fill), c.Dir, strconv.FormatUint(c.Records, 10)), &before); err != nil {
 		return r, fmt.Errorf("make records: %w", err)
 	}
-	c.Progress("starting an exchange behind %d records", before.Global)
+	c.Progress("starting an exchange behind %d records", before.GlobalSeq)
 	took, err := c.exchange(ctx, append(slices.Clone(c.Start), c.Dir), &after)
 	if err != nil {
 		return r, fmt.Errorf("start the exchange: %w", err)
@@ -73,18 +73,18 @@ func Run(ctx context.Context, c Config) (r Report, err error) {
 		}
 		r.StoredBytes += bytes
 	}
-	r.Records, r.RestartMS, r.Replayed = before.Global, float64(took.Microseconds())/1000, after.Replayed
-	r.StateIdentical = before.Global == after.Global && before.Hash == after.Hash
+	r.Records, r.RestartMS, r.Replayed = before.GlobalSeq, float64(took.Microseconds())/1000, after.Replayed
+	r.StateIdentical = before.GlobalSeq == after.GlobalSeq && before.Hash == after.Hash
 	return r, nil
 }
 
 // told is a line that an exchange's process writes.
 type told struct {
-	Done     uint64 `json:"done,omitempty"`     // records so far
-	Ready    bool   `json:"ready,omitempty"`    // the first order was answered
-	Global   uint64 `json:"global,omitempty"`   // of the last record of the state
-	Hash     string `json:"hash,omitempty"`     // of the state; the last line has it
-	Replayed uint64 `json:"replayed,omitempty"` // records
+	Done      uint64 `json:"done,omitempty"`       // records so far
+	Ready     bool   `json:"ready,omitempty"`      // the first order was answered
+	GlobalSeq uint64 `json:"global_seq,omitempty"` // of the last record of the state
+	Hash      string `json:"hash,omitempty"`       // of the state; the last line has it
+	Replayed  uint64 `json:"replayed,omitempty"`   // records
 }
 
 // exchange starts a process, reads what it tells up to a state, and kills it. It returns

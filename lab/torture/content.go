@@ -39,7 +39,7 @@ const (
 // fill writes the record that belongs to o.
 func fill(r *record.Record, sym record.Symbol, o origin) {
 	*r = record.Record{Header: record.Header{
-		Version: record.Version, Type: record.TypeOrderInsert, Seq: o.seq, Global: o.seq,
+		Version: record.Version, Type: record.TypeOrderInsert, Seq: o.seq, GlobalSeq: o.seq,
 		Time: int64(o.seq), Instrument: sym,
 	}}
 	if isTrade(o.seq) {

@@ -30,10 +30,10 @@ const (
 
 // told is a line that the exchange's process of a day writes.
 type told struct {
-	Ready    bool             `json:"ready,omitempty"` // the first order was answered
-	Global   uint64           `json:"global,omitempty"`
-	Hash     string           `json:"hash,omitempty"` // of the state at the day's end; the last line has it
-	Accounts map[string]owned `json:"accounts,omitempty"`
+	Ready     bool             `json:"ready,omitempty"` // the first order was answered
+	GlobalSeq uint64           `json:"global_seq,omitempty"`
+	Hash      string           `json:"hash,omitempty"` // of the state at the day's end; the last line has it
+	Accounts  map[string]owned `json:"accounts,omitempty"`
 }
 
 // owned is what an account has.
@@ -87,7 +87,7 @@ func Day(ctx context.Context, dir string, day uint32, records uint64, out io.Wri
 	if err != nil {
 		return err
 	}
-	return tell.Encode(told{Global: state.Global, Hash: state.Hash(), Accounts: ownedBy(x)})
+	return tell.Encode(told{GlobalSeq: state.GlobalSeq, Hash: state.Hash(), Accounts: ownedBy(x)})
 }
 
 func open(ctx context.Context, dir string) (*exchange.Exchange, error) {

@@ -99,7 +99,7 @@ func Run(ctx context.Context, c Config) (Report, error) {
 		r.report.Faults = grown(r.report.Months)
 		err = r.prove(ctx)
 	}
-	r.report.Days, r.report.Records, r.report.Seconds = len(days), r.last.Global, time.Since(began).Seconds()
+	r.report.Days, r.report.Records, r.report.Seconds = len(days), r.last.GlobalSeq, time.Since(began).Seconds()
 	r.report.OK = err == nil && len(r.report.Faults) == 0
 	return r.report, err
 }
@@ -226,7 +226,7 @@ func (r *run) endMonth(day time.Time) error {
 	if err != nil {
 		return err
 	}
-	m := Month{Month: day.Format("2006-01"), Days: len(r.month), Records: r.last.Global, LakeBytes: lake}
+	m := Month{Month: day.Format("2006-01"), Days: len(r.month), Records: r.last.GlobalSeq, LakeBytes: lake}
 	for _, s := range r.month {
 		m.HotBytes = max(m.HotBytes, s.hot)
 	}

@@ -126,8 +126,8 @@ func TestAnotherCatalogManagesTheTables(t *testing.T) {
 		var running sync.WaitGroup
 		for _, x := range exporters {
 			running.Go(func() {
-				if through, err := x.Once(t.Context()); err != nil || through != part[len(part)-1].Global {
-					t.Errorf("complete up to %d, want %d: %v", through, part[len(part)-1].Global, err)
+				if through, err := x.Once(t.Context()); err != nil || through != part[len(part)-1].GlobalSeq {
+					t.Errorf("complete up to %d, want %d: %v", through, part[len(part)-1].GlobalSeq, err)
 				}
 			})
 		}

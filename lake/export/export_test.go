@@ -56,10 +56,10 @@ func content(t testing.TB, l *warehouse.Lake) map[uint64]record.Record {
 				t.Fatal(err)
 			}
 			if err := table.Read(bytes.NewReader(b), int64(len(b)), func(r *record.Record) error {
-				if _, twice := all[r.Global]; twice {
-					t.Errorf("record %d stands twice in the lake", r.Global)
+				if _, twice := all[r.GlobalSeq]; twice {
+					t.Errorf("record %d stands twice in the lake", r.GlobalSeq)
 				}
-				all[r.Global] = *r
+				all[r.GlobalSeq] = *r
 				return nil
 			}); err != nil {
 				t.Fatal(err)
@@ -76,9 +76,9 @@ func checkContent(t testing.TB, l *warehouse.Lake, want []record.Record) {
 		t.Errorf("the lake holds %d records, want %d", len(got), len(want))
 	}
 	for _, r := range want {
-		if got[r.Global] != r {
-			g := got[r.Global]
-			t.Fatalf("record %d is %q, want %q", r.Global, g.String(), r.String())
+		if got[r.GlobalSeq] != r {
+			g := got[r.GlobalSeq]
+			t.Fatalf("record %d is %q, want %q", r.GlobalSeq, g.String(), r.String())
 		}
 	}
 }
@@ -90,8 +90,8 @@ func TestExportBringsEveryRecordOnce(t *testing.T) {
 	for _, part := range laketest.Parts(records, 2) {
 		s.Store(t, part)
 		through, err := newExporter(s, l).Once(t.Context())
-		if err != nil || through != part[len(part)-1].Global {
-			t.Fatalf("complete up to %d, want %d: %v", through, part[len(part)-1].Global, err)
+		if err != nil || through != part[len(part)-1].GlobalSeq {
+			t.Fatalf("complete up to %d, want %d: %v", through, part[len(part)-1].GlobalSeq, err)
 		}
 	}
 	checkContent(t, l, records)
@@ -285,7 +285,7 @@ func start(t testing.TB, x *Exporter) (stop func()) {
 // processes announce nothing, so it looks again and again.
 func await(t testing.TB, l *warehouse.Lake, records []record.Record) {
 	t.Helper()
-	want := records[len(records)-1].Global
+	want := records[len(records)-1].GlobalSeq
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		through, err := l.Complete(t.Context())
 		if err == nil && through >= want {
@@ -304,7 +304,7 @@ func TestExportAfterAForeignCompaction(t *testing.T) {
 	parts := laketest.Parts(records, 3)
 	for i, part := range parts {
 		s.Store(t, part)
-		if through, err := x.Once(t.Context()); err != nil || through != part[len(part)-1].Global {
+		if through, err := x.Once(t.Context()); err != nil || through != part[len(part)-1].GlobalSeq {
 			t.Fatalf("complete up to %d, %v", through, err)
 		}
 		if i == 1 {
@@ -455,7 +455,7 @@ func TestTheLakeIsFresh(t *testing.T) {
 				failed <- err
 				return
 			}
-			stored.Store(part[len(part)-1].Global)
+			stored.Store(part[len(part)-1].GlobalSeq)
 		}
 		close(failed)
 	}()
@@ -468,7 +468,7 @@ func TestTheLakeIsFresh(t *testing.T) {
 		if through < before {
 			t.Fatalf("an export that began when %d records were stored brought them up to %d", before, through)
 		}
-		if before == last[len(last)-1].Global {
+		if before == last[len(last)-1].GlobalSeq {
 			break
 		}
 		select {
@@ -490,10 +490,10 @@ func TestTheLakeIsSetBack(t *testing.T) {
 	records := laketest.Day(t, 4, 3000)
 	for i, part := range laketest.Parts(records, 4) {
 		s.Store(t, part)
-		if through, err := x.Once(t.Context()); err != nil || through != part[len(part)-1].Global {
+		if through, err := x.Once(t.Context()); err != nil || through != part[len(part)-1].GlobalSeq {
 			t.Fatalf("complete up to %d, %v", through, err)
 		}
-		checkContent(t, l, records[:part[len(part)-1].Global])
+		checkContent(t, l, records[:part[len(part)-1].GlobalSeq])
 		switch i {
 		case 0:
 			if err := os.CopyFS(old, os.DirFS(dir)); err != nil {

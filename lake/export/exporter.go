@@ -242,7 +242,7 @@ func (x *Exporter) noteLag(stored uint64) {
 	}
 	x.metrics.stuck.Set(time.Since(since).Seconds())
 	if time.Since(since) > time.Minute {
-		x.Log.Warn("a record is missing, and the export cannot continue without it", "global", missing, "stored", stored, "for", time.Since(since).Round(time.Second))
+		x.Log.Warn("a record is missing, and the export cannot continue without it", "global_seq", missing, "stored", stored, "for", time.Since(since).Round(time.Second))
 	}
 }
 

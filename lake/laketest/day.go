@@ -143,7 +143,7 @@ func Rebuild(t testing.TB, records []record.Record) *core.Exchange {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ex, err := b.Exchange(gateway.New(gateway.NewMemory(0, b.Global()), gateway.Options{}))
+	ex, err := b.Exchange(gateway.New(gateway.NewMemory(0, b.GlobalSeq()), gateway.Options{}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -65,7 +65,7 @@ func TestRowsAreCountedOnceWhileTheyMove(t *testing.T) {
 	records := laketest.Day(t, 1, 20_000)
 	trades := int64(0)
 	for _, part := range laketest.Parts(records, 5) {
-		to := part[len(part)-1].Global
+		to := part[len(part)-1].GlobalSeq
 		for _, r := range part {
 			if r.Type == record.TypeTradeExecuted {
 				trades++
@@ -170,7 +170,7 @@ func TestQueriesWhileRowsMove(t *testing.T) {
 				cancel()
 				return
 			}
-			stored.Store(part[len(part)-1].Global)
+			stored.Store(part[len(part)-1].GlobalSeq)
 			for _, of := range tables.All {
 				if _, err := compactor.Compact(ctx, of); err != nil && ctx.Err() == nil {
 					t.Logf("compact %s: %v", of.Name, err) // the exporter was always first
@@ -217,8 +217,8 @@ func TestLiveFilesAreCompacted(t *testing.T) {
 	for i, part := range laketest.Parts(records, parts) {
 		s.Store(t, part)
 		if n := one[int64](t, q, "select (select count(*) from order_events) + (select count(*) from trades) + (select count(*) from account_updates)"+
-			" + (select count(*) from cash_movements) + (select count(*) from terms) + (select count(*) from settlements) + (select count(*) from trading_states) + (select count(*) from participant_states) + (select count(*) from order_names)"); n != int64(part[len(part)-1].Global) {
-			t.Fatalf("%d rows, want %d", n, part[len(part)-1].Global)
+			" + (select count(*) from cash_movements) + (select count(*) from terms) + (select count(*) from settlements) + (select count(*) from trading_states) + (select count(*) from participant_states) + (select count(*) from order_names)"); n != int64(part[len(part)-1].GlobalSeq) {
+			t.Fatalf("%d rows, want %d", n, part[len(part)-1].GlobalSeq)
 		}
 		if i == 0 {
 			before = int(one[int64](t, slow, "select count(*) from cash_movements"))
@@ -307,7 +307,7 @@ func TestStatementsSpareABucket(t *testing.T) {
 		if requests := proxy.Release("lake"); (requests > 0) != (i == 0) {
 			t.Errorf("query %d: %d requests to the bucket", i, requests)
 		}
-		if want := part[len(part)-1].Global; uint64(got) != want {
+		if want := part[len(part)-1].GlobalSeq; uint64(got) != want {
 			t.Errorf("query %d sees records up to %d, want %d", i, got, want)
 		}
 		q.engine.lake.checked = time.Now().Add(time.Hour) // however slow this machine is
@@ -330,7 +330,7 @@ func TestCopiesOfABucket(t *testing.T) {
 	q := openEngine(t, Config{Lake: l})
 	records := laketest.Day(t, 5, 4000)
 	for _, part := range laketest.Parts(records, 4) {
-		to := part[len(part)-1].Global
+		to := part[len(part)-1].GlobalSeq
 		s.Store(t, part)
 		if _, err := x.Once(t.Context()); err != nil {
 			t.Fatal(err)

@@ -117,30 +117,30 @@ func (c *Contents) Check(ctx context.Context, through uint64) error {
 // Point is a point in the history: a global sequence number, or a time in Unix
 // nanoseconds. The zero value is the end.
 type Point struct {
-	Global uint64
-	Time   int64
+	GlobalSeq uint64
+	Time      int64
 }
 
 // Cut is the end of a whole transaction, where the history can be cut.
 type Cut struct {
-	Global  uint64        // global sequence number of the transaction's last record
-	Time    int64         // when it was written, in Unix nanoseconds
-	Stream  record.Symbol // that has this record
-	Records uint64        // up to there
+	GlobalSeq uint64        // global sequence number of the transaction's last record
+	Time      int64         // when it was written, in Unix nanoseconds
+	Stream    record.Symbol // that has this record
+	Records   uint64        // up to there
 }
 
 // Cut returns the last whole transaction up to a point.
 func (c *Contents) Cut(ctx context.Context, at Point) (Cut, error) {
 	through := c.Through
-	if at.Global != 0 {
-		if at.Global > through {
+	if at.GlobalSeq != 0 {
+		if at.GlobalSeq > through {
 			return Cut{}, fmt.Errorf("%w: it is complete up to record %d", ErrOutside, through)
 		}
-		through = at.Global
+		through = at.GlobalSeq
 	}
 	cut, records, found := Cut{}, uint64(0), 0
 	for i := len(c.groups) - 1; i >= 0; i-- {
-		if cut.Global == 0 {
+		if cut.GlobalSeq == 0 {
 			if c.groups[i][0].First > through {
 				continue
 			}
@@ -155,40 +155,40 @@ func (c *Contents) Cut(ctx context.Context, at Point) (Cut, error) {
 			}
 		}
 	}
-	if cut.Global == 0 {
+	if cut.GlobalSeq == 0 {
 		return Cut{}, fmt.Errorf("%w: its first transaction ends later", ErrOutside)
 	}
-	n, err := c.count(ctx, c.groups[found], cut.Global)
+	n, err := c.count(ctx, c.groups[found], cut.GlobalSeq)
 	if err != nil {
 		return Cut{}, err
 	}
 	cut.Records = records + n
-	lost, err := c.lost(ctx, cut.Global)
-	if err == nil && cut.Records+lost != cut.Global {
+	lost, err := c.lost(ctx, cut.GlobalSeq)
+	if err == nil && cut.Records+lost != cut.GlobalSeq {
 		err = fmt.Errorf("%w: it should have %d up to record %d, and has %d; somebody has changed its tables: go back to an earlier snapshot of them, or use a copy",
-			ErrLacks, cut.Global-lost, cut.Global, cut.Records)
+			ErrLacks, cut.GlobalSeq-lost, cut.GlobalSeq, cut.Records)
 	}
 	return cut, err
 }
 
 // cutIn returns the last transaction in a group that ends by a number and, unless that is 0,
-// by a time. Cut.Global is 0 if there is none.
+// by a time. Cut.GlobalSeq is 0 if there is none.
 func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by int64) (cut Cut, err error) {
 	stream := ""
 	take := func(global uint64, instrument string, time int64) {
-		if global > cut.Global && global <= through && (by == 0 || time <= by) {
-			cut.Global, cut.Time, stream = global, time, instrument
+		if global > cut.GlobalSeq && global <= through && (by == 0 || time <= by) {
+			cut.GlobalSeq, cut.Time, stream = global, time, instrument
 		}
 	}
 	for _, f := range group {
-		if min(f.Last, through) <= cut.Global || f.First > through {
+		if min(f.Last, through) <= cut.GlobalSeq || f.First > through {
 			continue
 		}
 		err := c.open(ctx, f, func(in *warehouse.Opened) error {
 			if f.table == tables.Voids { // where only history cuts end a transaction
 				return f.table.Read(in, in.Bytes, func(r *record.Record) error {
 					if r.Type == record.TypeHistoryCut && r.Flags&record.FlagLast != 0 {
-						take(r.Global, r.Instrument.String(), r.Time)
+						take(r.GlobalSeq, r.Instrument.String(), r.Time)
 					}
 					return nil
 				})
@@ -203,7 +203,7 @@ func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by i
 			return Cut{}, err
 		}
 	}
-	if cut.Global != 0 {
+	if cut.GlobalSeq != 0 {
 		cut.Stream, err = record.MakeSymbol(stream)
 	}
 	return cut, err
@@ -244,7 +244,7 @@ func (c *Contents) lost(ctx context.Context, through uint64) (n uint64, err erro
 			}
 			if err := c.open(ctx, f, func(in *warehouse.Opened) error {
 				return f.table.Read(in, in.Bytes, func(r *record.Record) error {
-					if r.Type != record.TypeHistoryCut || r.Global > through {
+					if r.Type != record.TypeHistoryCut || r.GlobalSeq > through {
 						return nil
 					}
 					b := r.HistoryCut()

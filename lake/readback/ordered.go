@@ -23,7 +23,7 @@ func (c *Contents) Ordered(ctx context.Context, after, through uint64, check fun
 	o := new(Ordered)
 	var records []record.Record
 	flush := func() error {
-		slices.SortFunc(records, func(a, b record.Record) int { return int(int64(a.Global - b.Global)) })
+		slices.SortFunc(records, func(a, b record.Record) int { return int(int64(a.GlobalSeq - b.GlobalSeq)) })
 		h, err := spill(file{}, records)
 		if err == nil {
 			o.runs = append(o.runs, h)

@@ -23,9 +23,9 @@ const (
 
 // Stream says how far a stream was read.
 type Stream struct {
-	Seq    uint64 // of the last record
-	Global uint64 // its global sequence number
-	Chain  uint32 // CRC32C over the bytes of all records, as storage nodes state it
+	Seq       uint64 // of the last record
+	GlobalSeq uint64 // its global sequence number
+	Chain     uint32 // CRC32C over the bytes of all records, as storage nodes state it
 }
 
 // Add continues a stream with its next record. The error wraps ErrLacks or
@@ -34,11 +34,11 @@ func (s *Stream) Add(r *record.Record) error {
 	switch {
 	case r.Seq > s.Seq+1:
 		return fmt.Errorf("%w: %s seq %d to %d", ErrLacks, r.Instrument, s.Seq+1, r.Seq-1)
-	case r.Seq != s.Seq+1 || r.Global <= s.Global:
+	case r.Seq != s.Seq+1 || r.GlobalSeq <= s.GlobalSeq:
 		return fmt.Errorf("%s seq %d with global sequence number %d follows seq %d with %d: %w",
-			r.Instrument, r.Seq, r.Global, s.Seq, s.Global, record.ErrCorrupt)
+			r.Instrument, r.Seq, r.GlobalSeq, s.Seq, s.GlobalSeq, record.ErrCorrupt)
 	}
-	s.Seq, s.Global, s.Chain = r.Seq, r.Global, crc32.Update(s.Chain, record.Castagnoli, r.Bytes())
+	s.Seq, s.GlobalSeq, s.Chain = r.Seq, r.GlobalSeq, crc32.Update(s.Chain, record.Castagnoli, r.Bytes())
 	return nil
 }
 
@@ -88,7 +88,7 @@ func (c *Contents) readGroup(ctx context.Context, group []file, after, through u
 	run := make([]record.Record, 0, runRecordsMax)
 	for len(heads) > 0 {
 		h := heads[0]
-		if r := &h.records[0]; r.Global > after && r.Global <= through {
+		if r := &h.records[0]; r.GlobalSeq > after && r.GlobalSeq <= through {
 			if len(run) == runRecordsMax || len(run) > 0 && run[0].Instrument != r.Instrument {
 				if err := yield(run); err != nil {
 					return err

@@ -58,7 +58,7 @@ func expected(records []record.Record) found {
 		}
 		t := totals[of]
 		t.rows++
-		t.global += int64(r.Global)
+		t.global += int64(r.GlobalSeq)
 		switch r.Type {
 		case record.TypeInstrumentListed:
 			terms := r.InstrumentListed()

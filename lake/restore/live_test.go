@@ -94,7 +94,7 @@ func TestOneShardWhileTheExchangeRuns(t *testing.T) {
 	config := restore.Config{Client: shards.Client, Lake: lake, Cut: cut, Shard: "s2"}
 	for range 2 { // the second finds all of it there
 		restored, err := restore.Run(ctx, config)
-		if err != nil || len(restored) != len(own) || restored[0].Global > cut.Global {
+		if err != nil || len(restored) != len(own) || restored[0].GlobalSeq > cut.GlobalSeq {
 			t.Fatalf("%+v, %v", restored, err)
 		}
 	}
@@ -114,13 +114,13 @@ func TestOneShardWhileTheExchangeRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := rebuilt.State.Diff(closed.State); len(d) > 0 || rebuilt.Records != closed.State.Global {
-		t.Errorf("%d records up to %d: %q", rebuilt.Records, closed.State.Global, d)
+	if d := rebuilt.State.Diff(closed.State); len(d) > 0 || rebuilt.Records != closed.State.GlobalSeq {
+		t.Errorf("%d records up to %d: %q", rebuilt.Records, closed.State.GlobalSeq, d)
 	}
 	if _, err := exporter.Once(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if state, err := lake.State(ctx); err != nil || state.Through != closed.State.Global {
-		t.Errorf("the lake is complete up to %d of %d, %v", state.Through, closed.State.Global, err)
+	if state, err := lake.State(ctx); err != nil || state.Through != closed.State.GlobalSeq {
+		t.Errorf("the lake is complete up to %d of %d, %v", state.Through, closed.State.GlobalSeq, err)
 	}
 }

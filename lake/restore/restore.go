@@ -59,7 +59,7 @@ type Stream struct {
 	Instrument string `json:"instrument"`
 	Shard      string `json:"shard"`
 	Records    uint64 `json:"records"`
-	Global     uint64 `json:"last_global_seq"`
+	GlobalSeq  uint64 `json:"last_global_seq"`
 	Chain      string `json:"chain"` // CRC32C over all its bytes, as the shard states it
 }
 
@@ -130,14 +130,14 @@ func (r *run) all(ctx context.Context) ([]Stream, error) {
 // prepare compares the shards with the lake as far as that is possible without reading all,
 // and makes this run the only writer.
 func (r *run) prepare(ctx context.Context) error {
-	if err := r.contents.Check(ctx, r.Cut.Global); err != nil {
+	if err := r.contents.Check(ctx, r.Cut.GlobalSeq); err != nil {
 		return err
 	}
 	held, err := r.held(ctx)
 	if err != nil {
 		return err
 	}
-	wanted, err := r.contents.Streams(ctx, r.Cut.Global)
+	wanted, err := r.contents.Streams(ctx, r.Cut.GlobalSeq)
 	if err != nil {
 		return err
 	}
@@ -202,8 +202,8 @@ func (r *run) checkFirst(ctx context.Context, sym record.Symbol, had *storagepb.
 	if had.LastSeq == 0 {
 		return nil
 	}
-	if had.LastGlobal > r.Cut.Global {
-		return fmt.Errorf("%w: %s ends with record %d there, after record %d: restore to empty shards", ErrNotEmpty, sym, had.LastGlobal, r.Cut.Global)
+	if had.LastGlobalSeq > r.Cut.GlobalSeq {
+		return fmt.Errorf("%w: %s ends with record %d there, after record %d: restore to empty shards", ErrNotEmpty, sym, had.LastGlobalSeq, r.Cut.GlobalSeq)
 	}
 	want, err := r.contents.First(ctx, sym)
 	if err != nil {
@@ -226,7 +226,7 @@ func (r *run) store(ctx context.Context, only record.Symbol) error {
 		r.senders[shard.Name] = newSender(ctx, r.Client, shard.Name, cancel)
 	}
 	all := only == record.Symbol{}
-	err := r.contents.Read(ctx, 0, r.Cut.Global, only, func(rs []record.Record) error {
+	err := r.contents.Read(ctx, 0, r.Cut.GlobalSeq, only, func(rs []record.Record) error {
 		if all && rs[0].Instrument == r.Cut.Stream {
 			return nil
 		}
@@ -325,7 +325,7 @@ func (r *run) compare(ctx context.Context) ([]Stream, error) {
 				ErrNotEmpty, sym, s.Seq, s.Chain, got.GetLastSeq(), got.GetChain())
 		}
 		total += s.Seq
-		out = append(out, Stream{Instrument: sym.String(), Shard: s.shard, Records: s.Seq, Global: s.Global, Chain: fmt.Sprintf("%08x", s.Chain)})
+		out = append(out, Stream{Instrument: sym.String(), Shard: s.shard, Records: s.Seq, GlobalSeq: s.GlobalSeq, Chain: fmt.Sprintf("%08x", s.Chain)})
 	}
 	if total != r.Cut.Records {
 		return nil, fmt.Errorf("%w: %d of %d records were read back", readback.ErrLacks, total, r.Cut.Records)

@@ -72,7 +72,7 @@ func stored(t *testing.T, c *client.Client) map[uint64]record.Record {
 		for _, name := range s.Instruments {
 			if err := c.Scan(t.Context(), record.MustSymbol(name), client.Range{}, client.Replica{}, func(rs []record.Record) error {
 				for _, r := range rs {
-					all[r.Global] = r
+					all[r.GlobalSeq] = r
 				}
 				return nil
 			}); err != nil {
@@ -90,8 +90,8 @@ func checkStored(t *testing.T, c *client.Client, want []record.Record) {
 		t.Fatalf("%d records are in the shards, want %d", len(got), len(want))
 	}
 	for _, r := range want {
-		if got[r.Global] != r {
-			t.Fatalf("record %d is not the same", r.Global)
+		if got[r.GlobalSeq] != r {
+			t.Fatalf("record %d is not the same", r.GlobalSeq)
 		}
 	}
 }
@@ -101,7 +101,7 @@ func checkStored(t *testing.T, c *client.Client, want []record.Record) {
 func TestRestoresTheExchangeAsItWas(t *testing.T) {
 	records := laketest.Day(t, 1, 5000)
 	l := lakeOf(t, t.TempDir(), records, 7)
-	for _, at := range []readback.Point{{}, {Global: uint64(len(records) / 3)}, {Time: records[len(records)/2].Time}} {
+	for _, at := range []readback.Point{{}, {GlobalSeq: uint64(len(records) / 3)}, {Time: records[len(records)/2].Time}} {
 		shards := laketest.StartShards(t, 1)
 		cut, err := run(t, l, shards.Client, at)
 		if err != nil {
@@ -109,8 +109,8 @@ func TestRestoresTheExchangeAsItWas(t *testing.T) {
 		}
 		end := len(records)
 		switch {
-		case at.Global != 0:
-			end = int(at.Global)
+		case at.GlobalSeq != 0:
+			end = int(at.GlobalSeq)
 		case at.Time != 0:
 			end, _ = slices.BinarySearchFunc(records, at.Time+1, func(r record.Record, time int64) int { return int(r.Time - time) })
 		}
@@ -118,7 +118,7 @@ func TestRestoresTheExchangeAsItWas(t *testing.T) {
 			end--
 		}
 		want := records[:end]
-		if cut.Global != uint64(end) || cut.Records != uint64(end) {
+		if cut.GlobalSeq != uint64(end) || cut.Records != uint64(end) {
 			t.Errorf("%+v: cut %+v, want %d", at, cut, end)
 		}
 		checkStored(t, shards.Client, want)
@@ -256,7 +256,7 @@ func TestOtherRecordsStay(t *testing.T) {
 	for name, held := range map[string][]record.Record{"another exchange": others[:100], "a later state": records} {
 		shards := laketest.StartShards(t, 1)
 		shards.Store(t, held)
-		if _, err := run(t, l, shards.Client, readback.Point{Global: uint64(len(records) / 2)}); !errors.Is(err, restore.ErrNotEmpty) {
+		if _, err := run(t, l, shards.Client, readback.Point{GlobalSeq: uint64(len(records) / 2)}); !errors.Is(err, restore.ErrNotEmpty) {
 			t.Errorf("%s: %v", name, err)
 		}
 		checkStored(t, shards.Client, held)
@@ -300,19 +300,19 @@ func TestDamagedLake(t *testing.T) {
 		}
 		byGlobal := stored(t, shards.Client)
 		for _, r := range records {
-			if got, ok := byGlobal[r.Global]; ok && got != r {
-				t.Fatalf("%s: record %d is false", name, r.Global)
+			if got, ok := byGlobal[r.GlobalSeq]; ok && got != r {
+				t.Fatalf("%s: record %d is false", name, r.GlobalSeq)
 			}
 		}
 		if _, err := exchange.Rebuild(t.Context(), shards.Client, exchange.RebuildOptions{}); err == nil && len(byGlobal) > 0 {
 			t.Errorf("%s: an exchange starts on %d of %d records", name, len(byGlobal), len(records))
 		}
 		fresh := laketest.StartShards(t, 1)
-		cut, err := run(t, l, fresh.Client, readback.Point{Global: damaged.Before})
-		if err != nil || cut.Global == 0 {
+		cut, err := run(t, l, fresh.Client, readback.Point{GlobalSeq: damaged.Before})
+		if err != nil || cut.GlobalSeq == 0 {
 			t.Fatalf("%s: up to record %d: %v", name, damaged.Before, err)
 		}
-		checkStored(t, fresh.Client, records[:cut.Global])
+		checkStored(t, fresh.Client, records[:cut.GlobalSeq])
 		if content == nil {
 			if err := os.WriteFile(path, nil, 0o600); err != nil {
 				t.Fatal(err)

@@ -76,7 +76,7 @@ func (b *Batch) Add(records []*record.Record, voids int) {
 	}
 	b.Records += len(records)
 	b.Last = records[len(records)-1]
-	b.Through = b.Last.Global
+	b.Through = b.Last.GlobalSeq
 }
 
 func (b *Batch) run(t *Table, instrument record.Symbol) *run {
@@ -111,7 +111,7 @@ func (b *Batch) Has(t *Table) bool {
 func (b *Batch) Groups(t *Table, after uint64, scale func(record.Symbol) (Scale, error)) ([]Group, error) {
 	var out []Group
 	for sym, r := range b.rows[t] {
-		first, _ := slices.BinarySearchFunc(r.records, after+1, func(r *record.Record, global uint64) int { return cmp.Compare(r.Global, global) })
+		first, _ := slices.BinarySearchFunc(r.records, after+1, func(r *record.Record, global uint64) int { return cmp.Compare(r.GlobalSeq, global) })
 		if first == len(r.records) {
 			continue
 		}

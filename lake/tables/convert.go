@@ -72,7 +72,7 @@ func (n names) number(s string) (uint8, error) {
 
 // setHead fills in the columns that all tables have.
 func (h *Head) setHead(r *record.Record, instrument string) {
-	h.GlobalSeq, h.Instrument, h.Seq = int64(r.Global), instrument, int64(r.Seq)
+	h.GlobalSeq, h.Instrument, h.Seq = int64(r.GlobalSeq), instrument, int64(r.Seq)
 	h.Time, h.TimeNS, h.TransactionEnd = floorMicros(r.Time), r.Time, r.Flags&record.FlagLast != 0
 }
 
@@ -90,7 +90,7 @@ func (h *Head) header(t record.Type) (record.Header, error) {
 	if err != nil {
 		return record.Header{}, err
 	}
-	out := record.Header{Version: record.Version, Type: t, Seq: uint64(h.Seq), Global: uint64(h.GlobalSeq), Time: h.TimeNS, Instrument: sym}
+	out := record.Header{Version: record.Version, Type: t, Seq: uint64(h.Seq), GlobalSeq: uint64(h.GlobalSeq), Time: h.TimeNS, Instrument: sym}
 	if h.TransactionEnd {
 		out.Flags = record.FlagLast
 	}

@@ -39,7 +39,7 @@ func rewritten(t *testing.T, content []byte) []byte {
 func TestForeignFilesAreReadForOneInstrument(t *testing.T) {
 	var records []record.Record
 	for i := range 10 {
-		r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeTradeExecuted, Seq: uint64(i + 1), Global: uint64(i + 1), Time: int64(i), Instrument: record.MustSymbol([]string{"A", "B"}[i%2])}}
+		r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeTradeExecuted, Seq: uint64(i + 1), GlobalSeq: uint64(i + 1), Time: int64(i), Instrument: record.MustSymbol([]string{"A", "B"}[i%2])}}
 		b := r.TradeExecuted()
 		b.TradeID, b.Price, b.Volume, b.MakerFee, b.TakerFee = uint64(i+1), 5, 1, -3, 1<<40
 		b.TakerSide, b.MakerOffset, b.TakerOffset = record.Buy, record.Open, record.Open

@@ -100,7 +100,7 @@ func TestWaitingOrdersComeBack(t *testing.T) {
 func TestAssetsComeBack(t *testing.T) {
 	var records []record.Record
 	for i, typ := range []record.Type{record.TypeTradingState, record.TypeDeposit, record.TypeWithdraw} {
-		r := record.Record{Header: record.Header{Version: record.Version, Type: typ, Seq: uint64(i + 1), Global: uint64(i + 1), Time: int64(i), Instrument: record.MustSymbol("ETHBTC")}}
+		r := record.Record{Header: record.Header{Version: record.Version, Type: typ, Seq: uint64(i + 1), GlobalSeq: uint64(i + 1), Time: int64(i), Instrument: record.MustSymbol("ETHBTC")}}
 		if typ == record.TypeTradingState {
 			b := r.TradingState()
 			b.Base, b.BaseDecimals, b.BaseLot, b.Quote, b.QuoteDecimals = record.MustSymbol("ETH"), 8, 3, record.MustSymbol("BTC"), 10
@@ -119,13 +119,13 @@ func TestAssetsComeBack(t *testing.T) {
 
 func compare(t testing.TB, got, want []record.Record) {
 	t.Helper()
-	slices.SortFunc(got, func(a, b record.Record) int { return int(a.Global) - int(b.Global) })
+	slices.SortFunc(got, func(a, b record.Record) int { return int(a.GlobalSeq) - int(b.GlobalSeq) })
 	if len(got) != len(want) {
 		t.Fatalf("%d records, want %d", len(got), len(want))
 	}
 	for i := range got {
 		if got[i] != want[i] {
-			t.Fatalf("record %d:\n got %s\nwant %s", want[i].Global, got[i].String(), want[i].String())
+			t.Fatalf("record %d:\n got %s\nwant %s", want[i].GlobalSeq, got[i].String(), want[i].String())
 		}
 	}
 }
@@ -211,7 +211,7 @@ func TestNulls(t *testing.T) {
 		for i := range 3 * 70 {
 			r := new(record.Record)
 			r.Begin(record.TypeOrderInsert)
-			r.Seq, r.Global, r.Instrument = uint64(i+1), uint64(i+1), record.MustSymbol("X")
+			r.Seq, r.GlobalSeq, r.Instrument = uint64(i+1), uint64(i+1), record.MustSymbol("X")
 			b := r.OrderInsert()
 			b.OrderID, b.Price, b.Volume, b.Side, b.Offset, b.Kind, b.TimeInForce = uint64(i+1), 1, 1, record.Buy, record.Open, record.Limit, record.GFD
 			if i >= run && i < 2*run {

@@ -124,25 +124,25 @@ func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err 
 	if err != nil {
 		return 0, err
 	}
-	after := b.Global()
+	after := b.GlobalSeq()
 	// The lake's last record stays, by which exporters know that the lake belongs to the shards.
-	cut, err := contents.Cut(ctx, readback.Point{Global: min(after+stepRecords, contents.Through-1), Time: now.Add(-t.KeepHot).UnixNano()})
-	if errors.Is(err, readback.ErrOutside) || err == nil && cut.Global <= after {
+	cut, err := contents.Cut(ctx, readback.Point{GlobalSeq: min(after+stepRecords, contents.Through-1), Time: now.Add(-t.KeepHot).UnixNano()})
+	if errors.Is(err, readback.ErrOutside) || err == nil && cut.GlobalSeq <= after {
 		return 0, nil
 	}
 	if err == nil {
-		err = contents.Check(ctx, cut.Global)
+		err = contents.Check(ctx, cut.GlobalSeq)
 	}
 	if err != nil {
 		return 0, err
 	}
-	if err := t.replay(ctx, contents, b, cut.Global, held); err != nil {
-		return 0, fmt.Errorf("read back records %d to %d from lake %s: %w", after+1, cut.Global, t.Lake.Root(), err)
+	if err := t.replay(ctx, contents, b, cut.GlobalSeq, held); err != nil {
+		return 0, fmt.Errorf("read back records %d to %d from lake %s: %w", after+1, cut.GlobalSeq, t.Lake.Root(), err)
 	}
 	if err := t.save(ctx, b.Snapshot()); err != nil {
 		return 0, err
 	}
-	if err := t.removeOthers(ctx, after, cut.Global); err != nil {
+	if err := t.removeOthers(ctx, after, cut.GlobalSeq); err != nil {
 		return 0, err
 	}
 	select {
@@ -153,9 +153,9 @@ func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err 
 	if err := t.trim(ctx, held); err != nil {
 		return 0, err
 	}
-	t.metrics.through.Set(float64(cut.Global))
-	t.Log.Info("records have left the shards", "through", cut.Global, "lake", t.Lake.Root())
-	return cut.Global, nil
+	t.metrics.through.Set(float64(cut.GlobalSeq))
+	t.Log.Info("records have left the shards", "through", cut.GlobalSeq, "lake", t.Lake.Root())
+	return cut.GlobalSeq, nil
 }
 
 // stream is a stream of a shard, and how far it was read back.
@@ -180,7 +180,7 @@ func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
 				return nil, err
 			}
 			held[sym] = &stream{
-				Stream: readback.Stream{Seq: s.TrimmedSeq, Global: s.TrimmedGlobal, Chain: s.TrimmedChain},
+				Stream: readback.Stream{Seq: s.TrimmedSeq, GlobalSeq: s.TrimmedGlobalSeq, Chain: s.TrimmedChain},
 				shard:  shard.Name, left: s.TrimmedSeq,
 			}
 		}
@@ -233,7 +233,7 @@ func (t *Trimmer) load(ctx context.Context, global uint64) (*core.Snapshot, erro
 
 // replay reads records back and applies them. It leaves in held how far each stream came.
 func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuild.Rebuilder, through uint64, held map[record.Symbol]*stream) error {
-	in, err := from.Ordered(ctx, b.Global(), through, func(rs []record.Record) error {
+	in, err := from.Ordered(ctx, b.GlobalSeq(), through, func(rs []record.Record) error {
 		s := held[rs[0].Instrument]
 		if s == nil {
 			return fmt.Errorf("no shard has %s: correct the shard map", rs[0].Instrument)
@@ -267,8 +267,8 @@ func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuil
 	if err := b.End(); err != nil {
 		return err
 	}
-	if b.Global() != through {
-		return fmt.Errorf("%w: they end with record %d", readback.ErrLacks, b.Global())
+	if b.GlobalSeq() != through {
+		return fmt.Errorf("%w: they end with record %d", readback.ErrLacks, b.GlobalSeq())
 	}
 	return nil
 }
@@ -279,8 +279,8 @@ func (t *Trimmer) save(ctx context.Context, s *core.Snapshot) error {
 	if err := checkpoint.Write(&content, t.Client.Map().Cluster, s); err != nil {
 		return err
 	}
-	path := t.Lake.CheckpointPath(s.Global)
-	if err := t.Lake.PutCheckpoint(ctx, s.Global, content.Bytes()); err != nil {
+	path := t.Lake.CheckpointPath(s.GlobalSeq)
+	if err := t.Lake.PutCheckpoint(ctx, s.GlobalSeq, content.Bytes()); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	got, err := t.Lake.Get(ctx, path)

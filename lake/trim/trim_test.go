@@ -91,8 +91,8 @@ func TestOldRecordsLeave(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if through < end.Global-100 || left(t, x) != through {
-			t.Errorf("%d records have left up to %d, want %d", left(t, x), through, end.Global)
+		if through < end.GlobalSeq-100 || left(t, x) != through {
+			t.Errorf("%d records have left up to %d, want %d", left(t, x), through, end.GlobalSeq)
 		}
 		got, err := x.load(t.Context(), through)
 		if err != nil {
@@ -247,7 +247,7 @@ func TestRoundsAreRepeated(t *testing.T) {
 		if s.shard != "s1" {
 			continue
 		}
-		for i := range records[:cut.Global] {
+		for i := range records[:cut.GlobalSeq] {
 			if records[i].Instrument == sym && records[i].Seq > s.Seq {
 				if err := s.Add(&records[i]); err != nil {
 					t.Fatal(err)

@@ -87,7 +87,7 @@ func TestOneCommitterWins(t *testing.T) {
 // tradeFile returns a data file with one trade.
 func tradeFile(t testing.TB) []byte {
 	t.Helper()
-	r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeTradeExecuted, Global: 1, Seq: 1, Time: laketest.Start.UnixNano()}}
+	r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeTradeExecuted, GlobalSeq: 1, Seq: 1, Time: laketest.Start.UnixNano()}}
 	var b bytes.Buffer
 	if _, err := tables.Trades.Write(&b, []tables.Group{{Instrument: "IF2501", Records: []*record.Record{&r}}}, 2); err != nil {
 		t.Fatal(err)

@@ -114,7 +114,7 @@ func (g *group) add(n int) {
 	for range n {
 		seq := uint64(len(g.records) + 1)
 		g.records = append(g.records, record.Record{Header: record.Header{
-			Version: record.Version, Type: record.TypeDeposit, Seq: seq, Global: seq, Time: int64(seq), Instrument: testSymbol,
+			Version: record.Version, Type: record.TypeDeposit, Seq: seq, GlobalSeq: seq, Time: int64(seq), Instrument: testSymbol,
 		}})
 	}
 	close(g.grown)

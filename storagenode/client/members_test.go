@@ -42,7 +42,7 @@ func setMembers(t *testing.T, c *Client, fakes ...*fake) {
 
 func deposit(seq uint64) record.Record {
 	return record.Record{Header: record.Header{
-		Version: record.Version, Type: record.TypeDeposit, Seq: seq, Global: seq, Time: int64(seq), Instrument: testSymbol,
+		Version: record.Version, Type: record.TypeDeposit, Seq: seq, GlobalSeq: seq, Time: int64(seq), Instrument: testSymbol,
 	}}
 }
 

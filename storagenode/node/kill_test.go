@@ -108,7 +108,7 @@ func orders(first uint64, n int) []record.Record {
 	rs := make([]record.Record, n)
 	for i := range rs {
 		r := &rs[i]
-		r.Version, r.Type, r.Seq, r.Global = record.Version, record.TypeOrderInsert, first+uint64(i), first+uint64(i)
+		r.Version, r.Type, r.Seq, r.GlobalSeq = record.Version, record.TypeOrderInsert, first+uint64(i), first+uint64(i)
 		r.Time, r.Instrument = int64(r.Seq), record.MustSymbol(instrument)
 		r.OrderInsert().OrderID = r.Seq
 	}

@@ -62,7 +62,7 @@ func tabled(t *testing.T, fs vfs.FS) *store.Shard {
 		rs := make([]record.Record, 10)
 		for i := range rs {
 			r := &rs[i]
-			r.Version, r.Type, r.Seq, r.Global, r.Instrument = record.Version, record.TypeDeposit, seq, seq, sym
+			r.Version, r.Type, r.Seq, r.GlobalSeq, r.Instrument = record.Version, record.TypeDeposit, seq, seq, sym
 			seq++
 		}
 		b, err := record.AppendBatch(nil, 1, rs)

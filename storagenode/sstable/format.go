@@ -80,20 +80,20 @@ func (r *IDRanges) Note(rs []record.Record) {
 
 // Info describes a table.
 type Info struct {
-	Instrument  record.Symbol
-	FirstSeq    uint64
-	LastSeq     uint64
-	FirstTime   int64 // Unix nanoseconds, of the first record
-	LastTime    int64 // of the last record
-	MinTime     int64
-	MaxTime     int64
-	LastGlobal  uint64
-	ChainBefore uint32 // CRC32C of the stream's record bytes before the table
-	ChainAfter  uint32
-	TimesAscend bool // no record is older than the one before it
-	IDs         IDRanges
-	Size        int64  // bytes of the file
-	CRC         uint32 // CRC32C of the whole file; set by Finish, 0 from Open
+	Instrument    record.Symbol
+	FirstSeq      uint64
+	LastSeq       uint64
+	FirstTime     int64 // Unix nanoseconds, of the first record
+	LastTime      int64 // of the last record
+	MinTime       int64
+	MaxTime       int64
+	LastGlobalSeq uint64
+	ChainBefore   uint32 // CRC32C of the stream's record bytes before the table
+	ChainAfter    uint32
+	TimesAscend   bool // no record is older than the one before it
+	IDs           IDRanges
+	Size          int64  // bytes of the file
+	CRC           uint32 // CRC32C of the whole file; set by Finish, 0 from Open
 }
 
 // Records returns the number of records.
@@ -127,7 +127,7 @@ func (f *footer) encode() []byte {
 	le.PutUint16(b[12:], record.Size)
 	le.PutUint16(b[14:], BlockRecords)
 	copy(b[16:], f.Instrument[:])
-	for i, v := range []uint64{f.FirstSeq, f.LastSeq, uint64(f.FirstTime), uint64(f.LastTime), uint64(f.MinTime), uint64(f.MaxTime), f.LastGlobal} {
+	for i, v := range []uint64{f.FirstSeq, f.LastSeq, uint64(f.FirstTime), uint64(f.LastTime), uint64(f.MinTime), uint64(f.MaxTime), f.LastGlobalSeq} {
 		le.PutUint64(b[32+8*i:], v)
 	}
 	var flags uint32
@@ -174,7 +174,7 @@ func parseFooter(b []byte, size int64) (*footer, error) {
 	copy(f.Instrument[:], b[16:32])
 	u64 := func(off int) uint64 { return le.Uint64(b[off:]) }
 	u32 := func(off int) uint32 { return le.Uint32(b[off:]) }
-	f.FirstSeq, f.LastSeq, f.LastGlobal = u64(32), u64(40), u64(80)
+	f.FirstSeq, f.LastSeq, f.LastGlobalSeq = u64(32), u64(40), u64(80)
 	f.FirstTime, f.LastTime, f.MinTime, f.MaxTime = int64(u64(48)), int64(u64(56)), int64(u64(64)), int64(u64(72))
 	f.ChainBefore, f.ChainAfter = u32(88), u32(92)
 	f.blocks, f.groups, f.pages = u32(96), u32(100), u32(104)

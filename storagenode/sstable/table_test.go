@@ -30,7 +30,7 @@ func flow(first uint64, n int) []record.Record {
 		seq := first + uint64(i)
 		rng := rand.New(rand.NewPCG(seq, 1))
 		r := &rs[i]
-		r.Header = record.Header{Version: record.Version, Seq: seq, Global: 3*seq + 1, Time: int64(1_700_000_000_000_000_000 + 1000*(seq/2)), Instrument: symbol}
+		r.Header = record.Header{Version: record.Version, Seq: seq, GlobalSeq: 3*seq + 1, Time: int64(1_700_000_000_000_000_000 + 1000*(seq/2)), Instrument: symbol}
 		order := 1000 + seq/3
 		switch seq % 6 {
 		case 0, 1:
@@ -115,7 +115,7 @@ func TestRoundTrip(t *testing.T) {
 			got, last := table.Info(), rs[n-1]
 			want := Info{
 				Instrument: symbol, FirstSeq: 5, LastSeq: uint64(4 + n), FirstTime: rs[0].Time, LastTime: last.Time,
-				MinTime: rs[0].Time, MaxTime: last.Time, LastGlobal: last.Global, ChainBefore: 7,
+				MinTime: rs[0].Time, MaxTime: last.Time, LastGlobalSeq: last.GlobalSeq, ChainBefore: 7,
 				ChainAfter:  CombineCRC(7, crc32.Checksum(data, record.Castagnoli), int64(len(data))),
 				TimesAscend: true, IDs: got.IDs, Size: got.Size,
 			}

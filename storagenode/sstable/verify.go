@@ -73,7 +73,7 @@ func (t *Table) verifyBlock(i int, rs []record.Record, sum *footer) error {
 		c.Block, c.FirstSeq, c.LastSeq = i, seq, seq
 		return c
 	}
-	sum.LastGlobal, sum.LastTime = rs[len(rs)-1].Global, rs[len(rs)-1].Time
+	sum.LastGlobalSeq, sum.LastTime = rs[len(rs)-1].GlobalSeq, rs[len(rs)-1].Time
 	return nil
 }
 
@@ -81,7 +81,7 @@ func (t *Table) verifyBlock(i int, rs []record.Record, sum *footer) error {
 func (t *Table) verifySums(sum *footer) error {
 	f := &t.foot
 	chain := CombineCRC(f.ChainBefore, sum.dataCRC, int64(f.Records())*record.Size)
-	if sum.dataCRC != f.dataCRC || chain != f.ChainAfter || sum.LastGlobal != f.LastGlobal || sum.LastTime != f.LastTime {
+	if sum.dataCRC != f.dataCRC || chain != f.ChainAfter || sum.LastGlobalSeq != f.LastGlobalSeq || sum.LastTime != f.LastTime {
 		return t.corrupt(f.Size-FooterSize, "the footer's sums do not fit the records")
 	}
 	return nil

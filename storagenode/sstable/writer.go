@@ -106,7 +106,7 @@ func (w *Writer) addPage(rs []record.Record) error {
 	w.block.crc = CombineCRC(w.block.crc, crc, int64(len(b)))
 	w.addTimes(rs)
 	w.ids.add(rs)
-	w.foot.LastGlobal = rs[len(rs)-1].Global
+	w.foot.LastGlobalSeq = rs[len(rs)-1].GlobalSeq
 	w.packed = packPage(w.packed[:0], rs)
 	w.foot.idsOff += uint64(len(w.packed))
 	if err := w.put(w.packed); err != nil {

@@ -22,7 +22,7 @@ func testBatch(t *testing.T, epoch, first uint64, n int) []byte {
 	rs := make([]record.Record, n)
 	for i := range rs {
 		r := &rs[i]
-		r.Version, r.Type, r.Seq, r.Global = record.Version, record.TypeDeposit, first+uint64(i), first+uint64(i)
+		r.Version, r.Type, r.Seq, r.GlobalSeq = record.Version, record.TypeDeposit, first+uint64(i), first+uint64(i)
 		r.Instrument = record.MustSymbol("A")
 	}
 	b, err := record.AppendBatch(nil, epoch, rs)

@@ -941,10 +941,10 @@ type InstrumentStats struct {
 	Tables          uint32 `protobuf:"varint,6,opt,name=tables,proto3" json:"tables,omitempty"`
 	TableBytes      uint64 `protobuf:"varint,7,opt,name=table_bytes,json=tableBytes,proto3" json:"table_bytes,omitempty"`
 	// CRC32C over all record bytes of the stream, in order.
-	Chain      uint32 `protobuf:"varint,8,opt,name=chain,proto3" json:"chain,omitempty"`
-	FirstTime  int64  `protobuf:"varint,9,opt,name=first_time,json=firstTime,proto3" json:"first_time,omitempty"`
-	LastTime   int64  `protobuf:"varint,10,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
-	LastGlobal uint64 `protobuf:"varint,11,opt,name=last_global,json=lastGlobal,proto3" json:"last_global,omitempty"`
+	Chain         uint32 `protobuf:"varint,8,opt,name=chain,proto3" json:"chain,omitempty"`
+	FirstTime     int64  `protobuf:"varint,9,opt,name=first_time,json=firstTime,proto3" json:"first_time,omitempty"`
+	LastTime      int64  `protobuf:"varint,10,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
+	LastGlobalSeq uint64 `protobuf:"varint,11,opt,name=last_global_seq,json=lastGlobalSeq,proto3" json:"last_global_seq,omitempty"`
 	// The last record that has left the shard; 0 for none.
 	TrimmedSeq uint64 `protobuf:"varint,12,opt,name=trimmed_seq,json=trimmedSeq,proto3" json:"trimmed_seq,omitempty"`
 	// CRC32C over all record bytes of the stream up to trimmed_seq, in order.
@@ -952,9 +952,9 @@ type InstrumentStats struct {
 	// Where the records up to trimmed_seq are.
 	Where string `protobuf:"bytes,14,opt,name=where,proto3" json:"where,omitempty"`
 	// Global sequence number of the record trimmed_seq.
-	TrimmedGlobal uint64 `protobuf:"varint,15,opt,name=trimmed_global,json=trimmedGlobal,proto3" json:"trimmed_global,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TrimmedGlobalSeq uint64 `protobuf:"varint,15,opt,name=trimmed_global_seq,json=trimmedGlobalSeq,proto3" json:"trimmed_global_seq,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *InstrumentStats) Reset() {
@@ -1057,9 +1057,9 @@ func (x *InstrumentStats) GetLastTime() int64 {
 	return 0
 }
 
-func (x *InstrumentStats) GetLastGlobal() uint64 {
+func (x *InstrumentStats) GetLastGlobalSeq() uint64 {
 	if x != nil {
-		return x.LastGlobal
+		return x.LastGlobalSeq
 	}
 	return 0
 }
@@ -1085,9 +1085,9 @@ func (x *InstrumentStats) GetWhere() string {
 	return ""
 }
 
-func (x *InstrumentStats) GetTrimmedGlobal() uint64 {
+func (x *InstrumentStats) GetTrimmedGlobalSeq() uint64 {
 	if x != nil {
-		return x.TrimmedGlobal
+		return x.TrimmedGlobalSeq
 	}
 	return 0
 }
@@ -2603,7 +2603,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"afterIndex\"\x87\x01\n" +
 	"\x13InstrumentsResponse\x12K\n" +
 	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12#\n" +
-	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\"\xe1\x03\n" +
+	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\"\xef\x03\n" +
 	"\x0fInstrumentStats\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -2619,14 +2619,13 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"first_time\x18\t \x01(\x03R\tfirstTime\x12\x1b\n" +
 	"\tlast_time\x18\n" +
-	" \x01(\x03R\blastTime\x12\x1f\n" +
-	"\vlast_global\x18\v \x01(\x04R\n" +
-	"lastGlobal\x12\x1f\n" +
+	" \x01(\x03R\blastTime\x12&\n" +
+	"\x0flast_global_seq\x18\v \x01(\x04R\rlastGlobalSeq\x12\x1f\n" +
 	"\vtrimmed_seq\x18\f \x01(\x04R\n" +
 	"trimmedSeq\x12#\n" +
 	"\rtrimmed_chain\x18\r \x01(\rR\ftrimmedChain\x12\x14\n" +
-	"\x05where\x18\x0e \x01(\tR\x05where\x12%\n" +
-	"\x0etrimmed_global\x18\x0f \x01(\x04R\rtrimmedGlobal\"\x0f\n" +
+	"\x05where\x18\x0e \x01(\tR\x05where\x12,\n" +
+	"\x12trimmed_global_seq\x18\x0f \x01(\x04R\x10trimmedGlobalSeq\"\x0f\n" +
 	"\rStatusRequest\"\xfe\x01\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +

@@ -136,7 +136,7 @@ func (in *instrument) otherEntry(v *view, format string, args ...any) error {
 func (v *view) withBatch(index uint64, b *record.Batch) *view {
 	next := *v
 	last := &b.Records[len(b.Records)-1]
-	next.index, next.lastSeq, next.lastGlobal, next.lastTime, next.lastRecord = index, last.Seq, last.Global, last.Time, last
+	next.index, next.lastSeq, next.lastGlobal, next.lastTime, next.lastRecord = index, last.Seq, last.GlobalSeq, last.Time, last
 	if v.lastSeq == 0 {
 		next.firstTime = b.Records[0].Time
 	}

@@ -23,7 +23,7 @@ func makeRecord(sym record.Symbol, seq uint64) record.Record {
 	h := seq*0x9e3779b97f4a7c15 + uint64(sym[0])
 	h ^= h >> 29
 	r := record.Record{Header: record.Header{
-		Version: record.Version, Seq: seq, Global: seq*5 + uint64(sym[0]), Instrument: sym,
+		Version: record.Version, Seq: seq, GlobalSeq: seq*5 + uint64(sym[0]), Instrument: sym,
 		Time: int64(1_000_000 + seq/3*10), // neighbouring records share times
 	}}
 	order, account := 1+seq/3, 1+h%97
@@ -96,7 +96,7 @@ func (e *entry) apply(t testing.TB, s *Shard) error {
 // trimOf returns what PlanTrim must return.
 func trimOf(sym record.Symbol, seq uint64) StreamTrim {
 	rs := makeRecords(sym, 1, int(seq))
-	t := sharddir.Trim{Seq: seq, Global: rs[len(rs)-1].Global, Chain: crc32.Checksum(record.SliceBytes(rs), record.Castagnoli), MaxTime: rs[len(rs)-1].Time, First: rs[0], Where: "/lake"}
+	t := sharddir.Trim{Seq: seq, GlobalSeq: rs[len(rs)-1].GlobalSeq, Chain: crc32.Checksum(record.SliceBytes(rs), record.Castagnoli), MaxTime: rs[len(rs)-1].Time, First: rs[0], Where: "/lake"}
 	t.IDs.Note(rs)
 	return StreamTrim{Instrument: sym, Trim: t}
 }
@@ -195,7 +195,7 @@ func (m model) compare(t testing.TB, s *Shard, what string) {
 					t.Fatalf("%s: %s has %v at seq %d", what, sym, got, seq)
 				}
 			}
-			if want := trimOf(sym, st.trimmed); stats.TrimmedSeq != want.Seq || stats.TrimmedGlobal != want.Global || stats.TrimmedChain != want.Chain || stats.Where != want.Where {
+			if want := trimOf(sym, st.trimmed); stats.TrimmedSeq != want.Seq || stats.TrimmedGlobalSeq != want.GlobalSeq || stats.TrimmedChain != want.Chain || stats.Where != want.Where {
 				t.Fatalf("%s: %s: stats %+v, want %+v", what, sym, stats, want)
 			}
 		}
@@ -207,7 +207,7 @@ func (m model) compare(t testing.TB, s *Shard, what string) {
 		}
 		if n := len(want); n > 0 {
 			last := want[n-1]
-			if stats.FirstTime != want[0].Time || stats.LastTime != last.Time || stats.LastGlobal != last.Global {
+			if stats.FirstTime != want[0].Time || stats.LastTime != last.Time || stats.LastGlobalSeq != last.GlobalSeq {
 				t.Fatalf("%s: %s: stats %+v", what, sym, stats)
 			}
 			if v := s.owned.Load().bySymbol[sym].view.Load(); v.lastRecord == nil || *v.lastRecord != last {

@@ -4,34 +4,34 @@ import "github.com/countinghouse/countinghouse/record"
 
 // Stats describes the stored state of one instrument.
 type Stats struct {
-	Instrument      record.Symbol
-	Epoch           uint64
-	LastSeq         uint64
-	TrimmedSeq      uint64 // the last record that has left the shard; 0 for none
-	TrimmedGlobal   uint64 // global sequence number of that record
-	TrimmedChain    uint32 // CRC32C over all record bytes up to TrimmedSeq, in order
-	Where           string // where the records up to TrimmedSeq are
-	MemtableRecords uint64 // MemtableRecords + TableRecords == LastSeq − TrimmedSeq
-	TableRecords    uint64
-	Tables          int
-	TableBytes      uint64
-	Chain           uint32 // CRC32C over all record bytes of the stream, in order
-	FirstTime       int64  // Unix nanoseconds of the stream's first record, even if it has left
-	LastTime        int64  // Unix nanoseconds of the last record
-	LastGlobal      uint64
-	Index           uint64 // Raft index of the last entry that changed the instrument
+	Instrument       record.Symbol
+	Epoch            uint64
+	LastSeq          uint64
+	TrimmedSeq       uint64 // the last record that has left the shard; 0 for none
+	TrimmedGlobalSeq uint64 // global sequence number of that record
+	TrimmedChain     uint32 // CRC32C over all record bytes up to TrimmedSeq, in order
+	Where            string // where the records up to TrimmedSeq are
+	MemtableRecords  uint64 // MemtableRecords + TableRecords == LastSeq − TrimmedSeq
+	TableRecords     uint64
+	Tables           int
+	TableBytes       uint64
+	Chain            uint32 // CRC32C over all record bytes of the stream, in order
+	FirstTime        int64  // Unix nanoseconds of the stream's first record, even if it has left
+	LastTime         int64  // Unix nanoseconds of the last record
+	LastGlobalSeq    uint64
+	Index            uint64 // Raft index of the last entry that changed the instrument
 }
 
 func (in *instrument) stats() Stats {
 	v := in.view.Load()
 	st := Stats{
 		Instrument: in.sym, Epoch: v.epoch, LastSeq: v.lastSeq, Tables: len(v.tables), Chain: v.chain,
-		FirstTime: v.firstTime, LastTime: v.lastTime, LastGlobal: v.lastGlobal, Index: v.index,
+		FirstTime: v.firstTime, LastTime: v.lastTime, LastGlobalSeq: v.lastGlobal, Index: v.index,
 		TrimmedSeq: v.trimmed(), MemtableRecords: v.lastSeq - max(v.flushedSeq, v.trimmed()),
 	}
 	st.TableRecords = v.lastSeq - st.TrimmedSeq - st.MemtableRecords
 	if v.trim != nil {
-		st.TrimmedGlobal, st.TrimmedChain, st.Where = v.trim.Global, v.trim.Chain, v.trim.Where
+		st.TrimmedGlobalSeq, st.TrimmedChain, st.Where = v.trim.GlobalSeq, v.trim.Chain, v.trim.Where
 	}
 	for _, t := range v.tables {
 		st.TableBytes += uint64(t.meta.Size)

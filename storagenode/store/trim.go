@@ -107,7 +107,7 @@ func (in *instrument) describe(seq uint64) (sharddir.Trim, error) {
 	}
 	var err error
 	out.Chain, err = v.chainAt(seq, func(rs []record.Record) {
-		out.Global = rs[len(rs)-1].Global
+		out.GlobalSeq = rs[len(rs)-1].GlobalSeq
 		out.IDs.Note(rs)
 		for i := range rs {
 			out.MaxTime = max(out.MaxTime, rs[i].Time)

@@ -169,14 +169,14 @@ func batchOf(batches [][]record.Record, seq uint64) int {
 // records.
 func (v *view) manifest(sym record.Symbol, tables []sharddir.Table) *sharddir.Manifest {
 	return &sharddir.Manifest{
-		Instrument: sym, Index: v.index, Epoch: v.epoch, LastSeq: v.lastSeq, LastGlobal: v.lastGlobal,
+		Instrument: sym, Index: v.index, Epoch: v.epoch, LastSeq: v.lastSeq, LastGlobalSeq: v.lastGlobal,
 		FirstTime: v.firstTime, LastTime: v.lastTime, Chain: v.chain, LastRecord: v.lastRecord, Trim: v.trim, Tables: tables,
 	}
 }
 
 func viewOf(m *sharddir.Manifest, tables []*table) *view {
 	return &view{
-		epoch: m.Epoch, index: m.Index, lastSeq: m.LastSeq, lastGlobal: m.LastGlobal,
+		epoch: m.Epoch, index: m.Index, lastSeq: m.LastSeq, lastGlobal: m.LastGlobalSeq,
 		firstTime: m.FirstTime, lastTime: m.LastTime, chain: m.Chain, lastRecord: m.LastRecord, trim: m.Trim,
 		flushedSeq: m.LastSeq, flushedChain: m.Chain, tables: tables,
 	}

@@ -25,7 +25,7 @@ func Row(p *output.Printer, r *exchangepb.RoleResponse) []string {
 		}
 	}
 	return []string{
-		role, output.Count(r.Global), output.Count(r.LagRecords), ago(r.CheckpointSeconds), standby, took(r.TakeoverSeconds), output.Count(r.LostRecords),
+		role, output.Count(r.GlobalSeq), output.Count(r.LagRecords), ago(r.CheckpointSeconds), standby, took(r.TakeoverSeconds), output.Count(r.LostRecords),
 	}
 }
 

@@ -221,8 +221,8 @@ type Head struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	// Global sequence number of the last record that the state reflects.
-	Global uint64 `protobuf:"varint,2,opt,name=global,proto3" json:"global,omitempty"`
-	// Unix nanoseconds. No record up to global is later.
+	GlobalSeq uint64 `protobuf:"varint,2,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
+	// Unix nanoseconds. No record up to global_seq is later.
 	Time        int64  `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
 	LastOrderId uint64 `protobuf:"varint,4,opt,name=last_order_id,json=lastOrderId,proto3" json:"last_order_id,omitempty"`
 	LastTradeId uint64 `protobuf:"varint,5,opt,name=last_trade_id,json=lastTradeId,proto3" json:"last_trade_id,omitempty"`
@@ -277,9 +277,9 @@ func (x *Head) GetCluster() string {
 	return ""
 }
 
-func (x *Head) GetGlobal() uint64 {
+func (x *Head) GetGlobalSeq() uint64 {
 	if x != nil {
-		return x.Global
+		return x.GlobalSeq
 	}
 	return 0
 }
@@ -961,7 +961,7 @@ type Answers struct {
 	Filled    []int64                `protobuf:"zigzag64,4,rep,packed,name=filled,proto3" json:"filled,omitempty"`
 	Remaining []int64                `protobuf:"varint,5,rep,packed,name=remaining,proto3" json:"remaining,omitempty"`
 	Seq       []uint64               `protobuf:"varint,6,rep,packed,name=seq,proto3" json:"seq,omitempty"`
-	Global    []uint64               `protobuf:"varint,7,rep,packed,name=global,proto3" json:"global,omitempty"`
+	GlobalSeq []uint64               `protobuf:"varint,7,rep,packed,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
 	Request   []uint32               `protobuf:"varint,8,rep,packed,name=request,proto3" json:"request,omitempty"`
 	Status    []uint32               `protobuf:"varint,9,rep,packed,name=status,proto3" json:"status,omitempty"`
 	Terms     []uint32               `protobuf:"fixed32,10,rep,packed,name=terms,proto3" json:"terms,omitempty"`
@@ -1046,9 +1046,9 @@ func (x *Answers) GetSeq() []uint64 {
 	return nil
 }
 
-func (x *Answers) GetGlobal() []uint64 {
+func (x *Answers) GetGlobalSeq() []uint64 {
 	if x != nil {
-		return x.Global
+		return x.GlobalSeq
 	}
 	return nil
 }
@@ -1378,10 +1378,11 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bdecimals\x18\x02 \x01(\rR\bdecimals\x12\x18\n" +
 	"\aaccount\x18\x03 \x03(\rR\aaccount\x12\x18\n" +
-	"\abalance\x18\x04 \x03(\x03R\abalance\"\xe7\x03\n" +
+	"\abalance\x18\x04 \x03(\x03R\abalance\"\xee\x03\n" +
 	"\x04Head\x12\x18\n" +
-	"\acluster\x18\x01 \x01(\tR\acluster\x12\x16\n" +
-	"\x06global\x18\x02 \x01(\x04R\x06global\x12\x12\n" +
+	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
+	"\n" +
+	"global_seq\x18\x02 \x01(\x04R\tglobalSeq\x12\x12\n" +
 	"\x04time\x18\x03 \x01(\x03R\x04time\x12\"\n" +
 	"\rlast_order_id\x18\x04 \x01(\x04R\vlastOrderId\x12\"\n" +
 	"\rlast_trade_id\x18\x05 \x01(\x04R\vlastTradeId\x12\x1f\n" +
@@ -1458,15 +1459,16 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	" \x03(\v2 .countinghouse.checkpoint.v1.LegR\vshortOpened\"1\n" +
 	"\x03Leg\x12\x16\n" +
 	"\x06volume\x18\x01 \x01(\x03R\x06volume\x12\x12\n" +
-	"\x04cost\x18\x02 \x01(\x12R\x04cost\"\xdc\x02\n" +
+	"\x04cost\x18\x02 \x01(\x12R\x04cost\"\xe3\x02\n" +
 	"\aAnswers\x12\x18\n" +
 	"\aaccount\x18\x01 \x03(\x04R\aaccount\x12\x0e\n" +
 	"\x02id\x18\x02 \x03(\x04R\x02id\x12\x19\n" +
 	"\border_id\x18\x03 \x03(\x04R\aorderId\x12\x16\n" +
 	"\x06filled\x18\x04 \x03(\x12R\x06filled\x12\x1c\n" +
 	"\tremaining\x18\x05 \x03(\x03R\tremaining\x12\x10\n" +
-	"\x03seq\x18\x06 \x03(\x04R\x03seq\x12\x16\n" +
-	"\x06global\x18\a \x03(\x04R\x06global\x12\x18\n" +
+	"\x03seq\x18\x06 \x03(\x04R\x03seq\x12\x1d\n" +
+	"\n" +
+	"global_seq\x18\a \x03(\x04R\tglobalSeq\x12\x18\n" +
 	"\arequest\x18\b \x03(\rR\arequest\x12\x16\n" +
 	"\x06status\x18\t \x03(\rR\x06status\x12\x14\n" +
 	"\x05terms\x18\n" +

@@ -21,7 +21,7 @@ import (
 type exchangeView struct {
 	Address    string  `json:"address"`
 	State      string  `json:"state"` // active, standby or down
-	Global     uint64  `json:"global"`
+	GlobalSeq  uint64  `json:"global_seq"`
 	Lag        uint64  `json:"lag"`
 	Covered    bool    `json:"covered"`
 	Checkpoint float64 `json:"checkpoint_seconds"`
@@ -59,7 +59,7 @@ func (h *Hub) ask(ctx context.Context, x Exchange) exchangeView {
 		return recall(&h.answers, "exchange "+x.Address, err, exchangeView{Address: x.Address, State: down})
 	}
 	v := exchangeView{
-		Address: x.Address, State: standby, Global: r.Global, Lag: r.LagRecords, Covered: r.Covered,
+		Address: x.Address, State: standby, GlobalSeq: r.GlobalSeq, Lag: r.LagRecords, Covered: r.Covered,
 		Checkpoint: r.CheckpointSeconds, Takeover: r.TakeoverSeconds, Lost: r.LostRecords,
 	}
 	if r.Active {

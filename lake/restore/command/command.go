@@ -100,7 +100,7 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	streams, err := contents.Streams(ctx, cut.Global)
+	streams, err := contents.Streams(ctx, cut.GlobalSeq)
 	if err != nil {
 		return err
 	}
@@ -151,14 +151,14 @@ func (f *flags) target() string {
 func (f *flags) print(p *output.Printer, cut readback.Cut, streams []restore.Stream, took time.Duration) error {
 	at := time.Unix(0, cut.Time).UTC()
 	if f.format == output.JSON {
-		return p.JSON(map[string]any{"global_seq": cut.Global, "time": at, "records": cut.Records, "seconds": took.Seconds(), "streams": streams})
+		return p.JSON(map[string]any{"global_seq": cut.GlobalSeq, "time": at, "records": cut.Records, "seconds": took.Seconds(), "streams": streams})
 	}
 	var rows [][]string
 	for _, s := range streams {
 		rows = append(rows, []string{s.Instrument, s.Shard, output.Count(s.Records), s.Chain})
 	}
 	p.Table([]string{"stream", "shard", "records", "chain hash"}, rows)
-	p.Line("\nrestored in %.1f s: %s records, up to number %d of %s", took.Seconds(), output.Count(cut.Records), cut.Global, at.Format("2006-01-02 15:04:05.000 UTC"))
+	p.Line("\nrestored in %.1f s: %s records, up to number %d of %s", took.Seconds(), output.Count(cut.Records), cut.GlobalSeq, at.Format("2006-01-02 15:04:05.000 UTC"))
 	if dir := f.shards.DataDir(); dir != "" {
 		p.Line("\nrun the shards:      countinghouse cluster up --data-dir %s", dir)
 		p.Line("and an exchange:     exchange --shards %s --outbox NEWDIR", filepath.Join(dir, localcluster.MapFile))
@@ -172,8 +172,8 @@ type point struct{ readback.Point }
 // String returns the flag's value, "" for the end.
 func (p *point) String() string {
 	switch {
-	case p.Global != 0:
-		return strconv.FormatUint(p.Global, 10)
+	case p.GlobalSeq != 0:
+		return strconv.FormatUint(p.GlobalSeq, 10)
 	case p.Time != 0:
 		return time.Unix(0, p.Time).UTC().Format(time.RFC3339Nano)
 	}
@@ -186,7 +186,7 @@ func (p *point) Type() string { return "point" }
 // Set takes the flag's value.
 func (p *point) Set(s string) error {
 	if global, err := strconv.ParseUint(s, 10, 64); err == nil && global > 0 {
-		p.Point = readback.Point{Global: global}
+		p.Point = readback.Point{GlobalSeq: global}
 		return nil
 	}
 	t, err := time.Parse(time.RFC3339Nano, s)

@@ -39,12 +39,12 @@ func golden(t *testing.T, name string, got []byte) {
 
 func sampleManifest() *Manifest {
 	last := record.Record{Header: record.Header{
-		Version: record.Version, Type: record.TypeTradeExecuted, Seq: 9, Global: 118, Time: 1_000_030, Instrument: sym,
+		Version: record.Version, Type: record.TypeTradeExecuted, Seq: 9, GlobalSeq: 118, Time: 1_000_030, Instrument: sym,
 	}}
 	b := last.TradeExecuted()
 	b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = 3, 3, 4, 71, 42
 	return &Manifest{
-		Instrument: sym, Index: 1, Epoch: 2, LastSeq: 9, LastGlobal: last.Global, FirstTime: 3, LastTime: last.Time, Chain: 6, LastRecord: &last,
+		Instrument: sym, Index: 1, Epoch: 2, LastSeq: 9, LastGlobalSeq: last.GlobalSeq, FirstTime: 3, LastTime: last.Time, Chain: 6, LastRecord: &last,
 		Tables: []Table{{First: 1, Last: 4, Size: 7, MinTime: -8, MaxTime: 9, CRC: 10, Chain: 11}, {First: 5, Last: 9, Size: 12, MinTime: 13, MaxTime: 14, CRC: 15, Chain: 6}},
 	}
 }
@@ -53,7 +53,7 @@ func sampleManifest() *Manifest {
 func trimmedManifest() *Manifest {
 	m := sampleManifest()
 	m.Tables = m.Tables[1:]
-	m.Trim = &Trim{Seq: 6, Global: 13, MaxTime: 7, Chain: 8, IDs: sstable.IDRanges{{Min: 9, Max: 10}, {Min: 11, Max: 12}, {}}, First: *m.LastRecord, Where: "/lake"}
+	m.Trim = &Trim{Seq: 6, GlobalSeq: 13, MaxTime: 7, Chain: 8, IDs: sstable.IDRanges{{Min: 9, Max: 10}, {Min: 11, Max: 12}, {}}, First: *m.LastRecord, Where: "/lake"}
 	return m
 }
 

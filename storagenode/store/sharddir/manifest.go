@@ -63,14 +63,14 @@ type Table struct {
 //	    40    4  CRC32C of the whole table file
 //	    44    4  chain up to its last seq
 type Manifest struct {
-	Instrument          record.Symbol
-	Index               uint64 // of the last entry that changed the instrument
-	Epoch               uint64
-	LastSeq, LastGlobal uint64
-	FirstTime, LastTime int64
-	Chain               uint32
-	LastRecord          *record.Record // nil when LastSeq is 0
-	Trim                *Trim          // nil if no record has left the shard
+	Instrument             record.Symbol
+	Index                  uint64 // of the last entry that changed the instrument
+	Epoch                  uint64
+	LastSeq, LastGlobalSeq uint64
+	FirstTime, LastTime    int64
+	Chain                  uint32
+	LastRecord             *record.Record // nil when LastSeq is 0
+	Trim                   *Trim          // nil if no record has left the shard
 	// Tables follow each other without a gap. The first one may begin with records that
 	// Trim covers.
 	Tables []Table
@@ -84,7 +84,7 @@ func (m *Manifest) encode() []byte {
 	le.PutUint16(b[10:], manifestHeaderSize)
 	le.PutUint32(b[12:], uint32(len(m.Tables)))
 	copy(b[16:], m.Instrument[:])
-	for i, v := range []uint64{m.Index, m.Epoch, m.LastSeq, m.LastGlobal, uint64(m.FirstTime), uint64(m.LastTime)} {
+	for i, v := range []uint64{m.Index, m.Epoch, m.LastSeq, m.LastGlobalSeq, uint64(m.FirstTime), uint64(m.LastTime)} {
 		le.PutUint64(b[32+8*i:], v)
 	}
 	le.PutUint32(b[80:], m.Chain)
@@ -144,7 +144,7 @@ func parseManifest(b []byte) (*Manifest, error) {
 	}
 	m := &Manifest{
 		Index: le.Uint64(b[32:]), Epoch: le.Uint64(b[40:]),
-		LastSeq: le.Uint64(b[48:]), LastGlobal: le.Uint64(b[56:]),
+		LastSeq: le.Uint64(b[48:]), LastGlobalSeq: le.Uint64(b[56:]),
 		FirstTime: int64(le.Uint64(b[64:])), LastTime: int64(le.Uint64(b[72:])),
 		Chain: le.Uint32(b[80:]),
 	}
@@ -194,7 +194,7 @@ func (m *Manifest) check() error {
 	if t := m.Trim; t != nil && (t.Seq > last || t.Seq == last && t.Chain != chain) {
 		return fmt.Errorf("%w: trimmed up to seq %d, chain %08x, of a stream that ends with %d, %08x", record.ErrCorrupt, t.Seq, t.Chain, last, chain)
 	}
-	if r := m.LastRecord; r != nil && (r.Check() != nil || r.Seq != last || r.Instrument != m.Instrument || r.Global != m.LastGlobal || r.Time != m.LastTime) {
+	if r := m.LastRecord; r != nil && (r.Check() != nil || r.Seq != last || r.Instrument != m.Instrument || r.GlobalSeq != m.LastGlobalSeq || r.Time != m.LastTime) {
 		return fmt.Errorf("%w: the copy of the last record is not the one at seq %d", record.ErrCorrupt, last)
 	}
 	return nil

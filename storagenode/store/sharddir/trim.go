@@ -28,20 +28,20 @@ const (
 //	    80  128  the stream's first record
 //	   208    n  where
 type Trim struct {
-	Seq     uint64 // the last record that has left; 0: none has
-	Global  uint64 // of that record
-	MaxTime int64
-	Chain   uint32
-	IDs     sstable.IDRanges
-	First   record.Record
-	Where   string // where the records are now, for people
+	Seq       uint64 // the last record that has left; 0: none has
+	GlobalSeq uint64 // of that record
+	MaxTime   int64
+	Chain     uint32
+	IDs       sstable.IDRanges
+	First     record.Record
+	Where     string // where the records are now, for people
 }
 
 // Append appends the bytes of t to b.
 func (t *Trim) Append(b []byte) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, t.Seq)
-	b = le.AppendUint64(b, t.Global)
+	b = le.AppendUint64(b, t.GlobalSeq)
 	b = le.AppendUint64(b, uint64(t.MaxTime))
 	b = le.AppendUint32(b, t.Chain)
 	b = le.AppendUint32(b, uint32(len(t.Where)))
@@ -59,7 +59,7 @@ func ParseTrim(b []byte) (t Trim, rest []byte, err error) {
 		return Trim{}, nil, fmt.Errorf("%w: a trim of %d bytes", record.ErrCorrupt, len(b))
 	}
 	le := binary.LittleEndian
-	t = Trim{Seq: le.Uint64(b), Global: le.Uint64(b[8:]), MaxTime: int64(le.Uint64(b[16:])), Chain: le.Uint32(b[24:])}
+	t = Trim{Seq: le.Uint64(b), GlobalSeq: le.Uint64(b[8:]), MaxTime: int64(le.Uint64(b[16:])), Chain: le.Uint32(b[24:])}
 	n := le.Uint32(b[28:])
 	for i := range t.IDs {
 		t.IDs[i] = sstable.IDRange{Min: le.Uint64(b[32+16*i:]), Max: le.Uint64(b[40+16*i:])}

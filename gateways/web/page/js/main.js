@@ -104,10 +104,10 @@ function showExchanges(all) {
   const active = all.find(x => x.state === 'active'), at = performance.now()
   set($('#lag'), active ? count(active.lag) : '–')
   if (!active) { rate = null; set($('#rate'), '–'); return }
-  if (!rate || rate.address !== active.address) rate = { address: active.address, at, global: active.global }
+  if (!rate || rate.address !== active.address) rate = { address: active.address, at, global_seq: active.global_seq }
   if (at - rate.at < 1000) return
-  set($('#rate'), count(Math.round((active.global - rate.global) / (at - rate.at) * 1000)))
-  Object.assign(rate, { at, global: active.global })
+  set($('#rate'), count(Math.round((active.global_seq - rate.global_seq) / (at - rate.at) * 1000)))
+  Object.assign(rate, { at, global_seq: active.global_seq })
 }
 
 function showShards(shards) {
