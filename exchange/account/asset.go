@@ -8,7 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// MaxAssets bounds the assets of one ledger. One that was ever named stays, because accounts may own it.
+// MaxAssets bounds the assets of one ledger. Assets are never removed, because accounts may still own them.
 const MaxAssets = 2048
 
 // Amount is what an account owns of an asset, in the asset's minor units.
@@ -27,7 +27,7 @@ func (a Amount) Free() int64 { return a.Balance - a.Locked }
 // Invariant: between two transactions, the sum of all balances is at most order.MaxAmount.
 type Asset struct {
 	order.Asset
-	Amounts []Amount // by account index; accounts behind the last one own nothing
+	Amounts []Amount // by account index; accounts past the end own nothing
 	total   int64    // sum of all balances
 }
 
@@ -50,8 +50,8 @@ func (x *Asset) add(i uint32, amount int64) int64 {
 	return a.Balance
 }
 
-// Move books a deposit or a withdrawal, depending on typ, and returns the balance. The caller must have checked that there is
-// room or enough.
+// Move books a deposit or a withdrawal, depending on typ, and returns the new balance. The caller must have checked the
+// amount.
 func (x *Asset) Move(typ record.Type, i uint32, amount int64) int64 {
 	if typ == record.TypeWithdraw {
 		amount = -amount
@@ -68,7 +68,7 @@ func (x *Asset) at(i uint32) *Amount {
 	return &x.Amounts[i]
 }
 
-// Asset returns an asset that an instrument has named, nil if there is none of that name.
+// Asset returns a base or quote asset by name, or nil.
 func (l *Ledger) Asset(name record.Symbol) *Asset {
 	for _, x := range l.assets {
 		if x.Name == name {
@@ -103,7 +103,8 @@ func (l *Ledger) Assets() []Asset {
 	return all
 }
 
-// RestoreAssets sets the balances of an empty ledger with accounts. What live orders lock follows from them.
+// RestoreAssets sets the asset balances of a ledger that has accounts and nothing else. Locked amounts are not
+// restored: they follow from the live orders.
 func (l *Ledger) RestoreAssets(all []Asset) error {
 	for n := range all {
 		if err := all[n].Name.Check(); err != nil {
@@ -135,7 +136,7 @@ func (l *Ledger) CheckLocked() error {
 	return nil
 }
 
-// CheckPair reports why no instrument can exchange these assets.
+// CheckPair returns an error if the ledger cannot keep the assets of p.
 func (l *Ledger) CheckPair(p *order.Pair) error {
 	more := 0
 	for _, a := range []order.Asset{p.Base, p.Quote} {
@@ -153,14 +154,14 @@ func (l *Ledger) CheckPair(p *order.Pair) error {
 	return nil
 }
 
-// Pair sets which assets an instrument exchanges, by its terms. Nobody may have lots or orders in it.
+// Pair sets an instrument's base and quote assets from its terms. The instrument must have no positions or orders.
 func (l *Ledger) Pair(instrument int) { l.pair(&l.books[instrument]) }
 
 func (l *Ledger) pair(b *book) {
 	b.base, b.quote, b.lotWorth = l.asset(b.terms.Base), l.asset(b.terms.Quote), b.terms.LotWorth()
 }
 
-// asset returns an asset, which it adds if it is new, and nil for the exchange's currency.
+// asset returns the ledger's entry for a, adding it if it is new. It returns nil for the exchange's currency.
 func (l *Ledger) asset(a order.Asset) *Asset {
 	if a == (order.Asset{}) {
 		return nil
@@ -182,8 +183,8 @@ func (l *Ledger) Spendable(instrument int, i uint32, prices []int64) int64 {
 	return l.Free(i, prices)
 }
 
-// ToClose returns what an order that closes or sells volume lots needs, and what its account has free: lots, or minor units of
-// a base asset.
+// ToClose returns how much an order needs to close or sell volume lots, and how much its account has free. Both are in
+// lots, or in minor units if the instrument has a base asset.
 func (l *Ledger) ToClose(instrument int, o *order.Order, volume int64) (needed, free int64) {
 	b := &l.books[instrument]
 	if b.base != nil {
@@ -192,7 +193,7 @@ func (l *Ledger) ToClose(instrument int, o *order.Order, volume int64) (needed, 
 	return volume, b.positions[o.AccountIndex].Holding(o.Side, o.Offset).Free(b.terms.Closing, o.Offset)
 }
 
-// exchange books a fill in an instrument with a base asset: one asset comes, the other goes.
+// exchange books a fill in an instrument with a base asset, which is exchanged for the quote asset.
 func (l *Ledger) exchange(b *book, o *order.Order, price, volume, fee int64) {
 	bought, paid := volume*b.terms.BaseLot, b.terms.Turnover(price*volume)
 	if o.Side == record.Sell {

@@ -7,14 +7,14 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// group has the instruments with the same MarginGroup in their terms. Of all that an account has in them, only the
-// side with the larger margin counts.
+// group is a margin group: the instruments with the same MarginGroup. An account is charged only the larger of its long
+// and short margins across the group.
 //
 // Invariant: len(accounts) == len(Ledger.accounts).
 type group struct {
 	name     record.Symbol
 	accounts []sides // by account index
-	floating int64   // Ledger.free's: of one account
+	floating int64   // scratch for Ledger.free
 }
 
 // sides are the margins of an account in a group, in minor units: long, then short.
@@ -23,21 +23,21 @@ type sides struct {
 	frozen [2]int64 // of opening orders
 }
 
-// growth returns by how much the larger side grows, with all orders filled, if margin is added to one side.
+// growth returns the increase of the larger side, counting orders as filled, if margin is added to one side.
 func (s *sides) growth(side record.Side, margin int64) int64 {
 	n := (side - record.Buy) & 1
 	return growth(s.held[n]+s.frozen[n]-s.held[n^1]-s.frozen[n^1], margin)
 }
 
-// growth returns by how much the larger of two amounts grows if more is added to one, which exceeds the other by lead. Either is as
-// likely to be the larger, so it does without a branch.
+// growth returns the increase of max(a, b) when more is added to a, given lead = a − b. It has no branch, because the
+// sign of lead is unpredictable.
 func growth(lead, more int64) int64 {
 	after := lead + more
 	return after&^(after>>63) - lead&^(lead>>63)
 }
 
-// tie changes the margins that an account has in an instrument, of positions and of orders that open them. A buyer's are
-// long, a seller's short.
+// tie adds to an account's margins in an instrument: held for positions, frozen for opening orders. Buy is the long
+// side, Sell the short side.
 func (l *Ledger) tie(b *book, i uint32, side record.Side, held, frozen int64) {
 	a := &l.accounts[i]
 	if b.group != nil {
@@ -61,8 +61,8 @@ func (l *Ledger) untie(b *book, i uint32) {
 	p.Long.Margin, p.Short.Margin = 0, 0
 }
 
-// Regroup moves all margins in the instrument to another group if its terms have changed it. No
-// opening order may be live in it then.
+// Regroup moves the instrument's margins to another group if its terms name a new one. The instrument must have no live
+// opening orders.
 func (l *Ledger) Regroup(instrument int) {
 	b := &l.books[instrument]
 	g := l.groupOf(b.terms)
@@ -77,8 +77,7 @@ func (l *Ledger) Regroup(instrument int) {
 	l.remarginAll(b)
 }
 
-// Commits returns by how much the available funds fall, in minor units, when d is frozen in place of
-// old, which is nil for none.
+// Commits returns the fall in available funds, in minor units, if d is frozen in place of old, which may be nil.
 func (l *Ledger) Commits(instrument int, d, old *order.Order) int64 {
 	margin, fee := d.FrozenMargin, d.FrozenFee
 	if old != nil {

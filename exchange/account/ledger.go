@@ -11,11 +11,9 @@ import (
 
 // Account is one account's money, in minor units.
 //
-// Invariants: FrozenMargin and FrozenFee are the sums over the account's live
-// orders; Margin is the sum over its positions, both but for margins on the larger side, see
-// group; Worth is the sum of LotWorth over
-// the lots it holds and those its live orders will open; none is negative, and
-// Worth is at most order.MaxAmount.
+// Invariants: FrozenMargin and FrozenFee are the sums over the account's live orders, and Margin is the sum over its
+// positions. In a margin group only the larger side counts; see group. Worth is the sum of LotWorth over the lots it
+// holds and those its live orders will open. None is negative, and Worth is at most order.MaxAmount.
 type Account struct {
 	ID           uint64
 	Balance      int64
@@ -25,9 +23,8 @@ type Account struct {
 	Worth        int64
 }
 
-// Available returns what the account can still commit, but for floating losses; see
-// Ledger.Free. It is negative if a settlement or a closing at a loss took more than was
-// available.
+// Available returns the funds that the account can still commit, ignoring floating losses; see Ledger.Free. It is
+// negative if a settlement or a close at a loss took more than was available.
 func (a *Account) Available() int64 {
 	return a.Balance - a.Margin - a.FrozenMargin - a.FrozenFee
 }
@@ -54,7 +51,7 @@ type Holding struct {
 	History Leg
 	Margin  int64 // minor units
 	Opening int64 // lots of live opening orders
-	Closing int64 // lots of live closing orders that may take both parts
+	Closing int64 // lots of live closing orders that may take either leg
 }
 
 // Volume returns the lots held.
@@ -80,7 +77,7 @@ func (h *Holding) Free(rule record.Closing, offset record.Offset) int64 {
 	return min(h.Leg(offset).Free(), free)
 }
 
-// Unordered returns the lots that no live order will close, of spot those that can be sold today.
+// Unordered returns the lots that no live order will close. For spot, it returns those that can be sold today.
 func (h *Holding) Unordered(terms *order.Instrument) int64 {
 	if terms.Spot() {
 		return h.Free(terms.Closing, record.Close)
@@ -88,8 +85,8 @@ func (h *Holding) Unordered(terms *order.Instrument) int64 {
 	return h.Free(terms.Closing, record.CloseAny)
 }
 
-// split returns how many lots a fill of a closing order takes of each part. One that may take both leaves those that others will
-// take.
+// split divides a fill of a closing order between the two legs. An order that may take either leg leaves alone the lots
+// that other orders have frozen.
 func (h *Holding) split(rule record.Closing, offset record.Offset, volume int64) (today, history int64) {
 	switch {
 	case rule == record.CloseTodayFirst:
@@ -108,8 +105,8 @@ func (h *Holding) split(rule record.Closing, offset record.Offset, volume int64)
 type Position struct {
 	Long     Holding
 	Short    Holding
-	Realised int64 // minor units of profit realised, ever; limited to the range of an int64
-	Fees     int64 // minor units of fees paid, ever; limited likewise
+	Realised int64 // total realised profit in minor units; saturates
+	Fees     int64 // total fees paid in minor units; saturates
 	Bids     Quotes
 	Asks     Quotes
 }
@@ -160,7 +157,7 @@ func (p *Position) Holding(side record.Side, offset record.Offset) *Holding {
 	return &p.Short
 }
 
-// Floating returns the profit that closing everything would realise if a lot is worth lot, all in minor units.
+// Floating returns the unrealised profit if one lot is worth lot. Both are in minor units.
 func (p *Position) Floating(lot int64) int64 {
 	return lot*p.Long.Volume() - p.Long.Cost() + p.Short.Cost() - lot*p.Short.Volume()
 }
@@ -204,7 +201,7 @@ type Ledger struct {
 	groups []*group
 	owners owners
 	assets []*Asset // in the order in which instruments named them
-	pools  bool     // an instrument has a pool, or had one
+	pools  bool     // whether any instrument has ever had a pooled position limit
 }
 
 // book holds the positions in one instrument, by account index.
@@ -217,11 +214,11 @@ type book struct {
 	quote     *Asset // nil for the exchange's currency
 	positions []Position
 	pool      pooled
-	opened    Opened // nil as long as nobody has opened lots that have their own cost
+	opened    Opened // nil until lots are opened under CostByLot
 	// lotWorth is the highest LotWorth of the terms since the last settlement, because
 	// lots may have been opened at the earlier, higher limits.
 	lotWorth int64
-	sides    int64 // of the terms by which lotWorth was calculated
+	sides    int64 // terms.Sides() at the time lotWorth was calculated
 }
 
 // NewLedger returns an empty ledger.

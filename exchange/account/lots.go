@@ -16,20 +16,20 @@ type Lots struct {
 	Cost   int64 // minor units
 }
 
-// Holder is who has opened lots: an account by its index, and Buy for its long ones, Sell for its short ones.
+// Holder identifies one side of an account's position: Buy for long, Sell for short. Account is an index.
 type Holder struct {
 	Account uint32
 	Side    record.Side
 }
 
-// Opened has what was opened in an instrument since the last settlement, the oldest lots first, if closed lots have their own
-// cost. Those from before all cost the settlement price.
+// Opened lists the lots opened in an instrument since the last settlement, oldest first. It is kept only for FIFO
+// costing (CostByLot). Older lots all cost the settlement price.
 type Opened map[Holder][]Lots
 
-// lotsMax bounds the entries of a Holder. What is opened after that has its average cost, and is closed last.
+// lotsMax bounds the entries of a Holder. Further lots are merged into the last entry, at their average cost.
 const lotsMax = 1 << 13
 
-// add notes volume lots that have cost lot minor units each.
+// add appends volume lots that cost lot minor units each.
 func (o Opened) add(to Holder, volume, lot int64) {
 	lots := o[to]
 	if n := len(lots); n > 0 && (n == lotsMax || lots[n-1].Cost == lot*lots[n-1].Volume) {
@@ -67,7 +67,7 @@ func (o Opened) take(from Holder, volume int64) (cost int64) {
 	return cost
 }
 
-// Opened returns a copy of what was opened in an instrument, nil if that is not kept.
+// Opened returns a copy of an instrument's Opened, or nil if it has none.
 func (l *Ledger) Opened(instrument int) Opened {
 	all := maps.Clone(l.books[instrument].opened)
 	for of, lots := range all {
@@ -78,7 +78,7 @@ func (l *Ledger) Opened(instrument int) Opened {
 
 var errLots = errors.New("what was opened today is not what the position has of today")
 
-// restoreOpened sets what was opened, whose lots must be those of the positions.
+// restoreOpened sets b.opened, and checks that it agrees with today's positions.
 func (b *book) restoreOpened(from Opened) error {
 	b.opened = nil
 	if !b.terms.CostByLot {

@@ -37,7 +37,7 @@ func (l *Ledger) Release(instrument int, o *order.Order, volume int64) (margin, 
 	return margin, fee
 }
 
-// Refreeze has o, which is frozen, freeze other amounts.
+// Refreeze changes the amounts that are frozen for o.
 func (l *Ledger) Refreeze(instrument int, o *order.Order, margin, fee int64) {
 	l.freeze(&l.books[instrument], o, margin-o.FrozenMargin, fee-o.FrozenFee)
 	o.FrozenMargin, o.FrozenFee = margin, fee
@@ -71,7 +71,7 @@ func (l *Ledger) release(instrument int, o *order.Order, volume, margin, fee int
 	l.hold(instrument, o, -volume)
 }
 
-// Fee returns the fee of a fill of volume lots of o at price, before Fill. maker says that o rested.
+// Fee returns the fee for a fill of volume lots of o at price. Call it before Fill.
 func (l *Ledger) Fee(instrument int, o *order.Order, maker bool, price, volume int64) int64 {
 	b := &l.books[instrument]
 	if b.terms.Options.Has(record.MakerTaker) {
@@ -92,7 +92,7 @@ func (l *Ledger) Fee(instrument int, o *order.Order, maker bool, price, volume i
 	return fee
 }
 
-// closes returns how many lots a fill of o closes, as an order of which offset, and the holding that has them.
+// closes returns how many lots a fill of o closes, the offset it closes them with, and the holding they are in.
 func (b *book) closes(o *order.Order, volume int64) (lots int64, offset record.Offset, h *Holding) {
 	p := &b.positions[o.AccountIndex]
 	switch o.Offset {
@@ -148,8 +148,8 @@ func (l *Ledger) Fill(instrument int, o *order.Order, open, price, volume, fee i
 	return closed
 }
 
-// AddLots adds long lots that cost worth minor units, a whole number for each lot, as if they had
-// been held before today. The balance rises by as much.
+// AddLots adds long lots as history, and raises the balance by their cost, worth. worth is in minor units and a
+// multiple of volume.
 func (l *Ledger) AddLots(instrument int, i uint32, volume, worth int64) {
 	b := &l.books[instrument]
 	a, p := &l.accounts[i], &b.positions[i]
@@ -162,8 +162,7 @@ func (l *Ledger) AddLots(instrument int, i uint32, volume, worth int64) {
 	l.note(instrument, i)
 }
 
-// CostOf returns what volume of an account's long lots have cost, in minor units: those that a closing
-// order would take.
+// CostOf returns the cost, in minor units, of the volume long lots that a closing order would take.
 func (l *Ledger) CostOf(instrument int, i uint32, volume int64) int64 {
 	b := &l.books[instrument]
 	h := b.positions[i].Long
@@ -175,7 +174,7 @@ func (l *Ledger) CostOf(instrument int, i uint32, volume int64) int64 {
 	return h.take(opened, of, today, history)
 }
 
-// TakeLots removes long lots. The balance falls by CostOf them.
+// TakeLots removes long lots, and lowers the balance by their cost; see CostOf.
 func (l *Ledger) TakeLots(instrument int, i uint32, volume int64) {
 	b := &l.books[instrument]
 	a, p := &l.accounts[i], &b.positions[i]
@@ -187,8 +186,7 @@ func (l *Ledger) TakeLots(instrument int, i uint32, volume int64) {
 	l.note(instrument, i)
 }
 
-// tally adds to a sum that is unbounded and only reported. It stops at the limits of an
-// int64.
+// tally is a saturating addition, for totals that are unbounded and only reported.
 func tally(sum, amount int64) int64 {
 	switch {
 	case amount > 0 && sum > math.MaxInt64-amount:
@@ -199,8 +197,8 @@ func tally(sum, amount int64) int64 {
 	return sum + amount
 }
 
-// take removes lots of today and of history, and returns their cost in minor units. opened has those of today, nil if all
-// have the average cost.
+// take removes lots from both legs, and returns their cost in minor units. opened lists today's lots, or is nil for
+// average costing.
 func (h *Holding) take(opened Opened, of Holder, today, history int64) (cost int64) {
 	if today > 0 {
 		if opened != nil {

@@ -6,23 +6,23 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// owners adds up the margins of accounts that belong together. Most ledgers have none.
+// owners adds up the margins of each participant's accounts. Most ledgers have no owners.
 //
-// Invariant: margin[n] is the sum of Margin and FrozenMargin over the accounts i with of[i] == n, but for
-// margin[0], which means nothing.
+// Invariant: for n > 0, margin[n] is the sum of Margin and FrozenMargin over the accounts i with of[i] == n. margin[0]
+// is meaningless.
 type owners struct {
-	of     []uint32 // by account index; 0, like all that are missing, for accounts of no owner
+	of     []uint32 // owner number by account index; 0 or past the end for no owner
 	margin []int64  // minor units
 	names  map[record.Symbol]uint32
 }
 
-// pooled has by owner the lots in one instrument, held and in live opening orders: long, then short. What it has for 0 means
-// nothing. It is nil unless the terms have record.PooledLimit.
+// pooled holds, by owner number, the long and short lots in one instrument, held or in live opening orders. Entry 0 is
+// meaningless. It is nil unless the terms have record.PooledLimit.
 type pooled [][2]int64
 
-// pool counts a change of an account's lots, of which a buyer has long ones.
+// pool adds lots to the total of the account's owner: long for Buy, short for Sell.
 func (l *Ledger) pool(b *book, i uint32, side record.Side, lots int64) {
-	if l.pools && b.pool != nil { // hardly ever, which must cost nothing
+	if l.pools && b.pool != nil { // rare; the check must be cheap
 		b.pool[l.owners.get(i)][(side-record.Buy)&1] += lots
 	}
 }
@@ -50,11 +50,11 @@ func (l *Ledger) Pool(instrument int) {
 	}
 }
 
-// Pools reports whether an instrument needs the owners of all accounts.
+// Pools reports whether any instrument has a pooled position limit, which needs the owners of all accounts.
 func (l *Ledger) Pools() bool { return l.pools }
 
-// Pooled returns the lots that the owner of account i holds and has on order on a side of an instrument, together with those of
-// its other accounts. ok is false if they are not added up.
+// Pooled returns the lots, held or on order, that the owner of account i has on one side of an instrument across all
+// its accounts. ok is false if the instrument is not pooled or the account has no owner.
 func (l *Ledger) Pooled(instrument int, i uint32, side record.Side) (lots int64, ok bool) {
 	if !l.pools {
 		return 0, false
@@ -66,7 +66,7 @@ func (l *Ledger) Pooled(instrument int, i uint32, side record.Side) (lots int64,
 	return b.pool[owner][(side-record.Buy)&1], true
 }
 
-// Own adds account i to those of an owner, whom it belongs to for ever.
+// Own assigns account i to an owner. An account never changes its owner.
 func (l *Ledger) Own(i uint32, owner record.Symbol) {
 	o := &l.owners
 	if o.names == nil {
@@ -91,8 +91,7 @@ func (l *Ledger) Own(i uint32, owner record.Symbol) {
 	}
 }
 
-// OwnerMargin returns the margin of all accounts of an owner, for positions and for orders that open them,
-// in minor units.
+// OwnerMargin returns the margin of all of an owner's positions and opening orders, in minor units.
 func (l *Ledger) OwnerMargin(owner record.Symbol) int64 {
 	if n := l.owners.names[owner]; n != 0 {
 		return l.owners.margin[n]

@@ -2,9 +2,9 @@ package account
 
 import "fmt"
 
-// Restore sets what the accounts hold in an instrument without live orders, by account
-// index. It uses the lots, their cost, and the sums that are reported, and calculates
-// margins and worth. lotWorth is that of Ledger.LotWorth, and opened what Ledger.Opened returned.
+// Restore sets the positions in an instrument that has no live orders, by account index. It takes lots, costs, realised
+// profit and fees from positions, and recalculates margins and worth. lotWorth and opened are the results of
+// Ledger.LotWorth and Ledger.Opened.
 func (l *Ledger) Restore(instrument int, lotWorth int64, positions []Position, opened Opened) error {
 	b := &l.books[instrument]
 	if lotWorth < b.terms.LotWorth() {

@@ -43,14 +43,13 @@ func (l *Ledger) CloseAll(instrument int, lot int64) {
 	clear(b.opened)
 }
 
-// profit returns what the account gains if lots are worth lot minor units each.
+// profit returns the position's gain if one lot is worth lot minor units.
 func (b *book) profit(p *Position, lot int64) int64 {
 	return p.Floating(lot)
 }
 
-// CheckSettle reports whether all balances would stay within BalanceBound if lots were worth
-// the given minor units, by instrument index. If not, it returns the first account that
-// would not, and its balance.
+// CheckSettle reports whether all balances would stay within BalanceBound after a settlement. lots has the value of one
+// lot in minor units, by instrument index. If not, it returns the first account beyond the bound and its balance.
 func (l *Ledger) CheckSettle(lots []int64) (id uint64, balance int64, ok bool) {
 	for i := range l.accounts {
 		balance = l.accounts[i].Balance
@@ -67,8 +66,8 @@ func (l *Ledger) CheckSettle(lots []int64) (id uint64, balance int64, ok bool) {
 	return 0, 0, true
 }
 
-// PriceMax returns how far from zero a price of the instrument may be, in ticks, so that no account's lots are worth more than
-// order.MaxAmount. The last settlement price never is farther.
+// PriceMax returns the largest absolute price, in ticks, at which no account's Worth exceeds order.MaxAmount. The last
+// settlement price is always within it.
 func (l *Ledger) PriceMax(instrument int) int64 {
 	t := l.books[instrument].terms
 	return l.WorthLimit(instrument) / t.TickValue / t.Sides()
@@ -157,9 +156,9 @@ type CloseOut struct {
 	Free int64 // minor units, below zero
 }
 
-// CloseOuts returns up to limit accounts with negative free funds at the given prices, in the
-// order in which they were opened, and whether there are more. It starts behind the account after, or at the
-// first one if after is 0. ok is false if that account is not open. It looks at every account.
+// CloseOuts returns up to limit accounts with negative free funds at the given prices, in the order of their opening,
+// and whether there are more. The list starts after the account with the id after, or at the first account if after is
+// 0. ok is false if that account is not open. It may scan all accounts.
 func (l *Ledger) CloseOuts(prices []int64, after uint64, limit int) (list []CloseOut, more, ok bool) {
 	from, ok := l.Find(after)
 	if ok {
@@ -180,12 +179,12 @@ func (l *Ledger) CloseOuts(prices []int64, after uint64, limit int) (list []Clos
 	return list, false, true
 }
 
-// Free returns how much account i may still commit: its available funds less the floating loss at the given prices (ticks, by
-// instrument index), in each instrument, or in all with the same margin group together. The terms can say that losses do not
-// count, or that profits count, too.
+// Free returns how much account i may still commit: its available funds less floating losses at the given prices
+// (ticks, by instrument index). Losses are taken per instrument, or netted within a margin group. An instrument's terms
+// can say that losses do not count, or that profits count too.
 func (l *Ledger) Free(i uint32, prices []int64) int64 { return l.free(i, prices, true) }
 
-// Withdrawable is Free without floating profits, which nobody has yet.
+// Withdrawable is Free without floating profits, which cannot be withdrawn until they are realised.
 func (l *Ledger) Withdrawable(i uint32, prices []int64) int64 { return l.free(i, prices, false) }
 
 func (l *Ledger) free(i uint32, prices []int64, profits bool) int64 {
@@ -216,8 +215,8 @@ func (l *Ledger) free(i uint32, prices []int64, profits bool) int64 {
 	return free
 }
 
-// floating is Position.Floating if a lot is worth lot. Of lots that were paid in full, no more can be lost than that, unless the
-// price is below zero.
+// floating is Position.Floating, except for long lots that were paid in full. Their margin already covers a fall to
+// zero, so only a price below zero counts as a loss.
 func (b *book) floating(p *Position, lot int64) int64 {
 	if !b.terms.PaidInFull() {
 		return p.Floating(lot)

@@ -8,12 +8,11 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Kept is how many answers a List remembers at least. It forgets the oldest ones when it
-// has twice as many.
+// Kept is the minimum number of answers that a List remembers. At twice that number it forgets the older half.
 const Kept = 1 << 18
 
-// Answer is what an exchange remembers of an accepted request that had its sender's own
-// id: enough to answer it again. Exchanges that follow the records remember the same.
+// Answer holds enough of an accepted request with a client id to answer it again. A standby or a replay derives the
+// same answers from the records.
 type Answer struct {
 	Account   uint64
 	ID        uint64 // client order id, or the reference of a deposit or withdrawal
@@ -36,10 +35,10 @@ type Answer struct {
 // List finds the last answers by account and id. It is not safe for concurrent use. The
 // zero value is empty.
 //
-// The answers are in two generations, so that none has to be removed alone.
+// The answers are kept in two generations, so that they are dropped in bulk and never one by one.
 type List struct {
 	young, old generation
-	terms      [64]byte // scratch of TermsOf
+	terms      [64]byte // scratch for TermsOf
 }
 
 // Find returns the answer to a request of an account, nil if there is none.
@@ -51,8 +50,7 @@ func (a *List) Find(account, id uint64) *Answer {
 	return a.old.find(h, account, id)
 }
 
-// Add adds an answer to a request that has none, and returns it for the caller to fill in before the next call of
-// any method.
+// Add returns the slot for a new answer. The caller must fill it in before it calls any other method.
 func (a *List) Add() *Answer {
 	if a.young.count == Kept {
 		a.young.index()
@@ -79,13 +77,13 @@ const (
 	hashIDID      = 0xD6E8FEB86659FD93
 )
 
-// generation is a list of answers with an index: open addressing with linear probing, half
-// full at most. A slot has the answer's position, counted from 1, and above it bits of the
-// hash, so that hardly any other answer is looked at.
+// generation is a list of answers with a hash index: open addressing with linear probing, at most half full. A slot
+// holds the answer's position, counted from 1, in its low bits and part of the hash in the rest, so that a lookup
+// rarely reads a wrong answer.
 type generation struct {
 	chunks  [][]Answer
 	count   int
-	indexed int // the others are searched one by one
+	indexed int // answers in the index; later ones are searched linearly
 	slots   []uint32
 }
 
@@ -145,7 +143,7 @@ func (g *generation) index() {
 		batch[n] = hashID(a.Account, a.ID)
 	}
 	for _, h := range batch {
-		atomic.LoadUint32(&g.slots[h>>answersShift]) // which the compiler does not leave out
+		atomic.LoadUint32(&g.slots[h>>answersShift]) // a prefetch: the compiler keeps atomic loads
 	}
 	for _, h := range batch {
 		g.indexed++

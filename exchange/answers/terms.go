@@ -15,8 +15,8 @@ func (a *List) TermsOf(instrument record.Symbol, o *order.Order, trigger record.
 	if o.Kind == record.Market {
 		price = 0 // it follows from the daily limits
 	}
-	// Instrument, four bytes, price and volume, written in the words in which the checksum reads them: it would have to wait
-	// for smaller ones.
+	// The bytes are instrument, four enums, price and volume. They are stored in the same words that the checksum
+	// loads, because a load that spans several smaller stores stalls.
 	four := uint64(o.Side) | uint64(o.Offset)<<8 | uint64(o.Kind)<<16 | uint64(o.TimeInForce)<<24
 	copy(a.terms[:], instrument[:])
 	binary.LittleEndian.PutUint64(a.terms[16:], four|uint64(price)<<32)

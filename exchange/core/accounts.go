@@ -8,13 +8,13 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// OpenAccount is OpenAccountOf for an account that belongs to nobody.
+// OpenAccount opens an account that belongs to no participant.
 func (e *Exchange) OpenAccount(now int64, id uint64) Receipt {
 	return e.OpenAccountOf(now, id, record.Symbol{})
 }
 
-// OpenAccountOf adds an account without money, which belongs to a participant for ever. The caller
-// chooses the id, above zero.
+// OpenAccountOf opens an empty account for a participant. The caller chooses the id, above zero. An account never
+// changes its owner.
 func (e *Exchange) OpenAccountOf(now int64, id uint64, participant record.Symbol) Receipt {
 	if r := e.checkOpen(id); r != risk.OK {
 		return Receipt{Reason: r}
@@ -53,8 +53,8 @@ func (e *Exchange) open(id uint64, participant record.Symbol) error {
 	return err
 }
 
-// Deposit adds amount minor units to an account. reference is the caller's own
-// id, 0 for none. A deposit with a reference that was used gets the first answer.
+// Deposit adds amount minor units to an account. reference is the caller's idempotency key, 0 for none. A deposit that
+// repeats a reference gets the first answer again.
 func (e *Exchange) Deposit(now int64, id uint64, amount int64, reference uint64) Receipt {
 	if res, known := e.movedBefore(record.TypeDeposit, accountSymbol, id, amount, reference); known {
 		return res
@@ -94,7 +94,7 @@ func (e *Exchange) Withdraw(now int64, id uint64, amount int64, reference uint64
 	return e.moved(now, record.TypeWithdraw, i, accountSymbol, amount, &gateway.CashMove{Amount: amount, Reference: reference})
 }
 
-// moved records a movement of amount minor units of an asset, or of money if in is the account stream.
+// moved records a deposit or withdrawal of amount minor units of the asset in. For money, in is accountSymbol.
 func (e *Exchange) moved(now int64, typ record.Type, i uint32, in record.Symbol, amount int64, c *gateway.CashMove) Receipt {
 	a := e.ledger.Account(i)
 	c.Account, c.Balance = a.ID, a.Balance
@@ -104,8 +104,8 @@ func (e *Exchange) moved(now int64, typ record.Type, i uint32, in record.Symbol,
 	return res
 }
 
-// MoveAsset deposits or withdraws amount minor units of an asset that an instrument has named, depending on typ. What live orders
-// lock can not be withdrawn. reference is as in Deposit.
+// MoveAsset deposits or withdraws amount minor units of an instrument's base or quote asset, depending on typ. An
+// amount that live orders have locked cannot be withdrawn. reference is as in Deposit.
 func (e *Exchange) MoveAsset(now int64, typ record.Type, name record.Symbol, id uint64, amount int64, reference uint64) Receipt {
 	if res, known := e.movedBefore(typ, name, id, amount, reference); known {
 		return res
@@ -124,10 +124,9 @@ func (e *Exchange) MoveAsset(now int64, typ record.Type, name record.Symbol, id 
 	return e.moved(now, typ, i, name, amount, &gateway.CashMove{Volume: amount, Asset: name, AssetBalance: asset.Move(typ, i, amount), Reference: reference})
 }
 
-// MoveLots deposits or withdraws lots of a spot instrument, depending on typ. Lots that come in
-// cost the last price, or before the first one the middle of the daily limits; those that go out
-// cost what their account paid on average. The balance changes by that cost, as does the margin, so
-// the available funds stay. reference is as in Deposit.
+// MoveLots deposits or withdraws lots of a spot instrument, depending on typ. Deposited lots are valued at the last
+// price, or at the middle of the daily limits if there is none. Withdrawn lots are valued at their cost. Balance and
+// margin both change by that value, so available funds do not. reference is as in Deposit.
 func (e *Exchange) MoveLots(now int64, typ record.Type, instrument record.Symbol, id uint64, volume int64, reference uint64) Receipt {
 	if res, known := e.movedBefore(typ, instrument, id, volume, reference); known {
 		return res
@@ -159,7 +158,7 @@ func (e *Exchange) MoveLots(now int64, typ record.Type, instrument record.Symbol
 	return res
 }
 
-// checkLots returns the cost of lots that an account may deposit or withdraw, in minor units.
+// checkLots checks a deposit or withdrawal of lots, and returns their value in minor units.
 func (e *Exchange) checkLots(m *market.Market, typ record.Type, i uint32, volume int64) (worth int64, reason risk.Reason) {
 	a, h := e.ledger.Account(i), &e.ledger.Position(m.Index, i).Long
 	switch {

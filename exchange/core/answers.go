@@ -9,7 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// remember keeps the result of an order, amend or cancel, if that had an id.
+// remember keeps the result of an order, amend or cancel that has a client order id.
 func (e *Exchange) remember(typ record.Type, instrument record.Symbol, account uint32, id uint64, terms uint32, res *Result) {
 	if id != 0 {
 		e.rememberResult(typ, instrument, account, id, terms, res)
@@ -29,8 +29,8 @@ func (e *Exchange) keep(account uint32, a *answers.Answer) {
 	e.highestIDs[account] = max(e.highestIDs[account], a.ID)
 }
 
-// answered returns the remembered answer to an order, amend or cancel. Most senders count
-// their ids up, so that a new one is higher than all others and nothing is searched.
+// answered returns the remembered answer to an order, amend or cancel. Most clients count their ids up, so a new id is
+// usually above all earlier ones and needs no search.
 func (e *Exchange) answered(account uint32, id uint64) *answers.Answer {
 	if id == 0 || id > e.highestIDs[account] {
 		return nil
@@ -38,7 +38,7 @@ func (e *Exchange) answered(account uint32, id uint64) *answers.Answer {
 	return e.answers.Find(e.ledger.Account(account).ID, id)
 }
 
-// rememberCash keeps the answer to a movement of amount: money if in is the account stream, otherwise lots.
+// rememberCash keeps the answer to a deposit or withdrawal. in names the asset or instrument, or is accountSymbol.
 func (e *Exchange) rememberCash(typ record.Type, in record.Symbol, account uint64, amount int64, reference uint64, res *Receipt) {
 	if reference == 0 {
 		return
@@ -46,8 +46,7 @@ func (e *Exchange) rememberCash(typ record.Type, in record.Symbol, account uint6
 	*e.cash.Add() = answers.Answer{Instrument: in, Account: account, ID: reference, Filled: res.Balance, Remaining: amount, Seq: res.Seq, GlobalSeq: res.GlobalSeq, Request: typ}
 }
 
-// Answer returns the remembered answer to an order, amend or cancel by its sender's own
-// id; ok is false if there is none.
+// Answer returns the remembered answer to an order, amend or cancel by client order id; ok is false if there is none.
 func (e *Exchange) Answer(account, id uint64) (a answers.Answer, ok bool) {
 	if first := e.answers.Find(account, id); first != nil {
 		return *first, true
@@ -55,7 +54,7 @@ func (e *Exchange) Answer(account, id uint64) (a answers.Answer, ok bool) {
 	return answers.Answer{}, false
 }
 
-// again answers an order whose id was used before. It does not become a second order.
+// again answers an order that repeats a client order id. It never creates a second order.
 func (e *Exchange) again(now int64, m *market.Market, n *NewOrder, d *order.Order, first *answers.Answer) Result {
 	if n.Resend && first.Request == record.TypeOrderInsert && first.Terms == e.answers.TermsOf(n.Instrument, d, n.Trigger, n.TriggerPrice, n.ValidUntil, n.Display) {
 		return request.Repeat(first)
@@ -69,8 +68,8 @@ func (e *Exchange) again(now int64, m *market.Market, n *NewOrder, d *order.Orde
 	return res
 }
 
-// answeredFormerly returns the answer to an order in an instrument that has left the list. What the
-// order said can not be compared any more.
+// answeredFormerly returns the remembered answer to an order in a delisted instrument. The order's terms can no longer
+// be compared with the first one's.
 func (e *Exchange) answeredFormerly(n *NewOrder) *answers.Answer {
 	i, ok := e.ledger.Find(n.Account)
 	if _, former := e.former[n.Instrument]; !ok || !former {
@@ -82,8 +81,8 @@ func (e *Exchange) answeredFormerly(n *NewOrder) *answers.Answer {
 	return nil
 }
 
-// changedBefore reports whether the id of an amend or cancel was used before, and if so puts the answer into res. An
-// amend may have led to a cancel.
+// changedBefore reports whether an amend or cancel repeats a client order id, and if so puts the answer into res. An
+// amend may have been answered as a cancel.
 func (e *Exchange) changedBefore(now int64, c *change, typ record.Type, res *Result) bool {
 	i, ok := e.ledger.Find(c.account)
 	if !ok {

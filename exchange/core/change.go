@@ -51,7 +51,7 @@ func (e *Exchange) CancelAll(now int64, account uint64, instrument record.Symbol
 	return canceled, risk.OK
 }
 
-// cancelAsked cancels a live order on request.
+// cancelAsked cancels a live order at its owner's request.
 func (e *Exchange) cancelAsked(now int64, m *market.Market, o *order.Order, asked *change, res *Result) {
 	if !e.gw.Begin(1+min(len(asked.name), 1), gateway.Urgent) {
 		*res = e.refuseChange(now, asked, o, risk.BacklogFull)
@@ -76,7 +76,7 @@ func (e *Exchange) find(c *change) (*market.Market, *order.Order, risk.Reason) {
 	if s := m.Stops.Get(c.orderID); s != nil {
 		o = &s.Order
 	}
-	if o == nil || o.Account != c.account { // else the order proves that the account is open
+	if o == nil || o.Account != c.account { // an order of the account proves that it is open
 		if _, ok := e.ledger.Find(c.account); !ok {
 			return nil, nil, risk.UnknownAccount
 		}
@@ -94,7 +94,7 @@ func (e *Exchange) find(c *change) (*market.Market, *order.Order, risk.Reason) {
 	return m, o, risk.OK
 }
 
-// cancel records and applies the cancel of an order that rests or waits.
+// cancel records and applies the cancel of a resting order or a stop order.
 func (e *Exchange) cancel(now int64, m *market.Market, o *order.Order, why record.CancelReason) {
 	e.gw.Canceled(&m.Stream, now, o, why)
 	if m.Stops.Get(o.ID) != nil {
@@ -109,15 +109,15 @@ func (e *Exchange) cancel(now int64, m *market.Market, o *order.Order, why recor
 	e.forget(m, o)
 }
 
-// change names the order of a cancel or an amend.
+// change identifies a cancel or an amend, and the order it is for.
 type change struct {
 	instrument       record.Symbol
 	account, orderID uint64
-	id               uint64 // the request's own; 0 for none
-	name             string // of that id
+	id               uint64 // the request's client order id; 0 for none
+	name             string // the text that id stands for, if any
 }
 
-// rename records and applies the id of the request that changes an order.
+// rename gives an order the client order id of the request that changes it, and records that.
 func (e *Exchange) rename(now int64, m *market.Market, o *order.Order, c *change) {
 	if c.id != 0 {
 		m.Rename(o, c.id, c.name)
@@ -132,8 +132,8 @@ func (e *Exchange) RefuseChange(now int64, instrument record.Symbol, account, id
 	return e.refuseChange(now, c, o, why)
 }
 
-// refuseChange answers a refused cancel or amend and tells the drop copy. o is the
-// order, or nil if it is unknown or belongs to another account.
+// refuseChange rejects a cancel or amend and reports that to the drop copy. o is the order, or nil if it is unknown or
+// belongs to another account.
 func (e *Exchange) refuseChange(now int64, c *change, o *order.Order, why risk.Reason) Result {
 	res := Result{OrderID: c.orderID, Reason: why}
 	if o != nil {
@@ -211,13 +211,13 @@ func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fa
 		if price != o.Price {
 			return risk.Malformed
 		}
-		price = m.Terms.Protection(o.Side) // what it has may be from an earlier day
+		price = m.Terms.Protection(o.Side) // its stored price may be from an earlier day
 	}
 	if r := risk.Priced(&m.Terms, d.Remaining, price, fault); r != risk.OK {
 		return r
 	}
 	if stop || o.KeepsPlace(d) {
-		if !o.KeepsPlace(d) { // else it would be cancelled when its price is reached
+		if !o.KeepsPlace(d) { // reject now what would be cancelled when it triggers
 			if r, _, _ := e.overLimit(m, d, o); r != risk.OK {
 				return r
 			}

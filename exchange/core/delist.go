@@ -11,8 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Delist takes an instrument off the list in which nobody has a position or an order. The error,
-// if any, is a *risk.Error.
+// Delist delists an instrument that has no positions and no orders. The error, if any, is a *risk.Error.
 func (e *Exchange) Delist(now int64, instrument record.Symbol) (Receipt, error) {
 	m := e.bySymbol.Get(instrument)
 	if m == nil {
@@ -34,7 +33,7 @@ func (e *Exchange) Delist(now int64, instrument record.Symbol) (Receipt, error) 
 	return Receipt{Seq: m.Stream.Seq, GlobalSeq: e.gw.End()}, nil
 }
 
-// checkUnused reports why a market can not leave the list.
+// checkUnused returns an error if a market has live orders or positions.
 func (e *Exchange) checkUnused(m *market.Market) error {
 	if live := m.Orders.Len() + m.Stops.Len(); live > 0 {
 		return fmt.Errorf("instrument %s can not leave the list: it has %d live orders", m.Terms.Symbol, live)
@@ -46,8 +45,7 @@ func (e *Exchange) checkUnused(m *market.Market) error {
 	return nil
 }
 
-// remove takes markets off the list that have neither orders nor positions. The indexes of the
-// others close up.
+// remove delists markets that have neither orders nor positions, and renumbers the others.
 func (e *Exchange) remove(gone ...*market.Market) {
 	for _, m := range gone {
 		e.former[m.Terms.Symbol] = Former{Seq: m.Stream.Seq, TickValue: m.Terms.TickValue, TickSize: m.Terms.TickSize, Decimals: m.Terms.Decimals, Pair: m.Terms.Pair}
@@ -65,7 +63,7 @@ func (e *Exchange) remove(gone ...*market.Market) {
 	}
 }
 
-// expired returns the markets that were settled for the last time.
+// expired returns the markets that have had their final settlement.
 func (e *Exchange) expired() []*market.Market {
 	return slices.DeleteFunc(slices.Clone(e.markets), func(m *market.Market) bool { return !m.Expired })
 }

@@ -16,32 +16,31 @@
 //	cancel    OrderCancel…
 //	account   AccountOpened | Deposit | Withdraw | ParticipantState, in the account stream
 //	control   InstrumentListed | TradingState
-//	match     TradeExecuted…, AccountUpdate…              between orders that rest, at an auction's end
+//	match     TradeExecuted…, AccountUpdate…              between resting orders, at an auction's end
 //
-// An OrderNamed comes before an OrderInsert, OrderAmend or OrderCancel whose sender has named it by a long text, and before
-// the OrderTriggered of an order with such a name: its first records may have left the shard.
+// If the client's id is a long text, an OrderNamed with that text precedes the OrderInsert, OrderAmend or OrderCancel.
+// It is repeated before OrderTriggered, because the order's first records may have been trimmed from the shard.
 //
 // AccountUpdates follow only if something traded. There is one for each account that
 // took part: makers first, in the order of their first fill, the taker last. Each
 // states the account after the transaction. The amounts that an order freezes and frees
 // without trading are in the order's own records.
 //
-// An order with a trigger price waits, and its OrderInsert is alone. After a transaction with a trade
-// that reaches this price, the order becomes active in a transaction of its own, or is cancelled in one.
+// The transaction of a stop order has only its OrderInsert. When a trade reaches the trigger price, the order is
+// activated or cancelled in a separate transaction that follows.
 //
-// GTC and GTD orders leave the book before a settlement in the same way as cancelled ones, and come back after
-// it in the same way as triggered ones.
+// GTC and GTD orders leave the book before a settlement with an OrderCancel, and return after it with an
+// OrderTriggered.
 //
-// The end of an auction takes as many transactions as the outbox needs, between a TradingState with the phase
-// calendar.Begun and one with the phase that follows. No request comes between them that could change the price.
+// An auction is uncrossed in as many transactions as outbox space requires. They lie between a TradingState with the
+// phase calendar.Begun and one with the next phase. No request that could change the price runs between them.
 //
-// Besides, only CancelAll, Restrict and Settle take several transactions. Each of them leaves a valid state.
-// All cancel live orders, up to settleChunk at a time. A settlement then has one
-// transaction with a Settlement for every instrument. Everything else follows from it. Its
-// last transactions restate every marked position in AccountUpdates, up to settleChunk at
-// a time.
+// CancelAll, Restrict and Settle also take several transactions, and each transaction leaves a valid state. All three
+// cancel live orders, up to settleChunk at a time. Settle then writes one transaction with a Settlement for every
+// instrument, which determines everything else. Its last transactions restate every marked position in AccountUpdates,
+// up to settleChunk at a time.
 //
-// A refused request has no effect: it leaves no record, takes no number and changes no
-// state. But if the outbox is full, CancelAll and Settle keep what they have cancelled, and the next request
-// goes on with what Restrict has left.
+// A rejected request has no effect: it writes no record, takes no number and changes no state. There is one exception:
+// when the outbox fills up, the cancels that CancelAll, Settle and Restrict have already made stand. The next request
+// finishes the cancels of Restrict.
 package core

@@ -31,7 +31,7 @@ type Exchange struct {
 	money       order.Asset
 
 	liveOrdersMax int                      // per book
-	former        map[record.Symbol]Former // instruments that are not listed any more
+	former        map[record.Symbol]Former // delisted instruments
 
 	calendars calendar.Source // see Follow
 
@@ -41,18 +41,17 @@ type Exchange struct {
 	stamps      []uint64 // by account index: transaction that touched it last
 	transaction uint64
 
-	firstID uint64 // of orders and trades; see BeginIDs
+	firstID uint64 // lowest order id and trade id of this incarnation; see BeginIDs
 	answers answers.List
-	cash    answers.List // to deposits and withdrawals
-	// highestIDs has by account index the highest own id of an order, amend or cancel among
-	// the answers, or a higher one.
+	cash    answers.List // answers to deposits and withdrawals
+	// highestIDs is, by account index, an upper bound of the client order ids in answers.
 	highestIDs   []uint64
 	participants participant.List
-	// sweeping says that stopped accounts may still have orders that are to be cancelled.
+	// sweeping is set while stopped accounts may still have orders to cancel.
 	sweeping bool
-	// unstated are positions of which no record says yet what the last settlement has made of them.
+	// unstated lists the positions that the last settlement changed and whose AccountUpdate is not written yet.
 	unstated []holding
-	matched  *market.Market // whose auction has begun to trade, and may have more to trade; see finish. Nil for none
+	matched  *market.Market // the market whose auction is being uncrossed, or nil; see finish
 }
 
 var accountSymbol = record.MustSymbol(record.AccountStream)
@@ -87,11 +86,10 @@ func (e *Exchange) SetLiveOrdersMax(n int) { e.liveOrdersMax = n }
 // Gateway returns the gateway that the exchange writes through.
 func (e *Exchange) Gateway() *gateway.Gateway { return e.gw }
 
-// ListInstrument lists an instrument or changes the terms of a listed one. The tick
-// size and the tick value cannot change, not even after it has left the list. Margins and
-// fees can change only while no order in the book ends with the day; others leave it and come
-// back. Changed margins apply to positions at once. The error, if any, is a *risk.Error or
-// wraps order.ErrTerms.
+// ListInstrument lists an instrument or changes the terms of a listed one. Tick size and tick value can never change,
+// not even after a delisting. Margins and fees can change only while the book has no day orders; GTC and GTD orders are
+// taken off the book and put back. New margins apply to positions at once. The error, if any, is a *risk.Error or wraps
+// order.ErrTerms.
 func (e *Exchange) ListInstrument(now int64, terms order.Instrument) (Receipt, error) {
 	if !e.finish(now) {
 		return Receipt{Reason: risk.BacklogFull}, &risk.Error{Reason: risk.BacklogFull, Detail: terms.Symbol.String()}
@@ -142,7 +140,7 @@ func (e *Exchange) list(terms order.Instrument) *market.Market {
 	return m
 }
 
-// pool has the ledger add up the lots of each participant, if the instrument's position limit is for all of its accounts.
+// pool makes the ledger add up each participant's lots, if the instrument's position limit applies per participant.
 func (e *Exchange) pool(m *market.Market) {
 	if m.Terms.Options.Has(record.PooledLimit) {
 		for i, of := range e.participants.All() {
@@ -154,7 +152,7 @@ func (e *Exchange) pool(m *market.Market) {
 	e.ledger.Pool(m.Index)
 }
 
-// Follow says by which calendars instruments are listed and settled. Without it they are traded at once.
+// Follow sets the calendars for listings and settlements. Without calendars, a new instrument trades at once.
 func (e *Exchange) Follow(c calendar.Source) { e.calendars = c }
 
 // Halt stops trading in an instrument. Orders and amends are refused, cancels are
@@ -187,8 +185,8 @@ func (e *Exchange) setHalted(now int64, instrument record.Symbol, halted bool) R
 	return res
 }
 
-// BeginIDs has orders and trades numbered from the incarnation's own first id, counted from 1. An
-// incarnation before may have given lower ids to its clients, and its records may be lost.
+// BeginIDs makes order ids and trade ids start in the range of an incarnation (counted from 1). An earlier incarnation
+// may have given ids to clients and then lost the records, and those ids must not be used again.
 func (e *Exchange) BeginIDs(incarnation uint64) { e.firstID = order.FirstID(incarnation) }
 
 // Day returns the last settled day as yyyymmdd, 0 before the first.

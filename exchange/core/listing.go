@@ -10,8 +10,8 @@ import (
 // maxMarkets bounds the instruments of one exchange.
 const maxMarkets = 1024
 
-// checkListing reports why terms cannot be listed, or cannot replace the instrument's
-// current terms. paused says that the orders in the book are taken off it before.
+// checkListing reports why terms cannot be listed, or cannot replace the instrument's current terms. paused means that
+// the caller will take all orders off the book first.
 func (e *Exchange) checkListing(terms *order.Instrument, paused bool) error {
 	if err := terms.Check(); err != nil {
 		return err

@@ -10,11 +10,10 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Restrict changes what a participant may do, or one account if account is not 0. Live orders that may
-// not be sent any more are cancelled; it returns how many. If the outbox has no room for all, the reason is
-// BacklogFull, and the others are cancelled as soon as there is room, before anything else trades. If the
-// account's participant may do less than the account, the reason says who has stopped it. The receipt's
-// GlobalSeq is that of the last record, also if nothing had to change.
+// Restrict changes what a participant may do, or one account if account is not 0. It cancels the live orders that are
+// no longer allowed, and returns their number. If the outbox fills up, the reason is BacklogFull, and the rest are
+// cancelled as soon as there is room, before anything else trades. If the participant is restricted more than the
+// account, the reason says who stopped it. The receipt has the GlobalSeq of the last record, even if nothing changed.
 func (e *Exchange) Restrict(now int64, participant record.Symbol, account uint64, change func(*record.ParticipantState)) (res Receipt, canceled int) {
 	i, why := e.known(participant, account)
 	if why != risk.OK {
@@ -41,8 +40,7 @@ func (e *Exchange) Restrict(now int64, participant record.Symbol, account uint64
 	return res, canceled
 }
 
-// known returns the index of an account, if account is not 0, and why nothing can be set for it or for
-// the participant.
+// known checks that the account exists, or the participant if account is 0. It returns the account's index.
 func (e *Exchange) known(participant record.Symbol, account uint64) (i uint32, why risk.Reason) {
 	i, open := e.ledger.Find(account)
 	switch {
@@ -54,7 +52,7 @@ func (e *Exchange) known(participant record.Symbol, account uint64) (i uint32, w
 	return i, risk.OK
 }
 
-// refusal returns why an order may not be sent that its account's state refuses.
+// refusal returns the reason for rejecting an order of a restricted account: who restricted it.
 func (e *Exchange) refusal(i uint32, offset record.Offset) risk.Reason {
 	if e.participants.ByOperator(i, offset) {
 		return risk.StoppedByOperator
@@ -62,7 +60,7 @@ func (e *Exchange) refusal(i uint32, offset record.Offset) risk.Reason {
 	return risk.StoppedByParticipant
 }
 
-// restrict applies what Restrict has recorded.
+// restrict applies a ParticipantState record.
 func (e *Exchange) restrict(state *record.ParticipantState) error {
 	i, why := e.known(state.Participant, state.Account)
 	if why != risk.OK {
@@ -76,7 +74,7 @@ func (e *Exchange) restrict(state *record.ParticipantState) error {
 	return nil
 }
 
-// setParticipant sets what a participant may do. If that depends on all of its accounts, the ledger adds them up.
+// setParticipant sets what a participant may do. For a margin limit, the ledger starts to add up its accounts.
 func (e *Exchange) setParticipant(state *record.ParticipantState, i uint32) {
 	e.participants.Set(*state, i)
 	for i, of := range e.participants.All() {
@@ -86,11 +84,11 @@ func (e *Exchange) setParticipant(state *record.ParticipantState, i uint32) {
 	}
 }
 
-// overLimit returns which limit of its participant forbids an order, what it needs, and what there is. old is the order
-// that it takes the place of, nil for none.
+// overLimit checks an order against its participant's limits. It returns the limit that is exceeded, and the amounts
+// needed and available. old is the order that o replaces, or nil.
 func (e *Exchange) overLimit(m *market.Market, o, old *order.Order) (why risk.Reason, needed, available int64) {
 	limits := e.participants.Limits(o.AccountIndex)
-	if limits == nil { // as for nearly all, which must cost nothing
+	if limits == nil { // the common case, which must be fast
 		return risk.OK, 0, 0
 	}
 	value := m.Terms.Turnover(m.Book.Farthest(o, &m.Terms) * o.Remaining)
@@ -98,7 +96,7 @@ func (e *Exchange) overLimit(m *market.Market, o, old *order.Order) (why risk.Re
 	switch {
 	case limits.OrderLots > 0 && o.Remaining > limits.OrderLots:
 		return risk.OrderLots, o.Remaining, limits.OrderLots
-	case !m.Terms.InCurrency(): // in which the other limits are
+	case !m.Terms.InCurrency(): // the other limits are in the exchange's currency
 		return risk.OK, 0, 0
 	case limits.OrderValue > 0 && value > limits.OrderValue:
 		return risk.OrderValue, value, limits.OrderValue
@@ -115,16 +113,15 @@ func (e *Exchange) overLimit(m *market.Market, o, old *order.Order) (why risk.Re
 	return risk.OK, 0, 0
 }
 
-// sweep cancels orders that stopped accounts still have, and returns how many.
+// sweep cancels the remaining orders of stopped accounts, and returns their number.
 func (e *Exchange) sweep(now int64) (canceled int) {
-	if e.sweeping { // hardly ever, which must cost nothing
+	if e.sweeping { // rare; the check must be cheap
 		canceled = e.cancelStopped(now)
 	}
 	return canceled
 }
 
-// cancelStopped cancels all live orders that their accounts may not send. While the outbox has no room for
-// all, sweeping stays set.
+// cancelStopped cancels all live orders that a restriction forbids. If the outbox fills up, sweeping stays set.
 func (e *Exchange) cancelStopped(now int64) (canceled int) {
 	if !e.finish(now) {
 		return 0

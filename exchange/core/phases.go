@@ -10,11 +10,11 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// SetPhase begins a phase of an instrument's trading day, or states another end of the present one. Whoever has the
-// clock calls it.
+// SetPhase begins a phase of an instrument's trading day, or changes when the current phase ends. The Exchange has no
+// clock, so the caller decides when.
 //
-// If this ends an auction, all that can trade first does so, at one price: see match. While trading is halted, an auction
-// does not end.
+// If this ends an auction, the book is first uncrossed at a single price; see match. An auction does not end while
+// trading is halted.
 func (e *Exchange) SetPhase(now int64, instrument record.Symbol, to calendar.Phase) Receipt {
 	m := e.bySymbol.Get(instrument)
 	switch {
@@ -49,8 +49,8 @@ func (e *Exchange) recordPhase(now int64, m *market.Market, p calendar.Phase) bo
 	return true
 }
 
-// enter applies a phase. Orders that wait for a price are triggered in continuous trading only. When that begins, the
-// last trade of the day counts, which may be an auction's.
+// enter applies a phase. Stop orders trigger in continuous trading only. When continuous trading begins, they are
+// checked against the day's last trade, which may be from an auction.
 func (e *Exchange) enter(m *market.Market, p calendar.Phase) {
 	if p.Now == record.Continuous && m.Phase.Now != p.Now && m.Traffic.Volume > 0 {
 		m.Stops.Elect(e.marks[m.Index])
@@ -66,8 +66,8 @@ func (e *Exchange) enter(m *market.Market, p calendar.Phase) {
 	}
 }
 
-// cover cancels the orders whose accounts can not fund them at the worst price of the auction that is to begin: for sellers
-// of a future, that is the highest price of the day. It returns false if the outbox has no room for all.
+// cover runs before an auction. It cancels the orders that their accounts could not fund at the auction's worst price:
+// for sellers of a future, the day's upper limit. It returns false if the outbox fills up.
 func (e *Exchange) cover(now int64, m *market.Market) bool {
 	m.Book.Collect(true)
 	short, undo := frozen.Again(e.ledger, m.Index, m.Book, &m.Terms, func(d, o *order.Order) bool {
@@ -80,8 +80,8 @@ func (e *Exchange) cover(now int64, m *market.Market) bool {
 	return ok
 }
 
-// finish trades what is left of an auction that has begun to trade. Every request calls it first that could change the
-// price. It returns false if the outbox has no room for all: then no such request is taken.
+// finish completes an auction whose uncrossing was interrupted. Every request that could change the price calls it
+// first. It returns false if the outbox fills up, and the request must then be rejected.
 func (e *Exchange) finish(now int64) bool {
 	if e.matched != nil && !e.match(now, e.matched) {
 		return false
@@ -90,9 +90,9 @@ func (e *Exchange) finish(now int64) bool {
 	return true
 }
 
-// match trades all that an auction can at its price, in several transactions. Before the first one it records the phase
-// calendar.Begun. If the outbox has no room for all, it returns false, and finish goes on, also in an exchange that
-// takes over. As nothing else has changed the book, the rest has the same price.
+// match uncrosses an auction, in several transactions. It first records the phase calendar.Begun. If the outbox fills
+// up, it returns false, and finish continues later, possibly after a failover. Nothing else changes the book in
+// between, so the rest trades at the same price.
 func (e *Exchange) match(now int64, m *market.Market) bool {
 	if !m.Book.Crossed() {
 		return true
@@ -112,10 +112,10 @@ func (e *Exchange) match(now int64, m *market.Market) bool {
 	return true
 }
 
-// crossRecords is how many records a trade between resting orders has at most: its own, and both accounts.
+// crossRecords is the maximum number of records of an auction trade: the trade and two account updates.
 const crossRecords = 3
 
-// cross has up to n pairs of resting orders trade at price, and returns the lots. The older order is the maker.
+// cross makes up to n trades between resting orders at price, and returns the lots. The older order is the maker.
 func (e *Exchange) cross(now int64, m *market.Market, price int64, n int) (lots int64) {
 	e.transaction++
 	e.touched = e.touched[:0]
@@ -143,8 +143,8 @@ func (e *Exchange) cross(now int64, m *market.Market, price int64, n int) (lots 
 	return lots
 }
 
-// reference returns the last price, which may be 0, or the middle of the daily limits before the first one. An auction that
-// trades in several transactions keeps its price only if that is the reference of the later ones.
+// reference returns the last price, which may be 0, or the middle of the daily limits if there is none. An auction that
+// takes several transactions keeps its price because its first trade becomes the reference for the rest.
 func (e *Exchange) reference(m *market.Market) int64 {
 	if last := e.marks[m.Index]; last != 0 || m.Traded() {
 		return last

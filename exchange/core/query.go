@@ -10,8 +10,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// FormerTick returns terms that have only the tick of an instrument that has left the list. Answers
-// from the time before are given again.
+// FormerTick returns the terms of a delisted instrument, with only the tick filled in. They are needed to repeat
+// answers from before the delisting.
 func (e *Exchange) FormerTick(instrument record.Symbol) (terms order.Instrument, ok bool) {
 	f, ok := e.former[instrument]
 	return order.Instrument{Symbol: instrument, TickValue: f.TickValue, TickSize: f.TickSize, Decimals: f.Decimals}, ok && f.TickSize > 0
@@ -69,8 +69,7 @@ func (e *Exchange) Order(instrument record.Symbol, id uint64) (o order.Stop, ok 
 	return m.Find(id)
 }
 
-// Orders returns copies of the orders in the book, of one side by priority; nil
-// when the instrument is not listed.
+// Orders returns copies of the resting orders of one side, by priority; nil if the instrument is not listed.
 func (e *Exchange) Orders(instrument record.Symbol, side record.Side) []order.Order {
 	m := e.bySymbol.Get(instrument)
 	if m == nil {
@@ -79,9 +78,8 @@ func (e *Exchange) Orders(instrument record.Symbol, side record.Side) []order.Or
 	return m.Book.Copy(side)
 }
 
-// LiveOrders returns copies of an account's live orders in an instrument, ascending by
-// id, and the seq of the last record that they reflect. If the account has orders in the book, it
-// looks at each one there until it has found all of them.
+// LiveOrders returns copies of an account's live orders in an instrument, ascending by id, and the seq of the last
+// record that they reflect. It scans the book until it has found all of the account's resting orders.
 func (e *Exchange) LiveOrders(account uint64, instrument record.Symbol) (orders []order.Stop, seq uint64) {
 	m := e.bySymbol.Get(instrument)
 	i, ok := e.ledger.Find(account)
@@ -123,15 +121,15 @@ func (e *Exchange) Account(id uint64) (view AccountView, ok bool) {
 	return view, true
 }
 
-// Asset returns an asset that an instrument has named, nil if there is none of that name.
+// Asset returns a base or quote asset by name, or nil.
 func (e *Exchange) Asset(name record.Symbol) *order.Asset {
 	if x := e.ledger.Asset(name); x != nil {
-		return &x.Asset // which never changes
+		return &x.Asset // immutable
 	}
 	return nil
 }
 
-// Participant returns whom an account belongs to, zero for nobody; ok is false when it is not open.
+// Participant returns an account's owner, zero for none; ok is false if the account is not open.
 func (e *Exchange) Participant(id uint64) (participant record.Symbol, ok bool) {
 	i, ok := e.ledger.Find(id)
 	if !ok {
@@ -140,14 +138,13 @@ func (e *Exchange) Participant(id uint64) (participant record.Symbol, ok bool) {
 	return e.participants.Of(i), true
 }
 
-// Restrictions returns what is set for participants, by name, then for accounts, by id. Only the bodies
-// count.
+// Restrictions returns the ParticipantState records of participants, by name, then of accounts, by id. Their headers
+// are meaningless.
 func (e *Exchange) Restrictions() []record.Record { return e.participants.States() }
 
-// CloseOuts returns up to limit accounts that must be closed out, in the order of their
-// opening, and whether there are more. It starts behind the account after, or at the
-// first one if after is 0. ok is false if that account is not open. It looks at every
-// account.
+// CloseOuts returns up to limit accounts that must be closed out, in the order of their opening, and whether there are
+// more. The list starts after the account with the id after, or at the first account if after is 0. ok is false if that
+// account is not open. It may scan all accounts.
 func (e *Exchange) CloseOuts(after uint64, limit int) (list []account.CloseOut, more, ok bool) {
 	return e.ledger.CloseOuts(e.marks, after, limit)
 }
@@ -155,8 +152,7 @@ func (e *Exchange) CloseOuts(after uint64, limit int) (list []account.CloseOut, 
 // AccountIDs returns the ids of all accounts in the order of their opening.
 func (e *Exchange) AccountIDs() []uint64 { return e.ledger.IDs() }
 
-// Owners returns whom each account belongs to, zero for nobody, in the order of AccountIDs. Nothing is copied: the caller
-// must not change it.
+// Owners returns each account's owner, zero for none, in the order of AccountIDs. The caller must not modify the slice.
 func (e *Exchange) Owners() []record.Symbol { return e.participants.All() }
 
 // Totals returns the counters.

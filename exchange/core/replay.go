@@ -34,11 +34,10 @@ type Replayer struct {
 	hand       *order.Order
 	handMarket *market.Market
 
-	named   record.OrderNamed // the last one, which is for the order's next record
-	auction matching.Auction  // that the current transaction is a part of; zero before its first trade
+	named   record.OrderNamed // the latest OrderNamed, which applies to that order's next record
+	auction matching.Auction  // the auction being uncrossed; zero before the transaction's first trade
 
-	// answer is that to the request of the current transaction. Its ID is 0 if the request
-	// had none.
+	// answer is the answer to the current transaction's request. Its ID is 0 if the request had no client order id.
 	answer   answers.Answer
 	answerTo uint32 // account index
 }
@@ -86,8 +85,8 @@ func (p *Replayer) remember(r *record.Record) {
 	p.answer, p.auction = answers.Answer{}, matching.Auction{}
 }
 
-// Watch returns the exchange for queries while the replay goes on. The caller must not
-// make any during Apply. gw must have no room, so that all requests are refused.
+// Watch returns the exchange for queries while the replay goes on. The caller must not query it during Apply. gw must
+// have no room, so that all requests are rejected.
 func (p *Replayer) Watch(gw *gateway.Gateway) *Exchange {
 	p.e.gw = gw
 	return p.e
@@ -149,8 +148,8 @@ func (p *Replayer) apply(r *record.Record) error {
 	return fmt.Errorf("a record of type %s does not belong into an instrument's stream", r.Type)
 }
 
-// applyCut continues after excluded records. The caller must have checked that the cut
-// starts where the replay stands.
+// applyCut skips the records that a history cut voids. The caller must have checked that the cut starts at the replay's
+// position.
 func (p *Replayer) applyCut(r *record.Record) {
 	m := p.e.bySymbol.Get(r.Instrument)
 	switch {
@@ -208,7 +207,7 @@ func (p *Replayer) applyCash(typ record.Type, b *record.CashMove) error {
 	return recorded.Same("balance", p.e.ledger.Account(i).Balance, b.Balance)
 }
 
-// applyLots applies a movement of lots.
+// applyLots applies a deposit or withdrawal of lots.
 func (p *Replayer) applyLots(m *market.Market, typ record.Type, b *record.CashMove) error {
 	i, ok := p.e.ledger.Find(b.Account)
 	if !ok {
@@ -229,7 +228,7 @@ func (p *Replayer) applyLots(m *market.Market, typ record.Type, b *record.CashMo
 
 func (p *Replayer) applyListing(r *record.Record) error {
 	terms := order.FromListed(r.InstrumentListed())
-	terms.Pair = p.e.former[terms.Symbol].Pair // the next record states it, too
+	terms.Pair = p.e.former[terms.Symbol].Pair // the TradingState that follows confirms it
 	if m := p.e.bySymbol.Get(terms.Symbol); m != nil {
 		terms.Stated = m.Terms.Stated
 	}
@@ -280,7 +279,7 @@ func (p *Replayer) applySettlement(m *market.Market, b *record.Settlement) error
 		return fmt.Errorf("a settlement of day %d follows the final one", b.Day)
 	}
 	if b.Day > p.e.day {
-		p.e.unstated = nil // of markets that may go now
+		p.e.unstated = nil // it may point to markets that are removed now
 		p.e.remove(p.e.expired()...)
 	}
 	if b.Final != 0 {

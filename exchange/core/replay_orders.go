@@ -56,7 +56,7 @@ func (p *Replayer) applyInsert(m *market.Market, b *record.OrderInsert) error {
 	return nil
 }
 
-// nameOf returns the name that an order's last OrderNamed has for a client order id, empty if it is for another one.
+// nameOf returns the text of an order's client order id from the latest OrderNamed, or "" if that is for another id.
 func (p *Replayer) nameOf(id, client uint64) string {
 	if p.named.OrderID != id || p.named.ClientOrderID != client {
 		return ""
@@ -64,7 +64,7 @@ func (p *Replayer) nameOf(id, client uint64) string {
 	return p.named.Text()
 }
 
-// applyStop adds an order that waits.
+// applyStop adds a stop order.
 func (p *Replayer) applyStop(m *market.Market, b *record.OrderInsert, d order.Order) error {
 	s := &order.Stop{Order: d, Trigger: b.Trigger, TriggerPrice: b.TriggerPrice, CancelOwn: b.CancelOwn != 0, ValidUntil: b.ValidUntil, Name: p.nameOf(b.OrderID, b.ClientOrderID), Iceberg: order.Iceberg{Display: b.Display()}}
 	if err := recorded.Stop(s); err != nil {
@@ -77,7 +77,7 @@ func (p *Replayer) applyStop(m *market.Market, b *record.OrderInsert, d order.Or
 	return nil
 }
 
-// applyTriggered takes an order that waited in hand.
+// applyTriggered makes a stop order the order in hand.
 func (p *Replayer) applyTriggered(m *market.Market, b *record.OrderInsert) error {
 	s := m.Stops.Get(b.OrderID)
 	if p.hand != nil {
@@ -165,7 +165,7 @@ func (p *Replayer) applyCancel(m *market.Market, b *record.OrderCancel) error {
 	if err := recorded.Cancel(b, o); err != nil {
 		return err
 	}
-	waits := m.Stops.Get(o.ID) != nil // and nothing is frozen for it
+	waits := m.Stops.Get(o.ID) != nil // nothing is frozen for a stop order
 	if !waits {
 		p.e.ledger.Release(m.Index, o, o.Remaining)
 	}
@@ -304,7 +304,7 @@ func (p *Replayer) parties(m *market.Market, b *record.TradeExecuted) (taker, ma
 	}
 	price := maker.Price
 	if auction {
-		if p.auction.Volume == 0 { // else the transaction's first trade has found it
+		if p.auction.Volume == 0 { // calculate the price once per transaction
 			p.auction = m.Book.Auction(p.e.reference(m))
 		}
 		price = p.auction.Price

@@ -2,7 +2,7 @@ package core
 
 import "github.com/countinghouse/countinghouse/exchange/request"
 
-//nolint:revive // package request says what callers ask of an exchange, and what they are told
+//nolint:revive // package request documents these types
 type (
 	NewOrder        = request.NewOrder
 	CancelOrder     = request.CancelOrder

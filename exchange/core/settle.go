@@ -15,22 +15,18 @@ import (
 // if the outbox lacks room.
 const settleChunk = 256
 
-// Settle ends the trading day of all instruments. It cancels the orders that end with it, marks
-// every position to its settlement price, makes today's positions history, and sets the
-// next day's limits. prices names every listed instrument once, but for those that have
-// expired. day is yyyymmdd and later than the last settled day.
+// Settle ends the trading day of all instruments. It cancels day orders, marks every position to its settlement price,
+// turns today's positions into history, and sets the next day's limits. prices must name every listed instrument once,
+// except expired ones. day is yyyymmdd and later than the last settled day.
 //
-// An instrument whose last trading day is not after day expires: all positions are closed at
-// its price. It stays visible until the next settlement, which takes it off the list. If all have
-// expired, there is nothing to settle, and Settle changes nothing.
+// An instrument expires if its last trading day is day or earlier: all positions are closed at its price. It stays
+// visible until the next settlement delists it. If all instruments have expired, Settle changes nothing.
 //
-// If any balance would exceed account.BalanceBound, Settle refuses the whole settlement
-// with BadAmount and names the account. It refuses with WrongPhase while orders wait for the end of an auction, unless trading
-// in the instrument is halted.
+// If any balance would exceed account.BalanceBound, Settle rejects the whole settlement with BadAmount and names the
+// account. If an auction is still to be uncrossed, it returns WrongPhase, unless that instrument is halted.
 //
-// If the outbox has no room at all, Settle stops with BacklogFull before it marks
-// positions, and while AccountUpdates of the last settlement still wait for room. The orders cancelled so far stay
-// cancelled, and the call can be repeated.
+// Settle returns BacklogFull if the outbox fills up before positions are marked, or if AccountUpdates of the previous
+// settlement still cannot be written. Orders cancelled so far stay cancelled, and the call can be repeated.
 func (e *Exchange) Settle(now int64, day uint32, prices []SettlementPrice) Settled {
 	byMarket, refused := e.checkSettlement(day, prices)
 	if refused.Reason != risk.OK {
@@ -71,7 +67,7 @@ func (e *Exchange) Settle(now int64, day uint32, prices []SettlementPrice) Settl
 	return res
 }
 
-// checkSettlement returns what each instrument is worth.
+// checkSettlement checks the day and the prices, and returns each market's mark.
 func (e *Exchange) checkSettlement(day uint32, prices []SettlementPrice) (map[*market.Market]market.Mark, Settled) {
 	if day <= e.day || !order.ValidDay(day) {
 		return nil, Settled{Reason: risk.BadDay, Detail: fmt.Sprintf("day %d, settled last: %d", day, e.day)}
@@ -147,8 +143,8 @@ type holding struct {
 	account uint32
 }
 
-// stateSettled writes an AccountUpdate for every position that a settlement has changed, in chunks. It returns false if the
-// outbox has no room for all. The others then wait for ActivateElected.
+// stateSettled writes an AccountUpdate for every position that the settlement changed, in chunks. It returns false if
+// the outbox fills up; ActivateElected writes the rest later.
 func (e *Exchange) stateSettled(now int64) bool {
 	for len(e.unstated) > 0 {
 		m, n := e.unstated[0].market, 1

@@ -16,7 +16,7 @@ type (
 	Snapshot = snapshot.Snapshot
 	// Market is the copy of an instrument's market.
 	Market = snapshot.Market
-	// Former is what is kept of an instrument that is not listed any more.
+	// Former is what is kept of a delisted instrument.
 	Former = snapshot.Former
 	// State is what two equal exchanges have in common.
 	State = snapshot.State
@@ -40,10 +40,9 @@ func (e *Exchange) snapshot(global uint64) *Snapshot {
 // ErrSnapshot means that no exchange can have been in the state of a snapshot.
 var ErrSnapshot = errors.New("impossible state")
 
-// Restore returns a replayer that goes on after the snapshot. It takes from the snapshot
-// what the accounts own and the orders as they rest, and calculates everything else
-// anew: what is frozen, margins, and the worth of lots. So these always fit together.
-// Errors wrap ErrSnapshot.
+// Restore returns a replayer that continues after the snapshot. It takes only balances, positions and orders from the
+// snapshot, and recalculates frozen amounts, margins and the worth of lots, so that these are always consistent. Errors
+// wrap ErrSnapshot.
 func Restore(s *Snapshot) (*Replayer, error) {
 	e := empty()
 	e.lastOrderID, e.lastTradeID, e.day, e.accounts.Seq = s.LastOrderID, s.LastTradeID, s.Day, s.AccountSeq
@@ -132,7 +131,7 @@ func (e *Exchange) restore(s *Market) error {
 	return nil
 }
 
-// checkOwner reports why no live order can have the id and the account of o.
+// checkOwner checks that o has an unused, valid order id and an open account.
 func (e *Exchange) checkOwner(m *market.Market, o *order.Order) error {
 	switch {
 	case o.ID == 0 || o.ID > e.lastOrderID || m.Orders.Get(o.ID) != nil || m.Stops.Get(o.ID) != nil:

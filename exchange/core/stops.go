@@ -9,9 +9,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// wait accepts an order that waits for its trigger price. Funds, lots to close and limits of the account
-// are checked when it becomes active. So a position can have an order that stops a loss and one that
-// takes a profit, and neither ties up anything.
+// wait accepts a stop order. Funds, closable lots and position limits are checked only when it triggers. So a position
+// can have both a stop-loss and a take-profit order, and neither freezes anything.
 func (e *Exchange) wait(now int64, m *market.Market, n *NewOrder, d *order.Order) Result {
 	s := &order.Stop{Order: *d, Trigger: n.Trigger, TriggerPrice: n.TriggerPrice, CancelOwn: n.CancelOwn, ValidUntil: n.ValidUntil, Name: n.Name, Iceberg: order.Iceberg{Display: n.Display}}
 	if reason := e.admitStop(now, m, s, n.PriceFault); reason != risk.OK {
@@ -57,30 +56,29 @@ func (e *Exchange) admitStop(now int64, m *market.Market, s *order.Stop, fault r
 	return risk.OK
 }
 
-// reached reports whether the last price makes s active. Before the first trade there is none.
+// reached reports whether the last price triggers s. It is false before the first trade.
 func (e *Exchange) reached(m *market.Market, s *order.Stop) bool {
 	return m.Traded() && s.ReachedBy(e.marks[m.Index])
 }
 
-// trigger makes the orders active whose trigger prices the last transaction has reached.
+// trigger activates the stop orders whose trigger prices the last transaction reached.
 func (e *Exchange) trigger(now int64, m *market.Market) {
 	m.Elect(e.fills)
 	e.activateElected(now, m)
 }
 
-// activateElected makes the elected orders active, one after the other, each in a transaction of its own.
-// Their trades can elect further orders, which then follow. This ends, because every order leaves the
-// list for good. While the outbox has no room, the orders wait for ActivateElected, or for the next order or
-// resumption of trading in their instrument.
+// activateElected activates the elected stop orders one by one, each in its own transaction. Their trades can elect
+// more. The loop ends because each order is activated only once. If the outbox is full, the orders wait for
+// ActivateElected, or for the instrument's next order or Resume.
 func (e *Exchange) activateElected(now int64, m *market.Market) {
 	e.sweep(now)
 	for s := m.Stops.Elected(); s != nil && !e.sweeping && m.Closed(now, order.ActiveForce(s.Kind, s.TimeInForce, s.Trigger)) == risk.OK && e.activate(now, m, s); s = m.Stops.Elected() {
 	}
 }
 
-// ActivateElected makes the orders active that were elected when another exchange ended or the outbox had no
-// room, or have outlived a settlement. Before, it trades what is left of an auction, cancels what stopped participants
-// still have, and states what a settlement has changed.
+// ActivateElected finishes work that a full outbox or a failover interrupted. It uncrosses the rest of an auction,
+// cancels the orders of stopped participants, and writes a settlement's outstanding AccountUpdates. Then it activates
+// elected stop orders, and the orders that were carried over a settlement.
 func (e *Exchange) ActivateElected(now int64) {
 	if !e.finish(now) {
 		return
@@ -92,13 +90,13 @@ func (e *Exchange) ActivateElected(now int64) {
 	}
 }
 
-// Unfinished reports whether there may be something to do for ActivateElected.
+// Unfinished reports whether ActivateElected may have work to do.
 func (e *Exchange) Unfinished() bool {
 	return e.sweeping || e.matched != nil || len(e.unstated) > 0 || e.Totals().Waiting > 0
 }
 
-// activate has an order enter matching, or cancels it if the exchange would refuse a new order like it.
-// It returns false if the outbox has no room.
+// activate matches a triggered order, or cancels it if the exchange would reject it as a new order. It returns false if
+// the outbox has no room.
 func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
 	if s.CancelOwn && !e.fit(now, m, s) {
 		return false
@@ -130,7 +128,7 @@ func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
 	return true
 }
 
-// fit lowers a closing order that waited to the lots that there still are. It returns false if the outbox has no room.
+// fit reduces a closing stop order to the lots that are left to close. It returns false if the outbox has no room.
 func (e *Exchange) fit(now int64, m *market.Market, s *order.Stop) bool {
 	_, free := e.ledger.ToClose(m.Index, &s.Order, s.Remaining)
 	most := free + order.Open(m.Closers(&s.Order, e.ledger.Resting(m.Index, s.AccountIndex)))
@@ -146,7 +144,7 @@ func (e *Exchange) fit(now int64, m *market.Market, s *order.Stop) bool {
 	return true
 }
 
-// amendStop changes price and volume of an order that waits.
+// amendStop changes the price and volume of a stop order.
 func (e *Exchange) amendStop(now int64, m *market.Market, o, d *order.Order) Result {
 	price, remaining := o.Price, o.Remaining
 	o.Become(d)

@@ -91,8 +91,8 @@ func (e *Exchange) draft(n *NewOrder, d *order.Order) (*market.Market, risk.Reas
 	return m, risk.OK
 }
 
-// mustClose reports whether a net order is only acceptable as a closing order: its account may not open
-// that many lots, but has them to close. Nobody is kept from reducing a position.
+// mustClose reports whether a net order is acceptable only as a closing order: its account may not open that many lots,
+// but holds enough to close. An account must always be able to reduce a position.
 func (e *Exchange) mustClose(m *market.Market, d order.Order) bool {
 	p := e.ledger.Position(m.Index, d.AccountIndex)
 	if risk.Terms(&m.Terms, d.Remaining, d.Price) != risk.OK || p.Holding(d.Side, record.CloseAny).Unordered(&m.Terms) < d.Remaining {
@@ -117,7 +117,7 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	var holders []*order.Order
 	if r := m.CheckLots(e.ledger, p, d, d.Remaining); r != risk.OK {
 		needed, free := e.ledger.ToClose(m.Index, d, d.Remaining)
-		if n.CancelOwn && m.TakesEffect(d) { // else they would go for nothing
+		if n.CancelOwn && m.TakesEffect(d) { // cancel other orders only if this one will trade or rest
 			for _, o := range m.Closers(d, e.ledger.Resting(m.Index, d.AccountIndex)) {
 				if free < needed {
 					holders, free = append(holders, o), free+o.Remaining
@@ -136,7 +136,7 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 			return nil, risk.SelfTrade
 		}
 		if own = m.Book.Own(d); d.TimeInForce == record.FOK && !m.Book.CanFill(d.Side, d.Price, d.Remaining+order.Open(own)) {
-			return nil, risk.SelfTrade // without them it would trade nothing, and they would be gone
+			return nil, risk.SelfTrade // it would cancel them and then be killed itself
 		}
 	}
 	own = append(own, holders...)
@@ -156,7 +156,8 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	return own, e.begin(m, d, own, class)
 }
 
-// explain adds to a refusal of d, with volume more lots than old or nil, what was needed and what was there.
+// explain adds the amounts needed and available to the rejection of d. d has volume more lots than old, which may be
+// nil.
 func (e *Exchange) explain(res *Result, m *market.Market, d, old *order.Order, volume int64) {
 	switch res.Reason {
 	case risk.InsufficientFunds:
@@ -177,9 +178,9 @@ func (e *Exchange) explain(res *Result, m *market.Market, d, old *order.Order, v
 	}
 }
 
-// begin starts the transaction of an order that is about to be matched, after the cancels of its account's own orders.
+// begin starts the transaction of an order that is about to be matched, with room for cancelling the orders in own.
 func (e *Exchange) begin(m *market.Market, o *order.Order, own []*order.Order, class gateway.Class) risk.Reason {
-	if e.sweeping { // room may have come since, but is for the cancels first
+	if e.sweeping { // any room is for the cancels of stopped accounts first
 		return risk.BacklogFull
 	}
 	if e.gw.TryBegin(len(own)+request.RecordsMax(m.Book.FillsMax(o)), class) {
@@ -191,8 +192,8 @@ func (e *Exchange) begin(m *market.Market, o *order.Order, own []*order.Order, c
 	return risk.OK
 }
 
-// Refuse answers an order that is refused, and tells the drop copy. Callers use it for a reason
-// that they have found, such as a value that does not fit into a NewOrder.
+// Refuse rejects an order and reports that to the drop copy. Callers also use it for faults that they find themselves,
+// such as a value that does not fit into a NewOrder.
 func (e *Exchange) Refuse(now int64, n *NewOrder, why risk.Reason) Result {
 	if f := e.gw.Fanout(); f.Wanted(gateway.Executions) {
 		f.Reject(&gateway.Rejected{
@@ -203,8 +204,8 @@ func (e *Exchange) Refuse(now int64, n *NewOrder, why risk.Reason) Result {
 	return Result{ClientOrderID: n.ClientOrderID, Reason: why}
 }
 
-// run matches o and ends the transaction. o is frozen and recorded, but not in the
-// book. The answer is filled in place: a copy of a struct that was just written waits for all earlier stores.
+// run matches o and ends the transaction. o is frozen and recorded, but not in the book. res is filled in place,
+// because copying a struct that was just written stalls until all earlier stores are done.
 func (e *Exchange) run(now int64, m *market.Market, o *order.Order, res *Result) {
 	res.OrderID, res.ClientOrderID = o.ID, o.ClientOrderID
 	open := o.Remaining
@@ -312,8 +313,7 @@ func (e *Exchange) restate(now int64, m *market.Market, taker uint32) {
 	e.ledger.Update(m.Index, taker, e.gw.Account(&m.Stream, now))
 }
 
-// announce counts a change of the book and tells market data subscribers the
-// best prices.
+// announce counts a change of the book and publishes the best prices to market data subscribers.
 func (e *Exchange) announce(m *market.Market) {
 	m.Changes++
 	f := e.gw.Fanout()

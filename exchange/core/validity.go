@@ -7,9 +7,9 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// endDay takes all orders off the books, by market in the order of listing. Those that outlive the day come
-// back after the settlement, or wait on for their prices. It returns how many were cancelled for good; ok is
-// false if the outbox did not have room for all.
+// endDay takes all orders off the books, market by market in the order of listing. Orders that outlive the day return
+// after the settlement, or keep waiting for their trigger. It returns the number cancelled for good; ok is false if the
+// outbox filled up.
 func (e *Exchange) endDay(now int64, day uint32) (canceled int, ok bool) {
 	for _, m := range e.markets {
 		n, ok := e.cancelAll(now, m, m.EndWith(day), func(o *order.Order) record.CancelReason {
@@ -25,8 +25,8 @@ func (e *Exchange) endDay(now int64, day uint32) (canceled int, ok bool) {
 	return canceled, true
 }
 
-// cancelAll cancels orders, up to settleChunk in a transaction. It returns how many will not come back; ok is
-// false if the outbox did not have room for all.
+// cancelAll cancels orders, up to settleChunk per transaction. It returns the number cancelled for good; ok is false if
+// the outbox filled up.
 func (e *Exchange) cancelAll(now int64, m *market.Market, orders []*order.Order, why func(*order.Order) record.CancelReason) (canceled int, ok bool) {
 	for len(orders) > 0 {
 		n := e.portion(len(orders))

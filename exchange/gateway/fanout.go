@@ -9,7 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Topics says which events a subscriber receives.
+// Topics selects the events that a subscriber receives.
 type Topics uint8
 
 // The topics.
@@ -21,7 +21,7 @@ const (
 	MarketData
 )
 
-// EventKind tells which part of an Event is set.
+// EventKind says which part of an Event is set.
 type EventKind uint8
 
 // The kinds of events.
@@ -168,7 +168,7 @@ func (f *Fanout) pushTrade(r *record.Record, t *Trade) {
 	}
 }
 
-// Reject tells the drop copy that a request was refused.
+// Reject sends a rejection to the drop copy subscribers.
 func (f *Fanout) Reject(r *Rejected) {
 	for _, s := range f.list() {
 		if s.topics&Executions == 0 {

@@ -32,8 +32,8 @@ func state(b *record.OrderInsert, o *order.Order) {
 	b.Side, b.Offset, b.Kind, b.TimeInForce = o.Side, o.Offset, o.Kind, o.TimeInForce
 }
 
-// Stop is Inserted for an order that waits, has a last day or a name or is an iceberg (typ is OrderInsert), or writes that one
-// has waited and enters matching (OrderTriggered).
+// Stop writes an order with all its extra fields. With typ OrderInsert it is Inserted for stop orders, icebergs, and
+// orders with a last day or a name. With OrderTriggered it records that a waiting order enters matching.
 func (g *Gateway) Stop(s *Stream, now int64, typ record.Type, o *order.Stop) {
 	g.Named(s, now, &o.Order, o.Name)
 	r := g.next(s, typ, now)
@@ -92,7 +92,7 @@ func (g *Gateway) Account(s *Stream, now int64) *record.AccountUpdate {
 	return g.next(s, record.TypeAccountUpdate, now).AccountUpdate()
 }
 
-// Opened writes that an account was opened. participant is whom it belongs to, zero for nobody.
+// Opened writes that an account was opened. participant is its owner, or zero.
 func (g *Gateway) Opened(s *Stream, now int64, account uint64, participant record.Symbol) {
 	b := g.next(s, record.TypeAccountOpened, now).AccountOpened()
 	b.Account, b.Decimals, b.Participant = account, g.money.Decimals, participant
@@ -112,7 +112,7 @@ type CashMove struct {
 	Account   uint64
 	Amount    int64  // minor units
 	Balance   int64  // minor units, after
-	Reference uint64 // the caller's own id, 0 for none
+	Reference uint64 // the caller's idempotency key, 0 for none
 	Volume    int64  // lots of an asset, or minor units of Asset; 0 for money
 	// Asset is zero for money and lots.
 	Asset        record.Symbol

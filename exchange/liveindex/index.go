@@ -30,8 +30,8 @@ func New() Index {
 	return Index{slots: make([]indexSlot, indexSlotsMin), shift: uint(64 - bits.TrailingZeros(indexSlotsMin))}
 }
 
-// home scatters fours of successive ids, which share a cache line: orders that came one after the other are often
-// looked for at about the same time.
+// home keeps each four consecutive ids in one cache line, because orders that arrive together are often looked up
+// together.
 func (x *Index) home(id uint64) int {
 	return int(id>>2*0x9E3779B97F4A7C15>>x.shift)&^3 | int(id&3)
 }

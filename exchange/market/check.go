@@ -34,7 +34,7 @@ func (m *Market) CheckFunds(l *account.Ledger, marks []int64, d *order.Order, mo
 	if !d.Offset.Opens() || more <= 0 {
 		return risk.OK
 	}
-	// No loss is above the worth of the lots, which spares most accounts the sum.
+	// Floating losses never exceed Worth, so most accounts need not add them up.
 	if (!inCurrency || more > a.Available()-a.Worth) && more > l.Spendable(m.Index, d.AccountIndex, marks) {
 		return risk.InsufficientFunds
 	}
@@ -60,8 +60,8 @@ func (m *Market) TakesEffect(d *order.Order) bool {
 	return d.TimeInForce.Rests() || m.Book.Crosses(d) && (d.TimeInForce != record.FOK || m.Book.CanFill(d.Side, d.Price, d.Remaining))
 }
 
-// Overtaken returns the account's resting closing orders whose lots will be gone before their turn, once the net order d
-// has come in. If they stayed, they would turn the position round.
+// Overtaken returns the account's resting closing orders that would have no lots left to close once the net order d is
+// ahead of them. If they stayed, they would reverse the position.
 func (m *Market) Overtaken(p *account.Position, d *order.Order) (closers []*order.Order) {
 	h := p.Holding(d.Side, record.CloseAny)
 	left, free := h.Volume(), h.Unordered(&m.Terms)

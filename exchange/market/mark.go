@@ -6,16 +6,16 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 )
 
-// Mark is what an instrument is worth at a settlement.
+// Mark is an instrument's value at a settlement.
 type Mark struct {
 	Price int64            // ticks
 	Lot   int64            // minor units
 	Final order.FinalPrice // zero unless the instrument expires
 }
 
-// Mark returns what the instrument is worth at the settlement of day. price is in ticks; final, if set, takes its place if the
-// last trading day ends. lotMax returns the most that a lot may be worth, by the market's index. The error says why this can
-// not be the price.
+// Mark returns the instrument's value at the settlement of day. price is in ticks. On the last trading day, final
+// replaces it if set. lotMax returns the maximum value of a lot, given the market's index. The error says why the price
+// is not acceptable.
 func (m *Market) Mark(day uint32, price int64, final order.FinalPrice, lotMax func(instrument int) int64) (Mark, error) {
 	t := &m.Terms
 	switch {

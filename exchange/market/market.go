@@ -24,13 +24,13 @@ type Market struct {
 	Index      int // in the order of listing
 	Book       *matching.Book
 	Orders     liveindex.Index   // in the book
-	Stops      trigger.List      // orders that wait for a price, or for the end of a settlement
+	Stops      trigger.List      // stop orders, and orders carried over a settlement
 	Until      map[uint64]uint32 // the last days of GTD orders in the book, by order id
 	Names      map[uint64]string // of orders in the book, by order id; see order.Stop
 	Stream     gateway.Stream
 	Phase      calendar.Phase
 	Halted     bool             // also when it has expired
-	Expired    bool             // settled for the last time; it leaves the list with the next settlement
+	Expired    bool             // it had its final settlement, and the next settlement delists it
 	Settled    bool             // it had a settlement
 	Settlement int64            // ticks, last settlement price; 0 before the first
 	Final      order.FinalPrice // of an instrument that has expired
@@ -47,7 +47,7 @@ func New(terms *order.Instrument, seq uint64) *Market {
 	}
 }
 
-// State returns what a record.TradingState says of the market.
+// State returns the content of the market's record.TradingState.
 func (m *Market) State() gateway.TradingState {
 	return gateway.TradingState{Halted: m.Halted, Stated: m.Terms.Stated, Phase: m.Phase}
 }
@@ -94,7 +94,7 @@ func (m *Market) Accepts(terms *order.Instrument, paused bool) error {
 	return nil
 }
 
-// Find returns a live order, with its last day and what others see of it; ok is false if there is none with that id.
+// Find returns a live order as Stated does; ok is false if there is none with that id.
 func (m *Market) Find(id uint64) (o order.Stop, ok bool) {
 	if id == 0 {
 		return o, false
@@ -108,12 +108,12 @@ func (m *Market) Find(id uint64) (o order.Stop, ok bool) {
 	return o, false
 }
 
-// Stated returns a copy of an order from the book, with its last day, its name and what others see of it.
+// Stated returns a copy of a resting order, together with its last day, name and iceberg state.
 func (m *Market) Stated(o *order.Order) order.Stop {
 	return order.Stop{Order: *o, ValidUntil: m.Until[o.ID], Name: m.Names[o.ID], Iceberg: m.Book.Iceberg(o)}
 }
 
-// Rename gives a live order the id of a request that changes it, and its name.
+// Rename gives a live order the client order id and name of the request that changes it.
 func (m *Market) Rename(o *order.Order, id uint64, name string) {
 	o.ClientOrderID = id
 	if s := m.Stops.Get(o.ID); s != nil {
@@ -125,7 +125,7 @@ func (m *Market) Rename(o *order.Order, id uint64, name string) {
 	}
 }
 
-// Keep notes the last day and the name of an order that is to enter the book, and what others see of it. s states them.
+// Keep stores the last day, name and iceberg state from s for an order that is about to enter the book.
 func (m *Market) Keep(o *order.Order, s *order.Stop) {
 	if s.Name != "" {
 		m.Names[o.ID] = s.Name
@@ -159,7 +159,7 @@ func (m *Market) Outlives(tif record.TimeInForce, until, day uint32) bool {
 	return !m.Terms.ExpiresBy(day) && (tif == record.GTC || tif == record.GTD && until > day)
 }
 
-// AllOutlive reports whether no order in the book ends with the day.
+// AllOutlive reports whether the book has no day orders.
 func (m *Market) AllOutlive() bool {
 	return !slices.ContainsFunc(m.Book.All(), func(o *order.Order) bool { return o.TimeInForce == record.GFD })
 }
@@ -175,8 +175,8 @@ func (m *Market) EndWith(day uint32) []*order.Order {
 	return orders
 }
 
-// Closers returns the orders in the book, of which resting are of d's account, that would close the lots which d closes: the
-// newest first.
+// Closers returns the resting orders of d's account that close the same lots as d, newest first. resting is the number
+// of that account's orders in the book.
 func (m *Market) Closers(d *order.Order, resting int) []*order.Order {
 	if d.Offset.Opens() || m.Terms.Paired() {
 		return nil
@@ -188,7 +188,8 @@ func (m *Market) Closers(d *order.Order, resting int) []*order.Order {
 	return own
 }
 
-// RecordsMax returns how many records o can lead to, after the cancels of its account's own. Then it can trade with others behind them.
+// RecordsMax returns the maximum number of records for cancelling own and then matching o. With own gone, o can reach
+// the orders behind them.
 func (m *Market) RecordsMax(o *order.Order, own []*order.Order) int {
 	reach := *o
 	reach.Remaining += order.Open(own)
@@ -200,14 +201,14 @@ func (m *Market) Own(account uint32, resting int) []*order.Order {
 	return m.Book.Of(resting, func(o *order.Order) bool { return o.AccountIndex == account })
 }
 
-// Elect marks the waiting orders whose trigger prices the fills have reached.
+// Elect marks the stop orders whose trigger prices the fills have reached.
 func (m *Market) Elect(fills []matching.Fill) {
 	for i := range fills {
 		m.Stops.Elect(fills[i].Price)
 	}
 }
 
-// NextDay returns the market's settlement of a day, with the limits of the next one, which are not farther from zero than priceMax.
+// NextDay returns the market's settlement of day, with the limits for the day next, clamped to ±priceMax.
 func (m *Market) NextDay(day uint32, k Mark, next uint32, priceMax int64) gateway.Settlement {
 	s := gateway.Settlement{Day: day, Price: k.Price, Previous: m.Settlement, Final: k.Final, Lower: m.Terms.LowerLimit, Upper: m.Terms.UpperLimit}
 	if k.Final == (order.FinalPrice{}) {
@@ -217,7 +218,7 @@ func (m *Market) NextDay(day uint32, k Mark, next uint32, priceMax int64) gatewa
 	return s
 }
 
-// Settle applies a settlement: the next day's limits, and the counts of the new day. A final one ends trading.
+// Settle applies a settlement: it sets the next day's limits and resets the day's counters. A final one ends trading.
 func (m *Market) Settle(s *gateway.Settlement) {
 	m.Terms.LowerLimit, m.Terms.UpperLimit = s.Lower, s.Upper
 	if s.Final != (order.FinalPrice{}) {

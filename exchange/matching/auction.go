@@ -5,25 +5,24 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Collect has the book collect orders for an auction, or ends that. Collected orders rest at any price and do not match.
-// It reports whether that is a change.
+// Collect starts or stops collecting orders for an auction, and reports whether that is a change. While the book
+// collects, orders rest at any price and do not match.
 func (b *Book) Collect(on bool) (changed bool) {
 	changed, b.collects = b.collects != on, on
 	return changed
 }
 
-// Auction is what an auction of the resting orders would trade. Without a Volume, it has no price.
+// Auction is the result of uncrossing the book. Price is meaningless if Volume is 0.
 type Auction struct {
 	Price   int64 // ticks
 	Volume  int64 // lots
-	Surplus int64 // lots at Price or better that are left over: above zero of buyers, below zero of sellers
+	Surplus int64 // unfilled lots at Price or better: positive for buyers, negative for sellers
 }
 
-// Auction returns the price of a call auction. All buyers above it and all sellers below it trade all
-// that they want, so that most lots do. Among several prices it is one that leaves the smallest surplus, and among
-// those the one nearest to reference. This is the rule of the Trading Rules of the Shenzhen Stock Exchange (2016,
-// chapter III, section 5), where the reference is the previous close in the morning, and the last price later. It visits
-// the price levels that trade.
+// Auction returns the price of a call auction. The price maximises volume, and fills all bids above it and all asks
+// below it completely. Ties go to the smallest surplus, then to the price nearest to reference. This follows the
+// Trading Rules of the Shenzhen Stock Exchange (2016, chapter III, section 5), where the reference is the previous
+// close in the morning and the last price later. Auction visits only the price levels that trade.
 func (b *Book) Auction(reference int64) (a Auction) {
 	if !b.Crossed() {
 		return a
@@ -33,7 +32,7 @@ func (b *Book) Auction(reference int64) (a Auction) {
 	bids, asks := bid.volume, ask.volume // what the two levels have left
 	var low, high int64
 	for {
-		low, high = sell.priceOf(ask), buy.priceOf(bid) // the last levels that trade do so at any price between theirs
+		low, high = sell.priceOf(ask), buy.priceOf(bid) // the last two levels to trade accept any price in this range
 		lots := min(bids, asks)
 		a.Volume, bids, asks = a.Volume+lots, bids-lots, asks-lots
 		if bids == 0 && bid.worse != nil {
@@ -48,7 +47,7 @@ func (b *Book) Auction(reference int64) (a Auction) {
 			break
 		}
 	}
-	// Nobody may be left over with a better price than that of the auction.
+	// No order with a better price than the auction's may be left unfilled.
 	var buyers, sellers int64 // left over at low and at high
 	if bids > 0 && buy.priceOf(bid) >= low {
 		low, buyers = buy.priceOf(bid), bids
@@ -56,7 +55,7 @@ func (b *Book) Auction(reference int64) (a Auction) {
 	if asks > 0 && sell.priceOf(ask) <= high {
 		high, sellers = sell.priceOf(ask), asks
 	}
-	if from, to := low+min(buyers, 1), high-min(sellers, 1); from <= to { // there nobody is left over
+	if from, to := low+min(buyers, 1), high-min(sellers, 1); from <= to { // prices without a surplus
 		a.Price = min(max(reference, from), to)
 		return a
 	}
@@ -74,15 +73,14 @@ func (b *Book) Crossed() bool {
 	return buy.best != nil && sell.best != nil && buy.priceOf(buy.best) >= sell.priceOf(sell.best)
 }
 
-// Cross is a trade between two resting orders. Their Remaining is what it has left. Orders without any are
-// off the book, and valid until Release.
+// Cross is a trade between two resting orders. Their Remaining is already reduced. A filled order is off the book, and
+// valid until Release.
 type Cross struct {
 	Buy, Sell *order.Order
 	Volume    int64 // lots
 }
 
-// Cross has the first order of each side trade with the other at price. ok is false if one of them does not
-// reach it.
+// Cross trades the first order of each side with the other at price. ok is false if either limit excludes that price.
 func (b *Book) Cross(price int64) (c Cross, ok bool) {
 	buy, sell := b.half(record.Buy).best, b.half(record.Sell).best
 	if buy == nil || sell == nil || buy.head.Price < price || sell.head.Price > price {
@@ -95,13 +93,13 @@ func (b *Book) Cross(price int64) (c Cross, ok bool) {
 	return c, true
 }
 
-// Fill takes traded lots off a resting order, which keeps its place unless it is an iceberg whose visible part is used up.
-// An order without any left leaves the book.
+// Fill takes traded lots off a resting order. The order keeps its place, unless it is an iceberg whose visible part is
+// used up. A filled order leaves the book.
 func (b *Book) Fill(o *order.Order, volume int64) {
 	n := nodeOf(o)
 	if n.level.icebergs > 0 {
 		visible := volume
-		if b.collects { // then the whole order takes part, and hidden lots trade first
+		if b.collects { // in an auction the whole order takes part, and hidden lots trade first
 			visible = 0
 		}
 		b.resizePart(n, n.Remaining-volume, visible)

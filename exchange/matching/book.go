@@ -14,8 +14,8 @@ type Book struct {
 	pool     pool
 	collects bool // see Collect
 
-	icebergs map[*node]order.Iceberg // of which others see a part only; from SetIceberg to Release
-	hidden   map[*level]int64        // lots that others do not see, at levels with icebergs
+	icebergs map[*node]order.Iceberg // from SetIceberg to Release
+	hidden   map[*level]int64        // hidden lots, for levels with icebergs
 	parts    []part                  // scratch of takeParts
 }
 
@@ -38,7 +38,7 @@ type half struct {
 // in Book.icebergs.
 type level struct {
 	rank          int64
-	volume        int64 // lots, also those that others do not see
+	volume        int64 // lots, including hidden ones
 	orders        int32
 	icebergs      int32
 	head, tail    *node // first and last in time priority

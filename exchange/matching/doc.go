@@ -17,6 +17,6 @@
 // an order that comes to rest, and the place in the list for a new level.
 // docs/decisions/0003-price-levels.md explains why it is a trie.
 //
-// An iceberg is an order of which others see a part at a time. It has one node like any other. What others see stands in
-// tables beside the orders, and a level counts its icebergs, so that nobody else pays for them: see iceberg.go.
+// An iceberg order shows only a part of its volume at a time. It has one node like any other order. Its visible part is
+// kept in side tables, and each level counts its icebergs, so that other orders pay nothing for them; see iceberg.go.
 package matching

@@ -6,8 +6,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 )
 
-// SetIceberg has others see only a part of o at a time, if i has a Display. o must be from Acquire, and must not rest.
-// With a Visible, it comes to rest with that part, which must be at most Display and Remaining; without, with a new one.
+// SetIceberg makes o an iceberg if i.Display is set. o must be from Acquire, and must not rest. If i.Visible is set, o
+// will rest with that part showing, which must be at most Display and Remaining. Otherwise it shows a fresh part.
 func (b *Book) SetIceberg(o *order.Order, i order.Iceberg) {
 	if i.Display == 0 {
 		return
@@ -18,7 +18,7 @@ func (b *Book) SetIceberg(o *order.Order, i order.Iceberg) {
 	b.icebergs[nodeOf(o)] = i
 }
 
-// Iceberg returns what others see of o, which must be from Acquire. It is zero if they see all of it.
+// Iceberg returns the iceberg state of o, which must be from Acquire. It is zero for an ordinary order.
 func (b *Book) Iceberg(o *order.Order) order.Iceberg {
 	if len(b.icebergs) == 0 {
 		return order.Iceberg{}
@@ -26,7 +26,7 @@ func (b *Book) Iceberg(o *order.Order) order.Iceberg {
 	return b.icebergs[nodeOf(o)]
 }
 
-// Icebergs returns what others see of the icebergs in the book, by order id; nil if there are none.
+// Icebergs returns the state of the resting icebergs, by order id; nil if there are none.
 func (b *Book) Icebergs() map[uint64]order.Iceberg {
 	if len(b.icebergs) == 0 {
 		return nil
@@ -40,7 +40,7 @@ func (b *Book) Icebergs() map[uint64]order.Iceberg {
 	return all
 }
 
-// visible returns how many lots others see of an order that rests.
+// visible returns the visible lots of a resting order.
 func (b *Book) visible(n *node) int64 {
 	if n.level.icebergs > 0 {
 		if i, is := b.icebergs[n]; is {
@@ -50,7 +50,7 @@ func (b *Book) visible(n *node) int64 {
 	return n.Remaining
 }
 
-// visibleAt returns how many lots others see at a level.
+// visibleAt returns the visible lots of a level.
 func (b *Book) visibleAt(lv *level) int64 {
 	if lv.icebergs == 0 {
 		return lv.volume
@@ -58,7 +58,7 @@ func (b *Book) visibleAt(lv *level) int64 {
 	return lv.volume - b.hidden[lv]
 }
 
-// hide hides lots of n, which has come to rest, if it is an iceberg.
+// hide adds n's hidden lots to its level, if n is an iceberg. n has just come to rest.
 func (b *Book) hide(n *node) {
 	i, is := b.icebergs[n]
 	if !is {
@@ -87,9 +87,9 @@ func (b *Book) unhide(n *node) {
 	b.icebergs[n] = i
 }
 
-// resizePart changes what others see of n, if it is an iceberg, before its Remaining becomes left. If volume lots of it trade,
-// they come off its visible part. Once that is used up, the next part appears at the end of the queue, and so on. In an
-// auction, and if the order only gets smaller, the visible part and its place stay as long as there are hidden lots.
+// resizePart updates the visible part of n, if it is an iceberg, before its Remaining becomes left. volume lots have
+// traded, and come off the visible part. When that is used up, the next part appears at the end of the queue. volume is
+// 0 in an auction and for an amend: the visible part then stays in place as long as there are hidden lots.
 func (b *Book) resizePart(n *node, left, volume int64) {
 	i, is := b.icebergs[n]
 	if !is {
@@ -97,7 +97,7 @@ func (b *Book) resizePart(n *node, left, volume int64) {
 	}
 	before := n.Remaining - i.Visible
 	if i.Visible -= volume; i.Visible <= 0 {
-		hidden := -i.Visible // lots that have traded of the parts behind it
+		hidden := -i.Visible // lots traded from later parts
 		i.Visible = i.Display - hidden%i.Display
 		n.level.toEnd(n)
 	}
@@ -120,13 +120,13 @@ func (lv *level) toEnd(n *node) {
 	lv.tail.next, lv.tail = n, n
 }
 
-// part is an order at a level whose visible lots all trade. An order that is no iceberg has one part.
+// part is an order in the queue of takeRounds. An ordinary order has a single part.
 type part struct {
 	*node
 	visible, display int64
 }
 
-// traded returns how many lots of the order trade in a number of rounds, 1 at least.
+// traded returns how many lots of the order trade in the given number of rounds, which must be at least 1.
 func (p *part) traded(rounds int64) int64 {
 	hidden := p.Remaining - p.visible
 	if rounds-1 > hidden/p.display { // the product below could overflow
@@ -135,11 +135,11 @@ func (p *part) traded(rounds int64) int64 {
 	return p.visible + min(hidden, (rounds-1)*p.display)
 }
 
-// takeParts fills o at a level that has icebergs, and more lots than o needs. The parts trade in the order of the queue, at
-// whose end the next ones appear. So o trades with all that is visible first.
+// takeParts fills o at a level that has icebergs and more lots than o needs. Visible parts trade in queue order, and
+// each new part joins the end of the queue. So o takes all visible lots before any hidden ones.
 //
-// Each order has one Fill, however many of its parts trade. Book.Fill, called for one after the other, leaves the same queue:
-// a replay does that.
+// Each order gets one Fill, however many of its parts trade. A replay calls Book.Fill for these fills in turn, and must
+// end up with the same queue.
 func (b *Book) takeParts(lv *level, o *order.Order, fills []Fill) []Fill {
 	if o.Remaining >= b.visibleAt(lv) {
 		return b.takeRounds(lv, o, fills)
@@ -150,7 +150,7 @@ func (b *Book) takeParts(lv *level, o *order.Order, fills []Fill) []Fill {
 	return fills
 }
 
-// takeRounds is takeParts for an o that takes at least all that is visible. In each round it takes a part of each order.
+// takeRounds is takeParts for an o that takes all visible lots or more. In each round, o takes one part of each order.
 func (b *Book) takeRounds(lv *level, o *order.Order, fills []Fill) []Fill {
 	queue := b.parts[:0]
 	for n := lv.head; n != nil; n = n.next {
@@ -167,9 +167,9 @@ func (b *Book) takeRounds(lv *level, o *order.Order, fills []Fill) []Fill {
 		}
 		return lots
 	}
-	// How many rounds are complete. Each takes a lot at least.
+	// Count the complete rounds. Each takes at least one lot.
 	rounds := int64(sort.Search(int(o.Remaining), func(n int) bool { return traded(int64(n)+1) > o.Remaining }))
-	// The last round ends at an order whose part does not trade, or not in full. It becomes the first in the queue.
+	// The last round stops at an order whose part is not fully traded. That order becomes the head of the queue.
 	first, left := 0, o.Remaining-traded(rounds)
 	for {
 		next := queue[first].traded(rounds+1) - queue[first].traded(rounds)

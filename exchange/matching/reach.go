@@ -5,7 +5,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Crosses reports whether o could trade at all when it comes in.
+// Crosses reports whether the incoming order o could trade at once.
 func (b *Book) Crosses(o *order.Order) bool {
 	best, _, ok := b.Best(o.Side.Opposite())
 	return ok && Reaches(o, best) && !b.collects
@@ -85,9 +85,9 @@ func (b *Book) eachMaker(o *order.Order, yield func(*order.Order) bool) (filled 
 	return left <= 0
 }
 
-// Farthest returns the price farthest from zero that o can trade at: its own, or the best one on the other side, which is
-// so for a seller who gets more than its limit, and for a buyer below zero. In an auction, the best one can be any price
-// of the day.
+// Farthest returns the price farthest from zero at which o can trade: its limit, or the best price on the other side.
+// The best price is farther for a seller who gets more than its limit, and for a buyer below zero. In an auction, o can
+// trade at any price within the daily limits.
 func (b *Book) Farthest(o *order.Order, t *order.Instrument) int64 {
 	if o.Side == record.Buy && !t.Options.Has(record.BelowZero) {
 		return o.Price

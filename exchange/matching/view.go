@@ -8,7 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Level is the total of the orders at one price, as others see them.
+// Level is the visible total of the orders at one price.
 type Level struct {
 	Price  int64 // ticks
 	Volume int64 // lots open, without those that icebergs hide
@@ -77,8 +77,8 @@ func (b *Book) Within(lower, upper int64) bool {
 	return (!bids || bid <= upper) && (!asks || ask >= lower)
 }
 
-// Of returns the orders in the book that are of certain accounts, ascending by id. There must be n at most. It reads all
-// orders as they lie in memory: in a large book, that is many times faster than by priority.
+// Of returns the resting orders that whose selects, ascending by id. It stops after n. It scans the orders in memory
+// order, which in a large book is many times faster than following the queues.
 func (b *Book) Of(n int, whose func(*order.Order) bool) (own []*order.Order) {
 search:
 	for _, slab := range b.pool.slabs {

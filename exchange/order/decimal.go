@@ -16,7 +16,7 @@ var ErrDecimal = errors.New("not a decimal number")
 // int64.
 const maxDecimalDigits = 18
 
-// decimal is coef × 10^-scale, without trailing zeros behind the point.
+// decimal is coef × 10^-scale, without trailing zeros after the point.
 type decimal struct {
 	coef  int64
 	scale int
@@ -106,7 +106,7 @@ func formatScaled(v int64, decimals int) string {
 	return string(append(text, digits[point:]...))
 }
 
-// ParseTick reads a tick such as "0.2". The terms that it returns are good for reading and writing prices only.
+// ParseTick reads a tick such as "0.2". The returned terms can only parse and format prices.
 func ParseTick(tick string) (Instrument, error) {
 	d, err := parseDecimal(tick)
 	if err != nil {

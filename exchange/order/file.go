@@ -33,13 +33,13 @@ const (
 //go:embed instruments.yaml
 var defaultFile []byte
 
-// Set is the content of an instrument file. The money of all accounts is in its currency, and so are all prices but those
-// of instruments with another quote asset.
+// Set is the content of an instrument file. Account balances are in its currency. So are prices, except in instruments
+// with another quote asset.
 type Set struct {
 	Currency    string // such as "CNY"
 	Decimals    int    // the minor unit is 10^-Decimals of the currency
 	Instruments []Instrument
-	// Calendars has the phases of the trading day by instrument. The others trade continuously, at all times.
+	// Calendars has the trading phases by instrument. An instrument without a calendar trades continuously.
 	Calendars map[record.Symbol]*calendar.Calendar
 }
 
@@ -150,7 +150,7 @@ type fileFees struct {
 	CloseToday text `json:"close_today"`
 	Maker      text `json:"maker"`
 	Taker      text `json:"taker"`
-	// PerLot are amounts for each lot on top of shares of the turnover.
+	// PerLot has amounts per lot that are added to the fees on turnover.
 	PerLot *fileLotFees `json:"per_lot"`
 }
 
@@ -417,7 +417,7 @@ func (f *fileInstrument) lastDay(t *Instrument, _ decimal) error {
 	return err
 }
 
-// cost reads which cost closed lots have.
+// cost reads how closed lots are costed: FIFO or at the average.
 func (f *fileInstrument) cost(t *Instrument, _ decimal) error {
 	if f.Cost.raw == nil {
 		return nil
@@ -435,7 +435,7 @@ func (f *fileInstrument) cost(t *Instrument, _ decimal) error {
 	return nil
 }
 
-// floating reads which floating results count.
+// floating reads which unrealised profits and losses count towards available funds.
 func (f *fileInstrument) floating(t *Instrument, _ decimal) error {
 	if f.Floating.raw == nil {
 		return nil
@@ -458,7 +458,7 @@ func (f *fileInstrument) floating(t *Instrument, _ decimal) error {
 	return nil
 }
 
-// pooled reads for whom the position limit is.
+// pooled reads whether the position limit applies per account or per participant.
 func (f *fileInstrument) pooled(t *Instrument, _ decimal) error {
 	if f.LimitFor.raw == nil {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// exchanges reports whether the instrument names an asset.
+// exchanges reports whether the instrument has a base or quote asset.
 func (f *fileInstrument) exchanges() bool { return f.Base.raw != nil || f.Quote.raw != nil }
 
 // pair reads which assets an instrument exchanges. t has its other terms.
@@ -38,7 +38,7 @@ func (f *fileSet) pair(t *Instrument, from *fileInstrument) error {
 	return t.Check()
 }
 
-// checkAssets refuses minor units of assets that no instrument names.
+// checkAssets rejects entries of assets that no instrument uses as its base.
 func (f *fileSet) checkAssets(all []Instrument) error {
 	for _, name := range slices.Sorted(maps.Keys(f.Assets)) {
 		if !slices.ContainsFunc(all, func(t Instrument) bool { return t.Base.Name.String() == name }) {

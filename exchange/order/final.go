@@ -8,15 +8,14 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// FinalPrice is the price at which an instrument that expires is settled for the last time. It
-// may have more decimals than a traded price, such as an index's average. The zero value is no
-// price.
+// FinalPrice is the price of an expiring instrument's final settlement. It may have more decimals than a traded price,
+// for example if it is an average of an index. The zero value means no price.
 type FinalPrice struct {
 	Units    int64 // in units of 10^-Decimals of the quoted price
 	Decimals uint8
 }
 
-// FinalDecimalsMore is how many decimals a final price may have more than the tick.
+// FinalDecimalsMore is the number of decimals that a final price may have beyond the tick's.
 const FinalDecimalsMore = 4
 
 // ParseFinalPrice reads a decimal. The error wraps ErrDecimal.
@@ -46,10 +45,9 @@ func makeFinal(units int64, decimals uint8) FinalPrice {
 	return FinalPrice{Units: units, Decimals: decimals}
 }
 
-// FinalWorth returns what one lot is worth at a final price in minor units, and the price in
-// ticks, both rounded to the nearest. As each lot is rounded by itself, what the holders of long
-// positions gain is what those of short ones lose. ok is false for a price that does not
-// fit the terms, such as one below zero where prices may not be.
+// FinalWorth returns the value of one lot at a final price in minor units, and the price in ticks, both rounded to the
+// nearest. Rounding per lot makes the longs' gain equal the shorts' loss. ok is false if the price does not fit the
+// terms, for example a negative price where those are not allowed.
 func (t *Instrument) FinalWorth(f FinalPrice) (worth, ticks int64, ok bool) {
 	if f.Units <= 0 && !t.has(record.BelowZero) || f.Decimals < t.Decimals || f.Decimals > t.Decimals+FinalDecimalsMore {
 		return 0, 0, false
@@ -66,8 +64,8 @@ func (t *Instrument) FinalWorth(f FinalPrice) (worth, ticks int64, ok bool) {
 	return worth, ticks, ok && fits && abs(worth) <= maxAmount
 }
 
-// FormatAverage writes the average price of lots, above 0, that were traded for turnover (ticks ×
-// lots). It is rounded to four decimals more than the tick has, and has no needless zeros there.
+// FormatAverage formats the average price turnover / lots. turnover is in ticks × lots, and lots must be positive. The
+// price has up to four decimals more than the tick, without trailing zeros in those four.
 func (t *Instrument) FormatAverage(turnover, lots int64) string {
 	more := int64(1)
 	for range FinalDecimalsMore {

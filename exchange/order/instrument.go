@@ -13,20 +13,19 @@ var ErrTerms = errors.New("unusable terms")
 // ErrOffTick means that a price lies between two ticks.
 var ErrOffTick = errors.New("price is not a multiple of the tick")
 
-// Stated are the terms that a record.TradingState states.
+// Stated holds the terms that are recorded in a record.TradingState.
 type Stated struct {
 	// LastDay is the last trading day, yyyymmdd, 0 for none. The settlement that ends it is
 	// final: it closes all positions.
 	LastDay   uint32
-	LastLimit uint16          // PriceLimit on the last trading day, 0 if it is that of other days
+	LastLimit uint16          // PriceLimit on the last trading day; 0 for the same as on other days
 	Rounding  record.Rounding // of daily limits that are a share of a price above zero
-	// MarginGroup is what instruments have in common of which an account's margin is taken on the
-	// larger side only: that of all long positions, or that of all short ones. Zero for none.
-	// Those that are paid in full need their margin all the same.
+	// MarginGroup names a group of instruments in which an account pays margin only on the larger side: all long
+	// positions or all short ones. Zero means none. Instruments that are paid in full always need their whole margin.
 	MarginGroup record.Symbol
-	// CostByLot has closed lots cost what they were opened at, the oldest first, and not the average.
+	// CostByLot selects FIFO costing: closed lots cost their opening price, oldest first, instead of the average.
 	CostByLot bool
-	Floating  record.Floating // which floating results count before a settlement
+	Floating  record.Floating // which unrealised profits and losses count before a settlement
 	Pair
 }
 
@@ -138,9 +137,8 @@ func (t *Instrument) fits(price, volume int64) bool {
 	return ok && value <= maxAmount
 }
 
-// LotWorth returns an amount in minor units that is above zero and that nothing exceeds which one
-// lot can cost within the current price limits: not its turnover, fee or margin, nor what it
-// gains or loses. It is 0 if lots cost nothing in the exchange's currency.
+// LotWorth returns an upper bound, in minor units, of one lot's turnover, fee, margin, gain and loss within the current
+// price limits. It is positive, or 0 if the instrument is not quoted in the exchange's currency.
 func (t *Instrument) LotWorth() int64 {
 	if !t.InCurrency() {
 		return 0
@@ -156,8 +154,8 @@ func (t *Instrument) LotWorth() int64 {
 	return worth
 }
 
-// Sides returns 2 if prices may be on both sides of zero, otherwise 1. Two prices differ at most by
-// as many times the one farthest from zero.
+// Sides returns 2 if prices may be on both sides of zero, otherwise 1. Two prices differ by at most Sides times the
+// largest absolute price.
 func (t *Instrument) Sides() int64 {
 	if t.has(record.BelowZero) {
 		return 2
@@ -193,12 +191,12 @@ func (t *Instrument) Protection(side record.Side) int64 {
 	return t.LowerLimit
 }
 
-// Keeps returns why next can never take the place of the terms that an instrument was listed with, nil if it can.
+// Keeps returns an error if next changes a term that is fixed once the instrument is listed.
 func (t *Instrument) Keeps(next *Instrument) error {
 	switch {
 	case t.TickValue != next.TickValue || t.TickSize != next.TickSize || t.Decimals != next.Decimals:
 		return fmt.Errorf("instrument %s: the tick and its value cannot change once listed", t.Symbol)
-	case t.Spot() != next.Spot(): // who holds a short position could not close it
+	case t.Spot() != next.Spot(): // short positions could not be closed
 		return fmt.Errorf("instrument %s: whether it is spot cannot change once listed; list the other one under another name", t.Symbol)
 	case t.Pair != next.Pair:
 		return fmt.Errorf("instrument %s: its base and quote assets and their minor units cannot change once listed; list the other one under another name", t.Symbol)
@@ -223,8 +221,8 @@ func (t *Instrument) Closes(asked record.Offset) record.Offset {
 	return asked
 }
 
-// Commits returns record.Open for orders whose worth counts until they are done: those that open a position, and all that
-// exchange assets. For others it returns their offset.
+// Commits returns the offset to use in risk checks. It is record.Open for all orders that exchange assets, because
+// their worth counts until they are done, like that of opening orders. Otherwise it is offset.
 func (t *Instrument) Commits(offset record.Offset) record.Offset {
 	if t.Paired() {
 		return record.Open
@@ -249,8 +247,8 @@ func (t *Instrument) LotMargin(side record.Side, offset record.Offset, price int
 	return t.Margin(side, 1, price)
 }
 
-// LotFee returns the fee that an order freezes for each lot in minor units, rounded up
-// for each lot. Who sells a base asset pays it from the proceeds.
+// LotFee returns the fee that an order freezes per lot, in minor units, rounded up. A sale of a base asset freezes
+// nothing: its fee comes out of the proceeds.
 func (t *Instrument) LotFee(offset record.Offset, price int64) int64 {
 	if offset != record.Open && t.Paired() {
 		return 0
@@ -258,10 +256,10 @@ func (t *Instrument) LotFee(offset record.Offset, price int64) int64 {
 	if t.has(record.MakerTaker) {
 		return max(t.lotFee(t.FeeOpen, price), t.lotFee(t.FeeClose, price))
 	}
-	if offset == record.Net { // nobody knows yet how many lots it will close
+	if offset == record.Net { // it may open or close
 		return max(t.lotFee(t.FeeOpen, price), t.lotFee(t.FeeClose, price), t.lotFee(t.FeeCloseToday, price))
 	}
-	if offset != record.Open && (t.Closing != record.CloseAsAsked || offset == record.CloseAny) { // nobody knows yet which lots it will take
+	if offset != record.Open && (t.Closing != record.CloseAsAsked || offset == record.CloseAny) { // it may close lots of either leg
 		return max(t.lotFee(t.FeeClose, price), t.lotFee(t.FeeCloseToday, price))
 	}
 	return t.lotFee(t.fee(offset), price)
@@ -307,11 +305,10 @@ func (t *Instrument) LimitsOn(day uint32, reference int64) (lower, upper int64) 
 	return last.LimitsAround(reference)
 }
 
-// LimitsAround returns the daily limits for a reference price, such as the previous
-// settlement price. They are PriceLimit away on each side, rounded inwards to whole
-// ticks. Limits are nearer to zero if the terms would break a rule of Check. Unless prices may be
-// below zero, neither limit is below 1. If they may, there is at least a tick on each side, so
-// that a price can leave zero.
+// LimitsAround returns the daily limits for a reference price, such as the previous settlement price. They are
+// PriceLimit away on each side, rounded to whole ticks as Rounding says, and moved towards zero if they would break a
+// rule of Check. If prices must be positive, both limits are at least 1. Otherwise there is at least one tick on each
+// side, so that a price can leave zero.
 func (t *Instrument) LimitsAround(reference int64) (lower, upper int64) {
 	farthest := min(maxAmount/t.TickValue/t.MaxOrderVolume, maxAmount/max(int64(t.TickSize), 1))
 	lower, upper = t.band(reference)

@@ -56,7 +56,7 @@ func Part(a, b, c int64) int64 {
 // share returns a × b / c if the quotient is known to fit. Terms that passed Check
 // guarantee it: amounts stay below MaxAmount, rates below one.
 func share(a, b, c int64, r Rounding) int64 {
-	if hi, lo := bits.Mul64(uint64(a), uint64(b)); hi == 0 && lo < 1<<63 { // nearly always; constants spare the slow division
+	if hi, lo := bits.Mul64(uint64(a), uint64(b)); hi == 0 && lo < 1<<63 { // the common case; dividing by a constant is much faster
 		switch c {
 		case million:
 			return int64((lo + r.bias(million)) / million)
@@ -71,7 +71,7 @@ func share(a, b, c int64, r Rounding) int64 {
 	return q
 }
 
-// bias returns what a dividend is raised by so that the quotient by c, an even number, is rounded when it is cut.
+// bias returns what to add to a dividend so that truncating division by c, an even number, rounds as r says.
 func (r Rounding) bias(c uint64) uint64 {
 	switch r {
 	case Up:

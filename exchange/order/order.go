@@ -1,8 +1,6 @@
-// Package order holds what the parts of the exchange tell each other about orders: the
-// order itself and the terms of its instrument.
+// Package order defines orders and the terms of instruments, which all parts of the exchange share.
 //
-// instruments.yaml explains the terms, and where those that come with the project differ from their
-// exchange's.
+// instruments.yaml explains the terms, and where the bundled instruments differ from the real ones.
 package order
 
 import "github.com/countinghouse/countinghouse/record"
@@ -11,7 +9,7 @@ import "github.com/countinghouse/countinghouse/record"
 // amounts. The order router sets all other fields; only an amend changes them.
 type Order struct {
 	ID            uint64 // assigned by the order router, from 1, ascending
-	ClientOrderID uint64 // the submitter's own id, 0 if it gave none
+	ClientOrderID uint64 // 0 if the client gave none
 	Account       uint64 // the account's id
 	AccountIndex  uint32 // dense index of the account inside the process; not persisted
 
@@ -28,7 +26,7 @@ type Order struct {
 	FrozenFee    int64 // minor units still frozen for Remaining
 }
 
-// KeepsPlace reports whether the order stays where it is in its queue if it is changed to d.
+// KeepsPlace reports whether the order keeps its time priority if it is changed to d.
 func (o *Order) KeepsPlace(d *Order) bool { return d.Price == o.Price && d.Remaining <= o.Remaining }
 
 // Become takes over price, volumes and frozen amounts from d.
@@ -45,20 +43,20 @@ func Open(orders []*Order) (lots int64) {
 	return lots
 }
 
-// Iceberg says which part of an order others see. It is zero for an order that they see in full.
+// Iceberg describes the visible part of an iceberg order. It is zero for an ordinary order.
 type Iceberg struct {
 	Display int64 // lots of each part; the last one may have fewer
 	Visible int64 // lots left of the part that is visible; 0 unless the order is in the book
 }
 
-// Stop is an order that waits until the last price reaches its trigger price: a stop order, or one that
-// takes a profit. Nothing is frozen for it before. Without a Trigger, it waits for the end of a settlement
-// that it outlives, or is in the book: queries return such orders as Stops, too.
+// Stop is a stop-loss or take-profit order: it waits until the last price reaches its trigger price. Nothing is frozen
+// for it until then. A Stop without a Trigger is an order that is carried over a settlement, or a copy of a resting
+// order that a query returns.
 type Stop struct {
 	Order
 	Iceberg
 	Trigger      record.Trigger
-	CancelOwn    bool   // once active, it cancels its account's own orders that are in its way
+	CancelOwn    bool   // once active, it cancels its account's orders that it would trade with
 	Elected      bool   // the trigger price was reached: it becomes active next
 	TriggerPrice int64  // ticks
 	ValidUntil   uint32 // yyyymmdd, the last day of a GTD order, else 0
@@ -88,13 +86,13 @@ func (s *Stop) ReachedBy(price int64) bool {
 	return price <= s.TriggerPrice
 }
 
-// DisplayFits reports whether others can see display lots at a time, 0 for all, of an order of volume lots. tif is the one that
-// it has once it is active.
+// DisplayFits reports whether display is a valid display size for an order of volume lots; 0 shows all. tif is the
+// order's time in force once it is active.
 func DisplayFits(tif record.TimeInForce, display, volume int64) bool {
 	return display == 0 || display > 0 && display <= min(volume, record.DisplayMax) && tif.Rests()
 }
 
-// LastDayFits reports whether an order can have a last day, 0 for none, when a day is settled.
+// LastDayFits reports whether last, 0 for none, is a valid last day for an order, given the last settled day.
 func LastDayFits(tif record.TimeInForce, last, settled uint32) bool {
 	if tif != record.GTD {
 		return last == 0

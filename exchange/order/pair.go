@@ -19,7 +19,7 @@ type Pair struct {
 	BaseLot int64 // minor units of Base in a lot
 }
 
-// Paired reports whether lots are an amount of an asset, of which accounts have one balance for all instruments.
+// Paired reports whether the instrument trades a base asset, of which each account has one balance for all instruments.
 func (p *Pair) Paired() bool { return p.Base != Asset{} }
 
 // InCurrency reports whether prices, turnover and fees are amounts of the exchange's currency.
@@ -48,7 +48,7 @@ func parseAmount(amount, of string, decimals int) (int64, error) {
 	return v, nil
 }
 
-// pairRules are those of rules for instruments that exchange assets.
+// pairRules returns the rules for base and quote assets.
 func (t *Instrument) pairRules() []rule {
 	if !t.Paired() {
 		return []rule{{t.Pair == Pair{}, "an instrument that is quoted in an asset needs a base asset"}}

@@ -7,7 +7,7 @@ type Traffic struct {
 	OpenInterest int64 // lots held, counted on one side
 }
 
-// Add counts a trade, and how many of its lots both sides together have closed.
+// Add counts a trade. closed is the number of lots that it closed, summed over both sides.
 func (t *Traffic) Add(volume, price, closed int64) {
 	t.Volume += volume
 	t.Turnover += price * volume

@@ -14,9 +14,9 @@ import (
 //
 // Invariant: rules follows from the other fields.
 type List struct {
-	of      []record.Symbol // whom each account belongs to, zero for nobody
-	rules   []rule          // for each account; all that most orders need
-	stopped int             // accounts that may not send all orders
+	of      []record.Symbol // each account's owner, or zero
+	rules   []rule          // by account index; most orders need nothing else
+	stopped int             // accounts that are stopped or may only close
 
 	accounts     map[uint32]*record.ParticipantState // by account index
 	participants map[record.Symbol]*record.ParticipantState
@@ -40,10 +40,10 @@ func (l *List) Open(participant record.Symbol) {
 // Of returns the owner of account i, or zero.
 func (l *List) Of(i uint32) record.Symbol { return l.of[i] }
 
-// All returns whom each account belongs to. The caller must not change it.
+// All returns each account's owner. The caller must not modify the slice.
 func (l *List) All() []record.Symbol { return slices.Clip(l.of) }
 
-// Has reports whether an account belongs to a participant.
+// Has reports whether the participant owns any account.
 func (l *List) Has(participant record.Symbol) bool {
 	return participant != record.Symbol{} && slices.Contains(l.of, participant)
 }
@@ -64,16 +64,16 @@ func (l *List) Limits(i uint32) *record.ParticipantState {
 	return l.participants[l.of[i]]
 }
 
-// ByOperator reports whether account i may not send them because an operator has said so.
+// ByOperator reports whether an operator has forbidden account i to send orders with the given offset.
 func (l *List) ByOperator(i uint32, offset record.Offset) bool {
 	own, of := l.accounts[i], l.participants[l.of[i]]
 	return own != nil && own.Operator.Refuses(offset) || of != nil && of.Operator.Refuses(offset)
 }
 
-// Stopped returns how many accounts may not send all orders.
+// Stopped returns the number of accounts that are stopped or may only close.
 func (l *List) Stopped() int { return l.stopped }
 
-// Restricted returns the accounts that may not send all orders, by their indexes.
+// Restricted returns the indexes of the accounts that are stopped or may only close.
 func (l *List) Restricted() (accounts []uint32) {
 	for i := range l.rules {
 		if l.Trading(uint32(i)) != record.Allowed {

@@ -12,7 +12,7 @@ import (
 type NewOrder struct {
 	Instrument    record.Symbol
 	Account       uint64
-	ClientOrderID uint64 // the submitter's own, repeated in the answer; 0 for none
+	ClientOrderID uint64 // repeated in the answer; 0 for none
 	Name          string // the text that ClientOrderID stands for, if that is to be recorded; see package clientid
 	// Resend says that the answer to an order with this id may have been lost. If there was
 	// one, its answer is repeated. Without Resend, an order whose id was used is refused.
@@ -26,11 +26,11 @@ type NewOrder struct {
 	// CancelOwn cancels the account's own orders on the other side whose prices this one reaches. Without
 	// it, an order that would trade with one of them is refused.
 	CancelOwn bool
-	// Trigger, if set, has the order wait until the last price reaches TriggerPrice.
+	// Trigger, if set, makes this a stop order: it waits until the last price reaches TriggerPrice.
 	Trigger      record.Trigger
 	TriggerPrice int64  // ticks
 	ValidUntil   uint32 // yyyymmdd, the last day of a GTD order; 0 for others
-	// Display, if above 0, is how many lots others see at a time of an order that can rest.
+	// Display, if positive, makes this an iceberg order that shows so many lots at a time. It must be able to rest.
 	Display int64
 	// PriceFault is OK, or the reason why Price or TriggerPrice cannot state the requested price:
 	// risk.OffTick or risk.OutsideLimits. The order is refused for this reason unless
@@ -43,19 +43,19 @@ type CancelOrder struct {
 	Instrument    record.Symbol
 	Account       uint64
 	OrderID       uint64
-	ClientOrderID uint64 // the cancel's own; 0 for none. A cancel sent again gets the first answer
+	ClientOrderID uint64 // a new id for the cancel; 0 for none. A resent cancel gets the first answer
 	Name          string // as in NewOrder
 }
 
-// AmendOrder asks to change a resting order, or one that waits, whose trigger price stays.
-// Lowering the volume at the same price keeps the order's place in its queue. After any other
-// change the order is matched like a new one, and its remainder goes to the end of the queue.
+// AmendOrder asks to change a resting order or a stop order. The trigger price cannot be changed. Lowering the volume
+// at the same price keeps the order's place in its queue. After any other change the order is matched like a new one,
+// and its remainder goes to the end of the queue.
 type AmendOrder struct {
 	Instrument record.Symbol
 	Account    uint64
 	OrderID    uint64
-	// ClientOrderID is the amend's own, and from then on the order's; 0 for none. An amend
-	// sent again gets the first answer.
+	// ClientOrderID is a new id for the amend, which then replaces the order's; 0 for none. A resent amend gets the
+	// first answer.
 	ClientOrderID uint64
 	Name          string // as in NewOrder
 	Price         int64  // ticks; 0 keeps the price, unless ToZero is set
@@ -99,13 +99,13 @@ type Result struct {
 	Fees          int64  // minor units that it was charged for that
 	Seq           uint64 // last record of the transaction in the instrument's stream
 	GlobalSeq     uint64 // the same record's global sequence number; 0 when refused or dropped
-	// Needed and Available say how much was lacking: minor units if Reason is InsufficientFunds,
-	// OrderValue or CreditLimit; lots if it is PositionLimit, OrderLots or about lots to close, or minor units of the base
-	// asset that is to be sold. Both are 0 otherwise.
+	// Needed and Available explain a shortfall. They are in minor units for InsufficientFunds, OrderValue and
+	// CreditLimit. They are in lots for PositionLimit, OrderLots and too few lots to close, but in minor units for the
+	// sale of a base asset. For other reasons both are 0.
 	Needed, Available int64
 }
 
-// Repeat returns the answer to an order, an amend or a cancel.
+// Repeat turns a remembered answer back into a Result.
 func Repeat(a *answers.Answer) Result {
 	return Result{
 		OrderID: a.OrderID, ClientOrderID: a.ID, Status: Status(a.Status), Filled: a.Filled, Remaining: a.Remaining,
@@ -113,7 +113,7 @@ func Repeat(a *answers.Answer) Result {
 	}
 }
 
-// End completes the answer to a request with its last record. Status is set already if the order was cancelled or waits.
+// End completes a replayed answer from its transaction's last record. A Status of Canceled or Waiting is kept.
 func End(a *answers.Answer, last *record.Record) {
 	a.Seq, a.GlobalSeq = last.Seq, last.GlobalSeq
 	switch {
@@ -127,8 +127,8 @@ func End(a *answers.Answer, last *record.Record) {
 	}
 }
 
-// RecordsMax returns the maximum number of records of an order: its name, its own, a cancel, a
-// trade and the maker's account for each fill, and the taker's account.
+// RecordsMax returns the maximum number of records of an order: OrderNamed, OrderInsert and OrderCancel, a trade and a
+// maker's AccountUpdate per fill, and the taker's AccountUpdate.
 func RecordsMax(fills int) int {
 	if fills == 0 {
 		return 3
@@ -148,8 +148,7 @@ type Receipt struct {
 type SettlementPrice struct {
 	Instrument record.Symbol
 	Price      int64 // ticks, within the instrument's daily limits
-	// Final, if set, takes the place of Price, for an instrument whose last trading day ends.
-	// The daily limits do not hold for it.
+	// Final, if set, replaces Price on the instrument's last trading day. The daily limits do not apply to it.
 	Final order.FinalPrice
 }
 
@@ -159,7 +158,7 @@ type Settled struct {
 	Detail         string   // what exactly was refused
 	CloseOut       []uint64 // accounts whose available funds are negative, in the order of their opening
 	OrdersCanceled int
-	Expired        []record.Symbol // instruments that were settled for the last time
+	Expired        []record.Symbol // instruments that had their final settlement
 	// UpdatesLate counts AccountUpdates for which the outbox had no room. They are written once it has.
 	UpdatesLate int
 	GlobalSeq   uint64 // global sequence number of the last record

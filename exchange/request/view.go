@@ -14,13 +14,13 @@ type InstrumentView struct {
 	Terms      order.Instrument
 	Phase      calendar.Phase
 	Halted     bool
-	Expired    bool             // settled for the last time; the next settlement takes it off the list
+	Expired    bool             // it had its final settlement, and the next settlement delists it
 	Traded     bool             // Last has a price
 	Last       int64            // ticks, last trade or settlement price
 	Settled    bool             // Settlement has a price
 	Settlement int64            // ticks, last settlement price
 	Final      order.FinalPrice // of an instrument that has expired
-	TradingDay uint32           // yyyymmdd, the one after that
+	TradingDay uint32           // yyyymmdd, the trading day after the last settled one
 	Seq        uint64           // last record of its stream
 	Orders     int              // in the book
 	Waiting    int              // orders that wait for their trigger price
@@ -54,7 +54,7 @@ type AccountView struct {
 	ID uint64
 	// Participant is the account's owner, or zero.
 	Participant record.Symbol
-	Trading     record.Trading // which orders are taken from the account
+	Trading     record.Trading // which orders the account may send
 	Balance     int64
 	Frozen      int64
 	Margin      int64
@@ -77,5 +77,5 @@ type Totals struct {
 	Instruments int
 	LiveOrders  int // in all books
 	Waiting     int // orders that wait for their trigger prices
-	Stopped     int // accounts that may not send all orders
+	Stopped     int // accounts that are stopped or may only close
 }

@@ -33,7 +33,7 @@ func Terms(t *order.Instrument, volume, price int64) Reason {
 	return OK
 }
 
-// Priced is Terms for a price with which the caller has found a fault, or OK.
+// Priced is Terms, but returns fault, the caller's own finding about the price, if that is set and the volume is valid.
 func Priced(t *order.Instrument, volume, price int64, fault Reason) Reason {
 	r := Terms(t, volume, price)
 	if fault != OK && r != BadVolume {

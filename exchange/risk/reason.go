@@ -26,7 +26,7 @@ const (
 	// Overloaded: the caller wants to wait for durability, but too many requests wait
 	// already.
 	Overloaded
-	// TooManyRequests: the participant sends more orders or cancels in a second than it may.
+	// TooManyRequests: the participant exceeds its rate limit for orders or cancels.
 	TooManyRequests
 	// Malformed: side, offset, kind or time in force does not exist, or they can not be
 	// combined; see Form. Or the price can not be read, is missing, or is set where it must
@@ -53,12 +53,11 @@ const (
 	StoppedByParticipant
 	// TradingHalted: trading in the instrument is halted; only cancels are accepted.
 	TradingHalted
-	// WrongPhase: the phase of the instrument's trading day takes no orders, or only those that can rest.
+	// WrongPhase: the current trading phase accepts no orders, or only orders that can rest.
 	WrongPhase
-	// Expired: the instrument was settled for the last time.
+	// Expired: the instrument has had its final settlement.
 	Expired
-	// NotAnAsset: only what accounts own can be deposited or withdrawn: assets that instruments name, and lots of other
-	// spot instruments.
+	// NotAnAsset: only base and quote assets, and lots of other spot instruments, can be deposited or withdrawn.
 	NotAnAsset
 	// BadVolume: the volume is not positive or above the limit for one order.
 	BadVolume
@@ -115,10 +114,10 @@ const (
 	// BacklogFull: the outbox has no room for the records that the request may produce,
 	// because storage is behind. Nothing was matched.
 	BacklogFull
-	// Unavailable: the exchange is starting or stopping, or another one takes requests.
+	// Unavailable: the exchange is starting or stopping, or the other exchange of the pair is active.
 	Unavailable
-	// Uncertain: another exchange may have taken over during the request. It was carried
-	// out, but that exchange may not know of it: ask it.
+	// Uncertain: another exchange may have taken over during the request. The request was executed, but the new active
+	// exchange may not know of it. Ask that one.
 	Uncertain
 
 	reasonLimit
@@ -203,10 +202,10 @@ var canceled = map[Reason]record.CancelReason{
 	BookFull: record.CancelBookFull, BacklogFull: record.CancelBacklog,
 }
 
-// CancelReason returns how a record states that an order was refused for r when it became active.
+// CancelReason returns the reason to record when a triggered order is cancelled because it fails the check r.
 func CancelReason(r Reason) record.CancelReason { return canceled[r] }
 
-// Because returns the same reason for all orders.
+// Because returns a function that gives the same cancel reason for every order.
 func Because(why record.CancelReason) func(*order.Order) record.CancelReason {
 	return func(*order.Order) record.CancelReason { return why }
 }

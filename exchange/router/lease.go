@@ -15,7 +15,7 @@ type Lease struct {
 // epoch is what monotonic times are relative to.
 var epoch = time.Now()
 
-// Extend lets the lease hold until t, unless it does so for longer already.
+// Extend makes the lease valid until t. It never shortens the lease.
 func (l *Lease) Extend(t time.Time) {
 	until := int64(t.Sub(epoch))
 	for {
@@ -26,11 +26,11 @@ func (l *Lease) Extend(t time.Time) {
 	}
 }
 
-// Left returns for how long the lease holds, not above zero if it does not.
+// Left returns the remaining time of the lease, zero or less if it has expired.
 func (l *Lease) Left() time.Duration { return time.Duration(l.until.Load()) - time.Since(epoch) }
 
-// End lets the lease hold no longer. It can be extended again.
+// End expires the lease. It can be extended again.
 func (l *Lease) End() { l.until.Store(0) }
 
-// Holds reports whether the lease holds. A nil Lease always does.
+// Holds reports whether the lease is valid. A nil Lease always is.
 func (l *Lease) Holds() bool { return l == nil || int64(time.Since(epoch)) < l.until.Load() }

@@ -26,7 +26,7 @@ type Router struct {
 	ex    *core.Exchange // nil until Start and after Close
 	clock func() int64
 	last  int64  // time of the last request; times never go back
-	lease *Lease // nil for an exchange that nobody takes over from
+	lease *Lease // nil without a standby
 
 	refused [riskReasons]atomic.Uint64
 }
@@ -46,7 +46,7 @@ func New(clock func() int64) *Router {
 // Bind makes the router accept requests only while the lease is valid. Call it before Start.
 func (r *Router) Bind(l *Lease) { r.lease = l }
 
-// Start lets callers in to ex. From then on, only the Router may use ex.
+// Start begins to pass requests to ex. From then on, only the Router may use ex.
 func (r *Router) Start(ex *core.Exchange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,8 +69,7 @@ func (r *Router) ActivateElected() (unfinished bool) {
 	return unfinished || !began
 }
 
-// Close shuts callers out and returns the exchange, nil if there was none. Its last
-// request is complete.
+// Close waits for the running request, stops passing requests on, and returns the exchange, or nil if there was none.
 func (r *Router) Close() *core.Exchange {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,14 +78,14 @@ func (r *Router) Close() *core.Exchange {
 	return ex
 }
 
-// Takes reports whether requests are taken.
+// Takes reports whether the router accepts requests.
 func (r *Router) Takes() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.ex != nil && r.lease.Holds()
 }
 
-// Exclusive calls change while no request runs. A standby changes its exchange with it.
+// Exclusive calls change while no request runs. A standby uses it to apply records.
 func (r *Router) Exclusive(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -178,15 +177,15 @@ func (r *Router) RefuseChange(instrument record.Symbol, account, id uint64, why 
 	return res
 }
 
-// sure replaces the answer to a request during which the lease ran out: another exchange may
-// have taken over, and may not know of it.
+// sure turns OK into Uncertain if the lease expired during the request. Another exchange may have taken over without
+// knowing of the request.
 func (r *Router) sure(why *risk.Reason) {
 	if *why == risk.OK && !r.lease.Holds() {
 		*why = risk.Uncertain
 	}
 }
 
-// sureOf is sure for orders. It says no more than which order it was about.
+// sureOf is sure for orders. An uncertain result keeps only the order's ids.
 func (r *Router) sureOf(res *core.Result) {
 	if r.sure(&res.Reason); res.Reason == risk.Uncertain {
 		*res = core.Result{OrderID: res.OrderID, ClientOrderID: res.ClientOrderID, Reason: risk.Uncertain}
@@ -224,9 +223,8 @@ func (r *Router) receipt(request func(now int64, e *core.Exchange) core.Receipt)
 	return res
 }
 
-// AccountRequest carries out a request about an account, and returns the account as that has left
-// it. With two calls the exchange could end between them: the request would be carried out, and
-// look as if it was not.
+// AccountRequest executes a request and returns the account's state after it, under one lock. With two calls, the
+// exchange could stop between them, and an executed request would look as if it had failed.
 func (r *Router) AccountRequest(id uint64, request func(now int64, e *core.Exchange) core.Receipt) (res core.Receipt, view core.AccountView) {
 	res = r.receipt(func(now int64, e *core.Exchange) core.Receipt {
 		res := request(now, e)
@@ -420,8 +418,7 @@ func (r *Router) State() (s core.State, ok bool) {
 	return copied.State(), true
 }
 
-// Snapshot is Exchange.Snapshot; nil without an exchange. Callers wait for as long as it
-// took.
+// Snapshot is Exchange.Snapshot; nil without an exchange. took is how long it blocked other callers.
 func (r *Router) Snapshot() (s *core.Snapshot, took time.Duration) {
 	r.do(func(now int64, e *core.Exchange) {
 		began := time.Now()

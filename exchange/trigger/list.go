@@ -9,22 +9,22 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// OrdersMax is how many orders may wait in one instrument. A single trade can make all of them active,
-// one after the other, while other requests wait: for some 150 ms.
+// OrdersMax bounds the stop orders of one instrument. A single trade can trigger all of them, which blocks other
+// requests for about 150 ms.
 const OrdersMax = 1 << 16
 
-// AccountOrdersMax is how many of them may be one account's. They need no money, so that otherwise an account without any
-// could keep out all others.
+// AccountOrdersMax bounds one account's stop orders in an instrument. Stop orders need no funds, so without this bound
+// an empty account could use up OrdersMax.
 const AccountOrdersMax = 1 << 10
 
-// List holds orders until a price elects them, and then until they become active. The zero value is
-// empty. It is not goroutine-safe.
+// List holds stop orders until they become active. An order is elected when a trade reaches its trigger price. The zero
+// value is empty. It is not goroutine-safe.
 //
 // Invariants: each order is in byID and in one of the slices: in elected if and only if its Elected is
 // set. accounts has how many orders each account has, by account index, and no zeros.
 type List struct {
-	// waiting has the orders that wait for a rise, and for a fall. The next one to be elected is the last:
-	// the one whose trigger price is nearest, and among equals the one with the lowest id.
+	// waiting has the orders that wait for a rise, and those that wait for a fall. Each slice ends with the next order
+	// to be elected: the nearest trigger price, then the lowest id.
 	waiting  [2][]*order.Stop
 	elected  []*order.Stop // the next one to become active is the first
 	byID     map[uint64]*order.Stop
@@ -39,7 +39,7 @@ func (l *List) Count(account uint32) int { return l.accounts[account] }
 
 // Get returns the order with an id, nil if there is none.
 func (l *List) Get(id uint64) *order.Stop {
-	if len(l.byID) == 0 { // as nearly always, which must cost nothing
+	if len(l.byID) == 0 { // the common case, which must be fast
 		return nil
 	}
 	return l.byID[id]
@@ -87,7 +87,7 @@ func (l *List) Remove(id uint64) bool {
 		side := l.side(s)
 		at, _ := slices.BinarySearchFunc(*side, s, later)
 		*side = slices.Delete(*side, at, at+1)
-	case l.elected[0] == s: // nearly always; moving up all others would take too long
+	case l.elected[0] == s: // the common case; shifting the slice would be too slow
 		l.elected[0] = nil
 		l.elected = l.elected[1:]
 	default:
