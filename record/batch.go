@@ -133,8 +133,7 @@ func batchCRC(b []byte) uint32 {
 	return crc32.Update(crc, Castagnoli, b[48:])
 }
 
-// checkRun reports whether rs are valid records of one instrument with seqs
-// that ascend from first without a gap.
+// checkRun returns an error unless rs are valid records of one instrument, with consecutive seqs from first.
 func checkRun(rs []Record, instrument Symbol, first uint64) error {
 	if err := instrument.Check(); err != nil {
 		return err

@@ -21,9 +21,9 @@ func (s Side) Opposite() Side { return Buy + Sell - s }
 // Offset tells whether an order opens a position or closes one, and which.
 type Offset uint8
 
-// The offsets. Close takes positions carried over from earlier trading days, CloseToday
-// those opened on the current one, unless the instrument's Closing says otherwise. CloseAny takes both, those
-// carried over first. Each trade of a Net order closes the lots that CloseAny could take then, and opens the rest.
+// The offsets. Close closes positions carried over from earlier trading days, and CloseToday positions opened today,
+// unless the instrument's Closing says otherwise. CloseAny closes both, the carried-over ones first. Each trade of a
+// Net order first closes what CloseAny could close, and opens a position with the rest.
 const (
 	Open       Offset = 1
 	Close      Offset = 2
@@ -38,8 +38,7 @@ func (o Offset) Opens() bool { return o == Open || o == Net }
 // Kind is the kind of an order.
 type Kind uint8
 
-// The kinds. A market order carries no price of its own. A post-only order is a limit order that
-// never trades when it comes in.
+// The kinds. A market order carries no price of its own. A post-only order is a limit order that never trades on entry.
 const (
 	Limit    Kind = 1
 	Market   Kind = 2
@@ -54,14 +53,14 @@ const (
 	GFD TimeInForce = 1 // good for day: rests until settlement
 	IOC TimeInForce = 2 // immediate or cancel: the rest is cancelled
 	FOK TimeInForce = 3 // fill or kill: all at once or nothing
-	GTC TimeInForce = 4 // good till cancelled: also rests over settlements
-	GTD TimeInForce = 5 // good till date: the same, until a trading day ends
+	GTC TimeInForce = 4 // good till cancelled: survives settlements
+	GTD TimeInForce = 5 // good till date: like GTC, until the end of a given trading day
 )
 
 // Rests reports whether an order may rest at all.
 func (t TimeInForce) Rests() bool { return t-IOC > FOK-IOC }
 
-// Trigger says which prices make an order active that waits for one.
+// Trigger is the price condition that activates a stop order.
 type Trigger uint8
 
 // The triggers. An order without one is active at once.
@@ -79,33 +78,33 @@ const (
 	CancelIOC      CancelReason = 2 // rest of an IOC or market order
 	CancelFOK      CancelReason = 3 // a FOK order that could not fill at once
 	CancelEndOfDay CancelReason = 4 // at the settlement of the order's last day
-	CancelOwn      CancelReason = 5 // it stood in the way of its account's own order
+	CancelOwn      CancelReason = 5 // self-trade prevention: an incoming order of its account crossed it
 
-	// An order whose trigger price was reached was refused for one of these reasons.
+	// A triggered order failed a check for one of these reasons.
 	CancelFunds         CancelReason = 6  // the available funds did not cover it
 	CancelPosition      CancelReason = 7  // there were not enough lots to close
-	CancelPositionLimit CancelReason = 8  // the account would have held too much
+	CancelPositionLimit CancelReason = 8  // it would have exceeded the position limit
 	CancelSelfTrade     CancelReason = 9  // it would have traded with an order of its account
 	CancelWouldTrade    CancelReason = 10 // it was post-only, and would have traded at once
 	CancelLimits        CancelReason = 11 // its price or volume was outside the limits of the day
 	CancelBookFull      CancelReason = 12 // there was no room in the book
-	CancelBacklog       CancelReason = 13 // it would have led to more records than the outbox takes at once
+	CancelBacklog       CancelReason = 13 // its records would not have fitted in the outbox
 
-	// CancelCarried takes a GTC or GTD order off the book before a settlement. It comes back with an
-	// OrderTriggered after it.
+	// CancelCarried takes a GTC or GTD order off the book before a settlement. An OrderTriggered puts it back
+	// afterwards.
 	CancelCarried CancelReason = 14
 
 	CancelStopped CancelReason = 15 // its account or participant was stopped
-	CancelLimited CancelReason = 16 // it was triggered, and above a limit of its participant
+	CancelLimited CancelReason = 16 // when triggered, it exceeded a limit of its participant
 )
 
-// OrderInsert is an order that passed the risk checks, as it enters matching. If it has a Trigger, it
-// waits, and nothing is frozen for it. It is also the body of OrderTriggered: the trigger price of such
-// an order was reached, or the settlement that it outlives is over, and it enters matching.
+// OrderInsert is an order that passed the risk checks, as it enters matching. An order with a Trigger waits instead,
+// with no funds frozen. OrderTriggered has the same body. It marks the entry into matching of an order whose trigger
+// price was reached, or that was carried over a settlement.
 type OrderInsert struct {
 	Header
 	OrderID       uint64      // 48
-	ClientOrderID uint64      // 56: the submitter's own id, 0 when it gave none
+	ClientOrderID uint64      // 56: chosen by the submitter, 0 for none
 	Account       uint64      // 64
 	Price         int64       // 72: ticks; for a market order the limit it may trade up or down to
 	Volume        int64       // 80: lots
@@ -116,7 +115,7 @@ type OrderInsert struct {
 	Kind          Kind        // 106
 	TimeInForce   TimeInForce // 107
 	Trigger       Trigger     // 108: 0 for none
-	CancelOwn     uint8       // 109: 1 if it has a Trigger and then cancels its account's own orders that are in its way
+	CancelOwn     uint8       // 109: 1 if, once triggered, it cancels its account's orders that it would cross
 	displayHigh   uint16      // 110: the upper 16 bits of Display
 	TriggerPrice  int64       // 112: ticks
 	ValidUntil    uint32      // 120: yyyymmdd of a GTD order's last day, else 0
@@ -126,7 +125,7 @@ type OrderInsert struct {
 // DisplayMax is the maximum of Display.
 const DisplayMax = 1<<48 - 1
 
-// Display returns how many lots of an iceberg others see at a time, 0 for all.
+// Display returns an iceberg's visible size in lots, or 0 if the whole order is visible.
 func (b *OrderInsert) Display() int64 { return int64(b.displayHigh)<<32 | int64(b.displayLow) }
 
 // SetDisplay sets Display, 0 to DisplayMax.
@@ -134,7 +133,7 @@ func (b *OrderInsert) SetDisplay(lots int64) {
 	b.displayHigh, b.displayLow = uint16(lots>>32), uint32(lots)
 }
 
-// OrderCancel takes the remainder of an order off the book, or off the orders that wait.
+// OrderCancel removes the remainder of a resting order, or an order that waits for its trigger.
 type OrderCancel struct {
 	Header
 	OrderID        uint64       // 48
@@ -168,7 +167,7 @@ type OrderAmend struct {
 	_             [5]byte
 }
 
-// OrderNameMax is how many bytes a text has at most by which an order is named.
+// OrderNameMax is the maximum length in bytes of a textual client order id.
 const OrderNameMax = 56
 
 // OrderNamed holds the text of a ClientOrderID. It precedes the order's first record with that id, and
@@ -184,7 +183,7 @@ type OrderNamed struct {
 // Text returns the text.
 func (b *OrderNamed) Text() string { return string(bytes.TrimRight(b.text[:], "\x00")) }
 
-// SetText sets a text of up to OrderNameMax bytes, which ends with no zero byte.
+// SetText sets the text. It may have up to OrderNameMax bytes and must not end with a zero byte.
 func (b *OrderNamed) SetText(text string) {
 	b.text = [OrderNameMax]byte{}
 	copy(b.text[:], text)
@@ -208,13 +207,13 @@ type TradeExecuted struct {
 	_            [5]byte
 }
 
-// AccountUpdate states an account after the record's transaction. Positions, Realised
-// and Fees are those in the record's instrument; in AccountStream they are zero.
+// AccountUpdate is the state of an account after the record's transaction. Positions, Realised and Fees are those in
+// the record's instrument; in AccountStream they are zero.
 //
-// An instrument with a Base asset (see TradingState) has no positions, and the fields are reused, in
-// minor units. LongToday is the balance of Base, and LongHistory the part locked by live orders.
-// ShortToday and ShortHistory are the same for Quote, or zero if Quote is the accounts' currency.
-// Realised is the net cash received. Realised and Fees are zero with any other Quote.
+// An instrument with a Base asset (see TradingState) has no positions, and the fields are reused, in minor units.
+// LongToday is the balance of Base, and LongHistory the part locked by live orders. ShortToday and ShortHistory are the
+// same for Quote, or zero if Quote is the accounts' currency. Realised is the net cash received. Realised and Fees are
+// zero with any other Quote.
 type AccountUpdate struct {
 	Header
 	Account      uint64 // 48
@@ -229,15 +228,15 @@ type AccountUpdate struct {
 	Fees         int64  // 120: minor units of fees paid in the instrument, ever
 }
 
-// AccountOpened adds an account, in AccountStream. All other records state money in
-// minor units of its currency. But if an instrument has a Quote asset, margins and fees of its orders and trades are in that.
+// AccountOpened adds an account, in AccountStream. All other records give money in minor units of the account's
+// currency. The exception is an instrument with a Quote asset, whose margins and fees are in that asset.
 type AccountOpened struct {
 	Header
 	Account     uint64  // 48
 	Currency    [8]byte // 56: such as "CNY", padded with zero bytes
 	Decimals    uint8   // 64: a minor unit is 10^-Decimals of the currency
 	_           [7]byte
-	Participant Symbol // 72: whom the account belongs to, zero for nobody
+	Participant Symbol // 72: the account's owner, zero for none
 	_           [40]byte
 }
 
@@ -246,9 +245,9 @@ type AccountOpened struct {
 type CashMove struct {
 	Header
 	Account   uint64 // 48
-	Amount    int64  // 56: minor units; > 0, or what the balance changes by with the asset
+	Amount    int64  // 56: minor units; > 0 for money; for lots, the change of the balance
 	Balance   int64  // 64: minor units, after
-	Reference uint64 // 72: the caller's own id, 0 when it gave none
+	Reference uint64 // 72: chosen by the caller, 0 for none
 	Volume    int64  // 80: lots of the asset, or minor units if Asset names it, > 0; 0 for money
 	// Asset is zero for money, and for lots in the stream of their instrument.
 	Asset        Symbol // 88
@@ -256,7 +255,7 @@ type CashMove struct {
 	_            [16]byte
 }
 
-// Trading says which orders are taken from a participant or an account.
+// Trading says which orders a participant or an account may submit.
 type Trading uint8
 
 // Which orders are allowed. Cancels always are.
@@ -266,28 +265,28 @@ const (
 	Stopped     Trading = 2 // none
 )
 
-// Refuses reports whether orders with the given offset are not taken.
+// Refuses reports whether orders with the given offset are rejected.
 func (t Trading) Refuses(o Offset) bool {
 	return t != Allowed && (t != ClosingOnly || o.Opens())
 }
 
-// ParticipantState says in AccountStream what a participant may do, or one account. Each record
-// replaces the one before. Limits are a participant's only, and 0 for none.
+// ParticipantState holds the permissions of a participant or of one account, in AccountStream. Each record replaces the
+// previous one. Only participants have limits; 0 means no limit.
 type ParticipantState struct {
 	Header
 	Account     uint64  // 48: 0 for a participant
 	Participant Symbol  // 56: zero for an account
-	Own         Trading // 72: as the participant itself has set it
-	Operator    Trading // 73: as an operator has set it; the stricter of both holds
+	Own         Trading // 72: set by the participant
+	Operator    Trading // 73: set by an operator; the stricter of the two applies
 	_           [2]byte
-	Requests    uint32 // 76: orders and amends a second, and as many cancels
+	Requests    uint32 // 76: orders and amends per second; cancels have a separate limit of the same size
 	OrderLots   int64  // 80: lots of one order
 	OrderValue  int64  // 88: minor units, turnover of one order
-	Margin      int64  // 96: minor units, of all accounts: for positions, and for orders that open them
+	Margin      int64  // 96: minor units, total over all accounts, for positions and opening orders
 	_           [24]byte
 }
 
-// LimitsOrders reports whether there is a limit that depends on more than the time.
+// LimitsOrders reports whether any limit other than the request rate is set.
 func (p *ParticipantState) LimitsOrders() bool { return p.OrderLots|p.OrderValue|p.Margin != 0 }
 
 // Trading returns the stricter of what the participant and the operator have set.
@@ -296,7 +295,7 @@ func (p *ParticipantState) Trading() Trading { return max(p.Own, p.Operator) }
 // Closing says which lots a closing order takes.
 type Closing uint8
 
-// The rules of closing. Under both of the last two, all closing offsets mean the same.
+// The closing rules. Under CloseTodayFirst and CloseHistoryFirst, all closing offsets mean the same.
 const (
 	CloseAsAsked      Closing = 0 // Close takes lots carried over, as sales of Spot do, and CloseToday those opened today
 	CloseTodayFirst   Closing = 1
@@ -332,9 +331,9 @@ const (
 	BelowZero    Options = 1 << 0 // prices may be zero and below
 	LimitInTicks Options = 1 << 1 // the width of the daily limits is in ticks, not in basis points
 	MarginPerLot Options = 1 << 2 // margins are minor units for each lot, not shares of the turnover
-	Spot         Options = 1 << 3 // lots are an asset that accounts own: nobody sells what it does not have
-	MakerTaker   Options = 1 << 4 // the order that comes in pays FeeOpen, and the one that rested FeeClose, whether they open or close
-	PooledLimit  Options = 1 << 5 // the position limit is one for all accounts of a participant together
+	Spot         Options = 1 << 3 // lots are an asset that accounts own; no short selling
+	MakerTaker   Options = 1 << 4 // the taker pays FeeOpen and the maker FeeClose, whatever their offsets
+	PooledLimit  Options = 1 << 5 // the position limit applies to the sum of a participant's accounts
 )
 
 const knownOptions = BelowZero | LimitInTicks | MarginPerLot | Spot | MakerTaker | PooledLimit
@@ -345,10 +344,10 @@ func (o Options) Has(option Options) bool { return o&option != 0 }
 // Known reports whether o has only options of this version.
 func (o Options) Known() bool { return o&^knownOptions == 0 }
 
-// Rules are a rule of closing, in the lower 2 bits, and the options.
+// Rules packs a Closing into the lower 2 bits and Options into the rest.
 type Rules uint8
 
-// MakeRules returns both as one byte.
+// MakeRules packs c and o into one byte.
 func MakeRules(c Closing, o Options) Rules { return Rules(o)<<2 | Rules(c)&3 }
 
 // Closing returns the rule of closing.
@@ -365,7 +364,7 @@ type InstrumentListed struct {
 	TickSize       uint32 // 56: one tick in units of 10^-Decimals of the quoted price
 	Decimals       uint8  // 60
 	Rules          Rules  // 61
-	PriceLimit     uint16 // 62: daily limits, basis points or ticks either side of the settlement before
+	PriceLimit     uint16 // 62: daily limits, basis points or ticks either side of the previous settlement price
 	LongMargin     uint32 // 64: parts per million of the turnover, or minor units for each lot
 	ShortMargin    uint32 // 68: the same
 	FeeOpen        Fee    // 72
@@ -377,17 +376,17 @@ type InstrumentListed struct {
 	PositionLimit  int64  // 120: lots per account and side, 0 for none
 }
 
-// Rounding says which tick is the daily limit if it lies between two.
+// Rounding says how a daily price limit is rounded to a tick.
 type Rounding uint8
 
 // The roundings.
 const (
-	RoundInwards Rounding = 0 // the one nearer to the settlement price
-	RoundDown    Rounding = 1 // the lower one, on both sides
-	RoundNearest Rounding = 2 // the nearest, the higher one of two
+	RoundInwards Rounding = 0 // towards the settlement price
+	RoundDown    Rounding = 1 // down, for both limits
+	RoundNearest Rounding = 2 // to the nearest tick, half up
 )
 
-// Floating says which floating results count for what an account can still commit.
+// Floating says which unrealised profits and losses count towards an account's available funds.
 type Floating uint8
 
 // The rules.
@@ -400,7 +399,7 @@ const (
 // Phase is a part of an instrument's trading day.
 type Phase uint8
 
-// The phases. The book can be crossed in the two of an auction.
+// The phases. The book can be crossed during Auction and Match.
 const (
 	Continuous Phase = 0 // orders trade as they come in
 	Auction    Phase = 1 // orders are collected
@@ -411,14 +410,14 @@ const (
 // Collects reports whether orders may rest at prices that cross the other side.
 func (p Phase) Collects() bool { return p == Auction || p == Match }
 
-// TradingState says whether and until when an instrument is traded, and how. While the phase is Match,
-// trades are between orders that rest. It also has the terms that an InstrumentListed has no room for.
+// TradingState says whether and until when an instrument is traded, and how. In the phase Match, both sides of a trade
+// are resting orders. The record also carries the terms that do not fit in InstrumentListed.
 type TradingState struct {
 	Header
 	Halted    uint8  // 48: 1 halted, 0 trading
-	Delisted  uint8  // 49: 1 when nobody holds it any more and it has left the list
+	Delisted  uint8  // 49: 1 once it has no open positions and is delisted
 	Phase     Phase  // 50
-	NextPhase Phase  // 51: that begins at PhaseEnds
+	NextPhase Phase  // 51: begins at PhaseEnds
 	LastDay   uint32 // 52: yyyymmdd of the last trading day, 0 for none
 	PhaseEnds int64  // 56: Unix nanoseconds, 0 if the phase has no end
 	// Base is the traded asset, and Quote the asset that pays for it. Base is zero if lots are
@@ -428,13 +427,14 @@ type TradingState struct {
 	Quote         Symbol // 88
 	BaseDecimals  uint8  // 104
 	QuoteDecimals uint8  // 105
-	// LastLimit is the width of the limits on LastDay, in the units of InstrumentListed.PriceLimit, 0 if it is that of other days.
+	// LastLimit is the width of the price limits on LastDay, in the units of InstrumentListed.PriceLimit. 0 means the
+	// same as on other days.
 	LastLimit uint16   // 106
-	CostByLot uint8    // 108: 1 if closed lots have cost what they were opened at, 0 if the average
+	CostByLot uint8    // 108: 1 if closed lots are valued at their own opening price, 0 at the average
 	Floating  Floating // 109
 	_         [1]byte
 	Rounding  Rounding // 111: of the daily limits
-	// MarginGroup is of instruments of which an account's margin is taken on the larger side only.
+	// MarginGroup names a group of instruments in which an account pays margin only on its larger side, long or short.
 	MarginGroup Symbol // 112: zero for none
 }
 
@@ -447,26 +447,24 @@ type Settlement struct {
 	Final         uint8  // 52: 1 for a final one
 	FinalDecimals uint8  // 53
 	_             uint16
-	Price         int64 // 56: ticks; of a final one the nearest to the final price
-	Previous      int64 // 64: ticks, the settlement before
+	Price         int64 // 56: ticks; in a final settlement, FinalPrice rounded to a tick
+	Previous      int64 // 64: ticks, the previous settlement price
 	UpperLimit    int64 // 72: ticks, next day
 	LowerLimit    int64 // 80: ticks, next day
 	FinalPrice    int64 // 88: units of 10^-FinalDecimals of the quoted price, 0 unless final
 	_             [32]byte
 }
 
-// HistoryCut excludes stored records from the exchange's history. Records before them
-// were lost with their outbox, so nothing can be rebuilt from the excluded ones. Every
-// stream that holds excluded records gets a HistoryCut. All of them form one
-// transaction, the first that counts again; its first record has global sequence number
-// To + 1.
+// HistoryCut voids stored records that cannot be replayed, because earlier records were lost with their outbox. Every
+// stream that holds void records gets a HistoryCut. Together these form the first valid transaction after the cut,
+// which starts at global sequence number To + 1.
 type HistoryCut struct {
 	Header
-	From        uint64 // 48: global sequence number of the last record that counts, 0 if none does
-	To          uint64 // 56: global sequence number of the last record that does not
-	Records     uint64 // 64: of this stream, that do not count
-	LastOrderID uint64 // 72: highest order id seen, counted or not: none is given twice
-	LastTradeID uint64 // 80: the same of trades
+	From        uint64 // 48: global sequence number of the last valid record, 0 for none
+	To          uint64 // 56: global sequence number of the last void record
+	Records     uint64 // 64: void records in this stream
+	LastOrderID uint64 // 72: highest order id seen, void or not, so that none is reused
+	LastTradeID uint64 // 80: the same for trade ids
 	_           [40]byte
 }
 

@@ -58,10 +58,10 @@ func (o Options) String() string {
 	return strings.Join(names, " ")
 }
 
-// String returns "open", "close" or "close-today", or the number of an unknown offset.
+// String returns the offset's name, such as "close-today", or the number of an unknown offset.
 func (o Offset) String() string { return nameOf(offsetNames, uint8(o)) }
 
-// String returns "limit" or "market", or the number of an unknown kind.
+// String returns the kind's name, such as "limit", or the number of an unknown kind.
 func (k Kind) String() string { return nameOf(kindNames, uint8(k)) }
 
 // String returns the usual abbreviation, such as "GFD", or the number of an unknown one.
@@ -240,9 +240,9 @@ func (r *Record) String() string {
 	return b.String()
 }
 
-// Diff names the fields in which two records differ, header first, as "name mine not
-// theirs"; nil if all bytes are equal. It does not compare bodies of different types.
-// Bytes that belong to no field are named by their offset.
+// Diff names the fields in which two records differ, header first, each as "<field> <r's value> not <other's value>";
+// nil if all bytes are equal. It does not compare bodies of different types. Bytes that belong to no field are named by
+// their offset.
 func (r *Record) Diff(other *Record) []string {
 	mine, theirs := r.described(), other.described()
 	if r.Type != other.Type {

@@ -105,11 +105,10 @@ func (r *Record) hasAccount(id uint64) bool {
 	return false
 }
 
-// IndexID returns the position of the first record in rs that HasID, or −1.
+// IndexID returns the position of the first record in rs that has the id, or −1.
 //
-// Matches are rare, and a CPU cannot predict the record types. So each search first
-// compares the words where an id of this kind may be, whatever the record's type. Those
-// branches are hardly ever taken.
+// Matches are rare, and a CPU cannot predict the record types. So each search first compares the words where an id of
+// this kind may be, whatever the record's type. Those branches are hardly ever taken.
 func IndexID(rs []Record, id ID) int {
 	if id.Value == 0 {
 		return -1

@@ -9,27 +9,24 @@ import (
 	"unsafe"
 )
 
-// Records of an order flow resemble the records before them. A packed record stores
-// only the differences and takes a sixth to a quarter of the size:
+// Records of an order flow resemble the records before them. A packed record stores only the differences and takes a
+// sixth to a quarter of the size:
 //
 //	offset  size  field
 //	     0     8  a word: bits 0–6 the type, bit 7 FlagLast, bits 8+4i … 11+4i the length
 //	              in bytes, 0 to 8, of difference i; the rest 0
-//	     8  0–96  12 differences: of global and time to the record before, of the body's ten
+//	     8  0–96  12 differences: of GlobalSeq and Time to the record before, of the body's ten
 //	              words to the last record of the same type (of those whose type has the same
 //	              low four bits); to 0 where there is none
 //
-// Words are little-endian. A difference d is taken modulo 2^64, written as 2d, or as
-// −2d−1 if it is negative, without leading zero bytes. Version, seq and instrument are
-// not stored: the reader knows them. Records are not packed if one has an unexpected
-// version, seq or instrument, or an unknown bit in its first word. Otherwise packing
-// would silently repair damaged records.
+// Words are little-endian. A difference d is taken modulo 2^64, written as 2d, or as −2d−1 if it is negative, without
+// leading zero bytes. Version, seq and instrument are not stored: the reader knows them. Records are not packed if one
+// has an unexpected version, seq or instrument, or an unknown bit in its first word. Otherwise packing would silently
+// repair damaged records.
 //
-// A packed batch is the unchanged batch header, with the checksum of the whole batch,
-// and the packed records.
+// A packed batch is the unchanged batch header, with the checksum of the whole batch, and the packed records.
 
-// words is a record. Twelve words are stored as differences; the reader derives the
-// other four.
+// words is a record viewed as 16 words. Twelve are stored as differences; the reader derives the other four.
 type words [Size / 8]uint64
 
 const (
@@ -53,10 +50,10 @@ const PackedSizeMin = packedHeadBytes
 const (
 	packedLast  = 1 << 7
 	packedTypes = packedLast - 1
-	// firstWord has the bits that a record's first word may set besides its version.
+	// firstWord is the mask of the bits that may be set in a record's first word, besides its version.
 	firstWord = packedTypes<<8 | uint64(FlagLast)<<16
-	// lengthTops are the highest bits of all lengths. In a valid length, 0 to 8, no
-	// other bit is set beside the highest.
+	// lengthTops masks the top bit of each 4-bit length. If a valid length (0 to 8) has its top bit set, it has no
+	// other.
 	lengthTops = 0x888888888888 << 8
 )
 

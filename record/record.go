@@ -127,8 +127,7 @@ var (
 	ErrCorrupt = errors.New("corrupt")
 )
 
-// Check reports whether r is a record of a known version and type with a usable
-// header. It does not look at the body.
+// Check returns an error unless r has a known version and type and a valid header. It does not look at the body.
 func (r *Record) Check() error {
 	if err := r.checkHeader(); err != nil {
 		return err
@@ -146,7 +145,7 @@ func (r *Record) checkHeader() error {
 	case r.Flags&^knownFlags != 0:
 		return fmt.Errorf("record seq %d: %w: flags %#x", r.Seq, ErrVersion, uint16(r.Flags))
 	case r.Seq == 0 || r.GlobalSeq == 0:
-		return fmt.Errorf("record seq %d, global %d: %w: sequence numbers start at 1", r.Seq, r.GlobalSeq, ErrCorrupt)
+		return fmt.Errorf("record seq %d, global sequence number %d: %w: sequence numbers start at 1", r.Seq, r.GlobalSeq, ErrCorrupt)
 	}
 	return nil
 }

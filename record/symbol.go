@@ -9,12 +9,11 @@ import (
 // SymbolSize is the number of bytes of an instrument's name.
 const SymbolSize = 16
 
-// Symbol is an instrument's name: 1 to 16 ASCII letters, digits, '.', '-', '_'
-// or '/', padded with zero bytes. Two symbols are equal when == says so.
+// Symbol is an instrument's name: 1 to 16 ASCII letters, digits, '.', '-', '_' or '/', padded with zero bytes. Symbols
+// can be compared with ==.
 type Symbol [SymbolSize]byte
 
-// MakeSymbol returns the symbol for name, or an error that says which rule of
-// Symbol name breaks.
+// MakeSymbol returns the symbol for name, or an error that says why the name is invalid.
 func MakeSymbol(name string) (Symbol, error) {
 	var s Symbol
 	if name == "" || len(name) > SymbolSize {
@@ -47,7 +46,7 @@ func (s Symbol) String() string {
 // Compare orders symbols by name, as slices.SortFunc needs it.
 func (s Symbol) Compare(other Symbol) int { return bytes.Compare(s[:], other[:]) }
 
-// Check reports whether s is a valid symbol.
+// Check returns an error unless s is a valid symbol.
 func (s Symbol) Check() error {
 	n := len(s)
 	for n > 0 && s[n-1] == 0 {

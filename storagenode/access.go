@@ -16,8 +16,8 @@ var (
 	members        = []identity.Role{identity.Node}
 )
 
-// Access says which roles may call which method of a node with certificates. It names
-// every method that a node serves. The role node means nodes of the same shard.
+// Access lists, for every method that a node serves, the roles that may call it when TLS is on. The role node means
+// nodes of the same shard.
 var Access = identity.Access{
 	storagepb.Ingest_OpenStream_FullMethodName: writers,
 	storagepb.Ingest_Append_FullMethodName:     writers,
@@ -27,7 +27,7 @@ var Access = identity.Access{
 	storagepb.Query_Tail_FullMethodName:        readers,
 	storagepb.Query_Instruments_FullMethodName: readers,
 
-	// A leader asks which member can take over.
+	// A leader calls Status on the other members to find one that can take over.
 	storagepb.Admin_Status_FullMethodName:             slices.Concat(members, readers),
 	storagepb.Admin_AddLearner_FullMethodName:         administrators,
 	storagepb.Admin_Promote_FullMethodName:            administrators,

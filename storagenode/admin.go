@@ -113,8 +113,7 @@ func (a *admin) Trim(ctx context.Context, req *storagepb.TrimRequest) (*storagep
 	return &storagepb.TrimResponse{}, nil
 }
 
-// planTrims compares each stream's chain with the shard's. It leaves out the streams whose
-// records have left already.
+// planTrims compares each stream's chain with the shard's. It skips streams that are already trimmed that far.
 func (a *admin) planTrims(ctx context.Context, streams []*storagepb.StreamTrim) ([]store.StreamTrim, error) {
 	leave, err := a.server.enter("trim")
 	if err != nil {

@@ -10,14 +10,14 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 )
 
-// readiness is the health service. It finds out whether the replica is ready when somebody asks:
-// an idle node has nothing else to do so often.
+// readiness is the health service. It checks the replica only when asked, because polling would keep waking an idle
+// node.
 type readiness struct {
 	*health.Server
 	s *Server
 }
 
-// checkReady tells the health service whether the replica is ready.
+// checkReady updates the health service with the replica's readiness.
 func (s *Server) checkReady() {
 	st := grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	if s.replica.Ready() {

@@ -15,8 +15,8 @@ import (
 
 const guardedPrefix = "/countinghouse.storage.v1."
 
-// identityGuard refuses calls for another cluster, shard or member. They happen if an
-// address was given to another node.
+// identityGuard refuses calls for another cluster, shard or member. Such calls arrive when an address is reassigned to
+// another node.
 type identityGuard struct {
 	cluster, shard, id string
 	timeline           func() uint64
@@ -39,7 +39,7 @@ func (g identityGuard) check(ctx context.Context, method string) error {
 		}
 	}
 	if got := md.Get(transport.MetadataMember); len(got) > 0 && got[0] != g.id {
-		return refusal.New(storagepb.Code_CODE_WRONG_CLUSTER, "the message is for member %s, but this is member %s: its name leads to the address of another", got[0], g.id)
+		return refusal.New(storagepb.Code_CODE_WRONG_CLUSTER, "the message is for member %s, but this is member %s: the name resolves to another node's address", got[0], g.id)
 	}
 	if method == storagepb.Admin_Status_FullMethodName {
 		return nil // even an abandoned member shows its status
@@ -53,7 +53,7 @@ func (g identityGuard) checkTimeline(md metadata.MD) error {
 	for _, v := range md.Get(transport.MetadataTimeline) {
 		theirs, err := strconv.ParseUint(v, 10, 64)
 		if err != nil {
-			return refusal.New(storagepb.Code_CODE_INVALID, "metadata %q: %q is no number", transport.MetadataTimeline, v)
+			return refusal.New(storagepb.Code_CODE_INVALID, "metadata %q: %q is not a number", transport.MetadataTimeline, v)
 		}
 		if own := g.timeline(); own < theirs {
 			return refusal.New(storagepb.Code_CODE_ABANDONED, "member %s is in timeline %d of shard %s, which was recovered without it and is in timeline %d",

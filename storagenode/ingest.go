@@ -46,8 +46,8 @@ func (i *ingest) OpenStream(ctx context.Context, req *storagepb.OpenStreamReques
 	return out, nil
 }
 
-// admit refuses everybody but a restore while the shard is restored. It need not see the latest
-// state: a shard that is restored has had no instruments before, and an empty list is refused, too.
+// admit rejects all writers except the restore while the shard is being restored. A stale read is enough: before a
+// restore the shard owns no instruments, and admit rejects that state too.
 func (i *ingest) admit(ctx context.Context) error {
 	md, _ := metadata.FromIncomingContext(ctx)
 	if len(md.Get(transport.MetadataRestore)) > 0 {
@@ -61,7 +61,7 @@ func (i *ingest) admit(ctx context.Context) error {
 	owned := view.Shard.Owned()
 	switch {
 	case len(owned) == 0:
-		if err := i.server.replica.TakesRecords(); err != nil { // full disks are why it was not told them
+		if err := i.server.replica.TakesRecords(); err != nil { // report the cause, such as full disks
 			return err
 		}
 		return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been told its instruments yet")
@@ -81,7 +81,7 @@ func symbol(name string) (record.Symbol, error) {
 	return sym, nil
 }
 
-// pendingBatch is a batch without an answer.
+// pendingBatch is a batch that has not been answered yet.
 type pendingBatch struct {
 	answer   *storagepb.AppendResponse // complete if proposal is nil
 	proposal *replica.Proposal
@@ -164,7 +164,7 @@ func (i *ingest) take(ctx context.Context, req *storagepb.AppendRequest) *pendin
 	return p
 }
 
-// answerAll sends all answers, unless the server stops or another stream takes the place.
+// answerAll sends the answers in order, until the server stops or the stream is evicted.
 func (i *ingest) answerAll(stream appendStreamServer, place *appendStream, pending <-chan *pendingBatch) error {
 	for {
 		select {
@@ -178,7 +178,7 @@ func (i *ingest) answerAll(stream appendStreamServer, place *appendStream, pendi
 				return err
 			}
 		case <-place.evicted:
-			return refusal.New(storagepb.Code_CODE_OVERLOADED, "member %s gives the place of this idle stream to another writer", i.server.replica.ID())
+			return refusal.New(storagepb.Code_CODE_OVERLOADED, "member %s closed this idle stream to make room for another writer", i.server.replica.ID())
 		case <-i.server.stopped.Done():
 			return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "member %s is stopping", i.server.replica.ID())
 		}

@@ -14,9 +14,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// undrainedMax is how many streams of one connection may end because their client read
-// nothing. Then the connection is closed, because it keeps everything that was sent on
-// those streams in memory.
+// undrainedMax is how many streams of one connection may time out because their client stopped reading. The server then
+// closes the connection, which still buffers everything that was sent on those streams.
 const undrainedMax = 4
 
 // limitedListener accepts a limited number of connections and closes all others at once.
@@ -78,8 +77,8 @@ func (c *limitedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// impatient ends a stream if its client reads nothing for too long. Such a stream holds a
-// place, memory and a pinned store. Raft's streams have their own timeouts.
+// impatient ends a stream if its client reads nothing for too long. Such a stream holds a query slot, memory and a
+// pinned store. Raft's streams have their own timeouts.
 type impatient struct {
 	timeout time.Duration
 	metrics *metrics
@@ -102,7 +101,7 @@ func (i impatient) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServer
 		// Returning ends the stream, and then the handler's Send fails.
 		i.metrics.readersEnded.Inc()
 		i.ended(ss.Context())
-		return refusal.New(storagepb.Code_CODE_OVERLOADED, "the client has taken nothing for %s of what it asked for", i.timeout)
+		return refusal.New(storagepb.Code_CODE_OVERLOADED, "the client has read nothing from the stream for %s", i.timeout)
 	}
 }
 
@@ -132,8 +131,8 @@ type appendStream struct {
 	evicted chan struct{} // closed when another stream takes this one's place
 }
 
-// appendStreams limits the number of append streams. If all places are taken, a new
-// stream replaces one that has been idle for long.
+// appendStreams limits the number of append streams. At the limit, a new stream evicts one that has been idle for at
+// least idle.
 type appendStreams struct {
 	began time.Time
 	max   int
@@ -144,7 +143,7 @@ type appendStreams struct {
 
 func (a *appendStreams) now() int64 { return int64(time.Since(a.began)) }
 
-// enter returns a place, or nil if all are taken.
+// enter registers a new stream. It returns nil if the limit is reached and no stream can be evicted.
 func (a *appendStreams) enter() *appendStream {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -157,7 +156,7 @@ func (a *appendStreams) enter() *appendStream {
 	return s
 }
 
-// evict ends the stream that has been idle longest, at least for a.idle.
+// evict ends the stream that has been idle longest, if that is at least a.idle.
 //
 // REQUIRES: mu held.
 func (a *appendStreams) evict() bool {
@@ -181,7 +180,7 @@ func (a *appendStreams) leave(s *appendStream) {
 	delete(a.open, s)
 }
 
-// enterAppend takes a place for an append stream, if there is one.
+// enterAppend admits an append stream, or fails with CODE_OVERLOADED. Call leave when the stream ends.
 func (s *Server) enterAppend() (place *appendStream, leave func(), err error) {
 	if place = s.appends.enter(); place == nil {
 		s.metrics.appendsRefused.Inc()

@@ -49,7 +49,7 @@ func newMetrics() *metrics {
 			Help: "Calls refused because the role of their caller may not make them.",
 		}, []string{"method", "role"}),
 		readersEnded: prometheus.NewCounter(prometheus.CounterOpts{
-			Namespace: namespace, Subsystem: subsystem, Name: "readers_ended_total", Help: "Streams ended because their client took nothing of what it was sent.",
+			Namespace: namespace, Subsystem: subsystem, Name: "readers_ended_total", Help: "Streams ended because their client stopped reading.",
 		}),
 		appendSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: namespace, Subsystem: subsystem, Name: "append_seconds",

@@ -23,7 +23,7 @@ type query struct {
 
 type recordsStream = grpc.ServerStreamingServer[storagepb.Records]
 
-// enter takes a place for a query, if there is one.
+// enter admits a query, or fails with CODE_OVERLOADED. Call leave when the query ends.
 func (s *Server) enter(kind string) (leave func(), err error) {
 	select {
 	case s.queries <- struct{}{}:
@@ -100,7 +100,7 @@ func (q *query) Get(req *storagepb.GetRequest, stream recordsStream) error {
 	defer view.Release()
 	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex}
 	err = view.Shard.Get(stream.Context(), selection, c.add)
-	if errors.Is(err, refusal.ErrTrimmed) { // the caller gets what there is
+	if errors.Is(err, refusal.ErrTrimmed) { // send the matches that are still in the shard
 		err = errors.Join(c.flush(), err)
 	}
 	if err != nil {
@@ -174,8 +174,7 @@ func scanInto(c *chunker, view *statemachine.View, sym record.Symbol, o store.Sc
 	return last, it.Err()
 }
 
-// tailQuietMax is the longest time without a message of a tail: an empty one says that
-// the node is alive.
+// tailQuietMax is the longest that a tail stays silent. Then it sends an empty message as a keepalive.
 const tailQuietMax = time.Second
 
 // Tail serves storagepb.QueryServer. It reads in steps, each with its own view, so that a
@@ -211,7 +210,7 @@ func (q *query) Tail(req *storagepb.TailRequest, stream recordsStream) error {
 			if err := t.c.send(); err != nil {
 				return asStatus(err)
 			}
-		case <-lead: // the next step ends the tail, unless it may be stale
+		case <-lead: // the next step ends the tail, unless stale reads are allowed
 		case <-stream.Context().Done():
 			return asStatus(stream.Context().Err())
 		case <-q.server.stopped.Done():
@@ -282,7 +281,7 @@ func (t *tail) step(ctx context.Context) (<-chan struct{}, error) {
 	return more, t.c.flush()
 }
 
-// instrumentsWaitMax bounds how long Instruments waits for news.
+// instrumentsWaitMax bounds how long Instruments waits for a new entry.
 const instrumentsWaitMax = 10 * time.Second
 
 // awaitNews blocks until the member applies an entry newer than the caller's, the wait

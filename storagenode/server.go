@@ -55,8 +55,7 @@ type Options struct {
 	// StreamsMax is the maximum number of concurrent calls on a connection; default 1024.
 	// Further calls wait in the client.
 	StreamsMax uint32
-	// ReaderTimeout is how long a client may read nothing of what it is sent before it
-	// loses the stream; default 1 min.
+	// ReaderTimeout is how long a client may stop reading before the server ends its stream; default 1 min.
 	ReaderTimeout time.Duration
 	// ChunkBytes is the size in bytes of a Records message; default 1 MiB.
 	ChunkBytes int

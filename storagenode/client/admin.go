@@ -27,8 +27,7 @@ func unary[Req, Resp any](ctx context.Context, c *Client, shardName string, from
 	return answer, err
 }
 
-// Status returns a member's own view of its shard. An error means that the
-// member did not answer; it is asked once.
+// Status returns a member's own view of its shard. It does not retry.
 func (c *Client) Status(ctx context.Context, shardName, member string) (*storagepb.StatusResponse, error) {
 	return unary(ctx, c, shardName, Replica{member}, &storagepb.StatusRequest{}, storagepb.AdminClient.Status)
 }
@@ -53,15 +52,15 @@ func (c *Client) Leader(ctx context.Context, shardName string) (*storagepb.Statu
 	return answer, err
 }
 
-// AddLearner adds a replica that receives the log but has no vote. A prevIndex
-// other than 0 makes the change only if the membership is still that one.
+// AddLearner adds a replica that receives the log but has no vote. If prevIndex is not 0, the change fails unless that
+// is still the membership's index.
 func (c *Client) AddLearner(ctx context.Context, shardName, id, address string, prevIndex uint64) (uint64, error) {
 	answer, err := unary(ctx, c, shardName, Replica{},
 		&storagepb.AddLearnerRequest{Id: id, Address: address, PrevIndex: prevIndex}, storagepb.AdminClient.AddLearner)
 	return answer.GetMembershipIndex(), err
 }
 
-// Promote makes a learner that has caught up a voter.
+// Promote turns a learner that has caught up into a voter.
 func (c *Client) Promote(ctx context.Context, shardName, id string, prevIndex uint64) (uint64, error) {
 	answer, err := unary(ctx, c, shardName, Replica{},
 		&storagepb.PromoteRequest{Id: id, PrevIndex: prevIndex}, storagepb.AdminClient.Promote)
@@ -93,7 +92,7 @@ func (c *Client) TransferLeadership(ctx context.Context, shardName, id string) (
 		return once(err)
 	})
 	if err == nil {
-		s.confirm("") // who answered leads no longer
+		s.confirm("") // the member that answered is no longer the leader
 	}
 	return answer.GetLeaderId(), err
 }
@@ -105,8 +104,8 @@ func (c *Client) AssignInstruments(ctx context.Context, shardName string, instru
 	return answer.GetInstruments(), err
 }
 
-// Trim lets the first records of streams leave a shard; see storagepb.StreamTrim. The shard
-// reads records to compare the chains, and that takes as long as ctx allows.
+// Trim removes the oldest records of streams from a shard; see storagepb.StreamTrim. The shard reads records to compare
+// the chains, so only ctx limits the call's duration.
 func (c *Client) Trim(ctx context.Context, shardName string, streams []*storagepb.StreamTrim) error {
 	s, err := c.shardByName(shardName)
 	if err != nil {
@@ -121,8 +120,7 @@ func (c *Client) Trim(ctx context.Context, shardName string, streams []*storagep
 	})
 }
 
-// Snapshot makes a member take a snapshot and shorten its log. That takes as
-// long as ctx allows.
+// Snapshot makes a member take a snapshot and truncate its log. Only ctx limits the call's duration.
 func (c *Client) Snapshot(ctx context.Context, shardName, member string) (*storagepb.SnapshotResponse, error) {
 	var answer *storagepb.SnapshotResponse
 	err := c.onMember(ctx, shardName, member, func(ctx context.Context, conn *grpc.ClientConn) error {

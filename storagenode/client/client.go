@@ -29,8 +29,8 @@ import (
 const (
 	ClusterKey = "countinghouse-cluster"
 	ShardKey   = "countinghouse-shard"
-	// TimelineKey holds the highest timeline of the shard that the client has met:
-	// a member that a recovery from a lost quorum has abandoned refuses the call.
+	// TimelineKey holds the shard's highest timeline that the client has seen. An abandoned member, which is on an
+	// earlier timeline, refuses the call.
 	TimelineKey = "countinghouse-timeline"
 	// RestoreKey marks the calls of a restore; see Restoring.
 	RestoreKey = "countinghouse-restore"
@@ -45,15 +45,14 @@ type Options struct {
 	// message of a Scan or Get; default 5 s. The whole call, with its retries,
 	// is bounded by the caller's context.
 	AttemptTimeout time.Duration
-	// RetryPauseMin and RetryPauseMax bound the pause after all members of a shard
-	// were asked in vain, which doubles and is jittered; defaults 10 ms and 500 ms.
+	// RetryPauseMin and RetryPauseMax bound the backoff after a call has failed on all members of a shard. The pause
+	// doubles each time and has jitter; defaults 10 ms and 500 ms.
 	RetryPauseMin, RetryPauseMax time.Duration
-	// TLS, if set, are the client's certificate and the authorities that it trusts:
-	// only a node of the shard that is meant is talked to. Otherwise connections are
-	// not encrypted. The caller runs it.
+	// TLS holds the client's certificate and the authorities that it trusts. The client then talks only to nodes with a
+	// certificate of the intended shard. If TLS is nil, connections are not encrypted. The caller must call TLS.Run.
 	TLS *identity.Source
-	// LookAhead makes the client look up the names of all members while it is open, so that
-	// it reaches a new leader also when DNS is away. It is for clients that stay.
+	// LookAhead makes the client resolve the names of all members in advance and keep them fresh, so that it can reach
+	// a new leader during a DNS outage. Set it for long-lived clients.
 	LookAhead bool
 	// Lookup, if set, is used instead of DNS.
 	Lookup hosts.LookupFunc
@@ -123,7 +122,7 @@ func (c *Client) add(def *Shard) {
 	c.shards[def.Name] = s
 }
 
-// lookAhead looks up the names of the present members, and stays connected to them.
+// lookAhead resolves the names of the current members and keeps connections to them.
 func (c *Client) lookAhead() {
 	var addresses []string
 	for _, s := range c.Map().Shards {
@@ -363,7 +362,7 @@ func memberIDs(s *Shard) []string {
 	return ids
 }
 
-// typed returns the refusal that err carries, else err itself.
+// typed returns the *refusal.Error in err, or err itself if there is none.
 func typed(err error) error {
 	if r := refusal.FromError(err); r != nil {
 		return r
@@ -387,13 +386,12 @@ func canRetry(err error) bool {
 	return false
 }
 
-// errOnce marks a failure of a call that may have had its effect, and that
-// would do harm the second time.
+// errOnce marks an error that must not be retried: the call may have taken effect, and repeating it would do harm.
 type errOnce struct{ error }
 
 func (e errOnce) Unwrap() error { return e.error }
 
-// once marks err unless it is a refusal, after which nothing has happened.
+// once wraps err in errOnce, unless it is a refusal: a refused call has had no effect.
 func once(err error) error {
 	if err == nil || refusal.FromError(err) != nil {
 		return err

@@ -1,8 +1,6 @@
-// Package client talks to the shards of a cluster. It knows from the shard map
-// which shard owns an instrument, finds the shard's leader, follows it when it
-// changes, and retries what can succeed.
+// Package client talks to the shards of a cluster. It looks up an instrument's shard in the shard map, finds the
+// shard's leader, follows leader changes, and retries temporary errors.
 //
-// Reads go to the leader and see everything that was acknowledged before the
-// call. A read that names a member goes to that replica alone and may be behind;
-// so replicas are compared with each other.
+// Reads go to the leader and see everything that was acknowledged before the call. A read that names a member goes to
+// that replica only and may be stale. Such reads are used to compare replicas.
 package client

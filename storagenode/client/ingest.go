@@ -19,12 +19,11 @@ type OpenResult struct {
 	LastRecord *record.Record // the record at LastSeq; nil for an empty stream
 }
 
-// OpenStream opens the instrument's stream with an epoch and fences all writers
-// with a lower one. It tries until ctx ends or the shard refuses for good.
+// OpenStream opens the instrument's stream with an epoch and fences all writers with a lower one. It retries until ctx
+// is done or the error is permanent.
 //
-// An attempt whose answer is lost may have been carried out; the next one is
-// then refused with CODE_FENCED and this same epoch. A writer that finds its own
-// incarnation in the refusal's epoch raises its session and opens again.
+// An attempt may take effect although its answer is lost. The retry then fails with CODE_FENCED and this same epoch. A
+// writer that finds its own incarnation in the error's epoch must raise its session and open again.
 func (c *Client) OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (OpenResult, error) {
 	s, err := c.shardOf(sym)
 	if err != nil {
@@ -71,8 +70,8 @@ type Ack struct {
 	Instrument record.Symbol
 	Epoch      uint64
 	FirstSeq   uint64
-	// LastSeq is durable on a quorum when Refusal is nil; for CODE_DUPLICATE it
-	// is the stream's last.
+	// LastSeq is the batch's last record, now durable on a quorum, if Refusal is nil. With CODE_DUPLICATE it is the
+	// stream's last record.
 	LastSeq uint64
 	Refusal *refusal.Error
 }
@@ -131,7 +130,7 @@ func (c *Client) askForLeader(ctx context.Context, s *shard, conn *grpc.ClientCo
 	return r
 }
 
-// StateLeader is what StatusResponse.State says of a leader.
+// StateLeader is the value of StatusResponse.State on a leader.
 const StateLeader = "leader"
 
 // Leader returns the address that the stream goes to.
@@ -159,7 +158,7 @@ func (a *Appender) Recv() (Ack, error) {
 		return Ack{}, typed(err)
 	}
 	sym, err := record.MakeSymbol(answer.Instrument)
-	if err != nil && answer.Refusal == nil { // a broken batch has no name to answer with
+	if err != nil && answer.Refusal == nil { // the answer to a corrupt batch names no instrument
 		return Ack{}, fmt.Errorf("append: answer: %w", err)
 	}
 	ack := Ack{

@@ -33,15 +33,14 @@ type Range struct {
 // ByID selects records by exactly one of the ids.
 type ByID struct {
 	Order, Trade, Account uint64
-	FromSeq               uint64 // the first record that counts, 0 for the first that there is
+	FromSeq               uint64 // where the search starts; 0: at the oldest record
 	Limit                 uint64 // 0: no limit
 }
 
-// Yield takes some records, which it may keep: they are memory of their own. An error
-// ends the read and is returned by it.
+// Yield receives the next records of a read and may keep them. If it returns an error, the read ends with that error.
 type Yield func([]record.Record) error
 
-// errYield marks an error of the caller's own, which is never retried.
+// errYield wraps an error from the caller's Yield. It is never retried.
 type errYield struct{ error }
 
 func (e errYield) Unwrap() error { return e.error }
@@ -67,8 +66,8 @@ func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Repl
 	})
 }
 
-// tailQuietMax is how long a node that is followed may send nothing before another one is
-// asked. If there is nothing new, it says so every second.
+// tailQuietMax is how long Tail waits for a message before it tries another node. An idle node sends a keepalive every
+// second.
 const tailQuietMax = 3 * time.Second
 
 // Tail follows an instrument's stream from fromSeq, or from now if that is 0, and returns
@@ -117,8 +116,8 @@ func (c *Client) LastSeq(ctx context.Context, sym record.Symbol, from Replica) (
 	return 0, fmt.Errorf("tail %s: %w", sym, refusal.ErrNotOwner)
 }
 
-// Get finds the records of an instrument that carry an id, in order of seq. If records that
-// have left the shard may carry it too, Get fails with refusal.ErrTrimmed in the end.
+// Get finds the records of an instrument that carry an id, in order of seq. If trimmed records may carry it too, Get
+// yields the other matches and then fails with refusal.ErrTrimmed.
 func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: id.FromSeq, limit: id.Limit}
 	return c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
@@ -138,7 +137,7 @@ func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Repli
 	})
 }
 
-// Instruments states what a shard holds.
+// Instruments returns the state of each instrument of a shard.
 func (c *Client) Instruments(ctx context.Context, shardName string, from Replica) (*storagepb.InstrumentsResponse, error) {
 	return c.instruments(ctx, shardName, from, &storagepb.InstrumentsRequest{Stale: from.stale()})
 }
@@ -216,9 +215,8 @@ func (p *resume) left() uint64 {
 	return p.limit - p.given
 }
 
-// drain yields what the stream brings until its end. Records that were yielded
-// before are passed over. With dense set a missing seq is an error, since then
-// every record of the range was asked for.
+// drain yields the stream's records until it ends, skipping those already yielded. dense means that the read asked for
+// every record of a range, so a gap is an error.
 func (p *resume) drain(stream receiver, yield Yield, dense bool) error {
 	for {
 		message, err := stream.Recv()

@@ -27,8 +27,7 @@ type quiet struct {
 
 var errQuiet = status.Error(codes.DeadlineExceeded, "the node sent nothing in time")
 
-// watchQuiet returns a context for opening the stream, which must be opened in
-// time, too.
+// watchQuiet starts the timer and returns the context for the stream. The timeout covers opening the stream too.
 func watchQuiet(ctx context.Context, within time.Duration) (context.Context, *quiet) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	return ctx, &quiet{within: within, ctx: ctx, cancel: cancel, timer: time.AfterFunc(within, func() { cancel(errQuiet) })}

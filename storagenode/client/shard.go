@@ -28,7 +28,7 @@ type shard struct {
 	options []grpc.DialOption
 	connect hosts.DialFunc
 
-	timeline atomic.Uint64 // the highest that a leader has named
+	timeline atomic.Uint64 // the highest that a leader has reported
 
 	mu      sync.Mutex
 	members []Member         // never empty
@@ -41,7 +41,7 @@ type shard struct {
 // link is a connection and how many calls use it.
 type link struct {
 	conn   *grpc.ClientConn
-	socket net.Conn // that conn uses, nil before the first
+	socket net.Conn // conn's current socket, nil before the first dial
 	users  int
 	kept   bool // see keepConnected
 }
@@ -67,9 +67,9 @@ func (s *shard) dial(ctx context.Context, address string) (net.Conn, error) {
 	return socket, nil
 }
 
-// misled reports whether err says that the connection to address leads to another node: a
-// name server may give the old address of a member that has moved, which may be another's by
-// now. It ends that connection, so that the next call has the name looked up again.
+// misled reports whether err shows that the connection to address reaches the wrong node. DNS may return a member's old
+// address, which another node has taken since. misled then closes the socket, so that the next call resolves the name
+// again.
 func (s *shard) misled(address string, err error) bool {
 	r := refusal.FromError(err)
 	// A member that does not lead never names itself as the leader.
@@ -116,8 +116,7 @@ func (s *shard) has(address string) bool {
 	return slices.ContainsFunc(s.members, func(m Member) bool { return m.Address == address })
 }
 
-// sweep closes the connections that no call uses and no further one will: those
-// to addresses of neither a member nor the leader. The caller holds mu.
+// sweep closes idle connections to addresses that belong to neither a member nor the leader. The caller holds mu.
 func (s *shard) sweep() {
 	for address, l := range s.links {
 		if l.users == 0 && address != s.leader && !s.has(address) {
@@ -136,8 +135,7 @@ func (s *shard) outgoing(ctx context.Context) context.Context {
 	return ctx
 }
 
-// WithTimeline returns a context whose calls name the timeline of a shard that
-// the caller has met.
+// WithTimeline returns a context whose calls carry the highest timeline that the caller has seen; see TimelineKey.
 func WithTimeline(ctx context.Context, timeline uint64) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, TimelineKey, strconv.FormatUint(timeline, 10))
 }
@@ -196,7 +194,7 @@ func (s *shard) acquire(address string) (*grpc.ClientConn, error) {
 	return l.conn, nil
 }
 
-// keepConnected stays connected to an address for as long as it is a member's.
+// keepConnected keeps the connection to an address open for as long as a member has that address.
 func (s *shard) keepConnected(address string) {
 	if _, err := s.acquire(address); err != nil {
 		return // the first call reports it
@@ -230,16 +228,15 @@ func (s *shard) release(address string) {
 	}
 }
 
-// passthrough keeps grpc-go from resolving addresses itself. The dialler does it,
-// each time it connects: behind the name of a member is another address after each
-// of its restarts, and none while it starts.
+// passthrough keeps grpc-go from resolving addresses itself. The dialler resolves them at each connect, because a
+// member's name has a new address after each restart, and none while the member starts.
 const passthrough = "passthrough:///"
 
 // addressOf returns the address that conn was made for.
 func addressOf(conn *grpc.ClientConn) string { return strings.TrimPrefix(conn.Target(), passthrough) }
 
-// candidate returns the address to ask next: the leader where one is known, else
-// each member in turn. It passes over those in asked, and returns "" if nobody is left.
+// candidate returns the address to try next: the leader if it is known, otherwise each member in turn. It skips the
+// addresses in asked, and returns "" if none is left.
 func (s *shard) candidate(asked map[string]bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -263,8 +260,8 @@ func (s *shard) confirm(address string) {
 	s.lead(address)
 }
 
-// doubt notes that address did not answer as the leader, and whom it named
-// instead. A hint that names the same address is none.
+// doubt records that address did not answer as the leader, and follows its leader hint. It ignores a hint that points
+// to the same address.
 func (s *shard) doubt(address string, err error) {
 	hint := ""
 	if r := refusal.FromError(err); r != nil && errors.Is(r, refusal.ErrNotLeader) && r.LeaderAddress != address {
@@ -277,7 +274,7 @@ func (s *shard) doubt(address string, err error) {
 	}
 }
 
-// lead makes address the leader's. The caller holds mu.
+// lead records address as the leader's. The caller holds mu.
 func (s *shard) lead(address string) {
 	if s.leader != address {
 		s.leader = address

@@ -73,8 +73,8 @@ func oneDocument(b []byte) bool {
 // YAML returns the map in the form that ParseMap reads.
 func (m *Map) YAML() ([]byte, error) { return yaml.Marshal(m) }
 
-// Check reports the first rule that the map breaks: every name set and used
-// once, every instrument in one shard, every address a host and a port.
+// Check returns the first error in the map. Names must be non-empty and unique, each instrument must be in only one
+// shard, and each address must be host:port.
 func (m *Map) Check() error {
 	if m.Cluster == "" {
 		return errors.New("shard map: cluster is empty: name the cluster that the nodes were started with")

@@ -74,8 +74,7 @@ type Config struct {
 	// LeaderLease is how long a leader keeps leading without contact to a quorum; default
 	// HeartbeatTimeout, and at most that.
 	LeaderLease time.Duration
-	// CommitTimeout bounds how late an idle follower learns that entries are committed:
-	// twice this; default 10 ms.
+	// CommitTimeout is half the longest time until an idle follower learns that entries are committed; default 10 ms.
 	CommitTimeout time.Duration
 	// MaxAppendEntries is the maximum number of entries in an AppendEntries request and
 	// in a group commit, 1 to 1024; default 256.
@@ -83,8 +82,7 @@ type Config struct {
 	// SnapshotEntries is the number of log entries after which the replica takes a
 	// snapshot and truncates the log; default 16384.
 	SnapshotEntries uint64
-	// SnapshotBytes is the number of bytes of unpacked batches after which it does so
-	// too; default 512 MiB.
+	// SnapshotBytes triggers a snapshot too, after this many bytes of unpacked batches; default 512 MiB.
 	SnapshotBytes int64
 	// SnapshotInterval is how often the log entries are counted; default 30 s.
 	SnapshotInterval time.Duration
@@ -94,9 +92,8 @@ type Config struct {
 
 	// InFlightBytes bounds the batches that are proposed but not applied; default 64 MiB.
 	InFlightBytes int64
-	// CaughtUpEntries is how many log entries a member that has caught up may lack;
-	// default 256. A learner must have caught up to be promoted, and all voters for a
-	// safe restart.
+	// CaughtUpEntries is how many log entries a member may lag and still count as caught up; default 256. A learner
+	// must have caught up to be promoted. A restart is safe if a quorum of other voters has.
 	CaughtUpEntries uint64
 	// ApplyTimeout bounds how long a proposal waits until Raft accepts it; default 5 s.
 	ApplyTimeout time.Duration
@@ -109,8 +106,8 @@ type Config struct {
 	BallastBytes int64
 	// DiskCheckInterval is how often the free space is read; default 1 s.
 	DiskCheckInterval time.Duration
-	// HungDiskTimeout is how long a write or sync of a file may take. After that the disk
-	// counts as hung and the node ends; default 10 s.
+	// HungDiskTimeout is how long a write or sync of a file may take. After that the disk counts as hung and the node
+	// stops; default 10 s.
 	HungDiskTimeout time.Duration
 
 	// Transport gets its Cluster, Shard and Address from this Config.
@@ -161,7 +158,7 @@ func (c Config) withDefaults() Config {
 	c.HungDiskTimeout = cmp.Or(c.HungDiskTimeout, 10*time.Second)
 	c.Transport.Cluster, c.Transport.Shard, c.Transport.Address = c.Cluster, c.Shard, c.Address
 	c.Transport.HeartbeatTimeout = cmp.Or(c.Transport.HeartbeatTimeout, 2*c.HeartbeatTimeout)
-	if c.LeaderLease >= defaultHeartbeatTimeout { // shorter ones need the margin for pauses of the machine
+	if c.LeaderLease >= defaultHeartbeatTimeout { // a shorter lease keeps the library's faster heartbeats, to survive pauses
 		c.Transport.HeartbeatEvery = c.LeaderLease / 3
 	}
 	c.Transport.VoteTimeout = cmp.Or(c.Transport.VoteTimeout, c.ElectionTimeout)

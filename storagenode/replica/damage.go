@@ -6,8 +6,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-// damageCheckInterval is how often a node checks whether its data is damaged and whether
-// it leads all the same.
+// damageCheckInterval is how often a node checks for damaged data, and whether it must hand over leadership because of
+// it.
 const damageCheckInterval = time.Second
 
 // damage returns the damage that was found in the live store or in a snapshot, or nil. An

@@ -14,10 +14,9 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
 
-// failover replaces a leader whose process has died at once, not after the heartbeat
-// timeout. When a process dies, its connections are reset and its port refuses further
-// ones. A leader that is slow, paused, cut off or has lost a connection shows at most one
-// of the two. DESIGN.md has the argument.
+// failover implements fast failover: it replaces a leader whose process has died without waiting for the heartbeat
+// timeout. When a process dies, its connections are reset and its port refuses new ones. A leader that is slow, paused,
+// cut off or has lost a connection shows at most one of these two signs. DESIGN.md has the argument.
 type failover struct{ r *Replica }
 
 // leadership is a leader and its term.
@@ -45,9 +44,8 @@ func (f failover) watch() {
 	}
 }
 
-// succeed calls an election if the leader is gone, and the other voters agree and let
-// this member stand. It tries once. After that, and whenever anything is in doubt, the
-// heartbeat timeouts decide.
+// succeed calls an election if the leader is gone, and the other voters agree and yield to this member. It tries once.
+// After that, and whenever anything is in doubt, the heartbeat timeouts decide.
 func (f failover) succeed(l leadership) error {
 	r := f.r
 	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.HeartbeatTimeout/2)
@@ -82,9 +80,8 @@ var (
 	errNoVote       = errors.New("the member has no vote")
 )
 
-// hasLost returns nil if the member still follows the leader, which has stopped sending,
-// and has heard from it within half a heartbeat timeout. So for another half, the member
-// neither calls an election by itself nor lets another member win one.
+// hasLost returns nil if the member still follows the leader, which has stopped sending, and has heard from it within
+// half a heartbeat timeout. For the remaining half, Raft on this member neither starts an election nor grants a vote.
 func (f failover) hasLost(l leadership) error {
 	now, follows := f.follows()
 	switch {
@@ -103,9 +100,8 @@ const (
 	probePauseMax = 20 * time.Millisecond
 )
 
-// findGone returns nil if the member has lost the leader and the leader's address refuses
-// connections. The two come one after the other when a process dies, so it repeats both
-// checks while ctx allows.
+// findGone returns nil if the member has lost the leader and the leader's address refuses connections. When a process
+// dies, these two signs do not appear at the same instant, so it repeats both checks while ctx allows.
 func (f failover) findGone(ctx context.Context, l leadership) error {
 	for pause := probePauseMin; ; pause = min(2*pause, probePauseMax) {
 		err := f.hasLost(l)
@@ -176,7 +172,7 @@ func (f failover) askOthers(l leadership) error {
 	return nil
 }
 
-// yieldsTo answers for peers.YieldsTo.
+// yieldsTo implements peers.YieldsTo.
 func (f failover) yieldsTo(ctx context.Context, leader raft.ServerID, term uint64, c transport.Candidate) (bool, error) {
 	l, follows := f.follows()
 	if !follows {
@@ -185,7 +181,7 @@ func (f failover) yieldsTo(ctx context.Context, leader raft.ServerID, term uint6
 	if l.id != leader || l.term != term {
 		return false, nil
 	}
-	// The candidate waits twice as long, so it will hear that the leader still sends.
+	// The candidate's timeout is twice this one, so an objection reaches it in time.
 	ctx, cancel := context.WithTimeout(ctx, f.r.cfg.HeartbeatTimeout/6)
 	defer cancel()
 	if err := f.findGone(ctx, l); err != nil {

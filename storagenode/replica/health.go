@@ -13,21 +13,20 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// health is what a leader has last found out about the members of its shard.
+// health is the result of a leader's last check of the members.
 type health struct {
 	// problems describes each unhealthy member. The texts contain no changing numbers, so that
 	// they can be stored.
 	problems map[string]string
-	// noRoom says why appends are refused although the leader's own disk has room; ""
-	// while they are taken.
+	// noRoom says why appends are refused although the leader's own disk has room; "" while they are accepted.
 	noRoom string
 }
 
-// behindFor is how long a voter must have been silent or behind before this is called a
-// problem: elections and short pauses are none.
+// behindFor is how long a voter must be silent or lagging before that counts as a problem. Elections and short pauses
+// stay below it.
 const behindFor = 10 * time.Second
 
-// idleChecks is after how many intervals a leader checks healthy members while nothing is written.
+// While nothing is written and all members are healthy, a leader checks them only every idleChecks intervals.
 const idleChecks = 3
 
 // watchMembers makes a leader check the members at every interval. It notices a full
@@ -45,7 +44,7 @@ func (r *Replica) watchMembers() {
 		if now.noRoom != "" && was.noRoom == "" {
 			r.cfg.Logger.Error("appends are refused until a quorum has room", "reason", now.noRoom)
 		} else if now.noRoom == "" && was.noRoom != "" {
-			r.cfg.Logger.Info("a quorum has room again: appends are taken")
+			r.cfg.Logger.Info("a quorum has room again: appends are accepted")
 		}
 	}
 }
@@ -89,9 +88,8 @@ func (r *Replica) examine(behind map[string]time.Time) *health {
 			room++
 		}
 	}
-	// If fewer than a quorum of the voters have room, further entries would use up the
-	// reserves of the full ones. A voter that does not answer does not count as having
-	// room, but it alone is no reason to refuse appends.
+	// If fewer than a quorum of the voters have room, further entries would use up the reserves of the full ones. A
+	// voter that does not answer does not count as having room, but its silence alone is no reason to refuse appends.
 	if len(full) > 0 && room < voters/2+1 {
 		h.noRoom = fmt.Sprintf("the disks of %s are full, and %d of %d voters have room", strings.Join(full, ", "), room, voters)
 	}
@@ -122,7 +120,7 @@ func (r *Replica) askAll(ctx context.Context, servers []raft.Server) []*storagep
 	return out
 }
 
-// isBehind says what is wrong with a voter that has not caught up for behindFor, or "".
+// isBehind describes the problem of a voter that has been silent or lagging for behindFor, or returns "".
 func (r *Replica) isBehind(id string, since map[string]time.Time) string {
 	silent, lag := r.progress(id)
 	if !silent && lag <= r.cfg.CaughtUpEntries {
@@ -141,8 +139,7 @@ func (r *Replica) isBehind(id string, since map[string]time.Time) string {
 	return "it lacks many entries of the log"
 }
 
-// refusesAppends says why the shard takes no appends at present, or "". Only a leader
-// knows.
+// refusesAppends returns the reason why the shard refuses appends now, or "". It is always "" on a follower.
 func (r *Replica) refusesAppends() string {
 	switch {
 	case !r.IsLeader():

@@ -70,8 +70,7 @@ func (r *Replica) stopRaft() {
 }
 
 func (r *Replica) endInstance() {
-	// An ending instance never answers the proposals in its queue. So give it time to
-	// take them from there first.
+	// An instance that shuts down never answers the proposals left in its queue, so let it drain the queue first.
 	for deadline := time.Now().Add(drainGrace); r.pending.Load() > 0 && time.Now().Before(deadline); {
 		time.Sleep(drainPause)
 	}
@@ -167,10 +166,9 @@ func (r *Replica) trimLog() error {
 	return r.logs.DeleteRange(first, drop)
 }
 
-// isLive returns nil once the live store holds the newest snapshot, if that ends at
-// index. If Raft takes longer than HungDiskTimeout to restore it, Raft has failed to read
-// it and kept the old store. Then the node ends, and the next start restores the
-// snapshot.
+// isLive returns nil once the live store holds the newest snapshot, if that ends at index. If Raft takes longer than
+// HungDiskTimeout to restore it, Raft has failed to read it and kept the old store. Then the node stops, and the next
+// start restores the snapshot.
 func (r *Replica) isLive(index uint64) error {
 	for end := time.Now().Add(r.cfg.HungDiskTimeout); ; {
 		newest, err := r.snapshots.Newest()
@@ -194,7 +192,7 @@ func (r *Replica) isLive(index uint64) error {
 	}
 }
 
-// lostTrack says how the Raft instance is wrong about the end of the log, or "".
+// lostTrack describes the mismatch if the Raft instance's last index is beyond the end of the log, or returns "".
 func (r *Replica) lostTrack() (string, error) {
 	last, err := r.logs.LastIndex()
 	if err != nil {
@@ -206,9 +204,8 @@ func (r *Replica) lostTrack() (string, error) {
 	return "", nil
 }
 
-// entriesLost is called when the log could not write entries that it had accepted. On a
-// full disk it restarts Raft, which is wrong about the end of the log. Any other error
-// ends the node anyway.
+// entriesLost is called when the log could not write entries that it had accepted. On a full disk it restarts Raft,
+// which is wrong about the end of the log. Any other error stops the node anyway.
 func (r *Replica) entriesLost(err error) {
 	if r.current.Load() == nil || !raftlog.IsFull(err) {
 		return
@@ -260,7 +257,7 @@ func (r *Replica) leadEnded() {
 
 func (r *Replica) beginToLead() {
 	if err := r.confirmLead(r.ctx); err != nil {
-		return // not the leader, so not our task
+		return // leadership was lost again
 	}
 	r.cfg.Logger.Info("leading the shard", "term", r.raft().CurrentTerm())
 	if len(r.cfg.Instruments) == 0 {
@@ -281,8 +278,8 @@ func (r *Replica) beginToLead() {
 	}
 }
 
-// setFirstInstruments proposes the configured instruments if the shard owns none. It can
-// fail for a while, for example on a full disk. Then try again.
+// setFirstInstruments proposes the configured instruments if the shard owns none. It can fail temporarily, for example
+// on a full disk, so the caller retries.
 func (r *Replica) setFirstInstruments() error {
 	if view, err := r.Read(r.ctx, true); err == nil {
 		owned := len(view.Shard.Owned())

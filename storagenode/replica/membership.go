@@ -145,8 +145,7 @@ func (r *Replica) Remove(ctx context.Context, id string, prev uint64) (uint64, e
 	})
 }
 
-// progress reports whether a member does not answer this leader, and how many entries of
-// the log it lacks.
+// progress reports whether a member has stopped answering this leader, and by how many log entries it lags.
 func (r *Replica) progress(id string) (silent bool, lag uint64) {
 	if id == r.cfg.ID {
 		return false, 0

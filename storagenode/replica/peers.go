@@ -22,10 +22,9 @@ const abandonedAdvice = "the shard was recovered from a lost quorum without memb
 // peers answers the other members. It implements Handler.
 type peers struct{ r *Replica }
 
-// Admit implements Handler. It keeps members of different timelines apart; see
-// datadir.Timeline. Only an empty member may enter a later timeline. Any other member
-// may hold different entries at the same indices as the recovered shard, and Raft would
-// not notice.
+// Admit implements Handler. It keeps members of different timelines apart; see datadir.Timeline. Only an empty member
+// may join a later timeline. Any other member may hold different entries at the same indices as the recovered shard,
+// and Raft would not notice.
 func (p peers) Admit(term uint64, from raft.ServerID) error {
 	r := p.r
 	current := r.raft().CurrentTerm()
@@ -44,9 +43,8 @@ func (p peers) Admit(term uint64, from raft.ServerID) error {
 	return e.GRPCStatus().Err()
 }
 
-// Refused implements Handler. If a later timeline refuses this member, the member ends.
-// Otherwise it could reach a quorum with others of its timeline and accept records that
-// the recovered shard will never have.
+// Refused implements Handler. If a later timeline refuses this member, the member stops. Otherwise it could reach a
+// quorum with others of its timeline and accept records that the recovered shard will never have.
 func (p peers) Refused(err error) {
 	e := refusal.FromError(err)
 	if e == nil || e.Code != storagepb.Code_CODE_ABANDONED {

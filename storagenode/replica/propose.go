@@ -15,9 +15,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/store"
 )
 
-// transferStuckAfter is a multiple of the election timeout. If a leadership transfer
-// blocks entries for longer, it counts as stuck. A working transfer ends within two
-// election timeouts.
+// transferStuckAfter is the number of election timeouts after which a leadership transfer that blocks entries counts as
+// stuck. A working transfer ends within two election timeouts.
 const transferStuckAfter = 6
 
 // Proposal is an entry on its way through Raft.
@@ -91,7 +90,7 @@ func (r *Replica) ProposeParsed(ctx context.Context, b *record.Batch, packed []b
 	return p
 }
 
-// OpenStream raises the epoch of an instrument's stream and returns how the stream ends.
+// OpenStream raises the epoch of an instrument's stream and returns its last record.
 func (r *Replica) OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (store.OpenResult, error) {
 	response, err := r.propose(ctx, statemachine.OpenStreamEntry(sym, epoch), 0).wait()
 	if err != nil {
@@ -104,7 +103,7 @@ func (r *Replica) OpenStream(ctx context.Context, sym record.Symbol, epoch uint6
 	return result, nil
 }
 
-// Trim lets records leave the shard, also on a full disk; see store.Shard.Trim.
+// Trim removes records from the shard; see store.Shard.Trim. It is accepted even on a full disk.
 func (r *Replica) Trim(ctx context.Context, trims []store.StreamTrim) error {
 	entry := statemachine.TrimEntry(trims)
 	_, err := r.propose(ctx, entry, int64(len(entry.Data))).wait()
@@ -117,10 +116,10 @@ func (r *Replica) SetOwned(ctx context.Context, instruments []record.Symbol) err
 	return err
 }
 
-// proposalBytesMin is what a proposal takes of InFlightBytes at least.
+// proposalBytesMin is the minimum that a proposal counts against InFlightBytes.
 const proposalBytesMin = 1 << 10
 
-// propose hands an entry to Raft. It takes bytes of InFlightBytes until it is applied.
+// propose hands an entry to Raft. The entry counts as bytes against InFlightBytes until it is applied.
 func (r *Replica) propose(ctx context.Context, entry raft.Log, bytes int64) *Proposal {
 	if err := r.mayPropose(&entry); err != nil {
 		return &Proposal{r: r, err: err}
@@ -151,7 +150,7 @@ func (r *Replica) answered(bytes int64) {
 	r.metrics.inFlightBytes.Sub(float64(bytes))
 }
 
-// TakesRecords returns why a record would be refused now, nil if none would.
+// TakesRecords returns the error that an append would get now, or nil.
 func (r *Replica) TakesRecords() error { return r.mayPropose(new(raft.Log)) }
 
 // mayPropose refuses a proposal that cannot succeed, before it costs anything.
@@ -199,7 +198,7 @@ func (r *Replica) refusalOf(err error) error {
 		r.noteTransferStuck()
 		return unavailable("member %s is handing leadership over", r.cfg.ID)
 	case errors.Is(err, raft.ErrEnqueueTimeout):
-		return refusal.New(storagepb.Code_CODE_OVERLOADED, "member %s could not take the entry up within %s", r.cfg.ID, r.cfg.ApplyTimeout)
+		return refusal.New(storagepb.Code_CODE_OVERLOADED, "member %s could not queue the entry within %s", r.cfg.ID, r.cfg.ApplyTimeout)
 	}
 	return unavailable("member %s: %v", r.cfg.ID, err)
 }

@@ -36,8 +36,8 @@ func (r *Replica) ReadSince(ctx context.Context, stale bool, since time.Time) (*
 	return nil, unavailable("the node is stopping")
 }
 
-// awaitLinearizable waits until this node was the leader at some instant after since, or after the call if that is zero,
-// and has applied everything that was committed at that instant.
+// awaitLinearizable confirms that this node was the leader at some instant after since (after the call, if since is
+// zero). Then it waits until everything committed by that instant is applied.
 func (r *Replica) awaitLinearizable(ctx context.Context, since time.Time) error {
 	if r.raft().State() != raft.Leader {
 		return r.notLeader()
@@ -54,8 +54,8 @@ func (r *Replica) awaitLinearizable(ctx context.Context, since time.Time) error 
 	return r.awaitApplied(ctx, index)
 }
 
-// followedSince reports whether a quorum has followed this node, in its present term, at an instant after since. It is false
-// before verifyLead has once asked in that term.
+// followedSince reports whether a quorum has accepted a heartbeat of the current term that was sent after since. It is
+// false until verifyLead has completed the term's barrier.
 func (r *Replica) followedSince(since time.Time) bool {
 	term := r.raft().CurrentTerm()
 	f := r.raft().GetConfiguration()
@@ -72,9 +72,8 @@ func (r *Replica) followedSince(since time.Time) bool {
 	return follow > len(voters)/2
 }
 
-// lastShown returns the index of the last entry, up to index, that Raft hands to the
-// state machine. Only for such an entry can one wait: Raft does not hand over the first
-// entry of a leader's term.
+// lastShown returns the index of the last entry, up to index, that Raft hands to the state machine. Callers can wait
+// only for such an entry: the no-op that begins a leader's term is never applied.
 func (r *Replica) lastShown(index uint64) (uint64, error) {
 	for ; index > 0; index-- {
 		var l raft.Log
@@ -148,7 +147,7 @@ func (r *Replica) verifyLead() error {
 	return nil
 }
 
-// leaderCheck asks whether this node leads.
+// leaderCheck is the state of confirmLead.
 type leaderCheck struct {
 	sharedcall.Call
 	term atomic.Uint64 // the last term with a completed barrier; only verifyLead sets it

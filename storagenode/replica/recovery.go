@@ -25,13 +25,11 @@ const probeTimeout = 2 * time.Second
 // The error says why.
 var ErrNoRecovery = errors.New("not recovered")
 
-// recover makes this member its shard's only voter, if the configuration says so and the
-// token is new. It is called while no Raft instance runs, after the store and the log
-// were found intact.
+// recover makes this member its shard's only voter, if the configuration says so and the token is new. It is called
+// while no Raft instance runs, after the store and the log were found intact.
 //
-// Raft's own RecoverCluster does not fit: it applies the log to the store out of turn,
-// and drops the log in a separate step. Instead, recover writes the decision down and
-// then carries it out in idempotent steps:
+// Raft's own RecoverCluster does not fit: it applies the log to the store out of turn, and drops the log in a separate
+// step. Instead, recover persists its plan and then carries it out in idempotent steps:
 //
 //  1. The file of recoveries records token, timeline and index. From here on every
 //     start carries the recovery out, whatever its configuration says.
@@ -58,7 +56,7 @@ func (r *Replica) recover() error {
 	return nil
 }
 
-// decide writes down the plan of a recovery and carries it out.
+// decide plans a recovery, persists the plan and carries it out.
 func (r *Replica) decide(all []datadir.Recovery, token string) ([]datadir.Recovery, error) {
 	if err := r.trimLog(); err != nil { // as at every start, before entries are appended
 		return all, err

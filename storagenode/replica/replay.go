@@ -38,8 +38,7 @@ func (r *Replica) callElectionIfAlone(ra *raft.Raft) {
 		return
 	}
 	r.background.Go(func() {
-		// Before the instance calls an election by itself: as leader it would step down
-		// for this one.
+		// This must happen before the instance starts its own election. Once it leads, it would step down for this one.
 		ctx, cancel := context.WithTimeout(r.ctx, r.cfg.HeartbeatTimeout/2)
 		defer cancel()
 		r.transport.CallElection(ctx, id)

@@ -43,10 +43,10 @@ type Replica struct {
 	logs      *raftlog.Log
 	stable    *raftlog.Stable
 	closers   []io.Closer // what Open has opened, in that order
-	// recoveries were carried out, oldest first. They do not change after Open.
+	// recoveries lists the completed recoveries, oldest first. It does not change after Open.
 	recoveries    []datadir.Recovery
 	fs            vfs.FS      // cfg.FS, watched by disk
-	stuckFull     atomic.Bool // it was logged that the disk is full and that no other voter can lead
+	stuckFull     atomic.Bool // leaveFullDisk has logged its warning
 	disk          *disk.Disk
 	health        atomic.Pointer[health] // never nil after Open
 	metrics       *metrics
@@ -133,8 +133,7 @@ func (r *Replica) open() error {
 }
 
 func (r *Replica) openFiles() error {
-	// The disk comes first: the start, too, must free space on a full disk and must not
-	// hang.
+	// Set up the disk guard first: startup too must be able to free space on a full disk, and must not hang.
 	r.disk = r.cfg.disk(r.fatal)
 	r.fs = r.disk.FS()
 	lock, err := datadir.Lock(r.fs, r.cfg.DataDir)
@@ -192,8 +191,8 @@ func (r *Replica) openLogs() error {
 	return r.checkTerm()
 }
 
-// checkTerm returns an error if the stable store's term is older than the log. Then the
-// stable store was lost, and with it the member's vote, which it could give twice.
+// checkTerm returns an error if the stable store's term is older than the log. Then the stable store was lost, and with
+// it the member's vote, so it could vote twice in one term.
 func (r *Replica) checkTerm() error {
 	last, err := r.logs.LastIndex()
 	if err != nil || last == 0 {
@@ -330,7 +329,7 @@ func (r *Replica) setMembers(members []raft.Server) {
 	r.transport.Retain(addresses)
 }
 
-// wantSnapshot requests a snapshot soon. Requests before that snapshot count as one.
+// wantSnapshot requests a snapshot soon. Pending requests are coalesced.
 func (r *Replica) wantSnapshot() {
 	select {
 	case r.wantsSnapshot <- struct{}{}:

@@ -117,7 +117,7 @@ func (r *Replica) safeByStatus(ctx context.Context, leader *storagepb.StatusResp
 	missing, own, servers := "", map[string]*storagepb.StatusResponse{}, r.machine.Membership().Servers
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	for i, st := range r.askAll(ctx, servers) { // the leader may not have noticed yet that a new pod is full
+	for i, st := range r.askAll(ctx, servers) { // the leader may not know yet that a new pod's disk is full
 		own[string(servers[i].ID)] = st
 	}
 	for _, m := range leader.Members {

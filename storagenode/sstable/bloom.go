@@ -7,7 +7,7 @@ const (
 	filterBitsPerID = 20
 )
 
-// probe returns the i-th of the bits, out of rows, that stand for hash.
+// probe returns the position of the i-th bit for hash in a filter of rows bits.
 func probe(hash uint64, i, rows uint32) uint32 {
 	return uint32(uint64(uint32(hash>>32)+i*(uint32(hash)|1)) * uint64(rows) >> 32)
 }

@@ -1,14 +1,11 @@
-// Package sstable implements the sorted table: an immutable file with consecutive
-// records of one instrument, in checksummed blocks. It has an index on time, and one on
-// order, trade and account ids. It needs none on sequence numbers: they have no gaps,
-// so the position of a record can be computed.
+// Package sstable implements the sorted table: an immutable file with consecutive records of one instrument, in
+// checksummed blocks. It has an index on time, and one on order, trade and account ids. It needs none on sequence
+// numbers: they have no gaps, so the position of a record can be computed.
 //
-// A table is written under a temporary name, synced and renamed, so a file with a
-// table's name is complete. It is read through a memory mapping if the file system has
-// file descriptors, otherwise with ReadAt. No record is returned before its checksum
-// was verified. Each checksum is verified only once. Before a block is first accessed,
-// the kernel is asked for exactly that block, so that it reads no more. For sequential
-// readers it reads ahead, see Table.Read.
+// A table is written under a temporary name, synced and renamed, so a file with a table's name is complete. It is read
+// through a memory mapping if the file system has file descriptors, otherwise with ReadAt. No record is returned before
+// its checksum was verified. Each checksum is verified only once. Before a block is first accessed, the kernel is asked
+// for exactly that block, so that it reads no more. For sequential readers it reads ahead, see Table.Read.
 //
 // # File
 //
@@ -18,10 +15,9 @@
 //	   r+d    i  index
 //	 r+d+i  256  footer
 //
-// A page is 32 records; the last one may have fewer. Each page is packed by itself, so
-// that a search unpacks no more than it needs. A page that cannot be packed holds the
-// plain records, which its length shows. A block is 512 records. The index has the time
-// range of each block.
+// A page is 32 records; the last one may have fewer. Each page is packed by itself, so that a search unpacks no more
+// than it needs. A page that cannot be packed holds the plain records, which its length shows. A block is 512 records.
+// The index has the time range of each block.
 //
 // # Index
 //
@@ -36,24 +32,21 @@
 //
 // # Ids
 //
-// A group is 32,768 records, or 64 blocks. For each id of each record it has a place,
-// which says in which record the id is:
+// A group is 32,768 records, or 64 blocks. For each id of each record it has a place (a posting), which points to the
+// record:
 //
 //	size             content
 //	4 × buckets + 4  for each bucket the number of places before it; then that of all places
 //	4 × places       the places, bucket by bucket, those of a bucket in the order of records:
 //	                 record's number in the group u16, fingerprint u16
 //
-// A group with p places has 2^b buckets, where b is the number of binary digits of p/32
-// rounded down. So a bucket has 16 to 32 places on average. If x is the hash of an id,
-// its bucket is the upper b bits of x, and its fingerprint is the lower 16 of the upper
-// 32 bits. A search reads two or three cache lines per group, and checks a record in
-// vain once in some thousand groups. Ids rise with time, so their ranges rule out most
-// groups.
+// A group with p places has 2^b buckets, where b is the number of binary digits of p/32 rounded down. So a bucket has
+// 16 to 32 places on average. If x is the hash of an id, its bucket is the upper b bits of x, and its fingerprint is
+// the lower 16 of the upper 32 bits. A search reads two or three cache lines per group, and has one false positive in
+// several thousand groups. Ids rise with time, so their ranges rule out most groups.
 //
-// The hash of an id is x = (value + kind × 0x9e3779b97f4a7c15), then
-// x = (x ⊕ x≫30) × 0xbf58476d1ce4e5b9, x = (x ⊕ x≫27) × 0x94d049bb133111eb,
-// x = x ⊕ x≫31.
+// The hash of an id is x = (value + kind × 0x9e3779b97f4a7c15), then x = (x ⊕ x≫30) × 0xbf58476d1ce4e5b9, x = (x ⊕
+// x≫27) × 0x94d049bb133111eb, x = x ⊕ x≫31.
 //
 // # Footer, 256 bytes
 //

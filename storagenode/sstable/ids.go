@@ -74,8 +74,8 @@ type idBuilder struct {
 	size    uint64   // of out
 }
 
-// add adds the ids of records that are all in the current group. It does not use
-// record.IDs, which would take half as long again.
+// add adds the ids of records that are all in the current group. It does not use record.IDs, which would take 50%
+// longer.
 func (b *idBuilder) add(rs []record.Record) {
 	keys := slices.Grow(b.keys, len(rs)*record.MaxIDs)
 	n, at := len(keys), b.records

@@ -35,8 +35,7 @@ func (t *Table) Lookup(id record.ID, yield func([]record.Record) error) (LookupS
 	return l.stats, nil
 }
 
-// placesAtOnce is how many records a lookup requests from the kernel before it checks
-// the first.
+// placesAtOnce is how many records a lookup prefetches before it checks the first.
 const placesAtOnce = 64
 
 type idSearch struct {
@@ -49,7 +48,7 @@ type idSearch struct {
 	found int // 1 + the block in which the last match was found
 	at    [placesAtOnce]int
 
-	page    int // whose first loaded records are in records
+	page    int // the page that records holds; only its first loaded records are valid
 	loaded  int
 	records [pageRecords]record.Record
 }
@@ -88,9 +87,8 @@ func (l *idSearch) group(i int, g *idGroup) error {
 	return nil
 }
 
-// choose puts into l.at the records at places that match the id's fingerprint, until
-// l.at is full. It returns their number and the remaining places. first is the group's
-// first record.
+// choose fills l.at with the numbers of the records whose places match the id's fingerprint. It returns how many it
+// found, and the places that it did not reach before l.at was full. first is the group's first record.
 func (l *idSearch) choose(places []byte, first int) (n int, rest []byte, err error) {
 	records, last := int(l.table.foot.Records()), -1
 	for ; len(places) > 0 && n < len(l.at); places = places[placeSize:] {
@@ -111,7 +109,7 @@ func (l *idSearch) choose(places []byte, first int) (n int, rest []byte, err err
 	return n, places, nil
 }
 
-// ask tells the kernel to read the pages of the records in parallel.
+// ask prefetches the pages of the records, so that the kernel reads them in parallel.
 func (l *idSearch) ask(records []int) {
 	if l.table.mapped == nil {
 		return
@@ -144,9 +142,8 @@ func (l *idSearch) record(i int) error {
 	return l.yield(r)
 }
 
-// load returns the i-th record of the table. i rises from call to call, and several
-// records may be in the same page. load unpacks a page up to the first record needed,
-// and all of it if another one is.
+// load returns the i-th record of the table. i rises from call to call, and several records may be in the same page.
+// The first call for a page unpacks it only up to record i; a second call unpacks all of it.
 func (l *idSearch) load(i int) ([]record.Record, error) {
 	page, at := i/pageRecords, i%pageRecords
 	if page != l.page || at >= l.loaded {

@@ -46,8 +46,8 @@ func (t *Table) checkPages() error {
 	return nil
 }
 
-// packPage appends a page of records to dst. If they cannot be packed, it appends them
-// as they are, which unpackPage sees by the length.
+// packPage appends a page of records to dst. If they cannot be packed, it appends them as they are, and unpackPage
+// detects that from the length.
 func packPage(dst []byte, rs []record.Record) []byte {
 	if out, ok := record.PackRecords(dst, rs); ok {
 		return out

@@ -254,14 +254,12 @@ func (b *Buffer) room(n int) []record.Record {
 	return b.records[:n]
 }
 
-// Read returns the records from sequence number from, which must be in the table, up to
-// to or the end of their block. They must not be changed, and are valid until buf is
-// used again or the table is closed. An error that wraps record.ErrCorrupt is a
-// *CorruptError.
+// Read returns the records from sequence number from, which must be in the table, up to to or the end of their block.
+// They must not be changed, and are valid until buf is used again or the table is closed. An error that wraps
+// record.ErrCorrupt is a *CorruptError.
 //
-// For a reader that continues to to, Read asks the kernel to read the next blocks
-// ahead. If some of them have been read before, up to half a window may be read block
-// by block instead.
+// If to lies in a later block, Read asks the kernel to read ahead. If some of them have been read before, up to half a
+// window may be read block by block instead.
 func (t *Table) Read(from, to uint64, buf *Buffer) ([]record.Record, error) {
 	i := t.BlockOf(from)
 	to = min(to, t.foot.LastSeq)
@@ -311,9 +309,8 @@ func (t *Table) blockRead(i int) bool { return t.pageOK.has(i * blockPages) }
 // records that is about 1.5 MiB.
 const aheadBlocks = 128
 
-// ahead returns the blocks, from … to−1, that a reader on its way to end requests at
-// block i. When the reader begins, it requests a whole window. After that, at each half
-// window, it requests the half after the next one.
+// ahead returns the blocks, from … to−1, to prefetch for a reader that is at block i and will stop before block end. A
+// reader that begins prefetches a whole window. After that it tops the window up every half window.
 func ahead(i, end int, begins bool) (from, to int) {
 	switch {
 	case begins:
@@ -342,9 +339,8 @@ func (t *Table) checksum(b []byte) (crc uint32, err error) {
 	return crc, err
 }
 
-// firstLook calls look, which reads a part of the mapping for the first time. If the
-// disk cannot deliver a page, the kernel raises a fault there. firstLook returns it as
-// an error.
+// firstLook calls look, which reads a part of the mapping for the first time. A disk error raises a fault there, which
+// firstLook returns as an error.
 func (t *Table) firstLook(look func()) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

@@ -297,8 +297,8 @@ func (w *Writer) publish() error {
 	return durable.SyncDir(w.fs, w.dir)
 }
 
-// Abort gives up the table and tries to delete its temporary file. No reader takes a
-// leftover file for a table, because of its name.
+// Abort discards the table and tries to delete its temporary file. A leftover file is harmless: readers ignore its
+// name.
 func (w *Writer) Abort() {
 	if w.file != nil {
 		_ = w.file.Close()

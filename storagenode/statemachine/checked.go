@@ -11,10 +11,9 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// checkedBatches holds batches that this process has checked until the state machine
-// applies them, so that it neither unpacks nor checks them again. They come from ingest,
-// and at a start from the log. The key is the address of the entry's data, which stays in
-// the same memory within this process.
+// checkedBatches caches the batches that this process has already checked, so that the state machine need not unpack
+// and check them again. They come from ingest or, at startup, from the log. The key is the address of the entry's data,
+// which does not move within this process.
 //
 // All methods may be called from any goroutine.
 type checkedBatches struct {

@@ -11,9 +11,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/store"
 )
 
-// A command is a Raft log entry. The entry's Extensions hold the kind and version, its
-// Data is the payload. So the payload of a batch goes from the client to the log without
-// a copy, and stays aligned.
+// A command is a Raft log entry. The entry's Extensions hold the kind and version, its Data is the payload. So the
+// payload of a batch goes from the client to the log without a copy, and stays aligned.
 //
 // Extensions, 2 bytes:
 //
@@ -29,8 +28,8 @@ import (
 //	set owned    16 bytes for each instrument, in any order
 //	trim         see store.AppendTrims
 //
-// A member that meets an unknown kind or version, or a damaged payload, ends: if it skipped
-// the entry it would differ from the others. The numbers must never be reused.
+// A member stops at an unknown kind or version, or at a damaged payload, because skipping the entry would make it
+// diverge. The numbers must never be reused.
 type commandKind uint8
 
 const (
@@ -92,7 +91,7 @@ func SetOwnedEntry(instruments []record.Symbol) raft.Log {
 	return raft.Log{Data: data, Extensions: ownedExtensions}
 }
 
-// TrimEntry returns the log entry that lets records leave the shard.
+// TrimEntry returns the log entry that trims streams.
 func TrimEntry(trims []store.StreamTrim) raft.Log {
 	return raft.Log{Data: store.AppendTrims(nil, trims), Extensions: trimExtensions}
 }

@@ -113,6 +113,6 @@ func (m *Machine) Close() error {
 	case <-live.closed:
 		return live.err
 	case <-time.After(closeTimeout):
-		return errors.New("store: readers did not let go of it")
+		return errors.New("store: close timed out waiting for readers")
 	}
 }

@@ -26,8 +26,7 @@ type Options struct {
 	DataDir   string
 	Store     store.Options
 	Snapshots *snapshots.Store
-	// SnapshotBytes is after how many bytes of applied batches the machine calls
-	// WantSnapshot.
+	// SnapshotBytes is the interval, in bytes of applied batches, at which the machine calls WantSnapshot.
 	SnapshotBytes int64
 	// AwaitDurable waits until the log has the entry at an index on disk.
 	AwaitDurable func(ctx context.Context, index uint64) error
@@ -35,8 +34,7 @@ type Options struct {
 	WantSnapshot func()
 	// OnMembers is called with each new membership. It must not block.
 	OnMembers func([]raft.Server)
-	// OnFatal is called if an entry cannot be applied. Without it this member would
-	// differ from the others.
+	// OnFatal is called if an entry cannot be applied. The member must then stop, or it would diverge from the others.
 	OnFatal func(error)
 	Logger  *slog.Logger
 }
@@ -58,8 +56,8 @@ type Machine struct {
 	// handed is the index up to which the current Raft instance has handed over entries.
 	// After a start it is behind the store.
 	handed uint64
-	// replayEnd is the last entry that the log held at the start. After that entry
-	// the machine calls replayed, which is nil from then on.
+	// replayEnd is the last entry that was in the log at startup. Once it is applied, the machine calls replayed and
+	// sets it to nil.
 	replayEnd uint64
 	replayed  func()
 	// lost is set if the log dropped entries that the current Raft instance considers
@@ -85,7 +83,7 @@ func newMetrics(checked *checkedBatches) metrics {
 	}
 	return metrics{
 		records:   counter("applied_records_total", "Records of batches that were applied, replays included."),
-		snapshots: counter("snapshots_total", "Snapshots taken of the own store."),
+		snapshots: counter("snapshots_total", "Snapshots taken of this member's store."),
 		restores:  counter("snapshots_restored_total", "Snapshots received from a leader and made live."),
 		checked: prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Namespace: "storagenode", Subsystem: "replica", Name: "checked_batches", Help: "Batches that were checked and wait to be applied.",
@@ -158,8 +156,8 @@ func (m *Machine) CatchUp(newest *snapshots.Meta) error {
 	return nil
 }
 
-// ExpectReplay makes the machine call done after it was handed the entry at last. Call it
-// before a Raft instance runs.
+// ExpectReplay makes the machine call done once Raft has handed over the entry at index last. Call it before Raft
+// starts.
 func (m *Machine) ExpectReplay(last uint64, done func()) { m.replayEnd, m.replayed = last, done }
 
 func (m *Machine) noteReplay() {
@@ -217,8 +215,8 @@ func (m *Machine) advance(index uint64) {
 // Apply implements raft.FSM.
 func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. Each response is an AppendResult, a
-// store.OpenResult, nil, a *refusal.Error, or an error that has ended the node.
+// ApplyBatch implements raft.BatchingFSM. Each response is an AppendResult, a store.OpenResult, nil, a *refusal.Error,
+// or an error that has stopped the node.
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	out := make([]any, len(logs))
 	if err := m.o.AwaitDurable(context.Background(), logs[len(logs)-1].Index); err != nil {
@@ -301,7 +299,7 @@ func (m *Machine) command(l *raft.Log) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		m.bytes = m.o.SnapshotBytes // the present snapshot holds the files that leave
+		m.bytes = m.o.SnapshotBytes // force a snapshot: the current one still links the trimmed files
 		return nil, shard.Trim(l.Index, trims)
 	default:
 		instruments, err := parseOwned(l)
@@ -317,9 +315,8 @@ type AppendResult struct {
 	LastSeq uint64 // the instrument's last sequence number
 }
 
-// append checks a batch again even if the leader has checked it, because the batch has
-// crossed a network and a log since. It does not check a batch that this process has
-// checked and that is still in the same memory.
+// append checks the batch again, because it has crossed a network and a log since the leader checked it. It skips the
+// check only if this process has checked the same bytes in the same memory.
 func (m *Machine) append(shard *store.Shard, kind commandKind, l *raft.Log) (any, error) {
 	b := m.checked.take(l.Data)
 	if b == nil {

@@ -67,10 +67,9 @@ func (c *cut) Release() {
 	c.view.Release()
 }
 
-// Restore implements raft.FSM. It reads only the header of the stream, because the
-// snapshot's files are already on this disk and are linked into place. After an error the
-// node ends: Raft believes from here on that the snapshot is live. The next start adopts
-// the snapshot.
+// Restore implements raft.FSM. It reads only the header of the stream, because the snapshot's files are already on this
+// disk and are linked into place. An error stops the node, because Raft already considers the snapshot installed. The
+// next start adopts the snapshot.
 func (m *Machine) Restore(r io.ReadCloser) error {
 	meta, err := m.o.Snapshots.MetaOf(r)
 	if err == nil {

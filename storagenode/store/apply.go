@@ -15,7 +15,7 @@ import (
 type OpenResult struct {
 	Epoch      uint64
 	LastSeq    uint64
-	LastRecord *record.Record // the record at LastSeq, not to be changed; nil when LastSeq is 0
+	LastRecord *record.Record // the record at LastSeq, read-only; nil when LastSeq is 0
 }
 
 // OpenStream raises the instrument's epoch. This fences every writer with a lower
@@ -35,20 +35,17 @@ func (s *Shard) OpenStream(index uint64, sym record.Symbol, epoch uint64) (OpenR
 	return res, err
 }
 
-// Append stores a batch and returns the instrument's last sequence number. The shard
-// keeps b.Bytes, so the caller must never change them. b must come from
-// record.ParseBatch, or from record.TrustBatch if its bytes were checked before. FSM
-// goroutine only.
+// Append stores a batch and returns the instrument's last sequence number. The shard keeps b.Bytes, so the caller must
+// never change them. b must come from record.ParseBatch, or from record.TrustBatch if its bytes were checked before.
+// FSM goroutine only.
 //
-// A *refusal.Error has CODE_NOT_OWNER, CODE_FENCED, CODE_DUPLICATE or CODE_GAP. Any
-// other error is fatal.
+// A *refusal.Error has CODE_NOT_OWNER, CODE_FENCED, CODE_DUPLICATE or CODE_GAP. Any other error is fatal.
 //
-// One Raft entry carries one batch. Append skips, without an error, an entry whose
-// index the instrument has already seen: it is a replay. If the index is that of the
-// instrument's last entry, the batch must be the same as then.
+// One Raft entry carries one batch. Append skips, without an error, an entry whose index the instrument has already
+// seen: it is a replay. A replay of the instrument's last entry must carry the same batch.
 //
-// While the memtables hold twice their limit, Append waits for a flush. On a full disk
-// it waits until there is room or Interrupt is called.
+// While the memtables hold twice their limit, Append waits for a flush. On a full disk it waits until there is room or
+// Interrupt is called.
 func (s *Shard) Append(index uint64, b record.Batch) (lastSeq uint64, err error) {
 	if s.memBytes.Load() >= s.opts.memtablesMax() && !s.work.waitForRoom(s) {
 		return 0, fmt.Errorf("store %s: append at index %d: %w", s.dir, index, ErrInterrupted)
@@ -85,16 +82,13 @@ func (s *Shard) Append(index uint64, b record.Batch) (lastSeq uint64, err error)
 	return after.lastSeq, nil
 }
 
-// SetOwned makes the shard own exactly the given instruments, and returns when the list
-// is durable. It fails with CODE_INVALID if the list lacks an instrument that holds
-// records. An instrument that is taken off the list loses its epoch. index is the Raft
-// index of the entry. A replayed entry that is not newer than the list changes nothing.
-// On a full disk SetOwned waits until there is room or Interrupt is called. FSM
-// goroutine only.
+// SetOwned makes the shard own exactly the given instruments, and returns when the list is durable. It fails with
+// CODE_INVALID if the list lacks an instrument that holds records. An instrument that is taken off the list loses its
+// epoch. index is the Raft index of the entry. A replayed entry that is not newer than the list changes nothing. On a
+// full disk SetOwned waits until there is room or Interrupt is called. FSM goroutine only.
 //
-// SetOwned writes the list at once, not with the next flush. Whether it accepts an
-// entry depends on what the instruments hold, and during a replay they may already hold
-// more than they did then.
+// SetOwned writes the list at once, not with the next flush. Its decision depends on which instruments hold records,
+// and during a replay they may hold more than when the entry was first applied.
 func (s *Shard) SetOwned(index uint64, instruments []record.Symbol) error {
 	if err := s.writable(); err != nil {
 		return err
@@ -144,8 +138,7 @@ func (s *Shard) writeStateWhenRoom(ownedIndex uint64, set *ownedSet) error {
 	}
 }
 
-// plan returns the set of the wanted instruments, those that leave the current set, and
-// whether any is new.
+// plan returns the new set, the instruments that it removes, and whether it adds any.
 func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, removed []*instrument, added bool, err error) {
 	if len(wanted) > sharddir.InstrumentsMax {
 		return nil, nil, false, refusal.New(storagepb.Code_CODE_INVALID, "%d instruments; a shard owns at most %d, use more shards", len(wanted), sharddir.InstrumentsMax)

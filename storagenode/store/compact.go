@@ -17,8 +17,8 @@ const (
 	// compactionTierBytes is the maximum size of the records, uncompressed, in a table of
 	// tier 0. Each further tier is compactionTables times as large.
 	compactionTierBytes = 1 << 20
-	// An instrument with manyTables tables or more gets tables that are manyTimesBytes
-	// times as large, so that one manifest can still name all of them.
+	// Once an instrument has manyTables tables, compactions write tables manyTimesBytes times as large, so that all of
+	// them still fit in one manifest.
 	manyTables     = 4096
 	manyTimesBytes = 16
 )

@@ -14,7 +14,7 @@ func (s *Shard) Damage() error {
 
 func (s *Shard) noteDamage(err error) { s.damage.CompareAndSwap(nil, &err) }
 
-// read counts a read that failed because of damage, and returns err.
+// read passes err through. If err reports damage, it counts the corrupt read and records the damage.
 func (s *Shard) read(err error) error {
 	if errors.Is(err, ErrCorrupt) {
 		s.metrics.corruptReads.Add(1)

@@ -39,7 +39,7 @@ func (s *Shard) Flush() error {
 	return s.checkpoint(index)
 }
 
-// checkpoint records in SHARD that the directory needs no log entry up to index.
+// checkpoint records in the file SHARD that the log is no longer needed up to index.
 func (s *Shard) checkpoint(index uint64) error {
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
@@ -159,7 +159,7 @@ func (s *Shard) writeManifest(in *instrument, m *sharddir.Manifest) error {
 	return nil
 }
 
-// installFlushed replaces, for readers, the batches that are in t by t.
+// installFlushed publishes a view in which t replaces the batches that it was flushed from.
 func (s *Shard) installFlushed(in *instrument, t *table) {
 	in.mu.Lock()
 	old := in.view.Load()

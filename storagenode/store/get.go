@@ -15,17 +15,16 @@ import (
 type GetQuery struct {
 	Instrument record.Symbol // zero: every owned instrument
 	ID         record.ID     // Value must not be 0
-	FromSeq    uint64        // the first record of each instrument that counts; 0: the first that there is
+	FromSeq    uint64        // where the search starts in each instrument; 0: at the oldest record
 	Limit      uint64        // records; 0: no limit
 }
 
 var errEnough = errors.New("limit reached")
 
-// Get calls yield with the records that carry q.ID, several at a time, ordered by
-// instrument and sequence number. The slice is valid only during the call. If yield
-// fails, Get stops and returns that error. Get fails with CODE_NOT_OWNER or
-// CODE_INVALID. If records that have left the shard may carry the id too, it fails with
-// CODE_TRIMMED after it has found all others.
+// Get calls yield with the records that carry q.ID, several at a time, ordered by instrument and sequence number. The
+// slice is valid only during the call. If yield fails, Get stops and returns that error. Get fails with CODE_NOT_OWNER
+// or CODE_INVALID. If trimmed records may carry the id too, it yields all other matches and then fails with
+// CODE_TRIMMED.
 func (s *Shard) Get(ctx context.Context, q GetQuery, yield func([]record.Record) error) error {
 	if q.ID.Value == 0 || q.ID.Kind < record.OrderID || q.ID.Kind > record.AccountID {
 		return refusal.New(storagepb.Code_CODE_INVALID, "get: give an order, trade or account id above 0")
@@ -59,7 +58,7 @@ type search struct {
 	limit uint64 // 0: none
 	found uint64
 	yield func([]record.Record) error
-	left  error // CODE_TRIMMED if records that have left the shard may carry the id
+	left  error // CODE_TRIMMED if trimmed records may carry the id
 }
 
 // emit passes matching records to the caller, up to the limit.
@@ -109,8 +108,7 @@ func (g *search) instrument(in *instrument) error {
 	return g.batches(v.open, next)
 }
 
-// begin returns the first sequence number to search, and notes whether an earlier record
-// may carry the id.
+// begin returns the first sequence number to search. It sets g.left if a trimmed record may carry the id.
 func (g *search) begin(in *instrument, v *view) uint64 {
 	if v.trim != nil && g.from <= v.trimmed() && v.trim.IDs.Has(g.id) && g.left == nil {
 		g.left = in.left(v)
@@ -138,8 +136,7 @@ func (g *search) table(t *table, next uint64) error {
 		return err
 	}
 	defer t.unpin()
-	// The table may begin with records that have left the shard, and a compaction may have
-	// put records in it that were searched before.
+	// Skip the records before next: they are trimmed, or were already searched before a compaction moved them here.
 	st, err := open.Lookup(g.id, func(rs []record.Record) error { return g.emitFrom(rs, next) })
 	g.shard.metrics.looked(st)
 	return err

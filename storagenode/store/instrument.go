@@ -124,10 +124,8 @@ func (in *instrument) append(index uint64, b *record.Batch) (before, after *view
 	return v, next, nil
 }
 
-// otherEntry returns the error for a replay whose entry differs from the one that the
-// store has already applied at the same index, v.index. The records then came from
-// another log. If the store skipped the entry like any replay, this replica would
-// differ from the others.
+// otherEntry returns the error for a replayed entry that differs from the one already applied at v.index. That means
+// the stored records came from another log. Skipping the entry like any other replay would let this replica diverge.
 func (in *instrument) otherEntry(v *view, format string, args ...any) error {
 	return fmt.Errorf("instrument %s: %w: the log's entry %d is %s, but the store holds the effect of another one there, of epoch %d up to seq %d: replace the member",
 		in.sym, ErrCorrupt, v.index, fmt.Sprintf(format, args...), v.epoch, v.lastSeq)
@@ -159,7 +157,7 @@ func (in *instrument) check(v *view, b *record.Batch) error {
 	case b.Epoch > v.epoch:
 		return in.fenced(v, "epoch %d is not open, epoch %d is; open the stream first", b.Epoch, v.epoch)
 	case last <= v.lastSeq:
-		e := refusal.New(storagepb.Code_CODE_DUPLICATE, "instrument %s: seq %d to %d are stored already, up to %d; go on from %d", in.sym, b.FirstSeq, last, v.lastSeq, v.lastSeq+1)
+		e := refusal.New(storagepb.Code_CODE_DUPLICATE, "instrument %s: seq %d to %d are stored already, up to %d; continue from %d", in.sym, b.FirstSeq, last, v.lastSeq, v.lastSeq+1)
 		e.Instrument, e.LastSeq, e.Epoch, e.ExpectedSeq = in.sym.String(), v.lastSeq, v.epoch, v.lastSeq+1
 		return e
 	case b.FirstSeq != v.lastSeq+1:

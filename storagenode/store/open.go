@@ -56,7 +56,7 @@ func (s *Shard) load() error {
 	return nil
 }
 
-// adopt makes m the state of in.
+// adopt loads in from its manifest m.
 func (s *Shard) adopt(in *instrument, m *sharddir.Manifest) {
 	tables := make([]*table, len(m.Tables))
 	for i, meta := range m.Tables {

@@ -16,8 +16,7 @@ const (
 	paceStepBytes = 1 << 20
 	// paceRest is how long a writer that is ahead of the pace sleeps between checks.
 	paceRest = time.Millisecond
-	// paceRateMin is the minimum pace in bytes per second, however little is
-	// appended.
+	// paceRateMin is the minimum pace in bytes per second. It applies when the append rate is low.
 	paceRateMin = 64 << 20
 	// A flush must be faster than the appends, or memory would run out. A compaction
 	// must be faster still, because a record is compacted up to twice, see

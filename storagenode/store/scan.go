@@ -19,11 +19,10 @@ type ScanOptions struct {
 	Limit    uint64 // records; 0: no limit
 }
 
-// Scan returns an iterator over an instrument's records, ordered by sequence number.
-// The caller must close it. Scan fails with CODE_NOT_OWNER, and with CODE_TRIMMED if
-// records that have left the shard may be among those selected. The very first and the very last
-// record can always be read, each alone. The iterator fails with
-// CODE_TRIMMED too if records leave before it has reached them.
+// Scan returns an iterator over an instrument's records, ordered by sequence number. The caller must close it. Scan
+// fails with CODE_NOT_OWNER, and with CODE_TRIMMED if the selection may include trimmed records. A scan of only the
+// stream's first record, or only its last, works even then. The iterator fails with CODE_TRIMMED if records are trimmed
+// before it reaches them.
 func (s *Shard) Scan(sym record.Symbol, o ScanOptions) (*Iterator, error) {
 	in, err := s.find(sym)
 	if err != nil {
@@ -62,9 +61,8 @@ func (s *Shard) Scan(sym record.Symbol, o ScanOptions) (*Iterator, error) {
 	return it, nil
 }
 
-// Iterator returns records in slices, without copying them. Only one goroutine may use
-// it. It holds at most one table and one run of batches at a time, so a slow reader
-// blocks neither memory nor files from being freed.
+// Iterator returns records in slices, without copying them. Only one goroutine may use it. It holds at most one table
+// and one run of batches at a time, so a slow reader does not keep other memory or files from being freed.
 type Iterator struct {
 	shard *Shard
 	in    *instrument

@@ -56,7 +56,7 @@ func TestRefusals(t *testing.T) {
 		want         refusal.Error // without the message
 		says         string
 	}{
-		{"duplicate", 5, 1, 10, refusal.Error{Code: storagepb.Code_CODE_DUPLICATE, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "go on from 11"},
+		{"duplicate", 5, 1, 10, refusal.Error{Code: storagepb.Code_CODE_DUPLICATE, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "continue from 11"},
 		{"old duplicate", 5, 3, 2, refusal.Error{Code: storagepb.Code_CODE_DUPLICATE, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "stored already"},
 		{"gap", 5, 12, 1, refusal.Error{Code: storagepb.Code_CODE_GAP, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "missing"},
 		{"straddle", 5, 9, 5, refusal.Error{Code: storagepb.Code_CODE_GAP, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "starts at 11"},

@@ -179,10 +179,9 @@ func (c *Snapshot) persistCut(cut *cut, dir string) ([]sharddir.ListedFile, erro
 	return append(files, file), nil
 }
 
-// settle makes the cut durable in the shard. It returns tables that hold the records of
-// the cut. If they are not the whole cut, the others are in its own runs. Usually the live
-// tables hold all of them. They cannot be used if a flush or compaction has meanwhile
-// written a table that extends beyond the cut, or if records of the cut have left the shard.
+// settle makes the cut durable in the shard and returns tables that hold its records. If whole is false, the remaining
+// records are in the cut's runs. Usually settle returns the live tables. It falls back on the cut's own tables if a
+// flush or compaction has since written a table that extends beyond the cut, or if records of the cut were trimmed.
 func (c *Snapshot) settle(cut *cut) (tables []*table, whole bool, err error) {
 	in, v := cut.in, cut.v
 	in.diskMu.Lock()

@@ -7,16 +7,16 @@ type Stats struct {
 	Instrument       record.Symbol
 	Epoch            uint64
 	LastSeq          uint64
-	TrimmedSeq       uint64 // the last record that has left the shard; 0 for none
+	TrimmedSeq       uint64 // the last trimmed record; 0 for none
 	TrimmedGlobalSeq uint64 // global sequence number of that record
 	TrimmedChain     uint32 // CRC32C over all record bytes up to TrimmedSeq, in order
-	Where            string // where the records up to TrimmedSeq are
+	Where            string // where the trimmed records are kept now
 	MemtableRecords  uint64 // MemtableRecords + TableRecords == LastSeq − TrimmedSeq
 	TableRecords     uint64
 	Tables           int
 	TableBytes       uint64
 	Chain            uint32 // CRC32C over all record bytes of the stream, in order
-	FirstTime        int64  // Unix nanoseconds of the stream's first record, even if it has left
+	FirstTime        int64  // Unix nanoseconds of the stream's first record, even if it is trimmed
 	LastTime         int64  // Unix nanoseconds of the last record
 	LastGlobalSeq    uint64
 	Index            uint64 // Raft index of the last entry that changed the instrument
@@ -39,8 +39,8 @@ func (in *instrument) stats() Stats {
 	return st
 }
 
-// Instruments returns the state of every owned instrument, sorted by name. Each is
-// consistent in itself, but not with the others.
+// Instruments returns the state of every owned instrument, sorted by name. Each entry is consistent, but the entries
+// are not taken at the same moment.
 func (s *Shard) Instruments() []Stats {
 	sorted := s.owned.Load().sorted
 	all := make([]Stats, len(sorted))

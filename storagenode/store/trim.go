@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
-// StreamTrim says which records of an instrument leave the shard.
+// StreamTrim says which records of an instrument are trimmed, that is, removed from the shard.
 type StreamTrim struct {
 	Instrument record.Symbol
 	sharddir.Trim
@@ -43,13 +43,12 @@ func ParseTrims(b []byte) ([]StreamTrim, error) {
 	return trims, nil
 }
 
-// PlanTrim returns what Trim needs to let the instrument's records up to seq leave the
-// shard. chain must be the CRC32C of all record bytes of the stream up to seq; it proves
-// that the caller has the same records elsewhere. where says where, for people. If the
-// records have left already, PlanTrim returns a Trim with Seq 0.
+// PlanTrim prepares the trim of an instrument's records up to seq, for Trim. chain must be the CRC32C of all record
+// bytes of the stream up to seq; it proves that the caller has an identical copy. where describes the copy's location
+// for error messages. If the records are already trimmed, PlanTrim returns a Trim with Seq 0.
 //
-// It fails with CODE_NOT_OWNER, with CODE_INVALID, and with CODE_CORRUPT if the chain is
-// another. It reads at most one table and one memtable.
+// It fails with CODE_NOT_OWNER, with CODE_INVALID, and with CODE_CORRUPT if the chain does not match. It reads at most
+// one table and one memtable.
 func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where string) (StreamTrim, error) {
 	in, err := s.find(sym)
 	if err != nil {
@@ -72,7 +71,7 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 		return StreamTrim{}, s.read(err)
 	}
 	if out.Chain != chain {
-		e := refusal.New(storagepb.Code_CODE_CORRUPT, "instrument %s: the records up to seq %d have chain %08x in the shard and %08x in %s: they are not the same, so all of them stay", sym, seq, out.Chain, chain, where)
+		e := refusal.New(storagepb.Code_CODE_CORRUPT, "instrument %s: the records up to seq %d have chain %08x in the shard and %08x in %s: the copies differ, so nothing is trimmed", sym, seq, out.Chain, chain, where)
 		e.Instrument = sym.String()
 		return StreamTrim{}, e
 	}
@@ -95,7 +94,7 @@ func (in *instrument) describe(seq uint64) (sharddir.Trim, error) {
 	}
 	for _, t := range v.tables {
 		if t.meta.Last <= v.trimmed() || t.meta.Last >= seq {
-			continue // its records are known, or chainAt brings them
+			continue // covered by the previous trim, or by chainAt below
 		}
 		open, err := t.pin()
 		if err != nil {
@@ -194,7 +193,7 @@ func (in *instrument) applyTrim(index uint64, t *sharddir.Trim) error {
 	return nil
 }
 
-// left returns the error for a read of records that have left the shard.
+// left returns the CODE_TRIMMED error for a read of trimmed records.
 func (in *instrument) left(v *view) error {
 	e := refusal.New(storagepb.Code_CODE_TRIMMED, "instrument %s: the records up to seq %d have left the shard and are in %s; the shard has those from seq %d on", in.sym, v.trim.Seq, v.trim.Where, v.trim.Seq+1)
 	e.Instrument, e.FirstSeq, e.LastSeq, e.Where = in.sym.String(), v.trim.Seq+1, v.lastSeq, v.trim.Where
@@ -215,8 +214,8 @@ func (in *instrument) leaves() bool {
 	return in.disk.Trim != nil && leaving(in.disk, in.disk.Trim.Seq) > 0
 }
 
-// trimInstrument deletes the tables whose records have all left the shard. If the disk is
-// full, it tries again later. Only the compaction goroutine calls it.
+// trimInstrument deletes the tables that hold only trimmed records. If the disk is full, it tries again later. Only the
+// compaction goroutine calls it.
 func (s *Shard) trimInstrument(in *instrument) {
 	if s.writable() != nil {
 		return
@@ -241,7 +240,7 @@ func (s *Shard) deleteTrimmed(in *instrument) error {
 	if !due {
 		return nil
 	}
-	// Tables are removed by this goroutine alone, so the one with trim.Seq is there.
+	// Only this goroutine removes tables, so the table that holds trim.Seq still exists.
 	switch chain, err := in.view.Load().chainAt(trim.Seq, func([]record.Record) {}); {
 	case err != nil:
 		return err

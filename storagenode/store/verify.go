@@ -33,8 +33,7 @@ func (s *Shard) Verify(ctx context.Context, report func(sharddir.Finding), progr
 	return c.Summary, nil
 }
 
-// verify checks the instrument's manifest, its tables and its batches in memory. It
-// reads the files anew.
+// verify checks the instrument's manifest, its tables and its batches in memory. It reopens the files.
 func (in *instrument) verify(c *sharddir.Checker) error {
 	in.diskMu.Lock()
 	if in.disk.Index > in.since && !in.gone {
@@ -48,7 +47,7 @@ func (in *instrument) verify(c *sharddir.Checker) error {
 	s := &sharddir.Stream{Instrument: in.sym, Trim: v.trim}
 	for i := 0; i < len(v.tables); i++ {
 		t := v.tables[i]
-		if !t.hold() { // it was compacted or has left the shard: check the tables that are there now
+		if !t.hold() { // compacted or trimmed meanwhile: continue with the current tables
 			v = in.capture()
 			if i = v.tableOf(s.Next); i == len(v.tables) || v.tables[i].meta.First != s.Next {
 				i, s = 0, &sharddir.Stream{Instrument: in.sym, Trim: v.trim}

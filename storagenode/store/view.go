@@ -11,12 +11,11 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
-// view is an instrument's whole state at one moment. It never changes once it is
-// published, so readers load it once and need no lock.
+// view is an instrument's whole state at one moment. It never changes once it is published, so readers load it once and
+// need no lock.
 //
-// Invariant: tables, runs and open hold the records from the first one that has not left
-// the shard to lastSeq, in this order, each once. Tables may begin with records that have
-// left for readers: those up to trimmed().
+// Invariant: tables, runs and open hold every record from trimmed()+1 to lastSeq exactly once, in this order. The
+// tables may also begin with trimmed records, which readers must skip.
 type view struct {
 	epoch      uint64
 	index      uint64 // Raft index of the last entry that changed the instrument
@@ -26,7 +25,7 @@ type view struct {
 	lastTime   int64
 	chain      uint32
 	lastRecord *record.Record // nil when lastSeq is 0
-	trim       *sharddir.Trim // nil if no record has left the shard
+	trim       *sharddir.Trim // nil if nothing was trimmed
 
 	flushedSeq   uint64 // the last record that was written to a table; the memtable has the others
 	flushedChain uint32 // up to flushedSeq
@@ -126,7 +125,7 @@ func newRun(batches [][]record.Record) *run {
 
 func lastSeqOf(rs []record.Record) uint64 { return rs[len(rs)-1].Seq }
 
-// trimmed returns the last sequence number that has left the shard, or 0.
+// trimmed returns the last trimmed sequence number, or 0.
 func (v *view) trimmed() uint64 {
 	if v.trim == nil {
 		return 0
@@ -134,8 +133,8 @@ func (v *view) trimmed() uint64 {
 	return v.trim.Seq
 }
 
-// copyOf returns the record at seq if v has a copy of it that stays when it leaves the shard.
-// Something must have left.
+// copyOf returns the stream's first or last record, which are kept even when trimmed, or nil for any other seq. v.trim
+// must not be nil.
 func (v *view) copyOf(seq uint64) *record.Record {
 	switch seq {
 	case 1:

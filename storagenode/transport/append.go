@@ -88,9 +88,9 @@ func receiveAll(stream appendStream, n int) (*storagepb.AppendEntriesResponse, e
 	return answer, nil
 }
 
-// messages returns the messages for a request. The library counts the leader's
-// own copy of an entry towards the quorum before the leader's disk has it. Followers learn
-// of such a commit only after that.
+// messages splits a request into messages and caps their commit index at what the leader has on disk. The library
+// counts the leader's own copy of an entry towards the quorum before it is synced, and followers must not learn of such
+// a commit early.
 func (t *Transport) messages(args *raft.AppendEntriesRequest) []*storagepb.AppendEntriesRequest {
 	return splitAppend(args, min(args.LeaderCommitIndex, t.opts.Log.Durable()), t.opts.MessageBytesMax)
 }
@@ -140,7 +140,7 @@ type pipeline struct {
 	// informed is the index of the last entry if the follower has it and knows that it is
 	// committed, else 0.
 	informed atomic.Uint64
-	rested   uint64 // the last entry at the last rest
+	rested   uint64 // the log's last index when the previous rest began
 
 	unanswered chan *appendFuture // in the order sent
 	answered   chan raft.AppendFuture
@@ -190,9 +190,9 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	return f, nil
 }
 
-// rest waits for the next entry, but not for long. The library repeats empty requests all
-// the time, to tell an idle follower what is committed, and this one knows it. They would
-// make up most of what an idle shard does. Heartbeats go on meanwhile.
+// rest delays an empty request until the log grows, for a limited time. The library keeps sending empty requests to
+// announce the commit index, even to a follower that knows it. They would be most of an idle shard's work. Heartbeats
+// continue meanwhile.
 func (p *pipeline) rest(last uint64) {
 	rest := p.t.opts.HeartbeatTimeout / restShare
 	if last == p.rested {
@@ -209,9 +209,8 @@ func (p *pipeline) rest(last uint64) {
 	}
 }
 
-// EndRests has idle pipelines and waiting heartbeats go on. A member that does not lead any more calls it: the
-// library sends heartbeats to a follower until its pipeline has ended, and they would keep
-// the others from electing a leader.
+// EndRests wakes idle pipelines and delayed heartbeats. A member calls it when it stops leading. The library sends
+// heartbeats to a follower until its pipeline has ended, and they would keep the others from electing a leader.
 func (t *Transport) EndRests() {
 	t.Hurry()()
 	t.wakePipelines()
@@ -235,11 +234,11 @@ func (t *Transport) restEnds() <-chan struct{} {
 	return t.restsEnd
 }
 
-// restShare bounds a rest to this part of the time that a heartbeat may take: the end of
-// the leadership, and of Raft, waits for it.
+// restShare limits a rest to HeartbeatTimeout/restShare. Stepping down and shutting Raft down both wait for a rest to
+// end.
 const restShare = 2
 
-// idleRests is how many times as long each further rest lasts while the log does not grow.
+// idleRests is the factor by which rests after the first are longer, while the log does not grow.
 const idleRests = 6
 
 // Consumer implements raft.AppendPipeline.

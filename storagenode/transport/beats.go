@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// beats sends the heartbeats to all followers at the same instants, at which the process does its other periodic work, too: an
-// idle leader spends most of its time on waking up. The library would send each one after a random 1 to 2 tenths of
-// the heartbeat timeout.
+// beats aligns the heartbeats to all followers with the process's other periodic work, because an idle leader spends
+// most of its processor time waking up. The library would send each heartbeat after a random 10 to 20% of the heartbeat
+// timeout.
 type beats struct {
 	mu      sync.Mutex
 	waiting chan struct{} // closed when the heartbeats that wait must go early; may be nil
 	hurried int           // reads that wait for the next heartbeats
 }
 
-// began is the time from which peer.beat counts.
+// began is the origin of the times in peer.beat.
 var began = time.Now()
 
-// wait returns when a heartbeat may go, at the latest at the time until, which counts from began.
+// wait blocks until the time until, counted from began, or until Hurry is called.
 func (b *beats) wait(ctx context.Context, until time.Duration) {
 	left := until - time.Since(began)
 	b.mu.Lock()
@@ -40,7 +40,8 @@ func (b *beats) wait(ctx context.Context, until time.Duration) {
 	}
 }
 
-// Hurry has heartbeats go at once until done is called. A linearizable read waits for their answers.
+// Hurry sends heartbeats without delay until done is called. Linearizable reads use it, because they wait for the
+// answers.
 func (t *Transport) Hurry() (done func()) {
 	t.beats.mu.Lock()
 	defer t.beats.mu.Unlock()

@@ -30,8 +30,8 @@ type Handler interface {
 	// SnapshotInstalled is called after the Raft instance has installed a snapshot.
 	SnapshotInstalled(index uint64)
 
-	// YieldsTo reports whether the member has lost the leader too and lets the candidate
-	// succeed it. It returns an error if it can not tell.
+	// YieldsTo reports whether the member has lost the leader too and lets the candidate call an election. It returns
+	// an error if the member does not know.
 	YieldsTo(ctx context.Context, leader raft.ServerID, term uint64, c Candidate) (bool, error)
 }
 
@@ -48,7 +48,7 @@ func (t *Transport) admit(term uint64, from *storagepb.RPCHeader) error {
 	return nil
 }
 
-// noteRefused tells the handler of err, and returns it.
+// noteRefused passes a non-nil err to the handler, and returns err.
 func (t *Transport) noteRefused(err error) error {
 	if h := t.handler.Load(); err != nil && h != nil {
 		(*h).Refused(err)
@@ -56,7 +56,7 @@ func (t *Transport) noteRefused(err error) error {
 	return err
 }
 
-// Candidate is a voter that wants to succeed a leader whose process has died.
+// Candidate is a voter that wants to replace a leader whose process has died.
 type Candidate struct {
 	ID        raft.ServerID
 	LastIndex uint64 // of its log
@@ -75,12 +75,11 @@ func (c Candidate) Precedes(other Candidate) bool {
 	return c.ID < other.ID
 }
 
-// ErrObjection is the answer of a voter that does not let a candidate succeed the leader.
+// ErrObjection is the answer of a voter that opposes a candidate's fast failover.
 var ErrObjection = errors.New("another voter finds the leader alive, or stands itself")
 
-// AskToYield asks a voter whether c may succeed the leader of a term. It returns nil if
-// the voter agrees and ErrObjection if it objects. Any other error means that the voter
-// can not tell or did not answer in time.
+// AskToYield asks a voter whether c may replace the leader of a term. It returns nil if the voter agrees and
+// ErrObjection if it objects. Any other error means that the voter does not know or did not answer in time.
 func (t *Transport) AskToYield(target raft.ServerAddress, leader raft.ServerID, term uint64, c Candidate, timeout time.Duration) error {
 	calls, p, err := t.peer(target)
 	if err != nil {

@@ -23,12 +23,12 @@ func (t *transferTable) metrics() []prometheus.Collector {
 	return []prometheus.Collector{
 		gauge("snapshots_sending", "Snapshots that are being sent to members.", func() int64 { n, _, _ := t.totals(); return int64(n) }),
 		gauge("snapshot_send_size_bytes", "Size of the snapshots that are being sent.", func() int64 { _, total, _ := t.totals(); return total }),
-		gauge("snapshot_send_done_bytes", "What the members have of them.", func() int64 { _, _, done := t.totals(); return done }),
+		gauge("snapshot_send_done_bytes", "Bytes of the snapshots being sent that their receivers already have.", func() int64 { _, _, done := t.totals(); return done }),
 		gauge("snapshot_receive_size_bytes", "Size of the snapshot that is being received, 0 for none.", received(func(x *transfer) int64 { return x.total })),
-		gauge("snapshot_receive_done_bytes", "What this member has of it.", received(func(x *transfer) int64 { return x.done.Load() })),
+		gauge("snapshot_receive_done_bytes", "Bytes of the snapshot being received that this member already has.", received(func(x *transfer) int64 { return x.done.Load() })),
 		counter("snapshot_sent_bytes_total", "Bytes of snapshots that were sent.", t.sent.Load),
 		counter("snapshot_received_bytes_total", "Bytes of snapshots that were received.", t.received.Load),
-		counter("snapshot_resumed_bytes_total", "Bytes of snapshots that were not sent again: an earlier transfer had brought them.", t.resumed.Load),
+		counter("snapshot_resumed_bytes_total", "Bytes of snapshots that were skipped because an earlier transfer had delivered them.", t.resumed.Load),
 	}
 }
 

@@ -13,13 +13,13 @@ type Progress struct {
 	Match uint64
 	// Contact is when the peer last answered, zero if it has not answered in this term.
 	Contact time.Time
-	// Followed is when the last heartbeat was sent that the peer has accepted, zero if it has accepted none in
-	// this term.
+	// Followed is the send time of the last heartbeat that the peer accepted, zero if it has accepted none in this
+	// term.
 	Followed time.Time
 }
 
-// progressTable holds the progress of all peers. The library does not reveal it, and
-// without it nobody can tell whether a learner has caught up.
+// progressTable holds the progress of all peers. The library does not expose it, but the leader needs it to know
+// whether a learner has caught up.
 type progressTable struct {
 	mu    sync.Mutex
 	term  uint64 // of the requests that were answered

@@ -215,9 +215,9 @@ type reception struct {
 	cancel context.CancelCauseFunc
 }
 
-// receiving waits until this member receives no other snapshot. Call done at the end. Only
-// the latest transfer of the highest term may go on. It cancels the one before it, whose
-// sender may be behind a broken link and would block this one for long.
+// receiving waits until this member receives no other snapshot. Call done at the end. Only the latest transfer of the
+// highest term may proceed. It cancels the previous one, whose sender may be behind a broken link and would otherwise
+// block it until a timeout.
 func (t *Transport) receiving(ctx context.Context, term uint64, cancel context.CancelCauseFunc) (done func(), err error) {
 	own := &reception{term, cancel}
 	t.receptionMu.Lock()

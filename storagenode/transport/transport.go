@@ -42,12 +42,11 @@ const (
 	// MetadataTimeline is the shard's highest timeline that the caller has seen, in
 	// decimal. It is optional. A member of an earlier timeline refuses the call.
 	MetadataTimeline = "countinghouse-timeline"
-	// MetadataMember is the id of the member that a message of Raft is for. Any other member
-	// refuses it: after restarts a member's name can lead to an address that another one has
-	// by now, and Raft would count the answers of one member as those of two.
+	// MetadataMember is the id of the member that a Raft message is for. Any other member refuses the message. After
+	// restarts, a member's name may resolve to an address that now belongs to another member, and Raft would count that
+	// member's answers twice.
 	MetadataMember = "countinghouse-member"
-	// MetadataRestore is on the calls of a restore. It may write to a shard that has
-	// record.RestoreStream, and others may not.
+	// MetadataRestore marks the calls of a restore. Only they may write to a shard that owns record.RestoreStream.
 	MetadataRestore = "countinghouse-restore"
 )
 
@@ -75,7 +74,7 @@ var errTransportClosed = errors.New(errTransportClosedMessage)
 
 // Options configure a Transport. Zero fields take their defaults.
 type Options struct {
-	// Cluster and Shard go with every call. Peers of others refuse it.
+	// Cluster and Shard are sent with every call. Nodes of another cluster or shard refuse it.
 	Cluster, Shard string
 	// Address is the address under which peers reach this node.
 	Address string
@@ -177,7 +176,7 @@ var (
 	_ raft.WithPreVote = (*Transport)(nil)
 )
 
-// DurableLog tells which entries of this member's log are on disk; see raftlog.Log.
+// DurableLog reports which entries of this member's log are on disk; see raftlog.Log.
 type DurableLog interface {
 	Durable() uint64
 	Losses() uint64
@@ -193,7 +192,7 @@ func (syncedLog) Durable() uint64                                   { return mat
 func (syncedLog) Losses() uint64                                    { return 0 }
 func (syncedLog) AwaitSince(ctx context.Context, _, _ uint64) error { return ctx.Err() }
 
-// Grown returns a closed channel: nobody may wait for a log that does not tell.
+// Grown returns a closed channel, because this log cannot announce new entries.
 func (syncedLog) Grown(uint64) <-chan struct{} {
 	c := make(chan struct{})
 	close(c)
@@ -321,8 +320,8 @@ func (t *Transport) member(id raft.ServerID, a raft.ServerAddress) (context.Cont
 	return metadata.AppendToOutgoingContext(calls, MetadataMember, string(id)), p, nil
 }
 
-// forgetWrong closes p, the connection to a, if err says that it leads to another node. The
-// next call connects to where the name leads by then.
+// forgetWrong closes p, the connection to a, if err shows that it reaches the wrong node. The next call resolves the
+// name again.
 func (t *Transport) forgetWrong(a raft.ServerAddress, p *peer, err error) {
 	if r := refusal.FromError(err); r == nil || r.Code != storagepb.Code_CODE_WRONG_CLUSTER {
 		return
@@ -356,8 +355,8 @@ func (t *Transport) dialOptions() []grpc.DialOption {
 	}, t.opts.DialOptions...)
 }
 
-// Retain closes all connections except those to members, to which it connects ahead: a
-// member must reach the others also when DNS fails together with the leader.
+// Retain closes the connections to non-members and connects to the members in advance, so that they stay reachable if
+// DNS fails together with the leader.
 func (t *Transport) Retain(members map[raft.ServerAddress]bool) {
 	addresses := make([]string, 0, len(members))
 	for a := range members {

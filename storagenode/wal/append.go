@@ -129,9 +129,8 @@ func (w *WAL) appendGroup(logs []*raft.Log) error {
 	return nil
 }
 
-// beginGroup empties the buffer and makes room for frames bytes. Writes are whole
-// pages, so it puts first what the page already holds: the header if it is due,
-// otherwise the end of the frames before.
+// beginGroup empties the buffer and makes room for frames bytes. Writes are whole pages, so the buffer starts with what
+// precedes the group: the header if it is due, otherwise the earlier frames in the same page.
 func (w *WAL) beginGroup(s *segment, frames int64) {
 	need := frames + 2*frameStart
 	if c := int64(cap(w.buf)); c < need || c > bufBytesKept && need <= bufBytesKept {
@@ -181,8 +180,8 @@ func (w *WAL) writeGroup(s *segment) error {
 	return nil
 }
 
-// started does what had to wait until the header of s was on disk. After a crash before
-// that, Open restores the log without s.
+// started runs once the header of s is on disk: it retires the dead segments and requests the next one. That must wait,
+// because after a crash before then, Open restores the log without s.
 func (w *WAL) started(s *segment) {
 	w.recycler.retire(w.dead)
 	w.dead = nil
@@ -207,9 +206,8 @@ func (w *WAL) publish(s *segment, logs []*raft.Log, end int64) {
 	w.publishGauges()
 }
 
-// roll makes the next prepared segment the active one. Its header seals the segment
-// before it, and is written with its first group. first is the index of its first
-// entry, logStart that of the log's.
+// roll makes the next prepared segment the active one. Its header seals the segment before it, and is written with its
+// first group. first is the index of its first entry, logStart the index of the log's first entry.
 func (w *WAL) roll(first, logStart uint64) error {
 	next, err := w.recycler.next()
 	if err != nil {

@@ -23,10 +23,9 @@ const (
 	// filled. Otherwise the disk would have to write everything twice just when it is
 	// busiest.
 	defaultZeroRate = 64 << 20
-	// If the log grows slowly, its next segment is filled slowly: zeroLead times as
-	// fast as the log grows, plus 1/zeroRateParts of the limit. A group counts as at
-	// most zeroGroupBytes of growth. Zeroes save the same time for a large group as for
-	// a small one, but cost as much as is written.
+	// If the log grows slowly, its next segment is filled slowly: zeroLead times as fast as the log grows, plus
+	// 1/zeroRateParts of the limit. A group counts as at most zeroGroupBytes of growth. Zeroing saves each group the
+	// same time whatever its size, while its cost grows with the bytes.
 	zeroLead       = 2
 	zeroRateParts  = 16
 	zeroGroupBytes = 32 << 10
@@ -340,8 +339,8 @@ func (r *recycler) fill(f vfs.File, path string, q *request) error {
 	}
 }
 
-// zeroPause returns how long to wait before writing more zeroes. In the time after,
-// filled bytes of zeroes were written and the log has grown by grown bytes.
+// zeroPause returns how long to wait before writing more zeroes. after is the time since the filling began, filled the
+// bytes of zeroes written, and grown the bytes that the log has grown by in that time.
 func zeroPause(rate, filled, grown int64, after time.Duration) time.Duration {
 	if soonest := secondsFor(filled, rate) - after; soonest > 0 {
 		return soonest

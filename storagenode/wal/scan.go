@@ -71,10 +71,9 @@ type tail struct {
 	end  int64 // end of its last remnant
 }
 
-// classify tells a torn write after s.end from damage. Each write is synced before the
-// next, so only the last one can be torn. If a header of a later group than the bad
-// frame's follows, the bad frame's group had been synced, and was damaged afterwards.
-// The header alone proves this, whatever happened to its body.
+// classify decides whether the bytes after s.end are a torn write or damage. Each write is synced before the next, so
+// only the last one can be torn. If a valid header of a later group follows the bad frame, the bad frame had been
+// synced and was damaged afterwards. That header is proof enough, even if its own body is bad.
 func (s *scan) classify(l *load, salt uint64) (tail, error) {
 	t := tail{torn: !s.complete, end: s.end}
 	for at := s.end; l.upTo(at + frameHeaderSize); {
