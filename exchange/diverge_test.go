@@ -312,7 +312,7 @@ func TestDamagedRecordIsNotReplayed(t *testing.T) {
 	if _, err := f.WriteAt([]byte{b[0] ^ 1}, body); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, config, outbox.ErrDamaged, segment, "offset 5248", "global 10")
+	mustRefuse(t, config, outbox.ErrDamaged, segment, "offset 5248", "record 10")
 }
 
 func TestStateFile(t *testing.T) {

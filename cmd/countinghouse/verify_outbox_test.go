@@ -45,7 +45,7 @@ func TestVerifyOutbox(t *testing.T) {
 			t.Errorf("no %s in %s", want, out)
 		}
 	}
-	if out, _, err := execute(t, "verify", dir); err != nil || !strings.Contains(out, "globals 1 to 80 are good") {
+	if out, _, err := execute(t, "verify", dir); err != nil || !strings.Contains(out, "records 1 to 80 are good") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	if err := w.Close(); err != nil {
@@ -54,13 +54,13 @@ func TestVerifyOutbox(t *testing.T) {
 	flip(t, outboxSegment(dir, 0), 4096+9*record.Size+100)
 	flip(t, outboxSegment(dir, 1), 20)
 	out = checkVerify(t, false, dir)
-	for _, want := range []string{outboxSegment(dir, 0), `"offset":5248`, "global 10 is not whole", outboxSegment(dir, 1), "it held globals 65 to 80", `"good":[{"first":1,"last":9},{"first":11,"last":64}]`} {
+	for _, want := range []string{outboxSegment(dir, 0), `"offset":5248`, "record 10 is torn or corrupt", outboxSegment(dir, 1), "it held records 65 to 80", `"good":[{"first":1,"last":9},{"first":11,"last":64}]`} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %s in %s", want, out)
 		}
 	}
 	out, _, err := execute(t, "verify", dir)
-	if program.ExitCode(err) != program.ExitFailed || !strings.Contains(out, "DAMAGED") || !strings.Contains(out, "globals 1 to 9, 11 to 64 are good") {
+	if program.ExitCode(err) != program.ExitFailed || !strings.Contains(out, "DAMAGED") || !strings.Contains(out, "records 1 to 9, 11 to 64 are good") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -255,7 +255,7 @@ func TestOneSubscriberAtATime(t *testing.T) {
 	mustStart(t, inside...)
 	second = w.carry(t)
 	<-second.exited
-	if code := second.cmd.ProcessState.ExitCode(); code != 1 || !strings.Contains(second.log.String(), "another process carries") {
+	if code := second.cmd.ProcessState.ExitCode(); code != 1 || !strings.Contains(second.log.String(), "another process is the subscriber") {
 		t.Fatalf("beside an exchange that carries itself it ended with code %d: %s", code, second.log)
 	}
 }

@@ -7,13 +7,11 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Void reports whether r is a placeholder: recovery leaves one for each global
-// that was used before a machine went down but whose record is lost here. A
-// void has a global number and FlagLast, and is otherwise zero. Readers skip it.
+// Void reports whether r is a placeholder. Recovery writes one for each global sequence number that was used before a
+// machine crash but whose record is lost here. A void is zero except for GlobalSeq and FlagLast. Readers skip it.
 func Void(r *record.Record) bool { return r.Type == 0 }
 
-// checkSlot reports whether slot i of s holds the whole record of global g, with
-// values that a record can have.
+// checkSlot checks that slot i of s holds record g, intact and with valid values.
 func (s *segment) checkSlot(i, g uint64) error {
 	if err := s.checkWhole(i, g); err != nil {
 		return err
@@ -22,20 +20,19 @@ func (s *segment) checkSlot(i, g uint64) error {
 		return nil
 	}
 	if err := s.slots[i].Check(); err != nil {
-		return fmt.Errorf("%w: offset %d: the record of global %d: %w", ErrDamaged, slotOffset(i), g, err)
+		return fmt.Errorf("%w: offset %d: record %d: %w", ErrDamaged, slotOffset(i), g, err)
 	}
 	return nil
 }
 
-// checkWhole reports whether slot i of s holds, word for word, what was sealed
-// there as the record of global g.
+// checkWhole checks that slot i of s holds record g, and that its check word matches.
 func (s *segment) checkWhole(i, g uint64) error {
 	r := &s.slots[i]
 	if r.GlobalSeq != g {
-		return fmt.Errorf("%w: offset %d: the slot of global %d holds global %d", ErrDamaged, slotOffset(i), g, r.GlobalSeq)
+		return fmt.Errorf("%w: offset %d: the slot of record %d holds record %d", ErrDamaged, slotOffset(i), g, r.GlobalSeq)
 	}
 	if s.checks[i] != seal.Word(r) {
-		return fmt.Errorf("%w: offset %d: the record of global %d is not whole: its check word at offset %d differs",
+		return fmt.Errorf("%w: offset %d: record %d is torn or corrupt: its check word at offset %d differs",
 			ErrDamaged, slotOffset(i), g, segmentHeader+len(s.slots)*record.Size+int(i)*checkBytes)
 	}
 	return nil

@@ -28,7 +28,7 @@ const (
 	clusterBytes    = 64
 )
 
-// header is what the control file says about the outbox as a whole.
+// header is the control file's description of the outbox.
 type header struct {
 	segmentRecords uint64
 	generation     uint64
@@ -77,8 +77,8 @@ func decodeHeader(b []byte) (header, error) {
 
 func unpad(b []byte) string { return string(bytes.TrimRight(b, "\x00")) }
 
-// readHeader returns the valid copy of the higher generation. When the other
-// one is damaged it may have been the latest, so its incarnation is skipped.
+// readHeader returns the valid copy with the higher generation. If the other copy is damaged, it may have been the
+// newer one, so the incarnation is raised by one.
 func readHeader(page []byte) (header, error) {
 	a, errA := decodeHeader(page[:headerBytes])
 	b, errB := decodeHeader(page[headerCopyB : headerCopyB+headerBytes])
@@ -131,8 +131,7 @@ func openControl(dir string, prot int) (*control, error) {
 		return nil, fmt.Errorf("outbox: %s: %w", path, err)
 	}
 	c := &control{path: path, data: data, header: h, published: kernel.Word(data, publishedOffset)}
-	// Published may be asked for after Close, so the page stays mapped for as
-	// long as somebody can ask.
+	// Published may be called after Close, so the page stays mapped while c is reachable.
 	runtime.AddCleanup(c, files.Unmap, data)
 	return c, nil
 }
@@ -169,10 +168,10 @@ func (c *control) publish(global uint64) {
 	c.published.Store(global)
 }
 
-// number returns which segment holds global, and slot where in it.
+// number returns the segment of a global sequence number, and slot its index in that segment.
 func (h *header) number(global uint64) uint64 { return (global - h.base - 1) / h.segmentRecords }
 func (h *header) slot(global uint64) uint64   { return (global - h.base - 1) % h.segmentRecords }
 
-// first and last return the globals of a segment's first and last slot.
+// first and last return the global sequence numbers of a segment's first and last slot.
 func (h *header) first(number uint64) uint64 { return h.base + number*h.segmentRecords + 1 }
 func (h *header) last(number uint64) uint64  { return h.base + (number+1)*h.segmentRecords }

@@ -27,7 +27,7 @@ const (
 	cursorNameMax  = 64
 )
 
-// Cursor is a reader's durable place: it is done with everything up to GlobalSeq.
+// Cursor is a reader's saved position: it is done with all records up to GlobalSeq.
 type Cursor struct {
 	Name      string
 	GlobalSeq uint64
@@ -35,7 +35,7 @@ type Cursor struct {
 
 func cursorPath(dir, name string) string { return filepath.Join(dir, cursorPrefix+name) }
 
-// checkCursorName keeps names that are files in one directory.
+// checkCursorName checks that name is safe as part of a file name.
 func checkCursorName(name string) error {
 	ok := name != "" && len(name) <= cursorNameMax
 	for _, c := range name {
@@ -58,7 +58,7 @@ func encodeCursor(global uint64) []byte {
 	return page
 }
 
-// decodeCursor returns the higher whole value.
+// decodeCursor returns the higher of the intact values.
 func decodeCursor(page []byte) (uint64, error) {
 	if string(page[:8]) != cursorMagic {
 		return 0, fmt.Errorf("%w: offset 0: magic %q, not %q", ErrDamaged, page[:8], cursorMagic)
@@ -74,20 +74,19 @@ func decodeCursor(page []byte) (uint64, error) {
 		}
 	}
 	if !found {
-		return 0, fmt.Errorf("%w: neither of its two values, at offsets %d and %d, is whole; remove the file and the reader starts at the oldest record kept",
+		return 0, fmt.Errorf("%w: both of its values, at offsets %d and %d, are damaged; remove the file and the reader starts at the oldest record kept",
 			ErrDamaged, cursorA, cursorB)
 	}
 	return best, nil
 }
 
-// wholeCursor reports whether the value at off has its check word.
+// wholeCursor reports whether the value at off matches its check word.
 func wholeCursor(page []byte, off int) bool {
 	return kernel.Word(page, off+8).Load() == seal.Number(kernel.Word(page, off).Load())
 }
 
-// cursorLooks is how often a cursor is looked at that seems damaged. While its
-// reader moves it, a look may fall into the write of the one value, and then of
-// the other one.
+// cursorLooks is how often a cursor that seems damaged is read. While its reader moves it, one read can overlap the
+// writes of both values.
 const cursorLooks = 5
 
 func readCursor(dir, name string) (v uint64, err error) {
@@ -104,8 +103,7 @@ func readCursor(dir, name string) (v uint64, err error) {
 	return 0, fmt.Errorf("outbox: %s: %w", path, err)
 }
 
-// ListCursors returns the cursors of the outbox in dir, in order of name. It
-// fails on the first that can not be read.
+// ListCursors returns the cursors of the outbox in dir, by name. It fails if one cannot be read.
 func ListCursors(dir string) ([]Cursor, error) {
 	names, err := cursorNames(dir)
 	if err != nil {
@@ -183,8 +181,8 @@ func holdCursor(dir, name string) (*os.File, error) {
 	return f, nil
 }
 
-// ensureCursor creates a cursor before the oldest record kept, unless it exists.
-// The caller holds the cursor lock, so that no segment goes away meanwhile.
+// ensureCursor creates a missing cursor, positioned before the oldest record kept. The caller holds the cursor lock, so
+// that no segment is recycled meanwhile.
 func ensureCursor(dir, name string, h *header) error {
 	if err := checkCursorName(name); err != nil {
 		return err
@@ -240,8 +238,8 @@ func (c *openCursor) set(global uint64) {
 	c.turn, c.value = !c.turn, global
 }
 
-// back sets the cursor to a lower value. The higher whole one counts, so both are replaced;
-// whoever is stopped in between leaves the cursor where it was.
+// back moves the cursor backwards. The higher intact value counts, so both are replaced. A crash in between leaves the
+// cursor where it was.
 func (c *openCursor) back(global uint64) {
 	c.set(global)
 	c.set(global)
@@ -252,15 +250,14 @@ func (c *openCursor) close() error {
 	return c.file.Close()
 }
 
-// CursorView follows a cursor that another reader moves, also one in another
-// process. Its methods may be called from anywhere.
+// CursorView follows a cursor that another reader moves, possibly in another process. It is safe for concurrent use.
 type CursorView struct {
 	page    []byte
-	highest atomic.Uint64 // that was seen
+	highest atomic.Uint64 // value seen so far
 }
 
-// ViewCursor opens a view of a cursor, which must exist. Only a writer that opens
-// the outbox anew puts another file in its place; the view does not follow that.
+// ViewCursor opens a view of an existing cursor. The view does not notice if the file is replaced, which only a
+// writer's recovery does.
 func ViewCursor(dir, name string) (*CursorView, error) {
 	path := cursorPath(filepath.Clean(dir), name)
 	page, err := files.MapPath(path, pageBytes, unix.PROT_READ, 0)
@@ -280,8 +277,7 @@ func ViewCursor(dir, name string) (*CursorView, error) {
 	return v, nil
 }
 
-// GlobalSeq returns the last global that the reader is done with, as far as can be
-// seen; it may be one step behind, as the reader itself after a restart.
+// GlobalSeq returns the cursor's position. It may be one step behind, as the reader itself may be after a restart.
 func (v *CursorView) GlobalSeq() uint64 {
 	for range cursorLooks {
 		if global, err := decodeCursor(v.page); err == nil {

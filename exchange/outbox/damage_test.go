@@ -242,7 +242,7 @@ func (o *original) restart(t *testing.T, file string, g uint64) string {
 		if g != o.published {
 			t.Fatalf("%v: %v", o, err)
 		}
-		o.mustName(t, err, filepath.Join(o.dir, file), "offset", "move the directory away", "after global 100, is then lost")
+		o.mustName(t, err, filepath.Join(o.dir, file), "offset", "move the directory away", "after record 100, is then lost")
 		return "refused by a start"
 	}
 	defer stop(t, w)
@@ -301,7 +301,7 @@ func TestInspectSaysWhatIsGood(t *testing.T) {
 	if !slices.Equal(info.Whole, []Run{{o.first, 109}, {115, 128}, {161, o.published}}) || len(info.Problems) != 4 {
 		t.Fatalf("%+v", info)
 	}
-	for i, says := range []string{"this copy of the header", "one of the two values", "globals 110 to 114 are damaged", "it held globals 129 to 160"} {
+	for i, says := range []string{"this copy of the header", "one of the two values", "records 110 to 114 are damaged", "it held records 129 to 160"} {
 		if p := info.Problems[i]; !strings.Contains(p.What, says) || p.Harmless != (i < 2) {
 			t.Errorf("%q is not in %+v", says, p)
 		}

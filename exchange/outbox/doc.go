@@ -1,25 +1,23 @@
-// Package outbox keeps the exchange's notifications between the trading path
-// and the storage nodes: memory-mapped segment files with one writer and any
-// number of readers, in this process or in another one.
+// Package outbox buffers the exchange's records between the trading path and the storage nodes. It consists of
+// memory-mapped segment files with one writer and any number of readers, in this process or in others.
 //
-// The writer fills records in place and publishes a whole transaction with one
-// atomic store; it never enters the kernel. What is published survives the end
-// of the process at any instant. It usually survives the machine too, but that
-// is not promised: nothing is synced on the way. DESIGN.md explains both.
+// The writer fills records in place and publishes a whole transaction with one atomic store. It never enters the
+// kernel. Published records survive a crash of the process at any instant. They may not survive a crash of the machine,
+// because nothing is synced. DESIGN.md explains both.
 //
 // A directory holds
 //
 //	LOCK                 flock'ed by the writer; its pid in decimal
-//	LOCK.cursors         flock'ed while cursors or segments come and go
-//	LOCK.subscriber      flock'ed by who carries the records; its pid in decimal
+//	LOCK.cursors         flock'ed while cursors or segments are added or removed
+//	LOCK.subscriber      flock'ed by the subscriber; its pid in decimal
 //	control              one page: identity, incarnation, published counter
 //	segment-<number>     records; number counts from 0, 20 decimal digits
 //	cursor-<name>        one page per reader: everything up to here is done
-//	spare-<number>       a segment being made or recycled; of no value
+//	spare-<number>       a segment being created or recycled; safe to delete
 //
-// Beside these, package exchange/subscriber keeps the files "grant" and "report" there.
+// Package exchange/subscriber also keeps the files "grant" and "report" there.
 //
-// All integers are little-endian. A file of another length than is said here is damaged.
+// All integers are little-endian. A file whose length differs from that given here is damaged.
 //
 // # Control file, 4096 bytes
 //
@@ -28,13 +26,12 @@
 //	   256  256  zero
 //	   512  256  header, copy B
 //	   768  256  zero
-//	  1024    8  published: the last global that readers may see
+//	  1024    8  published: the last global sequence number that readers may see
 //	  1032 3064  zero
 //
-// Each Open writes the next generation over the older copy and syncs it before it writes a
-// record. If one copy is damaged the other one counts, and the incarnation goes up by one: the
-// bad copy may have been the later one. Every commit stores published, without a sync and
-// without a checksum. Open checks it against the records.
+// Each Open writes the next generation over the older copy, and syncs it before it writes a record. If one copy is
+// damaged, the other counts and the incarnation goes up by one, because the damaged copy may have been newer. Every
+// commit stores published, without a sync or a checksum. Open checks it against the records.
 //
 // # Header, 256 bytes
 //
@@ -44,7 +41,7 @@
 //	    12    4  records per segment
 //	    16    8  generation of this copy, from 1
 //	    24    8  incarnation: how many times a writer opened the outbox
-//	    32    8  base: the global before the first slot of segment 0
+//	    32    8  base: the global sequence number before the first slot of segment 0
 //	    40   40  boot id of the machine when it was last opened, zero-padded
 //	    80   64  cluster, zero-padded
 //	   144  108  zero
@@ -60,7 +57,7 @@
 //	       24    8  base
 //	       32    4  CRC32C of bytes 0–31
 //	       36 4060  zero
-//	     4096 128n  records; slot i holds global base + number×n + i + 1
+//	     4096 128n  records; slot i holds the global sequence number base + number×n + i + 1
 //	4096+128n   8n  check word of each record, see seal.Word; it is no CRC
 //
 // A slot may hold a void instead of a record, see Void.
@@ -71,16 +68,15 @@
 //	     0    8  magic "CHOUTCUR"
 //	     8    4  version, 1
 //	    12   52  zero
-//	    64    8  value A: the reader is done with everything up to this global
+//	    64    8  value A: the reader is done with all records up to this global sequence number
 //	    72    8  check word of value A, see seal.Number
 //	    80   48  zero
 //	   128    8  value B
 //	   136    8  check word of value B
 //	   144 3952  zero
 //
-// The two values are written in turn, without a sync, so that one of them is whole at any
-// instant. The higher whole one counts. If neither is whole the cursor is damaged: it can be
-// removed, and its reader begins at the oldest record that is kept.
+// The two values are written in turn, without a sync, so one of them is always intact. The higher intact one counts. If
+// neither is intact, the cursor is damaged. It can be removed, and its reader then starts at the oldest record kept.
 package outbox
 
 import (
@@ -89,15 +85,15 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 )
 
-// What callers handle; test with errors.Is. Every error names the file.
+// Errors that callers handle; test with errors.Is. Every error names the file.
 var (
 	// ErrLocked means that another writer has the outbox open.
 	ErrLocked = errors.New("another process writes here")
-	// ErrSubscribed means that another process carries the outbox's records.
-	ErrSubscribed = errors.New("another process carries the records")
+	// ErrSubscribed means that another process is the outbox's subscriber.
+	ErrSubscribed = errors.New("another process is the subscriber")
 	// ErrWrongCluster means that the outbox belongs to another exchange.
 	ErrWrongCluster = errors.New("belongs to another cluster")
-	// ErrDamaged means that a file is not what an outbox wrote.
+	// ErrDamaged means that a file is corrupt.
 	ErrDamaged = files.ErrDamaged
 	// ErrVersion means that a file was written by a later version.
 	ErrVersion = errors.New("unknown version")

@@ -11,13 +11,13 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 )
 
-// Identity tells one use of an outbox from the next.
+// Identity distinguishes one opening of an outbox from the next.
 type Identity struct {
 	Cluster string
 	// Incarnation is how many times a writer opened the outbox.
 	Incarnation uint64
-	// ThisBoot says that the machine has not gone down since the last of them, so
-	// that what is published may be read before a writer has recovered it.
+	// ThisBoot is true if the machine has not rebooted since a writer last opened the outbox. Published records may
+	// then be read without waiting for a recovery.
 	ThisBoot bool
 }
 
@@ -36,15 +36,14 @@ func Identify(dir string) (Identity, error) {
 	return Identity{Cluster: h.cluster, Incarnation: h.incarnation, ThisBoot: h.bootID == boot}, nil
 }
 
-// Hold is the right to carry an outbox's records to where they are kept, which one
-// process has at a time.
+// Hold is the subscriber's lock on an outbox. One process has it at a time.
 type Hold struct {
 	path string
 	file *os.File
 }
 
-// HoldSubscriber takes the right for the outbox in dir, which must exist. The error
-// wraps ErrSubscribed, and names the process, while another one has it.
+// HoldSubscriber takes the subscriber's lock on the outbox in dir, which must exist. If another process has it, the
+// error wraps ErrSubscribed and names that process.
 func HoldSubscriber(dir string) (*Hold, error) {
 	path := filepath.Join(filepath.Clean(dir), subscriberLockName)
 	f, err := files.LockSigned(path, ErrSubscribed)
@@ -54,8 +53,7 @@ func HoldSubscriber(dir string) (*Hold, error) {
 	return &Hold{path: path, file: f}, nil
 }
 
-// Valid reports whether the outbox still is the one that was taken: somebody may
-// have moved its directory away and put another one in its place.
+// Valid reports whether the lock still belongs to the outbox in dir. The directory may have been replaced.
 func (h *Hold) Valid() bool {
 	own, err := h.file.Stat()
 	if err != nil {
@@ -65,5 +63,5 @@ func (h *Hold) Valid() bool {
 	return err == nil && os.SameFile(own, there)
 }
 
-// Close gives the right back.
+// Close releases the lock.
 func (h *Hold) Close() error { return h.file.Close() }

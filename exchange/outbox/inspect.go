@@ -24,30 +24,29 @@ type Info struct {
 	Incarnation    uint64
 	BootID         string
 	SegmentRecords uint64
-	Base           uint64 // the global before the first slot
+	Base           uint64 // the global sequence number before the first slot
 	Published      uint64
-	First          uint64 // the lowest global kept, Published+1 when none is
+	First          uint64 // the lowest global sequence number kept, or Published+1
 	WriterPID      int    // of the last writer, 0 if not known; it may have ended
 	Segments       int
 	SegmentBytes   int64
-	Cursors        []Cursor  // those that can be read
-	CheckedRecords uint64    // whole records from First on
-	Whole          []Run     // where they stand, ascending
+	Cursors        []Cursor  // the readable ones
+	CheckedRecords uint64    // intact records from First on
+	Whole          []Run     // their ranges, ascending
 	Problems       []Problem // empty when all is well
 
-	oldest uint64 // of the cursors, or the base
+	oldest uint64 // position of the oldest cursor, or the base
 }
 
-// Run is a run of globals, both ends included.
+// Run is a range of global sequence numbers, both ends included.
 type Run struct{ First, Last uint64 }
 
-// Problem is a place in a file that is not what an outbox writes.
+// Problem is a damaged place in a file.
 type Problem struct {
 	File   string
 	Offset int64
 	What   string
-	// Harmless means that nothing is lost by it: another copy is whole. A writer
-	// that was killed leaves such places, too.
+	// Harmless means that nothing is lost, because another copy is intact. A killed writer can leave such damage.
 	Harmless bool
 }
 
@@ -63,10 +62,9 @@ func Is(dir string) bool {
 	return false
 }
 
-// Inspect reads the outbox in dir without changing it or holding anything up,
-// and checks every published record that is kept. A writer and readers may be
-// at work; segments that they recycle meanwhile are left out. It returns an
-// error only when the control file can not be used.
+// Inspect checks every published record that the outbox in dir still has. It changes nothing and takes no lock. A
+// writer and readers may be running; segments that are recycled meanwhile are left out. It returns an error only if the
+// control file is unusable.
 func Inspect(dir string) (*Info, error) {
 	dir = filepath.Clean(dir)
 	c, err := openControl(dir, unix.PROT_READ)
@@ -85,7 +83,7 @@ func Inspect(dir string) (*Info, error) {
 		return nil, err
 	}
 	info.Segments, info.SegmentBytes = len(numbers), int64(len(numbers))*segmentBytes(h.segmentRecords)
-	// After the names: what a cursor does not need now may be gone from them.
+	// Read the cursors after the segment list, so that a recycled segment is not taken for a missing one.
 	if err := info.checkCursors(dir); err != nil {
 		return nil, err
 	}
@@ -95,7 +93,7 @@ func Inspect(dir string) (*Info, error) {
 	}
 	info.checkMissing(dir, h, numbers)
 	if now := c.published.Load(); behind > max(now, info.Published) {
-		info.problem(c.path, publishedOffset, true, "the published counter is %d, and whole transactions up to global %d stand behind it; a start takes them in", now, behind)
+		info.problem(c.path, publishedOffset, true, "the published counter is %d, but complete transactions up to record %d follow; the next start publishes them", now, behind)
 	}
 	return info, nil
 }
@@ -104,7 +102,7 @@ func (info *Info) problem(file string, offset int64, harmless bool, format strin
 	info.Problems = append(info.Problems, Problem{file, offset, fmt.Sprintf(format, args...), harmless})
 }
 
-// checkHeaders looks at both copies; one of them is whole.
+// checkHeaders checks both copies of the header. At least one is known to be intact.
 func (info *Info) checkHeaders(c *control) {
 	for _, off := range []int{0, headerCopyB} {
 		b := c.data[off : off+headerBytes]
@@ -112,7 +110,7 @@ func (info *Info) checkHeaders(c *control) {
 			continue // not written yet
 		}
 		if _, err := decodeHeader(b); err != nil {
-			info.problem(c.path, int64(off), true, "this copy of the header is not whole, the other one is: %v", err)
+			info.problem(c.path, int64(off), true, "this copy of the header is damaged, but the other is intact: %v", err)
 		}
 	}
 	if info.Published < info.Base {
@@ -145,21 +143,21 @@ func (info *Info) checkCursors(dir string) error {
 		info.Cursors = append(info.Cursors, Cursor{name, global})
 		for _, off := range []int{cursorA, cursorB} {
 			if !wholeCursor(page, off) {
-				info.problem(cursorPath(dir, name), int64(off), true, "one of the two values is not whole; the other one is %d", global)
+				info.problem(cursorPath(dir, name), int64(off), true, "one of the two values is damaged; the other is %d", global)
 			}
 		}
 	}
 	return nil
 }
 
-// checkSegment checks a segment's records. behind is the last global of whole
-// transactions, published ones included, that it goes on from, if it can.
+// checkSegment checks a segment's records. behind is the end of the last complete transaction found so far, published
+// or not. It returns the new value.
 func (info *Info) checkSegment(dir string, h *header, number, behind uint64) uint64 {
 	path := segmentPath(dir, number)
 	s, err := mapSegment(dir, h, number, unix.PROT_READ, 0)
 	if err != nil {
 		if _, gone := os.Stat(path); !errors.Is(gone, fs.ErrNotExist) && h.first(number) <= info.Published {
-			info.problem(path, 0, false, "%v; it held globals %d to %d", err, h.first(number), min(h.last(number), info.Published))
+			info.problem(path, 0, false, "%v; it held records %d to %d", err, h.first(number), min(h.last(number), info.Published))
 		}
 		return behind
 	}
@@ -187,7 +185,7 @@ func (info *Info) checkSegment(dir string, h *header, number, behind uint64) uin
 	return behind
 }
 
-// runs gathers what follows each other, whole or damaged, within a segment.
+// runs groups a segment's records into ranges of intact and of damaged ones.
 type runs struct {
 	info     *Info
 	segment  *segment
@@ -196,7 +194,7 @@ type runs struct {
 	problems []Problem
 	bad      Run
 	slot     uint64
-	first    error // why the first of bad is damaged
+	first    error // the damage of bad.First
 }
 
 func (r *runs) add(slot, g uint64, err error) {
@@ -222,7 +220,7 @@ func (r *runs) end() {
 	}
 	what := r.first.Error()
 	if r.bad.Last > r.bad.First {
-		what = fmt.Sprintf("globals %d to %d are damaged, the first of them: %s", r.bad.First, r.bad.Last, what)
+		what = fmt.Sprintf("records %d to %d are damaged, the first of them: %s", r.bad.First, r.bad.Last, what)
 	}
 	r.problems = append(r.problems, Problem{File: r.path, Offset: slotOffset(r.slot), What: what})
 	r.first = nil
@@ -242,7 +240,7 @@ func (r *runs) keep() {
 	}
 }
 
-// checkMissing looks for segments that readers still need and that are not there.
+// checkMissing reports segments that are missing although readers still need them.
 func (info *Info) checkMissing(dir string, h *header, numbers []uint64) {
 	if info.oldest < h.base || info.oldest >= info.Published {
 		return
@@ -258,7 +256,7 @@ func (info *Info) checkMissing(dir string, h *header, numbers []uint64) {
 			continue
 		}
 		missing++
-		info.problem(segmentPath(dir, n), 0, false, "the file is missing; it held globals %d to %d", h.first(n), min(h.last(n), info.Published))
+		info.problem(segmentPath(dir, n), 0, false, "the file is missing; it held records %d to %d", h.first(n), min(h.last(n), info.Published))
 	}
 }
 

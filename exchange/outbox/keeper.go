@@ -20,33 +20,32 @@ const (
 	keeperRetry     = 100 * time.Millisecond // after an error
 	spareSegments   = 2                      // kept for recycling beyond those ahead
 
-	// freshRecords is how many slots before the writer are kept writable: what is
-	// published within some milliseconds at the most.
+	// freshRecords is how many slots ahead of the writer are kept writable. It lasts a few milliseconds at the highest
+	// rate.
 	freshRecords = 1 << 15
-	// freshFor is how long they stay so: the kernel writes a page back when it has
+	// freshFor is how long prefaulted pages are trusted to stay writable. The kernel writes a page back after it has
 	// been dirty for many seconds.
 	freshFor = time.Second
 )
 
-// keeper has segments ready before the writer needs them. Everything that waits
-// for the kernel is done in its goroutine.
+// keeper prepares segments before the writer needs them. Its goroutine does everything that can block in the kernel.
 type keeper struct {
 	dir    string
 	h      *header
 	ahead  uint64
 	quota  int
-	keep   int        // segments that stay although every cursor has passed them, see Options.Keep
+	keep   int        // segments kept after every cursor has passed them; see Options.Keep
 	live   []*segment // by number without gaps; only run and newKeeper touch it
 	ring   []atomic.Pointer[segment]
 	public *atomic.Uint64 // published
 
-	freshAt    uint64 // published when the slots after it were last made writable
+	freshAt    uint64 // value of published at the last freshen
 	freshSince time.Time
-	freshFor   time.Duration // the constant, but in tests that count steps
+	freshFor   time.Duration // the constant, except in tests that count steps
 
-	room    atomic.Uint64 // last global whose segment is in ring
+	room    atomic.Uint64 // last global sequence number whose segment is in ring
 	writing atomic.Uint64 // number of the segment being written
-	full    atomic.Bool   // the quota stands in the way of the next segment
+	full    atomic.Bool   // the quota allows no further segment
 
 	created, recycled atomic.Uint64
 	segments          atomic.Int64
@@ -105,13 +104,13 @@ func (k *keeper) wake() {
 	}
 }
 
-// run looks after the segments until close. While there is nothing to do, it waits for grown, see Writer.Grown.
+// run maintains the segments until close. When idle, it waits on grown; see Writer.Grown.
 func (k *keeper) run(grown func(uint64) <-chan struct{}) {
 	defer close(k.done)
 	tick, last, trimmed := keeperTickMin, k.public.Load(), time.Now()
 	timer := time.NewTimer(tick)
 	defer timer.Stop()
-	used := time.Now() // when last was published, or later
+	used := time.Now() // when the counter was last seen to move
 	for {
 		var next <-chan struct{}
 		if time.Since(used) > RestAfter && k.settled(last) {
@@ -140,15 +139,14 @@ func (k *keeper) run(grown func(uint64) <-chan struct{}) {
 	}
 }
 
-// settled reports whether nothing is to be done before there is a record after published.
+// settled reports whether the keeper has nothing to do until a record follows published.
 func (k *keeper) settled(published uint64) bool {
 	return k.freshAt == published && !k.full.Load() && k.lastError() == nil && k.room.Load() >= k.h.last(k.writing.Load()+k.ahead) && !k.surplus()
 }
 
-// nextTick returns after how long the keeper looks again, given that it looked tick
-// after last was published, and what is published now. It looks about four times
-// while the writer uses up what lies ready for it: a wake-up may come on the core that
-// the orders run on.
+// nextTick returns the next polling interval and the current published counter. tick is the previous interval, and last
+// the counter before it. The keeper polls about four times while the writer uses up the prepared slots, and no more,
+// because a wake-up may take the core from the trading path.
 func (k *keeper) nextTick(tick time.Duration, last uint64, ok bool) (time.Duration, uint64) {
 	p := k.public.Load()
 	if !ok && k.lastError() != nil {
@@ -159,11 +157,11 @@ func (k *keeper) nextTick(tick time.Duration, last uint64, ok bool) (time.Durati
 	return min(max(tick, keeperTickMin), keeperTickMax), p
 }
 
-// prepare makes segments until enough lie ahead. It reports whether they do.
+// prepare creates segments until k.ahead of them are ready, and reports whether it got there.
 func (k *keeper) prepare() bool { return k.prepareUpTo(k.ahead) }
 
-// prepareUpTo makes segments until as many lie ahead, or the keeper is to stop. In
-// between it looks after the pages that the writer comes to meanwhile.
+// prepareUpTo creates segments until ahead of them are ready, or the keeper stops. Between segments it refreshes the
+// pages in front of the writer.
 func (k *keeper) prepareUpTo(ahead uint64) bool {
 	for !k.stopping() {
 		next := k.writing.Load()
@@ -197,8 +195,9 @@ func (k *keeper) stopping() bool {
 	}
 }
 
-// obtain recycles the oldest segment if every cursor has passed it, or makes one if the quota allows. It returns
-// nil, nil if neither is possible. Segments that are kept are recycled only when the quota or the disk is used up.
+// obtain recycles the oldest segment if every cursor has passed it, or else creates one if the quota allows. It returns
+// nil, nil if neither is possible. Segments retained for Options.Keep are recycled only when the quota or the disk is
+// full.
 func (k *keeper) obtain(number uint64) (*segment, error) {
 	s, err := k.recycle(number)
 	if s != nil || err != nil {
@@ -211,7 +210,7 @@ func (k *keeper) obtain(number uint64) (*segment, error) {
 	if err == nil {
 		k.created.Add(1)
 	} else {
-		k.keep /= 2 // what is kept makes room on a disk that is full
+		k.keep /= 2 // on a full disk, give up retained segments
 	}
 	return s, err
 }
@@ -241,8 +240,8 @@ func (k *keeper) recycle(number uint64) (*segment, error) {
 	return s, err
 }
 
-// refresh makes the writer's next slots writable again, if some were used since the
-// last time and that was long ago or many. It reports whether they are.
+// refresh calls freshen if the writer has moved since the last time, and either far or long ago. It returns false if
+// that fails.
 func (k *keeper) refresh() bool {
 	p := k.public.Load()
 	if p == k.freshAt || p < k.freshAt+freshRecords/2 && time.Since(k.freshSince) < k.freshFor {
@@ -251,10 +250,9 @@ func (k *keeper) refresh() bool {
 	return k.freshen(p)
 }
 
-// freshen makes the pages of the slots after published writable. They were when
-// their segment was prepared, but the kernel takes that away when it writes them
-// back: the writer's next store would enter the kernel, and wait there for a file
-// system that is busy.
+// freshen prefaults the pages of the slots after published. They were writable when their segment was prepared, but the
+// kernel write-protects pages when it writes them back. The writer's next store would then fault, and could block on a
+// busy file system.
 func (k *keeper) freshen(published uint64) bool {
 	var err error
 	for g, last := published+1, published+freshRecords; g <= last && err == nil; g = k.h.last(k.h.number(g)) + 1 {
@@ -287,7 +285,7 @@ func (k *keeper) passed() (int, error) {
 	return n, nil
 }
 
-// trim deletes the passed segments that are more than recycling will need, so that a backlog gives its disk space back.
+// trim deletes passed segments beyond those needed for recycling, which frees the disk space of a past backlog.
 func (k *keeper) trim() {
 	if !k.surplus() {
 		return
@@ -314,7 +312,7 @@ func (k *keeper) trim() {
 	k.setError(&k.trimErr, err)
 }
 
-// surplus reports whether there are more segments than are kept when all cursors have passed them.
+// surplus reports whether there are more segments than a drained outbox keeps.
 func (k *keeper) surplus() bool { return len(k.live) > int(k.ahead)+1+max(spareSegments, k.keep) }
 
 func (k *keeper) drop(n int) {
@@ -338,7 +336,7 @@ func (k *keeper) lastError() error {
 
 // free returns how many records fit before the quota is used up.
 func (k *keeper) free(oldest Cursor, published uint64) uint64 {
-	kept := k.h.base + 1 // the first global that is still needed
+	kept := k.h.base + 1 // the first record that is still needed
 	if oldest.Name != "" {
 		kept = max(kept, oldest.GlobalSeq+1)
 	}

@@ -14,8 +14,8 @@ import (
 // Nothing was created or changed.
 var ErrOptions = errors.New("outbox options")
 
-// AheadMin is the least that Options.AheadSegments is by default, and what Open waits
-// for; AheadMax is the most that it may be.
+// AheadMin is the lowest default of Options.AheadSegments, and the number of segments that Open waits for. AheadMax is
+// the highest allowed value.
 const (
 	AheadMin = 2
 	AheadMax = 64
@@ -32,29 +32,24 @@ type Options struct {
 	// QuotaBytes bounds the segment files together; at least AheadSegments+2
 	// of them must fit. Default 1 GiB, about 7.6 million records.
 	QuotaBytes int64
-	// AheadSegments is how many prefaulted segments lie ready behind the one
-	// being written, from 1 to AheadMax: how far the writer gets while the file
-	// system is late with the next ones. They count as part of the quota, all of which can
-	// be written all the same. Default: a quarter of the quota, but at least
-	// AheadMin and at most AheadMax.
+	// AheadSegments is the number of prefaulted segments kept ready after the one being written, from 1 to AheadMax. It
+	// sets how far the writer gets while the file system stalls. They count towards the quota, which can still be used
+	// in full. Default: a quarter of the quota, but at least AheadMin and at most AheadMax.
 	AheadSegments int
-	// Keep lets segments stay that every cursor has passed, up to a quarter of the quota, for
-	// Reader.Rewind. They go before the quota keeps the writer from anything.
+	// Keep retains segments that every cursor has passed, up to a quarter of the quota, for Reader.Rewind. They are
+	// recycled before the quota would block the writer.
 	Keep bool
-	// StartGlobalSeq is the lowest value that Published may have after Open: the
-	// highest global that the stores are known to hold. A fresh outbox, one
-	// that replaces a lost one, goes on from there.
+	// StartGlobalSeq is the lowest value that Published may have after Open: the highest global sequence number that
+	// the shards are known to hold. A fresh outbox that replaces a lost one continues from there.
 	StartGlobalSeq uint64
-	// Cursors are created before the oldest record kept when they do not
-	// exist, so that nothing is recycled before their readers first come.
+	// Cursors lists cursors to create if they are missing, positioned before the oldest record kept. So nothing is
+	// recycled before their readers have started.
 	Cursors []string
-	// BootID identifies the run of the machine's kernel; another one than at
-	// the last Open means that the machine went down in between. Default: what
-	// the kernel says.
+	// BootID identifies the current boot of the machine. If it differs from that of the last Open, the machine went
+	// down in between. Default: the kernel's boot id.
 	BootID string
-	// BootChanged, if set, is called when the machine went down since the last
-	// Open, before Open writes down that it knows: whoever must act on that can
-	// make a note that outlives this process. An error of it ends Open.
+	// BootChanged, if set, is called if the machine went down since the last Open, before Open stores the new boot id.
+	// So the caller can persist that fact first. If it returns an error, Open fails.
 	BootChanged func() error
 }
 
@@ -81,8 +76,7 @@ func (o *Options) complete() error {
 	return err
 }
 
-// CheckFresh reports options with which no outbox can be created in dir, where
-// there is none yet.
+// CheckFresh returns an error if dir has no outbox yet and these options cannot create one.
 func (o Options) CheckFresh(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, controlName)); !errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -90,8 +84,8 @@ func (o Options) CheckFresh(dir string) error {
 	return o.fit(0)
 }
 
-// fit completes what depends on the segment size, which an existing outbox has
-// fixed already (0 for a fresh one).
+// fit fills in and checks the options that depend on the segment size. existing is the size of an existing outbox's
+// segments, or 0.
 func (o *Options) fit(existing uint64) error {
 	if o.SegmentRecords == 0 {
 		o.SegmentRecords = 65536
@@ -120,7 +114,7 @@ func (o *Options) fit(existing uint64) error {
 
 func (o *Options) segmentBytes() int64 { return segmentBytes(uint64(o.SegmentRecords)) }
 
-// keepSegments is how many segments stay that every cursor has passed.
+// keepSegments returns the number of passed segments to retain.
 func (o *Options) keepSegments() int {
 	if !o.Keep {
 		return 0

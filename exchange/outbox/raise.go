@@ -8,9 +8,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// raise brings published up to every global that is known to be used: those
-// that a cursor has passed and Options.StartGlobalSeq. They are lost here, and to
-// give them out again would number two records alike.
+// raise advances published past every sequence number that is known to be used: those that a cursor has passed, and
+// Options.StartGlobalSeq. Their records are lost here, but reusing the numbers would give two records the same one.
 func (r *recovered) raise() error {
 	published := r.control.published.Load()
 	to := max(published, r.options.StartGlobalSeq)
@@ -27,8 +26,8 @@ func (r *recovered) raise() error {
 	return r.fillVoids(published, to)
 }
 
-// rebase makes an outbox without anything to read go on after global. It can be
-// interrupted at any point: what it has done by then, raise takes up again.
+// rebase makes an outbox with no unread records continue after global. It can be interrupted at any point; the next
+// raise finishes it.
 func (r *recovered) rebase(global uint64) error {
 	for _, c := range r.cursors {
 		if c.GlobalSeq < global {
@@ -47,7 +46,7 @@ func (r *recovered) rebase(global uint64) error {
 			return fmt.Errorf("outbox: %w", err)
 		}
 	}
-	// Interrupted in between, trust sees published below the base and no segment.
+	// After a crash between these two steps, trust finds published below the base and no segment.
 	h := r.control.header
 	h.base = global
 	if err := r.control.writeHeader(h); err != nil {
@@ -67,14 +66,14 @@ func (r *recovered) moveCursor(name string, global uint64) error {
 	return files.WriteWhole(cursorPath(r.dir, name), encodeCursor(global))
 }
 
-// fillVoids publishes a void for each global after from up to to. Records
-// before them wait for a reader, so the numbering of the slots has to stay.
+// fillVoids publishes a void for each sequence number in (from, to]. A rebase is not possible, because earlier records
+// still wait for a reader.
 func (r *recovered) fillVoids(from, to uint64) error {
 	h := &r.control.header
 	first := r.segments[0].number
 	if need := int(h.number(to) - first + 1); need > r.options.quotaSegments() {
-		return fmt.Errorf("outbox %s: globals %d to %d are used elsewhere but lost here, and records before them wait for readers; "+
-			"to bridge them takes %d segments and QuotaBytes allows %d: raise it, or drain the outbox first", r.dir, from+1, to, need, r.options.quotaSegments())
+		return fmt.Errorf("outbox %s: global sequence numbers %d to %d are used elsewhere but lost here, and earlier records are still unread; "+
+			"bridging the gap takes %d segments and QuotaBytes allows %d: raise it, or drain the outbox first", r.dir, from+1, to, need, r.options.quotaSegments())
 	}
 	for g := from + 1; g <= to; g++ {
 		s := r.segment(h.number(g))

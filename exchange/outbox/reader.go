@@ -13,15 +13,14 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Reader follows an outbox from a named, durable cursor. Its methods are for
-// one goroutine, but for Published, which may be called from anywhere.
+// Reader follows an outbox from a named, persistent cursor. Its methods are for one goroutine, except Published.
 type Reader struct {
 	dir      string
 	control  *control
 	h        *header
 	cursor   *openCursor
-	position uint64     // the last global that was read
-	checked  uint64     // up to here PeekWhole has compared check words
+	position uint64     // the last record read
+	checked  uint64     // PeekWhole has verified check words up to here
 	mapped   []*segment // ascending, from the cursor's up to the furthest read
 	current  *segment   // the one that holds position+1, nil if not known
 	err      error
@@ -61,10 +60,9 @@ func OpenReader(dir, cursor string) (*Reader, error) {
 	return &Reader{dir: dir, control: c, h: &c.header, cursor: cur, position: cur.value}, nil
 }
 
-// Peek returns published records after the position, in order, as they lie in
-// mapped memory: all of them up to the end of a segment, or nil when there is
-// none or Err returns an error. They must not be written to, and stay valid
-// until the cursor passes them or the reader is closed. Voids are among them.
+// Peek returns the published records after the position, up to the end of their segment, including voids. It returns
+// nil if there are none, or if Err returns an error. The records are in mapped memory and must not be modified. They
+// stay valid until the cursor passes them or the reader is closed.
 func (r *Reader) Peek() []record.Record {
 	published := r.control.published.Load()
 	if published <= r.position || r.err != nil {
@@ -81,10 +79,9 @@ func (r *Reader) Peek() []record.Record {
 	return r.current.slots[i:min(r.h.segmentRecords, i+published-r.position)]
 }
 
-// PeekWhole is Peek for those who hand records on: it returns up to most of them,
-// each compared with its check word, and ends before the first that is not what
-// the writer left there. When that is the next one, Err returns an error that
-// wraps ErrDamaged and names file and offset. It costs about 4 ns a record, once.
+// PeekWhole is Peek for readers that forward records. It returns at most most records, verifies their check words, and
+// stops before the first damaged one. If that is the next record, Err returns an error that wraps ErrDamaged and names
+// the file and offset. Each record is verified once, in about 4 ns.
 func (r *Reader) PeekWhole(most int) []record.Record {
 	rs := r.Peek()
 	rs = rs[:min(len(rs), most)]
@@ -106,7 +103,7 @@ func (r *Reader) damaged(s *segment, err error) error {
 	return fmt.Errorf("outbox: %s: %w", segmentPath(r.dir, s.number), err)
 }
 
-// At returns the published record of that global, if it is whole and the cursor has not passed it.
+// At returns the published record with that global sequence number, if it is intact and the cursor has not passed it.
 func (r *Reader) At(global uint64) (*record.Record, bool) {
 	if global <= r.cursor.value || global > r.control.published.Load() || r.err != nil {
 		return nil, false
@@ -146,23 +143,22 @@ func (r *Reader) segment(number uint64) (*segment, error) {
 	return s, nil
 }
 
-// Err returns why Peek, PeekWhole and Wait have stopped, or nil. It stays.
+// Err returns the error that stopped Peek, PeekWhole and Wait, or nil. The error is permanent.
 func (r *Reader) Err() error { return r.err }
 
-// Position returns the last global that was read.
+// Position returns the global sequence number of the last record read.
 func (r *Reader) Position() uint64 { return r.position }
 
-// Published returns the last published global.
+// Published returns the global sequence number of the last published record.
 func (r *Reader) Published() uint64 { return r.control.published.Load() }
 
-// Cursor returns the last global that is done with.
+// Cursor returns the global sequence number of the last record that the reader is done with.
 func (r *Reader) Cursor() uint64 { return r.cursor.value }
 
 // Advance moves the position n records on; they must have been peeked.
 func (r *Reader) Advance(n int) { r.position += uint64(n) }
 
-// Seek sets the position, so that global+1 is read next. It must lie from the
-// cursor up to what is published.
+// Seek sets the position, so that global+1 is read next. global must be between the cursor and Published.
 func (r *Reader) Seek(global uint64) error {
 	if published := r.Published(); global < r.cursor.value || global > published {
 		return fmt.Errorf("outbox %s: seek to %d: the cursor is at %d and %d is published", r.dir, global, r.cursor.value, published)
@@ -171,10 +167,9 @@ func (r *Reader) Seek(global uint64) error {
 	return nil
 }
 
-// SetCursor states that everything up to global is done with, and lets the
-// segments before it go. It survives the process. Going back is not possible:
-// a lower value, or one that is not published, changes nothing. The position
-// follows if it was behind.
+// SetCursor marks all records up to global as done, so that their segments can be recycled. The cursor survives the
+// process. A value that is lower than the cursor or not yet published is ignored. The position follows if it was
+// behind.
 func (r *Reader) SetCursor(global uint64) {
 	if global <= r.cursor.value || global > r.Published() {
 		return
@@ -184,15 +179,14 @@ func (r *Reader) SetCursor(global uint64) {
 	r.unmapBefore(r.h.number(global + 1))
 }
 
-// Rewind sets cursor and position back before the first record that wanted returns yes for, among those that
-// were done with and are still kept; see Options.Keep. It shows wanted each of them once, the latest first, while
-// more is true, and reports whether there was such a record. It ends before one that is not whole: after the
-// machine went down, what was done with is not checked.
+// Rewind moves cursor and position back to before the earliest retained record for which wanted returns yes; see
+// Options.Keep. It reports whether there was one. It calls wanted for the records behind the cursor, newest first,
+// while more is true. It also stops at a damaged record, because recovery does not check records behind the cursor.
 func (r *Reader) Rewind(wanted func(*record.Record) (yes, more bool)) (bool, error) {
 	if r.err != nil {
 		return false, r.err
 	}
-	lock, err := files.Lock(filepath.Join(r.dir, cursorLockName)) // no segment goes meanwhile
+	lock, err := files.Lock(filepath.Join(r.dir, cursorLockName)) // keeps segments from being recycled
 	if err != nil {
 		return false, err
 	}
@@ -235,17 +229,15 @@ func (r *Reader) unmapBefore(number uint64) {
 }
 
 const (
-	waitSpins    = 200 // looks without a pause: about a microsecond
-	waitYields   = 20  // looks with other goroutines let in between
+	waitSpins    = 200 // polls without a pause: about a microsecond
+	waitYields   = 20  // polls that yield to other goroutines
 	waitSleepMin = 20 * time.Microsecond
 	waitSleepMax = time.Millisecond
 )
 
-// Wait returns when there is a record after the position, when ctx ends, or
-// with Err. It looks at the counter about a microsecond long, then lets other
-// goroutines run, and then sleeps for times that double from 20 µs to 1 ms: a
-// busy outbox is followed within a microsecond, an idle one costs about 1000
-// wake-ups a second. The writer is not involved and never pays for it.
+// Wait blocks until there is a record after the position, ctx ends, or Err returns an error. It spins for about a
+// microsecond, then yields, then sleeps for intervals that double from 20 µs to 1 ms. So it follows a busy outbox
+// within a microsecond, and an idle one costs about 1000 wake-ups a second. The writer pays nothing.
 func (r *Reader) Wait(ctx context.Context) error {
 	sleep, look := waitSleepMin, 0
 	var timer *time.Timer

@@ -18,21 +18,19 @@ type RecoveryReport struct {
 	// BootChanged means that the machine went down since the last Open, so that
 	// every record from the oldest cursor on was read again.
 	BootChanged bool
-	// PublishedBefore is what the control file said, Published what counts now,
-	// voids included.
+	// PublishedBefore is the counter as found in the control file. Published is its value after recovery, including
+	// voids.
 	PublishedBefore, Published uint64
-	// CutRecords is how many records were cut off the end when the machine had
-	// gone down: those known to be published but not whole on the disk, and
-	// those of a transaction of which a part is missing.
+	// CutRecords counts the records cut off the end after a machine crash: those that were published but are not intact
+	// on disk, and the rest of their transactions.
 	CutRecords uint64
-	// VoidRecords is how many globals are filled by voids, or skipped when
-	// nothing waited to be read, because others know them to be used.
+	// VoidRecords counts the sequence numbers that are used elsewhere but lost here. They were filled with voids, or
+	// skipped if no record waited to be read.
 	VoidRecords uint64
 }
 
-// recovered is an outbox on disk in order: segments without gaps up to the one
-// of published+1, or the one before when that is not begun, and nothing in them
-// beyond published.
+// recovered is a consistent outbox on disk. Its segments have no gaps, and end with the one for published+1, or with
+// the one before if that is not begun. They hold nothing beyond published.
 type recovered struct {
 	dir      string
 	options  *Options
@@ -55,17 +53,17 @@ func recoverDir(dir string, o *Options) (*recovered, error) {
 	return r, nil
 }
 
-// advise adds to an error of damage what is at stake and what can be done.
+// advise adds the remedy, and what it would lose, to an ErrDamaged.
 func (r *recovered) advise(err error) error {
 	if !errors.Is(err, ErrDamaged) {
 		return err
 	}
-	lost := "what no shard has acknowledged"
+	lost := "everything that no shard has acknowledged"
 	if len(r.cursors) > 0 {
-		lost += fmt.Sprintf(", after global %d,", r.oldest())
+		lost += fmt.Sprintf(", after record %d,", r.oldest())
 	}
-	return fmt.Errorf("%w; see with 'countinghouse verify %s' what is still good; "+
-		"to go on from the stores move the directory away: %s is then lost", err, r.dir, lost)
+	return fmt.Errorf("%w; run 'countinghouse verify %s' to see what is still good; "+
+		"to continue from the shards, move the directory away: %s is then lost", err, r.dir, lost)
 }
 
 func (r *recovered) openControl() error {
@@ -108,7 +106,7 @@ func (r *recovered) create() error {
 	}
 	r.report.Fresh = true
 	return createControl(r.dir, header{
-		generation:     1, // an odd one, as copy A has: the next goes to copy B
+		generation:     1, // odd generations are in copy A
 		segmentRecords: uint64(r.options.SegmentRecords),
 		base:           r.options.StartGlobalSeq,
 		bootID:         r.options.BootID,
@@ -116,8 +114,7 @@ func (r *recovered) create() error {
 	})
 }
 
-// recover brings the directory into the order that the type promises. A second
-// run after an interruption at any point gives the same result.
+// recover makes the directory consistent. If it is interrupted at any point, a second run gives the same result.
 func (r *recovered) recover() error {
 	lock, err := files.Lock(filepath.Join(r.dir, cursorLockName))
 	if err != nil {
@@ -154,7 +151,7 @@ func (r *recovered) recover() error {
 	return r.begin()
 }
 
-// begin records this Open, on disk before anything is written under it.
+// begin starts a new incarnation, and syncs it before any record is written.
 func (r *recovered) begin() error {
 	for _, name := range r.options.Cursors {
 		if err := ensureCursor(r.dir, name, &r.control.header); err != nil {
@@ -178,8 +175,8 @@ func (r *recovered) begin() error {
 	return nil
 }
 
-// mapSegments maps the segments from the lowest on, up to the first that is
-// missing or damaged. Those that every cursor has passed may be: they go.
+// mapSegments maps the segments in ascending order, up to the first that is missing or damaged. Damage in segments that
+// every cursor has passed is ignored, and those segments are dropped.
 func (r *recovered) mapSegments() error {
 	numbers, err := listSegments(r.dir)
 	if err != nil {
@@ -198,7 +195,7 @@ func (r *recovered) mapSegments() error {
 		case err == nil:
 			r.segments = append(r.segments, s)
 		case !errors.Is(err, ErrDamaged):
-			return err // a later version, or a file that can not be looked at: not one that is lost
+			return err // a newer version or an I/O error: the file is not lost
 		case n < needed:
 			r.unmapAll()
 		case r.report.BootChanged:
@@ -223,21 +220,20 @@ func (r *recovered) needed() uint64 {
 	return h.number(max(oldest, h.base) + 1)
 }
 
-// withGood adds to err which records before and after the bad segment are there.
+// withGood adds to err which records before the bad segment are good, and how many were published.
 func (r *recovered) withGood(err error) error {
 	h, published := &r.control.header, r.control.published.Load()
 	good := "no record before it is kept"
 	if n := len(r.segments); n > 0 {
-		good = fmt.Sprintf("globals %d to %d are good", h.first(r.segments[0].number), h.last(r.segments[n-1].number))
+		good = fmt.Sprintf("records %d to %d are good", h.first(r.segments[0].number), h.last(r.segments[n-1].number))
 	}
 	return fmt.Errorf("%w; %s, %d were published", err, good, published)
 }
 
-// trust takes the published counter, after a look at its last record, and the
-// whole transactions that stand behind it: a writer that was killed between the
-// last slot's flag and the counter leaves one, and a counter whose page was
-// damaged may stand too low, even before the lowest segment. Either way they are
-// what the writer wrote.
+// trust recovers within the same boot. It accepts the published counter after checking its last record, and also
+// publishes complete transactions beyond it. A writer that is killed between setting FlagLast and storing the counter
+// leaves one. A damaged counter may also be too low, even below the first segment. In both cases the records are the
+// writer's own.
 func (r *recovered) trust() error {
 	if err := r.checkPublished(); err != nil {
 		return err
@@ -252,8 +248,7 @@ func (r *recovered) trust() error {
 	return nil
 }
 
-// walk returns the last global of the last whole transaction of an unbroken run
-// of records after g, and the last global of the run.
+// walk follows the intact records after g. It returns the end of the last complete transaction, and the last record.
 func (r *recovered) walk(g uint64) (whole, last uint64) {
 	h := &r.control.header
 	whole = g
@@ -287,7 +282,7 @@ func (r *recovered) checkPublished() error {
 		if r.drained(published) {
 			return nil // recycled, and nobody needs it
 		}
-		return r.withGood(fmt.Errorf("outbox: %s: %w: the file is missing, and %s at offset %d says that global %d was published",
+		return r.withGood(fmt.Errorf("outbox: %s: %w: the file is missing, and %s at offset %d says that record %d was published",
 			segmentPath(r.dir, last), ErrDamaged, r.control.path, publishedOffset, published))
 	}
 	if first := r.oldest() + 1; first <= published && r.segment(h.number(first)) == nil {
@@ -300,8 +295,8 @@ func (r *recovered) checkPublished() error {
 	return nil
 }
 
-// revalidate walks from the oldest cursor over whole records and cuts after the
-// last whole transaction.
+// revalidate recovers after a reboot. It follows the intact records from the oldest cursor, and cuts after the last
+// complete transaction.
 func (r *recovered) revalidate() error {
 	h, before := &r.control.header, r.control.published.Load()
 	g := r.oldest()
@@ -314,7 +309,7 @@ func (r *recovered) revalidate() error {
 	return r.control.sync()
 }
 
-// oldest returns the oldest cursor's place, or that before the lowest segment.
+// oldest returns the position of the oldest cursor, or without cursors the position before the first segment.
 func (r *recovered) oldest() uint64 {
 	oldest := r.control.header.base
 	if len(r.segments) > 0 {
@@ -358,8 +353,8 @@ func (r *recovered) segment(number uint64) *segment {
 	return nil
 }
 
-// clearTail removes everything beyond published: whole files, and slots of the
-// last segment. Left there, it could be taken for records by a later recovery.
+// clearTail removes everything beyond published: whole files, and slots of the last segment. A later recovery could
+// otherwise mistake it for records.
 func (r *recovered) clearTail() error {
 	h, published := &r.control.header, r.control.published.Load()
 	next := h.number(published + 1)
@@ -383,8 +378,8 @@ func (r *recovered) clearTail() error {
 	return r.dropDetached(next, keep)
 }
 
-// dropDetached removes what is left when the segment that must be written next
-// is gone although it was begun, which happens only after everything was read.
+// dropDetached rebases the outbox if the segment to be written next was begun but is gone, or does not follow the
+// remaining ones. That happens only after all records were read.
 func (r *recovered) dropDetached(next uint64, begun bool) error {
 	n := len(r.segments)
 	if !begun && (n == 0 || r.segments[n-1].number == next-1) {

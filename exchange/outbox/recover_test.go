@@ -364,19 +364,19 @@ func TestDamageIsNamed(t *testing.T) {
 			patch(t, control(dir), 8, []byte{9})
 			patch(t, control(dir), headerCopyB+8, []byte{9})
 		}, ErrVersion, []string{"control", "version 9"}},
-		{"counter flipped up", func(t *testing.T, dir string) { setPublished(t, dir, 77|1<<20) }, ErrDamaged, []string{"missing", "globals 1 to"}},
+		{"counter flipped up", func(t *testing.T, dir string) { setPublished(t, dir, 77|1<<20) }, ErrDamaged, []string{"missing", "records 1 to"}},
 		{"counter flipped a little", func(t *testing.T, dir string) { setPublished(t, dir, 78) }, ErrDamaged, []string{"published 78", "segment-"}},
 		{"segment magic", func(t *testing.T, dir string) { patch(t, segmentPath(dir, 1), 0, []byte("x")) }, ErrDamaged,
-			[]string{"segment-00000000000000000001", "magic", "globals 1 to 32 are good", "75 were published"}},
+			[]string{"segment-00000000000000000001", "magic", "records 1 to 32 are good", "75 were published"}},
 		{"segment of a later version", func(t *testing.T, dir string) { patch(t, segmentPath(dir, 0), 8, []byte{2}) }, ErrVersion, []string{"segment-", "version 2"}},
 		{"segment short", func(t *testing.T, dir string) { must(t, os.Truncate(segmentPath(dir, 2), 5000)) }, ErrDamaged,
-			[]string{"segment-00000000000000000002", "5000 bytes", "globals 1 to 64 are good"}},
+			[]string{"segment-00000000000000000002", "5000 bytes", "records 1 to 64 are good"}},
 		{"segment gone", func(t *testing.T, dir string) { must(t, os.Remove(segmentPath(dir, 0))) }, ErrDamaged, []string{"segment-00000000000000000000", "missing"}},
 		{"segment renamed", func(t *testing.T, dir string) { must(t, os.Rename(segmentPath(dir, 1), segmentPath(dir, 0))) }, ErrDamaged, []string{"says segment 1"}},
 		{"cursor", func(t *testing.T, dir string) {
 			patch(t, cursorPath(dir, "a"), cursorA, []byte{1})
 			patch(t, cursorPath(dir, "a"), cursorB, []byte{1})
-		}, ErrDamaged, []string{"cursor-a", "neither"}},
+		}, ErrDamaged, []string{"cursor-a", "both of its values"}},
 		{"cursor magic", func(t *testing.T, dir string) { patch(t, cursorPath(dir, "a"), 0, []byte("x")) }, ErrDamaged, []string{"cursor-a", "magic"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -452,7 +452,7 @@ func TestInspectFindsDamage(t *testing.T) {
 	patch(t, segmentPath(dir, 2), 12, []byte{1})
 	before := fmt.Sprint(listing(t, dir))
 	info, err = Inspect(dir)
-	if err != nil || len(info.Problems) != 2 || !strings.Contains(info.Problems[0].What, "global 50 is not whole") {
+	if err != nil || len(info.Problems) != 2 || !strings.Contains(info.Problems[0].What, "record 50 is torn or corrupt") {
 		t.Fatalf("%v %+v", err, info)
 	}
 	if after := fmt.Sprint(listing(t, dir)); after != before {

@@ -92,7 +92,7 @@ func checkSegmentHeader(b []byte, h *header, number uint64) error {
 	return nil
 }
 
-// mapSegment maps an existing segment after a look at its header.
+// mapSegment maps an existing segment and checks its header.
 func mapSegment(dir string, h *header, number uint64, prot, flags int) (*segment, error) {
 	path := segmentPath(dir, number)
 	data, err := files.MapPath(path, segmentBytes(h.segmentRecords), prot, flags)
@@ -109,8 +109,8 @@ func mapSegment(dir string, h *header, number uint64, prot, flags int) (*segment
 	return overlay(number, data, h.segmentRecords), nil
 }
 
-// createSegment makes a zero-filled, prefaulted segment. The file gets its name
-// when it is whole, so that a segment of that name always is.
+// createSegment creates a zero-filled, prefaulted segment. The file is renamed into place last, so that a segment file
+// is always complete.
 func createSegment(dir string, h *header, number uint64) (*segment, error) {
 	spare, size := sparePath(dir, number), segmentBytes(h.segmentRecords)
 	data, err := createSpare(spare, size)
@@ -123,11 +123,11 @@ func createSegment(dir string, h *header, number uint64) (*segment, error) {
 		files.Unmap(data)
 		err = fmt.Errorf("outbox: %w", err)
 	}
-	_ = files.Remove(spare) // what stays is a spare: recovery removes it
+	_ = files.Remove(spare) // if this fails, recovery removes the spare
 	return nil, err
 }
 
-// createSpare makes a file of zeros and maps it, every page in place.
+// createSpare creates a file of zeros, maps it and prefaults its pages.
 func createSpare(path string, size int64) ([]byte, error) {
 	f, err := files.Open(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
@@ -148,12 +148,11 @@ func createSpare(path string, size int64) ([]byte, error) {
 	return data, nil
 }
 
-// errGone means that a segment could not be recycled and is none any more.
+// errGone means that recycling failed and the old segment no longer exists.
 var errGone = errors.New("its file is taken out of use")
 
-// recycle turns s, which no reader needs, into the segment of another number.
-// Zeroing it here spares the writer that, and makes its pages writable. After an
-// error s is as it was, unless that is errGone.
+// recycle turns s, which no reader needs, into the segment with another number. Zeroing it here saves the writer the
+// work, and makes the pages writable. After an error other than errGone, s is unchanged.
 func (s *segment) recycle(dir string, h *header, number uint64) (*segment, error) {
 	spare := sparePath(dir, number)
 	err := files.Rename(segmentPath(dir, s.number), spare)
@@ -168,17 +167,17 @@ func (s *segment) recycle(dir string, h *header, number uint64) (*segment, error
 	files.Storing(files.StepHeader)
 	encodeSegmentHeader(s.data, h, number)
 	if err := files.Rename(spare, segmentPath(dir, number)); err != nil {
-		_ = files.Remove(spare) // what stays is a spare: the next attempt takes its name
+		_ = files.Remove(spare) // if this fails, the next attempt reuses the name
 		return nil, fmt.Errorf("outbox: %w; %w", err, errGone)
 	}
 	return overlay(number, s.data, h.segmentRecords), nil
 }
 
-// clearPiece is how much is zeroed in some ten microseconds.
+// clearPiece is the number of bytes that can be zeroed in about ten microseconds.
 const clearPiece = 128 << 10
 
-// clearInPieces zeroes b. The runtime can not interrupt one clear: were it a whole
-// segment, everybody would wait for milliseconds when a collection stops the world.
+// clearInPieces zeroes b. The runtime cannot preempt a clear, so clearing a whole segment at once would delay a
+// stop-the-world pause, and with it all goroutines, by milliseconds.
 func clearInPieces(b []byte) {
 	for len(b) > 0 {
 		n := min(len(b), clearPiece)
@@ -187,13 +186,12 @@ func clearInPieces(b []byte) {
 	}
 }
 
-// clearOne is a call, since that is where a goroutine stops when it is asked to.
+// clearOne is a real call, which gives the runtime a preemption point.
 //
 //go:noinline
 func clearOne(b []byte) { clear(b) }
 
-// prefault makes the pages of the slots from index i up to before end, and of their
-// check words, writable.
+// prefault makes the pages of slots [i, end) and of their check words writable.
 func (s *segment) prefault(dir string, i, end uint64) error {
 	path, checks := segmentPath(dir, s.number), segmentHeader+uint64(len(s.slots))*record.Size
 	err := files.Prefault(path, files.Pages(s.data, segmentHeader+i*record.Size, segmentHeader+end*record.Size))
@@ -203,8 +201,8 @@ func (s *segment) prefault(dir string, i, end uint64) error {
 	return files.Prefault(path, files.Pages(s.data, checks+i*checkBytes, checks+end*checkBytes))
 }
 
-// clearFrom zeroes the slots from index i on and waits until that is on disk:
-// what an unfinished or cut transaction left there must never be read.
+// clearFrom zeroes the slots from index i on and syncs them, so that the remains of an unfinished or cut transaction
+// are never read.
 func (s *segment) clearFrom(dir string, i uint64) error {
 	files.Storing(files.StepClear)
 	clear(s.slots[i:])

@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 )
 
-// spareSuffix makes the name of a Spare's directory from that of the outbox.
+// spareSuffix is appended to the outbox's directory to name that of a Spare.
 const spareSuffix = ".spare"
 
 // Spare is an empty outbox that a standby creates in advance, beside the directory where it will be needed. Creating an
@@ -25,7 +25,7 @@ type Spare struct {
 	filling sync.WaitGroup
 }
 
-// NewSpare creates a spare for the outbox in dir, in place of one that an earlier process has left.
+// NewSpare creates a spare for the outbox in dir. It replaces one that an earlier process left behind.
 func NewSpare(dir string, opts Options) (*Spare, error) {
 	if err := opts.complete(); err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func NewSpare(dir string, opts Options) (*Spare, error) {
 		return nil, err
 	}
 	s := &Spare{dir: dir, w: w}
-	s.filling.Go(func() { w.keeper.prepare() }) // what is left or fails is made when the keeper runs
+	s.filling.Go(func() { w.keeper.prepare() }) // the keeper creates whatever is still missing once it runs
 	return s, nil
 }
 
@@ -71,7 +71,7 @@ func (s *Spare) Open(startGlobal uint64, cursors []string) (*Writer, error) {
 	return w, nil
 }
 
-// renumber moves the base of the empty outbox. Only the rename that follows makes it count, so the order is free.
+// renumber changes the base of the empty outbox. The order of its steps is free: only the later rename commits them.
 func (s *Spare) renumber(base uint64, cursors []string) error {
 	w, h := s.w, s.w.control.header
 	h.base = base
@@ -117,7 +117,7 @@ func (s *Spare) Discard() error {
 	return errors.Join(s.w.lock.Close(), os.RemoveAll(s.w.dir))
 }
 
-// Remove deletes the outbox in dir. Neither a subscriber nor the next start sees a part of it.
+// Remove deletes the outbox in dir atomically: neither a subscriber nor the next start sees a partial one.
 func Remove(dir string) error {
 	aside := filepath.Clean(dir) + spareSuffix
 	if err := os.RemoveAll(aside); err != nil {

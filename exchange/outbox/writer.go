@@ -20,9 +20,8 @@ const (
 	subscriberLockName = "LOCK.subscriber"
 )
 
-// Writer publishes records. Reserve, Next and Commit belong to
-// one goroutine and neither allocate nor enter the kernel, but that Commit wakes
-// who waits for Grown; the other methods may be called from anywhere.
+// Writer publishes records. Reserve, Next and Commit are for one goroutine. They neither allocate nor enter the kernel,
+// except when Commit wakes a waiter of Grown. The other methods are safe for concurrent use.
 type Writer struct {
 	// Invariant: committed ≤ global ≤ room, and slots[at] is the slot of
 	// global+1 unless at == len(slots): then that is in segment current+1.
@@ -30,7 +29,7 @@ type Writer struct {
 	checks    []uint64
 	at        int
 	global    uint64 // last handed out by Next
-	room      uint64 // last global that has a slot ready, as last seen
+	room      uint64 // last sequence number with a prepared slot; may be stale
 	committed uint64
 	published *atomic.Uint64
 	bell      bell.Bell
@@ -120,11 +119,11 @@ func (w *Writer) open() error {
 	return nil
 }
 
-// RestAfter is how long there must have been no record before somebody waits for Grown or, in another process, for a
-// dirwatch.Watch.
+// RestAfter is how long the outbox must be idle before a reader stops polling and waits for Grown or, in another
+// process, for a dirwatch.Watch.
 const RestAfter = 100 * time.Millisecond
 
-// Grown is bell.Bell.After. It is for those who have seen no record for RestAfter.
+// Grown is bell.Bell.After. Call it only after seeing no record for RestAfter.
 func (w *Writer) Grown(global uint64) <-chan struct{} { return w.bell.After(global) }
 
 // lockWriter takes the writer's lock.
@@ -136,16 +135,15 @@ func lockWriter(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// Reserve reports whether the next n calls of Next will return a slot. It returns false when the quota is used up or the next
-// segment is not ready yet; Stats tells which. It never blocks. A reservation
-// is not taken up by calling Reserve again: n counts from the last Next.
+// Reserve reports whether the next n calls of Next will return a slot. It returns false if the quota is used up or the
+// next segment is not ready; Stats counts both. It never blocks. Reservations do not add up: n counts from the last
+// Next.
 func (w *Writer) Reserve(n int) bool {
 	need := w.global + uint64(n)
 	return need <= w.room || w.look(need)
 }
 
-// look takes in what the keeper has made ready since the last time. It is not
-// inlined, so that Reserve is.
+// look is the slow path of Reserve: it reloads room from the keeper. It is not inlined, so that Reserve is.
 //
 //go:noinline
 func (w *Writer) look(need uint64) bool {
@@ -162,9 +160,8 @@ func (w *Writer) look(need uint64) bool {
 	return false
 }
 
-// Next returns the next slot, a zero record but for GlobalSeq, in mapped memory,
-// invisible until Commit. It may be filled up to then, also after further calls
-// of Next. Beyond what Reserve granted it returns nil when there is no slot.
+// Next returns the next slot in mapped memory: a record that is zero except for GlobalSeq. It is invisible until
+// Commit, and may be filled until then, even after further calls of Next. Beyond the reservation, Next may return nil.
 func (w *Writer) Next() *record.Record {
 	if w.at == len(w.slots) && !w.turn() {
 		return nil
@@ -225,19 +222,16 @@ func (w *Writer) sealBefore(end, n int) {
 	}
 }
 
-// claimAhead is how many slots before it is used a slot is fetched into the cache.
-// It comes from that of the keeper, which cleared it, and the hardware, which would
-// fetch ahead too, stops at every page.
+// claimAhead is how many slots ahead the writer prefetches. The slots are in the cache of the keeper's core, which
+// cleared them, and the hardware prefetcher stops at every page boundary.
 const claimAhead = 16
 
-// ahead returns the address of the first of n slots that are to be fetched when as
-// many were published.
+// ahead returns the address of the first slot to prefetch after n records were published.
 func (w *Writer) ahead(n int) uintptr {
 	return uintptr(unsafe.Pointer(unsafe.SliceData(w.slots))) + uintptr(w.at+claimAhead-min(n, claimAhead))*record.Size
 }
 
-// sealEarlier is sealBefore of the records in segments before this one. It returns
-// how many there were.
+// sealEarlier writes the check words of the open transaction's records in earlier segments, and returns their number.
 func (w *Writer) sealEarlier() (n int) {
 	for _, p := range w.earlier {
 		for i := range p.slots {
@@ -251,11 +245,11 @@ func (w *Writer) sealEarlier() (n int) {
 	return n
 }
 
-// Published returns the global of the last published record.
+// Published returns the global sequence number of the last published record.
 func (w *Writer) Published() uint64 { return w.published.Load() }
 
-// Incarnation returns how many times the outbox was opened, this time included;
-// it is higher than at any Open before, also when the machine went down.
+// Incarnation returns how many times the outbox was opened, including this time. It is higher than at any earlier Open,
+// even after a machine crash.
 func (w *Writer) Incarnation() uint64 { return w.control.header.incarnation }
 
 // Recovery returns what Open found.
@@ -276,7 +270,7 @@ func (w *Writer) Close() error {
 
 // Stats describe an outbox at one instant.
 type Stats struct {
-	Published    uint64 // last published global
+	Published    uint64 // global sequence number of the last published record
 	OldestCursor Cursor // zero when there is none: then nothing is recycled
 	// FreeRecords may be published until the quota is used up.
 	FreeRecords   uint64
@@ -284,7 +278,7 @@ type Stats struct {
 	SegmentBytes  int64
 	QuotaSegments int
 	RefusedQuota  uint64 // times Reserve returned false because of the quota
-	RefusedRoom   uint64 // times it did because the next segment was not ready
+	RefusedRoom   uint64 // times Reserve returned false because the next segment was not ready
 	Created       uint64 // segments
 	Recycled      uint64 // segments
 	LastError     error  // why the last segment could not be prepared, nil if it could

@@ -6,8 +6,8 @@ import "time"
 // takes up to half as long to reconnect and retry.
 const backlogPatience = 3 * time.Second
 
-// noteBacklog notes whether the active exchange's external subscriber is late: whether it has yet to deliver due, which the
-// call before has returned.
+// noteBacklog records whether the active exchange's external subscriber is late, that is, has not yet delivered due.
+// due is the result of the previous call.
 func (n *Node) noteBacklog(due uint64) (published uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -18,14 +18,14 @@ func (n *Node) noteBacklog(due uint64) (published uint64) {
 	return n.active.Published()
 }
 
-// backlogWait is for how long a standby has waited for a record after applied.
+// backlogWait is how long a standby has waited for the record after applied.
 type backlogWait struct {
 	applied uint64
 	waited  time.Duration
 }
 
-// awaitsBacklog reports whether a takeover must wait for the other exchange's subscriber, which it would fence. It counts
-// its calls and not the clock, so that time without the shards does not count.
+// awaitsBacklog reports whether a takeover must wait for the other exchange's subscriber, which it would fence. It
+// measures time by counting its calls, so that time in which the shards are unreachable does not count.
 func (n *Node) awaitsBacklog(applied uint64) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -37,7 +37,7 @@ func (n *Node) awaitsBacklog(applied uint64) bool {
 	}
 	n.wait.waited += n.restMin()
 	if applied == n.backlog {
-		return n.wait.waited < n.config.TakeoverAfter/4 // for what was published after the last call
+		return n.wait.waited < n.config.TakeoverAfter/4 // for records published after the last Confirm
 	}
 	return n.wait.waited < backlogPatience
 }

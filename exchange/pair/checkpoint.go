@@ -43,8 +43,8 @@ func (n *Node) Checkpoint(r *pb.CheckpointRequest, to grpc.ServerStreamingServer
 	}
 }
 
-// Archive returns the source of the checkpoints that a program serves at address like an
-// exchange, such as an exporter. It connects when it is asked.
+// Archive returns a checkpoint source for a program, such as an exporter, that serves Pair.Checkpoint at address. It
+// connects on each request.
 func Archive(address string, options ...grpc.DialOption) checkpoint.Source {
 	return func(ctx context.Context, after uint64) (io.ReadCloser, error) {
 		conn, err := grpc.NewClient("passthrough:///"+address, options...)
@@ -85,7 +85,7 @@ func fetch(ctx context.Context, from pb.PairClient, after uint64, done func()) (
 	return r, nil
 }
 
-// partReader reads what arrives in parts.
+// partReader turns a stream of checkpoint parts into an io.Reader.
 type partReader struct {
 	parts  grpc.ServerStreamingClient[pb.CheckpointPart]
 	rest   []byte

@@ -13,9 +13,9 @@ func desc(name, help string) *prometheus.Desc {
 }
 
 var (
-	activeDesc   = desc("active", "1 while this exchange is the one of two that takes requests.")
-	coveredDesc  = desc("covered", "1 while the other exchange stands by and lacks less than a million records.")
-	takeoverDesc = desc("takeover_seconds", "Time from the last word of the exchange before to the first request after the last takeover; 0 before one.")
+	activeDesc   = desc("active", "1 while this exchange is the active one of its pair.")
+	coveredDesc  = desc("covered", "1 while the other exchange is the standby and less than a million records behind.")
+	takeoverDesc = desc("takeover_seconds", "Duration of the last takeover, from the old active exchange's last heartbeat until requests were accepted; 0 if there was none.")
 	lostDesc     = desc("lost_records_total", "Records that only this exchange had when the other one took over.")
 )
 
@@ -45,8 +45,8 @@ func (n *Node) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// DescribeRole adds what this exchange knows of the pair to the answer of Control.Role. One that has
-// handed over is not active any more, although it does not stand by yet.
+// DescribeRole adds the pair's state to the answer of Control.Role. An exchange that has handed over no longer counts
+// as active, even if it is not a standby yet.
 func (n *Node) DescribeRole(r *pb.RoleResponse) {
 	n.mu.Lock()
 	r.Active = r.Active && n.role == pb.PairRole_PAIR_ROLE_ACTIVE

@@ -1,20 +1,19 @@
-// Package pair runs one of two exchanges of a cluster. One takes requests, the other follows
-// it and takes over when it is silent.
+// Package pair runs one of the two exchanges of a cluster. The active exchange accepts requests. The standby follows
+// it, and takes over when it falls silent.
 //
-// # Why two never take requests at once
+// # Why both are never active at once
 //
-// The active exchange takes requests only while its router.Lease holds. It extends that with
-// each answer of the standby, for Config.TakeoverAfter from when it asked. If the standby does
-// not answer, it asks the shards whether anybody has taken over, and extends the lease for a
-// third of that time. So it trades on while it reaches one of them.
+// The active exchange accepts requests only while its router.Lease is valid. It sends the standby heartbeats (Confirm),
+// and each answer extends the lease to Config.TakeoverAfter from when the heartbeat was sent. If the standby does not
+// answer, the active exchange asks the shards whether it has been fenced. If not, it extends the lease by a third of
+// that time. So it keeps trading while it reaches either the standby or the shards.
 //
-// The standby takes over when it was not asked for Config.TakeoverAfter. From then on it
-// confirms nothing. It opens all streams in the shards, so that the shards tell the other one.
-// It takes no request before every lease that it or the shards can have extended has run out.
-// Both go by their monotonic clocks, whose speeds may differ by 5 %.
+// The standby takes over when it has had no heartbeat for Config.TakeoverAfter. From then on it confirms none. It opens
+// all streams in the shards, which fences the other exchange. It accepts no request until every lease that it or the
+// shards may have extended has expired. Both exchanges use their monotonic clocks, whose rates may differ by 5 %.
 //
-// If the active exchange was only slow, and takes over again, and so on, nobody trades. So one that was
-// fenced while it lived waits longer for a while, up to 8 times as long.
+// If both are merely slow, they could keep taking over from each other, and nobody would trade. So for a while after
+// being fenced, an exchange waits longer before it takes over, up to 8 times as long.
 package pair
 
 import (
@@ -46,8 +45,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
 
-// Limits of Config.TakeoverAfter. Below TakeoverMin, the standby would mistake
-// an ordinary pause of the active process for its end.
+// Limits of Config.TakeoverAfter. Below TakeoverMin, the standby would mistake an ordinary pause of the active process
+// for a crash.
 const (
 	TakeoverMin = 100 * time.Millisecond
 	TakeoverMax = time.Minute
@@ -64,14 +63,13 @@ type Config struct {
 	Cluster string
 	// Partner is the address, host:port, of the other exchange.
 	Partner string
-	// TLS, if set, has the certificate that both show each other.
+	// TLS, if set, has the certificate that the two exchanges present to each other.
 	TLS  *identity.Source
 	Dial []grpc.DialOption // further options of the connection to the partner
-	// TakeoverAfter is how long the active exchange must be silent before the other one takes
-	// over. Both must have the same. Default 600 ms.
+	// TakeoverAfter is how long the active exchange must be silent before the standby takes over. It must be the same
+	// on both. Default 600 ms.
 	TakeoverAfter time.Duration
-	// OnActive, if set, is called each time that this exchange takes requests, and OnStandby
-	// each time that it follows the other one.
+	// OnActive, if set, is called whenever this exchange becomes active, and OnStandby whenever it becomes the standby.
 	OnActive  func(*exchange.Exchange)
 	OnStandby func(*exchange.Standby)
 	Log       *slog.Logger // default: nothing is logged
@@ -82,22 +80,22 @@ type Node struct {
 	pb.UnimplementedPairServer
 	config  Config
 	log     *slog.Logger
-	host    Host            // Run's
-	base    exchange.Config // Run's, without Lease and Yield
+	host    Host            // set by Run
+	base    exchange.Config // set by Run, without Lease and Yield
 	conn    *grpc.ClientConn
 	partner pb.PairClient
-	names   *hosts.Book // has the partner's address also while no name server answers
+	names   *hosts.Book // caches the partner's address in case DNS fails
 	lease   router.Lease
 
 	mu        sync.Mutex
-	draw      uint64 // Run's: the last incarnation, and 32 random bits
+	draw      uint64 // decides who starts as active: the last incarnation, then 32 random bits
 	role      pb.PairRole
-	confirmed time.Time // when the active exchange was last told that this one stands by, or said that it leaves
+	confirmed time.Time // when this standby last answered a heartbeat, or heard that the partner leaves
 	noticed   time.Time // when the standby last noticed a silence; see silent
-	known     bool      // it was told so since this one stands by
+	known     bool      // it has had a heartbeat since it became the standby
 	away      bool      // the partner is not active
 	left      bool      // the partner was active and has ended its lease
-	fenced    int       // how often the partner has taken over lately while this one lived
+	fenced    int       // how often the partner has recently fenced this exchange
 	fencedAt  time.Time // the last time
 	backlog   uint64    // ConfirmRequest.BacklogThrough of the active exchange, whichever that is
 	wait      backlogWait
@@ -105,21 +103,21 @@ type Node struct {
 	active    *exchange.Exchange // while it is open
 
 	checkpoints atomic.Pointer[checkpoint.Dir] // nil before Run
-	refused     atomic.Bool                    // the partner has refused this one: their settings differ
-	covered     atomic.Bool                    // the partner stands by, as it said last, and is not far behind
-	takeover    atomic.Int64                   // nanoseconds that the last one took
+	refused     atomic.Bool                    // the partner rejects this exchange, because their settings differ
+	covered     atomic.Bool                    // the partner last said that it is the standby, and is not far behind
+	takeover    atomic.Int64                   // duration of the last takeover, in nanoseconds
 	lost        atomic.Uint64                  // records
-	hurry       chan struct{}                  // the active exchange is away
-	acts        chan struct{}                  // filled when this exchange becomes active
+	hurry       chan struct{}                  // signalled when the active exchange is away
+	acts        chan struct{}                  // signalled when this exchange becomes active
 	unsure      *time.Timer                    // see doubtLater
-	failed      atomic.Bool                    // the active exchange did not end in order
-	handover    chan chan<- time.Time          // takes where to tell when the exchange has left
+	failed      atomic.Bool                    // the active exchange stopped with an error
+	handover    chan chan<- time.Time          // requests a handover; gets back the time at which it began
 }
 
 // errHandover ends the exchange that is active so that the other one takes over.
 var errHandover = errors.New("handed over")
 
-// errSucceeded means that another exchange has written since this one ended.
+// errSucceeded means that another exchange has written records since this one stopped.
 var errSucceeded = errors.New("another exchange has taken over since")
 
 // New returns a node, which answers Confirm at once. Call Run once, and Close after it.
@@ -161,7 +159,7 @@ func (n *Node) Partner() grpc.ClientConnInterface { return n.conn }
 // handoverMax bounds how long Handover waits until the partner takes requests.
 const handoverMax = 10 * time.Second
 
-// Handover has the other exchange take over from this one, if it is ready.
+// Handover makes the standby take over, if it is ready.
 func (n *Node) Handover(ctx context.Context, _ *pb.HandoverRequest) (*pb.HandoverResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, handoverMax)
 	defer cancel()
@@ -171,7 +169,7 @@ func (n *Node) Handover(ctx context.Context, _ *pb.HandoverRequest) (*pb.Handove
 	role := n.role
 	n.mu.Unlock()
 	if role != pb.PairRole_PAIR_ROLE_ACTIVE {
-		return nil, status.Error(codes.FailedPrecondition, "this exchange takes no requests itself: ask the other one")
+		return nil, status.Error(codes.FailedPrecondition, "this exchange is not active: ask the other one")
 	}
 	if err := n.prepared(preparing); err != nil {
 		return nil, err
@@ -180,7 +178,7 @@ func (n *Node) Handover(ctx context.Context, _ *pb.HandoverRequest) (*pb.Handove
 	select {
 	case n.handover <- left:
 	case <-ctx.Done():
-		return nil, status.Error(codes.FailedPrecondition, "this exchange takes no requests itself")
+		return nil, status.Error(codes.FailedPrecondition, "this exchange is not active")
 	}
 	var began time.Time
 	select {
@@ -196,12 +194,11 @@ func (n *Node) Handover(ctx context.Context, _ *pb.HandoverRequest) (*pb.Handove
 	return nil, status.FromContextError(ctx.Err()).Err()
 }
 
-// prepareMax is how long a handover waits until shards and standby have what was published when it
-// was asked for.
+// prepareMax is how long a handover waits for shards and standby to catch up with what was published when it began.
 const prepareMax = 5 * time.Second
 
-// prepared returns when the partner could take over at once and without a loss. Requests are taken
-// meanwhile: if the shards take no records, they go on, and there is no handover.
+// prepared blocks until the partner could take over at once and without loss. Trading continues meanwhile. If the
+// shards accept no records, it fails, and there is no handover.
 func (n *Node) prepared(ctx context.Context) error {
 	n.mu.Lock()
 	x := n.active
@@ -214,14 +211,14 @@ func (n *Node) prepared(ctx context.Context) error {
 		answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_ACTIVE)
 		switch {
 		case ctx.Err() != nil:
-			return status.Errorf(codes.FailedPrecondition, "the other exchange is too far behind, and goes on: wait until it has caught up")
+			return status.Errorf(codes.FailedPrecondition, "the other exchange is too far behind: wait until it has caught up")
 		case err != nil:
 			return status.Errorf(codes.FailedPrecondition, "the other exchange does not answer: %v", err)
 		case answer.Role != pb.PairRole_PAIR_ROLE_STANDBY:
 			return status.Error(codes.FailedPrecondition, "the other exchange does not stand by yet")
 		case first:
 			if err := x.WaitDurable(ctx, published); err != nil {
-				return status.Errorf(codes.FailedPrecondition, "this exchange goes on, since the shards do not take its records: %v", err)
+				return status.Errorf(codes.FailedPrecondition, "this exchange stays active, because the shards do not accept its records: %v", err)
 			}
 		}
 		if answer.GlobalSeq >= published {
@@ -231,7 +228,7 @@ func (n *Node) prepared(ctx context.Context) error {
 	}
 }
 
-// partnerTakes reports whether the partner takes requests.
+// partnerTakes reports whether the partner accepts requests.
 func (n *Node) partnerTakes(ctx context.Context) bool {
 	answer, err := grpc_health_v1.NewHealthClient(n.conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{Service: server.ActiveService})
 	return err == nil && answer.Status == grpc_health_v1.HealthCheckResponse_SERVING
@@ -240,14 +237,14 @@ func (n *Node) partnerTakes(ctx context.Context) bool {
 // Close ends the connection to the partner.
 func (n *Node) Close() error { return n.conn.Close() }
 
-// Confirm tells the partner what this exchange does. If the partner is active and this one
-// stands by, it does not take over before TakeoverAfter has passed.
+// Confirm answers the partner's heartbeat with this exchange's role. A standby that answers an active partner promises
+// not to take over for TakeoverAfter.
 func (n *Node) Confirm(_ context.Context, r *pb.ConfirmRequest) (*pb.ConfirmResponse, error) {
 	switch {
 	case r.Cluster != n.config.Cluster:
 		return nil, status.Errorf(codes.FailedPrecondition, "this is an exchange of cluster %q, not %q", n.config.Cluster, r.Cluster)
 	case r.TakeoverAfter != int64(n.config.TakeoverAfter):
-		return nil, status.Errorf(codes.FailedPrecondition, "this exchange takes over after %v, not %v: set both alike", n.config.TakeoverAfter, time.Duration(r.TakeoverAfter))
+		return nil, status.Errorf(codes.FailedPrecondition, "this exchange takes over after %v, not %v: set the same on both", n.config.TakeoverAfter, time.Duration(r.TakeoverAfter))
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -261,10 +258,10 @@ func (n *Node) Confirm(_ context.Context, r *pb.ConfirmRequest) (*pb.ConfirmResp
 			n.confirmed, n.away, n.left, n.known = time.Now(), false, false, true
 			n.backlog, n.wait = r.BacklogThrough, backlogWait{}
 		case pb.PairRole_PAIR_ROLE_LEAVING:
-			n.confirmed, n.away, n.left = time.Now(), true, true // nobody takes requests from now on
+			n.confirmed, n.away, n.left = time.Now(), true, true // no exchange accepts requests from now on
 			n.backlog, n.wait = r.BacklogThrough, backlogWait{}
 		case pb.PairRole_PAIR_ROLE_STARTING:
-			n.away = r.Draw>>drawBits == 0 // else it goes on with what it has left
+			n.away = r.Draw>>drawBits == 0 // a partner with an outbox resumes from it
 		}
 		if n.away {
 			signal(n.hurry)
@@ -273,7 +270,7 @@ func (n *Node) Confirm(_ context.Context, r *pb.ConfirmRequest) (*pb.ConfirmResp
 	return out, nil
 }
 
-// signal fills a channel that holds one token.
+// signal sends to a channel of capacity one, without blocking.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -281,7 +278,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// ask tells the partner what this exchange does, and returns what the partner does.
+// ask sends the partner a heartbeat with this exchange's role, and returns the partner's.
 func (n *Node) ask(ctx context.Context, role pb.PairRole) (*pb.ConfirmResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/3)
 	defer cancel()
@@ -292,7 +289,7 @@ func (n *Node) ask(ctx context.Context, role pb.PairRole) (*pb.ConfirmResponse, 
 		Cluster: n.config.Cluster, Role: role, Draw: draw, TakeoverAfter: int64(n.config.TakeoverAfter), BacklogThrough: backlog,
 	})
 	if refused := status.Code(err) == codes.FailedPrecondition; refused != n.refused.Swap(refused) && refused {
-		n.log.Error("the other exchange does not work together with this one", "because", status.Convert(err).Message())
+		n.log.Error("the other exchange rejects this one as its partner", "because", status.Convert(err).Message())
 	}
 	return answer, err
 }
@@ -313,8 +310,7 @@ func (n *Node) take(role pb.PairRole) {
 	}
 }
 
-// Run runs the exchange until ctx ends, or until it can not go on. host answers the calls to
-// it. Run sets Lease and Yield of the configuration.
+// Run runs the exchange until ctx ends or a fatal error occurs. host serves its calls. Run sets c.Lease and c.Yield.
 func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 	if err := checkMovable(c.OutboxDir); err != nil {
 		return err
@@ -323,7 +319,7 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 	n.base, n.host = c, host
 	dir := exchange.CheckpointDir(c)
 	n.checkpoints.Store(&dir)
-	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // longer than ctx: see awaitSuccessor
+	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // outlives ctx; see awaitSuccessor
 	var telling sync.WaitGroup
 	defer telling.Wait()
 	defer cancel()
@@ -355,8 +351,8 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 			return nil
 		case errors.Is(err, errHandover):
 		case opening && x == nil && errors.Is(err, exchange.ErrStores):
-			// The other one takes over if the shards answer it. Else nobody has, and what this one has
-			// left still counts.
+			// The partner takes over if it reaches the shards. Otherwise nobody has, and this exchange's outbox is
+			// still valid.
 			n.log.Warn("this exchange can not start yet", "because", err)
 			n.become(pb.PairRole_PAIR_ROLE_STARTING, nil)
 			sleep.For(ctx, 2*n.config.TakeoverAfter)
@@ -376,21 +372,20 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 const (
 	// drawBits are the random bits of a draw.
 	drawBits = 32
-	// patience is how many times TakeoverAfter a start waits for an answer of the partner. To
-	// take over from one that is only slow to answer would interrupt it.
+	// patience is how long a starting exchange waits for its partner's answer, in multiples of TakeoverAfter. Taking
+	// over from a partner that is merely slow would interrupt trading.
 	patience = 8
 )
 
-// goesFirst reports whether this exchange is to take requests at first: if nobody else
-// answers, if it did at its end and nobody has taken over, or if both start and it has the
-// higher draw.
+// goesFirst reports whether this exchange should start as the active one. It does if the partner does not answer, if it
+// was active before and the partner has not taken over, or if both are starting and it has the higher draw.
 func (n *Node) goesFirst(ctx context.Context, draw uint64) bool {
 	for end := time.Now().Add(patience * n.config.TakeoverAfter); time.Now().Before(end) && ctx.Err() == nil; n.pause(ctx) {
 		answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_STARTING)
 		switch {
 		case n.goesOn(ctx, err):
 			return false
-		case err != nil || answer.Draw == 0: // it is not there yet
+		case err != nil || answer.Draw == 0: // the partner is not up yet
 		case answer.Role == pb.PairRole_PAIR_ROLE_STANDBY:
 			return draw>>drawBits > 0
 		default:
@@ -400,9 +395,8 @@ func (n *Node) goesFirst(ctx context.Context, draw uint64) bool {
 	return true
 }
 
-// goesOn reports whether an exchange that has answered with err takes requests, and is not to be
-// interrupted: it knows of no other one, or of one that is set up otherwise. This one takes over
-// when it ends.
+// goesOn reports whether a partner that answered with err is active and must not be interrupted. Such a partner runs
+// alone, or with different settings. This exchange takes over when it stops.
 func (n *Node) goesOn(ctx context.Context, err error) bool {
 	switch status.Code(err) {
 	case codes.Unimplemented:
@@ -417,9 +411,9 @@ func (n *Node) goesOn(ctx context.Context, err error) bool {
 
 func (n *Node) pause(ctx context.Context) { sleep.For(ctx, n.config.TakeoverAfter/10) }
 
-// settings returns the configuration of an exchange that takes requests only while the lease
-// holds, and not before the other exchange's lease has run out. This one last extended that at
-// confirmed. If left is set, the other exchange has given up its lease.
+// settings returns the configuration for an exchange that accepts requests only under its lease, and only after the
+// partner's lease has expired. confirmed is when this exchange last extended the partner's lease. left means that the
+// partner has given it up.
 func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 	c := n.base
 	c.Lease = &n.lease
@@ -437,7 +431,7 @@ func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 			n.log.Warn("the other exchange was not told to take over", "error", err)
 			return
 		}
-		// Waiting requests are passed on before this exchange writes its checkpoint and sends its clients away.
+		// Let waiting requests be forwarded before this exchange writes its checkpoint and disconnects its clients.
 		for sleep.For(ctx, 10*time.Millisecond) {
 			if n.partnerTakes(ctx) {
 				return
@@ -448,7 +442,7 @@ func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 		if left {
 			return nil
 		}
-		until := fenced.Add(n.config.TakeoverAfter / 3 * 21 / 20) // the shards may have confirmed until then
+		until := fenced.Add(n.config.TakeoverAfter / 3 * 21 / 20) // the shards may have extended the lease until then
 		if by := confirmed.Add(n.config.TakeoverAfter * 21 / 20); by.After(until) {
 			until = by
 		}
@@ -464,8 +458,8 @@ func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 	return c
 }
 
-// open starts the exchange with what it left at its end. If another one has written since, the
-// error wraps errSucceeded. Nothing is given up because shards have lost records.
+// open starts the exchange from its own outbox and checkpoints. If another exchange has written since, the error wraps
+// errSucceeded. It never discards its own records because the shards have lost some.
 func (n *Node) open(ctx context.Context) (*exchange.Exchange, error) {
 	n.become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
 	x, err := exchange.Open(ctx, n.settings(time.Time{}, false))
@@ -477,7 +471,7 @@ func (n *Node) open(ctx context.Context) (*exchange.Exchange, error) {
 	return x, err
 }
 
-// retire puts away what this exchange has left.
+// retire sets this exchange's old outbox aside, and reports the records that are lost with it.
 func (n *Node) retire(ctx context.Context) error {
 	lost, err := exchange.Retire(ctx, n.base)
 	n.lost.Add(lost.Records)
@@ -487,7 +481,7 @@ func (n *Node) retire(ctx context.Context) error {
 	return err
 }
 
-// standBy follows the active exchange until that is silent, and takes over.
+// standBy follows the active exchange until it falls silent, and then takes over.
 func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 	n.become(pb.PairRole_PAIR_ROLE_STARTING, nil)
 	for said := ""; ; {
@@ -497,7 +491,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		}
 		if !errors.Is(err, exchange.ErrStores) && ctx.Err() == nil && err.Error() != said {
 			said = err.Error()
-			n.log.Warn("what this exchange has left can not be put away yet", "error", err)
+			n.log.Warn("the old outbox cannot be set aside yet", "error", err)
 		}
 		if n.pause(ctx); ctx.Err() != nil {
 			return nil, nil
@@ -524,7 +518,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		case <-time.After(n.restFor()):
 		}
 		if !n.heard() {
-			// It may be alone, or not know yet where this one is.
+			// The partner may run alone, or not know this exchange's address yet.
 			answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_STANDBY)
 			if n.goesOn(ctx, err) || err == nil && answer.Role == pb.PairRole_PAIR_ROLE_ACTIVE {
 				n.postpone()
@@ -533,8 +527,8 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 			}
 		}
 		if !n.silent() || !n.reachesShards(ctx, s) || n.awaitsBacklog(s.Published()) {
-			// Nobody can take over without the shards. The exchange before may come back meanwhile, and
-			// go on with records that only it has.
+			// A takeover needs the shards. Meanwhile the old active exchange may come back, and continue with records
+			// that only it has.
 			continue
 		}
 		confirmed, left, yes := n.claimIfSilent()
@@ -543,10 +537,10 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		}
 		began := time.Now()
 		n.log.Warn("taking over", "left", left, "silence", time.Since(confirmed))
-		n.base.Shards = s.Shards() // which may have more instruments
+		n.base.Shards = s.Shards() // they may have new instruments
 		x, err := s.TakeOver(ctx, n.settings(confirmed, left))
 		if err == nil {
-			n.lease.Extend(began.Add(n.config.TakeoverAfter / 3)) // the shards have confirmed it by opening the streams
+			n.lease.Extend(began.Add(n.config.TakeoverAfter / 3)) // opening the streams proves that nobody has fenced this exchange
 			n.takeover.Store(int64(time.Since(confirmed)))
 			n.log.Warn("taken over", "took", time.Since(began), "global_seq", x.Recovery().GlobalSeq)
 		} else if !errors.Is(err, exchange.ErrDiverged) && !errors.Is(err, exchange.ErrConfig) && !errors.Is(err, exchange.ErrTerms) {
@@ -562,8 +556,9 @@ func (n *Node) reachesShards(ctx context.Context, s *exchange.Standby) bool {
 	return s.Reaches(ctx, n.config.TakeoverAfter)
 }
 
-// silent reports whether the active exchange has left, or has been silent for too long. The standby must have been awake for the
-// last third of TakeoverAfter, which is longer than the pause between two calls: it may have been the one that was frozen.
+// silent reports whether the active exchange has left, or has been silent for too long. The standby itself may have
+// been frozen, so it must have been awake for the last third of TakeoverAfter. That is longer than the heartbeat
+// interval.
 func (n *Node) silent() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -578,7 +573,8 @@ func (n *Node) silentLocked() bool { return n.away || n.listens() && n.untilDue(
 // listens reports whether the standby has noticed the present silence. The caller holds mu.
 func (n *Node) listens() bool { return n.noticed.After(n.confirmed) }
 
-// untilDue returns the time until a silence is to be noticed or, after that, until it is too long. The caller holds mu.
+// untilDue returns the time until the standby must notice the silence or, if it has, until it may take over. The caller
+// holds mu.
 func (n *Node) untilDue() time.Duration {
 	listen := n.config.TakeoverAfter / 3
 	if n.listens() {
@@ -587,14 +583,14 @@ func (n *Node) untilDue() time.Duration {
 	return n.silenceMax() - listen - time.Since(n.confirmed)
 }
 
-// postpone counts the silence of the active exchange from now on.
+// postpone restarts the count of the active exchange's silence.
 func (n *Node) postpone() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.confirmed = time.Now()
 }
 
-// heard reports whether the partner has asked as the active exchange since this one stands by.
+// heard reports whether this standby has had a heartbeat from an active partner.
 func (n *Node) heard() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -602,13 +598,13 @@ func (n *Node) heard() bool {
 }
 
 const (
-	// fencedMax bounds how often the time after which a fenced exchange takes over is doubled.
+	// fencedMax bounds how often being fenced doubles an exchange's takeover delay.
 	fencedMax = 3
-	// fencedFor is how long that counts.
+	// fencedFor is how long the longer delay lasts.
 	fencedFor = 2 * time.Minute
 )
 
-// noteFenced notes that the partner has taken over while this exchange lived.
+// noteFenced records that the partner took over while this exchange was running.
 func (n *Node) noteFenced() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -627,8 +623,8 @@ func (n *Node) silenceMax() time.Duration {
 	return after << n.fenced
 }
 
-// restFor returns for how long a standby has nothing to do if nobody calls. While the active exchange has been silent for
-// too long, or has not been heard, the standby looks again and again.
+// restFor returns how long a standby can sleep unless it is called. It polls while the active exchange is away, overdue
+// or not yet heard from.
 func (n *Node) restFor() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -641,8 +637,8 @@ func (n *Node) restFor() time.Duration {
 
 func (n *Node) restMin() time.Duration { return n.config.TakeoverAfter / 20 }
 
-// claimIfSilent makes this exchange the active one if the other one is silent. It then confirms nothing more.
-// confirmed is when it last did, and left says that the active one has ended.
+// claimIfSilent makes this exchange the active one if the partner is silent. From then on it extends no lease of the
+// partner. confirmed is when it last did, and left means that the partner has given up its lease.
 func (n *Node) claimIfSilent() (confirmed time.Time, left, yes bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -654,8 +650,7 @@ func (n *Node) claimIfSilent() (confirmed time.Time, left, yes bool) {
 	return n.confirmed, n.left, true
 }
 
-// trade lets the exchange take requests until ctx ends, which is no error, or until it can
-// not go on.
+// trade serves requests until ctx ends, which is not an error, or until the exchange fails or hands over.
 func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	if x == nil {
 		return nil
@@ -667,7 +662,7 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 		err = n.renewLease(ctx, x)
 	}
 	if err == nil {
-		x.Router().ActivateElected() // before other requests; there was no lease when x began
+		x.Router().ActivateElected() // before any request; x had no lease when it started
 		err = n.host.Start(x)
 	}
 	if err == nil && n.config.OnActive != nil {
@@ -693,14 +688,14 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	n.failed.Store(err != nil && !errors.Is(err, errHandover))
 	n.use(nil)
 	closed, closeErr := x.Close()
-	n.base.Shards = x.Client().Map() // which may have more instruments
+	n.base.Shards = x.Client().Map() // they may have new instruments
 	n.log.Info("stopped", "global_seq", closed.State.GlobalSeq, "everything_delivered", closed.Drained)
 	return errors.Join(err, closeErr)
 }
 
-// awaitSuccessor has an exchange that is told to end go on until the other one could take over at once and without a loss.
-// While the shards take no records, the other one could not begin, and nobody would trade. It gives up after
-// exchange.Config.CloseWait, or after TakeoverAfter if nobody stands by.
+// awaitSuccessor keeps an exchange trading after it was told to stop, until the partner could take over at once and
+// without loss. While the shards accept no records, the partner could not start, and nobody would trade. It gives up
+// after exchange.Config.CloseWait, or after TakeoverAfter if there is no standby.
 func (n *Node) awaitSuccessor(x *exchange.Exchange) error {
 	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(n.base.CloseWait, exchange.DefaultCloseWait))
 	defer cancel()
@@ -710,7 +705,7 @@ func (n *Node) awaitSuccessor(x *exchange.Exchange) error {
 		for alone := time.Now(); ; n.pause(ctx) {
 			asked := time.Now()
 			err := n.prepared(ctx)
-			if time.Since(asked) > n.config.TakeoverAfter { // the other one answered until just now
+			if time.Since(asked) > n.config.TakeoverAfter { // the partner answered until just now
 				alone = time.Now()
 			}
 			if err == nil || ctx.Err() != nil || time.Since(alone) > n.config.TakeoverAfter {
@@ -732,7 +727,7 @@ func (n *Node) awaitSuccessor(x *exchange.Exchange) error {
 	}
 }
 
-// doubtLater has trade call renewLease when a third of TakeoverAfter has passed since the standby was last asked in time.
+// doubtLater schedules renewLease for a third of TakeoverAfter after the last heartbeat that the standby answered.
 func (n *Node) doubtLater() {
 	n.unsure.Reset(max(n.lease.Left()-n.config.TakeoverAfter*2/3, n.config.TakeoverAfter/12))
 }
@@ -754,7 +749,7 @@ func (n *Node) renewLease(ctx context.Context, x *exchange.Exchange) error {
 		n.lease.End()
 		return err
 	case !n.lease.Holds() && ctx.Err() == nil:
-		n.log.Error("no request is taken: neither the standby nor the shards answer", "error", err)
+		n.log.Error("requests are rejected: neither the standby nor the shards answer", "error", err)
 	}
 	return nil
 }
@@ -766,8 +761,8 @@ func (n *Node) use(x *exchange.Exchange) {
 	n.active = x
 }
 
-// published returns the last record of the active exchange. It does not wait for requests: a settlement can take longer than
-// TakeoverAfter, and the standby must hear of this exchange meanwhile.
+// published returns the active exchange's last global sequence number. It does not take the router's lock, because a
+// settlement can take longer than TakeoverAfter, and heartbeats must go on meanwhile.
 func (n *Node) published() uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -777,12 +772,11 @@ func (n *Node) published() uint64 {
 	return n.active.Published()
 }
 
-// behindMax is how many records a standby may lack, so that a takeover still takes about a
-// second.
+// behindMax is how many records a standby may lag behind and still take over in about a second.
 const behindMax = 1_000_000
 
-// tell tells the standby again and again that this exchange is active, while it is, also
-// while it starts. The answers extend the lease.
+// tell sends heartbeats to the standby while this exchange is active or starting as active. The answers extend the
+// lease.
 func (n *Node) tell(ctx context.Context) {
 	for due := uint64(0); ctx.Err() == nil; {
 		n.mu.Lock()

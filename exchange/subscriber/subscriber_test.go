@@ -578,7 +578,7 @@ func TestDamagedRecordIsNotShipped(t *testing.T) {
 				t.Fatal(err)
 			}
 			err = s.Run(bounded(t)) // ends by itself: every sender reads every record
-			for _, says := range []string{file, "offset " + c.says, fmt.Sprintf("global %d", damaged)} {
+			for _, says := range []string{file, "offset " + c.says, fmt.Sprintf("record %d", damaged)} {
 				if !errors.Is(err, ErrOutbox) || !errors.Is(err, outbox.ErrDamaged) || !strings.Contains(err.Error(), says) {
 					t.Errorf("%q is not in: %v", says, err)
 				}

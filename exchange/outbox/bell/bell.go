@@ -1,4 +1,4 @@
-// Package bell tells of the next record, so that nobody in the writer's process has to look for it again and again.
+// Package bell signals new records within the writer's process, so that readers need not poll.
 package bell
 
 import (
@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// settle is after how long a bell looks whether it has missed a record. The writer does not wait until others see what it
-// stores, so a Ring may not see yet that somebody waits. This is long enough for both to be seen.
+// settle is the delay after which a listener checks for a missed record. The writer uses no memory barrier, so Ring may
+// not yet see that somebody waits. After this delay, the stores of both sides are visible.
 const settle = time.Millisecond
 
-// Bell is rung by who publishes records. Hang it before use.
+// Bell is rung by the writer of records. Call Hang before use.
 type Bell struct {
 	published func() uint64
 	over      <-chan struct{}
@@ -23,7 +23,7 @@ type Bell struct {
 	next chan struct{} // closed when listen returns; nil while nobody waits
 }
 
-// Hang says what is published, and what is closed when nothing more will be.
+// Hang initialises the bell. published returns the last published record, and over is closed when no more will come.
 func (b *Bell) Hang(published func() uint64, over <-chan struct{}) {
 	b.published, b.over, b.rung = published, over, make(chan struct{}, 1)
 }
@@ -46,8 +46,8 @@ func (b *Bell) wake() {
 	}
 }
 
-// After returns a channel that is closed once a record after global is published, or a little sooner. It stays open when
-// it is over. The next Ring pays for it with some microseconds.
+// After returns a channel that is closed when a record after global is published, or spuriously a little earlier. It
+// stays open once over is closed. It costs the next Ring a few microseconds.
 func (b *Bell) After(global uint64) <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -63,10 +63,10 @@ func (b *Bell) After(global uint64) <-chan struct{} {
 	return b.next
 }
 
-// listen tells all who wait as soon as there is a record after global.
+// listen wakes all waiters as soon as there is a record after global.
 func (b *Bell) listen(global uint64) {
 	b.awaited.Store(true)
-	look := time.NewTimer(settle) // not before, so that it is never too early
+	look := time.NewTimer(settle) // started after the store, so that it never fires too early
 	defer look.Stop()
 	for b.published() <= global {
 		select {
@@ -85,8 +85,8 @@ func (b *Bell) listen(global uint64) {
 	b.next = nil
 }
 
-// Relay calls wake at once for the first record after a pause of at least every, and within every for any other record after
-// global. The writer pays for that once in every at most, and never while it is busy. It returns when it is over.
+// Relay calls wake for records after global: at once after a pause of at least every, and otherwise within every. The
+// writer pays for at most one wake-up per interval, and for none while it is busy. Relay returns when over is closed.
 func (b *Bell) Relay(global uint64, every time.Duration, wake func()) {
 	for {
 		select {

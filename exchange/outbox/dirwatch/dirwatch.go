@@ -16,9 +16,9 @@ import (
 // pollEvery is how often a Watch fires if the user has no inotify instance left (fs.inotify.max_user_instances).
 const pollEvery = 50 * time.Millisecond
 
-// Watch fires when a directory appears or goes, when a file is renamed into it, or when a file in it that was open for
-// writing is closed, which includes the death of the process that had it open.
-// Its methods may be called from anywhere.
+// Watch fires when the directory is created or removed, when a file is renamed into it, or when a file in it that was
+// open for writing is closed. That includes the death of the process that had it open. Watch is safe for concurrent
+// use.
 type Watch struct {
 	events *os.File // nil without inotify
 	next   atomic.Pointer[chan struct{}]
@@ -48,7 +48,7 @@ func (w *Watch) run(dir string, recheck time.Duration) {
 		} else {
 			_ = w.events.SetReadDeadline(time.Now().Add(sleep.Left(recheck)))
 			_, _ = w.events.Read(discarded)
-			w.subscribe(dir) // another directory may have the name now
+			w.subscribe(dir) // the directory may have been replaced
 		}
 		close(*w.next.Swap(new(make(chan struct{}))))
 	}
@@ -69,17 +69,17 @@ func (w *Watch) subscribe(dir string) {
 // Next returns a channel that is closed when the watch fires next. To miss nothing, call it before looking at the directory.
 func (w *Watch) Next() <-chan struct{} { return *w.next.Load() }
 
-// Prompt reports whether the kernel reports changes in the directory. If not, they are noticed late.
+// Prompt reports whether inotify watches the directory. If not, changes are noticed late.
 func (w *Watch) Prompt() bool { return w.prompt.Load() }
 
 // Close ends the watch.
 func (w *Watch) Close() {
 	if w.closed.Store(true); w.events != nil {
-		go w.events.Close() // the kernel takes some 10 ms for it, which a handover would wait for
+		go w.events.Close() // takes about 10 ms, which would delay a handover
 	}
 }
 
-// Fire fires the watches of the directory that holds the file at path. It changes nothing, so it does not wait for a disk.
+// Fire triggers the watches on the directory of the file at path. It changes nothing, so it never waits for a disk.
 func Fire(path string) {
 	if fd, err := unix.Open(path, unix.O_WRONLY|unix.O_CLOEXEC, 0); err == nil {
 		_ = unix.Close(fd)

@@ -15,11 +15,10 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 )
 
-// ErrDamaged means that a file is not what an outbox writes.
+// ErrDamaged means that a file is corrupt.
 var ErrDamaged = errors.New("damaged")
 
-// Allocate gives f size bytes that are on disk, so that a store to the mapping
-// can not fail for want of space.
+// Allocate reserves size bytes on disk for f, so that a store to its mapping cannot fail for lack of space.
 func Allocate(f *os.File, size int64) error {
 	if err := calling(StepAllocate, f.Name()); err != nil {
 		return err
@@ -27,8 +26,7 @@ func Allocate(f *os.File, size int64) error {
 	return kernel.Allocate(f, size)
 }
 
-// Map maps size bytes of f, which must have as many: touching a mapping
-// beyond the end of its file kills the process.
+// Map maps f, which must be exactly size bytes long. Touching a mapping beyond the end of its file kills the process.
 func Map(f *os.File, size int64, prot, flags int) ([]byte, error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -73,8 +71,7 @@ func Prefault(path string, data []byte) error {
 	return nil
 }
 
-// Pages returns the part of a mapping that bytes from up to before end are in, from
-// the beginning of a page.
+// Pages returns bytes [from, end) of a mapping, extended down to a page boundary.
 func Pages(data []byte, from, end uint64) []byte { return data[from&^(kernel.Page-1) : end] }
 
 // TryLock takes the exclusive lock on f without waiting and reports whether it
@@ -111,7 +108,7 @@ func Lock(path string) (*os.File, error) {
 	}
 }
 
-// WriteWhole makes the file at path hold data, or leaves it as it is.
+// WriteWhole replaces the file at path atomically and durably.
 func WriteWhole(path string, data []byte) error {
 	if err := calling(StepCreate, path); err != nil {
 		return fmt.Errorf("outbox: %w", err)
@@ -133,7 +130,7 @@ func WriteWhole(path string, data []byte) error {
 		err = Rename(f.Name(), path)
 	}
 	if err != nil {
-		_ = Remove(f.Name()) // what stays is a spare: recovery removes it
+		_ = Remove(f.Name()) // if this fails, recovery removes the spare
 	} else {
 		err = SyncDir(dirOf(path))
 	}
@@ -165,9 +162,8 @@ func ReadPage(path string) ([]byte, error) {
 	return page[:kernel.Page], nil
 }
 
-// LockSigned takes the lock of a file and writes into it who has it. It tries for a
-// moment, because a process that was just killed may not have released it yet;
-// then the error wraps taken.
+// LockSigned locks a file and writes the pid into it. It retries briefly, because a process that was just killed may
+// still hold the lock. If it gives up, the error wraps taken.
 func LockSigned(path string, taken error) (*os.File, error) {
 	f, err := Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
@@ -194,7 +190,7 @@ func LockSigned(path string, taken error) (*os.File, error) {
 	return f, nil
 }
 
-// signLock writes into the lock who has it.
+// signLock writes the pid into the lock file.
 func signLock(f *os.File) error {
 	if err := calling(StepTruncate, f.Name()); err != nil {
 		return err

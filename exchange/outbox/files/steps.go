@@ -11,8 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
 )
 
-// Step names a place where the order of things matters: a store to mapped
-// memory, or a call of the file system.
+// Step names an operation whose order matters for recovery: a store to mapped memory, or a file system call.
 type Step string
 
 // The steps.
@@ -47,13 +46,11 @@ const (
 	StepLock     Step = "flock"
 )
 
-// OnStep is set by tests only, while nothing of the package is at work. It is
-// called before every step. What it returns stands for the error of a call of
-// the file system, which is then not made; to is the second path of a rename.
+// OnStep is a hook for tests, called before every step. Set it only while the package is not in use. If it returns an
+// error, the file system call fails with that error and is not made. to is the target of a rename.
 var OnStep func(s Step, path, to string) error
 
-// Storing precedes a store to mapped memory. It is inlined, and costs the
-// trading path one comparison that never holds.
+// Storing precedes a store to mapped memory. It is inlined, and costs the trading path one predictable branch.
 func Storing(s Step) {
 	if OnStep != nil {
 		_ = OnStep(s, "", "")
@@ -126,8 +123,7 @@ func ReadDir(dir string) ([]os.DirEntry, error) {
 	return entries, nil
 }
 
-// MakeDir makes the outbox's directory, unless it is there, and waits until its
-// name is on disk.
+// MakeDir creates the outbox's directory if it is missing, and syncs its parent.
 func MakeDir(dir string) error {
 	if err := calling(StepMkdir, dir); err != nil {
 		return fmt.Errorf("outbox: %w", err)
@@ -140,7 +136,7 @@ func MakeDir(dir string) error {
 		return fmt.Errorf("outbox: %w", err)
 	}
 	if err := SyncDir(filepath.Dir(dir)); err != nil {
-		_ = Remove(dir) // one that stays would be taken for synced
+		_ = Remove(dir) // the next call would assume that it is synced
 		return fmt.Errorf("outbox %s: %w", dir, err)
 	}
 	return nil

@@ -1,4 +1,4 @@
-// Package kernel asks Linux for what an outbox needs of it, also where it is too old to have it.
+// Package kernel wraps the Linux calls that an outbox needs, with fallbacks for older kernels.
 package kernel
 
 import (
@@ -14,8 +14,7 @@ import (
 // Page is the size of a page of memory in bytes.
 const Page = 4096
 
-// Allocate gives f size bytes that are on disk, so that a store to the mapping
-// can not fail for want of space.
+// Allocate reserves size bytes on disk for f, so that a store to its mapping cannot fail for lack of space.
 func Allocate(f *os.File, size int64) error {
 	err := unix.Fallocate(int(f.Fd()), 0, 0, size)
 	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.ENOSYS) {
@@ -34,9 +33,8 @@ func writeZeros(f *os.File, size int64) error {
 	return nil
 }
 
-// Prefault makes every page of a writable mapping present and writable, so that stores to it do not
-// fault. MAP_POPULATE does that for reading only. A page that can not be had is an error; a store to it
-// would end the process.
+// Prefault makes every page of a writable mapping present and writable, so that stores do not fault. MAP_POPULATE does
+// that only for reads. If a page cannot be provided, Prefault returns an error where a store would kill the process.
 func Prefault(data []byte) error {
 	err := unix.Madvise(data, unix.MADV_POPULATE_WRITE)
 	if errors.Is(err, unix.EINVAL) { // before 5.14
@@ -53,7 +51,7 @@ func Word(data []byte, off int) *atomic.Uint64 {
 	return (*atomic.Uint64)(unsafe.Pointer(&data[off]))
 }
 
-// BootID returns the id of the present run of the machine.
+// BootID returns the kernel's boot id.
 func BootID() (string, error) {
 	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return strings.TrimSpace(string(b)), err

@@ -1,5 +1,4 @@
-// Package seal has what makes a record in an outbox whole: its check word, and the store that
-// publishes it.
+// Package seal provides the check word of a record in an outbox, and the store that publishes it.
 package seal
 
 import (
@@ -24,10 +23,9 @@ const (
 // salt makes the check word of a zero record differ from zero.
 const salt = 0x6f7574626f780001
 
-// Word tells a whole record from one that reached the disk in part when
-// the machine went down. Its multiplications do not wait for each other, which
-// makes it several times cheaper than a CRC of 128 bytes; against malice or
-// rotting bits the batch's CRC32C is there.
+// Word returns the check word of a record. It detects a record that was torn by a machine crash. Its multiplications
+// are independent, which makes it several times cheaper than a CRC of 128 bytes. The batch's CRC32C guards against
+// other corruption.
 func Word(r *record.Record) uint64 {
 	w := (*[16]uint64)(unsafe.Pointer(r))
 	a := pair(w[0], w[8])*weight0 + pair(w[1], w[9])*weight1
