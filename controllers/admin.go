@@ -17,7 +17,7 @@ type Admin interface {
 	Leader(ctx context.Context) (*storagepb.StatusResponse, error)
 	// Status returns the status of a member.
 	Status(ctx context.Context, id string) (*storagepb.StatusResponse, error)
-	// AddLearner adds a member without a vote, if the membership still has this index.
+	// AddLearner adds a non-voting member, unless the membership has changed since index.
 	AddLearner(ctx context.Context, id, address string, index uint64) error
 	// Promote makes a learner a voter. It fails until the learner has caught up.
 	Promote(ctx context.Context, id string, index uint64) error
@@ -30,7 +30,7 @@ type Admin interface {
 	SafeToRestart(ctx context.Context, id string) (safe bool, why string, err error)
 	// AssignInstruments replaces the list of instruments that the shard owns.
 	AssignInstruments(ctx context.Context, instruments []string) error
-	// Records returns how many records the shard has ever got.
+	// Records returns the total number of records that the shard has received.
 	Records(ctx context.Context) (int64, error)
 	// Close closes the connections.
 	Close() error

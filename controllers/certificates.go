@@ -45,10 +45,9 @@ func SecretCache() cache.ByObject {
 // certificates maintains the secrets of the cluster's authority, of its roles, and of the
 // shard's members.
 //
-// Each change of the authority increases its generation. The other secrets follow. Each
-// states its generation and never returns to an earlier one, even if a reconciliation has
-// read outdated secrets. The next change waits until all have followed, and until their
-// readers have loaded them or have had time to.
+// Each change of the authority increases its generation. Every other secret records the generation it was written for
+// and never goes back, even after a stale read. The next change waits until all secrets are updated, and their readers
+// have loaded them or have had time to.
 func (p *pass) certificates(ctx context.Context) error {
 	switch p.shard.Spec.TLS.Mode {
 	case v1.TLSOff:
@@ -92,8 +91,7 @@ func (p *pass) secret(ctx context.Context, name string) (*corev1.Secret, error) 
 	return out, err
 }
 
-// foreign reports whether a secret is not the operator's, so that it must not be
-// overwritten. If so, the status says it.
+// foreign reports whether a secret is not the operator's and must not be overwritten. It notes that in the status.
 func (p *pass) foreign(s *corev1.Secret) bool {
 	is := !labels.SelectorFromSet(resource.CertificateLabels()).Matches(labels.Set(s.Labels))
 	if is {
@@ -103,7 +101,7 @@ func (p *pass) foreign(s *corev1.Secret) bool {
 }
 
 func contested(name string) string {
-	return fmt.Sprintf("secret %s is there already and is looked at again; if it is not the operator's, delete it", name)
+	return fmt.Sprintf("secret %s already exists and will be read again; if it is not the operator's, delete it", name)
 }
 
 // authority returns the cluster's authority, which it creates if necessary, or nil if a
@@ -129,8 +127,8 @@ func (p *pass) authority(ctx context.Context) (*certificates.State, error) {
 	return state, nil
 }
 
-// found creates a cluster's authority. If an earlier one was lost, the new one is
-// introduced step by step, so that nobody who trusts the old one is cut off.
+// found creates a cluster's authority. If an earlier one was lost, the new one is phased in like a rotation, so that
+// clients that trust the old one keep working.
 func (p *pass) found(ctx context.Context) (*certificates.State, error) {
 	trusted, generation, err := p.orphans(ctx)
 	if err != nil {
@@ -242,7 +240,7 @@ func (p *pass) keep(ctx context.Context, state *certificates.State, name string,
 		}
 	}
 	if generationOf(have) > state.Generation {
-		p.certificatesWait("Waiting", "the authority's secret is looked at again")
+		p.certificatesWait("Waiting", "the authority's secret will be read again")
 		return nil, nil
 	}
 	if want.Data, err = state.Leaf(id, have.Data, p.now(), p.policy()); err != nil {
@@ -261,8 +259,7 @@ func (p *pass) keep(ctx context.Context, state *certificates.State, name string,
 	return p.unlessOthers(want, p.r.Update(ctx, want))
 }
 
-// unlessOthers returns the written secret, or nil if somebody else has written it at the
-// same time.
+// unlessOthers returns the written secret, or nil if a concurrent write won.
 func (p *pass) unlessOthers(s *corev1.Secret, err error) (*corev1.Secret, error) {
 	if apierrors.IsConflict(err) {
 		p.certificatesWait("Waiting", "secret "+s.Name+" has just changed, and is read again")
@@ -286,8 +283,8 @@ func (p *pass) token() string {
 	return ""
 }
 
-// advance begins a change of the authority if one is due. During a change, it takes the
-// next step once everybody has followed the last one.
+// advance begins a CA rotation if one is due. During a rotation, it takes the next step once everybody has loaded the
+// current one.
 func (p *pass) advance(ctx context.Context, state *certificates.State, own *corev1.Secret) error {
 	asked := p.token()
 	if asked != "" && asked == state.Token && own.Annotations[resource.AnnotationToken] != asked {
@@ -336,13 +333,13 @@ func (p *pass) replace(ctx context.Context, next *certificates.State) error {
 func (p *pass) annotate(ctx context.Context, s *corev1.Secret, key, value string) error {
 	want := s.DeepCopy()
 	want.Annotations[key] = value
-	p.certificatesWait("Waiting", fmt.Sprintf("secret %s is looked at again", s.Name))
+	p.certificatesWait("Waiting", fmt.Sprintf("secret %s will be read again", s.Name))
 	_, err := p.unlessOthers(want, p.r.Update(ctx, want))
 	return err
 }
 
-// confirm records that all members of the shard use the certificates of the current
-// generation, once they say so. It reports whether this was recorded before.
+// confirm records that all members of the shard use the current generation's certificates, once they report it. It
+// returns true if that was already recorded.
 func (p *pass) confirm(ctx context.Context, state *certificates.State, own *corev1.Secret) (bool, error) {
 	generation := strconv.FormatInt(state.Generation, 10)
 	if own.Annotations[resource.AnnotationConfirmed] == generation {
@@ -360,7 +357,7 @@ func (p *pass) confirm(ctx context.Context, state *certificates.State, own *core
 func (p *pass) unconfirmed(ctx context.Context, state *certificates.State) string {
 	ctx, cancel := p.asking(ctx)
 	defer cancel()
-	ctx, stop := context.WithTimeout(ctx, attemptTimeout) // a member that is gone must not keep the shard from replacing it
+	ctx, stop := context.WithTimeout(ctx, attemptTimeout) // a dead member must not use up the time needed to replace it
 	defer stop()
 	want := state.Fingerprints()
 	for _, m := range p.status().Members {
@@ -376,13 +373,13 @@ func (p *pass) unconfirmed(ctx context.Context, state *certificates.State) strin
 			return fmt.Sprintf("member %s does not say which certificates it uses", m.ID)
 		}
 		if !slices.Equal(st.TrustedAuthorities, want) || state.Signing != nil && st.CertificateIssuer != state.Signing.Fingerprint() {
-			return fmt.Sprintf("member %s takes the certificates of step %s", m.ID, state.Step)
+			return fmt.Sprintf("member %s has not loaded the certificates of step %s yet", m.ID, state.Step)
 		}
 	}
 	return ""
 }
 
-// behind returns who may not have followed the current generation yet, or "".
+// behind describes who may not have loaded the current generation yet, or returns "".
 func (p *pass) behind(ctx context.Context, state *certificates.State) (string, error) {
 	all, err := p.clusterSecrets(ctx)
 	if err != nil {
@@ -410,7 +407,7 @@ func (p *pass) behind(ctx context.Context, state *certificates.State) (string, e
 		}
 		name := resource.NodeSecret(s)
 		if names = append(names, name); byName[name] == nil || byName[name].Annotations[resource.AnnotationConfirmed] != strconv.FormatInt(state.Generation, 10) {
-			return fmt.Sprintf("the members of shard %s take the certificates of step %s", s.Name, state.Step), nil
+			return fmt.Sprintf("the members of shard %s have not loaded the certificates of step %s yet", s.Name, state.Step), nil
 		}
 	}
 	for _, name := range names {
@@ -434,7 +431,7 @@ func managed(s *v1.InstrumentShard) bool {
 // yet, or "".
 func (p *pass) tooFresh(s *corev1.Secret, name string, state *certificates.State) string {
 	if s == nil || generationOf(s) != state.Generation {
-		return fmt.Sprintf("secret %s is written for step %s", name, state.Step)
+		return fmt.Sprintf("secret %s is not written for step %s yet", name, state.Step)
 	}
 	wait := p.r.Propagation
 	if wait <= 0 {
@@ -442,7 +439,7 @@ func (p *pass) tooFresh(s *corev1.Secret, name string, state *certificates.State
 	}
 	updated, err := time.Parse(time.RFC3339, s.Annotations[resource.AnnotationUpdated])
 	if err != nil || p.now().Before(updated.Add(wait)) {
-		return fmt.Sprintf("whoever has a secret mounted takes the certificates of step %s", state.Step)
+		return fmt.Sprintf("waiting for the certificates of step %s to reach all pods", state.Step)
 	}
 	return ""
 }

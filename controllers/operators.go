@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// tenureRenew is how often an operator notes that it manages a namespace.
+	// tenureRenew is how often an operator renews its claim to a namespace.
 	tenureRenew = 10 * time.Second
-	// tenureMax is after what silence another operator takes the namespace.
+	// tenureMax is how long a claim lasts without renewal. Then another operator may take over.
 	tenureMax = 30 * time.Second
 )
 
@@ -92,7 +92,7 @@ func (r *Reconciler) noted(ctx context.Context, err error) (own bool, _ error) {
 	return err == nil, err
 }
 
-// leaveNamespace deletes the note with the last shard of a namespace.
+// leaveNamespace deletes the operator's ConfigMap once the namespace has no shards left.
 func (r *Reconciler) leaveNamespace(ctx context.Context, namespace string) error {
 	if r.Lease == "" {
 		return nil

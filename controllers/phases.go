@@ -31,9 +31,8 @@ func (p *pass) accept(ctx context.Context) error {
 	return nil
 }
 
-// bootstrap records the first members, once. If the status is empty although there are
-// volumes, the status was lost. The members must then not form a new shard over existing
-// data. bootstrap reads the volumes past the cache, because this decision is final.
+// bootstrap records the first members, once. An empty status with existing volumes means that the status was lost, and
+// the members must not form a new shard over their data. bootstrap bypasses the cache, because this decision is final.
 func (p *pass) bootstrap(ctx context.Context) error {
 	st := p.status()
 	if st.NextMember > 0 {
@@ -48,7 +47,7 @@ func (p *pass) bootstrap(ctx context.Context) error {
 	}
 	switch {
 	case len(p.claims) > 0 && p.claimsEnd():
-		p.later("the volume claims of an earlier shard of this name end")
+		p.later("the volume claims of an earlier shard of this name are being deleted")
 		return nil
 	case p.isForming() && p.podsEnd():
 		p.later("the volume claims of an earlier shard of this name, which never had records, are deleted")
@@ -68,7 +67,7 @@ func (p *pass) bootstrap(ctx context.Context) error {
 	return p.remember(ctx)
 }
 
-// podsEnd reports whether no pod stays.
+// podsEnd reports whether all pods are going away; see ends.
 func (p *pass) podsEnd() bool {
 	for _, pod := range p.pods {
 		if !p.ends(pod) {
@@ -78,7 +77,7 @@ func (p *pass) podsEnd() bool {
 	return true
 }
 
-// claimsEnd reports whether no volume claim stays.
+// claimsEnd reports whether all volume claims are going away; see ends.
 func (p *pass) claimsEnd() bool {
 	for _, claim := range p.claims {
 		if !p.ends(claim) {
@@ -167,11 +166,11 @@ func (p *pass) runPod(ctx context.Context, m *v1.MemberStatus) error {
 		if err := p.create(ctx, built); err != nil {
 			return err
 		}
-		if built.UID != "" { // else it existed already
+		if built.UID != "" { // otherwise it already existed
 			p.pods[m.ID] = built
 		}
 	case p.ends(pod):
-		// Until it ends, the pod runs and counts towards the quorum.
+		// A terminating pod still runs and counts towards the quorum.
 		p.later("the pod of member %s ends", m.ID)
 	case pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded:
 		p.later("the pod of member %s has ended", m.ID)
@@ -181,7 +180,7 @@ func (p *pass) runPod(ctx context.Context, m *v1.MemberStatus) error {
 			return nil
 		}
 		p.later("member %s gets back into service", m.ID)
-		return p.delete(ctx, pod) // it does nothing, so nobody is asked
+		return p.delete(ctx, pod) // a fenced pod is idle, so it is safe to delete
 	case !podstate.Ready(pod):
 		p.later("member %s is not ready", m.ID)
 		return p.correct(ctx, pod)
@@ -189,9 +188,9 @@ func (p *pass) runPod(ctx context.Context, m *v1.MemberStatus) error {
 	return nil
 }
 
-// hibernate ends all pods. Their volumes stay.
+// hibernate deletes all pods and keeps their volumes.
 func (p *pass) hibernate(ctx context.Context) error {
-	p.raft = nil // whoever leads will not for long
+	p.raft = nil // any leader is about to stop
 	for _, id := range slices.Sorted(maps.Keys(p.pods)) {
 		p.later("the pod of member %s ends", id)
 		if pod := p.pods[id]; pod.DeletionTimestamp.IsZero() {
@@ -273,8 +272,8 @@ func (p *pass) membership(ctx context.Context) error {
 		p.later("the shard has no leader")
 		return nil
 	}
-	if p.raft.Pending { // if it fails, a removed member is back and needs its volume
-		p.later("a change of the membership is committed")
+	if p.raft.Pending { // if the change fails, a removed member is back and needs its volume
+		p.later("waiting for a membership change to commit")
 		return nil
 	}
 	if err := p.recognise(ctx); err != nil {

@@ -52,7 +52,7 @@ var changes = map[string]struct {
 	"one to 3": {from: 1, change: func(s *v1.InstrumentShardSpec) { s.Replicas = 3 }},
 	"3 to 5":   {from: 3, change: func(s *v1.InstrumentShardSpec) { s.Replicas = 5 }},
 	"5 to 3":   {from: 5, change: func(s *v1.InstrumentShardSpec) { s.Replicas = 3 }, warns: "volumes of members that leave are deleted"},
-	"3 to one": {from: 3, change: func(s *v1.InstrumentShardSpec) { s.Replicas = 1 }, warns: "survives the loss of none"},
+	"3 to one": {from: 3, change: func(s *v1.InstrumentShardSpec) { s.Replicas = 1 }, warns: "tolerates no failure"},
 	"the youngest leads and leaves": {from: 3, change: func(s *v1.InstrumentShardSpec) { s.Replicas = 1 }, before: func(w *world) {
 		w.leader = "futures-2"
 		w.converge()

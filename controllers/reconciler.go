@@ -36,8 +36,7 @@ import (
 )
 
 const (
-	// askTimeout bounds how long a reconciliation waits for a shard's members, all its
-	// questions together: the status is as old as that.
+	// askTimeout bounds the total time that a reconciliation waits for a shard's members, and so the status's age.
 	askTimeout = 5 * time.Second
 	// againAtOnce is the delay after a conflict, which means that the cache was outdated.
 	againAtOnce = 50 * time.Millisecond
@@ -67,7 +66,7 @@ type Reconciler struct {
 	Defaults resource.Defaults
 	// Namespace is where the operator runs. Its pods there may connect to storage nodes.
 	Namespace string
-	// Dial connects to the members of a shard; DialMembers.
+	// Dial connects to the members of a shard. Production uses DialMembers.
 	Dial Dial
 	// Propagation bounds how long it takes until every process with a mounted secret uses
 	// a change of it; default DefaultPropagation.
@@ -216,14 +215,14 @@ type pass struct {
 	claims map[string]*corev1.PersistentVolumeClaim // by member
 	admin  Admin
 	raft   *decide.View  // nil if no leader answers
-	asked  time.Duration // for which the members have been asked
+	asked  time.Duration // time spent waiting for members so far
 	// authoritySecret is the secret of the cluster's authority, as last read or written.
 	authoritySecret *corev1.Secret
-	// reformed is set after a change of the membership: raft is outdated then.
+	// reformed is set after a membership change, which makes raft stale.
 	reformed bool
 	// waits is what the shard waits for or does next, for the status.
 	waits []string
-	// stalled is the first of them that only a person can end, "" for none.
+	// stalled is the first of waits that needs intervention, or "".
 	stalled string
 	// upkeep is set during a CA rotation. The shard still matches its spec.
 	upkeep bool
@@ -252,7 +251,7 @@ func (p *pass) run(ctx context.Context) error {
 
 func (p *pass) reconcile(ctx context.Context) error {
 	if !p.shard.DeletionTimestamp.IsZero() {
-		// Somebody else's finalizer may hold the shard. What it owns goes with it.
+		// Another controller's finalizer may delay the deletion. The objects that the shard owns are deleted with it.
 		return p.retain(ctx)
 	}
 	if p.shard.Spec.Paused {
@@ -276,8 +275,8 @@ func (p *pass) reconcile(ctx context.Context) error {
 	return p.report(ctx)
 }
 
-// surround runs first, because a drain or deletion can come at any time and depends on its
-// objects. A rejected write stops neither the other writes nor the members.
+// surround runs early, because a drain or deletion can come at any time and depends on its objects. A rejected write
+// stops neither the other writes nor the members.
 func (p *pass) surround(ctx context.Context) error {
 	if err := p.surroundings(ctx); err != nil {
 		return err
@@ -308,7 +307,7 @@ func (p *pass) stall(format string, args ...any) {
 	p.stalled = cmp.Or(p.stalled, what)
 }
 
-// waitsShown is how many things a shard waits for its status names.
+// waitsShown bounds how many of pass.waits the status shows.
 const waitsShown = 3
 
 // next says what the shard waits for. If only numbers have changed since the last

@@ -16,9 +16,8 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-// recover continues a shard that has permanently lost its quorum from one member, once
-// somebody has named that member. The status records the decision before anything
-// happens, and each phase before the next one begins:
+// recover rebuilds a shard that has permanently lost its quorum from the member that an annotation names. The status
+// records the decision before anything happens, and each phase before the next one begins:
 //
 //   - Isolating: all other members are abandoned. They count as lost and get no new pods.
 //     Their volume claims are marked, so that they are never used for members again. Their
@@ -70,8 +69,7 @@ func (p *pass) quorumLost() (lost, members int32, is bool) {
 	}
 	members = int32(len(st.Members))
 	if expected := p.shard.Spec.Replicas; p.adopted() && members < expected {
-		// The lost status had the number of members. Those without a volume are not in
-		// the new one.
+		// The status was lost and rebuilt from the volumes, so it lacks the members that have none.
 		lost, members = lost+expected-members, expected
 	}
 	return lost, members, st.Bootstrapped && p.raft == nil && members-lost < resource.Quorum(members)
@@ -107,9 +105,8 @@ func (p *pass) adopted() bool {
 	})
 }
 
-// survivors returns the members from which a shard without a quorum can continue: those
-// with a volume that were in the Raft group. If the status was lost, nothing says who
-// was.
+// survivors returns the members from which a shard can be recovered: they have a volume and were in the Raft group. If
+// the status was lost, every member with a volume qualifies.
 func (p *pass) survivors() (ids []string) {
 	tookPart := slices.ContainsFunc(p.status().Members, func(m v1.MemberStatus) bool { return m.Role != v1.RoleJoining && m.Role != v1.RoleLost })
 	for _, m := range p.status().Members {

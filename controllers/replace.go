@@ -36,9 +36,8 @@ func (p *pass) correct(ctx context.Context, pod *corev1.Pod) error {
 	return p.delete(ctx, pod)
 }
 
-// mustReplace reports whether a pod must be replaced. For a pod without trouble only the
-// spec of its shard counts: an upgrade of the operator restarts no pods. One in trouble
-// may suffer from anything that it was built from, so all of that counts.
+// mustReplace reports whether a pod must be replaced. For a healthy pod only the shard's spec counts, so that an
+// upgrade of the operator restarts no pods. For an unhealthy pod every input counts, since any may be the cause.
 func (p *pass) mustReplace(ctx context.Context, pod *corev1.Pod) (bool, error) {
 	must, known := p.replaceable[pod.Name]
 	if known {
@@ -112,9 +111,9 @@ func (p *pass) getsFenced(id string) bool {
 	return ready >= resource.Quorum(voters)
 }
 
-// admittedDifferently asks the API server what it would make of the pod now. If it would
-// refuse the pod there is nothing to compare, except if a quota has no room for another pod:
-// then the pod is replaced now and then, in case it helps.
+// admittedDifferently reports whether admission would treat the pod differently now, using a dry run. If the dry run is
+// rejected, there is nothing to compare. If a quota rejects it, the pod is still replaced every replaceUntested, in
+// case that helps.
 func (p *pass) admittedDifferently(ctx context.Context, pod *corev1.Pod) bool {
 	now, err := resource.Pod(p.shard, pod.Name, resource.Formation{}, p.r.Defaults)
 	if err != nil {

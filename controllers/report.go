@@ -21,10 +21,10 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-// checkedEvery is how old Checked becomes at most while nothing else changes: each shard costs the API server a write then.
+// checkedEvery is how often Checked is refreshed if nothing else changes. Each refresh is a write to the API server.
 const checkedEvery = 4 * time.Minute
 
-// report stores the status if it has changed, and now and then to say that it holds.
+// report stores the status if it has changed, or if Checked is due for a refresh.
 func (p *pass) report(ctx context.Context) error {
 	st := p.status()
 	st.ObservedGeneration, st.Operator = p.shard.Generation, p.r.Lease
@@ -53,12 +53,11 @@ func (p *pass) report(ctx context.Context) error {
 	return p.r.Status().Update(ctx, p.shard)
 }
 
-// reportFailure stores what was observed before the reconciliation failed: the shard's
-// status must not keep claiming that all is well while the API server refuses the pods of
-// its members. What the failed phase has changed in the status is dropped.
+// reportFailure stores what was observed before the reconciliation failed, without the failed phase's changes. The
+// status must not keep saying that all is well while the API server rejects the members' pods.
 func (p *pass) reportFailure(ctx context.Context, err error) error {
 	if apierrors.IsConflict(err) || ctx.Err() != nil {
-		return nil // not a failure: the next reconciliation follows at once, or the operator ends
+		return nil // not a failure: the next reconciliation follows at once, or the operator is stopping
 	}
 	p.shard.Status = *p.before.DeepCopy()
 	p.waits = nil
@@ -99,7 +98,7 @@ func (p *pass) describe(m *v1.MemberStatus) {
 	r := p.raft.Members[m.ID]
 	switch {
 	case r == nil:
-		return // it joins
+		return // it is still joining
 	case m.ID == p.raft.Leader:
 		m.Role = v1.RoleLeader
 	case r.Voter:

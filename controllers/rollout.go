@@ -17,13 +17,11 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-// leaderlessFor is how long a shard must have had no leader before pods are replaced
-// without its consent.
+// leaderlessFor is how long a shard must be without a leader before pods are replaced without asking one.
 const leaderlessFor = 30 * time.Second
 
-// rollout replaces one pod that must be replaced: followers first, the worst of them
-// before the others, and the leader last, after it has handed over. Whatever else the
-// shard waits for does not matter, except:
+// rollout replaces one outdated pod: followers first, starting with the least healthy, and the leader last, after a
+// leadership transfer. Only three things hold it up:
 //
 //   - A change of the membership that is not committed, because it decides who counts
 //     towards the quorum.
@@ -57,11 +55,10 @@ func (p *pass) rollout(ctx context.Context) error {
 }
 
 const (
-	// endsWithin bounds how long after its grace period a pod ends. One on a node that does
-	// not answer takes longer.
+	// endsWithin is how long a pod may take to terminate after its grace period. On a dead node it takes longer.
 	endsWithin = time.Minute
-	// startsWithin is how long a rollout waits for a new pod. If a single one does not get
-	// ready, the member may be at fault, perhaps for months, and not the spec.
+	// startsWithin is how long a rollout waits for a new pod. If only one pod does not get ready, the fault may be the
+	// member's and not the spec's, and may last for months.
 	startsWithin = 10 * time.Minute
 )
 
@@ -121,9 +118,8 @@ func (p *pass) restart(ctx context.Context, id string) error {
 	return p.delete(ctx, p.pods[id])
 }
 
-// away returns the voters without a ready pod, if the others, without the named one, are
-// no quorum. It reads past the cache, because a pod whose eviction has just begun still
-// looks ready there.
+// away returns the voters without a ready pod, if restarting the named member would leave no quorum. It bypasses the
+// cache, where a pod whose eviction has just begun still looks ready.
 func (p *pass) away(ctx context.Context, without string) (string, error) {
 	pods, err := p.freshPods(ctx)
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-// surroundings creates and updates the objects around the members. If the API server refuses
-// one of them, the others are as important as ever.
+// surroundings creates and updates the shard's Services, disruption budget and network policy. If the API server
+// rejects one, it continues with the others.
 func (p *pass) surroundings(ctx context.Context) error {
 	voters, others := decide.Electorate(p.shard, p.raft, p.pods)
-	if p.leaves() { // its pod will count among the others
+	if p.leaves() { // the leaving voter's pod will count among the others
 		if after := others + 1; resource.Quorum(voters-1)+after > resource.Quorum(voters)+others {
 			voters, others = voters-1, after
 		}
@@ -58,7 +58,7 @@ func (p *pass) apply(ctx context.Context, want, have client.Object) error {
 	case apierrors.IsNotFound(err):
 		err := p.r.Create(ctx, want)
 		if apierrors.IsAlreadyExists(err) { // the cache does not have it yet, or it lacks the shard's labels
-			p.later("%T %s is there, and not as the shard's; if it stays so, remove it", want, want.GetName())
+			p.later("%T %s already exists and may not be the shard's; if this persists, remove it", want, want.GetName())
 			return nil
 		}
 		return err

@@ -39,17 +39,17 @@ func (p *pass) storage(ctx context.Context) error {
 				return err
 			}
 			if claim.UID == "" { // it was refused, or existed already
-				p.later("volume claim %s is looked at again", m.ID)
+				p.later("volume claim %s will be read again", m.ID)
 				continue
 			}
 			p.claims[m.ID], m.ClaimUID, changed = claim, claim.UID, true
 		case m.ClaimUID == "" && p.ends(claim):
-			p.later("volume claim %s ends, and is made anew", m.ID)
+			p.later("volume claim %s is being deleted and will be recreated", m.ID)
 		case m.ClaimUID == "":
 			m.ClaimUID, changed = claim.UID, true
 		case !keeps(claim, m):
 			if lost, err := p.lost(ctx, m); err != nil || !lost {
-				p.later("volume claim %s is looked at again", m.ID)
+				p.later("volume claim %s will be read again", m.ID)
 				if err != nil {
 					return err
 				}
@@ -57,9 +57,9 @@ func (p *pass) storage(ctx context.Context) error {
 			}
 			if !p.status().Bootstrapped && p.raft == nil {
 				// The shard never had a leader, and so no record: there is nothing to lose.
-				p.later("volume claim %s is gone, and is made anew", m.ID)
+				p.later("volume claim %s is gone and will be recreated", m.ID)
 				m.ClaimUID, changed = "", true
-				if pod := p.pods[m.ID]; pod != nil && pod.DeletionTimestamp.IsZero() { // it keeps the claim from ending
+				if pod := p.pods[m.ID]; pod != nil && pod.DeletionTimestamp.IsZero() { // the pod blocks the claim's deletion
 					if err := p.tolerate(ctx, "pod of member "+m.ID, p.delete(ctx, pod)); err != nil {
 						return err
 					}
@@ -104,12 +104,12 @@ func (p *pass) tolerate(ctx context.Context, what string, err error) error {
 // remake deletes a claim without a volume. The status forgets the claim first: the member
 // would count as lost otherwise.
 func (p *pass) remake(ctx context.Context, m *v1.MemberStatus, claim *corev1.PersistentVolumeClaim) error {
-	p.later("volume claim %s is made anew: the storage class or size has changed, and it has no volume yet", claim.Name)
+	p.later("volume claim %s will be recreated: the storage class or size has changed, and it has no volume yet", claim.Name)
 	m.ClaimUID = ""
 	if err := p.remember(ctx); err != nil {
 		return err
 	}
-	// If it gets a volume at this moment, it stays.
+	// The precondition keeps the claim if it has just been bound.
 	return client.IgnoreNotFound(p.r.Delete(ctx, claim, client.Preconditions{UID: &claim.UID, ResourceVersion: &claim.ResourceVersion}))
 }
 
@@ -191,7 +191,7 @@ func (p *pass) retain(ctx context.Context) error {
 		return nil // a claim without an owner may have the records of an earlier shard
 	}
 	if !p.shard.DeletionTimestamp.IsZero() && p.isForming() {
-		return nil // no claim has records: those that are left are deleted when the shard is gone
+		return nil // no claim has records: dropClaims deletes the rest once the shard is gone
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.claims)) { // the one with AnnotationForming first
 		claim := p.claims[id]
@@ -231,7 +231,7 @@ func forming(claims []*corev1.PersistentVolumeClaim) bool {
 
 func (p *pass) isForming() bool { return forming(slices.Collect(maps.Values(p.claims))) }
 
-// formed takes AnnotationForming off once all claims are as the policy demands.
+// formed removes AnnotationForming once all claims follow the retention policy.
 func (p *pass) formed(ctx context.Context) error {
 	if !p.claimsAreKept() {
 		return nil
@@ -250,8 +250,7 @@ func (p *pass) formed(ctx context.Context) error {
 	return nil
 }
 
-// dropClaims deletes the volume claims that a shard which is gone has left, if it was never
-// formed to its end.
+// dropClaims deletes the volume claims of a deleted shard that never finished bootstrapping.
 func (r *Reconciler) dropClaims(ctx context.Context, shard types.NamespacedName) error {
 	var all corev1.PersistentVolumeClaimList
 	if err := r.Uncached.List(ctx, &all, client.InNamespace(shard.Namespace), client.MatchingLabels(resource.ShardLabels(shard.Name))); err != nil {
@@ -291,8 +290,8 @@ func (p *pass) isOwned(o client.Object) bool {
 	return slices.ContainsFunc(o.GetOwnerReferences(), func(ref metav1.OwnerReference) bool { return ref.UID == p.shard.UID })
 }
 
-// claimsAreKept reports whether the volumes of all members outlast the shard, if the policy
-// demands it. The cache may not have a claim yet that is still owned.
+// claimsAreKept reports whether all members' claims follow the retention policy. A claim that is not in the cache yet
+// may still be owned by the shard.
 func (p *pass) claimsAreKept() bool {
 	for i := range p.status().Members {
 		m := &p.status().Members[i]
@@ -303,8 +302,8 @@ func (p *pass) claimsAreKept() bool {
 	return true
 }
 
-// keepVolume makes a member's volume outlast its claim, if it has to outlast the shard:
-// whoever deletes the namespace deletes the claim.
+// keepVolume makes a member's volume outlive its claim, if it must outlive the shard. Deleting the namespace would
+// delete the claim.
 func (p *pass) keepVolume(ctx context.Context, m *v1.MemberStatus, claim *corev1.PersistentVolumeClaim) error {
 	if p.deletesClaims() {
 		return p.releaseVolume(ctx, m)
@@ -320,7 +319,7 @@ func (p *pass) keepVolume(ctx context.Context, m *v1.MemberStatus, claim *corev1
 	return err
 }
 
-// releaseVolume undoes keepVolume: the volume goes with its claim again.
+// releaseVolume undoes keepVolume: the volume is deleted with its claim again.
 func (p *pass) releaseVolume(ctx context.Context, m *v1.MemberStatus) error {
 	if m.Volume == "" {
 		return nil

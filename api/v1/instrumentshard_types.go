@@ -42,10 +42,10 @@ type InstrumentShardList struct {
 	Items           []InstrumentShard `json:"items"`
 }
 
-// InstrumentShardSpec is what a shard shall be.
+// InstrumentShardSpec is the desired state of a shard.
 type InstrumentShardSpec struct {
-	// Cluster names the exchange whose records the shard keeps. Shards, exchange and
-	// readers of one cluster refuse those of another. It can not be changed.
+	// Cluster names the exchange whose records the shard keeps. Shards, exchanges and readers reject peers of another
+	// cluster. It is immutable.
 	//
 	// +kubebuilder:default=countinghouse
 	// +kubebuilder:validation:MinLength=1
@@ -54,9 +54,8 @@ type InstrumentShardSpec struct {
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="the cluster can not be changed: the data belongs to it; create another shard"
 	Cluster string `json:"cluster,omitempty"`
 
-	// Instruments that the shard owns, such as IF2501; "__ACCOUNT__" is the stream of
-	// the accounts. Where two shards of a cluster name the same one, the one that
-	// has it keeps it; of two that have it not, the older gets it.
+	// Instruments that the shard owns, such as IF2501; "__ACCOUNT__" is the stream of the accounts. If two shards of a
+	// cluster name the same instrument, its current owner keeps it. If it has no owner, the older shard gets it.
 	//
 	// +listType=set
 	// +kubebuilder:validation:MinItems=1
@@ -91,7 +90,7 @@ type InstrumentShardSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	ImagePullSecrets []corev1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
 
-	// Storage says where a member's data lies, and what becomes of it.
+	// Storage configures the members' volumes and their retention.
 	//
 	// +kubebuilder:default={}
 	Storage StorageSpec `json:"storage,omitzero"`
@@ -106,8 +105,7 @@ type InstrumentShardSpec struct {
 	// +kubebuilder:default={}
 	Timing TimingSpec `json:"timing,omitzero"`
 
-	// Resources of a member's container. Without a memory limit the node takes what
-	// it needs: caches and memtables, about 512 MiB with the default limits.
+	// Resources of a member's container. With the default limits, a node needs about 512 MiB for caches and memtables.
 	//
 	// +kubebuilder:default={requests: {cpu: "100m", memory: "512Mi"}}
 	Resources corev1.ResourceRequirements `json:"resources,omitzero"`
@@ -122,18 +120,15 @@ type InstrumentShardSpec struct {
 	// +kubebuilder:default={mode: "Managed", certificateLifetime: "720h", authorityLifetime: "8760h"}
 	TLS TLSSpec `json:"tls,omitzero"`
 
-	// Restore fills the shard with the records of a lake when it is created, before an exchange
-	// may write there. It happens once, and only to a shard that has no volumes yet. The field
-	// has no effect afterwards.
+	// Restore fills a new shard from a lake before an exchange may write to it. It applies once, to a shard that has no
+	// volumes yet, and has no effect afterwards.
 	Restore *RestoreSpec `json:"restore,omitempty"`
 
-	// Paused stops the operator from changing anything of the shard but its
-	// certificates, without which the members would soon refuse each other. Members go
-	// on.
+	// Paused stops the operator from changing the shard. The members keep running. Certificates are still renewed,
+	// because the members would otherwise soon reject each other.
 	Paused bool `json:"paused,omitempty"`
 
-	// Hibernated ends the members' pods and keeps their volumes. The shard takes no
-	// records until it is taken back.
+	// Hibernated deletes the members' pods and keeps their volumes. The shard accepts no records until this is unset.
 	Hibernated bool `json:"hibernated,omitempty"`
 }
 
@@ -152,15 +147,14 @@ type RestoreSpec struct {
 	// +kubebuilder:validation:MaxLength=253
 	ClaimName string `json:"claimName,omitempty"`
 
-	// At is the time or the global sequence number up to which records are restored; all when empty.
-	// Give it to all shards of a cluster, and new volumes to its exchanges: an exchange that ran
-	// before can not go on there.
+	// At is the time or the global sequence number up to which records are restored; all when empty. Set it on all
+	// shards of a cluster, and give the exchanges new volumes: an exchange cannot continue from its earlier state.
 	//
 	// +kubebuilder:validation:MaxLength=64
 	// +kubebuilder:validation:XValidation:rule="self.matches('^([1-9][0-9]*|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2}))?$')",message="use a time such as 2026-12-14T10:30:00Z, or the number of a record"
 	At string `json:"at,omitempty"`
 
-	// Image with the lake's programs, as the exporter has it.
+	// Image with the lake's programs, the same as the exporter's.
 	//
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
@@ -187,13 +181,13 @@ type RestoreS3Spec struct {
 	//
 	// +kubebuilder:validation:MaxLength=63
 	Region string `json:"region,omitempty"`
-	// Endpoint is the URL of storage that is not Amazon's.
+	// Endpoint is the URL of an S3-compatible service other than Amazon's.
 	//
 	// +kubebuilder:validation:MaxLength=512
 	// +kubebuilder:validation:XValidation:rule="self == '' || self.matches('^https?://')",message="use a URL such as https://storage.example.com"
 	Endpoint string `json:"endpoint,omitempty"`
-	// AuthoritiesSecretName is the secret whose ca.crt holds the authorities of this storage; the
-	// public ones when empty.
+	// AuthoritiesSecretName is the secret whose ca.crt holds the CAs that verify the endpoint; the public CAs when
+	// empty.
 	//
 	// +kubebuilder:validation:MaxLength=253
 	AuthoritiesSecretName string `json:"authoritiesSecretName,omitempty"`
@@ -208,7 +202,7 @@ type TLSMode string
 const (
 	// TLSManaged: the operator issues and renews certificates.
 	TLSManaged TLSMode = "Managed"
-	// TLSProvided: somebody else does, such as cert-manager.
+	// TLSProvided: the user provides them, for example with cert-manager.
 	TLSProvided TLSMode = "Provided"
 	// TLSOff: there are none. Everybody who can reach a member may do anything. In YAML
 	// the value needs quotes.
@@ -221,8 +215,7 @@ const (
 // +kubebuilder:validation:XValidation:rule="(self.mode == 'Provided') == (has(self.operatorSecretName) && self.operatorSecretName.size() > 0)",message="operatorSecretName is for mode Provided, and required there"
 // +kubebuilder:validation:XValidation:rule="duration(self.authorityLifetime) >= duration(self.certificateLifetime) + duration(self.certificateLifetime) + duration(self.certificateLifetime) + duration(self.certificateLifetime)",message="authorityLifetime: use at least four times certificateLifetime"
 type TLSSpec struct {
-	// Mode can not be changed: members with certificates do not talk to those without,
-	// nor to those of another authority.
+	// Mode is immutable: members with certificates cannot talk to members without, or to members of another CA.
 	//
 	// +kubebuilder:default=Managed
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="the mode can not be changed: members with certificates do not talk to those without; create another shard"
@@ -235,15 +228,14 @@ type TLSSpec struct {
 	// +kubebuilder:validation:MaxLength=253
 	SecretName string `json:"secretName,omitempty"`
 
-	// OperatorSecretName, with mode Provided, names the secret with the certificate that
-	// the operator shows to the members. Its only URI is spiffe://<cluster>/operator.
+	// OperatorSecretName, with mode Provided, names the secret with the certificate that the operator presents to the
+	// members. Its only URI is spiffe://<cluster>/operator.
 	//
 	// +kubebuilder:validation:MaxLength=253
 	OperatorSecretName string `json:"operatorSecretName,omitempty"`
 
-	// Participants, with mode Managed, are those for whose traders the operator issues certificates.
-	// Each is in the secret <cluster>-trader-<participant>-tls. It stays when the name is taken out
-	// here, but is not renewed.
+	// Participants, with mode Managed, lists the participants for which the operator issues a trader certificate, in
+	// the secret <cluster>-trader-<participant>-tls. If a name is removed, its secret stays but is no longer renewed.
 	//
 	// +kubebuilder:validation:MaxItems=1000
 	// +kubebuilder:validation:items:MaxLength=16
@@ -259,8 +251,8 @@ type TLSSpec struct {
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1h') && duration(self) <= duration('8760h')",message="use 1h to 8760h"
 	CertificateLifetime metav1.Duration `json:"certificateLifetime,omitzero"`
 
-	// AuthorityLifetime, with mode Managed, is how long an authority is valid, up to
-	// 87600h; it is replaced after two thirds of it. It applies to the next one.
+	// AuthorityLifetime, with mode Managed, is how long a CA is valid, up to 87600h; it is replaced after two thirds of
+	// that time. A change applies from the next CA on.
 	//
 	// +kubebuilder:default="8760h"
 	// +kubebuilder:validation:XValidation:rule="duration(self) <= duration('87600h')",message="use up to 87600h"
@@ -269,8 +261,8 @@ type TLSSpec struct {
 
 // StorageSpec describes the members' volumes.
 type StorageSpec struct {
-	// Size of a member's volume, at least 1Gi. It can be raised, where the storage
-	// class allows it, and not lowered once the shard has run.
+	// Size of a member's volume, at least 1Gi. It can be raised if the storage class allows it. It cannot be lowered
+	// once the shard has run.
 	//
 	// +kubebuilder:default="10Gi"
 	// +kubebuilder:validation:XValidation:rule="quantity(string(self)).compareTo(quantity('1Gi')) >= 0",message="use 1Gi or more: log and ballast take some hundred MiB"
@@ -283,7 +275,7 @@ type StorageSpec struct {
 	// +kubebuilder:default=""
 	ClassName string `json:"className,omitempty"`
 
-	// Retention says what becomes of volumes.
+	// Retention says whether volumes are deleted or kept.
 	//
 	// +kubebuilder:default={}
 	Retention RetentionSpec `json:"retention,omitzero"`
@@ -340,13 +332,13 @@ type LimitsSpec struct {
 	// +kubebuilder:validation:Minimum=1048576
 	// +kubebuilder:validation:Maximum=4294967296
 	InFlightBytes int64 `json:"inFlightBytes,omitempty"`
-	// AppendWindow is the number of unanswered batches of one append stream.
+	// AppendWindow bounds the unacknowledged batches of one append stream.
 	//
 	// +kubebuilder:default=64
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1024
 	AppendWindow int32 `json:"appendWindow,omitempty"`
-	// Queries is the number of queries at a time.
+	// Queries bounds concurrent queries.
 	//
 	// +kubebuilder:default=256
 	// +kubebuilder:validation:Minimum=1
@@ -358,7 +350,7 @@ type LimitsSpec struct {
 	// +kubebuilder:validation:Minimum=16777216
 	// +kubebuilder:validation:Maximum=1099511627776
 	DiskReserveBytes int64 `json:"diskReserveBytes,omitempty"`
-	// SnapshotSendBytesPerSecond bounds what is sent of snapshots.
+	// SnapshotSendBytesPerSecond limits the rate at which a member sends snapshots.
 	//
 	// +kubebuilder:default=104857600
 	// +kubebuilder:validation:Minimum=1048576

@@ -8,25 +8,25 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// InstrumentShardStatus is what the operator last saw of a shard. What moves all
-// the time, such as log indexes, is in the members' metrics.
+// InstrumentShardStatus is the observed state of a shard. Values that change constantly, such as log indexes, are in
+// the members' metrics.
 type InstrumentShardStatus struct {
 	// ObservedGeneration is the generation of the spec that the status is about.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
-	// Conditions are Ready, Reconciling and Stalled, which tools such as Flux and Helm
-	// wait for, Available, Degraded, QuorumLost, Accepted and CertificatesReady, Recovery
-	// and Restored where one was asked for, and VolumesGrown where a volume can not grow.
+	// Conditions of the shard. Tools such as Flux and Helm wait for Ready, Reconciling and Stalled. Available,
+	// Degraded, QuorumLost, Accepted and CertificatesReady give details. Recovery and Restored appear if a recovery or
+	// restore was requested, VolumesGrown if a volume cannot grow.
 	//
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// Operator is the lease, as namespace/name, that the working operator renews every few
-	// seconds. If it does not, the status is out of date. Empty for an operator without one.
+	// Operator is the lease, as namespace/name, that the active operator renews every few seconds. If the lease has
+	// expired, the status is stale. Empty if the operator runs without a lease.
 	Operator string `json:"operator,omitempty"`
 
-	// Checked is when the operator has last looked, to within five minutes. If it is older, the status is out of date.
+	// Checked is when the operator last checked the shard, to within five minutes. If it is older, the status is stale.
 	Checked *metav1.Time `json:"checked,omitempty"`
 
 	// Leader is the id of the member that leads, empty for none.
@@ -47,8 +47,7 @@ type InstrumentShardStatus struct {
 	// +listMapKey=id
 	Members []MemberStatus `json:"members,omitempty"`
 
-	// NextMember is the number that the next member gets. Numbers are never used
-	// again: a member's id stands for its data.
+	// NextMember is the number of the next member. Numbers are never reused, because a member's id identifies its data.
 	NextMember int32 `json:"nextMember,omitempty"`
 
 	// Bootstrapped is set once the first members have formed the shard. From then on
@@ -72,7 +71,7 @@ type InstrumentShardStatus struct {
 	// Restore from a lake that is under way, or was done when the shard was created.
 	Restore *RestoreStatus `json:"restore,omitempty"`
 
-	// InstrumentSummary is the instruments in short, for people.
+	// InstrumentSummary abbreviates Instruments for display.
 	InstrumentSummary string `json:"instrumentSummary,omitempty"`
 }
 
@@ -110,11 +109,11 @@ type MemberStatus struct {
 	Ready bool `json:"ready,omitempty"`
 	// Fenced is set if the member's latest pod was taken out of service.
 	Fenced bool `json:"fenced,omitempty"`
-	// ClaimUID is that of the volume claim whose data the id stands for. A claim with
-	// another one is another disk, and the member is replaced.
+	// ClaimUID is the UID of the volume claim with the member's data. A claim with a different UID is a different disk,
+	// so the member is replaced.
 	ClaimUID types.UID `json:"claimUID,omitempty"`
-	// Volume is the persistent volume that outlasts its claim, because the shard's volumes
-	// are to be kept when it is deleted. Its reclaim policy was changed if necessary.
+	// Volume is the member's persistent volume, if the operator has made sure that it outlives its claim, by changing
+	// its reclaim policy if necessary. It does so if volumes are to be retained when the shard is deleted.
 	Volume string `json:"volume,omitempty"`
 	// First is set for the members that form the shard.
 	First bool `json:"first,omitempty"`
@@ -125,13 +124,12 @@ type MemberStatus struct {
 // that they acknowledged without this one.
 const AnnotationRecoverFrom = "countinghouse.io/recover-from"
 
-// Annotations with which people ask for something once.
+// Annotations that request an operation.
 const (
-	// AnnotationRestart has all pods of a shard replaced, one at a time, whenever its value
-	// changes.
+	// AnnotationRestart starts a rolling restart of the shard's pods whenever its value changes.
 	AnnotationRestart = "countinghouse.io/restart"
-	// AnnotationFence names members, separated by commas, that are taken out of service: their
-	// pods hold their volumes, for somebody to look at, and do nothing else.
+	// AnnotationFence lists members to take out of service, separated by commas. Their pods mount their volumes, for
+	// inspection, and do nothing else.
 	AnnotationFence = "countinghouse.io/fence"
 )
 
@@ -147,7 +145,7 @@ type RecoveryPhase string
 
 // The phases, in order.
 const (
-	// RecoveryIsolating: the pods of the abandoned members end.
+	// RecoveryIsolating: the pods of the abandoned members are being deleted.
 	RecoveryIsolating RecoveryPhase = "Isolating"
 	// RecoveryRestarting: the survivor starts as the shard's only voter.
 	RecoveryRestarting RecoveryPhase = "Restarting"
@@ -159,9 +157,9 @@ const (
 
 // RecoveryStatus records a recovery from a lost quorum.
 type RecoveryStatus struct {
-	// Survivor is the id of the member that the shard goes on from.
+	// Survivor is the id of the member from which the shard is recovered.
 	Survivor string `json:"survivor"`
-	// Token names the decision; the survivor carries it out once.
+	// Token identifies the recovery, so that the survivor carries it out only once.
 	Token string `json:"token"`
 	// StartedAt is when the decision was recorded.
 	StartedAt metav1.Time `json:"startedAt"`
@@ -193,7 +191,7 @@ const (
 type RestoreStatus struct {
 	// Phase of the restore.
 	Phase RestorePhase `json:"phase"`
-	// Records that the shard has got so far.
+	// Records is the number of records restored so far.
 	Records int64 `json:"records,omitempty"`
 	// StartedAt is when the shard was created.
 	StartedAt metav1.Time `json:"startedAt"`
@@ -213,9 +211,8 @@ type RefusedInstrument struct {
 const (
 	// ConditionAvailable: a leader is known, and a quorum of members is ready.
 	ConditionAvailable = "Available"
-	// ConditionReady: the shard is available, not degraded, and what its spec says. Ready,
-	// Reconciling and Stalled follow the conventions of kstatus,
-	// https://github.com/kubernetes-sigs/cli-utils/tree/master/pkg/kstatus.
+	// ConditionReady: the shard is available, is not degraded, and matches its spec. Ready, Reconciling and Stalled
+	// follow the conventions of kstatus, https://github.com/kubernetes-sigs/cli-utils/tree/master/pkg/kstatus.
 	ConditionReady = "Ready"
 	// ConditionReconciling: the operator is changing the shard to match its spec.
 	ConditionReconciling = "Reconciling"
@@ -228,8 +225,8 @@ const (
 	// ConditionRecovery: a recovery from a lost quorum is in progress. If false, the
 	// reason says whether it was rejected or is done.
 	ConditionRecovery = "Recovery"
-	// ConditionRestored: the shard has got the records of a lake. If false, the message says how
-	// far that is, or why it does not happen.
+	// ConditionRestored: the shard was restored from a lake. If false, the message gives the progress, or the reason
+	// why the restore does not run.
 	ConditionRestored = "Restored"
 	// ConditionAccepted: the shard owns every instrument that the spec names.
 	ConditionAccepted = "Accepted"

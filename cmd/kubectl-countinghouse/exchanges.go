@@ -32,8 +32,7 @@ type exchangeReport struct {
 	Role  *exchangepb.RoleResponse `json:"role,omitempty"`
 }
 
-// exchanges asks the exchanges of the namespace what they do. They are taken to belong to the
-// shard's cluster.
+// exchanges asks the exchanges of the namespace for their roles. It assumes that they belong to the shard's cluster.
 func (s *session) exchanges(ctx context.Context, shard *v1.InstrumentShard) ([]exchangeReport, error) {
 	var pods corev1.PodList
 	if err := s.kube.List(ctx, &pods, kube.InNamespace(shard.Namespace), exchangeLabels); err != nil {

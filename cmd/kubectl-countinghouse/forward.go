@@ -57,7 +57,7 @@ func withoutWebsockets(err error) bool {
 	return httpstream.IsUpgradeFailure(err) || streaming.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
 }
 
-// dialWithin ends the wait with ctx, of which the dialer knows nothing.
+// dialWithin dials, and gives up when ctx is done. The dialer itself takes no context.
 func dialWithin(ctx context.Context, dialer httpstream.Dialer) (httpstream.Connection, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -84,10 +84,10 @@ func dialWithin(ctx context.Context, dialer httpstream.Dialer) (httpstream.Conne
 	}
 }
 
-// reasonTimeout bounds the wait for why a forward ended.
+// reasonTimeout bounds the wait for the kubelet's error message after a port-forward has ended.
 const reasonTimeout = time.Second
 
-// forward makes a connection of the two streams that the protocol wants for one.
+// forward wraps the error stream and the data stream of a port-forward in a net.Conn.
 func forward(conn httpstream.Connection, port int) (net.Conn, error) {
 	headers := http.Header{}
 	headers.Set(corev1.PortHeader, strconv.Itoa(port))
@@ -103,7 +103,7 @@ func forward(conn httpstream.Connection, port int) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	near, far := net.Pipe() // has the deadlines that a stream has not
+	near, far := net.Pipe() // unlike a stream, a pipe supports deadlines
 	failed, heard := make(chan error, 1), make(chan struct{})
 	go func() {
 		defer close(heard)
@@ -114,7 +114,7 @@ func forward(conn httpstream.Connection, port int) (net.Conn, error) {
 	}()
 	go func() {
 		_, _ = io.Copy(far, data)
-		select { // the reason may come after the end
+		select { // the error message may arrive after the data stream has ended
 		case <-heard:
 		case <-conn.CloseChan():
 		case <-time.After(reasonTimeout):
@@ -128,7 +128,7 @@ func forward(conn httpstream.Connection, port int) (net.Conn, error) {
 	return &forwarded{Conn: near, failed: failed}, nil
 }
 
-// forwarded says why a forward ended, where the kubelet has said it.
+// forwarded is a connection whose Read returns the kubelet's error message, if there is one.
 type forwarded struct {
 	net.Conn
 	failed chan error

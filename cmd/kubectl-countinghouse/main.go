@@ -34,9 +34,9 @@ func newRoot(connect func(*settings) (*session, error)) *cobra.Command {
 	s := &settings{format: output.Human, rules: clientcmd.NewDefaultClientConfigLoadingRules(), connect: connect}
 	root := &cobra.Command{
 		Use:   "kubectl-countinghouse",
-		Short: "Look at shards, plan changes to them, and decide what only a person may",
-		Long: "Look at shards, plan changes to them, and decide what only a person may.\n\n" +
-			"Members are asked through the API server, by port-forward: that takes the right to create pods/portforward.\n\n" +
+		Short: "Inspect shards, preview changes, and run operations that need a human decision",
+		Long: "Inspect shards, preview changes, and run operations that need a human decision.\n\n" +
+			"Members are reached by port-forward, which needs permission to create pods/portforward.\n\n" +
 			"Exit codes: 0 all is well; 1 the work was done, and something is wrong; 2 the command's words or a file it\n" +
 			"was given are wrong; 3 the API server or a member does not answer; 130 interrupted.",
 		Annotations: map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl countinghouse"},
@@ -46,7 +46,7 @@ func newRoot(connect func(*settings) (*session, error)) *cobra.Command {
 	}
 	fs := root.PersistentFlags()
 	fs.VarP(&s.format, "output", "o", `"table" for people, "json" for machines`)
-	fs.DurationVar(&s.timeout, "timeout", timeoutDefault, "how long a member has to answer a question")
+	fs.DurationVar(&s.timeout, "timeout", timeoutDefault, "timeout of a call to a member")
 	fs.StringVar(&s.rules.ExplicitPath, "kubeconfig", "", "path of the kubeconfig file (default: as kubectl does)")
 	clientcmd.BindOverrideFlags(&s.overrides, fs, clientcmd.RecommendedConfigOverrideFlags(""))
 	root.AddCommand(newStatus(s), newPlan(s), newTransfer(s), newVerify(s), newRecover(s), newRestart(s), newHibernate(s), newFence(s), newReport(s))

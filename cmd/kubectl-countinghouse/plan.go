@@ -103,7 +103,7 @@ type shardPlan struct {
 	decide.Plan
 }
 
-// fieldOwner is that of kubectl apply --server-side.
+// fieldOwner is the field manager of kubectl apply --server-side.
 const fieldOwner = "kubectl"
 
 func (s *session) plan(ctx context.Context, u *unstructured.Unstructured) (*shardPlan, error) {

@@ -30,15 +30,15 @@ func newRecover(s *settings) *cobra.Command {
 	var r recovery
 	cmd := &cobra.Command{
 		Use:   "recover SHARD --survivor MEMBER",
-		Short: "Let a shard that has lost its quorum for good go on from one member",
-		Long: "Let a shard that has lost its quorum for good go on from one member. It shows what each member that answers\n" +
+		Short: "Recover a shard from one member after a permanent loss of quorum",
+		Long: "Recover a shard from one member after a permanent loss of quorum. It shows what each member that answers\n" +
 			"holds, says which members are abandoned, and does nothing before the survivor's name is typed, or given with\n" +
 			"--yes-i-accept-loss. Then it writes the annotation " + v1.AnnotationRecoverFrom + " to the shard, and follows\n" +
-			"what the operator does: the pods of the other members end for ever, the survivor starts as the only voter,\n" +
+			"what the operator does: the pods of the other members are deleted, the survivor starts as the only voter,\n" +
 			"further members join. The decision is recorded in the shard's status. The volumes of abandoned\n" +
 			"members are kept; at the end it says how to delete them.\n\n" +
-			"What is lost is what a quorum acknowledged without the survivor. Take the member whose log reaches furthest.\n" +
-			"An exchange that was told of lost records notices, and does not go on.",
+			"Records that a quorum acknowledged without the survivor are lost. Choose the member with the longest log.\n" +
+			"An exchange that had received acknowledgements for lost records notices, and does not continue.",
 		Example: "  kubectl countinghouse recover futures --survivor futures-2",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -55,11 +55,11 @@ func newRecover(s *settings) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&r.survivor, "survivor", "", "the member to recover the shard from (required)")
 	cmd.Flags().StringVar(&r.accept, "yes-i-accept-loss", "", "the survivor's name once more, instead of typing it")
-	cmd.Flags().DurationVar(&r.wait, "wait", time.Hour, "how long to follow the operator; 0: not at all")
+	cmd.Flags().DurationVar(&r.wait, "wait", time.Hour, "how long to wait for the operator; 0: do not wait")
 	return cmd
 }
 
-// holding is what a member holds, as far as it could be asked.
+// holding describes a member's log and records, if the member answered.
 type holding struct {
 	Member    string            `json:"member"`
 	Volume    string            `json:"volume"` // "-": gone
@@ -104,7 +104,7 @@ func (s *session) recover(ctx context.Context, p *output.Printer, in io.Reader, 
 	return s.follow(ctx, p, before, held, r)
 }
 
-// holdings asks every member that runs what it holds.
+// holdings asks every running member for its log position and records.
 func (s *session) holdings(ctx context.Context, v *view) ([]holding, error) {
 	c, err := s.members(ctx, v.shard, v.running())
 	if err != nil {
@@ -157,7 +157,7 @@ func printHoldings(p *output.Printer, shard *v1.InstrumentShard, held []holding)
 	p.Line("")
 }
 
-// mayRecover refuses what the operator would refuse, before anything is asked.
+// mayRecover fails early, before the confirmation prompt, if the operator would refuse the recovery.
 func mayRecover(v *view, r *recovery, held []holding) error {
 	st := &v.shard.Status
 	lost := meta.FindStatusCondition(st.Conditions, v1.ConditionQuorumLost)
@@ -181,7 +181,7 @@ func mayRecover(v *view, r *recovery, held []holding) error {
 	return nil
 }
 
-// furthest returns the member whose log reaches furthest, nil if none answers.
+// furthest returns the member with the longest log, or nil if none answers.
 func furthest(held []holding) *holding {
 	var best *holding
 	for i := range held {
@@ -199,7 +199,7 @@ func suggestion(held []holding) string {
 	return ": none answers"
 }
 
-// confirm says which members are abandoned, and wants the survivor's name.
+// confirm lists the members that will be abandoned, and asks the user to type the survivor's name.
 func (r *recovery) confirm(p *output.Printer, in io.Reader, shard *v1.InstrumentShard, held []holding) error {
 	if p.Format == output.Human {
 		p.Line("The shard is to go on from %s alone. Abandoned for ever, with what they acknowledged", r.survivor)

@@ -28,10 +28,10 @@ import (
 	"github.com/countinghouse/countinghouse/version"
 )
 
-// logs returns the last lines of a container's log, those of the run before if previous.
+// logs returns the last lines of a container's log. If previous is set, it reads the log of the previous run.
 type logs func(ctx context.Context, pod *corev1.Pod, container string, previous bool) ([]byte, error)
 
-// linesMax is the length of a log in a report.
+// linesMax bounds the lines of each log in a report.
 const linesMax = 20_000
 
 func logReader(config *rest.Config) (logs, error) {
@@ -51,8 +51,8 @@ func newReport(s *settings) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "report",
-		Short: "Write what a maintainer asks for to an archive: states, events and logs, but no secrets",
-		Long: "Write what a maintainer asks for to an archive: shards, pods, volume claims, events, what members say of themselves,\n" +
+		Short: "Write a support bundle: states, events and logs, but no secrets",
+		Long: "Write a support bundle, an archive with shards, pods, volume claims, events, the members' status\n" +
 			"and logs, of the namespace and of the operator. Secrets are not read, and values that look like one are left out.\n" +
 			"Logs name instruments and members, and hold no records.",
 		Args: cobra.NoArgs,
@@ -153,8 +153,8 @@ func (s *session) collect(ctx context.Context, a *archive) error {
 	return nil
 }
 
-// operatorNamespaces returns the namespaces with a pod of an operator. One that does not start
-// is in no shard's status.
+// operatorNamespaces returns the namespaces with an operator's pod. An operator that fails to start appears in no
+// shard's status.
 func (s *session) operatorNamespaces(ctx context.Context) map[string]bool {
 	out := map[string]bool{}
 	var pods corev1.PodList

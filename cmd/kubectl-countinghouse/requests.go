@@ -19,14 +19,14 @@ import (
 // request is a change of a shard that the operator carries out.
 type request struct {
 	change func(*v1.InstrumentShard)
-	// todo says what the operator has not done yet, "" for nothing.
+	// todo describes what is still pending. It returns "" once the operator is done.
 	todo func(*view) string
-	done string // for people
+	done string // the message for success
 	wait time.Duration
 }
 
 func (r *request) bind(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().DurationVar(&r.wait, "wait", 30*time.Minute, "how long to follow the operator; 0: not at all")
+	cmd.Flags().DurationVar(&r.wait, "wait", 30*time.Minute, "how long to wait for the operator; 0: do not wait")
 	return cmd
 }
 
@@ -34,7 +34,7 @@ func newRestart(s *settings) *cobra.Command {
 	var r request
 	return r.bind(&cobra.Command{
 		Use:   "restart SHARD",
-		Short: "Replace all pods of a shard, one at a time, while it goes on",
+		Short: "Replace all pods of a shard, one at a time, while it stays available",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.request(cmd, args[0], func(sess *session, now *v1.InstrumentShard) (*request, error) {
@@ -56,8 +56,8 @@ func newHibernate(s *settings) *cobra.Command {
 	var off bool
 	cmd := r.bind(&cobra.Command{
 		Use:   "hibernate SHARD",
-		Short: "End the pods of a shard and keep its volumes; --off wakes it up",
-		Long: "End the pods of a shard and keep its volumes; --off wakes it up. Meanwhile the shard takes no records: an exchange\n" +
+		Short: "Delete the pods of a shard and keep its volumes; --off wakes it up",
+		Long: "Delete the pods of a shard and keep its volumes; --off wakes it up. Meanwhile the shard takes no records: an exchange\n" +
 			"keeps them in its outbox, until that is full. The field is spec.hibernated.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -100,7 +100,7 @@ func newFence(s *settings) *cobra.Command {
 					r.todo = func(v *view) string { return notFenced(v, id) }
 					r.done = fmt.Sprintf("member %s is out of service: kubectl exec --namespace %s %s -- /countinghouse verify /data/member", id, shard.Namespace, id)
 				}
-				if off { // one that was removed meanwhile may still be named
+				if off { // the annotation may still name a member that was removed
 					return &r, nil
 				}
 				return &r, checkMember(shard, id)
@@ -121,7 +121,7 @@ func annotate(shard *v1.InstrumentShard, key, value string) {
 	}
 }
 
-// outdated names a member that is not ready, or has another pod than the shard asks for.
+// outdated names a member whose pod is not ready or does not match the spec, or returns "".
 func outdated(v *view) string {
 	hash, err := resource.SpecHash(v.shard)
 	if err != nil {
@@ -150,7 +150,7 @@ func notFenced(v *view, id string) string {
 	return "member " + id + " is in service"
 }
 
-// request sends a request to a shard, and follows what the operator makes of it.
+// request patches a shard, and waits for the operator to carry out the change.
 func (s *settings) request(cmd *cobra.Command, name string, prepare func(*session, *v1.InstrumentShard) (*request, error)) error {
 	sess, err := s.connect(s)
 	if err != nil {
@@ -178,7 +178,7 @@ func (s *settings) request(cmd *cobra.Command, name string, prepare func(*sessio
 	return sess.await(ctx, p, shard, r)
 }
 
-// await follows the operator until nothing is left to do, and says what it waits for.
+// await waits until the request is done, and prints its progress.
 func (s *session) await(ctx context.Context, p *output.Printer, shard *v1.InstrumentShard, r *request) error {
 	deadline := s.now().Add(r.wait)
 	for said := ""; ; {

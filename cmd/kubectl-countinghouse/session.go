@@ -24,20 +24,20 @@ import (
 // reach opens a connection to a port of a pod.
 type reach func(ctx context.Context, namespace, pod string, port int) (net.Conn, error)
 
-// session is what a command works with: the API server, and a way to members.
+// session is a command's access to the API server and to the members.
 type session struct {
 	kube      kube.Client
 	namespace string
 	reach     reach
 	logs      logs
 	timeout   time.Duration
-	poll      time.Duration // between two looks at a shard that is waited for
+	poll      time.Duration // polling interval while waiting for a shard
 	now       func() time.Time
 }
 
 const pollDefault = time.Second
 
-// connect is the session that a kubeconfig gives.
+// connect creates a session from the kubeconfig.
 func connect(s *settings) (*session, error) {
 	config := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(s.rules, &s.overrides)
 	namespace, _, err := config.Namespace()
@@ -72,8 +72,8 @@ func newScheme() (*runtime.Scheme, error) {
 	return scheme, errors.Join(clientgoscheme.AddToScheme(scheme), v1.AddToScheme(scheme))
 }
 
-// apiError gives an error of the API server its exit code: what it has refused lies
-// in the request, anything else in the way to it.
+// apiError adds an exit code to an error of the API server, depending on whether the server rejected the request or
+// could not be reached.
 func apiError(err error) error {
 	switch {
 	case err == nil:
@@ -121,7 +121,7 @@ func (s *session) shard(ctx context.Context, name string) (*v1.InstrumentShard, 
 	return &found[0], nil
 }
 
-// since says how long ago something was, in one or two units.
+// since formats the time since t, such as "5m".
 func (s *session) since(t metav1.Time) string {
 	if t.IsZero() {
 		return "-"

@@ -21,7 +21,7 @@ func newStatus(s *settings) *cobra.Command {
 		Short: "Show shards and exchanges: members, roles, lag, disk, conditions, what the operator does next and why",
 		Long: "Show the shards of the namespace, or one: members, roles, lag, disk, conditions, what the operator does next\n" +
 			"and why. Conditions come from the operator, all else from pods and members. Without a shard's name it also\n" +
-			"shows which exchange takes requests, and how far the other one is.\n\n" +
+			"shows which exchange takes requests, and how far the standby lags.\n\n" +
 			"Exits with 1 if a shard is not available or degraded, a member that runs does not answer, or no operator works.",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -73,7 +73,7 @@ type report struct {
 	Instruments []string               `json:"instruments"`
 	Refused     []v1.RefusedInstrument `json:"refused_instruments"`
 	Next        string                 `json:"next"`
-	// OperatorSilent is since when no operator works: the conditions are that old.
+	// OperatorSilent is when the operator stopped working, if it has. The conditions date from then.
 	OperatorSilent *metav1.Time       `json:"operator_silent_since,omitempty"`
 	Healthy        bool               `json:"healthy"`
 	Hibernated     bool               `json:"hibernated,omitempty"`

@@ -20,7 +20,7 @@ const transferTimeout = 30 * time.Second
 func newTransfer(s *settings) *cobra.Command {
 	return &cobra.Command{
 		Use:   "transfer-leader SHARD [MEMBER]",
-		Short: "Move a shard's leadership to a member, or to the one that is furthest on",
+		Short: "Move a shard's leadership to a member, or to the one that lags least",
 		Args:  cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			sess, err := s.connect(s)
@@ -36,7 +36,7 @@ func newTransfer(s *settings) *cobra.Command {
 	}
 }
 
-// checkMember refuses a member that the shard has not; "" is any.
+// checkMember returns an error if the shard has no such member. It accepts "".
 func checkMember(shard *v1.InstrumentShard, id string) error {
 	var ids []string
 	for _, m := range shard.Status.Members {
@@ -73,8 +73,8 @@ func (s *session) transfer(ctx context.Context, p *output.Printer, shard *v1.Ins
 	return printTransfer(p, shard.Name, v.leader.Id, leader)
 }
 
-// lookForLeader asks the members until one answers as the leader, for as long as one has to answer: a call to a busy
-// node can fail, and a leader may just be elected.
+// lookForLeader polls the members until one answers as the leader, for at most s.timeout. A call to a busy node can
+// fail, and an election may be in progress.
 func (s *session) lookForLeader(ctx context.Context, shard *v1.InstrumentShard) (*view, error) {
 	for began := time.Now(); ; {
 		v, err := s.look(ctx, shard)

@@ -15,13 +15,13 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// compareWait is how long replicas have to be at the same place.
+// compareWait bounds the wait for the replicas to reach the same position.
 const compareWait = 10 * time.Second
 
 func newVerify(s *settings) *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify SHARD [MEMBER]",
-		Short: "Have members re-read all that they hold, and compare them",
+		Short: "Verify the members' data, and compare the members",
 		Long: "Have every member, or one, re-read its store: manifests, tables and records in memory, their checksums,\n" +
 			"sequence numbers and chained hashes. If all members answer, and none is named, it then compares epoch, last\n" +
 			"number and chained hash of every stream between them. Log, vote and snapshots are not looked at.\n\n" +
@@ -41,7 +41,7 @@ func newVerify(s *settings) *cobra.Command {
 	}
 }
 
-// verdict is what verify says of a member, or of all together.
+// verdict is the result of verifying one member, or of comparing all.
 type verdict struct {
 	Target   string   `json:"target"`
 	OK       bool     `json:"ok"`

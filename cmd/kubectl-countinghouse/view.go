@@ -82,7 +82,7 @@ func (s *session) certificate(ctx context.Context, shard *v1.InstrumentShard) (*
 	return source, nil
 }
 
-// reason is what a member, or the way to it, says of an error of a call.
+// reason returns an error's message without the gRPC status prefix.
 func reason(err error) string {
 	var answered interface{ GRPCStatus() *status.Status }
 	if errors.As(err, &answered) {
@@ -91,7 +91,7 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// look asks the API server and every member that runs.
+// look builds a view from the API server and from every running member.
 func (s *session) look(ctx context.Context, shard *v1.InstrumentShard) (*view, error) {
 	v := &view{shard: shard, pods: map[string]*corev1.Pod{}, claims: map[string]*corev1.PersistentVolumeClaim{}, asked: map[string]answer{}}
 	own := []kube.ListOption{kube.InNamespace(shard.Namespace), kube.MatchingLabels(resource.ShardLabels(shard.Name))}
@@ -129,7 +129,7 @@ func (s *session) operatorSilent(ctx context.Context, shard *v1.InstrumentShard)
 	if err != nil || lease.Spec.RenewTime == nil {
 		return time.Time{}
 	}
-	// A lease that was given up, or has run out.
+	// The lease was released, or has expired.
 	renewed := lease.Spec.RenewTime.Time
 	if holder := lease.Spec.HolderIdentity; s.now().Sub(renewed) > silentAfter || holder == nil || *holder == "" {
 		return renewed
@@ -137,7 +137,7 @@ func (s *session) operatorSilent(ctx context.Context, shard *v1.InstrumentShard)
 	return time.Time{}
 }
 
-// lastChange returns when the operator is known to have worked.
+// lastChange returns the last time at which the operator is known to have run.
 func lastChange(shard *v1.InstrumentShard) time.Time {
 	last := shard.CreationTimestamp.Time
 	for _, c := range shard.Status.Conditions {

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/version"
 )
 
-// flags is what the command line says.
+// flags holds the command line.
 type flags struct {
 	namespaces    []string
 	namespace     string
@@ -62,8 +62,8 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.healthListen, "health-listen", ":8081", "host:port to serve /healthz and /readyz on; 0 for none")
 	fs.BoolVar(&f.leaderElect, "leader-elect", false, "work only while holding a lease in --namespace")
 	fs.DurationVar(&f.stopGrace, "stop-grace", 10*time.Second, "how long shutdown waits for reconciliations to finish")
-	fs.DurationVar(&f.propagation, "secret-propagation", controllers.DefaultPropagation, "how long a change of a secret may take to reach every process that has it mounted: twice the kubelet's sync period and its cache's age; a change of the authority waits for it")
-	fs.IntVar(&f.workers, "workers", 4, "shards that are reconciled at a time")
+	fs.DurationVar(&f.propagation, "secret-propagation", controllers.DefaultPropagation, "how long a changed secret may take to reach every pod that mounts it: twice the kubelet's sync period plus its cache's TTL; each step of a CA rotation waits this long")
+	fs.IntVar(&f.workers, "workers", 4, "number of concurrent reconciliations")
 	f.log.Bind(fs)
 }
 

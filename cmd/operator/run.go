@@ -34,8 +34,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// leaseName returns the name of the lease that the working operator holds. Operators of one
-// namespace that watch different ones all work.
+// leaseName returns the name of the leader election lease. Operators that watch different namespaces get different
+// leases, so they can be active in the same namespace.
 func leaseName(namespaces []string) string {
 	const name = "countinghouse-operator"
 	if len(namespaces) == 0 {
@@ -82,8 +82,8 @@ func (f *flags) run(ctx context.Context, log *slog.Logger) error {
 	return m.Start(ctx)
 }
 
-// updateDefinition brings the CustomResourceDefinition up to date. An API server drops
-// fields that it does not know, so the operator would write them again and again.
+// updateDefinition updates the CustomResourceDefinition. With an old one, the API server would drop unknown fields, and
+// the operator would keep rewriting them.
 func updateDefinition(ctx context.Context, m ctrl.Manager, log *slog.Logger) error {
 	direct, err := client.New(m.GetConfig(), client.Options{Scheme: m.GetScheme(), HTTPClient: m.GetHTTPClient()})
 	if err != nil {
@@ -151,7 +151,7 @@ func (f *flags) cache() cache.Options {
 		ByObject: map[client.Object]cache.ByObject{
 			&corev1.Pod{}: {Label: resource.Pods()}, &corev1.PersistentVolumeClaim{}: own, &corev1.Service{}: own,
 			&policyv1.PodDisruptionBudget{}: own, &networkingv1.NetworkPolicy{}: own,
-			// No secret of others is ever held.
+			// Never cache secrets that are not the operator's.
 			&corev1.Secret{}: {Label: labels.SelectorFromSet(resource.CertificateLabels())},
 		},
 	}

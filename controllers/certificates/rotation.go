@@ -18,7 +18,7 @@ type Policy struct {
 	Certificate time.Duration // lifetime of the certificates that it issues
 }
 
-// Step is the progress of a change of the authority.
+// Step is the progress of a CA rotation.
 type Step string
 
 // The steps. Each begins when everybody has received the changes of the one before.
@@ -36,7 +36,7 @@ const (
 type State struct {
 	Step       Step
 	Generation int64
-	// Token is the request that caused the last change; empty if the authority's age did.
+	// Token identifies the request that caused the last rotation. It is empty if the authority's age caused it.
 	Token string
 	// Signing issues certificates; nil while Introducing if its key was lost.
 	Signing *Authority
@@ -55,9 +55,8 @@ func First(cluster string, now time.Time, p Policy) (*State, error) {
 	return &State{Step: Steady, Generation: 1, Signing: a, Trusted: []*x509.Certificate{a.cert}}, nil
 }
 
-// Resume returns the state of a cluster that has lost the key of its authority. trusted
-// and generation come from the certificates that still exist. The next authority is
-// introduced to their owners.
+// Resume returns the state of a cluster that has lost its authority's key. trusted and generation come from the
+// remaining secrets. A new authority is introduced as in a rotation.
 func Resume(cluster string, trusted []*x509.Certificate, generation int64, now time.Time, p Policy) (*State, error) {
 	next, err := NewAuthority(cluster, now, p.Authority)
 	if err != nil {
@@ -216,8 +215,7 @@ func (s *State) Leaf(id identity.Identity, have map[string][]byte, now time.Time
 	return map[string][]byte{identity.CertFile: pair.Cert, identity.KeyFile: pair.Key, identity.TrustFile: s.Bundle()}, nil
 }
 
-// good reports whether a certificate is the identity's, of the authority that issues, and
-// needs no renewal.
+// good reports whether a certificate belongs to id, was issued by the current authority, and is not due for renewal.
 func (s *State) good(p Pair, id identity.Identity, now time.Time) bool {
 	c, err := parsePair(p)
 	if err != nil || due(c, now) || now.Before(c.NotBefore) {

@@ -7,16 +7,16 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 )
 
-// Electorate returns the number of voters, and the number of pods without a vote that are
-// ready or will soon be. raft is nil if no leader answers: then the last known roles count. The spec
-// is no substitute, because the shard may be far from it.
+// Electorate returns the number of voters, and the number of non-voting pods that are ready or will soon be. If no
+// leader answers, raft is nil and the last known roles count. spec.replicas would not do, because the actual membership
+// may be far from it.
 func Electorate(shard *v1.InstrumentShard, raft *View, pods map[string]*corev1.Pod) (voters, others int32) {
 	votes := votes(shard.Status.Members, raft)
 	if votes == nil {
 		return max(shard.Spec.Replicas, int32(len(shard.Status.Members))), 0
 	}
 	for id, is := range votes {
-		// A pod that ends, or has no node yet, will not be ready soon.
+		// A terminating or unscheduled pod will not be ready soon.
 		if pod := pods[id]; is {
 			voters++
 		} else if pod != nil && pod.DeletionTimestamp.IsZero() && podstate.HasNode(pod) {

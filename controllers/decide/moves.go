@@ -29,9 +29,9 @@ type Move struct {
 	ID   string
 }
 
-// NextMove returns the membership change that is due. It takes back additions that are not
-// wanted any more, completes changes that have begun, then replaces lost members, then adapts
-// the number of members to replicas. It is a pure function, because MakePlan uses it too.
+// NextMove returns the membership change that is due. In order of priority, it cancels additions that are no longer
+// wanted, completes changes that have begun, replaces lost members, and scales to replicas. It is a pure function,
+// because MakePlan uses it too.
 func NextMove(members []v1.MemberStatus, raft *View, replicas int32) Move {
 	joined := staying(members)
 	if joined > replicas {
@@ -111,7 +111,7 @@ func NextRestart(raft *View, pods map[string]*corev1.Pod, outdated func(*corev1.
 	}
 	return slices.MinFunc(ids, func(a, b string) int {
 		return cmp.Or(cmp.Compare(last(a), last(b)), cmp.Compare(podstate.Unready(pods[b]), podstate.Unready(pods[a])),
-			cmp.Compare(raft.Members[b].Problem, raft.Members[a].Problem), // any before none
+			cmp.Compare(raft.Members[b].Problem, raft.Members[a].Problem), // members with a problem first
 			cmp.Compare(raft.Members[b].Lag, raft.Members[a].Lag), cmp.Compare(a, b))
 	}), true
 }

@@ -171,7 +171,7 @@ func without(a, b []string) (out []string) {
 	return out
 }
 
-// movesMax bounds the moves of a plan. No change needs so many.
+// movesMax bounds the moves of a plan. No real change comes close.
 const movesMax = 64
 
 func (p *planner) membership() {
@@ -255,13 +255,13 @@ func (p *planner) rollout(hash string) {
 func (p *planner) warnOfSpec() {
 	s := p.in.Wanted
 	if s.Spec.Hibernated {
-		p.warn("spec.hibernated is set: all pods end, the shard takes no records, and nothing else of this is done before it is taken back")
+		p.warn("spec.hibernated is set: all pods end, the shard takes no records, and the other steps wait until it is unset")
 	}
 	if s.Spec.Paused {
-		p.warn("spec.paused is set: nothing of this is done before it is not")
+		p.warn("spec.paused is set: all steps wait until it is unset")
 	}
 	if s.Spec.Replicas == 1 && (p.in.Live == nil || p.in.Live.Spec.Replicas != 1) {
-		p.warn("with one member the shard survives the loss of none: its restart stops writes, its lost volume loses the records")
+		p.warn("with one member the shard tolerates no failure: a restart stops writes, and a lost volume loses the records")
 	}
 }
 

@@ -15,17 +15,17 @@ import (
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// A new shard whose spec has a lake is filled from there before an exchange may write:
+// A new shard with spec.restore is filled from the lake before an exchange may write:
 //
 //   - The status records the restore together with the first members, so either both are
 //     remembered or none.
 //   - The shard gets the stream __RESTORE__ with its instruments. Its leader then refuses everybody
 //     but a restore.
-//   - A pod restores, as often as it takes. It continues where it was.
+//   - A pod runs the restore, and is restarted until it succeeds. Each run resumes the last one.
 //   - When it has succeeded, the status says so first. Then the stream is taken off the list, and
 //     the exchange continues.
 
-// FirstRestore returns the status of the restore of a shard that is created, nil for none.
+// FirstRestore returns the initial restore status of a new shard, or nil if no restore is requested.
 func FirstRestore(s *v1.InstrumentShard, now time.Time) *v1.RestoreStatus {
 	if s.Spec.Restore == nil {
 		return nil
@@ -33,8 +33,8 @@ func FirstRestore(s *v1.InstrumentShard, now time.Time) *v1.RestoreStatus {
 	return begun(now)
 }
 
-// RecallRestore puts a restore into the status that only the shard remembers, since the status was lost. Without
-// it an exchange would write to a part of the records.
+// RecallRestore rebuilds status.restore from the shard's own state after the status was lost. Otherwise an exchange
+// could write to a partly restored shard.
 func RecallRestore(s *v1.InstrumentShard, v *View, now time.Time) {
 	if s.Status.Restore == nil && Waits(v) {
 		s.Status.Restore = begun(now)
@@ -50,11 +50,11 @@ func Restoring(s *v1.InstrumentShard) bool {
 	return s.Status.Restore != nil && s.Status.Restore.Phase != v1.RestoreDone
 }
 
-// Waits reports whether a shard takes records of a restore only. The view may be nil.
+// Waits reports whether a shard accepts only restored records. The view may be nil.
 func Waits(v *View) bool { return v != nil && slices.Contains(v.Instruments, storage.RestoreStream) }
 
-// List returns the instruments that a shard is to have now, sorted. If an exchange writes there already, a status
-// that says otherwise is old, and the shard keeps what it has.
+// List returns the instruments to assign to a shard, sorted. If the status says that a restore is running but the shard
+// is already open to the exchange, the status is stale, and the shard keeps its list.
 func List(s *v1.InstrumentShard, v *View) []string {
 	if Restoring(s) && v != nil && len(v.Instruments) > 0 && !Waits(v) {
 		return v.Instruments
@@ -69,11 +69,11 @@ func List(s *v1.InstrumentShard, v *View) []string {
 
 // RestoreStep is the next step of a shard's restore. At most one of Create, Delete and Done is set.
 type RestoreStep struct {
-	Create *corev1.Pod // the pod that restores
-	Delete bool        // that pod
+	Create *corev1.Pod // the restore pod to create
+	Delete bool        // delete the restore pod
 	Done   bool        // the shard has all records of its lake
 	Waits  string      // what the shard waits for
-	Stuck  string      // why only a person can get the restore on, "" if it does get on
+	Stuck  string      // a problem that needs intervention, or ""
 }
 
 // NextRestore returns the next step of a restore. assigned means that the shard has its
@@ -108,8 +108,8 @@ func NextRestore(s *v1.InstrumentShard, assigned bool, pod *corev1.Pod, ends boo
 	return step, nil
 }
 
-// restoreFailure returns why a restore does not get on, "" if it does, and whether only a person
-// can change that. Exit code 3 says that a shard did not answer.
+// restoreFailure returns why a restore fails, or "", and whether that needs intervention. Exit code 3 does not: it
+// means that a shard did not answer.
 func restoreFailure(pod *corev1.Pod) (why string, lasts bool) {
 	for _, c := range pod.Status.ContainerStatuses {
 		ended := c.LastTerminationState.Terminated

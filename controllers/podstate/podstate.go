@@ -17,9 +17,8 @@ import (
 // Ready reports whether a pod is ready.
 func Ready(pod *corev1.Pod) bool { return has(pod, corev1.PodReady, corev1.ConditionTrue) }
 
-// UnreadySince reports whether the kubelet says that a pod has not been ready since then.
-// If it has not reported for a while, the pod's condition is false, and the container's
-// still true.
+// UnreadySince reports whether the kubelet says that a pod has not been ready since then. It checks the containers too:
+// if a kubelet stops reporting, the pod's condition turns false while its containers stay ready.
 func UnreadySince(pod *corev1.Pod, then time.Time) bool {
 	for _, c := range pod.Status.ContainerStatuses {
 		if c.Ready {
@@ -104,14 +103,14 @@ func Failure(pod *corev1.Pod) string {
 const stalledAfter = 5 * time.Minute
 
 const (
-	// A container that has ended crashesMin times, the last time within crashedWithin, and is
-	// not ready ends again and again. Between two ends it runs for a moment.
+	// A container is in a crash loop if it is not ready and has exited crashesMin times, the last time within
+	// crashedWithin. It may be running at the moment.
 	crashesMin    = 3
 	crashedWithin = 10 * time.Minute // the kubelet waits up to 5 minutes between two starts
 )
 
-// LastingFailure is Failure for a pod that has had its time to start. It also knows what only
-// lasts: the kubelet has no other words for a secret that is missing than for a normal start.
+// LastingFailure is like Failure, but returns "" until the pod is stalledAfter old. It also detects failures that only
+// show over time: the kubelet reports a missing secret just like a normal start.
 func LastingFailure(pod *corev1.Pod, now time.Time) string {
 	if now.Before(pod.CreationTimestamp.Add(stalledAfter)) {
 		return ""
@@ -144,7 +143,7 @@ type Admission struct {
 	Injected     []string // names and images of containers that the operator knows nothing of
 }
 
-// AdmissionOf returns what the API server has made of a pod.
+// AdmissionOf returns the fields of a pod that admission may have changed.
 func AdmissionOf(pod *corev1.Pod) Admission {
 	s := &pod.Spec
 	out := Admission{

@@ -27,7 +27,7 @@ import (
 const (
 	// again is how often exchanges are polled. No event signals a takeover.
 	again = 2 * time.Second
-	// askTimeout bounds one question.
+	// askTimeout bounds one health check.
 	askTimeout = time.Second
 	// metricsPort is the name of the port with the health checks of an exchange.
 	metricsPort = "metrics"

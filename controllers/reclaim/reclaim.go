@@ -16,14 +16,14 @@ import (
 // outlast its claim.
 const Annotation = "countinghouse.io/reclaim-policy"
 
-// askAgain is the delay before volumes are asked for again that may not be read.
+// askAgain is how long to wait before retrying after the API server has denied access to volumes.
 const askAgain = 10 * time.Minute
 
 // Volumes changes the reclaim policies of persistent volumes. The zero value is ready for
 // use. All methods may be called from any goroutine.
 type Volumes struct {
-	// refused is when the API server last refused access to volumes, in Unix seconds. An
-	// operator that watches single namespaces has none.
+	// refused is when the API server last denied access to volumes, in Unix seconds. An operator that is restricted to
+	// some namespaces has no such access.
 	refused atomic.Int64
 }
 

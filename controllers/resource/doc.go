@@ -36,7 +36,7 @@ const (
 	// connect to storage nodes.
 	LabelAccess   = "countinghouse.io/storage-access"
 	AccessAllowed = "true"
-	// LabelReads is on the pods of exchanges: "true" if clients that only read are led there.
+	// LabelReads is on the pods of exchanges: "true" if read-only clients are routed to the pod.
 	LabelReads = "countinghouse.io/reads"
 )
 
@@ -44,8 +44,8 @@ const (
 // If it differs from the current one, a rollout replaces the pod.
 const AnnotationSpecHash = "countinghouse.io/spec-hash"
 
-// AnnotationBuilt holds the hash of what an object was built as, before the API server
-// added its defaults. If the hash has not changed, the object needs no update.
+// AnnotationBuilt holds the hash of an object as the operator built it, before the API server added defaults. If the
+// hash has not changed, the object needs no update.
 const AnnotationBuilt = "countinghouse.io/built"
 
 // Container is the name of the storage node's container.
@@ -59,8 +59,8 @@ const AnnotationFenced = "countinghouse.io/fenced"
 // the member: the claim is never used again.
 const AnnotationRecovery = "countinghouse.io/recovery"
 
-// AnnotationForming is on the volume claim of a shard's first member until all claims are kept
-// if the shard is deleted. The shard gets no instruments before, and so no records.
+// AnnotationForming marks the volume claim of a shard's first member until the retention policy has been applied to all
+// claims. Until then the shard gets no instruments, and so no records.
 const AnnotationForming = "countinghouse.io/forming"
 
 // Ports of a storage node.
@@ -116,7 +116,7 @@ func AllLabels() map[string]string {
 func Pods() labels.Selector {
 	name, _ := labels.NewRequirement(LabelName, selection.Equals, []string{nameValue})
 	component, _ := labels.NewRequirement(LabelComponent, selection.In, []string{componentValue, restoreValue, "exchange"})
-	return labels.NewSelector().Add(*name, *component) // what they are made of is valid
+	return labels.NewSelector().Add(*name, *component) // the requirements are constant and valid
 }
 
 // Selector returns ShardLabels in the form for the scale subresource.

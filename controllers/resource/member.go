@@ -267,8 +267,8 @@ func args(s *v1.InstrumentShard, member string, f Formation) []string {
 // within. Mapped tables and gRPC's buffers need the rest.
 const memoryShare = 85
 
-// environment passes the memory limit to the Go runtime. The runtime derives GOMAXPROCS
-// from the CPU limit itself, and a node adds to that.
+// environment passes the memory limit to the Go runtime. The runtime derives GOMAXPROCS from the CPU limit, and the
+// storage node raises it.
 func environment(s *v1.InstrumentShard) []corev1.EnvVar {
 	limit, ok := s.Spec.Resources.Limits[corev1.ResourceMemory]
 	if !ok || limit.Value() <= 0 {

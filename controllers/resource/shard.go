@@ -39,11 +39,9 @@ func service(s *v1.InstrumentShard, name string) *corev1.Service {
 	}
 }
 
-// DisruptionBudget prevents drains from removing more members than the shard can spare. A
-// budget cannot distinguish voters from other pods. So a quorum of voters plus the
-// number of other pods must stay. The budget sets a minimum of available pods and not a
-// maximum of unavailable ones, because Kubernetes would count the latter from
-// spec.replicas, and the shard may have more or fewer members.
+// DisruptionBudget prevents drains from evicting more members than the shard can spare. A budget cannot tell voters
+// from other pods, so it requires a quorum of voters plus the number of other pods. It uses minAvailable, because
+// Kubernetes would count maxUnavailable from spec.replicas, which may differ from the number of members.
 func DisruptionBudget(s *v1.InstrumentShard, voters, others int32) *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "policy/v1", Kind: "PodDisruptionBudget"},

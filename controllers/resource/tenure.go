@@ -24,8 +24,8 @@ func TenureObject(namespace, operator string, renewed time.Time) *corev1.ConfigM
 	}
 }
 
-// Tenure returns what such a ConfigMap says.
+// Tenure parses a TenureObject.
 func Tenure(m *corev1.ConfigMap) (operator string, renewed time.Time) {
-	renewed, _ = time.Parse(time.RFC3339, m.Data[tenureRenewed]) // damaged: long ago
+	renewed, _ = time.Parse(time.RFC3339, m.Data[tenureRenewed]) // an invalid time counts as expired
 	return m.Data[tenureOperator], renewed
 }

@@ -26,8 +26,8 @@ import (
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// settle is how long changes are gathered before a map is written. A thousand shards that
-// are created at once change it for minutes.
+// settle is how long changes are batched before a map is written. Creating a thousand shards at once causes changes for
+// minutes.
 const settle = 500 * time.Millisecond
 
 // again is how often an unchanged map is checked, in case it was deleted.
@@ -49,7 +49,7 @@ func Of(cluster string, shards []v1.InstrumentShard) *storage.Map {
 	return m
 }
 
-// of returns what the map says of a shard, nil for nothing.
+// of returns a shard's entry in the map, or nil if it has none.
 func of(s *v1.InstrumentShard) *storage.Shard {
 	if !s.Status.Bootstrapped || len(s.Status.Instruments) == 0 || len(s.Status.Members) == 0 {
 		return nil
@@ -120,7 +120,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, client.IgnoreNotFound(r.Delete(ctx, have))
 	}
 	m := Of(req.Name, shards.Items)
-	if err := m.Check(); err != nil { // none is formed, or an instrument moves
+	if err := m.Check(); err != nil { // no shard is formed yet, or an instrument is moving
 		log.FromContext(ctx).V(1).Info("the shard map stays as it is", "because", err.Error())
 		return ctrl.Result{RequeueAfter: again}, nil
 	}

@@ -26,7 +26,7 @@ const listTimeout = 5 * time.Second
 // Collector is a prometheus.Collector for all shards.
 type Collector struct {
 	Shards client.Reader   // the operator's cache
-	Works  <-chan struct{} // closed once this operator works; nil: it does
+	Works  <-chan struct{} // closed once this operator is elected; nil if it always is
 }
 
 // Describe implements prometheus.Collector.
@@ -38,7 +38,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		select {
 		case <-c.Works:
 		default:
-			return // the one that works reports
+			return // only the elected operator reports
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), listTimeout)

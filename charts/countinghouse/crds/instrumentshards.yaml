@@ -69,13 +69,13 @@ spec:
           metadata:
             type: object
           spec:
-            description: InstrumentShardSpec is what a shard shall be.
+            description: InstrumentShardSpec is the desired state of a shard.
             properties:
               cluster:
                 default: countinghouse
                 description: |-
-                  Cluster names the exchange whose records the shard keeps. Shards, exchange and
-                  readers of one cluster refuse those of another. It can not be changed.
+                  Cluster names the exchange whose records the shard keeps. Shards, exchanges and readers reject peers of another
+                  cluster. It is immutable.
                 maxLength: 63
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -85,9 +85,8 @@ spec:
                     create another shard'
                   rule: self == oldSelf
               hibernated:
-                description: |-
-                  Hibernated ends the members' pods and keeps their volumes. The shard takes no
-                  records until it is taken back.
+                description: Hibernated deletes the members' pods and keeps their
+                  volumes. The shard accepts no records until this is unset.
                 type: boolean
               image:
                 description: Image of the storage node; the operator's default when
@@ -125,9 +124,8 @@ spec:
                 x-kubernetes-list-type: atomic
               instruments:
                 description: |-
-                  Instruments that the shard owns, such as IF2501; "__ACCOUNT__" is the stream of
-                  the accounts. Where two shards of a cluster name the same one, the one that
-                  has it keeps it; of two that have it not, the older gets it.
+                  Instruments that the shard owns, such as IF2501; "__ACCOUNT__" is the stream of the accounts. If two shards of a
+                  cluster name the same instrument, its current owner keeps it. If it has no owner, the older shard gets it.
                 items:
                   maxLength: 16
                   minLength: 1
@@ -147,8 +145,8 @@ spec:
                 properties:
                   appendWindow:
                     default: 64
-                    description: AppendWindow is the number of unanswered batches
-                      of one append stream.
+                    description: AppendWindow bounds the unacknowledged batches of
+                      one append stream.
                     format: int32
                     maximum: 1024
                     minimum: 1
@@ -186,7 +184,7 @@ spec:
                     type: integer
                   queries:
                     default: 256
-                    description: Queries is the number of queries at a time.
+                    description: Queries bounds concurrent queries.
                     format: int32
                     maximum: 65536
                     minimum: 1
@@ -202,17 +200,16 @@ spec:
                     type: integer
                   snapshotSendBytesPerSecond:
                     default: 104857600
-                    description: SnapshotSendBytesPerSecond bounds what is sent of
-                      snapshots.
+                    description: SnapshotSendBytesPerSecond limits the rate at which
+                      a member sends snapshots.
                     format: int64
                     minimum: 1048576
                     type: integer
                 type: object
               paused:
                 description: |-
-                  Paused stops the operator from changing anything of the shard but its
-                  certificates, without which the members would soon refuse each other. Members go
-                  on.
+                  Paused stops the operator from changing the shard. The members keep running. Certificates are still renewed,
+                  because the members would otherwise soon reject each other.
                 type: boolean
               replicas:
                 default: 3
@@ -231,9 +228,8 @@ spec:
                   requests:
                     cpu: 100m
                     memory: 512Mi
-                description: |-
-                  Resources of a member's container. Without a memory limit the node takes what
-                  it needs: caches and memtables, about 512 MiB with the default limits.
+                description: Resources of a member's container. With the default limits,
+                  a node needs about 512 MiB for caches and memtables.
                 properties:
                   claims:
                     description: |-
@@ -293,15 +289,13 @@ spec:
                 type: object
               restore:
                 description: |-
-                  Restore fills the shard with the records of a lake when it is created, before an exchange
-                  may write there. It happens once, and only to a shard that has no volumes yet. The field
-                  has no effect afterwards.
+                  Restore fills a new shard from a lake before an exchange may write to it. It applies once, to a shard that has no
+                  volumes yet, and has no effect afterwards.
                 properties:
                   at:
                     description: |-
-                      At is the time or the global sequence number up to which records are restored; all when empty.
-                      Give it to all shards of a cluster, and new volumes to its exchanges: an exchange that ran
-                      before can not go on there.
+                      At is the time or the global sequence number up to which records are restored; all when empty. Set it on all
+                      shards of a cluster, and give the exchanges new volumes: an exchange cannot continue from its earlier state.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -314,8 +308,7 @@ spec:
                     maxLength: 253
                     type: string
                   image:
-                    description: Image with the lake's programs, as the exporter has
-                      it.
+                    description: Image with the lake's programs, the same as the exporter's.
                     maxLength: 512
                     minLength: 1
                     type: string
@@ -332,12 +325,13 @@ spec:
                     properties:
                       authoritiesSecretName:
                         description: |-
-                          AuthoritiesSecretName is the secret whose ca.crt holds the authorities of this storage; the
-                          public ones when empty.
+                          AuthoritiesSecretName is the secret whose ca.crt holds the CAs that verify the endpoint; the public CAs when
+                          empty.
                         maxLength: 253
                         type: string
                       endpoint:
-                        description: Endpoint is the URL of storage that is not Amazon's.
+                        description: Endpoint is the URL of an S3-compatible service
+                          other than Amazon's.
                         maxLength: 512
                         type: string
                         x-kubernetes-validations:
@@ -1525,8 +1519,7 @@ spec:
                 type: object
               storage:
                 default: {}
-                description: Storage says where a member's data lies, and what becomes
-                  of it.
+                description: Storage configures the members' volumes and their retention.
                 properties:
                   className:
                     default: ""
@@ -1537,7 +1530,7 @@ spec:
                     type: string
                   retention:
                     default: {}
-                    description: Retention says what becomes of volumes.
+                    description: Retention says whether volumes are deleted or kept.
                     properties:
                       whenDeleted:
                         default: Retain
@@ -1561,8 +1554,8 @@ spec:
                     - type: string
                     default: 10Gi
                     description: |-
-                      Size of a member's volume, at least 1Gi. It can be raised, where the storage
-                      class allows it, and not lowered once the shard has run.
+                      Size of a member's volume, at least 1Gi. It can be raised if the storage class allows it. It cannot be lowered
+                      once the shard has run.
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
@@ -1595,8 +1588,8 @@ spec:
                   authorityLifetime:
                     default: 8760h
                     description: |-
-                      AuthorityLifetime, with mode Managed, is how long an authority is valid, up to
-                      87600h; it is replaced after two thirds of it. It applies to the next one.
+                      AuthorityLifetime, with mode Managed, is how long a CA is valid, up to 87600h; it is replaced after two thirds of
+                      that time. A change applies from the next CA on.
                     type: string
                     x-kubernetes-validations:
                     - message: use up to 87600h
@@ -1614,9 +1607,8 @@ spec:
                         duration('8760h')
                   mode:
                     default: Managed
-                    description: |-
-                      Mode can not be changed: members with certificates do not talk to those without,
-                      nor to those of another authority.
+                    description: 'Mode is immutable: members with certificates cannot
+                      talk to members without, or to members of another CA.'
                     enum:
                     - Managed
                     - Provided
@@ -1628,15 +1620,14 @@ spec:
                       rule: self == oldSelf
                   operatorSecretName:
                     description: |-
-                      OperatorSecretName, with mode Provided, names the secret with the certificate that
-                      the operator shows to the members. Its only URI is spiffe://<cluster>/operator.
+                      OperatorSecretName, with mode Provided, names the secret with the certificate that the operator presents to the
+                      members. Its only URI is spiffe://<cluster>/operator.
                     maxLength: 253
                     type: string
                   participants:
                     description: |-
-                      Participants, with mode Managed, are those for whose traders the operator issues certificates.
-                      Each is in the secret <cluster>-trader-<participant>-tls. It stays when the name is taken out
-                      here, but is not renewed.
+                      Participants, with mode Managed, lists the participants for which the operator issues a trader certificate, in
+                      the secret <cluster>-trader-<participant>-tls. If a name is removed, its secret stays but is no longer renewed.
                     items:
                       maxLength: 16
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -1668,8 +1659,8 @@ spec:
             type: object
           status:
             description: |-
-              InstrumentShardStatus is what the operator last saw of a shard. What moves all
-              the time, such as log indexes, is in the members' metrics.
+              InstrumentShardStatus is the observed state of a shard. Values that change constantly, such as log indexes, are in
+              the members' metrics.
             properties:
               bootstrapped:
                 description: |-
@@ -1677,15 +1668,15 @@ spec:
                   members only ever join.
                 type: boolean
               checked:
-                description: Checked is when the operator has last looked, to within
-                  five minutes. If it is older, the status is out of date.
+                description: Checked is when the operator last checked the shard,
+                  to within five minutes. If it is older, the status is stale.
                 format: date-time
                 type: string
               conditions:
                 description: |-
-                  Conditions are Ready, Reconciling and Stalled, which tools such as Flux and Helm
-                  wait for, Available, Degraded, QuorumLost, Accepted and CertificatesReady, Recovery
-                  and Restored where one was asked for, and VolumesGrown where a volume can not grow.
+                  Conditions of the shard. Tools such as Flux and Helm wait for Ready, Reconciling and Stalled. Available,
+                  Degraded, QuorumLost, Accepted and CertificatesReady give details. Recovery and Restored appear if a recovery or
+                  restore was requested, VolumesGrown if a volume cannot grow.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1745,7 +1736,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               instrumentSummary:
-                description: InstrumentSummary is the instruments in short, for people.
+                description: InstrumentSummary abbreviates Instruments for display.
                 type: string
               instruments:
                 description: Instruments that the shard owns.
@@ -1765,8 +1756,8 @@ spec:
                   properties:
                     claimUID:
                       description: |-
-                        ClaimUID is that of the volume claim whose data the id stands for. A claim with
-                        another one is another disk, and the member is replaced.
+                        ClaimUID is the UID of the volume claim with the member's data. A claim with a different UID is a different disk,
+                        so the member is replaced.
                       type: string
                     fenced:
                       description: Fenced is set if the member's latest pod was taken
@@ -1799,8 +1790,8 @@ spec:
                       type: string
                     volume:
                       description: |-
-                        Volume is the persistent volume that outlasts its claim, because the shard's volumes
-                        are to be kept when it is deleted. Its reclaim policy was changed if necessary.
+                        Volume is the member's persistent volume, if the operator has made sure that it outlives its claim, by changing
+                        its reclaim policy if necessary. It does so if volumes are to be retained when the shard is deleted.
                       type: string
                   required:
                   - id
@@ -1810,9 +1801,8 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               nextMember:
-                description: |-
-                  NextMember is the number that the next member gets. Numbers are never used
-                  again: a member's id stands for its data.
+                description: NextMember is the number of the next member. Numbers
+                  are never reused, because a member's id identifies its data.
                 format: int32
                 type: integer
               observedGeneration:
@@ -1822,8 +1812,8 @@ spec:
                 type: integer
               operator:
                 description: |-
-                  Operator is the lease, as namespace/name, that the working operator renews every few
-                  seconds. If it does not, the status is out of date. Empty for an operator without one.
+                  Operator is the lease, as namespace/name, that the active operator renews every few seconds. If the lease has
+                  expired, the status is stale. Empty if the operator runs without a lease.
                 type: string
               readyReplicas:
                 description: ReadyReplicas is the number of members that are ready.
@@ -1859,12 +1849,12 @@ spec:
                     format: date-time
                     type: string
                   survivor:
-                    description: Survivor is the id of the member that the shard goes
-                      on from.
+                    description: Survivor is the id of the member from which the shard
+                      is recovered.
                     type: string
                   token:
-                    description: Token names the decision; the survivor carries it
-                      out once.
+                    description: Token identifies the recovery, so that the survivor
+                      carries it out only once.
                     type: string
                 required:
                 - phase
@@ -1914,7 +1904,7 @@ spec:
                     - Done
                     type: string
                   records:
-                    description: Records that the shard has got so far.
+                    description: Records is the number of records restored so far.
                     format: int64
                     type: integer
                   startedAt:
