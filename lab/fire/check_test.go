@@ -2,7 +2,6 @@ package fire
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -93,7 +93,7 @@ var model = porcupine.Model{
 	DescribeOperation: func(in, _ any) string { return in.(*op).String() },
 	DescribeState: func(s any) string {
 		st := s.(state)
-		return fmt.Sprintf("epoch %s last %d chain %08x", epochName(st.epoch), st.last, st.chain)
+		return fmt.Sprintf("epoch %s last %d chain %08x", oracle.EpochName(st.epoch), st.last, st.chain)
 	},
 }
 
@@ -282,7 +282,8 @@ func checkOnce(ops []*op, final []byte) error {
 		if err != nil {
 			return err
 		}
-		o := batches[nonceOf(&rs[0])]
+		origin, _ := oracle.OriginOf(&rs[0], rs[0].Instrument) // inStream compares the bytes
+		o := batches[origin.Writer]
 		switch {
 		case rs[0].Seq != uint64(at/record.Size)+1:
 			return fmt.Errorf("record %d has seq %d", at/record.Size+1, rs[0].Seq)
@@ -295,21 +296,4 @@ func checkOnce(ops []*op, final []byte) error {
 		at += len(o.records)
 	}
 	return nil
-}
-
-func nonceOf(r *record.Record) uint64 { return r.OrderInsert().ClientOrderID }
-
-// makeRecords returns n records that begin at seq first. They are unique for each nonce.
-func makeRecords(instrument string, first uint64, n int, nonce uint64) []record.Record {
-	rs := make([]record.Record, n)
-	for i := range rs {
-		r := &rs[i]
-		r.Version, r.Type, r.Seq, r.GlobalSeq = record.Version, record.TypeOrderInsert, first+uint64(i), first+uint64(i)
-		r.Time = int64(r.Seq) * 1000
-		r.Instrument = record.MustSymbol(instrument)
-		o := r.OrderInsert()
-		o.OrderID, o.ClientOrderID, o.Account = nonce<<16|uint64(i), nonce, nonce%7+1
-		o.Price, o.Volume = int64(binary.LittleEndian.Uint16(r.Bytes()[8:])), 1
-	}
-	return rs
 }

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
-	"github.com/countinghouse/countinghouse/storagenode/verify"
 )
 
 func refusalOf(err error) *refusal.Error {
@@ -111,8 +111,8 @@ func (k *client) states(m *member, stale bool) (map[string]state, error) {
 	}
 	out := map[string]state{}
 	for _, st := range answer.Instruments {
-		if held := st.MemtableRecords + st.TableRecords; held != st.LastSeq-st.TrimmedSeq {
-			k.c.find(fmt.Errorf("%s holds %d records of %s, from seq %d to %d", m.id, held, st.Instrument, st.TrimmedSeq+1, st.LastSeq))
+		if err := oracle.CheckCounts(st); err != nil {
+			k.c.find(fmt.Errorf("%s: %w", m.id, err))
 		}
 		out[st.Instrument] = state{epoch: st.Epoch, last: st.LastSeq, chain: st.Chain, trimmed: st.TrimmedSeq}
 	}
@@ -142,8 +142,8 @@ func (c *cluster) streams(states map[string]state) (map[string][]byte, error) {
 			if err != nil {
 				return nil, fmt.Errorf("scan of %s at %s: %w", name, m.id, err)
 			}
-			if err := states[name].describes(content); err != nil {
-				return nil, fmt.Errorf("%s at %s: %w", name, m.id, err)
+			if err := states[name].describes(m.id, content); err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
 			}
 			if first, ok := out[name]; ok && !bytes.Equal(first, content) {
 				return nil, fmt.Errorf("%s at %s: other records than at the members before", name, m.id)
@@ -154,27 +154,18 @@ func (c *cluster) streams(states map[string]state) (map[string][]byte, error) {
 	return out, nil
 }
 
-// describes checks that content is a complete stream with the state s.
-func (s state) describes(content []byte) error {
-	if n := uint64(len(content) / record.Size); n != s.last {
-		return fmt.Errorf("%d records, last seq is %d", n, s.last)
-	}
-	if chain := crc32.Checksum(content, record.Castagnoli); chain != s.chain {
-		return fmt.Errorf("chain is %08x, that of the records %08x", s.chain, chain)
-	}
+// describes checks that content, read from a member, is a complete stream with the state s. It returns the first
+// violation.
+func (s state) describes(member string, content []byte) error {
 	rs, err := record.View(content)
-	if err != nil {
-		return err
-	}
-	for i := range rs {
-		if err := rs[i].Check(); err != nil {
-			return err
+	check := oracle.Stream{Replica: member, End: s.last, Report: func(_ oracle.Kind, _ uint64, format string, args ...any) {
+		if err == nil {
+			err = fmt.Errorf(format, args...)
 		}
-		if rs[i].Seq != uint64(i)+1 {
-			return fmt.Errorf("record %d has seq %d", i+1, rs[i].Seq)
-		}
-	}
-	return nil
+	}}
+	check.Take(rs)
+	check.Finish(s.chain)
+	return err
 }
 
 // checkStale checks that everything that replicas returned during the run is in the final
@@ -218,12 +209,9 @@ func (c *cluster) checkDisks() error {
 		if err := m.stop(); err != nil {
 			errs = append(errs, fmt.Errorf("stop of %s: %w", m.id, err))
 		}
-		_, err := verify.DataDir(m.present(), dataDir, func(f verify.Finding) {
-			if !f.Harmless {
-				errs = append(errs, fmt.Errorf("disk of %s: %s at %d: %s", m.id, f.File, f.Offset, f.What))
-			}
-		})
-		errs = append(errs, err)
+		if err := oracle.CheckDataDir(m.present(), dataDir); err != nil {
+			errs = append(errs, fmt.Errorf("disk of %s: %w", m.id, err))
+		}
 	}
 	return errors.Join(errs...)
 }

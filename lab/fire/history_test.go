@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -64,13 +65,13 @@ func (o *op) String() string {
 	what := ""
 	switch o.kind {
 	case opOpen:
-		what = fmt.Sprintf("epoch %s", epochName(o.epoch))
+		what = fmt.Sprintf("epoch %s", oracle.EpochName(o.epoch))
 	case opAppend:
-		what = fmt.Sprintf("epoch %s seq %d-%d nonce %d", epochName(o.epoch), o.first, o.lastSeq(), o.nonce)
+		what = fmt.Sprintf("epoch %s seq %d-%d nonce %d", oracle.EpochName(o.epoch), o.first, o.lastSeq(), o.nonce)
 	case opScan:
 		what = fmt.Sprintf("from %d", o.first)
 	}
-	answer := fmt.Sprintf("%s epoch %s last %d chain %08x", outcomeNames[o.outcome], epochName(o.gotEpoch), o.gotLast, o.gotChain)
+	answer := fmt.Sprintf("%s epoch %s last %d chain %08x", outcomeNames[o.outcome], oracle.EpochName(o.gotEpoch), o.gotLast, o.gotChain)
 	if o.outcome == unknown {
 		answer = "unknown: " + o.reason
 	}
@@ -79,8 +80,6 @@ func (o *op) String() string {
 
 // An epoch is incarnation<<32 | session.
 const sessionBits = 32
-
-func epochName(e uint64) string { return fmt.Sprintf("%d.%d", e>>sessionBits, e&(1<<sessionBits-1)) }
 
 // history collects operations. It is safe for concurrent use.
 type history struct {

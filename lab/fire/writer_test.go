@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -223,8 +224,7 @@ func (s *session) pickBatch() (op, []byte) {
 		}
 	}
 	nonce := s.w.c.nonce()
-	rs := makeRecords(s.w.instrument, first, n, nonce)
-	b, err := record.AppendBatch(nil, epoch, rs)
+	b, err := oracle.Origin{Writer: nonce, Epoch: epoch, Seq: first}.Batch(record.MustSymbol(s.w.instrument), n)
 	if err != nil {
 		s.w.c.find(err)
 		return op{}, nil

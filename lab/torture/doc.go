@@ -5,7 +5,7 @@
 // The checks rest on three things:
 //
 //   - All bytes of a record follow from its instrument, writer, epoch and sequence number;
-//     see content.go. So the check recognises a wrong record, and where it belongs.
+//     see lab/oracle. So the check recognises a wrong record, and where it belongs.
 //   - A ledger for each instrument records what was opened, sent, acknowledged and read.
 //     This determines the record at every sequence number; see ledger.
 //   - At the end all faults are healed, all nodes are killed and restarted, and every

@@ -3,25 +3,24 @@ package torture
 import (
 	"fmt"
 	"sync"
+
+	"github.com/countinghouse/countinghouse/lab/oracle"
 )
 
 const findingsMax = 50
 
-// kind says which promise was broken.
-type kind int
-
+// Short names for the kinds of findings.
 const (
-	lost       kind = iota // acknowledged or read, but later missing or different
-	duplicated             // the same record in two places
-	reordered              // a record in the wrong place
-	broken                 // any other violation
-	kinds
+	lost       = oracle.Lost
+	duplicated = oracle.Duplicated
+	reordered  = oracle.Reordered
+	broken     = oracle.Broken
 )
 
 // findings collects broken promises. It is safe for concurrent use.
 type findings struct {
 	mu     sync.Mutex
-	counts [kinds]uint64
+	counts [oracle.Kinds]uint64
 	texts  []string // at most findingsMax
 	times  map[string]int
 	more   int // number of findings without a place in texts
@@ -33,7 +32,7 @@ func newFindings(tell func(string)) *findings {
 }
 
 // add records n violations of a kind with one text.
-func (f *findings) add(k kind, n uint64, format string, args ...any) {
+func (f *findings) add(k oracle.Kind, n uint64, format string, args ...any) {
 	if n == 0 {
 		return
 	}
@@ -62,7 +61,7 @@ func (f *findings) any() bool {
 	return len(f.texts) > 0
 }
 
-func (f *findings) count(k kind) uint64 {
+func (f *findings) count(k oracle.Kind) uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.counts[k]

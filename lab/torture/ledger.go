@@ -1,10 +1,12 @@
 package torture
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
 
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -46,7 +48,7 @@ type session struct {
 
 func newLedger(sym record.Symbol, f *findings) *ledger { return &ledger{sym: sym, found: f} }
 
-func (l *ledger) report(k kind, n uint64, format string, args ...any) {
+func (l *ledger) report(k oracle.Kind, n uint64, format string, args ...any) {
 	l.found.add(k, n, "%s: %s", l.sym, fmt.Sprintf(format, args...))
 }
 
@@ -63,7 +65,7 @@ func (l *ledger) fenced(epoch, by uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if by > l.attempted || by < epoch {
-		l.report(broken, 1, "epoch %s was fenced by epoch %s; the highest that anybody tried is %s", epochName(epoch), epochName(by), epochName(l.attempted))
+		l.report(broken, 1, "epoch %s was fenced by epoch %s; the highest that anybody tried is %s", oracle.EpochName(epoch), oracle.EpochName(by), oracle.EpochName(l.attempted))
 	}
 }
 
@@ -71,16 +73,16 @@ func (l *ledger) fenced(epoch, by uint64) {
 func (l *ledger) opened(epoch, writer, base uint64, last *record.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i, again := slices.BinarySearchFunc(l.sessions, epoch, func(s session, e uint64) int { return compare(s.epoch, e) })
+	i, again := slices.BinarySearchFunc(l.sessions, epoch, func(s session, e uint64) int { return cmp.Compare(s.epoch, e) })
 	if again {
-		l.report(broken, 1, "epoch %s was opened twice", epochName(epoch))
+		l.report(broken, 1, "epoch %s was opened twice", oracle.EpochName(epoch))
 		return
 	}
 	l.sessions = slices.Insert(l.sessions, i, session{epoch: epoch, writer: writer, base: base, sent: base, acked: base, durable: base})
 	if i > 0 {
 		l.checkEnd(&l.sessions[i-1], base, epoch)
 	} else if base != 0 {
-		l.report(broken, base, "the first session, %s, found %d records", epochName(epoch), base)
+		l.report(broken, base, "the first session, %s, found %d records", oracle.EpochName(epoch), base)
 	}
 	if i+1 < len(l.sessions) {
 		// A higher epoch was opened meanwhile, so this one can not have sent anything.
@@ -96,16 +98,16 @@ func (l *ledger) checkEnd(s *session, end, next uint64) {
 	switch {
 	case end < s.durable:
 		l.report(lost, s.durable-end, "opened at epoch %s, the stream ends at seq %d; up to seq %d were acknowledged or read under epoch %s",
-			epochName(next), end, s.durable, epochName(s.epoch))
+			oracle.EpochName(next), end, s.durable, oracle.EpochName(s.epoch))
 	case end > s.sent:
 		l.report(broken, end-s.sent, "opened at epoch %s, the stream ends at seq %d; epoch %s sent up to seq %d only",
-			epochName(next), end, epochName(s.epoch), s.sent)
+			oracle.EpochName(next), end, oracle.EpochName(s.epoch), s.sent)
 	}
 }
 
 // find returns the session of an epoch, or nil; the caller holds mu.
 func (l *ledger) find(epoch uint64) *session {
-	i, ok := slices.BinarySearchFunc(l.sessions, epoch, func(s session, e uint64) int { return compare(s.epoch, e) })
+	i, ok := slices.BinarySearchFunc(l.sessions, epoch, func(s session, e uint64) int { return cmp.Compare(s.epoch, e) })
 	if !ok {
 		return nil
 	}
@@ -127,7 +129,7 @@ func (l *ledger) acknowledged(epoch, last uint64) {
 	defer l.mu.Unlock()
 	s := l.find(epoch)
 	if s == nil || last > s.sent {
-		l.report(broken, 1, "seq %d was acknowledged under epoch %s, which did not send it", last, epochName(epoch))
+		l.report(broken, 1, "seq %d was acknowledged under epoch %s, which did not send it", last, oracle.EpochName(epoch))
 		return
 	}
 	if last > s.acked {
@@ -142,12 +144,12 @@ func (l *ledger) raise(s *session, last uint64, how string) {
 	s.durable = max(s.durable, last)
 	if next := l.next(s); next != nil && last > next.base {
 		l.report(lost, last-next.base, "seq %d was %s under epoch %s, although the stream ended at seq %d when epoch %s was opened",
-			last, how, epochName(s.epoch), next.base, epochName(next.epoch))
+			last, how, oracle.EpochName(s.epoch), next.base, oracle.EpochName(next.epoch))
 	}
 }
 
 func (l *ledger) next(s *session) *session {
-	i, _ := slices.BinarySearchFunc(l.sessions, s.epoch, func(s session, e uint64) int { return compare(s.epoch, e) })
+	i, _ := slices.BinarySearchFunc(l.sessions, s.epoch, func(s session, e uint64) int { return cmp.Compare(s.epoch, e) })
 	if i+1 < len(l.sessions) {
 		return &l.sessions[i+1]
 	}
@@ -156,7 +158,7 @@ func (l *ledger) next(s *session) *session {
 
 // sessionOf returns the session to which seq belongs, or nil if no session has sent it.
 func (l *ledger) sessionOf(seq uint64) *session {
-	i, _ := slices.BinarySearchFunc(l.sessions, seq, func(s session, seq uint64) int { return compare(s.base, seq) })
+	i, _ := slices.BinarySearchFunc(l.sessions, seq, func(s session, seq uint64) int { return cmp.Compare(s.base, seq) })
 	if i == 0 {
 		return nil
 	}
@@ -205,39 +207,19 @@ func (l *ledger) check(r *record.Record, where string) *session {
 		l.report(broken, 1, "%s: seq %d was never sent", where, r.Seq)
 		return nil
 	}
-	var want record.Record
-	fill(&want, l.sym, origin{writer: s.writer, epoch: s.epoch, seq: r.Seq})
-	if same(&want, r) {
+	if (oracle.Origin{Writer: s.writer, Epoch: s.epoch, Seq: r.Seq}).Wrote(r, l.sym) {
 		return s
 	}
-	k, what := judge(r, l.sym)
-	l.report(k, 1, "%s: seq %d must be that of epoch %s: %s", where, r.Seq, epochName(s.epoch), what)
+	k, what := oracle.Judge(r, l.sym)
+	l.report(k, 1, "%s: seq %d must be that of epoch %s: %s", where, r.Seq, oracle.EpochName(s.epoch), what)
 	return nil
 }
 
-// judge classifies and describes a record that is not the expected one.
-func judge(r *record.Record, sym record.Symbol) (kind, string) {
-	o, whole := originOf(r, sym)
-	switch {
-	case !whole:
-		return lost, fmt.Sprintf("its bytes are none that were sent: %x", r.Bytes())
-	case o.seq < r.Seq:
-		return duplicated, fmt.Sprintf("it is seq %d of epoch %s again", o.seq, epochName(o.epoch))
-	case o.seq > r.Seq:
-		return reordered, fmt.Sprintf("it is seq %d of epoch %s", o.seq, epochName(o.epoch))
-	}
-	return lost, fmt.Sprintf("it is that of epoch %s", epochName(o.epoch))
+// replay returns the check of one replica's complete stream against the ledger. All sessions must have ended.
+func (l *ledger) replay(replica string, end uint64) *oracle.Stream {
+	return &oracle.Stream{Replica: replica, End: end, Report: l.report, Each: func(r *record.Record) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.check(r, replica)
+	}}
 }
-
-func compare(a, b uint64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
-}
-
-// epochName formats an epoch as incarnation.session.
-func epochName(e uint64) string { return fmt.Sprintf("%d.%d", e>>32, e&(1<<32-1)) }

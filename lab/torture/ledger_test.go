@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -15,9 +16,7 @@ var symA = record.MustSymbol("A")
 func epochOf(incarnation, session uint64) uint64 { return incarnation<<32 | session }
 
 func made(epoch, writer, seq uint64) record.Record {
-	var r record.Record
-	fill(&r, symA, origin{writer: writer, epoch: epoch, seq: seq})
-	return r
+	return oracle.Origin{Writer: writer, Epoch: epoch, Seq: seq}.Record(symA)
 }
 
 // history returns a ledger with a normal history: three sessions of two writers.
@@ -72,9 +71,9 @@ func seal(l *ledger, end uint64, held []record.Record, chain uint32) {
 	l.opened(epochOf(3, 1), 3, end, nil)
 	p := l.replay("m0", end)
 	for part := range slices.Chunk(held, 33) {
-		p.take(part)
+		p.Take(part)
 	}
-	p.finish(chain)
+	p.Finish(chain)
 }
 
 func chainOf(rs []record.Record) uint32 {
@@ -122,7 +121,7 @@ func TestForgedAnswersAreFound(t *testing.T) {
 	flipped[1].Body[79] ^= 1
 	for name, c := range map[string]struct {
 		forge func(*ledger)
-		kind  kind
+		kind  oracle.Kind
 		n     uint64
 		want  string
 	}{
@@ -169,34 +168,34 @@ func TestForgedReplicasAreFound(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		damage func([]record.Record) []record.Record
-		want   [kinds]uint64
+		want   [oracle.Kinds]uint64
 		text   string
 	}{
-		"short": {func(rs []record.Record) []record.Record { return rs[:150] }, [kinds]uint64{lost: 40}, "ends at seq 150"},
-		"empty": {func([]record.Record) []record.Record { return nil }, [kinds]uint64{lost: 190}, "ends at seq 0"},
+		"short": {func(rs []record.Record) []record.Record { return rs[:150] }, [oracle.Kinds]uint64{lost: 40}, "ends at seq 150"},
+		"empty": {func([]record.Record) []record.Record { return nil }, [oracle.Kinds]uint64{lost: 190}, "ends at seq 0"},
 		"a hole": {func(rs []record.Record) []record.Record { return slices.Delete(rs, 99, 102) },
-			[kinds]uint64{lost: 3}, "has seq 103 where seq 100 must be"},
+			[oracle.Kinds]uint64{lost: 3}, "has seq 103 where seq 100 must be"},
 		"a record twice": {func(rs []record.Record) []record.Record { return slices.Insert(rs, 100, rs[99]) },
-			[kinds]uint64{duplicated: 1}, "has seq 100 again"},
+			[oracle.Kinds]uint64{duplicated: 1}, "has seq 100 again"},
 		"a batch twice": {func(rs []record.Record) []record.Record { return slices.Insert(rs, 100, slices.Clone(rs[80:100])...) },
-			[kinds]uint64{duplicated: 20}, "has seq 81 again"},
+			[oracle.Kinds]uint64{duplicated: 20}, "has seq 81 again"},
 		"two places changed": {func(rs []record.Record) []record.Record { rs[99], rs[100] = rs[100], rs[99]; return rs },
-			[kinds]uint64{lost: 1, duplicated: 1}, "has seq 101 where seq 100 must be"},
+			[oracle.Kinds]uint64{lost: 1, duplicated: 1}, "has seq 101 where seq 100 must be"},
 		"the content of an earlier one": {func(rs []record.Record) []record.Record { rs[100] = moved(rs[96], 101); return rs },
-			[kinds]uint64{duplicated: 1}, "it is seq 97"},
+			[oracle.Kinds]uint64{duplicated: 1}, "it is seq 97"},
 		"the content of a later one": {func(rs []record.Record) []record.Record { rs[100] = moved(rs[104], 101); return rs },
-			[kinds]uint64{reordered: 1}, "it is seq 105"},
+			[oracle.Kinds]uint64{reordered: 1}, "it is seq 105"},
 		"another epoch": {func(rs []record.Record) []record.Record { rs[80] = made(epochOf(1, 1), 1, 81); return rs },
-			[kinds]uint64{lost: 1}, "must be that of epoch 1.2"},
-		"one bit": {func(rs []record.Record) []record.Record { rs[5].Body[70] ^= 4; return rs }, [kinds]uint64{lost: 1}, "none that were sent"},
+			[oracle.Kinds]uint64{lost: 1}, "must be that of epoch 1.2"},
+		"one bit": {func(rs []record.Record) []record.Record { rs[5].Body[70] ^= 4; return rs }, [oracle.Kinds]uint64{lost: 1}, "none that were sent"},
 		"too much": {func(rs []record.Record) []record.Record { return append(rs, made(epochOf(2, 1), 2, 191)) },
-			[kinds]uint64{broken: 1}, "the stream ended at seq 190"},
+			[oracle.Kinds]uint64{broken: 1}, "the stream ended at seq 190"},
 	} {
 		l, f := history(t)
 		held := c.damage(stored())
 		seal(l, 190, held, chainOf(held))
-		var got [kinds]uint64
-		for k := range kinds {
+		var got [oracle.Kinds]uint64
+		for k := range oracle.Kinds {
 			got[k] = f.count(k)
 		}
 		if got != c.want || !strings.Contains(strings.Join(f.list(), "\n"), c.text) {
@@ -207,39 +206,6 @@ func TestForgedReplicasAreFound(t *testing.T) {
 	seal(l, 190, stored(), 1)
 	if f.count(broken) != 1 {
 		t.Error("a wrong chain went unnoticed")
-	}
-}
-
-func TestContentDiffersInEveryByteOfItsOrigin(t *testing.T) {
-	base := made(epochOf(1, 1), writerBase+1, 7)
-	for name, r := range map[string]record.Record{
-		"epoch": made(epochOf(1, 2), writerBase+1, 7), "writer": made(epochOf(1, 1), writerBase+2, 7), "seq": made(epochOf(1, 1), writerBase+1, 11),
-	} {
-		same := 0
-		for i := firstFiller; i < bodyWords; i++ {
-			if word(&r, i) == word(&base, i) {
-				same++
-			}
-		}
-		if same > 0 {
-			t.Errorf("another %s leaves %d words the same", name, same)
-		}
-	}
-	for seq := uint64(1); seq <= 8; seq++ {
-		r := made(epochOf(3, 9), writerBase+5, seq)
-		if err := r.Check(); err != nil {
-			t.Fatal(err)
-		}
-		if o, whole := originOf(&r, symA); !whole || o != (origin{writerBase + 5, epochOf(3, 9), seq}) {
-			t.Errorf("seq %d: origin %+v, %t", seq, o, whole)
-		}
-		for i := range r.Bytes() {
-			damaged := r
-			damaged.Bytes()[i] ^= 0x10
-			if _, whole := originOf(&damaged, symA); whole && (i < 8 || i >= 16) {
-				t.Errorf("seq %d: a change of byte %d goes unnoticed", seq, i)
-			}
-		}
 	}
 }
 

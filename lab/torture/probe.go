@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
@@ -62,7 +63,7 @@ func (s *appending) refused(e expectation, ack client.Ack) error {
 		probeAgain: storagepb.Code_CODE_DUPLICATE, probeGap: storagepb.Code_CODE_GAP,
 		probeOldEpoch: storagepb.Code_CODE_FENCED, probeCorrupt: storagepb.Code_CODE_CORRUPT,
 	}[e.probe]
-	what := fmt.Sprintf("%s, epoch %s: a batch of %s from seq %d that deserves %s", s.w.name(), epochName(s.epoch), e.ledger.sym, e.first, want)
+	what := fmt.Sprintf("%s, epoch %s: a batch of %s from seq %d that deserves %s", s.w.name(), oracle.EpochName(s.epoch), e.ledger.sym, e.first, want)
 	if r == nil {
 		s.w.t.found.add(broken, 1, "%s was acknowledged up to seq %d", what, ack.LastSeq)
 		return nil
@@ -77,7 +78,7 @@ func (s *appending) refused(e expectation, ack client.Ack) error {
 	case e.probe == probeAgain && r.LastSeq < e.last,
 		e.probe == probeGap && r.ExpectedSeq != e.first-1,
 		e.probe == probeOldEpoch && r.Epoch != s.epoch:
-		s.w.t.found.add(broken, 1, "%s was refused with expected seq %d, last seq %d, epoch %s", what, r.ExpectedSeq, r.LastSeq, epochName(r.Epoch))
+		s.w.t.found.add(broken, 1, "%s was refused with expected seq %d, last seq %d, epoch %s", what, r.ExpectedSeq, r.LastSeq, oracle.EpochName(r.Epoch))
 	}
 	s.w.t.counts.provoked.Add(1)
 	return nil

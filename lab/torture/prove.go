@@ -16,11 +16,11 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
-	"github.com/countinghouse/countinghouse/storagenode/verify"
 )
 
 const (
@@ -249,7 +249,7 @@ func (b *reading) replay(ctx context.Context, l *ledger, end uint64, held *stora
 		var rs []record.Record
 		if m, err = stream.Recv(); err == nil {
 			if rs, err = record.View(m.Data); err == nil {
-				p.take(rs)
+				p.Take(rs)
 				b.t.result.RecordsCompared += uint64(len(rs))
 			}
 		}
@@ -261,7 +261,7 @@ func (b *reading) replay(ctx context.Context, l *ledger, end uint64, held *stora
 		b.t.found.add(broken, 1, "%s can not be read from %s: %v", l.sym, b.member.ID, err)
 		return nil
 	}
-	p.finish(held.GetChain())
+	p.Finish(held.GetChain())
 	return nil
 }
 
@@ -281,12 +281,7 @@ func (t *torture) stopAll() {
 func (t *torture) verify() {
 	for _, m := range t.cluster.Members() {
 		t.Progress("verifying the directory of %s", m.ID)
-		_, err := verify.DataDir(vfs.Default, m.DataDir, func(f verify.Finding) {
-			if !f.Harmless {
-				t.found.add(broken, 1, "%s offset %d: %s", f.File, f.Offset, f.What)
-			}
-		})
-		if err != nil {
+		if err := oracle.CheckDataDir(vfs.Default, m.DataDir); err != nil {
 			t.found.add(broken, 1, "directory of %s: %v", m.ID, err)
 			continue
 		}

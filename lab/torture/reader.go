@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
@@ -159,7 +160,7 @@ func (r *reader) get(ctx context.Context, c *client.Client, l *ledger) error {
 	}
 	seq := 1 + r.random.Uint64N(must)
 	id := client.ByID{Order: seq}
-	if isTrade(seq) {
+	if oracle.IsTrade(seq) {
 		id = client.ByID{Trade: seq}
 	}
 	var got []record.Record
@@ -196,9 +197,8 @@ func (r *reader) lengths(ctx context.Context, c *client.Client) error {
 	got := make(map[string]uint64, len(held.Instruments))
 	for _, st := range held.Instruments {
 		got[st.Instrument] = st.LastSeq
-		if st.MemtableRecords+st.TableRecords != st.LastSeq-st.TrimmedSeq {
-			r.t.found.add(broken, 1, "%s: the leader holds %d records in memory and %d in tables; it has those from seq %d to %d",
-				st.Instrument, st.MemtableRecords, st.TableRecords, st.TrimmedSeq+1, st.LastSeq)
+		if err := oracle.CheckCounts(st); err != nil {
+			r.t.found.add(broken, 1, "leader: %v", err)
 		}
 	}
 	for _, l := range r.shard.ledgers {

@@ -20,6 +20,9 @@ const (
 	resumeWait = 30 * time.Second
 )
 
+// writerBase keeps writer numbers apart from sequence numbers. Both are stored as order ids, which readers look up.
+const writerBase = 1 << 48
+
 // slot is a sequence of writers for the same instruments. Each has a higher incarnation
 // than the one before. Half of the writers are stopped when the next one takes over. The
 // others continue until they are fenced.

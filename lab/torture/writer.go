@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/lab/outage"
-	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 )
@@ -73,7 +73,7 @@ func (w *writer) run(ctx context.Context) {
 			return
 		}
 		if ctx.Err() == nil && err != nil && !errors.Is(err, errOwnEpoch) && !canHappen(err) {
-			w.t.found.add(broken, 1, "%s, epoch %s: %v", w.name(), epochName(w.epoch()), err)
+			w.t.found.add(broken, 1, "%s, epoch %s: %v", w.name(), oracle.EpochName(w.epoch()), err)
 		}
 		sleep.For(ctx, sessionPause/2+time.Duration(w.random.Int64N(int64(sessionPause))))
 	}
@@ -120,7 +120,7 @@ func (w *writer) open(ctx context.Context, c *client.Client) ([]uint64, error) {
 			return nil, w.openError(l, err)
 		}
 		if opened.Epoch != w.epoch() {
-			return nil, fmt.Errorf("OpenStream of %s answers for epoch %s", l.sym, epochName(opened.Epoch))
+			return nil, fmt.Errorf("OpenStream of %s answers for epoch %s", l.sym, oracle.EpochName(opened.Epoch))
 		}
 		l.opened(w.epoch(), w.number, opened.LastSeq, opened.LastRecord)
 		next[i] = opened.LastSeq + 1
@@ -225,11 +225,7 @@ func (s *appending) build() ([]byte, expectation, error) {
 
 // batch encodes the records from e.first to e.last.
 func (w *writer) batch(e expectation, epoch uint64) ([]byte, error) {
-	rs := make([]record.Record, e.last-e.first+1)
-	for i := range rs {
-		fill(&rs[i], e.ledger.sym, origin{writer: w.number, epoch: epoch, seq: e.first + uint64(i)})
-	}
-	return record.AppendBatch(make([]byte, 0, record.BatchHeaderSize+len(rs)*record.Size), epoch, rs)
+	return oracle.Origin{Writer: w.number, Epoch: epoch, Seq: e.first}.Batch(e.ledger.sym, int(e.last-e.first+1))
 }
 
 func (w *writer) drawSize() uint64 {
@@ -297,7 +293,7 @@ func (s *appending) answer(e expectation, ack client.Ack) error {
 	}
 	if ack.Instrument != e.ledger.sym || ack.Epoch != s.epoch || ack.FirstSeq != e.first || ack.LastSeq != e.last {
 		return fmt.Errorf("the batch of %s from seq %d to %d was answered by %s, epoch %s, seq %d to %d",
-			e.ledger.sym, e.first, e.last, ack.Instrument, epochName(ack.Epoch), ack.FirstSeq, ack.LastSeq)
+			e.ledger.sym, e.first, e.last, ack.Instrument, oracle.EpochName(ack.Epoch), ack.FirstSeq, ack.LastSeq)
 	}
 	e.ledger.acknowledged(s.epoch, e.last)
 	s.w.shard.outages.Acknowledged()
