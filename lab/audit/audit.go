@@ -24,11 +24,10 @@ type Source interface {
 	Held(ctx context.Context, shard, member string, sym record.Symbol) (Held, error)
 }
 
-// Held says which records of an instrument there are.
+// Held says which records of an instrument a replica has.
 type Held struct {
 	Last uint64 // seq of the last one; 0 for none
-	// Left is the seq of the last one that has left the shard, and LeftGlobalSeq its global
-	// sequence number; 0 for none.
+	// Left is the seq of the last trimmed record, and LeftGlobalSeq its global sequence number; 0 for none.
 	Left, LeftGlobalSeq uint64
 }
 
@@ -44,11 +43,10 @@ type Stream struct {
 type Result struct {
 	// Persisted counts the records of all streams, each once.
 	Persisted uint64
-	// Left counts the records that have left the shards. They were not compared.
+	// Left counts the trimmed records, which were not compared.
 	Left uint64
-	// Lost counts the global sequence numbers up to the last published one that are in no
-	// stream and that no HistoryCut declares void. It begins after the last record that has
-	// left.
+	// Lost counts the global sequence numbers up to the last published one that are in no stream and that no HistoryCut
+	// declares void. It counts only numbers after the last trimmed record.
 	Lost uint64
 	// Voided counts the missing global sequence numbers that a HistoryCut declares void.
 	Voided uint64
@@ -79,7 +77,7 @@ type auditor struct {
 	source Source
 	seen   []uint64 // bitmap of global sequence numbers
 	last   uint64   // last published global sequence number
-	left   uint64   // global sequence number of the last record that has left the shards
+	left   uint64   // global sequence number of the last trimmed record
 	cuts   map[cut]bool
 	result Result
 }

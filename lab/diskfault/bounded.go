@@ -12,10 +12,9 @@ import (
 // BlockBytes is the unit of allocation of a Bounded file system.
 const BlockBytes = 4096
 
-// Bounded is a file system with a limited capacity. Files take whole blocks, however many
-// names they have. Each directory takes one block. Overwriting allocates nothing. A write
-// that does not fit is done in part and fails with ENOSPC. Files that existed before do
-// not count.
+// Bounded is a file system with a limited capacity. Files take whole blocks; hard links take none. Each directory takes
+// one block. Overwriting allocates nothing. A write that does not fit is done in part and fails with ENOSPC. Files that
+// existed before do not count.
 type Bounded struct {
 	vfs.FS
 

@@ -59,7 +59,7 @@ type Cluster struct {
 	options Options
 	ports   ports
 	lock    *os.File // lock on the directory; closed by Close
-	again   bool     // it was started there before
+	again   bool     // the directory holds an earlier run's cluster
 
 	mu        sync.Mutex
 	members   []Member
@@ -72,10 +72,9 @@ const (
 	dialPause    = 20 * time.Millisecond
 )
 
-// Start starts all nodes and waits until each accepts connections. On error it kills the
-// started nodes. The error wraps ErrInUse if another process runs the cluster in the
-// directory, and ErrLayout if that cluster has other shards or members. It may have other
-// instruments: these stay, and new ones are added.
+// Start starts all nodes and waits until each accepts connections. On error it kills the started nodes. The error wraps
+// ErrInUse if another process runs the cluster in the directory, and ErrLayout if that cluster has other shards or
+// members. The instruments may differ: the existing ones stay, and new ones are added.
 func Start(ctx context.Context, o Options) (*Cluster, error) {
 	c, err := plan(o)
 	if err != nil {
@@ -218,7 +217,7 @@ func (c *Cluster) awaitListening(ctx context.Context, m Member) error {
 	return p.awaitListening(ctx)
 }
 
-// FreeAddress returns a loopback address that nobody else gets until the cluster ends.
+// FreeAddress returns a free loopback address and reserves it until the cluster is closed.
 func (c *Cluster) FreeAddress() (string, error) {
 	free, err := c.ports.free(1)
 	if err != nil {
@@ -354,7 +353,7 @@ func (c *Cluster) ForgetNode(id string) error {
 	return nil
 }
 
-// PID returns the number of the node's process, 0 if none runs.
+// PID returns the node's process id, 0 if it is not running.
 func (c *Cluster) PID(id string) int {
 	_, p, err := c.find(id)
 	if err != nil {

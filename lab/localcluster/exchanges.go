@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Exchanges are two exchanges as processes, of which one takes orders, or a single one.
+// Exchanges is an active/standby pair of exchange processes, or a single exchange.
 type Exchanges struct {
 	Addresses [2]string // for clients; the second one is empty for a single exchange
 	processes []*process
@@ -17,12 +17,11 @@ type Exchanges struct {
 // exchangeStopGrace is how long an exchange may take to hand over or to deliver its records.
 const exchangeStopGrace = 15 * time.Second
 
-// ExchangeID returns the name of the i-th exchange, which Options.Front gets.
+// ExchangeID returns the name of the i-th exchange, as passed to Options.Front.
 func ExchangeID(i int) string { return fmt.Sprintf("exchange-%d", i+1) }
 
-// StartExchanges starts two exchanges by a command, with a shard map's file, their outboxes in
-// the given directories, and further flags. Without a second outbox it starts one that is
-// alone. Their logs are in the cluster's directory.
+// StartExchanges runs command twice, with the shard map file, one outbox directory each, and the extra flags args. If
+// the second outbox is "", it starts a single exchange. The logs go to the cluster's directory.
 func (c *Cluster) StartExchanges(command []string, shardMap string, outboxes [2]string, args ...string) (*Exchanges, error) {
 	e := &Exchanges{processes: make([]*process, 2)}
 	if outboxes[1] == "" {
@@ -60,13 +59,13 @@ func (c *Cluster) StartExchanges(command []string, shardMap string, outboxes [2]
 	return e, nil
 }
 
-// Start starts an exchange that does not run.
+// Start restarts exchange i, which must not be running.
 func (e *Exchanges) Start(i int) error { return e.processes[i].start() }
 
 // Kill ends an exchange with SIGKILL.
 func (e *Exchanges) Kill(i int) { e.processes[i].kill() }
 
-// Pause halts an exchange with SIGSTOP. It reports whether that ran.
+// Pause halts an exchange with SIGSTOP. It reports whether the exchange was running.
 func (e *Exchanges) Pause(i int) bool { return e.processes[i].signal(syscall.SIGSTOP) }
 
 // Resume undoes Pause.
@@ -75,10 +74,10 @@ func (e *Exchanges) Resume(i int) bool { return e.processes[i].signal(syscall.SI
 // LogTail returns the last lines that an exchange has printed since its start.
 func (e *Exchanges) LogTail(i int) string { return e.processes[i].logTail() }
 
-// PID returns the number of an exchange's process, 0 if none runs.
+// PID returns an exchange's process id, 0 if it is not running.
 func (e *Exchanges) PID(i int) int { return e.processes[i].pid() }
 
-// Ended returns an error if an exchange has ended by itself.
+// Ended returns an error if an exchange has exited.
 func (e *Exchanges) Ended(i int) error {
 	if e.processes[i].running() != nil {
 		return nil
@@ -86,7 +85,7 @@ func (e *Exchanges) Ended(i int) error {
 	return e.processes[i].endedAtStart()
 }
 
-// Stop ends both, the first one first.
+// Stop stops the exchanges, in order.
 func (e *Exchanges) Stop() {
 	for _, p := range e.processes {
 		_ = p.stop(exchangeStopGrace)

@@ -77,8 +77,8 @@ func (o Options) differsFrom(kept *client.Map) string {
 	return ""
 }
 
-// FileBytes returns how many bytes the files below a directory have whose names end like this. Files may
-// come and go meanwhile.
+// FileBytes returns the total size of the files under dir whose names have the suffix end. Files may be created and
+// deleted meanwhile.
 func FileBytes(dir, end string) (sum uint64, err error) {
 	err = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) && path != dir {

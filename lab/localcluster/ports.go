@@ -67,7 +67,7 @@ func (p *ports) keep(address string) error {
 func (p *ports) hold(address string, shared bool) error {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil || !ap.Addr().Is4() {
-		return fmt.Errorf("%q is no IPv4 host:port", address)
+		return fmt.Errorf("%q is not an IPv4 host:port", address)
 	}
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// process is a storage node. It can be restarted after its process has ended.
+// process is a child process, such as a storage node. It can be restarted after it has exited.
 type process struct {
 	id      string
 	address string
@@ -177,7 +177,7 @@ func (p *process) awaitListening(ctx context.Context) error {
 	}
 }
 
-// pid returns the current process's number, 0 if none runs.
+// pid returns the current process id, 0 if none runs.
 func (p *process) pid() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -5,16 +5,17 @@ import (
 	"net"
 )
 
-// PagePreferred is where a gateway with a page listens if nobody else does.
+// PagePreferred is the gateway's preferred address, used if it is free.
 const PagePreferred = "127.0.0.1:8080"
 
-// IfFree returns an address if nobody listens there, else an empty one, which stands for any other.
+// IfFree returns address if nobody listens there. Otherwise it returns "", which StartProgram takes as any free
+// address.
 func IfFree(address string) string {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return ""
 	}
-	_ = l.Close() // whoever is to listen there says so if somebody else takes it now
+	_ = l.Close() // if another process takes the port now, the real listener reports it
 	return address
 }
 
@@ -24,8 +25,8 @@ type Program struct {
 	ports   ports
 }
 
-// StartProgram starts a command that gets the flag --listen with an address, and waits until it
-// listens there. An empty address stands for a free one. Its log is in the cluster's directory.
+// StartProgram runs command with "--listen address" appended, and waits until it listens there. An empty address means
+// any free one. The log goes to the cluster's directory.
 func (c *Cluster) StartProgram(ctx context.Context, id, address string, command ...string) (*Program, error) {
 	p := &Program{}
 	if address == "" {
@@ -52,10 +53,10 @@ func (c *Cluster) StartProgram(ctx context.Context, id, address string, command 
 // Address returns the host:port on which the program listens.
 func (p *Program) Address() string { return p.process.address }
 
-// PID returns the number of the process, 0 if none runs.
+// PID returns the process id, 0 if it is not running.
 func (p *Program) PID() int { return p.process.pid() }
 
-// Ended returns an error if the program has ended by itself.
+// Ended returns an error if the program has exited.
 func (p *Program) Ended() error {
 	if p.process.running() != nil {
 		return nil

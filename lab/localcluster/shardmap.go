@@ -43,7 +43,8 @@ func (c *Cluster) WriteMap() (string, error) {
 	return path, nil
 }
 
-// AwaitLeaders waits up to leaderWait until every shard has a leader, which knows its instruments.
+// AwaitLeaders waits up to leaderWait until every shard has a leader. In a restarted cluster it also assigns new
+// instruments.
 func (c *Cluster) AwaitLeaders(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderWait)
 	defer cancel()
@@ -67,8 +68,8 @@ func (c *Cluster) AwaitLeaders(ctx context.Context) error {
 	return nil
 }
 
-// assign tells a shard of instruments that are new since it was formed. It asks the leader as a
-// replica, which also answers when the disks are full.
+// assign gives a shard the instruments that were added since it was created. It checks with a stale read from the
+// leader, which works even when the disks are full.
 func assign(ctx context.Context, c *client.Client, s *Shard, leader string) error {
 	held, err := c.Instruments(ctx, s.Name, client.Replica{Member: leader})
 	if err != nil {

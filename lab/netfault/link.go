@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Fault describes what is wrong with a link. The zero value means nothing.
+// Fault describes what is wrong with a link. The zero value is a healthy link.
 type Fault struct {
 	// Delay delays every byte by this time plus a random part of Jitter.
 	Delay, Jitter time.Duration

@@ -27,9 +27,8 @@ const (
 	// Amend changes the price of Order to Price and its open lots to Volume; 0 keeps the
 	// open lots. The new price may cross.
 	Amend Kind = 4
-	// Observe is not a request. It states that the recorded market had Volume lots of
-	// Order open after a fill. An exchange in step has the same. A replay that follows
-	// the record closely removes the excess from the book.
+	// Observe is not a request. It says that Order had Volume lots open after a fill in the recorded market. A replay
+	// can compare that with its own book and cancel the excess.
 	Observe Kind = 5
 )
 

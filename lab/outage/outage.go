@@ -1,4 +1,4 @@
-// Package outage measures for how long a service does nothing although somebody waits.
+// Package outage measures how long a service makes no progress while a client is waiting.
 package outage
 
 import (

@@ -16,21 +16,21 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// market is an exchange in another process, as flows need it. It is for one goroutine.
+// market adapts an exchange in another process to the interfaces that flows need. It is for one goroutine.
 type market struct {
 	ctx    context.Context
 	conn   grpc.ClientConnInterface
-	id     uint64             // the last order's own id
+	id     uint64             // the last client order id
 	trades chan *pb.Execution // nil before follow
 	events []gateway.Event    // that the player has not taken yet
 }
 
 const (
-	// callMax is how long one attempt may take, and retryEvery the pause after it.
+	// callMax is the timeout of one attempt, and retryEvery the pause before the next.
 	callMax    = 6 * time.Second
 	retryEvery = 50 * time.Millisecond
-	// tradesMax is how long an order waits for the news of its own trades. They are lost when an
-	// exchange dies.
+	// tradesMax is how long an order waits for its trades to arrive on the drop copy. They never do if the exchange
+	// dies.
 	tradesMax = 300 * time.Millisecond
 )
 
@@ -38,7 +38,7 @@ func newMarket(ctx context.Context, conn grpc.ClientConnInterface) *market {
 	return &market{ctx: ctx, conn: conn, id: uint64(time.Now().UnixNano())}
 }
 
-// follow has the market collect trades and best prices for a player.
+// follow starts collecting trades and best prices for a player.
 func (m *market) follow() {
 	m.trades = make(chan *pb.Execution, 1024)
 	subscribed := make(chan struct{})
@@ -49,7 +49,7 @@ func (m *market) follow() {
 	}
 }
 
-// listen reads the drop copy, and subscribes again when an exchange has ended.
+// listen reads the drop copy, and resubscribes when the stream breaks.
 func (m *market) listen(subscribed chan struct{}) {
 	for m.ctx.Err() == nil {
 		s, err := pb.NewMarketDataClient(m.conn).Executions(m.ctx, &pb.ExecutionsRequest{NumbersOnly: true})
@@ -109,8 +109,7 @@ func (m *market) Cancel(c *core.CancelOrder) core.Result {
 	})
 }
 
-// Amend is Submit for a change of price and of the order's whole volume. The protocol can not state what
-// shall be left open: that is not changed.
+// Amend is Submit for a change of price or total volume. It ignores a.Open, which the protocol cannot express.
 func (m *market) Amend(a *core.AmendOrder) core.Result {
 	m.id++
 	r := &pb.AmendRequest{Instrument: a.Instrument.String(), Account: a.Account, OrderId: a.OrderID, ClientOrderId: m.id, PriceTicks: a.Price, Volume: a.Volume}
@@ -140,7 +139,7 @@ func (m *market) clear(account uint64) {
 	})
 }
 
-// until repeats a request until it is answered.
+// until retries a request until it is answered.
 func (m *market) until(send func(context.Context) error) {
 	for m.ctx.Err() == nil {
 		ctx, cancel := context.WithTimeout(m.ctx, callMax)
@@ -153,10 +152,10 @@ func (m *market) until(send func(context.Context) error) {
 	}
 }
 
-// errAgain means that an exchange does not know whether it has taken an order, or takes none.
+// errAgain means that the exchange is unavailable, or does not know whether it accepted the order.
 var errAgain = errors.New("another exchange may take requests")
 
-// ask repeats a request until it is answered, and collects what it has caused.
+// ask retries a request until it is answered, and collects the resulting events.
 func (m *market) ask(instrument record.Symbol, send func(context.Context) (*pb.OrderResponse, error)) core.Result {
 	res := core.Result{Reason: risk.Unavailable}
 	m.until(func(ctx context.Context) error {
@@ -189,7 +188,7 @@ func result(a *pb.OrderResponse) core.Result {
 	return r
 }
 
-// await takes trades until it has those of an answer.
+// await collects trades until it has all fills of the answered order, or tradesMax has passed.
 func (m *market) await(a *pb.OrderResponse) {
 	timer := time.NewTimer(tradesMax)
 	defer timer.Stop()
@@ -217,7 +216,7 @@ func (m *market) traded(e *pb.Execution) {
 	m.events = append(m.events, event)
 }
 
-// filled reports whether an instrument can be bought and sold.
+// filled reports whether an instrument's book has fullLevels prices on both sides.
 func (m *market) filled(instrument string) bool {
 	ctx, cancel := context.WithTimeout(m.ctx, callMax)
 	defer cancel()
@@ -225,7 +224,7 @@ func (m *market) filled(instrument string) bool {
 	return err == nil && len(b.Bids) == fullLevels && len(b.Asks) == fullLevels
 }
 
-// top asks for the best prices. Without an answer the player goes on with those it has.
+// top fetches the best prices. If that fails, the player keeps the previous ones.
 func (m *market) top(instrument record.Symbol) {
 	ctx, cancel := context.WithTimeout(m.ctx, callMax)
 	defer cancel()

@@ -1,6 +1,6 @@
-// Package playground runs a whole exchange on one machine, with a market that moves: storage
-// nodes, two exchanges, a gateway, and traders that send a synthetic flow over gRPC. Whoever kills
-// one of its processes sees what the others do. It is started again after a while.
+// Package playground runs a whole exchange on one machine, with a moving market: storage nodes, two exchanges, a
+// gateway, and traders that send order flow over gRPC. The user can kill any process and watch the others react. The
+// playground restarts it after a few seconds.
 package playground
 
 import (
@@ -28,23 +28,23 @@ import (
 
 // Config describes a playground.
 type Config struct {
-	Dir     string // for all data; must exist. What was traded there before stays
+	Dir     string // for all data; must exist. The data of earlier runs is kept
 	Cluster string
-	// Program runs itself as a storage node, an exchange or a gateway, by the commands of these names.
+	// Program is an executable with the subcommands "node", "exchange" and "gateway".
 	Program     string
 	NodeArgs    []string // further flags of the storage nodes
 	Shards      []localcluster.Shard
 	Instruments order.Set
-	File        string  // of these instruments; empty for the default ones
+	File        string  // the file that Instruments came from; empty for the default instruments
 	Listen      string  // host:port of the gateway; empty for 8080 or another free port
 	Rate        float64 // requests a second
-	// Recording, if set, is what the traders send, at Speed times the recorded speed; 0 for as fast as
-	// it goes. Without it they send a synthetic flow.
+	// Recording, if set, replaces the synthetic flow. Speed is a multiple of the recorded speed; 0 means as fast as
+	// possible.
 	Recording *recorded.Recording
 	Speed     float64
 }
 
-// Guest is the account that nobody trades for but the user.
+// Guest is the user's account. The traders do not use it.
 const Guest = 1000
 
 const (
@@ -53,16 +53,16 @@ const (
 	// accountMoney is what each account starts with, in the currency: 500 million.
 	accountMoney = "500000000"
 	startWait    = time.Minute
-	// restartAfter is how long a killed process stays away.
+	// restartAfter is how long a killed process stays down.
 	restartAfter = 5 * time.Second
 	checkEvery   = 250 * time.Millisecond
 	preferredFIX = "127.0.0.1:9878"
 )
 
-// participants own the accounts that trade, in turns.
+// participants own the traders' accounts, round robin.
 var participants = []string{"alder", "birch", "cedar", "elm", "larch", "oak"}
 
-// playground is one that runs. Its methods are for one goroutine.
+// playground is a running playground. Its methods are for one goroutine.
 type playground struct {
 	config    Config
 	tell      *output.Printer
@@ -75,13 +75,13 @@ type playground struct {
 	traders   traders
 }
 
-// bot is what the guest's trading bot signs requests with.
+// bot holds the API key with which the guest's trading bot signs requests.
 type bot struct {
 	Key    string `json:"key"`
 	Secret string `json:"secret"`
 }
 
-// makeKey makes the guest's key, and returns the gateway's file of keys.
+// makeKey generates the guest's API key and returns the path of the gateway's key file.
 func (p *playground) makeKey() (file string, err error) {
 	var line string
 	if p.bot.Key, p.bot.Secret, line, err = web.NewSigningKey("guest", "trader", Guest); err != nil {
@@ -91,7 +91,7 @@ func (p *playground) makeKey() (file string, err error) {
 	return file, os.WriteFile(file, []byte(line+"\n"), 0o600)
 }
 
-// Run runs a playground until ctx ends. It tells where everything is once a market moves.
+// Run runs a playground until ctx is done. It prints the addresses once the books are filled.
 func Run(ctx context.Context, tell *output.Printer, c Config) error {
 	p := &playground{config: c, tell: tell}
 	defer p.stop()
@@ -144,7 +144,7 @@ func (p *playground) start(ctx context.Context) error {
 	return p.fund(ctx)
 }
 
-// listen returns where the gateway shall listen.
+// listen returns the gateway's listen address.
 func (p *playground) listen() string {
 	if p.config.Listen != "" {
 		return p.config.Listen
@@ -152,7 +152,7 @@ func (p *playground) listen() string {
 	return localcluster.IfFree(localcluster.PagePreferred)
 }
 
-// fund opens the accounts, once an exchange takes requests.
+// fund waits until an exchange accepts requests, then opens the accounts and makes their deposits.
 func (p *playground) fund(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
@@ -167,7 +167,7 @@ func (p *playground) fund(ctx context.Context) error {
 			return err
 		})
 		if status.Code(err) == codes.AlreadyExists {
-			if !repeated { // the data was kept
+			if !repeated { // opened and funded by an earlier run
 				continue
 			}
 			err = nil
@@ -196,8 +196,8 @@ func (p *playground) fund(ctx context.Context) error {
 	return nil
 }
 
-// insist repeats a request until an exchange has answered it, while the processes run. repeated says that an earlier
-// attempt may have been carried out.
+// insist retries a request until an exchange answers it or a process exits. repeated means that an earlier attempt may
+// have taken effect.
 func (p *playground) insist(ctx context.Context, ask func() error) (repeated bool, err error) {
 	for err = ask(); (status.Code(err) == codes.Unavailable || status.Code(err) == codes.Unknown) && ctx.Err() == nil; err = ask() {
 		if ended := errors.Join(p.gateway.Ended(), p.exchanges.Ended(0), p.exchanges.Ended(1)); ended != nil {
@@ -209,8 +209,8 @@ func (p *playground) insist(ctx context.Context, ask func() error) (repeated boo
 	return repeated, err
 }
 
-// stockOf returns what an account needs for the largest order on either side of a spot instrument, besides money. Without it
-// nobody has anything to sell.
+// stockOf returns the asset deposits that an account needs for the largest order on either side of a spot instrument.
+// Without them nobody could sell.
 func stockOf(t *order.Instrument) (stock []*pb.CashRequest) {
 	switch {
 	case !t.Spot():
@@ -223,8 +223,7 @@ func stockOf(t *order.Instrument) (stock []*pb.CashRequest) {
 	return append(stock, &pb.CashRequest{Asset: t.Base.Name.String(), Amount: t.MaxOrderVolume * t.BaseLot})
 }
 
-// run opens the market and lets the traders trade until ctx ends. Meanwhile it starts killed
-// processes again.
+// run fills the books and then trades until ctx is done. Meanwhile it restarts killed processes.
 func (p *playground) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -245,7 +244,7 @@ func (p *playground) run(ctx context.Context) error {
 	return errors.Join(err, <-kept)
 }
 
-// process is one that is started again when it has ended.
+// process is a process that the playground restarts when it exits.
 type process struct {
 	name  string
 	pid   func() int
@@ -263,7 +262,7 @@ func (p *playground) kept() []process {
 	return append(all, process{"gateway", p.gateway.PID, func(context.Context) error { return p.gateway.Restart() }})
 }
 
-// keep starts processes again that have ended.
+// keep restarts processes that have exited.
 func (p *playground) keep(ctx context.Context) error {
 	all, since := p.kept(), map[string]time.Time{}
 	for ; ctx.Err() == nil; sleep.For(ctx, checkEvery) {

@@ -12,7 +12,7 @@ type running struct {
 	PID  int    `json:"pid"`
 }
 
-// print tells where everything is.
+// print prints the addresses, the guest's credentials and the process ids.
 func (p *playground) print() error {
 	var all []running
 	for _, k := range p.kept() {

@@ -23,19 +23,19 @@ type traders interface {
 }
 
 const (
-	// fullLevels is how many prices each side of a book has when a playground is opened, and
-	// fillStep how many requests are sent from one look to the next.
+	// The playground opens when each side of each book has fullLevels prices. It checks that after every fillStep
+	// requests.
 	fullLevels = 5
 	fillStep   = 20
-	// openingMax is how many recorded events are sent without a pause, so that the books are full. But
-	// at most one of openingShare is.
+	// To fill the books, the first openingMax recorded events are sent without pauses, but at most 1/openingShare of
+	// the recording.
 	openingMax   = 1000
 	openingShare = 10
-	// endPause is how long the last orders of a recording stay before it begins again.
+	// endPause is the pause before a finished recording starts over.
 	endPause = time.Second
 )
 
-// gather lets the traders begin, without a pause, until whoever comes finds a market.
+// gather creates the traders and fills the books at full speed, so that the user finds a market at once.
 func (p *playground) gather(ctx context.Context) (err error) {
 	to := newMarket(ctx, p.conn)
 	if p.config.Recording != nil {
@@ -49,7 +49,7 @@ func (p *playground) gather(ctx context.Context) (err error) {
 	return t.begin(ctx, p.config.Instruments.Instruments, p.config.Rate)
 }
 
-// trade sends the flow. After a pause, such as a takeover, it goes on at its usual pace.
+// trade sends the flow. After a stall, such as a takeover, it resumes at the usual pace instead of catching up.
 func (p *playground) trade(ctx context.Context) error {
 	for began := time.Now().Add(-p.traders.Due()); ctx.Err() == nil; {
 		wait := p.traders.Due() - time.Since(began)
@@ -91,7 +91,7 @@ func (t *syntheticTraders) begin(ctx context.Context, terms []order.Instrument, 
 			i++
 			continue
 		case time.Now().After(late):
-			return fmt.Errorf("%s has less than %d prices on a side after %v of trading", name, fullLevels, startWait)
+			return fmt.Errorf("%s has fewer than %d prices on a side after %v of trading", name, fullLevels, startWait)
 		}
 		for range fillStep {
 			if err := t.step(ctx); err != nil {
@@ -102,7 +102,7 @@ func (t *syntheticTraders) begin(ctx context.Context, terms []order.Instrument, 
 	return nil
 }
 
-// recordedTraders send a recording, again and again.
+// recordedTraders send a recording in a loop.
 type recordedTraders struct {
 	*recorded.Flow
 	recording *recorded.Recording

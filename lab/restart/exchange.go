@@ -43,8 +43,8 @@ func open(ctx context.Context, dir string, first bool) (*exchange.Exchange, erro
 	return exchange.Open(ctx, exchange.Config{Shards: m, Instruments: set, OutboxDir: filepath.Join(dir, "outbox"), Delivery: delivery, Init: first})
 }
 
-// Fill makes records until there are that many and all are durable, and tells the state. It
-// ends with ctx.
+// Fill trades until the exchange has written the given number of records and all are durable. It writes the final state
+// to out, and returns when ctx is done.
 func Fill(ctx context.Context, dir string, records uint64, out io.Writer) error {
 	x, err := open(ctx, dir, true)
 	if err != nil {
@@ -90,8 +90,8 @@ func Fill(ctx context.Context, dir string, records uint64, out io.Writer) error 
 	return end(ctx, tell, state, told{})
 }
 
-// Start starts an exchange behind the records, has it take an order, and tells the state
-// from before. It ends with ctx.
+// Start restarts an exchange from the stored records and submits one order. It writes the state from before that order
+// to out, and returns when ctx is done.
 func Start(ctx context.Context, dir string, out io.Writer) error {
 	x, err := open(ctx, dir, false)
 	if err != nil {
@@ -110,7 +110,7 @@ func Start(ctx context.Context, dir string, out io.Writer) error {
 	return end(ctx, tell, before, told{Replayed: x.Recovery().Records})
 }
 
-// end tells a state and waits to be killed.
+// end writes the state and waits to be killed.
 func end(ctx context.Context, tell *json.Encoder, s *core.Snapshot, t told) error {
 	t.GlobalSeq, t.Hash = s.GlobalSeq, s.State().Hash()
 	if err := tell.Encode(t); err != nil {

@@ -1,5 +1,5 @@
-// Package restart measures how long an exchange with a history takes from the start of its
-// process to its first order, and checks that it is what it was.
+// Package restart measures how long an exchange with a history takes from process start to its first answered order,
+// and checks that its state is unchanged.
 package restart
 
 import (
@@ -20,7 +20,7 @@ import (
 
 // Config describes a measurement.
 type Config struct {
-	Records     uint64 // that are stored before the restart, at the least
+	Records     uint64 // minimum number of records before the restart
 	Dir         string // data directory; must exist and be empty
 	Shards      []localcluster.Shard
 	NodeCommand []string // program and first arguments of a storage node
@@ -40,7 +40,7 @@ type Report struct {
 	StoredBytes    uint64  `json:"stored_bytes"`     // by one replica of each shard, with its log
 }
 
-// Run makes the records with one exchange, kills its process, and starts another.
+// Run writes the records with one exchange, kills its process, and starts another.
 func Run(ctx context.Context, c Config) (r Report, err error) {
 	c.Progress("starting the storage nodes")
 	cluster, err := localcluster.Start(ctx, localcluster.Options{
@@ -61,7 +61,7 @@ func Run(ctx context.Context, c Config) (r Report, err error) {
 	if _, err := c.exchange(ctx, append(slices.Clone(c.Fill), c.Dir, strconv.FormatUint(c.Records, 10)), &before); err != nil {
 		return r, fmt.Errorf("make records: %w", err)
 	}
-	c.Progress("starting an exchange behind %d records", before.GlobalSeq)
+	c.Progress("restarting the exchange with %d records", before.GlobalSeq)
 	took, err := c.exchange(ctx, append(slices.Clone(c.Start), c.Dir), &after)
 	if err != nil {
 		return r, fmt.Errorf("start the exchange: %w", err)
@@ -78,7 +78,7 @@ func Run(ctx context.Context, c Config) (r Report, err error) {
 	return r, nil
 }
 
-// told is a line that an exchange's process writes.
+// told is a JSON line that the exchange's process writes.
 type told struct {
 	Done      uint64 `json:"done,omitempty"`       // records so far
 	Ready     bool   `json:"ready,omitempty"`      // the first order was answered
@@ -87,8 +87,8 @@ type told struct {
 	Replayed  uint64 `json:"replayed,omitempty"`   // records
 }
 
-// exchange starts a process, reads what it tells up to a state, and kills it. It returns
-// how long the first answer took.
+// exchange starts a process, reads its lines up to the one with the state's hash, and kills it. It returns the time
+// until the first order was answered.
 func (c *Config) exchange(ctx context.Context, command []string, last *told) (ready time.Duration, err error) {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stderr = os.Stderr

@@ -22,8 +22,8 @@ const (
 	shardCash    = int64(1) << 50
 )
 
-// OnShard are two exchanges with their clients, whose records are in one shard of a cluster.
-// The cluster's other shards have other writers.
+// OnShard is a pair of exchanges and their clients. The exchanges use one shard of a cluster; its other shards have
+// other writers.
 type OnShard struct {
 	*localcluster.Exchanges
 	traffic *Traffic
@@ -42,8 +42,7 @@ func Instruments() ([]string, error) {
 	return names, err
 }
 
-// StartOnShard starts two exchanges by a command, with their files in a directory, and lets
-// clients trade.
+// StartOnShard runs command twice, with the exchanges' files in dir, and starts the clients.
 func StartOnShard(ctx context.Context, c *localcluster.Cluster, shard, dir string, command []string, seed uint64, dial ...grpc.DialOption) (*OnShard, error) {
 	s := &OnShard{cluster: c, shard: shard, file: filepath.Join(dir, "exchange.yaml")}
 	set, err := order.DefaultSet()
@@ -74,7 +73,7 @@ func (s *OnShard) shards() *client.Map {
 	return m
 }
 
-// WriteMap tells the exchanges who the members of their shard are.
+// WriteMap rewrites the exchanges' shard map with the current members.
 func (s *OnShard) WriteMap() error {
 	b, err := s.shards().YAML()
 	if err != nil {
@@ -99,8 +98,8 @@ func (s *OnShard) openAccounts(ctx context.Context, set order.Set, outbox string
 	return errors.Join(err, closeErr)
 }
 
-// End ends the trading and both exchanges. It returns an error if no exchange takes orders, or
-// if the one that does is not what a replay of its records is.
+// End stops the trading and both exchanges. It returns an error if no exchange is active, or if the active one's state
+// differs from a replay of its records.
 func (s *OnShard) End(ctx context.Context) (Report, error) {
 	defer s.Stop()
 	defer s.traffic.Close()
@@ -115,7 +114,7 @@ func (s *OnShard) End(ctx context.Context) (Report, error) {
 	defer c.Close()
 	rebuilt, err := exchange.Rebuild(ctx, c, exchange.RebuildOptions{})
 	if err == nil && rebuilt.State.Hash() != final.Hash {
-		err = errors.New("the exchange is not what its records are")
+		err = errors.New("the exchange's state differs from a replay of its records")
 	}
 	return r, err
 }

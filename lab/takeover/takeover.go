@@ -1,5 +1,4 @@
-// Package takeover lets clients trade at two exchanges while the one that takes orders is
-// killed, and counts what they have lost.
+// Package takeover runs clients against a pair of exchanges, kills the active one, and counts the orders that are lost.
 package takeover
 
 import (
@@ -24,7 +23,7 @@ type Config struct {
 	Exchanges  *localcluster.Exchanges
 	Dial       []grpc.DialOption // further options of the clients' connections
 	Instrument string
-	Price      int64  // ticks, near which orders are made
+	Price      int64  // ticks; orders are priced around it
 	Seed       uint64 // of the orders
 	Clients    int    // each with an account of its own
 }
@@ -52,17 +51,17 @@ const (
 	callWait  = time.Second
 )
 
-// Traffic is that of the clients.
+// Traffic is a set of running clients.
 type Traffic struct {
 	config  Config
 	conns   [2]*grpc.ClientConn
 	clients []*trader
-	answers chan time.Time // when an order was sent that has been answered
+	answers chan time.Time // send times of answered orders
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
 
-// Start lets clients trade, once one exchange takes orders and the other one stands by.
+// Start waits until one exchange is active and the other stands by, then starts the clients.
 func Start(ctx context.Context, c Config) (*Traffic, error) {
 	t := &Traffic{config: c, answers: make(chan time.Time, 1), stop: func() {}}
 	for i, address := range c.Exchanges.Addresses {
@@ -100,7 +99,7 @@ func (t *Traffic) Close() (err error) {
 	return err
 }
 
-// AwaitAnswer waits for the answer to an order that was sent after a time.
+// AwaitAnswer waits until an order that was sent after the given time is answered.
 func (t *Traffic) AwaitAnswer(ctx context.Context, after time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
@@ -120,8 +119,7 @@ func (t *Traffic) failed(ctx context.Context, what string) error {
 	return fmt.Errorf("%s: %w; the exchanges have printed:\n%s\n\n%s", what, ctx.Err(), t.config.Exchanges.LogTail(0), t.config.Exchanges.LogTail(1))
 }
 
-// Active waits until one exchange takes orders and the other one stands by, and returns the
-// first.
+// Active waits until one exchange is active and the other stands by, and returns the active one's index.
 func (t *Traffic) Active(ctx context.Context) (active int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
@@ -190,8 +188,8 @@ func (t *Traffic) final(ctx context.Context, active int) (Final, error) {
 	}
 }
 
-// Run lets clients trade for a time, kills the exchange that takes orders, starts it again
-// when the other one has taken over, and lets them go on for as long.
+// Run trades for the duration trade and kills the active exchange. When the standby has taken over, Run restarts the
+// killed one and trades for the same duration again.
 func Run(ctx context.Context, c Config, trade time.Duration, note func(format string, args ...any)) (Report, Final, error) {
 	t, err := Start(ctx, c)
 	if err != nil {

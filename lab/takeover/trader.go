@@ -17,8 +17,7 @@ import (
 // orderEvery is the pause between the orders of a client.
 const orderEvery = 4 * time.Millisecond
 
-// trader sends orders, every other one durable. It repeats what is not answered, and now and
-// then what is.
+// trader sends orders, every second one durable. It resends unanswered orders, and now and then an answered one.
 type trader struct {
 	*Traffic
 	account           uint64
@@ -38,7 +37,7 @@ func newTrader(t *Traffic, account uint64) *trader {
 }
 
 func (c *trader) run(ctx context.Context) {
-	// The ids are not those of an earlier flow.
+	// Start from the clock, so that the ids differ from those of an earlier run.
 	for id := uint64(time.Now().UnixNano()); sleep.For(ctx, orderEvery); id++ {
 		order := &pb.SubmitRequest{
 			Instrument: c.config.Instrument, Account: c.account, ClientOrderId: id, Side: pb.Side(1 + c.rng.IntN(2)), Offset: pb.Offset_OFFSET_OPEN,
@@ -74,13 +73,13 @@ func (c *trader) repeat(ctx context.Context, order *pb.SubmitRequest, first *pb.
 		return
 	}
 	c.repeated++
-	again.Durable, again.Message = first.Durable, first.Message // these tell of the wait
+	again.Durable, again.Message = first.Durable, first.Message // these depend on the wait for durability
 	if !proto.Equal(again, first) {
 		c.changed++
 	}
 }
 
-// send sends an order until it is answered; nil when ctx has ended.
+// send resends an order until it is answered. It returns nil if ctx is done first.
 func (c *trader) send(ctx context.Context, order *pb.SubmitRequest) *pb.OrderResponse {
 	for ctx.Err() == nil {
 		call, cancel := context.WithTimeout(ctx, callWait)

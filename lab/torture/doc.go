@@ -1,4 +1,4 @@
-// Package torture runs real storage nodes under faults and checks every promise that a
+// Package torture runs real storage nodes under faults and checks every guarantee that a
 // client can observe. Writers append, readers read and members are replaced, while
 // processes are killed or paused and the network misbehaves.
 //
@@ -13,5 +13,5 @@
 //
 // The seed determines the plan of faults, the sizes of batches and the choices of the
 // readers. It does not determine the timing of processes and disks. So the same seed
-// gives the same pressure, but not the same history.
+// gives the same faults, but not the same history.
 package torture

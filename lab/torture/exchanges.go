@@ -18,8 +18,7 @@ const (
 	tradersHost   = "traders"
 )
 
-// addExchanges adds the shard for the exchanges' records, which has the same faults as the
-// others.
+// addExchanges adds a shard for the exchanges' records. It suffers the same faults as the others.
 func (t *torture) addExchanges(layout []localcluster.Shard) ([]localcluster.Shard, error) {
 	if t.Exchange == nil {
 		return layout, nil
@@ -44,7 +43,7 @@ func (t *torture) startExchanges(ctx context.Context) error {
 	return err
 }
 
-// writeMaps tells the exchanges when members of their shard are replaced.
+// writeMaps rewrites the exchanges' shard map whenever members are replaced.
 func (t *torture) writeMaps(ctx context.Context) {
 	written := t.members.Load()
 	for sleep.For(ctx, watchInterval) {

@@ -125,7 +125,7 @@ func (t *torture) injectFaults(ctx context.Context) {
 	watch.Wait()
 }
 
-// watchNodes reports and restarts nodes that have ended by themselves.
+// watchNodes reports and restarts nodes that have exited unexpectedly.
 func (t *torture) watchNodes(ctx context.Context) {
 	for sleep.For(ctx, watchInterval) {
 		for _, m := range t.cluster.Members() {

@@ -17,13 +17,13 @@ const (
 	broken     = oracle.Broken
 )
 
-// findings collects broken promises. It is safe for concurrent use.
+// findings collects violated guarantees. It is safe for concurrent use.
 type findings struct {
 	mu     sync.Mutex
 	counts [oracle.Kinds]uint64
 	texts  []string // at most findingsMax
 	times  map[string]int
-	more   int // number of findings without a place in texts
+	more   int // findings that did not fit into texts
 	tell   func(text string)
 }
 

@@ -59,8 +59,7 @@ func (l *ledger) attempt(epoch uint64) {
 	l.attempted = max(l.attempted, epoch)
 }
 
-// fenced checks an error that rejected an epoch, or a batch under it, because of the
-// higher epoch by.
+// fenced checks a CODE_FENCED error: the epoch by has rejected epoch, or a batch under it.
 func (l *ledger) fenced(epoch, by uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -114,7 +113,7 @@ func (l *ledger) find(epoch uint64) *session {
 	return &l.sessions[i]
 }
 
-// sending records that records up to last are about to be sent.
+// sending records that the writer is about to send seqs up to last.
 func (l *ledger) sending(epoch, last uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,7 +122,7 @@ func (l *ledger) sending(epoch, last uint64) {
 	}
 }
 
-// acknowledged records and checks that the records up to last were acknowledged.
+// acknowledged checks and records an acknowledgement of seqs up to last.
 func (l *ledger) acknowledged(epoch, last uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -84,8 +84,7 @@ func (s *appending) refused(e expectation, ack client.Ack) error {
 	return nil
 }
 
-// haunt makes a fenced writer send one more batch without opening the stream. The batch
-// must not be acknowledged.
+// haunt sends one more batch from a fenced writer, without opening the stream. The batch must not be acknowledged.
 func (w *writer) haunt(ctx context.Context) {
 	c, err := w.conn.client()
 	if err != nil {

@@ -29,8 +29,8 @@ type Report struct {
 
 	Batches   uint64 `json:"batches"`
 	Sessions  uint64 `json:"sessions"`  // opened append streams
-	Takeovers uint64 `json:"takeovers"` // writers that were succeeded by another
-	Fenced    uint64 `json:"fenced"`    // writers that noticed it
+	Takeovers uint64 `json:"takeovers"` // writers that were replaced by another
+	Fenced    uint64 `json:"fenced"`    // replaced writers that were fenced
 	Provoked  uint64 `json:"provoked"`  // deliberately wrong batches that were rejected correctly
 	Reads     Reads  `json:"reads"`
 

@@ -34,8 +34,7 @@ type Config struct {
 	// was written.
 	Stop <-chan struct{}
 
-	// Progress receives a line about the current state, Note one to keep. Both are called
-	// concurrently.
+	// Progress receives a transient status line, Note a permanent message. Both are called concurrently.
 	Progress, Note func(format string, args ...any)
 }
 
@@ -102,9 +101,8 @@ type counters struct {
 	readsFailed, batches                   atomic.Uint64
 }
 
-// Run runs a torture test. An error means that the run could not be completed; broken
-// promises are in the report. The report is valid even with an error. If ctx ends, the
-// run ends without further checks.
+// Run runs a torture test. An error means that the run could not be completed; violated guarantees are in the report.
+// The report is valid even with an error. If ctx ends, the run ends without further checks.
 func Run(ctx context.Context, c Config) (Report, error) {
 	t := &torture{Config: c, began: time.Now(), net: netfault.New(c.Seed), aborted: ctx.Done()}
 	t.found = newFindings(func(text string) {

@@ -33,7 +33,7 @@ var (
 	errFenced = errors.New("fenced by a higher incarnation")
 	// errOwnEpoch means that an earlier attempt has opened the stream, but its answer was
 	// lost.
-	errOwnEpoch = errors.New("fenced by the own epoch")
+	errOwnEpoch = errors.New("fenced by its own epoch")
 )
 
 // writer is one incarnation of a writer for some instruments of a shard. It follows the
@@ -288,7 +288,7 @@ func (s *appending) answer(e expectation, ack client.Ack) error {
 				return errFenced
 			}
 		}
-		// Not even a gap or a duplicate may be the first error of a session.
+		// A correct batch is never refused as a gap or a duplicate, so the caller reports those too.
 		return fmt.Errorf("batch of %s from seq %d to %d: %w", e.ledger.sym, e.first, e.last, r)
 	}
 	if ack.Instrument != e.ledger.sym || ack.Epoch != s.epoch || ack.FirstSeq != e.first || ack.LastSeq != e.last {
@@ -301,8 +301,8 @@ func (s *appending) answer(e expectation, ack client.Ack) error {
 	return nil
 }
 
-// wants tells the shard's outages whether a writer waits for the shard. It does while it
-// opens its streams and while batches are in flight.
+// wants tells the shard's outage log whether a writer is waiting for the shard. A writer waits while it opens its
+// streams and while it has batches in flight.
 type wants struct {
 	outages *outage.Log
 

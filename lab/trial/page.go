@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 )
 
-// page is a gateway that shows the trial. The zero value is none.
+// page is the gateway that shows the trial. The zero value means no gateway.
 type page struct {
 	gateway *localcluster.Program
 	server  *server.Server // of the exchange in this process
@@ -42,7 +42,7 @@ func (t *trial) showPage(ctx context.Context) error {
 	return nil
 }
 
-// turnPage starts the gateway in front of other exchanges. It keeps its address, so that open pages go on.
+// turnPage starts or restarts the gateway for the given exchanges. It keeps its address, so that open pages reconnect.
 func (t *trial) turnPage(ctx context.Context, exchanges ...string) (err error) {
 	if t.Gateway == nil {
 		return nil
@@ -59,7 +59,7 @@ func (t *trial) turnPage(ctx context.Context, exchanges ...string) (err error) {
 	return nil
 }
 
-// leave ends the calls of the gateway to the exchange in this process.
+// leave stops the gRPC server through which the gateway reaches the exchange in this process.
 func (p *page) leave() {
 	if p.server != nil {
 		p.server.Stop(0)

@@ -98,7 +98,7 @@ func (t *trial) audit(ctx context.Context) error {
 	return nil
 }
 
-// ended is the exchange that ran last. The state is empty if that was another process.
+// ended is the final state of the exchange that ran last. Only hash is set if that was another process.
 type ended struct {
 	hash  string
 	state core.State

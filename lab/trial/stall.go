@@ -46,12 +46,12 @@ func (s *stall) check(senders []subscriber.Stats, now time.Time) error {
 
 func reasonOf(l subscriber.Stats) error {
 	if l.LastError == nil {
-		return errors.New("it refuses nothing, and does not answer")
+		return errors.New("it does not answer")
 	}
 	return l.LastError
 }
 
-// trouble returns for a progress line why shards accept no records at the moment, or "".
+// trouble returns the errors of the shards that accept no records right now, for a progress line, or "".
 func trouble(senders []subscriber.Stats) string {
 	var b strings.Builder
 	for _, sd := range senders {

@@ -46,8 +46,8 @@ type Config struct {
 	NodeArgs    []string
 	Instruments order.Set
 	Flow        Flow
-	// Exchange is the program and the first arguments of an exchange. If it is set, two of
-	// them go on after the flow, and the one that takes orders is killed.
+	// Exchange is the program and the first arguments of an exchange. If it is set, a pair of exchanges continues after
+	// the flow, and the active one is killed.
 	Exchange []string
 	// Gateway is the program and the first arguments of a gateway, whose page shows the trial; nil for none.
 	Gateway    []string
@@ -58,8 +58,7 @@ type Config struct {
 	// Inspect, if set, is called at the end, while the nodes still run.
 	Inspect func(context.Context, *client.Client) error
 
-	// Progress receives a line about the current state, Note one to keep. Both are called
-	// concurrently.
+	// Progress receives a transient status line, Note a permanent message. Both are called concurrently.
 	Progress, Note func(format string, args ...any)
 }
 

@@ -17,10 +17,10 @@ var products = []struct{ name, terms string }{
 
 const (
 	firstYear  = 2026
-	monthsOpen = 2 // of contracts that are traded at a time
+	monthsOpen = 2 // contract months that are traded at the same time
 )
 
-// tradingDays returns the first n weekdays of the year and those that follow.
+// tradingDays returns the first n weekdays, starting on January 1 of firstYear.
 func tradingDays(n int) []time.Time {
 	days := make([]time.Time, 0, n)
 	for day := time.Date(firstYear, time.January, 1, 0, 0, 0, 0, time.UTC); len(days) < n; day = day.AddDate(0, 0, 1) {
@@ -49,7 +49,7 @@ func contract(product string, month int) string {
 	return product + lastTradingDay(month).Format("0601")
 }
 
-// streams returns the names of all streams that a year up to a day needs.
+// streams returns the names of all streams that are needed up to the day last.
 func streams(last time.Time) []string {
 	names := []string{record.AccountStream}
 	for month := range nearest(last) + monthsOpen {
@@ -60,8 +60,7 @@ func streams(last time.Time) []string {
 	return names
 }
 
-// instrumentFile returns the text of the instrument file of a day: what has expired is gone, and a new
-// month's contracts are there.
+// instrumentFile returns the instrument file for a day: the contracts of the monthsOpen nearest months.
 func instrumentFile(day time.Time) string {
 	var b strings.Builder
 	b.WriteString("currency: CNY\nminor_unit: \"0.01\"\ninstruments:\n")

@@ -28,7 +28,7 @@ const (
 	outbox      = "outbox"
 )
 
-// told is a line that the exchange's process of a day writes.
+// told is a JSON line that a day's exchange process writes.
 type told struct {
 	Ready     bool             `json:"ready,omitempty"` // the first order was answered
 	GlobalSeq uint64           `json:"global_seq,omitempty"`
@@ -36,14 +36,14 @@ type told struct {
 	Accounts  map[string]owned `json:"accounts,omitempty"`
 }
 
-// owned is what an account has.
+// owned is an account's balance and positions.
 type owned struct {
 	Balance   int64  `json:"balance"`   // minor units
 	Positions string `json:"positions"` // such as "IC2601:3 IF2601:-1": lots, below zero for short ones
 }
 
-// Day is the exchange's process on one trading day, yyyymmdd. It starts, takes orders until it has
-// written that many records, settles, and ends when the shards have everything.
+// Day runs the exchange for one trading day, yyyymmdd. It trades until it has written the given number of records,
+// settles, and returns when all records are durable.
 func Day(ctx context.Context, dir string, day uint32, records uint64, out io.Writer) (err error) {
 	x, err := open(ctx, dir)
 	if err != nil {
@@ -139,7 +139,7 @@ func newFlow(x *exchange.Exchange, day uint32, records uint64) (*player.Player, 
 	return flow, err
 }
 
-// once gives the orders of a day ids that no other day has.
+// once adds base to client order ids, which makes them unique across days.
 type once struct {
 	player.Entry
 	base uint64
@@ -151,7 +151,7 @@ func (o once) Submit(n *core.NewOrder) core.Result {
 	return o.Entry.Submit(&named)
 }
 
-// settle ends the day at the last prices. Final prices have two decimals more than others.
+// settle ends the day at the last prices. Final prices have two more decimals than other prices.
 func settle(x *exchange.Exchange, day uint32) error {
 	var prices []core.SettlementPrice
 	for _, in := range x.Router().Instruments() {

@@ -16,7 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// ownedByTrades says what accounts have, from money that came and went, trades and settlements alone:
+// ownedByTrades computes each account's balance and positions from only cash movements, trades and settlements:
 //
 //	balance = deposits − withdrawals + sold − bought − fees + lots held × their last settlement price
 //
@@ -49,17 +49,17 @@ with worth as (
 select account, cash.amount + coalesce(traded.amount, 0) as balance, coalesce(positions, '') as positions
 from cash left join traded using (account) order by account`
 
-// prove compares what the lake has with the exchange and the shards.
+// prove compares the lake with the exchange and the shards.
 func (r *run) prove(ctx context.Context) error {
 	r.Progress("exporting what is left")
 	if err := r.stopExporter(); err != nil {
-		return fmt.Errorf("the exporter has ended badly: %w: see %s", err, filepath.Join(r.Dir, "exporter.log"))
+		return fmt.Errorf("the exporter failed: %w: see %s", err, filepath.Join(r.Dir, "exporter.log"))
 	}
 	shards := filepath.Join(r.Dir, localcluster.MapFile)
 	if _, err := output(ctx, r.Exporter, "--shards", shards, "--lake", r.lake(), "--once", "-o", "json"); err != nil {
 		return err
 	}
-	r.Progress("asking the lake what accounts have")
+	r.Progress("computing balances and positions from the lake")
 	if err := r.compareAccounts(ctx); err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (r *run) compareRestored(ctx context.Context, was map[string]string) error 
 	return nil
 }
 
-// output runs a program and returns what it prints. The error has what it says.
+// output runs a program and returns its standard output. The error includes its standard error.
 func output(ctx context.Context, program string, args ...string) ([]byte, error) {
 	out, err := exec.CommandContext(ctx, program, args...).Output()
 	var failed *exec.ExitError
@@ -165,7 +165,7 @@ func output(ctx context.Context, program string, args ...string) ([]byte, error)
 	return out, err
 }
 
-// memoryOf returns the bytes that a process has in memory, 0 if it has ended.
+// memoryOf returns a process's resident memory in bytes, 0 if it has exited.
 func memoryOf(pid int) uint64 {
 	var pages, resident uint64
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))

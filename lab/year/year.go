@@ -1,5 +1,5 @@
-// Package year lets an exchange live through a year on one machine, with storage nodes, exporter and
-// lake, and checks that it grows no older than its history's last days.
+// Package year simulates a year of trading on one machine, with storage nodes, exporter and lake. It checks that disk
+// use, memory and restart time do not grow with the history.
 package year
 
 import (
@@ -24,7 +24,7 @@ import (
 // Config describes a year.
 type Config struct {
 	Days          int    // trading days, 250 in a year
-	RecordsPerDay uint64 // at the least
+	RecordsPerDay uint64 // minimum
 	KeepHot       time.Duration
 	Dir           string // data directory; must exist and be empty
 	NodeCommand   []string
@@ -35,7 +35,7 @@ type Config struct {
 	Month         func(Month) // is called at the end of each month
 }
 
-// Month says what a month has cost.
+// Month holds the resources that a month used.
 type Month struct {
 	Month     string  `json:"month"` // such as 2026-01
 	Days      int     `json:"days"`
@@ -48,19 +48,20 @@ type Month struct {
 
 // Report is the result. Its JSON form is for machines.
 type Report struct {
-	OK                bool     `json:"ok"` // all that follows is as it should be
+	OK                bool     `json:"ok"` // every check passed
 	Days              int      `json:"days"`
 	Records           uint64   `json:"records"`
 	Seconds           float64  `json:"seconds"`
 	Months            []Month  `json:"months"`
-	AccountsMatch     bool     `json:"accounts_match"`     // SQL over the lake's trades gives what the exchange says that accounts have
+	AccountsMatch     bool     `json:"accounts_match"`     // SQL over the lake's trades gives the exchange's balances and positions
 	RestoredIdentical bool     `json:"restored_identical"` // shards restored from the lake have the same chain hashes, and an exchange on them the same state
 	Faults            []string `json:"faults,omitempty"`
 }
 
 const clusterName = "year"
 
-// nodeArgs make what a storage node does every some hours happen every few of these days.
+// nodeArgs shrink the nodes' limits, so that they flush, take snapshots and recycle their logs every few simulated
+// days.
 var nodeArgs = []string{
 	"--heartbeat-timeout", "500ms", "--memtable-bytes", "1048576", "--segment-bytes", "2097152",
 	"--snapshot-entries", "256", "--trailing-entries", "64", "--ballast-bytes", "-1",
@@ -82,7 +83,7 @@ type sample struct {
 	restart     time.Duration
 }
 
-// Run lives through the days, and then proves what the lake has.
+// Run simulates the days, and then checks the lake.
 func Run(ctx context.Context, c Config) (Report, error) {
 	began := time.Now()
 	r := &run{Config: c, ended: make(chan error, 1)}
@@ -144,7 +145,7 @@ func (r *run) startExporter() error {
 	return nil
 }
 
-// stopExporter ends the exporter, so that another one can work.
+// stopExporter stops the exporter, so that another one can run.
 func (r *run) stopExporter() error {
 	if r.exporter == nil {
 		return nil
@@ -156,13 +157,13 @@ func (r *run) stopExporter() error {
 }
 
 func (r *run) stop() {
-	_ = r.stopExporter() // its end has been looked at where it matters
+	_ = r.stopExporter() // prove checks the exit status
 	if r.cluster != nil {
 		r.cluster.Close()
 	}
 }
 
-// day lives through one trading day.
+// day simulates one trading day.
 func (r *run) day(ctx context.Context, day time.Time) error {
 	if err := atomicfile.Write(filepath.Join(r.Dir, instruments), []byte(instrumentFile(day))); err != nil {
 		return err
@@ -240,11 +241,11 @@ func (r *run) endMonth(day time.Time) error {
 	return nil
 }
 
-// growthMax is how many times as much as the second month the last one may take. In the first month
-// there is less than what is kept.
+// growthMax is the highest allowed ratio between the last month's resources and the second month's. The first month is
+// no baseline, because the shards are still filling.
 const growthMax = 1.5
 
-// grown names what the last month needs more of than the second one.
+// grown reports each resource that exceeds growthMax.
 func grown(months []Month) (faults []string) {
 	if len(months) < 3 {
 		return nil
@@ -259,7 +260,7 @@ func grown(months []Month) (faults []string) {
 		{"bytes of memory", float64(second.RSSBytes), float64(last.RSSBytes)},
 	} {
 		if m.now > growthMax*m.then {
-			faults = append(faults, fmt.Sprintf("%s: %.0f in %s, %.0f in %s; at most %g times as much is right", m.what, m.then, second.Month, m.now, last.Month, growthMax))
+			faults = append(faults, fmt.Sprintf("%s: %.0f in %s, %.0f in %s; the limit is %g times as much", m.what, m.then, second.Month, m.now, last.Month, growthMax))
 		}
 	}
 	return faults

@@ -17,7 +17,7 @@ import (
 // RecoveryVersion is the version of the recovery file that this build writes and reads.
 const RecoveryVersion = 1
 
-// recoveriesKept limits the recovery file. A person decides on each recovery.
+// recoveriesKept bounds the entries in the recovery file. Recoveries are manual, so there are few.
 const recoveriesKept = 64
 
 var tokenPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
@@ -30,10 +30,9 @@ func CheckToken(token string) error {
 	return nil
 }
 
-// Timeline returns the number of a Raft term's timeline: how often the shard had been
-// recovered from a lost quorum. A recovery continues in the first term of the next
-// timeline, which no member of the previous one can have reached. So a term never has
-// two leaders, and every message shows its timeline.
+// Timeline returns the timeline of a Raft term, that is, how many times the shard had been recovered from a lost
+// quorum. A recovery continues in the first term of the next timeline, which no member of the previous one can have
+// reached. So a term never has two leaders, and every message shows its timeline.
 func Timeline(term uint64) uint64 { return term >> timelineShift }
 
 const timelineShift = 32
@@ -47,8 +46,8 @@ type Recovery struct {
 	Token    string    `json:"token"`
 	Timeline uint64    `json:"timeline"`
 	Planned  time.Time `json:"planned"`
-	// Index is that of the log entry that makes the member the only voter. The entry's
-	// term is the first of the timeline. 0 if the member was the only voter already.
+	// Index is the index of the log entry that makes the member the only voter, or 0 if it was the only voter already.
+	// That entry has the timeline's first term.
 	Index uint64 `json:"index"`
 	// Address is the member's address in the Raft configuration.
 	Address string `json:"address"`

@@ -1,14 +1,14 @@
 // Package disk watches the disk that a data directory is on.
 //
-//   - A failed sync ends the node: nobody knows what the disk holds after one, and the
-//     kernel may report success to the next.
-//   - So does a write that hangs: a leader whose disk hangs would keep its followers
-//     waiting while it answers nobody.
-//   - A full disk does not. Disk gives up its ballast and repeats the write. If that
+//   - A failed sync stops the node. The disk's content is then unknown, and the kernel
+//     may report success for the next sync.
+//   - A write that hangs stops the node too. Otherwise a leader could stay in office
+//     without answering anybody.
+//   - A full disk does not. Disk deletes its ballast file and repeats the write. If that
 //     does not help, the write fails, and Full reports true until there is room again.
 //
-// Pebble's vfs.WithDiskHealthChecks is no substitute: it does not watch files that are
-// opened for reading and writing, as the segments of the log are.
+// Pebble's vfs.WithDiskHealthChecks is no substitute: it does not watch files opened for both reading and writing, such
+// as the log's segments.
 package disk
 
 import (
@@ -27,7 +27,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/durable"
 )
 
-// slowWarningInterval is how often the log warns of slow writes.
+// slowWarningInterval is the minimum time between two warnings about slow writes.
 const slowWarningInterval = 10 * time.Second
 
 // Options configure a Disk. FS, Dir, HungTimeout, OnFatal and Logger are required.
@@ -38,16 +38,13 @@ type Options struct {
 	HungTimeout time.Duration
 	// SlowWrite is the duration above which a call of Write counts as slow; 0 for none.
 	SlowWrite time.Duration
-	// ReserveBytes is the free space below which the disk counts as full; not positive
-	// for no check.
+	// ReserveBytes is the free space below which the disk counts as full; 0 or less disables the check.
 	ReserveBytes int64
-	// BallastBytes is the size of the file that is removed when the disk is full; not
-	// positive for none.
+	// BallastBytes is the size of the file that is removed when the disk is full; 0 or less for none.
 	BallastBytes int64
-	// RoomBytes must be free again after a write did not fit.
+	// RoomBytes is the free space needed to leave the full state after a write has failed with ENOSPC.
 	RoomBytes int64
-	// OnFatal is called with an error after which the node must end, from any
-	// goroutine, perhaps more than once.
+	// OnFatal is called with an error after which the node must stop, from any goroutine, perhaps more than once.
 	OnFatal func(error)
 	Logger  *slog.Logger
 }
@@ -80,8 +77,8 @@ type call struct {
 	start time.Time
 }
 
-// New returns a Disk that watches for writes that hang. It knows the free space after
-// Check, and keeps knowing it after Watch.
+// New returns a Disk that watches for hung writes. Call Check to read the free space once, and Watch to keep it up to
+// date.
 func New(o Options) *Disk {
 	d := &Disk{
 		o: o, calls: make(map[uint64]call), stop: make(chan struct{}),
@@ -143,7 +140,7 @@ func (d *Disk) hung() (call, bool) {
 	return call{}, false
 }
 
-// timed runs a write that must not hang.
+// timed runs write and lets watchForHangs see how long it takes.
 func (d *Disk) timed(what string, write func() error) error {
 	d.mu.Lock()
 	serial := d.next
@@ -158,8 +155,8 @@ func (d *Disk) timed(what string, write func() error) error {
 	return write()
 }
 
-// Write runs a write of the log or of term and vote, syncs included. An error ends the
-// node, unless isFull recognises it as that of a full disk.
+// Write runs a write of the log or of term and vote, including its syncs. An error stops the node, unless isFull
+// attributes it to a full disk.
 func (d *Disk) Write(what string, isFull func(error) bool, write func() error) error {
 	start := time.Now()
 	err := d.timed(what, write)
@@ -176,9 +173,8 @@ func (d *Disk) Write(what string, isFull func(error) bool, write func() error) e
 	return err
 }
 
-// noteSlow counts slow writes and sometimes warns of one. A heartbeat waits for the
-// write before it: if writes take much longer, the member calls an election although
-// its leader is well.
+// noteSlow counts slow writes and logs a rate-limited warning. A heartbeat waits for the write before it, so still
+// slower writes would make the member call an election although its leader is healthy.
 func (d *Disk) noteSlow(what string, took time.Duration) {
 	if d.o.SlowWrite == 0 || took <= d.o.SlowWrite {
 		return
@@ -223,7 +219,7 @@ func (d *Disk) change(op, name string, bytes int64, write func() error) error {
 	return err
 }
 
-// sync runs a sync of a file or directory. Its failure ends the node.
+// sync syncs a file or directory. A failure stops the node.
 func (d *Disk) sync(name string, sync func() error) error {
 	if err := d.usable(); err != nil {
 		return err

@@ -94,10 +94,10 @@ type watchedFile struct {
 	vfs.File
 	disk     *Disk
 	name     string
-	unsynced int64 // bytes; of the goroutine that calls Write
+	unsynced int64 // bytes; used only by the goroutine that calls Write
 }
 
-// write hands p to one or two writes, the second of which has the rest.
+// write writes p. If the disk fills up and room can be made, it writes the rest in a second call.
 func (f *watchedFile) write(p []byte, write func(p []byte, done int) (int, error)) (n int, err error) {
 	err = f.disk.change("write", f.name, int64(len(p)), func() error {
 		k, err := write(p[n:], n)

@@ -13,8 +13,8 @@ import (
 
 const (
 	ballastFile = "BALLAST"
-	// A disk that is full has room again when the free space is above the reserve by
-	// the reserve divided by this: otherwise Full would flap.
+	// A full disk counts as having room again once the free space exceeds the reserve by reserve/resumeDivisor. The
+	// margin keeps Full from flapping.
 	resumeDivisor = 4
 )
 
@@ -25,8 +25,8 @@ func (d *Disk) Full() bool { return d.full.Load() }
 // FreeBytes returns the free space at the last check.
 func (d *Disk) FreeBytes() uint64 { return d.free.Load() }
 
-// Watch checks the free space at every interval until Close. While the disk is full it
-// calls whileFull over and over, from one goroutine at a time.
+// Watch checks the free space at every interval until Close. While the disk is full it calls whileFull at every
+// interval, unless the previous call is still running.
 func (d *Disk) Watch(interval time.Duration, whileFull func()) {
 	d.background.Go(func() {
 		var busy atomic.Bool
@@ -82,7 +82,7 @@ func (d *Disk) judge(free int64) {
 		d.o.Logger.Error("disk is full: appends are refused until there is room", "free_bytes", free, "reserve_bytes", d.o.ReserveBytes)
 		return
 	}
-	d.o.Logger.Info("disk has room again: appends are taken", "free_bytes", free)
+	d.o.Logger.Info("disk has room again: appends are accepted", "free_bytes", free)
 }
 
 func (d *Disk) noteFull(err error) {
@@ -92,8 +92,8 @@ func (d *Disk) noteFull(err error) {
 	}
 }
 
-// MakeRoom removes the ballast if a write of the given size fits then. It reports
-// whether the write is worth another attempt.
+// MakeRoom deletes the ballast, unless a write of the given size would not fit even then. It reports whether the write
+// is worth retrying.
 func (d *Disk) MakeRoom(bytes int64) bool {
 	if free, err := d.readFree(); err == nil && free < bytes-max(d.o.BallastBytes, 0) {
 		return false
@@ -101,8 +101,7 @@ func (d *Disk) MakeRoom(bytes int64) bool {
 	return d.removeBallast()
 }
 
-// trimBallast removes the ballast when little more than it could be free, and writes it
-// again when there is plenty.
+// trimBallast deletes the ballast when the free space is below half its size, and recreates it when there is plenty.
 func (d *Disk) trimBallast(free int64) {
 	if d.o.BallastBytes <= 0 {
 		return
@@ -117,14 +116,14 @@ func (d *Disk) trimBallast(free int64) {
 
 func (d *Disk) ballastPath() string { return d.o.FS.PathJoin(d.o.Dir, ballastFile) }
 
-// removeBallast reports whether there was any.
+// removeBallast deletes the ballast file and reports whether it did.
 func (d *Disk) removeBallast() bool {
 	d.ballastMu.Lock()
 	defer d.ballastMu.Unlock()
 	if err := d.o.FS.Remove(d.ballastPath()); err != nil {
 		return false
 	}
-	d.o.Logger.Warn("disk is full: ballast given up", "bytes", d.o.BallastBytes)
+	d.o.Logger.Warn("disk is full: deleted the ballast file", "bytes", d.o.BallastBytes)
 	return true
 }
 
@@ -136,7 +135,7 @@ func (d *Disk) writeBallast() {
 		return
 	}
 	if err := allocate(d.o.FS, name, d.o.BallastBytes); err != nil {
-		d.o.Logger.Warn("no ballast", "file", name, "error", err)
+		d.o.Logger.Warn("cannot create the ballast file", "file", name, "error", err)
 		_ = d.o.FS.Remove(name) // half a ballast is worse than none
 	}
 }

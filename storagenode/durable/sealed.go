@@ -27,7 +27,7 @@ func ReadSealed(fs vfs.FS, path string) ([]byte, error) {
 	}
 	i := bytes.LastIndex(sealed, []byte("\ncrc32c "))
 	if i < 0 || string(sealed) != string(Seal(sealed[:i:i])) {
-		return nil, fmt.Errorf("%s: %w: the checksum in its last line does not fit", path, record.ErrCorrupt)
+		return nil, fmt.Errorf("%s: %w: the checksum in its last line does not match", path, record.ErrCorrupt)
 	}
 	return sealed[:i], nil
 }

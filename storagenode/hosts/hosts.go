@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// lookupPatience is how long Dial waits for a name server if it knows an address from
-	// an earlier answer, but no more than lookupShare of its time.
+	// If Dial has a cached address, it waits for DNS for at most lookupPatience, and for at most 1/lookupShare of the
+	// time until its deadline.
 	lookupPatience = 100 * time.Millisecond
 	lookupShare    = 4
 	lookupTimeout  = 5 * time.Second
@@ -26,8 +26,7 @@ const (
 	refreshEvery = 30 * time.Second
 	// reconnectPause bounds the rate of connections to a host that hangs up each time.
 	reconnectPause = 100 * time.Millisecond
-	// guessesMax bounds the connections to one host that are kept while names cannot be
-	// looked up.
+	// guessesMax bounds the connections to cached addresses that are tracked per host during a DNS outage.
 	guessesMax = 16
 )
 
@@ -49,7 +48,7 @@ type Book struct {
 	guesses map[string][]guess  // by host, until the next answer; guarded by mu
 }
 
-// guess is a connection to an address that is only remembered.
+// guess is a connection to a cached address that DNS has not confirmed yet.
 type guess struct {
 	ip   string
 	conn net.Conn
@@ -62,8 +61,7 @@ type answer struct {
 	err  error
 }
 
-// New returns a Book. Without dial it connects by TCP from any address, without lookup it
-// asks the system's resolver.
+// New returns a Book. A nil dial means plain TCP, a nil lookup the system's resolver.
 func New(dial DialFunc, lookup LookupFunc) *Book {
 	if dial == nil {
 		dial = func(ctx context.Context, address string) (net.Conn, error) {
@@ -125,12 +123,12 @@ func (b *Book) guessed(host string, g guess) {
 		return
 	}
 	if l := b.guesses[host]; len(l) == guessesMax {
-		b.guesses[host] = l[1:] // of a connection that has ended long ago
+		b.guesses[host] = l[1:] // the oldest connection has long been closed
 	}
 	b.guesses[host] = append(b.guesses[host], g)
 }
 
-// find returns the IP addresses of a host, and whether they are only remembered.
+// find returns the IP addresses of a host, and whether they come from the cache.
 func (b *Book) find(ctx context.Context, host string) (ips []string, remembered bool, err error) {
 	a, known := b.ask(host)
 	patience := lookupTimeout

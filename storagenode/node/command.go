@@ -25,7 +25,7 @@ func Command() *cobra.Command {
 		Version: version.String(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			makeRoomForWriters()
-			// Some programs that run themselves as a node leave signals to their commands.
+			// Handle signals here, because some programs that embed this command do not.
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
 			c.ready = cmd.OutOrStdout()

@@ -75,15 +75,15 @@ type Config struct {
 func (c *Config) Bind(fs *pflag.FlagSet) {
 	fs.StringVar(&c.Cluster, "cluster", "", "name of the cluster (required)")
 	fs.StringVar(&c.Shard, "shard", "", "name of the shard (required)")
-	fs.StringVar(&c.ID, "id", "", "id of this member, never to be used again with another data directory (required)")
+	fs.StringVar(&c.ID, "id", "", "id of this member; never reuse it with another data directory (required)")
 	fs.StringVar(&c.Listen, "listen", "127.0.0.1:0", "host:port to serve on; port 0 takes a free one")
 	fs.StringVar(&c.Advertise, "advertise", "", "host:port under which other members and clients reach this node (default: the address listened on)")
 	fs.StringVar(&c.DialFrom, "dial-from", "", "IP address of this machine from which to connect to other members (default: the system chooses)")
 	fs.StringVar(&c.DataDir, "data-dir", "", "directory for this member's data (required)")
-	fs.StringSliceVar(&c.Peers, "peers", nil, "the shard's first voters, this one among them, as id=host:port,...; used once, when the data directory is empty")
-	fs.StringSliceVar(&c.Instruments, "instruments", nil, "instruments that the shard owns from the beginning; used once")
+	fs.StringSliceVar(&c.Peers, "peers", nil, "the shard's initial voters, including this one, as id=host:port,...; used once, when the data directory is empty")
+	fs.StringSliceVar(&c.Instruments, "instruments", nil, "the shard's initial instruments; used only while it owns none")
 	fs.BoolVar(&c.Join, "join", false, "start empty and wait to be added to the shard as a learner")
-	fs.StringVar(&c.Recover, "recover", "", "make this member its shard's only voter, with what it holds, once for each token given here: for a shard that has lost its quorum for good; what the others acknowledged without this member is lost")
+	fs.StringVar(&c.Recover, "recover", "", "recover a shard that has permanently lost its quorum by making this member its only voter; the value is a token, and each token takes effect once; records that only the other members have are lost")
 	c.bindTimeouts(fs)
 	c.bindBounds(fs)
 	fs.StringVar(&c.TLSDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; all connections then need a certificate of the cluster (default: none, and no TLS)")
@@ -92,10 +92,10 @@ func (c *Config) Bind(fs *pflag.FlagSet) {
 }
 
 func (c *Config) bindTimeouts(fs *pflag.FlagSet) {
-	fs.DurationVar(&c.HeartbeatTimeout, "heartbeat-timeout", time.Second, "how long a follower waits for its leader before an election; well above the slowest fsync")
+	fs.DurationVar(&c.HeartbeatTimeout, "heartbeat-timeout", time.Second, "how long a follower waits for its leader before an election; set it well above the slowest fsync")
 	fs.DurationVar(&c.ElectionTimeout, "election-timeout", 0, "how long a candidate waits for votes (default: heartbeat-timeout)")
-	fs.DurationVar(&c.LeaderLease, "leader-lease", 0, "how long a leader stays in office without a quorum (default: heartbeat-timeout)")
-	fs.DurationVar(&c.CommitTimeout, "commit-timeout", 10*time.Millisecond, "how late a quiet follower may learn what is committed")
+	fs.DurationVar(&c.LeaderLease, "leader-lease", 0, "how long a leader keeps leading without contact to a quorum (default: heartbeat-timeout)")
+	fs.DurationVar(&c.CommitTimeout, "commit-timeout", 10*time.Millisecond, "interval at which a leader announces its commit index when there are no new entries")
 	fs.DurationVar(&c.HungDiskTimeout, "hung-disk-timeout", 10*time.Second, "a write that takes longer stops the node")
 	fs.DurationVar(&c.StopGrace, "stop-grace", 5*time.Second, "time to hand leadership over before the node stops")
 }
@@ -105,17 +105,17 @@ func (c *Config) bindBounds(fs *pflag.FlagSet) {
 	fs.Int64Var(&c.SegmentBytes, "segment-bytes", 64<<20, "size of a log segment, a multiple of 4096")
 	fs.Int64Var(&c.LogCacheBytes, "log-cache-bytes", 64<<20, "memory for recent log entries")
 	fs.Uint64Var(&c.SnapshotEntries, "snapshot-entries", 16384, "log entries after which a snapshot is taken")
-	fs.Int64Var(&c.SnapshotBytes, "snapshot-bytes", 512<<20, "bytes of batches, before they are packed, after which a snapshot is taken")
+	fs.Int64Var(&c.SnapshotBytes, "snapshot-bytes", 512<<20, "bytes of unpacked batches after which a snapshot is taken")
 	fs.Int64Var(&c.SnapshotSendBytes, "snapshot-send-bytes-per-second", 100<<20,
 		"bytes per second for sending snapshots, to all members together; negative: no bound")
-	fs.Uint64Var(&c.TrailingEntries, "trailing-entries", 1024, "log entries kept behind a snapshot")
-	fs.Int64Var(&c.InFlightBytes, "in-flight-bytes", 64<<20, "bytes of batches that are proposed and not yet applied")
+	fs.Uint64Var(&c.TrailingEntries, "trailing-entries", 1024, "log entries kept after a snapshot, for followers that lag")
+	fs.Int64Var(&c.InFlightBytes, "in-flight-bytes", 64<<20, "maximum bytes of batches that are proposed but not yet applied")
 	fs.Int64Var(&c.DiskReserveBytes, "disk-reserve-bytes", 256<<20, "free disk space below which appends are refused; negative: no check")
 	fs.Int64Var(&c.BallastBytes, "ballast-bytes", 16<<20, "size of a file that is deleted when the disk is full; negative: none")
-	fs.IntVar(&c.AppendWindow, "append-window", 64, "unanswered batches of one append stream")
-	fs.IntVar(&c.QueriesMax, "queries-max", 256, "queries at a time")
-	fs.IntVar(&c.AppendStreamsMax, "append-streams-max", 256, "append streams at a time")
-	fs.IntVar(&c.ConnectionsMax, "connections-max", 4096, "connections at a time, including the shard's other members")
+	fs.IntVar(&c.AppendWindow, "append-window", 64, "maximum unanswered batches per append stream")
+	fs.IntVar(&c.QueriesMax, "queries-max", 256, "maximum concurrent queries")
+	fs.IntVar(&c.AppendStreamsMax, "append-streams-max", 256, "maximum open append streams")
+	fs.IntVar(&c.ConnectionsMax, "connections-max", 4096, "maximum open connections, including those of the shard's other members")
 	fs.DurationVar(&c.ReaderTimeout, "reader-timeout", time.Minute, "how long a client may stop reading before its stream is closed")
 }
 

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// writers is the usual number of goroutines that block in a disk write although nobody
-// waits for it: one flushes or compacts, one prepares the log's next segment.
+// writers is the usual number of background goroutines that block in disk writes: one flushes or compacts, one prepares
+// the log's next segment.
 const writers = 2
 
 // makeRoomForWriters raises GOMAXPROCS, once per process. A goroutine in a system call

@@ -157,8 +157,7 @@ func (n *node) serveMetrics() error {
 	return nil
 }
 
-// stop hands leadership over, so that the shard need not notice the loss of its leader,
-// and closes everything.
+// stop transfers leadership, so that the shard does not have to wait for an election, and closes everything.
 func (n *node) stop() error {
 	if n.replica.IsLeader() && n.cfg.StopGrace > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), n.cfg.StopGrace)

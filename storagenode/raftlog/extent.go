@@ -8,12 +8,10 @@ import (
 
 // Extent says where a member's log begins and ends.
 //
-// Everything in the live store came from entries that were in the log first, or from a
-// snapshot that was visible first. The log loses entries at its beginning only once a
-// snapshot covers them, and at its end only if they were never committed, and so never
-// applied. So at every instant, whatever step a crash interrupts, the store holds the
-// effect of no entry that is behind both the log and the newest snapshot. If it does, the
-// log has lost entries that this member has acknowledged.
+// Everything in the live store came from the log or from a snapshot. The log drops its oldest entries only once a
+// snapshot covers them, and its newest only if they were never committed, and so never applied. So, even after a crash,
+// the store is never ahead of both the log and the newest snapshot. If it is, the log has lost entries that this member
+// has acknowledged.
 type Extent struct {
 	First, Last uint64 // indices of the log's entries, 0 for an empty log
 	Snapshot    uint64 // index of the newest snapshot, 0 for none

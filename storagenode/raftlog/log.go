@@ -16,26 +16,23 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/disk"
 )
 
-// Log lets Raft continue while its entries are being written. StoreLogs takes commands into
-// memory and returns. One goroutine writes everything that has gathered, as one group,
-// again and again. So a leader sends an entry while its own disk writes it, and a
-// follower takes the next request while its disk writes the one before.
+// Log lets Raft continue while its entries are being written. StoreLogs buffers commands in memory and returns. One
+// goroutine writes all buffered entries as one group, in a loop. So a leader sends an entry while its own disk writes
+// it, and a follower accepts the next request while its disk writes the previous one.
 //
-// The library believes that an entry is on disk once StoreLogs has returned. Those who
-// act on an entry must therefore ask Log first:
+// The library assumes that an entry is on disk once StoreLogs has returned. Code that acts on an entry must therefore
+// ask Log first:
 //
-//   - The state machine calls AwaitDurable before it applies an entry. No answer and no
-//     read shows what this member's disk may not have.
-//   - The transport sends no commit index beyond Durable. No follower applies an entry
-//     that counts as committed because of the leader's copy in memory.
-//   - The transport calls AwaitDurable before it acknowledges entries. A leader counts
+//   - The state machine calls AwaitDurable before it applies an entry. So answers and
+//     reads show only what is on this member's disk.
+//   - The transport caps the commit index that it sends at Durable. So no follower applies
+//     an entry whose quorum includes the leader's unsynced copy.
+//   - The transport calls AwaitSince before it acknowledges entries. So a leader counts
 //     only what is on the follower's disk.
 //
-// So entries in memory can be lost in a crash, like the end of any log: nobody has
-// counted them. Entries other than commands are on disk before StoreLogs returns. Each
-// leader's term begins with such an entry. It is written after all entries before it, so
-// no commit rests on entries of earlier terms that are in memory only. Likewise a
-// membership comes into force only when it is on disk.
+// A crash may therefore lose the buffered entries, because nobody has relied on them. Entries other than commands are
+// on disk, with all before them, when StoreLogs returns. Each leader's term begins with such an entry, so no commit
+// depends on buffered entries of earlier terms. Likewise, a membership takes effect only once it is on disk.
 //
 // Log is safe for concurrent use.
 type Log struct {
@@ -59,8 +56,7 @@ type Log struct {
 	stopped chan struct{}
 }
 
-// waitingBytesMax bounds the entries in memory. A group of that size is written in well
-// under the time that a heartbeat may take.
+// waitingBytesMax bounds the buffered entries. Writing this much takes far less than the heartbeat timeout.
 const waitingBytesMax = 8 << 20
 
 const entryOverheadBytes = int64(unsafe.Sizeof(raft.Log{}))
@@ -70,9 +66,8 @@ var (
 	errDropped = errors.New("entries were not written")
 )
 
-// New returns a Log that writes to logs. It calls onLoss, from its own goroutine, after
-// entries that StoreLogs had taken could not be written. The Raft instance still counts
-// on them and must be replaced.
+// New returns a Log that writes to logs. It calls onLoss, from its own goroutine, if buffered entries cannot be
+// written. The Raft instance still counts on them and must be replaced.
 func New(logs raft.LogStore, d *disk.Disk, onLoss func(error)) *Log {
 	l := &Log{
 		store: &store{LogStore: logs, disk: d}, waitingBytesMax: waitingBytesMax, onLoss: onLoss,
@@ -157,7 +152,7 @@ func (l *Log) add(logs []*raft.Log) error {
 func (l *Log) Grown(index uint64) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	last, err := l.store.LastIndex() // an entry that is not waiting any more is there
+	last, err := l.store.LastIndex() // covers the entries that are already written
 	if n := len(l.waiting); err != nil || last > index || n > 0 && l.waiting[n-1].Index > index {
 		return closedChannel
 	}
@@ -197,7 +192,7 @@ func (l *Log) poke() {
 	}
 }
 
-// setBytes REQUIRES: mu held.
+// setBytes updates bytes and its gauge. REQUIRES: mu held.
 func (l *Log) setBytes(n int64) {
 	l.bytes = n
 	l.waitingBytes.Set(float64(n))
@@ -290,7 +285,7 @@ func (l *Log) Durable() uint64 {
 	return math.MaxUint64
 }
 
-// Losses returns how often entries were dropped that StoreLogs had taken.
+// Losses returns how many times buffered entries were dropped.
 func (l *Log) Losses() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -309,9 +304,8 @@ func (l *Log) AwaitSince(ctx context.Context, losses, index uint64) error {
 	return nil
 }
 
-// Reset makes the log take entries again after some were dropped. Call it while no Raft
-// instance runs: the next one begins with what is on disk. Reset waits until all entries
-// of the last instance are written or dropped.
+// Reset makes the log accept entries again after some were dropped. Call it while no Raft instance runs: the next one
+// begins with what is on disk. Reset waits until all entries of the last instance are written or dropped.
 func (l *Log) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -17,7 +17,7 @@ type Stable struct {
 	disk *disk.Disk
 }
 
-// NewStable returns a Stable that writes to s, which is a file of bbolt's.
+// NewStable returns a Stable that writes to s, a bbolt file.
 func NewStable(s raft.StableStore, d *disk.Disk) *Stable { return &Stable{StableStore: s, disk: d} }
 
 func (s *Stable) write(write func() error) error {
@@ -52,7 +52,7 @@ func (s *Stable) SetUint64(key []byte, value uint64) error {
 // Uint64 returns the number under a key, 0 if there is none.
 func (s *Stable) Uint64(key string) (uint64, error) {
 	n, err := s.GetUint64([]byte(key))
-	if err != nil && err.Error() == "not found" { // Raft, too, goes by the text
+	if err != nil && err.Error() == "not found" { // Raft compares the text too
 		return 0, nil
 	}
 	return n, err

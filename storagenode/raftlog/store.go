@@ -35,16 +35,13 @@ func (s *store) SnapshotEntry() EntryID {
 // SetSnapshotEntry sets what SnapshotEntry returns.
 func (s *store) SetSnapshotEntry(e EntryID) { s.snapshot.Store(&e) }
 
-// GetLog implements raft.LogStore. If the log does not hold the snapshot's last entry,
-// GetLog makes one up that has the right index and term and no effect. The library
-// needs it: after a snapshot from a leader the log begins behind that entry, and the
-// library looks for it nowhere else when the leader's next request follows it. Without
-// it, a follower whose last entries must be overwritten would be sent the snapshot
-// again and again.
+// GetLog implements raft.LogStore. If the log lacks the snapshot's last entry, GetLog returns a synthetic no-op with
+// that index and term. After a snapshot from a leader, the log begins after that entry, but the library looks for it in
+// the log to check the leader's next request. Without it, a follower whose last entries must be overwritten would be
+// sent the snapshot again and again.
 //
-// The made-up entry is never sent to anybody: before a leader sends an entry it reads
-// the one before, which is not there. Only the very first entry has none before it, so
-// it is never made up.
+// The synthetic entry is never sent to a follower: a leader first reads the entry before it, which is missing. Entry 1
+// has no predecessor, so GetLog never synthesises it.
 func (s *store) GetLog(index uint64, log *raft.Log) error {
 	err := s.LogStore.GetLog(index, log)
 	if last := s.SnapshotEntry(); errors.Is(err, raft.ErrLogNotFound) && index == last.Index && index > 1 {
@@ -70,9 +67,8 @@ func (s *store) IsMonotonic() bool {
 	return ok && m.IsMonotonic()
 }
 
-// StoreLogs implements raft.LogStore. On a full disk it makes room once and stores the
-// entries that the first attempt did not. If that does not help, it has stored none of
-// them or the first few.
+// StoreLogs implements raft.LogStore. On a full disk it makes room once and stores the entries that the first attempt
+// did not. If that fails too, a prefix of the entries may be stored.
 func (s *store) StoreLogs(logs []*raft.Log) error {
 	return s.disk.Write("append to the log", IsFull, func() error {
 		err := s.LogStore.StoreLogs(logs)

@@ -1,4 +1,4 @@
-// Package sharedcall lets concurrent callers share one call, such as a question to a quorum.
+// Package sharedcall lets concurrent callers share one call, such as a leadership check.
 package sharedcall
 
 import (
@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Call is a call that is shared. The zero value is ready for use, by any goroutine.
+// Call coalesces concurrent calls. The zero value is ready for use, by any goroutine.
 type Call struct {
 	mu      sync.Mutex
 	running bool

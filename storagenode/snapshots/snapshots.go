@@ -64,12 +64,11 @@ type Options struct {
 	Logger   *slog.Logger
 }
 
-// Store keeps snapshots as directories, "<id>/META" and "<id>/data/…". Their tables are
-// hard links to those of the live store. Store keeps the newest snapshot, and older ones
-// while they are read.
+// Store keeps snapshots as directories, "<id>/META" and "<id>/data/…". Their tables are hard links to those of the live
+// store. Store keeps the newest snapshot, and older ones while they are read.
 //
-// It implements raft.SnapshotStore. A directory whose name begins with tmpPrefix is
-// unfinished and is deleted at the next start. Another directory is for staging.
+// It implements raft.SnapshotStore. A directory whose name begins with tmpPrefix is unfinished and is deleted at the
+// next start. The directory stagingName holds an incoming snapshot.
 type Store struct {
 	o       Options
 	staging staging
@@ -403,12 +402,12 @@ func (s *Store) reap() {
 		s.serial++
 		gone := s.path(fmt.Sprintf("%s%d", tmpPrefix, s.serial))
 		if err := s.o.FS.Rename(s.path(m.Raft.ID), gone); err != nil {
-			s.o.Logger.Warn("old snapshot stays", "id", m.Raft.ID, "error", err)
+			s.o.Logger.Warn("cannot delete an old snapshot", "id", m.Raft.ID, "error", err)
 			continue
 		}
 		delete(s.bad, m.Raft.ID)
 		if err := s.o.FS.RemoveAll(gone); err != nil {
-			s.o.Logger.Warn("old snapshot stays in part until the next start", "dir", gone, "error", err)
+			s.o.Logger.Warn("cannot finish deleting an old snapshot: the next start does", "dir", gone, "error", err)
 		}
 	}
 }

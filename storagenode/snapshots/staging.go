@@ -26,8 +26,7 @@ import (
 const (
 	// stagingName is the directory of the snapshot that is being received.
 	stagingName = "staging"
-	// stagedList is a file in it, the header of the stream that the other files belong
-	// to.
+	// stagedList is the file in stagingName that holds the header of the stream being received.
 	stagedList = "LIST"
 	// stagingKept is how long the files of an interrupted transfer are kept.
 	stagingKept = 10 * time.Minute
@@ -59,10 +58,9 @@ func (g *staging) path(elements ...string) string {
 	return g.s.path(append([]string{stagingName}, elements...)...)
 }
 
-// Receive reads a snapshot of size bytes from r into the staging directory and checks it.
-// After the stream's header it calls want with what this member already holds, size bytes
-// in all, and r must continue without it. Writing the token to a sink adopts the
-// directory. This works once, and only before release is called.
+// Receive reads a snapshot of size bytes from r into the staging directory and checks it. After the stream's header it
+// calls want with the parts that this member already holds and their total size. The rest of r must omit those parts.
+// Writing the token to a sink adopts the directory. This works once, and only before release is called.
 func (s *Store) Receive(r io.Reader, size int64, want func(held []Held, size int64) error) (token []byte, release func(), err error) {
 	return s.staging.stage(r, size, want)
 }
@@ -125,12 +123,12 @@ func (g *staging) expire(after time.Duration) {
 		}
 		defer g.busy.Unlock()
 		if err := g.drop(); err != nil {
-			g.s.o.Logger.Warn("what was received of a snapshot stays until the next start", "dir", g.path(), "error", err)
+			g.s.o.Logger.Warn("cannot delete a partly received snapshot", "dir", g.path(), "error", err)
 		}
 	})
 }
 
-// stop ends expire for the rest of the process.
+// stop cancels the expiry timer for good.
 func (g *staging) stop() {
 	g.claim()
 	g.mu.Lock()
@@ -170,7 +168,7 @@ func (g *staging) takeBack(name string) error {
 	return g.s.o.FS.RemoveAll(g.s.path(name))
 }
 
-// drop deletes all staged files. REQUIRES: busy held, or the start.
+// drop deletes all staged files. REQUIRES: busy held.
 func (g *staging) drop() error {
 	g.checked = nil
 	return g.s.o.FS.RemoveAll(g.path())
@@ -194,8 +192,8 @@ func (g *staging) head(r io.Reader, size int64) (*Header, error) {
 	return h, nil
 }
 
-// hold returns what this member has of the snapshot, deletes all other staged files, and
-// records the header.
+// hold returns the parts of the snapshot that this member already has. It deletes all other staged files and saves the
+// header.
 func (g *staging) hold(h *Header) (held []Held, size int64, err error) {
 	before, err := g.before()
 	if err != nil {
@@ -285,7 +283,7 @@ func (g *staging) link(id string, f File) (int64, error) {
 		return 0, err
 	}
 	if err := g.s.o.FS.Link(g.s.path(id, dataDir, filepath.FromSlash(f.Path)), g.file(f.Path)); err != nil {
-		return 0, nil // then it is sent
+		return 0, nil // the leader sends it instead
 	}
 	g.right(f)
 	return f.Size, nil
@@ -310,7 +308,7 @@ func (g *staging) before() (map[string]File, error) {
 	return files, g.drop()
 }
 
-// note records h for before.
+// note saves h, so that before can read it in the next attempt.
 func (g *staging) note(h *Header) error {
 	if err := g.s.o.FS.MkdirAll(g.path(dataDir), durable.DirMode); err != nil {
 		return err
@@ -332,8 +330,8 @@ func (g *staging) remove(name string) error {
 	return nil
 }
 
-// heldOf returns how many of a file's first bytes are staged. It deletes a damaged file,
-// and one that is not the same.
+// heldOf returns how many leading bytes of f are staged. same says whether the staged file is known to be f. heldOf
+// deletes it if not, or if it is damaged.
 func (g *staging) heldOf(f File, same bool) (int64, error) {
 	info, err := g.s.o.FS.Stat(g.file(f.Path))
 	switch {
@@ -426,8 +424,8 @@ func (g *staging) unpackFile(f File, from int64, r io.Reader) error {
 	return nil
 }
 
-// write copies the missing bytes of a file from r. It feeds the staged bytes to crc. The
-// reader feeds it the others, before vfs.File can change them.
+// write copies the missing bytes of a file from r. It feeds the staged bytes to crc. r must feed it the new bytes
+// itself, because vfs.File may modify the buffer that it writes.
 func (g *staging) write(f File, from int64, r io.Reader, crc io.Writer) error {
 	w, err := g.s.o.FS.OpenReadWrite(g.file(f.Path), vfs.WriteCategoryUnspecified)
 	if err != nil {

@@ -109,7 +109,7 @@ func localPath(p string) bool {
 	return p != "." && filepath.IsLocal(p) && path.Clean(p) == p && !strings.Contains(p, "\\")
 }
 
-// noEOF turns the end of the stream into an unexpected one.
+// noEOF turns io.EOF into io.ErrUnexpectedEOF.
 func noEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -42,7 +42,7 @@ func Verify(fs vfs.FS, dir string, report func(Finding)) (Summary, error) {
 		path := fs.PathJoin(dir, name)
 		switch {
 		case name == stagingName:
-			report(Finding{File: path, What: "a part of a snapshot that was being received; the next transfer goes on with it", Harmless: true})
+			report(Finding{File: path, What: "a part of a snapshot that was being received; the next transfer resumes from it", Harmless: true})
 		case unfinishedName(name):
 			report(Finding{File: path, What: "an unfinished snapshot; a start removes it", Harmless: true})
 		default:

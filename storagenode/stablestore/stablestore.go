@@ -299,7 +299,7 @@ func (st state) encode() []byte {
 func decodeState(b []byte) (st state, rest []byte, err error) {
 	le := binary.LittleEndian
 	if len(b) < stateHead+stateTail || string(b[:8]) != stateMagic {
-		return st, b, fmt.Errorf("%w: %d bytes that are none", record.ErrCorrupt, len(b))
+		return st, b, fmt.Errorf("%w: %d bytes that are not a term and vote", record.ErrCorrupt, len(b))
 	}
 	end := stateHead + int(le.Uint16(b[10:]))
 	if len(b) < end+stateTail || crc32.Checksum(b[:end], castagnoli) != le.Uint32(b[end:]) {

@@ -692,7 +692,7 @@ func (x *TimeoutNowResponse) GetHeader() *RPCHeader {
 type LeaderLostRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Header *RPCHeader             `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	// In which the lost leader led.
+	// The term of the lost leader.
 	Term          uint64 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
 	LeaderId      []byte `protobuf:"bytes,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	LastLogIndex  uint64 `protobuf:"varint,4,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
@@ -965,13 +965,13 @@ func (x *InstallSnapshotHeader) GetSize() int64 {
 
 type InstallSnapshotResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The outcome; not in a message with held or go_on.
+	// The final answer; unset in messages with held or go_on.
 	Header  *RPCHeader `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Term    uint64     `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
 	Success bool       `protobuf:"varint,3,opt,name=success,proto3" json:"success,omitempty"`
-	// In messages before the data: what the follower has from an earlier attempt.
+	// Sent before the data: the parts that the follower already has.
 	Held []*HeldFile `protobuf:"bytes,4,rep,name=held,proto3" json:"held,omitempty"`
-	// The last of these messages.
+	// Marks the last message with held: the leader may send the data.
 	GoOn          bool `protobuf:"varint,5,opt,name=go_on,json=goOn,proto3" json:"go_on,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1044,9 +1044,9 @@ func (x *InstallSnapshotResponse) GetGoOn() bool {
 
 type HeldFile struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The file's place in the list, from 0; rising from one to the next.
+	// The file's index in the list, from 0, in ascending order.
 	File uint32 `protobuf:"varint,1,opt,name=file,proto3" json:"file,omitempty"`
-	// How many of its first bytes are not to be sent.
+	// The number of leading bytes to skip.
 	Bytes         uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -43,13 +43,11 @@ type RaftTransportClient interface {
 	RequestVote(ctx context.Context, in *RequestVoteRequest, opts ...grpc.CallOption) (*RequestVoteResponse, error)
 	RequestPreVote(ctx context.Context, in *RequestPreVoteRequest, opts ...grpc.CallOption) (*RequestPreVoteResponse, error)
 	TimeoutNow(ctx context.Context, in *TimeoutNowRequest, opts ...grpc.CallOption) (*TimeoutNowResponse, error)
-	// LeaderLost asks a voter whether it, too, has lost the leader, finds its address
-	// refusing connections, and leaves it to the sender to call an election. A voter
-	// that can not tell answers with an error.
+	// LeaderLost asks a voter to agree to a fast failover. The voter agrees if it has lost the leader too, finds the
+	// leader's port closed, and yields to the sender. A voter that does not know answers with an error.
 	LeaderLost(ctx context.Context, in *LeaderLostRequest, opts ...grpc.CallOption) (*LeaderLostResponse, error)
-	// InstallSnapshot: the leader sends a header and the list of the snapshot's
-	// files, the follower answers with what it has of them, the leader sends the
-	// rest, and the follower answers with the outcome, which may come at any time.
+	// InstallSnapshot transfers a snapshot. The leader sends a header and the list of files, the follower says which
+	// parts it already has, and the leader sends the rest. The follower's final answer may come at any time.
 	InstallSnapshot(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[InstallSnapshotRequest, InstallSnapshotResponse], error)
 }
 
@@ -140,13 +138,11 @@ type RaftTransportServer interface {
 	RequestVote(context.Context, *RequestVoteRequest) (*RequestVoteResponse, error)
 	RequestPreVote(context.Context, *RequestPreVoteRequest) (*RequestPreVoteResponse, error)
 	TimeoutNow(context.Context, *TimeoutNowRequest) (*TimeoutNowResponse, error)
-	// LeaderLost asks a voter whether it, too, has lost the leader, finds its address
-	// refusing connections, and leaves it to the sender to call an election. A voter
-	// that can not tell answers with an error.
+	// LeaderLost asks a voter to agree to a fast failover. The voter agrees if it has lost the leader too, finds the
+	// leader's port closed, and yields to the sender. A voter that does not know answers with an error.
 	LeaderLost(context.Context, *LeaderLostRequest) (*LeaderLostResponse, error)
-	// InstallSnapshot: the leader sends a header and the list of the snapshot's
-	// files, the follower answers with what it has of them, the leader sends the
-	// rest, and the follower answers with the outcome, which may come at any time.
+	// InstallSnapshot transfers a snapshot. The leader sends a header and the list of files, the follower says which
+	// parts it already has, and the leader sends the rest. The follower's final answer may come at any time.
 	InstallSnapshot(grpc.BidiStreamingServer[InstallSnapshotRequest, InstallSnapshotResponse]) error
 	mustEmbedUnimplementedRaftTransportServer()
 }

@@ -29,17 +29,17 @@ type Code int32
 
 const (
 	Code_CODE_UNSPECIFIED Code = 0
-	// The node does not lead the shard; Refusal names who does, when known.
+	// The node does not lead the shard; Refusal names the leader, if known.
 	Code_CODE_NOT_LEADER Code = 1
 	// The shard does not own the instrument.
 	Code_CODE_NOT_OWNER Code = 2
-	// The records are stored already; last_seq says up to where.
+	// The records are already stored; last_seq is the stream's last.
 	Code_CODE_DUPLICATE Code = 3
-	// Records are missing before the batch; expected_seq is the one wanted next.
+	// The batch does not continue the stream; expected_seq is the seq it must start with.
 	Code_CODE_GAP Code = 4
 	// A writer with a higher epoch has opened the stream.
 	Code_CODE_FENCED Code = 5
-	// The disk is above its high-water mark; reads go on.
+	// Free disk space is below the reserve; reads still work.
 	Code_CODE_DISK_FULL Code = 6
 	// The bytes failed their checksum or are malformed.
 	Code_CODE_CORRUPT Code = 7
@@ -47,7 +47,7 @@ const (
 	Code_CODE_UNKNOWN_VERSION Code = 8
 	// The node belongs to another cluster or shard.
 	Code_CODE_WRONG_CLUSTER Code = 9
-	// The request breaks a rule of its own; message names the field.
+	// The request is invalid; message names the field.
 	Code_CODE_INVALID Code = 10
 	// The node has too much in flight; the same request may succeed later.
 	Code_CODE_OVERLOADED Code = 11
@@ -55,11 +55,11 @@ const (
 	Code_CODE_UNAVAILABLE Code = 12
 	// Nothing with that id, name or index.
 	Code_CODE_NOT_FOUND Code = 13
-	// The shard was recovered from a lost quorum without this member, or without the
-	// one that calls: what it holds is no part of the shard any more.
+	// This member, or the calling member, was abandoned when the shard was recovered from a lost quorum. Its data no
+	// longer belongs to the shard.
 	Code_CODE_ABANDONED Code = 14
-	// Records that were asked for have left the shard. first_seq is the first that it
-	// still has, and where says where the older ones are.
+	// Some of the requested records were trimmed. first_seq is the oldest that the shard still has; where is the location
+	// of the older ones.
 	Code_CODE_TRIMMED Code = 15
 )
 
@@ -137,7 +137,7 @@ type Refusal struct {
 	Code       Code                   `protobuf:"varint,1,opt,name=code,proto3,enum=countinghouse.storage.v1.Code" json:"code,omitempty"`
 	Message    string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	Instrument string                 `protobuf:"bytes,3,opt,name=instrument,proto3" json:"instrument,omitempty"`
-	// CODE_GAP: the sequence number that the stream wants next.
+	// CODE_GAP: the sequence number that the stream expects next.
 	ExpectedSeq uint64 `protobuf:"varint,4,opt,name=expected_seq,json=expectedSeq,proto3" json:"expected_seq,omitempty"`
 	// CODE_DUPLICATE: the last sequence number that is stored.
 	LastSeq uint64 `protobuf:"varint,5,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
@@ -147,7 +147,7 @@ type Refusal struct {
 	LeaderId      string `protobuf:"bytes,7,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
 	LeaderAddress string `protobuf:"bytes,8,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
 	Term          uint64 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
-	// CODE_TRIMMED
+	// CODE_TRIMMED: the oldest record in the shard, and the location of the older ones.
 	FirstSeq      uint64 `protobuf:"varint,10,opt,name=first_seq,json=firstSeq,proto3" json:"first_seq,omitempty"`
 	Where         string `protobuf:"bytes,11,opt,name=where,proto3" json:"where,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -575,7 +575,7 @@ type GetRequest struct {
 	// 0 for no limit.
 	Limit uint64 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
 	Stale bool   `protobuf:"varint,6,opt,name=stale,proto3" json:"stale,omitempty"`
-	// The first record of an instrument that counts; 0 for the first that there is.
+	// The seq at which the search starts in each instrument; 0 for the oldest record.
 	FromSeq       uint64 `protobuf:"varint,7,opt,name=from_seq,json=fromSeq,proto3" json:"from_seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -819,8 +819,8 @@ func (x *TailRequest) GetStale() bool {
 type InstrumentsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Stale bool                   `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
-	// If set, a member that has applied nothing after after_index waits for that
-	// before it answers, at most for so many milliseconds, and never over 10,000.
+	// If not 0, the member waits until it has applied an entry after after_index, for up to this many milliseconds,
+	// capped at 10,000.
 	WaitMillis    uint32 `protobuf:"varint,2,opt,name=wait_millis,json=waitMillis,proto3" json:"wait_millis,omitempty"`
 	AfterIndex    uint64 `protobuf:"varint,3,opt,name=after_index,json=afterIndex,proto3" json:"after_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -945,11 +945,11 @@ type InstrumentStats struct {
 	FirstTime     int64  `protobuf:"varint,9,opt,name=first_time,json=firstTime,proto3" json:"first_time,omitempty"`
 	LastTime      int64  `protobuf:"varint,10,opt,name=last_time,json=lastTime,proto3" json:"last_time,omitempty"`
 	LastGlobalSeq uint64 `protobuf:"varint,11,opt,name=last_global_seq,json=lastGlobalSeq,proto3" json:"last_global_seq,omitempty"`
-	// The last record that has left the shard; 0 for none.
+	// The last trimmed record; 0 for none.
 	TrimmedSeq uint64 `protobuf:"varint,12,opt,name=trimmed_seq,json=trimmedSeq,proto3" json:"trimmed_seq,omitempty"`
 	// CRC32C over all record bytes of the stream up to trimmed_seq, in order.
 	TrimmedChain uint32 `protobuf:"varint,13,opt,name=trimmed_chain,json=trimmedChain,proto3" json:"trimmed_chain,omitempty"`
-	// Where the records up to trimmed_seq are.
+	// Where the trimmed records are kept now.
 	Where string `protobuf:"bytes,14,opt,name=where,proto3" json:"where,omitempty"`
 	// Global sequence number of the record trimmed_seq.
 	TrimmedGlobalSeq uint64 `protobuf:"varint,15,opt,name=trimmed_global_seq,json=trimmedGlobalSeq,proto3" json:"trimmed_global_seq,omitempty"`
@@ -1238,9 +1238,9 @@ type SnapshotTransfer struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Index      uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	TotalBytes uint64                 `protobuf:"varint,2,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
-	// Sent or received, and held_bytes.
+	// Bytes transferred, plus held_bytes.
 	DoneBytes uint64 `protobuf:"varint,3,opt,name=done_bytes,json=doneBytes,proto3" json:"done_bytes,omitempty"`
-	// Not sent, because an earlier attempt had brought them.
+	// Bytes skipped because the receiver already had them.
 	HeldBytes     uint64 `protobuf:"varint,4,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`
 	ElapsedMs     uint64 `protobuf:"varint,5,opt,name=elapsed_ms,json=elapsedMs,proto3" json:"elapsed_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1348,13 +1348,11 @@ type StatusResponse struct {
 	// The authorities whose certificates the node trusts now: the SHA-256 of each
 	// one's certificate in hexadecimal digits, sorted; none without TLS.
 	TrustedAuthorities []string `protobuf:"bytes,24,rep,name=trusted_authorities,json=trustedAuthorities,proto3" json:"trusted_authorities,omitempty"`
-	// The one of them that has issued the node's own certificate.
+	// The authority among them that issued the node's own certificate.
 	CertificateIssuer string `protobuf:"bytes,25,opt,name=certificate_issuer,json=certificateIssuer,proto3" json:"certificate_issuer,omitempty"`
-	// The membership that members lists is not committed yet: the one before may come
-	// back with another leader.
+	// The membership in members is not committed yet. A new leader may revert it.
 	MembershipPending bool `protobuf:"varint,26,opt,name=membership_pending,json=membershipPending,proto3" json:"membership_pending,omitempty"`
-	// Known to the leader only: why it takes no appends at present; empty if it does.
-	// The text has no changing numbers.
+	// Known to the leader only: why it refuses appends; empty if it accepts them. The text has no changing numbers.
 	RefusesAppends string `protobuf:"bytes,27,opt,name=refuses_appends,json=refusesAppends,proto3" json:"refuses_appends,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1579,14 +1577,14 @@ func (x *StatusResponse) GetRefusesAppends() string {
 	return ""
 }
 
-// Recovery is what was done to a member that was made its shard's only voter.
+// Recovery describes how a member was made its shard's only voter after a lost quorum.
 type Recovery struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names the decision; one token is carried out once.
+	// Identifies the recovery; each token takes effect once.
 	Token       string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
 	Timeline    uint64 `protobuf:"varint,2,opt,name=timeline,proto3" json:"timeline,omitempty"`
 	AtUnixNanos int64  `protobuf:"varint,3,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
-	// The Raft index from which on the membership is this member alone.
+	// The Raft index of the entry that made this member the only one.
 	Index uint64 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
 	// The abandoned members: all others.
 	Abandoned     []*Member `protobuf:"bytes,5,rep,name=abandoned,proto3" json:"abandoned,omitempty"`
@@ -1663,7 +1661,7 @@ type AddLearnerRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Address string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	// When not 0, the change is made only while membership_index is this.
+	// If not 0, the change fails unless this is still the membership_index.
 	PrevIndex     uint64 `protobuf:"varint,3,opt,name=prev_index,json=prevIndex,proto3" json:"prev_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1870,7 +1868,7 @@ func (x *MembershipResponse) GetMembershipIndex() uint64 {
 
 type TransferLeadershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty: the shard picks the voter that is furthest on.
+	// Empty: the shard picks the most up-to-date voter.
 	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2047,7 +2045,7 @@ func (x *SnapshotResponse) GetBytes() uint64 {
 
 type SafeToRestartRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty: the node that is asked. The member need not answer itself.
+	// Empty: the node that is called. The member itself may be down.
 	Member        string `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2278,14 +2276,13 @@ func (x *TrimRequest) GetStreams() []*StreamTrim {
 type StreamTrim struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
-	// The last record that leaves.
+	// The last record to trim.
 	ThroughSeq uint64 `protobuf:"varint,2,opt,name=through_seq,json=throughSeq,proto3" json:"through_seq,omitempty"`
-	// CRC32C over all record bytes of the stream up to through_seq, in order, as read back
-	// from where they are now. InstrumentStats has the chain up to the last trim, to go on
-	// from.
+	// CRC32C over all record bytes of the stream up to through_seq, in order, as read back from the copy.
+	// InstrumentStats.trimmed_chain is the starting value for the records since the last trim.
 	Chain uint32 `protobuf:"varint,3,opt,name=chain,proto3" json:"chain,omitempty"`
-	// Where the records are now, such as the lake's URL, in at most 256 bytes: for people
-	// who ask for them here.
+	// The location of the copy, such as the lake's URL, in at most 256 bytes. It is shown to readers who ask for trimmed
+	// records.
 	Where         string `protobuf:"bytes,4,opt,name=where,proto3" json:"where,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

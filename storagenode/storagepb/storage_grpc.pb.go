@@ -183,22 +183,19 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Query reads. Unless stale is set, a call is answered by the leader and sees
-// everything acknowledged before the call. Where records that have left the shard may be
-// among those that a call asks for, it fails with CODE_TRIMMED.
+// Query reads. Unless stale is set, a call is answered by the leader and sees everything acknowledged before the call.
+// A call fails with CODE_TRIMMED if its result might include trimmed records.
 type QueryClient interface {
 	// Get finds records by id, in order of (instrument, seq). It fails with CODE_TRIMMED only
 	// after it has sent all that the shard still has.
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Records], error)
-	// Scan returns a range of one instrument's records in order of seq. Of records that have
-	// left the shard, two can still be read, each alone: the stream's first one, which says
-	// what the instrument is, and its last one.
+	// Scan returns a range of one instrument's records in order of seq. Two records can be read singly even after they
+	// are trimmed: the stream's first, which defines the instrument, and its last.
 	Scan(ctx context.Context, in *ScanRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Records], error)
-	// Tail returns what Scan would, and then every further record as it is
-	// applied, until the caller ends the call. An empty message each second
-	// says that there is nothing new.
+	// Tail returns what Scan would, and then every further record as it is applied, until the caller ends the call. While
+	// idle it sends an empty message every second.
 	Tail(ctx context.Context, in *TailRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Records], error)
-	// Instruments states what the shard holds.
+	// Instruments returns the state of each instrument of the shard.
 	Instruments(ctx context.Context, in *InstrumentsRequest, opts ...grpc.CallOption) (*InstrumentsResponse, error)
 }
 
@@ -281,22 +278,19 @@ func (c *queryClient) Instruments(ctx context.Context, in *InstrumentsRequest, o
 // All implementations must embed UnimplementedQueryServer
 // for forward compatibility.
 //
-// Query reads. Unless stale is set, a call is answered by the leader and sees
-// everything acknowledged before the call. Where records that have left the shard may be
-// among those that a call asks for, it fails with CODE_TRIMMED.
+// Query reads. Unless stale is set, a call is answered by the leader and sees everything acknowledged before the call.
+// A call fails with CODE_TRIMMED if its result might include trimmed records.
 type QueryServer interface {
 	// Get finds records by id, in order of (instrument, seq). It fails with CODE_TRIMMED only
 	// after it has sent all that the shard still has.
 	Get(*GetRequest, grpc.ServerStreamingServer[Records]) error
-	// Scan returns a range of one instrument's records in order of seq. Of records that have
-	// left the shard, two can still be read, each alone: the stream's first one, which says
-	// what the instrument is, and its last one.
+	// Scan returns a range of one instrument's records in order of seq. Two records can be read singly even after they
+	// are trimmed: the stream's first, which defines the instrument, and its last.
 	Scan(*ScanRequest, grpc.ServerStreamingServer[Records]) error
-	// Tail returns what Scan would, and then every further record as it is
-	// applied, until the caller ends the call. An empty message each second
-	// says that there is nothing new.
+	// Tail returns what Scan would, and then every further record as it is applied, until the caller ends the call. While
+	// idle it sends an empty message every second.
 	Tail(*TailRequest, grpc.ServerStreamingServer[Records]) error
-	// Instruments states what the shard holds.
+	// Instruments returns the state of each instrument of the shard.
 	Instruments(context.Context, *InstrumentsRequest) (*InstrumentsResponse, error)
 	mustEmbedUnimplementedQueryServer()
 }
@@ -441,11 +435,11 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Admin steers a shard. Calls that change membership go to the leader.
+// Admin manages a shard. Calls that change membership go to the leader.
 type AdminClient interface {
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusResponse, error)
 	AddLearner(ctx context.Context, in *AddLearnerRequest, opts ...grpc.CallOption) (*MembershipResponse, error)
-	// Promote makes a learner that has caught up a voter.
+	// Promote turns a learner that has caught up into a voter.
 	Promote(ctx context.Context, in *PromoteRequest, opts ...grpc.CallOption) (*MembershipResponse, error)
 	Remove(ctx context.Context, in *RemoveRequest, opts ...grpc.CallOption) (*MembershipResponse, error)
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
@@ -455,17 +449,13 @@ type AdminClient interface {
 	// AssignInstruments replaces the list of instruments the shard owns. An
 	// instrument that holds records can not be taken off the list.
 	AssignInstruments(ctx context.Context, in *AssignInstrumentsRequest, opts ...grpc.CallOption) (*AssignInstrumentsResponse, error)
-	// Trim lets the first records of streams leave the shard, once they are elsewhere. All
-	// members forget them together, and delete their tables. The chains prove that the
-	// caller has the same records: if one differs, the call fails with CODE_CORRUPT and
-	// nothing leaves. A trim that has happened already succeeds. A full disk does not
-	// refuse it.
+	// Trim removes the oldest records of streams from all members, once they are stored elsewhere. The chains prove that
+	// the caller has identical copies: if one differs, the call fails with CODE_CORRUPT and trims nothing. Trim is
+	// idempotent, and works on a full disk.
 	Trim(ctx context.Context, in *TrimRequest, opts ...grpc.CallOption) (*TrimResponse, error)
-	// Verify re-reads the node's live store, its manifests, tables and records in
-	// memory, and checks every checksum, sequence number and chained hash, sending
-	// findings as they come and progress in between. It does not look at the Raft
-	// log, at term and vote, at the identity and at snapshots: that is for
-	// "countinghouse verify" of a stopped node's directory.
+	// Verify rereads the node's live store: manifests, tables and memtables. It checks every checksum, sequence number
+	// and chain, and streams findings and progress. It does not check the Raft log, term and vote, the identity or
+	// snapshots; run "countinghouse verify" on a stopped node's directory for those.
 	Verify(ctx context.Context, in *VerifyRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[VerifyResponse], error)
 }
 
@@ -590,11 +580,11 @@ type Admin_VerifyClient = grpc.ServerStreamingClient[VerifyResponse]
 // All implementations must embed UnimplementedAdminServer
 // for forward compatibility.
 //
-// Admin steers a shard. Calls that change membership go to the leader.
+// Admin manages a shard. Calls that change membership go to the leader.
 type AdminServer interface {
 	Status(context.Context, *StatusRequest) (*StatusResponse, error)
 	AddLearner(context.Context, *AddLearnerRequest) (*MembershipResponse, error)
-	// Promote makes a learner that has caught up a voter.
+	// Promote turns a learner that has caught up into a voter.
 	Promote(context.Context, *PromoteRequest) (*MembershipResponse, error)
 	Remove(context.Context, *RemoveRequest) (*MembershipResponse, error)
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
@@ -604,17 +594,13 @@ type AdminServer interface {
 	// AssignInstruments replaces the list of instruments the shard owns. An
 	// instrument that holds records can not be taken off the list.
 	AssignInstruments(context.Context, *AssignInstrumentsRequest) (*AssignInstrumentsResponse, error)
-	// Trim lets the first records of streams leave the shard, once they are elsewhere. All
-	// members forget them together, and delete their tables. The chains prove that the
-	// caller has the same records: if one differs, the call fails with CODE_CORRUPT and
-	// nothing leaves. A trim that has happened already succeeds. A full disk does not
-	// refuse it.
+	// Trim removes the oldest records of streams from all members, once they are stored elsewhere. The chains prove that
+	// the caller has identical copies: if one differs, the call fails with CODE_CORRUPT and trims nothing. Trim is
+	// idempotent, and works on a full disk.
 	Trim(context.Context, *TrimRequest) (*TrimResponse, error)
-	// Verify re-reads the node's live store, its manifests, tables and records in
-	// memory, and checks every checksum, sequence number and chained hash, sending
-	// findings as they come and progress in between. It does not look at the Raft
-	// log, at term and vote, at the identity and at snapshots: that is for
-	// "countinghouse verify" of a stopped node's directory.
+	// Verify rereads the node's live store: manifests, tables and memtables. It checks every checksum, sequence number
+	// and chain, and streams findings and progress. It does not check the Raft log, term and vote, the identity or
+	// snapshots; run "countinghouse verify" on a stopped node's directory for those.
 	Verify(*VerifyRequest, grpc.ServerStreamingServer[VerifyResponse]) error
 	mustEmbedUnimplementedAdminServer()
 }

@@ -147,7 +147,7 @@ func (v *verification) lost() error {
 
 func (v *verification) log() error {
 	if _, err := v.fs.Stat(v.path(datadir.WalDir)); errors.Is(err, os.ErrNotExist) {
-		return nil // lost tells a new node from one that has lost its log
+		return nil // v.lost distinguishes a new node from one that has lost its log
 	}
 	sum, err := wal.Verify(v.fs, v.path(datadir.WalDir), func(f wal.Finding) {
 		v.found(Finding{File: f.File, Offset: f.Offset, What: f.Reason, Harmless: f.Torn})

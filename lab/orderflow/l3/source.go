@@ -152,7 +152,7 @@ func (s *Source) create(row row, st state, event orderflow.Event) error {
 		return s.columnError(0, fmt.Errorf("order %d is created a second time", row.id))
 	}
 	if row.volume == 0 {
-		return s.columnError(4, errors.New("an order of nothing is created"))
+		return s.columnError(4, errors.New("an order is created with volume 0"))
 	}
 	s.stats.Created++
 	submit := event

@@ -1,5 +1,5 @@
-// Package player sends a synthetic flow to an exchange and reports to the generator what
-// happens to the orders. It learns this from the answers and from the drop copy.
+// Package player sends a synthetic flow to an exchange. It tells the generator what happens to the orders, which it
+// learns from the answers and the drop copy.
 package player
 
 import (
@@ -22,8 +22,8 @@ type Entry interface {
 	Amend(*core.AmendOrder) core.Result
 }
 
-// Events are the trades and best prices of an exchange, in its order. They include all that the last
-// request has caused.
+// Events delivers an exchange's trades and best prices, in order. After a request has returned, all events that it
+// caused must be available.
 type Events interface {
 	// TryNext copies the next event into its argument. It returns false if there is none yet.
 	TryNext(*gateway.Event) bool

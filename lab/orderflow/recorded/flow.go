@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Exchange takes the recorded orders.
+// Exchange receives the recorded orders.
 type Exchange interface {
 	Submit(*core.NewOrder) core.Result
 	Cancel(*core.CancelOrder) core.Result
@@ -20,17 +20,16 @@ type Exchange interface {
 	Order(instrument record.Symbol, account, id uint64) (o order.Stop, ok bool)
 }
 
-// backlogPause is how long a flow waits when the outbox is full: recorded orders must all go in.
+// backlogPause is the pause before a retry when the outbox is full. No recorded order may be dropped.
 const backlogPause = time.Millisecond
 
 // Flow sends a recording to an exchange. It is for one goroutine, except for Clock.
 type Flow struct {
-	// Follow takes lots off the book where the recording shows a fill that the exchange did not make.
+	// Follow cancels lots that were filled in the recording but not by the exchange.
 	Follow bool
-	// Speed is how many times the recorded speed the flow has, 0 for as fast as it goes.
+	// Speed is a multiple of the recorded speed; 0 means as fast as possible.
 	Speed float64
-	// Gone counts events about orders that the exchange does not have any more, Refused other
-	// requests that it refused.
+	// Gone counts events for orders that are no longer live. Refused counts the exchange's rejections, by reason.
 	Gone    uint64
 	Refused map[risk.Reason]uint64
 
@@ -55,9 +54,8 @@ func (s *stream) advance() (err error) {
 	return err
 }
 
-// Play begins a recording. Recorded flow does not say whose an order is: the buyers' orders are spread
-// over the accounts from 1 to accounts, and the sellers' over as many after them. So no account trades
-// with itself. Close the flow at its end.
+// Play starts a replay; the caller must close the flow. Recordings name no accounts, so Play spreads buy orders over
+// the accounts 1 to accounts, and sell orders over the next accounts accounts. That way no account trades with itself.
 func (r *Recording) Play(accounts int) (*Flow, error) {
 	f := &Flow{Refused: map[risk.Reason]uint64{}, accounts: uint64(accounts)}
 	for _, in := range r.Instruments {
@@ -93,7 +91,7 @@ func (f *Flow) Close() {
 // Clock returns the recorded time in Unix nanoseconds.
 func (f *Flow) Clock() int64 { return f.clock.Load() }
 
-// Due returns when the next event happened, counted from the first one and divided by the speed.
+// Due returns when the next event is due: its time since the first event, divided by Speed.
 func (f *Flow) Due() time.Duration {
 	s := f.earliest()
 	if s == nil || f.Speed == 0 {
@@ -144,7 +142,7 @@ func (f *Flow) submit(to Exchange, s *stream) {
 	}
 }
 
-// insist makes a request again while the outbox is full.
+// insist retries a request while the outbox is full.
 func (f *Flow) insist(request func() core.Result) core.Result {
 	res := request()
 	for res.Reason == risk.BacklogFull {
@@ -199,7 +197,7 @@ func (f *Flow) change(to Exchange, s *stream) {
 	if ev.Kind == orderflow.Amend {
 		amend.Price = ev.Price
 	}
-	// An order whose new price crosses may be used up.
+	// An amended order that crosses may be filled at once.
 	if res := f.insist(func() core.Result { return to.Amend(&amend) }); res.Status == core.Filled || res.Status == core.Canceled {
 		delete(s.live, ev.Order)
 	}

@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// readableDigits is how many digits the median volume has at most in readable lots.
+	// readableDigits is the maximum number of digits of the median volume, with ReadableLots.
 	readableDigits = 3
-	// moneyDecimals bounds the decimals of the minor unit, so that hundreds of millions of the currency
-	// are an amount that accounts can have.
+	// moneyDecimals bounds the decimals of the minor unit, so that an account can hold hundreds of millions of the
+	// currency.
 	moneyDecimals = 9
-	// priceRoom is how many times the median price of all orders an order may have. Those above are
-	// refused: nobody would trade with them.
+	// priceRoom is the upper price limit, as a multiple of the median price. Orders above it are rejected; they would
+	// never trade.
 	priceRoom = 7
 )
 
-// sizes is what a file says about usual prices and volumes.
+// sizes holds the distributions of a file's prices and volumes.
 type sizes struct {
 	prices map[int64]int // orders by price
 	digits [20]int       // orders by the digits of their volume
@@ -46,7 +46,7 @@ func (s *sizes) usualPrice() int64 {
 // usualDigits returns how many digits the median volume has.
 func (s *sizes) usualDigits() int { return median(s.digits[:]) }
 
-// median returns the index in which the middle one of all that are counted is.
+// median returns the index of the median's bucket in the histogram counts.
 func median(counts []int) int {
 	all := 0
 	for _, n := range counts {
@@ -60,7 +60,7 @@ func median(counts []int) int {
 	return 0
 }
 
-// readable makes lots so large that people can read volumes.
+// readable chooses a lot size that keeps volumes short.
 func (in *Instrument) readable(s *sizes, volumeDecimals int) {
 	zeros := max(s.usualDigits()-readableDigits, int(in.Terms.Decimals)+volumeDecimals-moneyDecimals, 0)
 	for range zeros {
@@ -70,7 +70,7 @@ func (in *Instrument) readable(s *sizes, volumeDecimals int) {
 	in.usual = max(s.usualPrice(), 1)
 }
 
-// Lot returns how much of what is traded a lot is, such as "0.01".
+// Lot returns the size of a lot in units of the traded asset, such as "0.01".
 func (in *Instrument) Lot() string { return power(in.lotDecimals) }
 
 // power returns 10^-decimals.
@@ -81,9 +81,8 @@ func power(decimals int) string {
 	return "0." + strings.Repeat("0", decimals-1) + "1"
 }
 
-// File returns the text of an instrument file, for an exchange in another process. It needs
-// ReadableLots. All instruments are paid in full by buyers and sellers, so that every account can
-// begin with either side.
+// File returns the text of an instrument file, for an exchange in another process. It needs ReadableLots. The
+// instruments have 100% margin on both sides, so that any account can start by buying or selling.
 func (r *Recording) File() string {
 	minor := 0
 	for _, in := range r.Instruments {
@@ -111,7 +110,7 @@ func (r *Recording) File() string {
 	return b.String()
 }
 
-// lots rounds a recorded volume to lots. What is not nothing is at least one.
+// lots rounds a recorded volume to lots. A non-zero volume becomes at least one lot.
 func (in *Instrument) lots(volume int64) int64 {
 	if volume == 0 {
 		return 0
@@ -119,7 +118,7 @@ func (in *Instrument) lots(volume int64) int64 {
 	return max((volume+in.lot/2)/in.lot, 1)
 }
 
-// rounded is a source whose volumes are lots.
+// rounded converts a source's volumes to lots.
 type rounded struct {
 	orderflow.Source
 	in *Instrument

@@ -1,5 +1,5 @@
-// Package recorded replays the order flow of files. It reads them once to derive the terms of
-// their instruments, and a second time to send their orders to an exchange.
+// Package recorded replays recorded order flow from files. It reads them twice: first to derive the terms of their
+// instruments, then to send their orders to an exchange.
 package recorded
 
 import (
@@ -29,13 +29,13 @@ type Options struct {
 	Trades []string // l3: files of reported trades
 	Books  []string // lobster: order book files
 	Names  []string // of the instruments; by default from the files' names
-	// PriceDecimals and VolumeDecimals are those of an l3 file. The last ones are the tick and the lot.
+	// PriceDecimals and VolumeDecimals are the decimals in an l3 file. They define the tick and the lot.
 	PriceDecimals, VolumeDecimals int
-	// ReadableLots makes lots so large that volumes are short numbers. Recorded volumes are rounded to them.
+	// ReadableLots enlarges the lot so that volumes are short numbers. Recorded volumes are rounded to whole lots.
 	ReadableLots bool
 }
 
-// volumeDecimals returns the decimals of a recorded lot. Those of lobster are shares.
+// volumeDecimals returns the decimals of a recorded volume. LOBSTER volumes are whole shares.
 func (o *Options) volumeDecimals() int {
 	if o.Format == Lobster {
 		return 0
@@ -50,24 +50,24 @@ type Recording struct {
 	options     Options
 }
 
-// Instrument is one file: what the first reading found in it.
+// Instrument is what the first pass found in one file.
 type Instrument struct {
 	Terms    order.Instrument
 	Expected []orderflow.Trade // the recorded trades
 	Skipped  int               // rows that were skipped for their type
-	Unknown  int               // rows about orders that the file does not enter
+	Unknown  int               // rows about orders that were not submitted in the file
 
 	file, book string
 	events     uint64
 	highest    int64 // price, ticks
 	largest    int64 // volume, recorded lots
-	// With ReadableLots: how many recorded lots a lot is, its decimals, and the usual price in ticks.
+	// Set with ReadableLots: the recorded lots per lot, the decimals of a lot, and the median price in ticks.
 	lot         int64
 	lotDecimals int
 	usual       int64
 }
 
-// Read reads files once. It calls reading with the name of each before it begins.
+// Read makes the first pass over the files. It calls reading with each file's name before it reads the file.
 func Read(o Options, files []string, reading func(file string)) (*Recording, error) {
 	r := &Recording{options: o}
 	for i, file := range files {
@@ -88,7 +88,7 @@ func Read(o Options, files []string, reading func(file string)) (*Recording, err
 	return r, nil
 }
 
-// symbolOf makes an instrument's name of a file's.
+// symbolOf derives an instrument's name from a file name.
 func symbolOf(file string) (record.Symbol, error) {
 	base, _, _ := strings.Cut(filepath.Base(file), ".")
 	clean := strings.Map(func(r rune) rune {
@@ -100,7 +100,7 @@ func symbolOf(file string) (record.Symbol, error) {
 	return record.MakeSymbol(clean[:min(len(clean), record.SymbolSize)])
 }
 
-// survey reads a file for its terms and its length.
+// survey reads a file to derive its terms and count its events.
 func (r *Recording) survey(in *Instrument, i int) error {
 	name, err := symbolOf(in.file)
 	if len(r.options.Names) > 0 {
@@ -151,8 +151,8 @@ func (r *Recording) survey(in *Instrument, i int) error {
 	return r.readTrades(in, i)
 }
 
-// cash returns the terms of a plain cash instrument without fees whose limits leave room for all
-// that a file holds. The minor unit is one tick times one lot, whatever these are.
+// cash returns the terms of a plain cash instrument without fees, with limits that admit every order in the file. The
+// minor unit is one tick times one lot.
 func (r *Recording) cash(name record.Symbol, in *Instrument) order.Instrument {
 	decimals := r.options.PriceDecimals
 	if r.options.Format == Lobster {
@@ -165,7 +165,7 @@ func (r *Recording) cash(name record.Symbol, in *Instrument) order.Instrument {
 	}
 }
 
-// Set returns the instruments for an exchange that takes every recorded order.
+// Set returns instruments with which an exchange accepts every recorded order.
 func (r *Recording) Set() order.Set {
 	set := order.Set{Currency: "XXX", Decimals: min(r.options.PriceDecimals+r.options.VolumeDecimals, 12)}
 	for _, in := range r.Instruments {
@@ -190,7 +190,7 @@ func (r *Recording) readTrades(in *Instrument, i int) error {
 	return nil
 }
 
-// open begins to read a file. trade, if not nil, takes the trades that the file itself shows.
+// open opens a file as a source. trade, if not nil, receives the trades that a LOBSTER file contains.
 func (r *Recording) open(in *Instrument, trade func(orderflow.Trade)) (orderflow.Source, func(), error) {
 	file, err := os.Open(in.file)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package mapfile follows the file with a cluster's shard map, which a person or the operator
-// replaces when members or shards change.
+// Package mapfile watches the file with a cluster's shard map. A person or the operator replaces the file when members
+// or shards change.
 package mapfile
 
 import (
@@ -76,7 +76,7 @@ func (f *File) Await(ctx context.Context, instruments []string) (*client.Map, er
 	}
 }
 
-// unowned says which instruments have no shard, "" for none.
+// unowned returns a message that names the instruments without a shard, or "" if all have one.
 func unowned(m *client.Map, instruments []string) string {
 	var names []string
 	for _, name := range instruments {
@@ -100,8 +100,8 @@ func listed(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:listedMax], ", "), len(names)-listedMax)
 }
 
-// Next returns the first map that differs from last, which may be nil. If there is no last
-// one, a file that cannot be read is an error; otherwise Next logs why and waits.
+// Next waits until the file holds a map that differs from last, and returns it. If last is nil, an unreadable file is
+// an error. Otherwise Next logs the error and keeps waiting.
 func (f *File) Next(ctx context.Context, last *client.Map) (*client.Map, error) {
 	var seen os.FileInfo
 	said := ""
@@ -117,7 +117,7 @@ func (f *File) Next(ctx context.Context, last *client.Map) (*client.Map, error) 
 				return nil, err
 			case err != nil && err.Error() != said:
 				said = err.Error()
-				f.Log.Warn("the shards stay as they are", "file", f.Path, "because", said)
+				f.Log.Warn("cannot read the shard map: keeping the previous one", "file", f.Path, "because", said)
 			}
 		}
 		if err := pause(ctx); err != nil {
@@ -126,9 +126,8 @@ func (f *File) Next(ctx context.Context, last *client.Map) (*client.Map, error) 
 	}
 }
 
-// Follow sets the client's members as the file says, and adds new shards and instruments, until ctx
-// ends. Which shard has an instrument is fixed for a client: such changes are logged and counted, and
-// hold from the next start.
+// Follow keeps the client's members in line with the file, and adds new shards and instruments, until ctx is done. A
+// client cannot move or remove an instrument. Follow logs and counts such changes; they take effect at the next start.
 func (f *File) Follow(ctx context.Context, c *client.Client) {
 	last, said := c.Map(), ""
 	f.note(c, last)
@@ -143,7 +142,7 @@ func (f *File) Follow(ctx context.Context, c *client.Client) {
 			why = err.Error()
 		}
 		if why != said && why != "" {
-			f.Log.Warn("the members of a shard stay as they are", "file", f.Path, "because", why)
+			f.Log.Warn("cannot update the members of a shard: keeping the previous ones", "file", f.Path, "because", why)
 		}
 		said = why
 		f.note(c, m)
@@ -192,7 +191,7 @@ func (f *File) note(c *client.Client, m *client.Map) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(ignored) > 0 && !slices.Equal(ignored, f.ignored) {
-		f.Log.Warn("instruments have left their shard or moved, which is ignored until the next start", "instruments", listed(ignored))
+		f.Log.Warn("instruments were moved or removed in the shard map: this takes effect at the next start", "instruments", listed(ignored))
 	}
 	f.members, f.ignored = members, ignored
 }
@@ -207,7 +206,7 @@ func owners(m *client.Map) map[string]string {
 	return out
 }
 
-// moved returns the instruments that have another shard in one map than in the other.
+// moved returns the instruments whose shard differs between a and b.
 func moved(a, b map[string]string) []string {
 	differ := make(map[string]bool)
 	for name, shard := range a {
@@ -227,7 +226,7 @@ func pause(ctx context.Context) error {
 
 var (
 	ignoredDesc = prometheus.NewDesc("countinghouse_shards_ignored_instruments",
-		"Instruments that have left their shard or moved since the start, which is ignored until the next.", nil, nil)
+		"Instruments that were moved or removed in the shard map. The change takes effect at the next start.", nil, nil)
 	membersDesc = prometheus.NewDesc("countinghouse_shards_members", "Members of a shard that the client knows.", []string{"shard"}, nil)
 )
 

@@ -103,7 +103,7 @@ func TestNext(t *testing.T) {
 		next <- m
 	}()
 	turn("none")
-	log.Await(t, "the shards stay as they are")
+	log.Await(t, "cannot read the shard map")
 	turn("same")
 	turn("two")
 	if m := <-next; len(m.Shards) != 2 {
@@ -152,7 +152,7 @@ func TestFollow(t *testing.T) {
 	if got := c.Members("s1"); len(got) != 2 || got[0].Address != "127.0.0.1:3" {
 		t.Errorf("the members are %v", got)
 	}
-	want := `# HELP countinghouse_shards_ignored_instruments Instruments that have left their shard or moved since the start, which is ignored until the next.
+	want := `# HELP countinghouse_shards_ignored_instruments Instruments that were moved or removed in the shard map. The change takes effect at the next start.
 # TYPE countinghouse_shards_ignored_instruments gauge
 countinghouse_shards_ignored_instruments 0
 # HELP countinghouse_shards_members Members of a shard that the client knows.

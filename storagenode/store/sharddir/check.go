@@ -92,17 +92,16 @@ func (c *Checker) Manifest(dir string, sym record.Symbol) error {
 	return nil
 }
 
-// Stream is how far the tables of one instrument were checked. They must be checked in
-// order.
+// Stream tracks the check of one instrument's tables, which must be checked in order.
 type Stream struct {
 	Instrument record.Symbol
-	Trim       *Trim  // nil if no record has left the shard
+	Trim       *Trim  // nil if nothing was trimmed
 	Next       uint64 // seq after the last table; 0 before the first one
 	Chain      uint32 // up to Next − 1
 }
 
-// before returns the chain that the table t must follow. own is what its file says, which
-// nothing else knows if the records before it have left the shard.
+// before returns the chain that the table t must continue. If that chain is unknown because the earlier records were
+// trimmed, it returns own, the value in the table's file.
 func (s *Stream) before(t *Table, own uint32) uint32 {
 	switch {
 	case s.Next != 0 || t.First == 1 || s.Trim == nil:
@@ -147,7 +146,7 @@ func (c *Checker) table(path string, s *Stream, t *Table) error {
 func (c *Checker) border(path string, open *sstable.Table, t *Trim) error {
 	chain, err := open.ChainAt(t.Seq, func([]record.Record) {})
 	if err == nil && chain != t.Chain {
-		c.Found(path, 0, "the records up to seq %d have chain %08x; when it was decided that they may leave the shard it was %08x", t.Seq, chain, t.Chain)
+		c.Found(path, 0, "the records up to seq %d have chain %08x; when they were trimmed it was %08x", t.Seq, chain, t.Chain)
 	}
 	if errors.Is(err, record.ErrCorrupt) { // Verify has reported it
 		return nil

@@ -1,7 +1,6 @@
-// Package sharddir describes the directory of one shard: the names and formats of its
-// files, how it is put in order after a crash, and how it is checked for damage. Programs
-// that only inspect or copy a directory need this package alone; package store works on
-// the data.
+// Package sharddir describes the directory of one shard: the names and formats of its files, how it is cleaned up after
+// a crash, and how it is checked for damage. Programs that only inspect or copy a directory need this package alone;
+// package store works on the data.
 //
-// The invariants that the files keep among each other are in ../DESIGN.md.
+// The invariants between the files are in ../DESIGN.md.
 package sharddir

@@ -100,7 +100,7 @@ func parseListing(b []byte) (Listing, error) {
 		}
 	}
 	if !bytes.Equal(l.encode(), b) { // a damaged or missing line, or a wrong checksum
-		return Listing{}, fmt.Errorf("%w: its lines do not fit its checksum", record.ErrCorrupt)
+		return Listing{}, fmt.Errorf("%w: its lines do not match its checksum", record.ErrCorrupt)
 	}
 	return l, nil
 }
@@ -187,8 +187,7 @@ func verifySize(fs vfs.FS, dir string, f ListedFile) error {
 	return nil
 }
 
-// verifyNoOther returns an error if there is a file that is not listed. Open would take
-// it for one of the shard's.
+// verifyNoOther returns an error if there is a file that is not listed. Open would treat it as part of the shard.
 func verifyNoOther(fs vfs.FS, dir, under string, wanted map[string]bool) error {
 	names, err := listDir(fs, fs.PathJoin(dir, under))
 	if err != nil {

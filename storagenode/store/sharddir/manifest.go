@@ -29,8 +29,8 @@ type Table struct {
 	Chain            uint32 // CRC32C of the instrument's records up to Last, see sstable.ChainBatch
 }
 
-// Manifest is an instrument's state at one Raft index, as a file. Its tables
-// hold every record up to LastSeq that has not left the shard. The file MANIFEST, little-endian:
+// Manifest is an instrument's state at one Raft index, as a file. Its tables hold every untrimmed record up to LastSeq.
+// The file MANIFEST, little-endian:
 //
 //	offset size  field
 //	     0    8  magic "CHINSTR1"
@@ -41,11 +41,11 @@ type Table struct {
 //	    32    8  Raft index of the last entry that changed the instrument
 //	    40    8  epoch
 //	    48    8  last seq
-//	    56    8  last global
+//	    56    8  global sequence number of the last record
 //	    64    8  time of the first record
 //	    72    8  time of the last record
 //	    80    4  chain up to last seq, see sstable.ChainBatch
-//	    84    4  bytes of the trim t; 0 if no record has left the shard
+//	    84    4  bytes of the trim t; 0 if nothing was trimmed
 //	    88   40  zero
 //	   128  128  the last record; zero when last seq is 0
 //	   256  48n  tables in order of seq, see below
@@ -70,7 +70,7 @@ type Manifest struct {
 	FirstTime, LastTime    int64
 	Chain                  uint32
 	LastRecord             *record.Record // nil when LastSeq is 0
-	Trim                   *Trim          // nil if no record has left the shard
+	Trim                   *Trim          // nil if nothing was trimmed
 	// Tables follow each other without a gap. The first one may begin with records that
 	// Trim covers.
 	Tables []Table

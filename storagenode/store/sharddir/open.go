@@ -20,10 +20,9 @@ func Make(fs vfs.FS, dir string) error {
 	return durable.MakeDir(fs, fs.PathJoin(dir, instrumentsDir))
 }
 
-// Open reads the state of the shard in dir, which Make has created. It returns the
-// manifests in the order of State.Instruments; that of an instrument without a flush is
-// nil. Open deletes what a crash left behind. If data that SHARD or a manifest names is
-// missing, it fails with an error that wraps record.ErrCorrupt. The caller must have
+// Open reads the state of the shard in dir, which Make has created. It returns the manifests in the order of
+// State.Instruments; an instrument that was never flushed has nil. Open deletes what a crash left behind. If data that
+// SHARD or a manifest names is missing, it fails with an error that wraps record.ErrCorrupt. The caller must have
 // locked the directory.
 func Open(fs vfs.FS, dir string) (*State, []*Manifest, error) {
 	state, err := readShard(fs, dir)

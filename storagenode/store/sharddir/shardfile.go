@@ -21,8 +21,8 @@ const (
 	shardBytesMax  = shardHeaderSize + InstrumentsMax*shardEntrySize + 4
 )
 
-// State is the file SHARD: which instruments the shard owns, and up to
-// which Raft index the directory stands on its own. Little-endian:
+// State is the file SHARD: which instruments the shard owns, and up to which Raft index the directory no longer needs
+// the log. Little-endian:
 //
 //	offset size  field
 //	     0    8  magic "CHSHARD1"

@@ -14,27 +14,26 @@ const (
 	WhereBytesMax = 256
 )
 
-// Trim says that the first records of a stream have left the shard. A copy of the very first
-// one stays, because it says what an instrument is. The bytes, little-endian, in manifests and
-// in the Raft log:
+// Trim records that the oldest records of a stream were removed from the shard. It keeps a copy of the stream's first
+// record, which defines the instrument. The bytes, little-endian, in manifests and in the Raft log:
 //
 //	offset size  field
-//	     0    8  seq of the last record that has left
+//	     0    8  seq of the last trimmed record
 //	     8    8  global sequence number of that record
-//	    16    8  maximum time of these records
+//	    16    8  maximum time of the trimmed records
 //	    24    4  chain up to seq, see sstable.ChainBatch
 //	    28    4  bytes of where n, at most WhereBytesMax
 //	    32   48  minimum and maximum of their order ids, trade ids and accounts; zero for none
 //	    80  128  the stream's first record
 //	   208    n  where
 type Trim struct {
-	Seq       uint64 // the last record that has left; 0: none has
+	Seq       uint64 // the last trimmed record; 0 for none
 	GlobalSeq uint64 // of that record
 	MaxTime   int64
 	Chain     uint32
 	IDs       sstable.IDRanges
 	First     record.Record
-	Where     string // where the records are now, for people
+	Where     string // where the records are kept now, for error messages
 }
 
 // Append appends the bytes of t to b.
