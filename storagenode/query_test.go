@@ -167,7 +167,7 @@ func TestTailMissesAndDoublesNothing(t *testing.T) {
 	<-done
 }
 
-// Who follows an instrument without news still learns that the node is alive.
+// An idle tail gets keepalives.
 func TestTailIsNeverQuiet(t *testing.T) {
 	m := newCluster(t, 1, nil).leader()
 	write(t, m, "A", 1, 10, 10)

@@ -90,8 +90,8 @@ func compareRecords(ctx context.Context, p *output.Printer, c *client.Client) ve
 	if result.Lost > 0 {
 		found("%d of the numbers that run through all streams are on no record", result.Lost)
 	}
-	if result.Left > 0 {
-		p.Note("%s records have left the shards and were not compared", output.Count(result.Left))
+	if result.Trimmed > 0 {
+		p.Note("%s records have left the shards and were not compared", output.Count(result.Trimmed))
 	}
 	if result.Voided > 0 {
 		p.Note("%s records were lost with an outbox and given up, as a HistoryCut says", output.Count(result.Voided))

@@ -27,8 +27,8 @@ type Source interface {
 // Held says which records of an instrument a replica has.
 type Held struct {
 	Last uint64 // seq of the last one; 0 for none
-	// Left is the seq of the last trimmed record, and LeftGlobalSeq its global sequence number; 0 for none.
-	Left, LeftGlobalSeq uint64
+	// Trimmed is the seq of the last trimmed record, and TrimmedGlobalSeq its global sequence number; 0 for none.
+	Trimmed, TrimmedGlobalSeq uint64
 }
 
 // Stream is one instrument's stream and the replicas that hold it.
@@ -43,8 +43,8 @@ type Stream struct {
 type Result struct {
 	// Persisted counts the records of all streams, each once.
 	Persisted uint64
-	// Left counts the trimmed records, which were not compared.
-	Left uint64
+	// Trimmed counts the trimmed records, which were not compared.
+	Trimmed uint64
 	// Lost counts the global sequence numbers up to the last published one that are in no stream and that no HistoryCut
 	// declares void. It counts only numbers after the last trimmed record.
 	Lost uint64
@@ -74,12 +74,12 @@ const (
 
 // auditor collects the findings of one run.
 type auditor struct {
-	source Source
-	seen   []uint64 // bitmap of global sequence numbers
-	last   uint64   // last published global sequence number
-	left   uint64   // global sequence number of the last trimmed record
-	cuts   map[cut]bool
-	result Result
+	source  Source
+	seen    []uint64 // bitmap of global sequence numbers
+	last    uint64   // last published global sequence number
+	trimmed uint64   // global sequence number of the last trimmed record
+	cuts    map[cut]bool
+	result  Result
 }
 
 // cut is a range of void global sequence numbers, both ends inclusive.
@@ -96,8 +96,8 @@ func Run(ctx context.Context, source Source, streams []Stream, published uint64,
 		}
 	}
 	a.countVoided()
-	if a.left < published {
-		a.result.Lost = published - a.left - a.seenIn(a.left+1, published) - a.result.Voided
+	if a.trimmed < published {
+		a.result.Lost = published - a.trimmed - a.seenIn(a.trimmed+1, published) - a.result.Voided
 	}
 	return a.result, nil
 }
@@ -106,7 +106,7 @@ func Run(ctx context.Context, source Source, streams []Stream, published uint64,
 // was not stored as a whole is repeated.
 func (a *auditor) countVoided() {
 	cuts := slices.SortedFunc(maps.Keys(a.cuts), func(c, d cut) int { return cmp.Compare(c.first, d.first) })
-	next := a.left + 1
+	next := a.trimmed + 1
 	for _, c := range cuts {
 		first, last := max(c.first, next), min(c.last, a.last)
 		if first <= last {
@@ -138,10 +138,10 @@ func (a *auditor) stream(ctx context.Context, s Stream, progress func(uint64)) e
 		return err
 	}
 	last := held.Last
-	a.result.Left += held.Left
-	a.left = max(a.left, held.LeftGlobalSeq)
+	a.result.Trimmed += held.Trimmed
+	a.trimmed = max(a.trimmed, held.TrimmedGlobalSeq)
 	reference := make([]record.Record, 0, windowRecords)
-	for first := held.Left + 1; first <= last; first += windowRecords {
+	for first := held.Trimmed + 1; first <= last; first += windowRecords {
 		end := min(last, first+windowRecords-1)
 		reference = reference[:0]
 		err := a.source.Scan(ctx, s.Shard, s.Members[0], s.Instrument, first, end, func(rs []record.Record) error {
@@ -163,7 +163,7 @@ func (a *auditor) stream(ctx context.Context, s Stream, progress func(uint64)) e
 }
 
 // lengths returns the length of the first member's stream, and reports members whose
-// stream has another length. Records that have left one member count as left.
+// stream has another length. It uses the highest trim point of any member.
 func (a *auditor) lengths(ctx context.Context, s Stream) (Held, error) {
 	var reference Held
 	for i, member := range s.Members {
@@ -176,7 +176,7 @@ func (a *auditor) lengths(ctx context.Context, s Stream) (Held, error) {
 		} else if held.Last != reference.Last {
 			a.differ("%s: %s holds %d records, %s holds %d", s.Instrument, s.Members[0], reference.Last, member, held.Last)
 		}
-		reference.Left, reference.LeftGlobalSeq = max(reference.Left, held.Left), max(reference.LeftGlobalSeq, held.LeftGlobalSeq)
+		reference.Trimmed, reference.TrimmedGlobalSeq = max(reference.Trimmed, held.Trimmed), max(reference.TrimmedGlobalSeq, held.TrimmedGlobalSeq)
 	}
 	return reference, nil
 }

@@ -17,8 +17,8 @@ type replicas map[string]map[record.Symbol][]record.Record
 func (r replicas) Held(_ context.Context, _, member string, sym record.Symbol) (h Held, err error) {
 	if rs := r[member][sym]; len(rs) > 0 {
 		h.Last = rs[len(rs)-1].Seq
-		if h.Left = rs[0].Seq - 1; h.Left > 0 {
-			h.LeftGlobalSeq = rs[0].GlobalSeq - 2 // the records of two streams take turns
+		if h.Trimmed = rs[0].Seq - 1; h.Trimmed > 0 {
+			h.TrimmedGlobalSeq = rs[0].GlobalSeq - 2 // the records of two streams take turns
 		}
 	}
 	return h, nil
@@ -98,8 +98,8 @@ func TestHealthy(t *testing.T) {
 	}
 }
 
-// What has left the shards is not lost. Of the rest, every number must be there.
-func TestRecordsThatHaveLeft(t *testing.T) {
+// Trimmed records do not count as lost. Every later number must exist.
+func TestTrimmedRecords(t *testing.T) {
 	for name, hole := range map[string]bool{"whole": false, "with a hole": true} {
 		r, streams := healthy()
 		for _, m := range r {
@@ -109,7 +109,7 @@ func TestRecordsThatHaveLeft(t *testing.T) {
 			}
 		}
 		got := run(t, r, streams, 2*perStream)
-		if want := uint64(2*perStream - 350); got.Left != 350 || hole && got.Lost != 1 || !hole && (got.Lost != 0 || got.Persisted != want || !got.Identical()) {
+		if want := uint64(2*perStream - 350); got.Trimmed != 350 || hole && got.Lost != 1 || !hole && (got.Lost != 0 || got.Persisted != want || !got.Identical()) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

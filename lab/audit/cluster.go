@@ -24,7 +24,7 @@ func (c Cluster) Held(ctx context.Context, shard, member string, sym record.Symb
 	}
 	for _, st := range held.Instruments {
 		if st.Instrument == sym.String() {
-			return Held{Last: st.LastSeq, Left: st.TrimmedSeq, LeftGlobalSeq: st.TrimmedGlobalSeq}, nil
+			return Held{Last: st.LastSeq, Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq}, nil
 		}
 	}
 	return Held{}, nil

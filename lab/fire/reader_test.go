@@ -76,7 +76,7 @@ func (k *client) readRecords() {
 	}
 }
 
-// scan reads a range. Those records that have left the shard come from the lake.
+// scan reads a range. Trimmed records come from the lake.
 func (k *client) scan(m *member, req *storagepb.ScanRequest) ([]byte, error) {
 	content, err := k.scanShard(m, req)
 	r := refusalOf(err)

@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// lake holds the first records of each instrument, before they leave the shard.
+// lake holds the first records of each instrument, copied before they are trimmed.
 type lake struct {
 	mu      sync.Mutex
 	content map[string][]byte
@@ -34,8 +34,7 @@ func (l *lake) get(instrument string, first, end uint64) []byte {
 	return l.content[instrument][(first-1)*record.Size : (end-1)*record.Size]
 }
 
-// trimRecords lets records leave the shard during the run: some of those that the leader
-// has, once they are in the lake.
+// trimRecords repeatedly copies some of the leader's records to the lake and trims them.
 func (k *client) trimRecords() {
 	defer k.close()
 	held := map[string]uint64{} // the last seq in the lake

@@ -74,7 +74,7 @@ func (w *writer) open(m *member) (epoch, last uint64, err error) {
 		return answer.Epoch, answer.LastSeq, nil
 	}
 	r := refusal.FromError(err)
-	o.told(r, err)
+	o.setError(r, err)
 	w.c.history.end(o)
 	w.follow(m, r)
 	if r != nil && errors.Is(r, refusal.ErrFenced) {
@@ -83,8 +83,8 @@ func (w *writer) open(m *member) (epoch, last uint64, err error) {
 	return 0, 0, err
 }
 
-// told sets the result of an operation that failed.
-func (o *op) told(r *refusal.Error, err error) {
+// setError sets the result of an operation that failed.
+func (o *op) setError(r *refusal.Error, err error) {
 	if r == nil {
 		o.reason = fmt.Sprint(err)
 		return
@@ -272,7 +272,7 @@ func (s *session) take(o *op, answer *storagepb.AppendResponse) bool {
 		return true
 	}
 	r := refusal.FromProto(answer.Refusal)
-	o.told(r, r)
+	o.setError(r, r)
 	s.w.c.history.end(o)
 	// The error of a deliberately wrong batch does not end the stream.
 	if o.outcome == unknown || o.outcome == fenced && o.epoch == s.epoch {

@@ -65,7 +65,7 @@ var participants = []string{"alder", "birch", "cedar", "elm", "larch", "oak"}
 // playground is a running playground. Its methods are for one goroutine.
 type playground struct {
 	config    Config
-	tell      *output.Printer
+	out       *output.Printer
 	cluster   *localcluster.Cluster
 	exchanges *localcluster.Exchanges
 	gateway   *localcluster.Program
@@ -92,20 +92,20 @@ func (p *playground) makeKey() (file string, err error) {
 }
 
 // Run runs a playground until ctx is done. It prints the addresses once the books are filled.
-func Run(ctx context.Context, tell *output.Printer, c Config) error {
-	p := &playground{config: c, tell: tell}
+func Run(ctx context.Context, out *output.Printer, c Config) error {
+	p := &playground{config: c, out: out}
 	defer p.stop()
 	err := p.start(ctx)
 	if err == nil {
 		err = p.run(ctx)
 	}
-	tell.Note("stopping")
+	out.Note("stopping")
 	return err
 }
 
 func (p *playground) start(ctx context.Context) error {
 	c := &p.config
-	p.tell.Progress("starting storage nodes")
+	p.out.Progress("starting storage nodes")
 	var err error
 	p.cluster, err = localcluster.Start(ctx, localcluster.Options{Cluster: c.Cluster, Dir: c.Dir, Command: []string{c.Program, "node"}, Args: c.NodeArgs, Shards: c.Shards})
 	if err != nil {
@@ -118,7 +118,7 @@ func (p *playground) start(ctx context.Context) error {
 	if err := p.cluster.AwaitLeaders(ctx); err != nil {
 		return err
 	}
-	p.tell.Progress("starting exchanges and gateway")
+	p.out.Progress("starting exchanges and gateway")
 	outbox := filepath.Join(c.Dir, "outbox")
 	if p.exchanges, err = p.cluster.StartExchanges([]string{c.Program, "exchange"}, shards, [2]string{outbox, outbox + "-2"}, "--instruments", c.File); err != nil {
 		return err
@@ -162,7 +162,7 @@ func (p *playground) fund(ctx context.Context) error {
 		if id == 0 {
 			id, of = Guest, ""
 		}
-		repeated, err := p.insist(ctx, func() error {
+		repeated, err := p.retry(ctx, func() error {
 			_, err := entry.OpenAccount(ctx, &pb.OpenAccountRequest{Account: id, Participant: of})
 			return err
 		})
@@ -177,14 +177,14 @@ func (p *playground) fund(ctx context.Context) error {
 			deposits[0] = &pb.CashRequest{Amount: order.MaxAmount / 2} // its buyers never sell what they have bought
 		}
 		for i := range p.config.Instruments.Instruments {
-			deposits = append(deposits, stockOf(&p.config.Instruments.Instruments[i])...)
+			deposits = append(deposits, assetDeposits(&p.config.Instruments.Instruments[i])...)
 		}
 		for n, d := range deposits {
 			if err != nil {
 				break
 			}
 			d.Account, d.Reference = id, id*uint64(len(deposits))+uint64(n)
-			_, err = p.insist(ctx, func() error {
+			_, err = p.retry(ctx, func() error {
 				_, err := entry.Deposit(ctx, d)
 				return err
 			})
@@ -196,9 +196,9 @@ func (p *playground) fund(ctx context.Context) error {
 	return nil
 }
 
-// insist retries a request until an exchange answers it or a process exits. repeated means that an earlier attempt may
+// retry repeats a request until an exchange answers it or a process exits. repeated means that an earlier attempt may
 // have taken effect.
-func (p *playground) insist(ctx context.Context, ask func() error) (repeated bool, err error) {
+func (p *playground) retry(ctx context.Context, ask func() error) (repeated bool, err error) {
 	for err = ask(); (status.Code(err) == codes.Unavailable || status.Code(err) == codes.Unknown) && ctx.Err() == nil; err = ask() {
 		if ended := errors.Join(p.gateway.Ended(), p.exchanges.Ended(0), p.exchanges.Ended(1)); ended != nil {
 			return repeated, ended
@@ -209,9 +209,9 @@ func (p *playground) insist(ctx context.Context, ask func() error) (repeated boo
 	return repeated, err
 }
 
-// stockOf returns the asset deposits that an account needs for the largest order on either side of a spot instrument.
+// assetDeposits returns the asset deposits that an account needs for the largest order on either side of a spot instrument.
 // Without them nobody could sell.
-func stockOf(t *order.Instrument) (stock []*pb.CashRequest) {
+func assetDeposits(t *order.Instrument) (stock []*pb.CashRequest) {
 	switch {
 	case !t.Spot():
 		return nil
@@ -229,11 +229,11 @@ func (p *playground) run(ctx context.Context) error {
 	defer cancel()
 	kept := make(chan error, 1)
 	go func() {
-		kept <- p.keep(ctx)
+		kept <- p.restartExited(ctx)
 		cancel()
 	}()
-	p.tell.Progress("filling the books")
-	err := p.gather(ctx)
+	p.out.Progress("filling the books")
+	err := p.fillBooks(ctx)
 	if err == nil && ctx.Err() == nil {
 		err = p.print()
 	}
@@ -262,8 +262,8 @@ func (p *playground) kept() []process {
 	return append(all, process{"gateway", p.gateway.PID, func(context.Context) error { return p.gateway.Restart() }})
 }
 
-// keep restarts processes that have exited.
-func (p *playground) keep(ctx context.Context) error {
+// restartExited restarts processes that have exited.
+func (p *playground) restartExited(ctx context.Context) error {
 	all, since := p.kept(), map[string]time.Time{}
 	for ; ctx.Err() == nil; sleep.For(ctx, checkEvery) {
 		for _, one := range all {
@@ -273,12 +273,12 @@ func (p *playground) keep(ctx context.Context) error {
 				delete(since, one.name)
 			case !known:
 				since[one.name] = time.Now()
-				p.tell.Note("%s has ended; it is started again in %v", one.name, restartAfter)
+				p.out.Note("%s has ended; it is started again in %v", one.name, restartAfter)
 			case time.Since(gone) >= restartAfter:
 				if err := one.start(ctx); err != nil && ctx.Err() == nil {
 					return err
 				}
-				p.tell.Note("%s runs again, as process %d", one.name, one.pid())
+				p.out.Note("%s runs again, as process %d", one.name, one.pid())
 			}
 		}
 	}

@@ -19,10 +19,10 @@ func (p *playground) print() error {
 		all = append(all, running{k.name, k.pid()})
 	}
 	at := p.gateway.Address()
-	if p.tell.Format == output.JSON {
-		return p.tell.JSON(map[string]any{"page": "http://" + at + "/", "http": "http://" + at, "grpc": at, "fix": p.fix, "account": Guest, "futures": p.bot, "processes": all})
+	if p.out.Format == output.JSON {
+		return p.out.JSON(map[string]any{"page": "http://" + at + "/", "http": "http://" + at, "grpc": at, "fix": p.fix, "account": Guest, "futures": p.bot, "processes": all})
 	}
-	p.tell.Table([]string{"", ""}, [][]string{
+	p.out.Table([]string{"", ""}, [][]string{
 		{"page", "http://" + at + "/"},
 		{"REST", "http://" + at + "/v1/instruments, described in http://" + at + "/openapi.yaml"},
 		{"gRPC", at},
@@ -32,12 +32,12 @@ func (p *playground) print() error {
 		{"its API key", p.bot.Key},
 		{"its secret", p.bot.Secret},
 	})
-	p.tell.Line("\nKill one, and watch the page. It is started again after %v.", restartAfter)
+	p.out.Line("\nKill one, and watch the page. It is started again after %v.", restartAfter)
 	var rows [][]string
 	for _, one := range all {
 		rows = append(rows, []string{one.Name, fmt.Sprintf("kill -9 %d", one.PID)})
 	}
-	p.tell.Table([]string{"", ""}, rows)
-	p.tell.Line("\nCtrl-C ends all.")
+	p.out.Table([]string{"", ""}, rows)
+	p.out.Line("\nCtrl-C ends all.")
 	return nil
 }

@@ -35,11 +35,11 @@ const (
 	endPause = time.Second
 )
 
-// gather creates the traders and fills the books at full speed, so that the user finds a market at once.
-func (p *playground) gather(ctx context.Context) (err error) {
+// fillBooks creates the traders and fills the books at full speed, so that the user finds a market at once.
+func (p *playground) fillBooks(ctx context.Context) (err error) {
 	to := newMarket(ctx, p.conn)
 	if p.config.Recording != nil {
-		t := &recordedTraders{recording: p.config.Recording, speed: p.config.Speed, tell: p.tell, to: to}
+		t := &recordedTraders{recording: p.config.Recording, speed: p.config.Speed, out: p.out, to: to}
 		p.traders = t
 		return t.begin(ctx)
 	}
@@ -107,7 +107,7 @@ type recordedTraders struct {
 	*recorded.Flow
 	recording *recorded.Recording
 	speed     float64
-	tell      *output.Printer
+	out       *output.Printer
 	to        *market
 }
 
@@ -130,7 +130,7 @@ func (t *recordedTraders) step(ctx context.Context) error {
 	if more || err != nil {
 		return err
 	}
-	t.tell.Note("the recording has ended, and begins again")
+	t.out.Note("the recording has ended, and begins again")
 	t.Close()
 	sleep.For(ctx, endPause)
 	for id := range uint64(accounts) {

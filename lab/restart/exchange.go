@@ -63,7 +63,7 @@ func Fill(ctx context.Context, dir string, records uint64, out io.Writer) error 
 		return err
 	}
 	flow.Listen(x.Fanout())
-	tell, said := json.NewEncoder(out), time.Now()
+	enc, reported := json.NewEncoder(out), time.Now()
 	for x.Stats().Outbox.Published < records {
 		for range 10_000 {
 			if _, _, err := flow.Step(x.Router()); err != nil {
@@ -76,9 +76,9 @@ func Fill(ctx context.Context, dir string, records uint64, out io.Writer) error 
 				return err
 			}
 		}
-		if time.Since(said) > time.Second {
-			said = time.Now()
-			if err := tell.Encode(told{Done: s.Outbox.Published}); err != nil {
+		if time.Since(reported) > time.Second {
+			reported = time.Now()
+			if err := enc.Encode(statusLine{Done: s.Outbox.Published}); err != nil {
 				return err
 			}
 		}
@@ -87,7 +87,7 @@ func Fill(ctx context.Context, dir string, records uint64, out io.Writer) error 
 		return err
 	}
 	state, _ := x.Router().Snapshot()
-	return end(ctx, tell, state, told{})
+	return end(ctx, enc, state, statusLine{})
 }
 
 // Start restarts an exchange from the stored records and submits one order. It writes the state from before that order
@@ -103,17 +103,17 @@ func Start(ctx context.Context, dir string, out io.Writer) error {
 	if res := x.Router().Submit(&n); res.Reason != risk.OK {
 		return fmt.Errorf("the first order is refused: %s", res.Reason)
 	}
-	tell := json.NewEncoder(out)
-	if err := tell.Encode(told{Ready: true}); err != nil {
+	enc := json.NewEncoder(out)
+	if err := enc.Encode(statusLine{Ready: true}); err != nil {
 		return err
 	}
-	return end(ctx, tell, before, told{Replayed: x.Recovery().Records})
+	return end(ctx, enc, before, statusLine{Replayed: x.Recovery().Records})
 }
 
 // end writes the state and waits to be killed.
-func end(ctx context.Context, tell *json.Encoder, s *core.Snapshot, t told) error {
+func end(ctx context.Context, enc *json.Encoder, s *core.Snapshot, t statusLine) error {
 	t.GlobalSeq, t.Hash = s.GlobalSeq, s.State().Hash()
-	if err := tell.Encode(t); err != nil {
+	if err := enc.Encode(t); err != nil {
 		return err
 	}
 	<-ctx.Done()

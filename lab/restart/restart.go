@@ -57,7 +57,7 @@ func Run(ctx context.Context, c Config) (r Report, err error) {
 	if err := cluster.AwaitLeaders(ctx); err != nil {
 		return r, err
 	}
-	var before, after told
+	var before, after statusLine
 	if _, err := c.exchange(ctx, append(slices.Clone(c.Fill), c.Dir, strconv.FormatUint(c.Records, 10)), &before); err != nil {
 		return r, fmt.Errorf("make records: %w", err)
 	}
@@ -78,8 +78,8 @@ func Run(ctx context.Context, c Config) (r Report, err error) {
 	return r, nil
 }
 
-// told is a JSON line that the exchange's process writes.
-type told struct {
+// statusLine is a JSON line that the exchange's process writes.
+type statusLine struct {
 	Done      uint64 `json:"done,omitempty"`       // records so far
 	Ready     bool   `json:"ready,omitempty"`      // the first order was answered
 	GlobalSeq uint64 `json:"global_seq,omitempty"` // of the last record of the state
@@ -89,7 +89,7 @@ type told struct {
 
 // exchange starts a process, reads its lines up to the one with the state's hash, and kills it. It returns the time
 // until the first order was answered.
-func (c *Config) exchange(ctx context.Context, command []string, last *told) (ready time.Duration, err error) {
+func (c *Config) exchange(ctx context.Context, command []string, last *statusLine) (ready time.Duration, err error) {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()

@@ -49,9 +49,9 @@ func (h *connection) close() {
 	}
 }
 
-// canHappen reports whether faults explain an error: the node was down, was not the
+// explainedByFaults reports whether faults explain an error: the node was down, was not the
 // leader, or took too long.
-func canHappen(err error) bool {
+func explainedByFaults(err error) bool {
 	if r := refusal.FromError(err); r != nil {
 		return refusal.Retryable(r.Code)
 	}

@@ -19,16 +19,16 @@ const (
 
 // findings collects violated guarantees. It is safe for concurrent use.
 type findings struct {
-	mu     sync.Mutex
-	counts [oracle.Kinds]uint64
-	texts  []string // at most findingsMax
-	times  map[string]int
-	more   int // findings that did not fit into texts
-	tell   func(text string)
+	mu        sync.Mutex
+	counts    [oracle.Kinds]uint64
+	texts     []string // at most findingsMax
+	times     map[string]int
+	more      int // findings that did not fit into texts
+	onFinding func(text string)
 }
 
-func newFindings(tell func(string)) *findings {
-	return &findings{times: make(map[string]int), tell: tell}
+func newFindings(onFinding func(string)) *findings {
+	return &findings{times: make(map[string]int), onFinding: onFinding}
 }
 
 // add records n violations of a kind with one text.
@@ -51,7 +51,7 @@ func (f *findings) add(k oracle.Kind, n uint64, format string, args ...any) {
 	}
 	f.mu.Unlock()
 	if kept {
-		f.tell(text)
+		f.onFinding(text)
 	}
 }
 

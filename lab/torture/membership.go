@@ -59,9 +59,9 @@ func (in *incident) once(ctx context.Context, timeout time.Duration, call func(c
 	return call(ctx, c) == nil
 }
 
-// insist repeats a call until it succeeds. A membership change that has begun must be
-// completed, so insist continues after the faults have ended, for up to changeWait.
-func (in *incident) insist(ctx context.Context, what string, call func(context.Context, *client.Client) error) bool {
+// retry repeats a call until it succeeds. A membership change that has begun must be
+// completed, so retry continues after the faults have ended, for up to changeWait.
+func (in *incident) retry(ctx context.Context, what string, call func(context.Context, *client.Client) error) bool {
 	var calm <-chan time.Time
 	for {
 		var last error
@@ -101,16 +101,16 @@ func (in *incident) join(ctx context.Context) (localcluster.Member, bool) {
 	}
 	in.t.members.Add(1)
 	in.event("%s joins", id)
-	return m, in.insist(ctx, "add learner "+id, func(ctx context.Context, c *client.Client) error {
+	return m, in.retry(ctx, "add learner "+id, func(ctx context.Context, c *client.Client) error {
 		_, err := c.AddLearner(ctx, in.s.name, m.ID, m.Address, 0)
 		return err
 	})
 }
 
-// expel removes a member from the shard. If it is the leader, expel transfers the
+// removeMember removes a member from the shard. If it is the leader, removeMember transfers the
 // leadership first.
-func (in *incident) expel(ctx context.Context, id string) bool {
-	return in.insist(ctx, "remove "+id, func(ctx context.Context, c *client.Client) error {
+func (in *incident) removeMember(ctx context.Context, id string) bool {
+	return in.retry(ctx, "remove "+id, func(ctx context.Context, c *client.Client) error {
 		if st, err := c.Leader(ctx, in.s.name); err == nil && st.Id == id {
 			if _, err := c.TransferLeadership(ctx, in.s.name, ""); err != nil {
 				return err
@@ -165,7 +165,7 @@ func (in *incident) learner(ctx context.Context) bool {
 		return false
 	}
 	sleep.For(ctx, in.between(0, downMax))
-	if !in.expel(ctx, m.ID) {
+	if !in.removeMember(ctx, m.ID) {
 		return false
 	}
 	in.forget(ctx, m)
@@ -178,7 +178,7 @@ func (in *incident) replace(ctx context.Context) bool {
 	}
 	defer in.s.replacing.Unlock()
 	old := in.anyMember()
-	if !in.admit(ctx) || !in.expel(ctx, old.ID) {
+	if !in.admit(ctx) || !in.removeMember(ctx, old.ID) {
 		return false
 	}
 	in.forget(ctx, old)
@@ -205,12 +205,12 @@ func (in *incident) replaceLostDisk(ctx context.Context) bool {
 	}
 	// In any case, a member that has lost its disk must not be restarted.
 	defer in.dispose(old)
-	return in.admit(ctx) && in.expel(ctx, old.ID)
+	return in.admit(ctx) && in.removeMember(ctx, old.ID)
 }
 
 func (in *incident) admit(ctx context.Context) bool {
 	m, ok := in.join(ctx)
-	return ok && in.insist(ctx, "promote "+m.ID, func(ctx context.Context, c *client.Client) error {
+	return ok && in.retry(ctx, "promote "+m.ID, func(ctx context.Context, c *client.Client) error {
 		_, err := c.Promote(ctx, in.s.name, m.ID, 0)
 		return err
 	})

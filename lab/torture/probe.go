@@ -34,9 +34,9 @@ func (w *writer) drawProbe() probe {
 	return 1 + probe(w.random.IntN(int(probes)-1))
 }
 
-// provoke builds a batch that must be rejected, for the same instrument as the last
+// wrongBatch builds a batch that must be rejected, for the same instrument as the last
 // batch.
-func (s *appending) provoke(p probe) ([]byte, expectation, error) {
+func (s *appending) wrongBatch(p probe) ([]byte, expectation, error) {
 	e := s.sentAs
 	e.probe = p
 	if p == probeAgain {
@@ -84,8 +84,8 @@ func (s *appending) refused(e expectation, ack client.Ack) error {
 	return nil
 }
 
-// haunt sends one more batch from a fenced writer, without opening the stream. The batch must not be acknowledged.
-func (w *writer) haunt(ctx context.Context) {
+// sendWhileFenced sends one more batch from a fenced writer, without opening the stream. The batch must not be acknowledged.
+func (w *writer) sendWhileFenced(ctx context.Context) {
 	c, err := w.conn.client()
 	if err != nil {
 		return

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	downMax      = 3 * time.Second
-	pauseMin     = 50 * time.Millisecond
-	pauseMax     = 4 * time.Second // eight times the election timeout
-	leaderWait   = 300 * time.Millisecond
-	recoveryMax  = 150 * time.Millisecond
-	severalTries = 4
+	downMax       = 3 * time.Second
+	pauseMin      = 50 * time.Millisecond
+	pauseMax      = 4 * time.Second // eight times the election timeout
+	leaderWait    = 300 * time.Millisecond
+	recoveryMax   = 150 * time.Millisecond
+	followerTries = 4
 )
 
 func (in *incident) anyMember() localcluster.Member {
@@ -58,7 +58,7 @@ func (t *torture) leader(ctx context.Context, s *shard) (localcluster.Member, bo
 // follower returns a random member that is not the leader.
 func (in *incident) follower(ctx context.Context) (localcluster.Member, bool) {
 	leader, _ := in.t.leader(ctx, in.s)
-	for range severalTries {
+	for range followerTries {
 		if m := in.anyMember(); m.ID != leader.ID {
 			return m, true
 		}

@@ -64,7 +64,7 @@ func (r *reader) judge(ctx context.Context, l *ledger, err error) {
 		return
 	}
 	r.t.counts.readsFailed.Add(1)
-	if !canHappen(err) {
+	if !explainedByFaults(err) {
 		r.t.found.add(broken, 1, "read of %s: %v", l.sym, err)
 	}
 }

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	reignMin = 3 * time.Second // minimum time until the next writer takes over
-	reignMax = 12 * time.Second
+	takeoverMin = 3 * time.Second // minimum time until the next writer takes over
+	takeoverMax = 12 * time.Second
 	// fenceWait bounds how long former writers may take to notice that they are fenced,
 	// once all faults are healed.
 	fenceWait = 30 * time.Second
@@ -35,12 +35,11 @@ type slot struct {
 	hosts   [2]string // used in turn by consecutive writers
 
 	incarnation uint64
-	reigns      []*reign      // writers that have not ended
-	settled     chan struct{} // closed when no further writer will start
+	running     []*runningWriter // writers that have not ended
+	settled     chan struct{}    // closed when no further writer will start
 }
 
-// reign is one running writer.
-type reign struct {
+type runningWriter struct {
 	w    *writer
 	end  context.CancelFunc
 	done chan struct{}
@@ -57,23 +56,23 @@ func (t *torture) newSlot(s *shard, number int, ledgers []*ledger) *slot {
 
 // run runs writers until ctx ends. After calm is closed, no new writer takes over.
 func (s *slot) run(ctx context.Context, calm <-chan struct{}) {
-	s.crown(ctx)
+	s.startWriter(ctx)
 	for s.wait(ctx, calm) {
 		if s.random.IntN(2) == 0 {
-			s.reigns[len(s.reigns)-1].end()
+			s.running[len(s.running)-1].end()
 		}
-		s.crown(ctx)
+		s.startWriter(ctx)
 		s.t.counts.takeovers.Add(1)
-		s.bury()
+		s.dropEnded()
 	}
 	close(s.settled)
-	for _, r := range s.reigns {
+	for _, r := range s.running {
 		<-r.done
 	}
 }
 
 func (s *slot) wait(ctx context.Context, calm <-chan struct{}) bool {
-	timer := time.NewTimer(reignMin + time.Duration(s.random.Int64N(int64(reignMax-reignMin))))
+	timer := time.NewTimer(takeoverMin + time.Duration(s.random.Int64N(int64(takeoverMax-takeoverMin))))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -84,19 +83,19 @@ func (s *slot) wait(ctx context.Context, calm <-chan struct{}) bool {
 	return false
 }
 
-func (s *slot) crown(ctx context.Context) {
+func (s *slot) startWriter(ctx context.Context) {
 	s.incarnation++
 	number := s.t.writers.Add(1)
 	w := &writer{
 		t: s.t, shard: s.shard, ledgers: s.ledgers, number: writerBase + number, incarnation: s.incarnation,
-		conn:   connection{t: s.t, host: s.hosts[s.incarnation%2]},
-		random: s.t.random(streamWriter + uint64(s.number)<<16 + s.incarnation),
-		wants:  wants{outages: s.shard.outages},
+		conn:    connection{t: s.t, host: s.hosts[s.incarnation%2]},
+		random:  s.t.random(streamWriter + uint64(s.number)<<16 + s.incarnation),
+		waiting: waiting{outages: s.shard.outages},
 	}
 	s.t.event("%s begins with %s", w.name(), s.ledgers[0].sym)
 	ctx, end := context.WithCancel(ctx)
-	r := &reign{w: w, end: end, done: make(chan struct{})}
-	s.reigns = append(s.reigns, r)
+	r := &runningWriter{w: w, end: end, done: make(chan struct{})}
+	s.running = append(s.running, r)
 	go func() {
 		defer close(r.done)
 		defer end()
@@ -104,16 +103,16 @@ func (s *slot) crown(ctx context.Context) {
 	}()
 }
 
-func (s *slot) bury() {
-	kept := s.reigns[:0]
-	for _, r := range s.reigns {
+func (s *slot) dropEnded() {
+	kept := s.running[:0]
+	for _, r := range s.running {
 		select {
 		case <-r.done:
 		default:
 			kept = append(kept, r)
 		}
 	}
-	s.reigns = kept
+	s.running = kept
 }
 
 // awaitResumption checks that every writer makes progress after all faults are healed,
@@ -143,12 +142,12 @@ func (t *torture) awaitResumption(ctx context.Context, slots []*slot) {
 // awaitFenced waits until all writers of the slot except the last have ended.
 func (s *slot) awaitFenced(ctx context.Context, deadline time.Time) {
 	<-s.settled
-	for _, r := range s.reigns[:len(s.reigns)-1] {
+	for _, r := range s.running[:len(s.running)-1] {
 		timer := time.NewTimer(time.Until(deadline))
 		select {
 		case <-r.done:
 		case <-timer.C:
-			s.t.found.add(broken, 1, "%s was not fenced within %s, although %s has taken over", r.w.name(), fenceWait, s.reigns[len(s.reigns)-1].w.name())
+			s.t.found.add(broken, 1, "%s was not fenced within %s, although %s has taken over", r.w.name(), fenceWait, s.running[len(s.running)-1].w.name())
 		case <-ctx.Done():
 		}
 		timer.Stop()

@@ -121,7 +121,7 @@ func Run(ctx context.Context, c Config) (Report, error) {
 		return t.report(), err
 	}
 	defer t.cluster.Close()
-	t.torment(ctx)
+	t.runWorkload(ctx)
 	if err = ctx.Err(); err == nil {
 		err = t.prove(ctx)
 	}
@@ -189,9 +189,9 @@ func (t *torture) front(id, listen string) (string, []string, error) {
 	return address, []string{"--dial-from", from.String()}, err
 }
 
-// torment runs writers and readers, first with faults, then without. It returns when they
+// runWorkload runs writers and readers, first with faults, then without. It returns when they
 // have ended and all nodes run.
-func (t *torture) torment(ctx context.Context) {
+func (t *torture) runWorkload(ctx context.Context) {
 	working, finish := context.WithCancel(ctx)
 	var workers sync.WaitGroup
 	var slots []*slot

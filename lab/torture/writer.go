@@ -48,7 +48,7 @@ type writer struct {
 	session     uint64
 	conn        connection
 	random      *rand.Rand // used only by the sending goroutine
-	wants       wants
+	waiting     waiting
 	due         time.Time // when the next batch is due
 	fenced      bool      // whether it ended fenced; valid after run
 }
@@ -60,19 +60,19 @@ func (w *writer) name() string { return fmt.Sprintf("writer %d at %s", w.incarna
 // run writes until ctx ends or the writer is fenced.
 func (w *writer) run(ctx context.Context) {
 	defer w.conn.close()
-	w.wants.more(1)
-	defer w.wants.none()
+	w.waiting.more(1)
+	defer w.waiting.none()
 	for ctx.Err() == nil {
 		err := w.oneSession(ctx)
 		if errors.Is(err, errFenced) {
 			w.fenced = true
 			w.t.counts.fenced.Add(1)
 			w.t.event("%s is fenced", w.name())
-			w.wants.none()
-			w.haunt(ctx)
+			w.waiting.none()
+			w.sendWhileFenced(ctx)
 			return
 		}
-		if ctx.Err() == nil && err != nil && !errors.Is(err, errOwnEpoch) && !canHappen(err) {
+		if ctx.Err() == nil && err != nil && !errors.Is(err, errOwnEpoch) && !explainedByFaults(err) {
 			w.t.found.add(broken, 1, "%s, epoch %s: %v", w.name(), oracle.EpochName(w.epoch()), err)
 		}
 		sleep.For(ctx, sessionPause/2+time.Duration(w.random.Int64N(int64(sessionPause))))
@@ -100,7 +100,7 @@ func (w *writer) oneSession(ctx context.Context) error {
 	}
 	defer a.Close()
 	w.t.counts.sessions.Add(1)
-	w.wants.more(-1) // no batch is in flight yet
+	w.waiting.more(-1) // no batch is in flight yet
 	s := &appending{
 		w: w, a: a, epoch: w.epoch(), next: next, expected: make(chan expectation, windowBatches),
 		timeout: ackTimeoutMin + time.Duration(w.random.Int64N(int64(ackTimeoutMax-ackTimeoutMin))),
@@ -173,11 +173,11 @@ func (s *appending) run(ctx context.Context) error {
 		s.send(ctx)
 	})
 	err := s.receive()
-	s.w.wants.more(1)
+	s.w.waiting.more(1)
 	cancel()
 	s.a.Close()
 	for range s.expected {
-		s.w.wants.more(-1)
+		s.w.waiting.more(-1)
 	}
 	sending.Wait()
 	return err
@@ -192,11 +192,11 @@ func (s *appending) send(ctx context.Context) {
 			s.w.t.found.add(broken, 1, "%s: %v", s.w.name(), err)
 			return
 		}
-		s.w.wants.more(1)
+		s.w.waiting.more(1)
 		select {
 		case s.expected <- e:
 		case <-ctx.Done():
-			s.w.wants.more(-1)
+			s.w.waiting.more(-1)
 			return
 		}
 		if s.a.Send(batch) != nil {
@@ -207,7 +207,7 @@ func (s *appending) send(ctx context.Context) {
 
 func (s *appending) build() ([]byte, expectation, error) {
 	if p := s.w.drawProbe(); p != probeNone && s.sent != nil {
-		return s.provoke(p)
+		return s.wrongBatch(p)
 	}
 	i := s.w.random.IntN(len(s.next))
 	n := s.w.drawSize()
@@ -263,7 +263,7 @@ func (s *appending) receive() error {
 		silent := time.AfterFunc(s.timeout, s.a.Close)
 		ack, err := s.a.Recv()
 		silent.Stop()
-		s.w.wants.more(-1)
+		s.w.waiting.more(-1)
 		if errors.Is(err, io.EOF) {
 			return context.Canceled // the node has ended the stream
 		}
@@ -301,28 +301,28 @@ func (s *appending) answer(e expectation, ack client.Ack) error {
 	return nil
 }
 
-// wants tells the shard's outage log whether a writer is waiting for the shard. A writer waits while it opens its
+// waiting tells the shard's outage log whether a writer is waiting for the shard. A writer waits while it opens its
 // streams and while it has batches in flight.
-type wants struct {
+type waiting struct {
 	outages *outage.Log
 
 	mu sync.Mutex
 	n  int
 }
 
-func (w *wants) more(n int) {
+func (w *waiting) more(n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.set(w.n + n)
 }
 
-func (w *wants) none() {
+func (w *waiting) none() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.set(0)
 }
 
-func (w *wants) set(n int) {
+func (w *waiting) set(n int) {
 	switch {
 	case w.n == 0 && n > 0:
 		w.outages.Wait()

@@ -35,15 +35,15 @@ func (t *trial) showPage(ctx context.Context) error {
 		return err
 	}
 	go func() { _ = s.Serve(l) }() // until leave
-	if err := t.turnPage(ctx, l.Addr().String()); err != nil {
+	if err := t.startGateway(ctx, l.Addr().String()); err != nil {
 		return err
 	}
 	t.Note("watch it on http://%s/", t.page.gateway.Address())
 	return nil
 }
 
-// turnPage starts or restarts the gateway for the given exchanges. It keeps its address, so that open pages reconnect.
-func (t *trial) turnPage(ctx context.Context, exchanges ...string) (err error) {
+// startGateway starts or restarts the gateway for the given exchanges. It keeps its address, so that open pages reconnect.
+func (t *trial) startGateway(ctx context.Context, exchanges ...string) (err error) {
 	if t.Gateway == nil {
 		return nil
 	}

@@ -31,7 +31,7 @@ func (t *trial) lastExchange(ctx context.Context) (ended, error) {
 		return ended{}, err
 	}
 	defer both.Stop()
-	if err := t.turnPage(ctx, both.Addresses[:]...); err != nil {
+	if err := t.startGateway(ctx, both.Addresses[:]...); err != nil {
 		return ended{}, err
 	}
 	t.Progress("trading by gRPC, while a second exchange stands by")

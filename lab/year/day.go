@@ -28,8 +28,8 @@ const (
 	outbox      = "outbox"
 )
 
-// told is a JSON line that a day's exchange process writes.
-type told struct {
+// statusLine is a JSON line that a day's exchange process writes.
+type statusLine struct {
 	Ready     bool             `json:"ready,omitempty"` // the first order was answered
 	GlobalSeq uint64           `json:"global_seq,omitempty"`
 	Hash      string           `json:"hash,omitempty"` // of the state at the day's end; the last line has it
@@ -54,7 +54,7 @@ func Day(ctx context.Context, dir string, day uint32, records uint64, out io.Wri
 			err = closeErr
 		}
 	}()
-	tell, from := json.NewEncoder(out), x.Stats().Outbox.Published
+	enc, from := json.NewEncoder(out), x.Stats().Outbox.Published
 	if err := openAccounts(x); err != nil {
 		return err
 	}
@@ -63,11 +63,11 @@ func Day(ctx context.Context, dir string, day uint32, records uint64, out io.Wri
 		return err
 	}
 	for first := true; x.Stats().Outbox.Published < from+records; first = false {
-		if _, _, err := flow.Step(once{x.Router(), uint64(day) << 32}); err != nil {
+		if _, _, err := flow.Step(uniqueIDs{x.Router(), uint64(day) << 32}); err != nil {
 			return err
 		}
 		if first {
-			if err := tell.Encode(told{Ready: true}); err != nil {
+			if err := enc.Encode(statusLine{Ready: true}); err != nil {
 				return err
 			}
 		}
@@ -87,7 +87,7 @@ func Day(ctx context.Context, dir string, day uint32, records uint64, out io.Wri
 	if err != nil {
 		return err
 	}
-	return tell.Encode(told{GlobalSeq: state.GlobalSeq, Hash: state.Hash(), Accounts: ownedBy(x)})
+	return enc.Encode(statusLine{GlobalSeq: state.GlobalSeq, Hash: state.Hash(), Accounts: ownedBy(x)})
 }
 
 func open(ctx context.Context, dir string) (*exchange.Exchange, error) {
@@ -139,13 +139,13 @@ func newFlow(x *exchange.Exchange, day uint32, records uint64) (*player.Player, 
 	return flow, err
 }
 
-// once adds base to client order ids, which makes them unique across days.
-type once struct {
+// uniqueIDs adds base to client order ids, which makes them unique across days.
+type uniqueIDs struct {
 	player.Entry
 	base uint64
 }
 
-func (o once) Submit(n *core.NewOrder) core.Result {
+func (o uniqueIDs) Submit(n *core.NewOrder) core.Result {
 	named := *n
 	named.ClientOrderID += o.base
 	return o.Entry.Submit(&named)

@@ -72,7 +72,7 @@ type run struct {
 	cluster  *localcluster.Cluster
 	exporter *exec.Cmd
 	ended    chan error // the exporter's end
-	last     told
+	last     statusLine
 	report   Report
 	month    []sample
 }
@@ -168,7 +168,7 @@ func (r *run) day(ctx context.Context, day time.Time) error {
 	if err := atomicfile.Write(filepath.Join(r.Dir, instruments), []byte(instrumentFile(day))); err != nil {
 		return err
 	}
-	r.last = told{}
+	r.last = statusLine{}
 	took, memory, err := r.exchange(ctx, append(slices.Clone(r.DayCommand), r.Dir, strconv.Itoa(int(number(day))), strconv.FormatUint(r.RecordsPerDay, 10)))
 	if err != nil {
 		return fmt.Errorf("the exchange on %s: %w", day.Format(time.DateOnly), err)

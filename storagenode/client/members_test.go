@@ -108,7 +108,7 @@ func TestFailedStreamLetsGo(t *testing.T) {
 	awaitClosed(t, old)
 }
 
-// A read that is under way goes on at a member that has come since.
+// A running read continues on a member that was added after it began.
 func TestTailMovesToMembersThatCameSince(t *testing.T) {
 	g, fakes, c := startGroup(t, 1)
 	g.add(3)

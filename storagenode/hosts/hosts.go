@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// If Dial has a cached address, it waits for DNS for at most lookupPatience, and for at most 1/lookupShare of the
+	// If Dial has a cached address, it waits for DNS for at most lookupWaitMax, and for at most 1/lookupWaitDivisor of the
 	// time until its deadline.
-	lookupPatience = 100 * time.Millisecond
-	lookupShare    = 4
-	lookupTimeout  = 5 * time.Second
+	lookupWaitMax     = 100 * time.Millisecond
+	lookupWaitDivisor = 4
+	lookupTimeout     = 5 * time.Second
 	// refreshEvery is how often the names that Watch was given are looked up.
 	refreshEvery = 30 * time.Second
 	// reconnectPause bounds the rate of connections to a host that hangs up each time.
@@ -133,9 +133,9 @@ func (b *Book) find(ctx context.Context, host string) (ips []string, remembered 
 	a, known := b.ask(host)
 	patience := lookupTimeout
 	if len(known) > 0 {
-		patience = lookupPatience
+		patience = lookupWaitMax
 		if deadline, ok := ctx.Deadline(); ok {
-			patience = min(patience, time.Until(deadline)/lookupShare)
+			patience = min(patience, time.Until(deadline)/lookupWaitDivisor)
 		}
 	}
 	timer := time.NewTimer(patience)

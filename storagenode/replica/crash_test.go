@@ -147,7 +147,7 @@ func (p *powerFailures) ack(seq uint64) {
 	p.acked = seq
 }
 
-// trim lets the first records of instrument A leave the shard.
+// trim trims the first records of instrument A.
 func (p *powerFailures) trim(t *testing.T, r *Replica, seq uint64) {
 	t.Helper()
 	chain := uint32(0)
@@ -316,7 +316,7 @@ func (f powerFailure) verify(t *testing.T, r *Replica) {
 	}
 }
 
-// checkRecords checks that r has all records but those that have left.
+// checkRecords checks that r has all untrimmed records.
 func (f powerFailure) checkRecords(t *testing.T, r *Replica) {
 	t.Helper()
 	v, err := r.Read(t.Context(), false)

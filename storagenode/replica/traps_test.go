@@ -419,7 +419,7 @@ func TestEntriesStayWhenTheirRequestIsOver(t *testing.T) {
 	t.Logf("%d entries", len(kept))
 }
 
-// Who has waited for news needs no heartbeats of its own, but a quorum that has followed the leader meanwhile.
+// A long poll needs no round trip of its own if a quorum has accepted heartbeats while it waited.
 func TestAReadAfterAWaitNeedsAQuorum(t *testing.T) {
 	other := new(yesMan)
 	r := leaderOf(t, nil, other)

@@ -415,12 +415,12 @@ func (s *Store) reap() {
 // Sink is a snapshot that is being written, by Persist or from the staged directory whose
 // token is written to it.
 type Sink struct {
-	s     *Store
-	meta  Meta
-	token []byte
-	name  string // unfinished directory with the data, "" while there is none
-	was   bool   // the data was staged
-	done  bool
+	s      *Store
+	meta   Meta
+	token  []byte
+	name   string // unfinished directory with the data, "" while there is none
+	staged bool   // the data was staged
+	done   bool
 }
 
 var _ raft.SnapshotSink = (*Sink)(nil)
@@ -475,7 +475,7 @@ func (k *Sink) Close() error {
 // discard frees the space of a snapshot that could not be finished. Raft does not cancel
 // a sink that it has closed.
 func (k *Sink) discard() error {
-	if k.was {
+	if k.staged {
 		return k.s.staging.takeBack(k.name)
 	}
 	return k.s.o.FS.RemoveAll(k.s.path(k.name))
@@ -489,7 +489,7 @@ func (k *Sink) adopt() error {
 	if err := k.s.staging.adopt(k.token, name); err != nil {
 		return err
 	}
-	k.name, k.was = name, true
+	k.name, k.staged = name, true
 	return nil
 }
 
@@ -508,7 +508,7 @@ func (k *Sink) finish() error {
 	if err := durable.WriteFile(fs, k.s.path(k.name, metaFile), durable.Seal(b)); err != nil {
 		return err
 	}
-	if k.was {
+	if k.staged {
 		if err := fs.Remove(k.s.path(k.name, stagedList)); err != nil {
 			return err
 		}

@@ -285,7 +285,7 @@ func (g *staging) link(id string, f File) (int64, error) {
 	if err := g.s.o.FS.Link(g.s.path(id, dataDir, filepath.FromSlash(f.Path)), g.file(f.Path)); err != nil {
 		return 0, nil // the leader sends it instead
 	}
-	g.right(f)
+	g.markChecked(f)
 	return f.Size, nil
 }
 
@@ -365,11 +365,11 @@ func (g *staging) check(f File) (bool, error) {
 	if err := w.Sync(); err != nil {
 		return false, err
 	}
-	g.right(f)
+	g.markChecked(f)
 	return true, nil
 }
 
-func (g *staging) right(f File) {
+func (g *staging) markChecked(f File) {
 	if g.checked == nil {
 		g.checked = make(map[string]File)
 	}
@@ -420,7 +420,7 @@ func (g *staging) unpackFile(f File, from int64, r io.Reader) error {
 		err := fmt.Errorf("snapshot file %s: %w: CRC32C is %08x, the header says %08x", f.Path, record.ErrCorrupt, crc.Sum32(), f.CRC)
 		return errors.Join(err, g.remove(f.Path))
 	}
-	g.right(f)
+	g.markChecked(f)
 	return nil
 }
 

@@ -103,7 +103,7 @@ func (p *Player) Step(to Entry) (Request, bool, error) {
 	if err != nil {
 		return Request{}, false, err
 	}
-	p.tell(&r)
+	p.report(&r)
 	if p.more, err = p.gen.Next(&p.next); err != nil {
 		return Request{}, false, err
 	}
@@ -133,8 +133,8 @@ func (p *Player) make(to Entry) (Request, error) {
 	return r, nil
 }
 
-// tell reports to the generator what a request did to its order.
-func (p *Player) tell(r *Request) {
+// report tells the generator what a request did to its order.
+func (p *Player) report(r *Request) {
 	flowID, res := r.Order.ClientOrderID, &r.Result
 	switch res.Status {
 	case core.Refused:

@@ -136,14 +136,14 @@ func (f *Flow) submit(to Exchange, s *stream) {
 		Instrument: s.symbol, Account: account, ClientOrderID: ev.Order, Side: ev.Side, Offset: record.Open,
 		Kind: ev.OrderKind, TimeInForce: ev.TimeInForce, Price: ev.Price, Volume: ev.Volume,
 	}
-	res := f.insist(func() core.Result { return to.Submit(&n) })
+	res := f.retry(func() core.Result { return to.Submit(&n) })
 	if res.Status == core.Resting || res.Status == core.PartlyFilled {
 		s.live[ev.Order] = core.CancelOrder{Instrument: s.symbol, Account: account, OrderID: res.OrderID}
 	}
 }
 
-// insist retries a request while the outbox is full.
-func (f *Flow) insist(request func() core.Result) core.Result {
+// retry repeats a request while the outbox is full.
+func (f *Flow) retry(request func() core.Result) core.Result {
 	res := request()
 	for res.Reason == risk.BacklogFull {
 		time.Sleep(backlogPause)
@@ -189,7 +189,7 @@ func (f *Flow) change(to Exchange, s *stream) {
 		}
 	}
 	if open == 0 {
-		f.insist(func() core.Result { return to.Cancel(&ref) })
+		f.retry(func() core.Result { return to.Cancel(&ref) })
 		delete(s.live, ev.Order)
 		return
 	}
@@ -198,7 +198,7 @@ func (f *Flow) change(to Exchange, s *stream) {
 		amend.Price = ev.Price
 	}
 	// An amended order that crosses may be filled at once.
-	if res := f.insist(func() core.Result { return to.Amend(&amend) }); res.Status == core.Filled || res.Status == core.Canceled {
+	if res := f.retry(func() core.Result { return to.Amend(&amend) }); res.Status == core.Filled || res.Status == core.Canceled {
 		delete(s.live, ev.Order)
 	}
 }

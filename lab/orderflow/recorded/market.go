@@ -33,8 +33,8 @@ func (s *sizes) add(price, volume int64) {
 	s.digits[len(strconv.FormatInt(volume, 10))]++
 }
 
-// usualPrice returns the median price.
-func (s *sizes) usualPrice() int64 {
+// medianPrice returns the median price.
+func (s *sizes) medianPrice() int64 {
 	ascending := slices.Sorted(maps.Keys(s.prices))
 	counts := make([]int, len(ascending))
 	for i, price := range ascending {
@@ -43,8 +43,8 @@ func (s *sizes) usualPrice() int64 {
 	return ascending[median(counts)]
 }
 
-// usualDigits returns how many digits the median volume has.
-func (s *sizes) usualDigits() int { return median(s.digits[:]) }
+// medianDigits returns how many digits the median volume has.
+func (s *sizes) medianDigits() int { return median(s.digits[:]) }
 
 // median returns the index of the median's bucket in the histogram counts.
 func median(counts []int) int {
@@ -62,12 +62,12 @@ func median(counts []int) int {
 
 // readable chooses a lot size that keeps volumes short.
 func (in *Instrument) readable(s *sizes, volumeDecimals int) {
-	zeros := max(s.usualDigits()-readableDigits, int(in.Terms.Decimals)+volumeDecimals-moneyDecimals, 0)
+	zeros := max(s.medianDigits()-readableDigits, int(in.Terms.Decimals)+volumeDecimals-moneyDecimals, 0)
 	for range zeros {
 		in.lot *= 10
 	}
 	in.lotDecimals = volumeDecimals - zeros
-	in.usual = max(s.usualPrice(), 1)
+	in.usual = max(s.medianPrice(), 1)
 }
 
 // Lot returns the size of a lot in units of the traded asset, such as "0.01".

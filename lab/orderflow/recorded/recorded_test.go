@@ -118,7 +118,7 @@ func TestOrdersThatAreGone(t *testing.T) {
 func TestAFullOutbox(t *testing.T) {
 	f := &Flow{Refused: map[risk.Reason]uint64{}}
 	answers := []risk.Reason{risk.BacklogFull, risk.BacklogFull, risk.OK}
-	f.insist(func() core.Result {
+	f.retry(func() core.Result {
 		r := core.Result{Reason: answers[0]}
 		answers = answers[1:]
 		return r

@@ -23,8 +23,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// lookEvery is how often the file is polled.
-const lookEvery = time.Second
+// pollInterval is how often the file is polled.
+const pollInterval = time.Second
 
 // File is the file with a shard map. Its fields must be set before use. The methods may be
 // called from any goroutine.
@@ -54,7 +54,7 @@ func (f *File) Read() (*client.Map, error) {
 // Await returns the map once the file exists and each instrument has a shard. If ctx is done
 // first, it returns the last map read, or nil.
 func (f *File) Await(ctx context.Context, instruments []string) (*client.Map, error) {
-	said := ""
+	logged := ""
 	for {
 		m, err := f.Read()
 		missing := fmt.Sprintf("there is no file %s", f.Path)
@@ -66,9 +66,9 @@ func (f *File) Await(ctx context.Context, instruments []string) (*client.Map, er
 		if missing == "" {
 			return m, nil
 		}
-		if missing != said {
+		if missing != logged {
 			f.Log.Info("waiting for shards", "because", missing)
-			said = missing
+			logged = missing
 		}
 		if pause(ctx) != nil {
 			return m, nil
@@ -104,7 +104,7 @@ func listed(names []string) string {
 // an error. Otherwise Next logs the error and keeps waiting.
 func (f *File) Next(ctx context.Context, last *client.Map) (*client.Map, error) {
 	var seen os.FileInfo
-	said := ""
+	logged := ""
 	for {
 		info, err := os.Stat(f.Path)
 		if err != nil || !atomicfile.Unchanged(info, seen) {
@@ -115,9 +115,9 @@ func (f *File) Next(ctx context.Context, last *client.Map) (*client.Map, error) 
 				return m, nil
 			case err != nil && last == nil:
 				return nil, err
-			case err != nil && err.Error() != said:
-				said = err.Error()
-				f.Log.Warn("cannot read the shard map: keeping the previous one", "file", f.Path, "because", said)
+			case err != nil && err.Error() != logged:
+				logged = err.Error()
+				f.Log.Warn("cannot read the shard map: keeping the previous one", "file", f.Path, "because", logged)
 			}
 		}
 		if err := pause(ctx); err != nil {
@@ -129,7 +129,7 @@ func (f *File) Next(ctx context.Context, last *client.Map) (*client.Map, error) 
 // Follow keeps the client's members in line with the file, and adds new shards and instruments, until ctx is done. A
 // client cannot move or remove an instrument. Follow logs and counts such changes; they take effect at the next start.
 func (f *File) Follow(ctx context.Context, c *client.Client) {
-	last, said := c.Map(), ""
+	last, logged := c.Map(), ""
 	f.note(c, last)
 	for {
 		m, err := f.Next(ctx, last)
@@ -141,10 +141,10 @@ func (f *File) Follow(ctx context.Context, c *client.Client) {
 		if err := f.setMembers(c, m); err != nil {
 			why = err.Error()
 		}
-		if why != said && why != "" {
+		if why != logged && why != "" {
 			f.Log.Warn("cannot update the members of a shard: keeping the previous ones", "file", f.Path, "because", why)
 		}
-		said = why
+		logged = why
 		f.note(c, m)
 	}
 }
@@ -220,7 +220,7 @@ func moved(a, b map[string]string) []string {
 }
 
 func pause(ctx context.Context) error {
-	sleep.Together(ctx, lookEvery)
+	sleep.Together(ctx, pollInterval)
 	return ctx.Err()
 }
 

@@ -49,7 +49,7 @@ func sampleManifest() *Manifest {
 	}
 }
 
-// trimmedManifest is sampleManifest after the first six records have left the shard.
+// trimmedManifest is sampleManifest after the first six records were trimmed.
 func trimmedManifest() *Manifest {
 	m := sampleManifest()
 	m.Tables = m.Tables[1:]
