@@ -64,9 +64,7 @@ type Store struct {
 
 var _ raft.StableStore = (*Store)(nil)
 
-// New returns a Store on top of inner, which must write each key atomically and sync
-// it. The Store starts with the values that hashicorp/raft has stored in inner. After
-// the first write, these values in inner are out of date.
+// New returns a Store on top of inner, which must write each key atomically and sync it.
 func New(inner raft.StableStore) *Store {
 	return &Store{inner: inner, close: func() error { return nil }}
 }
@@ -225,7 +223,7 @@ func (s *Store) update(change func(*state)) error {
 func (s *Store) state() (state, error) {
 	b, err := s.inner.Get([]byte(keyState))
 	if notFound(err) || err == nil && len(b) == 0 {
-		return s.plain()
+		return state{}, nil
 	}
 	if err != nil {
 		return state{}, err
@@ -233,23 +231,6 @@ func (s *Store) state() (state, error) {
 	st, rest, err := decodeState(b)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%w: %d bytes too many", record.ErrCorrupt, len(rest))
-	}
-	return st, err
-}
-
-// plain returns the state that hashicorp/raft has stored without a Store.
-func (s *Store) plain() (st state, err error) {
-	number := func(key string) uint64 {
-		n, e := s.inner.GetUint64([]byte(key))
-		if !notFound(e) {
-			err = errors.Join(err, e)
-		}
-		return n
-	}
-	st.term, st.voteTerm = number(keyTerm), number(keyVoteTerm)
-	var e error
-	if st.candidate, e = s.inner.Get([]byte(keyVoteCandidate)); !notFound(e) {
-		err = errors.Join(err, e)
 	}
 	return st, err
 }

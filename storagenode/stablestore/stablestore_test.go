@@ -208,7 +208,7 @@ func (n *server) stop(t *testing.T) {
 	}
 }
 
-func TestTakesOverThePlainStore(t *testing.T) {
+func TestANewTermKeepsTheVote(t *testing.T) {
 	s := New(bolt(t, filepath.Join(t.TempDir(), "stable.db")))
 	for _, key := range []string{keyTerm, keyVoteTerm} {
 		if _, err := s.GetUint64([]byte(key)); err == nil || err.Error() != "not found" {
@@ -218,7 +218,7 @@ func TestTakesOverThePlainStore(t *testing.T) {
 	if _, err := s.Get([]byte(keyVoteCandidate)); err == nil || err.Error() != "not found" {
 		t.Fatalf("no candidate yet: %v", err)
 	}
-	if err := errors.Join(s.inner.SetUint64([]byte(keyTerm), 9), persistVote(s.inner, 7, "a")); err != nil {
+	if err := errors.Join(s.SetUint64([]byte(keyTerm), 9), persistVote(s, 7, "a")); err != nil {
 		t.Fatal(err)
 	}
 	for _, term := range []uint64{9, 10} {
