@@ -87,7 +87,7 @@ func TestStartAfterACheckpoint(t *testing.T) {
 		if _, err := x.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if n := strings.Count(log.String(), "a checkpoint is passed over"); n != damaged {
+		if n := strings.Count(log.String(), "skipping a damaged checkpoint"); n != damaged {
 			t.Errorf("%d damaged, %d named: %s", damaged, n, log)
 		}
 	}

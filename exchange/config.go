@@ -22,85 +22,73 @@ import (
 // ErrConfig means that a Config cannot be used; the error names the field.
 var ErrConfig = errors.New("exchange configuration")
 
-// Config says what an exchange is made of. The zero value of a field that has a
-// default means that.
+// Config configures an exchange. A zero field means its default, if it has one.
 type Config struct {
 	// Shards is the cluster's shard map. It names the cluster, and an owner for
 	// every instrument and for record.AccountStream. Required.
 	Shards *client.Map
-	// Instruments are the terms of what is traded. Required. An instrument that
-	// was listed before keeps its tick and what a tick is worth; other terms
-	// that differ are recorded and apply from the start on, unless live orders
-	// forbid it, see Recovery.Postponed. Daily limits follow from the last
-	// settlement once there was one.
+	// Instruments are the terms of what is traded. Required. An instrument that was listed before keeps its tick and
+	// tick value. Other changed terms are recorded and apply from the start, unless live orders prevent that; see
+	// Recovery.Postponed. After the first settlement, daily limits follow from the last settlement price.
 	Instruments order.Set
-	// InstrumentFile, if set, is the file that Instruments come from; see order.LoadSet. It is
-	// read again when it changes, and then nothing else stays listed but what somebody has a
-	// position or an order in.
+	// InstrumentFile, if set, is the file that Instruments come from; see order.LoadSet. It is reloaded when it
+	// changes. Instruments that it does not name are delisted, unless they have positions or orders.
 	InstrumentFile string
-	// outdated is set when InstrumentFile could not be read at the start: then Instruments only
-	// hold for an exchange that has none.
+	// outdated is set if InstrumentFile could not be read at the start. Instruments then apply only to an exchange that
+	// has listed none yet.
 	outdated bool
 	// OutboxDir is the outbox's directory; its parent must exist. Required.
 	OutboxDir string
 
-	// QuotaBytes bounds the outbox's files. Default 1 GiB, about 7.6 million
-	// records. A quarter of it, but at most 64 files, lies ready in memory: that
-	// much is taken while the outbox's file system is late with the next files.
+	// QuotaBytes bounds the outbox's files. Default 1 GiB, about 7.6 million records. A quarter of it, at most 64
+	// files, is kept ready in memory; trading can use that much while the outbox's file system stalls.
 	QuotaBytes int64
 	// SegmentRecords is the capacity of one of the outbox's files, a multiple
 	// of 32, fixed when the outbox is created. Default 65536.
 	SegmentRecords int
-	// Policy says what happens when the quota is used up. Default: Reject. Drop
-	// gives up rebuild and restart; it is for simulators. Once a record was
-	// dropped, what outbox and stores hold is a part of the history, which is
-	// noted in the state file, and the next start is refused with ErrDropped.
+	// Policy says what happens when the quota is used up. Default: Reject. Drop is for simulators, and rules out
+	// rebuild and restart: the first dropped record is noted in the state file, and the next start fails with
+	// ErrDropped.
 	Policy gateway.Policy
-	// HeadroomRecords is the part of the quota that orders leave to cancels,
-	// money and control. Default 4096, or half of SegmentRecords if that is
-	// less; negative for none.
+	// HeadroomRecords is the part of the quota that orders leave free for cancels, account requests and control
+	// requests. Default 4096, or half of SegmentRecords if that is less; negative for none.
 	HeadroomRecords int
 
-	// ExternalSubscriber leaves the delivery of the outbox's records to another
-	// process, see subscriber.Process. This one then writes to the shards at its
-	// start only: it opens their streams and gives the other one its grant.
+	// ExternalSubscriber leaves the delivery of records to another process; see subscriber.Process. The exchange then
+	// writes to the shards only at its start, to open their streams before it gives that process a grant.
 	ExternalSubscriber bool
 	// Delivery tunes the subscriber.
 	Delivery subscriber.Options
 	// Client tunes the connections to the storage nodes.
 	Client client.Options
-	// FetchCheckpoint, if set, has the checkpoints of another exchange. A standby asks it when it
-	// starts.
+	// FetchCheckpoint, if set, provides the other exchange's checkpoints. A standby asks it when it starts.
 	FetchCheckpoint checkpoint.Source
-	// Archives have checkpoints, too, such as exporters in the lake. They are asked when records
-	// that the start needs have left the shards.
+	// Archives are further sources of checkpoints, such as exporters to the lake. They are asked if records that the
+	// start needs have been trimmed from the shards.
 	Archives []checkpoint.Source
-	// Follow, if set, is called in a goroutine of its own as soon as there is a
-	// client, and may change its members until ctx ends, when the exchange does; it
-	// must return then.
+	// Follow, if set, runs in its own goroutine as soon as the storage client exists, and may update the client's
+	// members. ctx ends with the exchange, and Follow must then return.
 	Follow func(ctx context.Context, c *client.Client)
 
-	// Lease, if set, says when requests may be taken; see router.Lease.
+	// Lease, if set, limits when requests are accepted; see router.Lease.
 	Lease *router.Lease
-	// Yield, if set, is told when all exchanges before this one were fenced. No request is
-	// taken before it returns.
+	// Yield, if set, is called with the time at which all earlier exchanges were fenced. No request is accepted until
+	// it returns.
 	Yield func(ctx context.Context, fenced time.Time) error
 
-	// Leave, if set, is called at the end, when no request is taken any more and nothing more
-	// is delivered by this process: another exchange may take over. See Exchange.Backlog.
+	// Leave, if set, is called at shutdown, once this process neither accepts requests nor delivers records. Another
+	// exchange may then take over. See Exchange.Backlog.
 	Leave func(backlog uint64)
 
-	// Init declares the first start of a cluster, which nothing is stored of:
-	// it may then start without its storage. It has no effect on an outbox that
-	// holds records, and is refused when the stores do.
+	// Init declares that this is the cluster's first start and nothing is stored, so that the exchange may start
+	// without the shards. It has no effect if the outbox holds records. The start fails if only the shards do.
 	Init bool
-	// AcceptLoss lets a start give up records that cannot be rebuilt from, because
-	// others before them were lost with an outbox. They stay in the stores, and a
-	// HistoryCut says that they do not count. It has no effect on a whole history,
-	// but that state file and checkpoints are not looked at.
+	// AcceptLoss lets a start void the records that follow a gap left by a lost outbox. They stay in the shards, and a
+	// HistoryCut says that they do not count. If the history has no gap, the only effect is that state file and
+	// checkpoints are ignored.
 	AcceptLoss bool
-	// LiveOrdersMax is how many orders may rest in one book; default
-	// core.DefaultLiveOrdersMax. Above it orders that would rest are refused.
+	// LiveOrdersMax is how many orders may rest in one book; default core.DefaultLiveOrdersMax. Beyond it, orders that
+	// would rest are rejected.
 	LiveOrdersMax int
 	// StorageWait is how long Open waits for shards without which it cannot
 	// start. Default 30 s.
@@ -111,19 +99,18 @@ type Config struct {
 	// CloseWait is how long Close waits for the delivery of what the outbox
 	// holds; what is left is delivered after the next start. Default DefaultCloseWait.
 	CloseWait time.Duration
-	// CheckpointEvery is how often there is a checkpoint, if there are new records; one
-	// follows 500,000 records in any case. No order is taken while accounts, positions and
-	// orders are copied. The pause is stretched so that this is at most a thousandth of the
-	// time, and all of it a twentieth. Default 1 minute; negative for none but at the end.
+	// CheckpointEvery is the interval between checkpoints while there are new records. One is also due after every
+	// 500,000 records. Orders wait while accounts, positions and orders are copied, so the interval is stretched until
+	// copying takes at most a thousandth of the time, and checkpointing as a whole a twentieth. Default 1 minute;
+	// negative for a checkpoint at shutdown only.
 	CheckpointEvery time.Duration
 
-	// Progress, if set, is told how far Open and Close are, about ten times a
-	// second. It must return quickly.
+	// Progress, if set, is called about ten times a second during Open and Close. It must return quickly.
 	Progress func(Progress)
 	// Clock returns Unix nanoseconds. It is called by one goroutine at a time.
 	// Default: router.SystemClock.
 	Clock func() int64
-	// Log takes what an operator should know. Default: nothing is logged.
+	// Log receives messages for operators. Default: nothing is logged.
 	Log *slog.Logger
 }
 
@@ -136,12 +123,12 @@ type Phase string
 // The phases.
 const (
 	PhaseStores  Phase = "asking the shards"
-	PhaseCompare Phase = "comparing outbox and stores"
+	PhaseCompare Phase = "comparing outbox and shards"
 	PhaseDrain   Phase = "delivering what the outbox holds"
 	PhaseReplay  Phase = "replaying"
 )
 
-// Progress tells how far a phase is.
+// Progress reports how far a phase has got.
 type Progress struct {
 	Phase Phase
 	Done  uint64 // records
@@ -173,13 +160,12 @@ func (c *Config) complete() error {
 	return nil
 }
 
-// readyRecords is how many records fit at once, at the least: those of the outbox's
-// files that lie ready behind the one that is being written. A transaction and the
-// headroom must fit in them.
+// readyRecords returns the minimum number of records that fit into the outbox's prepared segments. A transaction and
+// the headroom must fit into that.
 func (c *Config) readyRecords() int { return outbox.AheadMin * c.segmentRecords() }
 
-// segmentRecords returns the size of the outbox's files; the real one, if the
-// outbox was created with another, is not known before it is opened.
+// segmentRecords returns the configured size of the outbox's segments. An existing outbox may have another, which is
+// not known until it is opened.
 func (c *Config) segmentRecords() int {
 	if c.SegmentRecords > 0 {
 		return c.SegmentRecords
@@ -194,8 +180,8 @@ func setDefault[T comparable](v *T, def T) {
 	}
 }
 
-// readInstruments takes the instruments from their file: this may be a takeover long after
-// Instruments were read. What the file has wrong must not prevent that.
+// readInstruments reloads the instrument file, because a takeover may come long after Instruments were read. A faulty
+// file must not prevent the takeover.
 func (c *Config) readInstruments() {
 	if c.InstrumentFile == "" {
 		return

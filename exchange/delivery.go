@@ -9,15 +9,15 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-// How long an exchange that started without the stores waits between two attempts
-// to fence the others: doubling, with jitter.
+// Bounds of the pause between attempts to fence, for an exchange that started without the shards. The pause doubles,
+// with jitter.
 const (
 	fencePauseMin = 10 * time.Millisecond
 	fencePauseMax = time.Second
 )
 
-// startDelivery lets a subscriber deliver what the outbox holds, here or in another
-// process, once every exchange before this one is fenced.
+// startDelivery lets a subscriber, in this process or another, deliver the outbox's records once all earlier exchanges
+// are fenced.
 func (r *recovery) startDelivery() error {
 	last := r.lastIncarnation()
 	r.known.Incarnation = max(last, r.incarnation)
@@ -37,7 +37,7 @@ func (r *recovery) startDelivery() error {
 	r.delivery = f
 	r.background.Go(func() { f.Run(r.alive) })
 	if r.incarnation == 0 {
-		x := r.Exchange // which goes on; the recovery ends
+		x := r.Exchange // the goroutine must not keep the recovery alive
 		r.background.Go(func() { x.fenceLater(last) })
 	} else if err := r.grant(r.incarnation); err != nil {
 		return err
@@ -49,8 +49,8 @@ func (r *recovery) startDelivery() error {
 	return r.startSubscriber()
 }
 
-// startSubscriber starts a subscriber in this process. It is the one that another process
-// would run, but tells the follower of its progress at once.
+// startSubscriber starts a subscriber in this process. It is the same code as an external one, but notifies the
+// follower of its progress directly.
 func (x *Exchange) startSubscriber() error {
 	p, err := subscriber.NewProcess(subscriber.ProcessConfig{
 		OutboxDir: x.config.OutboxDir, Shards: x.config.Shards, Storage: subscriber.FromClient(x.client),
@@ -77,9 +77,8 @@ func (x *Exchange) grant(incarnation uint64) error {
 	return g.Write(x.config.OutboxDir)
 }
 
-// fenceLater fences all exchanges before one that started without the stores, and
-// lets a subscriber deliver. Where outbox and stores are of two histories the
-// exchange stops.
+// fenceLater fences all earlier exchanges after a start without the shards, and then lets a subscriber deliver. If
+// outbox and shards diverge, the exchange stops.
 func (x *Exchange) fenceLater(last uint64) {
 	told := time.Time{}
 	for pause := fencePauseMin; x.alive.Err() == nil; pause = min(2*pause, fencePauseMax) {
@@ -90,14 +89,14 @@ func (x *Exchange) fenceLater(last uint64) {
 		x.delivery.Delayed(err, oldest)
 		switch {
 		case err == nil:
-			x.config.Log.Info("the stores are back, and all exchanges before this one are fenced", "incarnation", incarnation)
+			x.config.Log.Info("the shards are back, and all earlier exchanges are fenced", "incarnation", incarnation)
 			return
 		case errors.Is(err, ErrDiverged):
 			x.delivery.Stopped("", err)
 			return
 		case x.alive.Err() == nil && time.Since(told) >= x.config.StorageWait:
 			told = time.Now()
-			x.config.Log.Warn("nothing is delivered before the stores are back", "error", err)
+			x.config.Log.Warn("nothing is delivered until the shards are back", "error", err)
 		}
 		sleep.For(x.alive, pause/2+rand.N(pause/2+1))
 	}

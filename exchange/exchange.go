@@ -23,18 +23,15 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// What callers handle; test with errors.Is. Errors name what differs and what
-// can be done. An outbox in use is outbox.ErrLocked, one of another cluster is
-// outbox.ErrWrongCluster.
+// Errors that callers handle; test with errors.Is. They say what differs and what to do. An outbox in use gives
+// outbox.ErrLocked, and one of another cluster outbox.ErrWrongCluster.
 var (
-	// ErrDiverged means that outbox, stores and state file do not tell the same
-	// history. The stores were not written to unless they agreed up to there.
+	// ErrDiverged means that outbox, shards and state file disagree about the history. Nothing was written to the
+	// shards beyond the point where they agree.
 	ErrDiverged = subscriber.ErrDiverged
-	// ErrStores means that shards did not answer, without which no start is
-	// possible.
-	ErrStores = errors.New("the stores cannot be read")
-	// ErrTerms means that an instrument's tick, or what a tick is worth, is not
-	// what it was listed with.
+	// ErrStores means that shards which the start needs did not answer.
+	ErrStores = errors.New("the shards cannot be read")
+	// ErrTerms means that an instrument's tick or tick value differs from its listing.
 	ErrTerms = listing.ErrTerms
 	// ErrDropped means that records were dropped under the policy Drop, so that
 	// nothing can be rebuilt from what is left.
@@ -43,30 +40,30 @@ var (
 	ErrClosed = errors.New("exchange is closed")
 )
 
-// Exchange is a running exchange. Its methods may be called from anywhere.
+// Exchange is a running exchange. It is safe for concurrent use.
 type Exchange struct {
 	config     Config
 	client     *client.Client
 	outbox     *outbox.Writer
 	delivery   *subscriber.Follower // knows what is durable
-	hold       *outbox.Hold         // nil when another process carries the records
-	subscriber *subscriber.Process  // the same
+	hold       *outbox.Hold         // nil with an external subscriber
+	subscriber *subscriber.Process  // nil with an external subscriber
 	router     *router.Router
 	gateway    atomic.Pointer[gateway.Gateway]
 	recovery   Recovery
-	// incarnation is the one with which the shards take records, 0 before they do.
+	// incarnation is the one under which the streams were opened, or 0 before that.
 	incarnation atomic.Uint64
 
-	known        *statefile.State // the recovery's, then keepState's, then Close's
+	known        *statefile.State // owned by the recovery, then by keepState, then by Close
 	checkpoints  checkpoint.Dir
-	checkpointed subscriber.Known // by the checkpoint that the start went on after, zero for none
+	checkpointed subscriber.Known // the stream ends of the checkpoint that the start used; zero for none
 	saved        checkpoint.Newest
 	phases       phases.Keeper
 	proving      atomic.Bool
-	proved       atomic.Uint64 // global of the last checkpoint that was proved
-	disproved    atomic.Uint64 // checkpoints that are not what the records say
+	proved       atomic.Uint64 // global sequence number of the last verified checkpoint
+	disproved    atomic.Uint64 // checkpoints that failed verification
 
-	alive      context.Context // of the goroutines in background
+	alive      context.Context // for the background goroutines
 	end        context.CancelFunc
 	background sync.WaitGroup
 
@@ -74,13 +71,13 @@ type Exchange struct {
 	cause  error         // why failed was closed
 	failed chan struct{} // closed when the exchange can not go on
 
-	closing sync.Once
-	closed  Closed
-	closeEr error
+	closing  sync.Once
+	closed   Closed
+	closeErr error
 }
 
-// Open starts an exchange: it recovers, see the package's documentation, and
-// takes orders when it returns. ctx bounds the recovery only.
+// Open recovers an exchange as the package's documentation describes. When it returns, the exchange accepts orders. ctx
+// bounds only the recovery.
 func Open(ctx context.Context, config Config) (*Exchange, error) {
 	if err := config.complete(); err != nil {
 		return nil, err
@@ -94,8 +91,8 @@ func Open(ctx context.Context, config Config) (*Exchange, error) {
 	return start(ctx, config, c, nil)
 }
 
-// start starts an exchange that goes on after from, which has ended, or, if that is nil, after the
-// newest checkpoint. It closes c at its end.
+// start starts an exchange from the state of the stopped standby from or, if that is nil, from the newest checkpoint.
+// The exchange takes ownership of c.
 func start(ctx context.Context, config Config, c *client.Client, from *Standby) (*Exchange, error) {
 	var err error
 	x := &Exchange{config: config, client: c, failed: make(chan struct{})}
@@ -128,7 +125,7 @@ func start(ctx context.Context, config Config, c *client.Client, from *Standby) 
 	return x, nil
 }
 
-// open lets requests in through router.
+// open starts accepting requests through router.
 func (x *Exchange) open(ex *core.Exchange, router *router.Router) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -154,13 +151,11 @@ func (x *Exchange) release() error {
 	return errors.Join(err, x.client.Close())
 }
 
-// Router takes requests from any number of goroutines: orders, accounts, money,
-// control and queries. Its Start and Close are not for callers; Close of the
-// Exchange does that. Once the exchange stops it answers with risk.Unavailable.
+// Router accepts requests and queries from any number of goroutines. Callers must not use its Start and Close. Once the
+// exchange stops, it answers with risk.Unavailable.
 func (x *Exchange) Router() *router.Router { return x.router }
 
-// Fanout returns what local subscribers subscribe to, also while and after the
-// exchange stops.
+// Fanout returns the fanout to local subscribers. It also works during and after shutdown.
 func (x *Exchange) Fanout() *gateway.Fanout { return x.gateway.Load().Fanout() }
 
 // Client returns the client of the storage nodes, for reading.
@@ -172,11 +167,11 @@ func (x *Exchange) Config() Config { return x.config }
 // Recovery returns what Open found and did.
 func (x *Exchange) Recovery() Recovery { return x.recovery }
 
-// Published returns the global sequence number of the last published record. It does not wait for the request that runs.
+// Published returns the global sequence number of the last published record. It does not wait for a running request.
 func (x *Exchange) Published() uint64 { return x.outbox.Published() }
 
-// Backlog returns Published if a subscriber in another process has yet to deliver the record due, else 0. Such a subscriber
-// can deliver after this exchange has ended.
+// Backlog returns Published if an external subscriber has not yet delivered the record due, and otherwise 0. Such a
+// subscriber can still deliver after this exchange has stopped.
 func (x *Exchange) Backlog(due uint64) uint64 {
 	if x.config.ExternalSubscriber && x.delivery.Stats().Cursor < due {
 		return x.Published()
@@ -184,16 +179,15 @@ func (x *Exchange) Backlog(due uint64) uint64 {
 	return 0
 }
 
-// WaitDurable returns when every record up to global is on disk on a quorum of its
-// shard, with ctx's error before that, or with subscriber.ErrStopped when the
-// exchange ends. A rebuild needs all records before one, those of other
-// instruments among them, so the slowest shard decides.
+// WaitDurable blocks until every record up to global is on disk on a quorum of its shard. It fails with ctx's error, or
+// with subscriber.ErrStopped if the exchange stops. A rebuild needs the earlier records of all instruments, so the
+// slowest shard decides.
 func (x *Exchange) WaitDurable(ctx context.Context, global uint64) error {
 	return x.delivery.WaitDurable(ctx, global)
 }
 
-// OnDurable calls done once, when WaitDurable would return. The call must not
-// block. Each one that is outstanding takes memory; the caller bounds them.
+// OnDurable calls done once, when WaitDurable would return. done must not block. Each outstanding call takes memory, so
+// the caller must bound their number.
 func (x *Exchange) OnDurable(global uint64, done func(error)) { x.delivery.OnDurable(global, done) }
 
 // WaitDrained returns when everything that is published at the time of the call
@@ -219,9 +213,8 @@ func (x *Exchange) Collector() prometheus.Collector {
 	return x.delivery.Collector()
 }
 
-// Failed is closed when the exchange can not go on, such as when another one has
-// taken over its streams or a store diverges; Err then says why, and the caller
-// calls Close. It takes no requests from then on.
+// Failed is closed when the exchange cannot continue, for example because it was fenced or a shard diverges. It then
+// rejects all requests. Err says why, and the caller must call Close.
 func (x *Exchange) Failed() <-chan struct{} { return x.failed }
 
 // Err returns why Failed was closed, nil if it was not.
@@ -231,8 +224,8 @@ func (x *Exchange) Err() error {
 	return x.cause
 }
 
-// senderStopped takes the error with which a shard's sender stopped for good. To
-// trade on would fill the outbox with what can never be delivered.
+// senderStopped stops the exchange because a shard sender has stopped for good. Further trading would fill the outbox
+// with records that can never be delivered.
 func (x *Exchange) senderStopped(_ string, err error) {
 	if errors.Is(err, subscriber.ErrMissing) {
 		err = fmt.Errorf("%w: %w", ErrDiverged, err)
@@ -250,7 +243,7 @@ func (x *Exchange) senderStopped(_ string, err error) {
 	close(x.failed)
 }
 
-// lost returns how many records the policy Drop has cost.
+// lost returns the number of records dropped under the policy Drop.
 func (x *Exchange) lost() uint64 {
 	if gw := x.gateway.Load(); gw != nil {
 		return gw.Dropped()
@@ -261,14 +254,13 @@ func (x *Exchange) lost() uint64 {
 // Closed says how an exchange ended.
 type Closed struct {
 	State   core.State // the last one, empty when Failed was closed
-	Drained bool       // everything is on disk on a quorum; else it waits in the outbox
+	Drained bool       // everything is on disk on a quorum; otherwise the rest waits in the outbox
 }
 
-// Close stops taking requests, waits up to Config.CloseWait for the delivery of
-// what the outbox holds, notes the state, and ends.
+// Close stops accepting requests, waits up to Config.CloseWait for the outbox to drain, saves the state, and stops.
 func (x *Exchange) Close() (Closed, error) {
-	x.closing.Do(func() { x.closed, x.closeEr = x.close() })
-	return x.closed, x.closeEr
+	x.closing.Do(func() { x.closed, x.closeErr = x.close() })
+	return x.closed, x.closeErr
 }
 
 func (x *Exchange) close() (out Closed, err error) {
@@ -309,12 +301,12 @@ type Stats struct {
 	Senders    []subscriber.Stats // by shard, in the order of the shard map
 }
 
-// Checkpoints tells of the checkpoints, by global sequence numbers; 0 for none.
+// Checkpoints identifies checkpoints by their global sequence numbers; 0 means none.
 type Checkpoints struct {
 	Newest uint64 // the next start replays what follows
 	Time   int64  // of the newest one, Unix nanoseconds
-	Proved uint64 // the last one that a replay from the one before led to
-	False  uint64 // number of those to which it did not lead
+	Proved uint64 // the last one verified by a replay from its predecessor
+	False  uint64 // how many failed that verification
 }
 
 // Stats reads the numbers; it is meant for a metrics scrape or a progress line.
@@ -332,7 +324,7 @@ func (x *Exchange) checkpointStats() Checkpoints {
 	return c
 }
 
-// stats returns the subscriber's statistics, or what is known of them.
+// stats returns the subscriber's statistics, or only the follower's view of them.
 func (x *Exchange) stats() subscriber.Stats {
 	if x.subscriber != nil {
 		if s, ok := x.subscriber.Stats(); ok {
@@ -353,8 +345,7 @@ func (x *Exchange) senders() []subscriber.Stats {
 
 const progressEvery = 100 * time.Millisecond
 
-// report tells the caller's Progress what now returns, until stop is called or
-// ctx ends.
+// report calls Config.Progress with the results of now until stop is called or ctx ends.
 func (x *Exchange) report(ctx context.Context, now func() Progress) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})

@@ -30,7 +30,7 @@ func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.
 		}
 		s, err := within(ctx, c.StorageWait, func(ctx context.Context) (*core.Snapshot, error) { return CheckpointDir(*c).Fetch(ctx, from, after) })
 		if err != nil {
-			c.Log.Warn("a checkpoint from elsewhere can not be used", "error", err)
+			c.Log.Warn("fetching a checkpoint failed", "error", err)
 		} else if s != nil {
 			c.Log.Info("fetched a checkpoint", "global_seq", s.GlobalSeq)
 			newest, after = s, s.GlobalSeq
@@ -39,18 +39,16 @@ func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.
 	return newest
 }
 
-// noBeginning explains why an exchange can not start from the records that the shards have.
+// noBeginning returns the error for a start whose first records were trimmed, and that has no checkpoint.
 func noBeginning(own checkpoint.Dir, left error) error {
-	return fmt.Errorf("%w: %w. No checkpoint reflects them: bring back the files of %s, or name an exporter, which has checkpoints in the lake, with Archives (--checkpoints-from)",
+	return fmt.Errorf("%w: %w. No checkpoint covers them: restore the files of %s, or fetch a checkpoint from an exporter with Archives (--checkpoints-from)",
 		ErrNoCheckpoint, left, own.Path)
 }
 
-// ErrNoCheckpoint means that the shards do not have all records any more, and that there is no
-// checkpoint to go on from.
+// ErrNoCheckpoint means that records were trimmed from the shards, and no checkpoint covers them.
 var ErrNoCheckpoint = errors.New("a start needs a checkpoint")
 
-// reach sees to it that the replay begins with a checkpoint if the shards do not have all
-// records any more.
+// reach makes sure that the replay starts from a checkpoint that covers all trimmed records.
 func (r *recovery) reach(ctx context.Context) error {
 	if r.stored == nil {
 		return nil
@@ -70,7 +68,7 @@ func (r *recovery) reach(ctx context.Context) error {
 		if s = r.config.fromArchives(ctx, 0); s == nil || r.stored.Left(s.LastSeqs()) != nil {
 			return noBeginning(r.checkpoints, left)
 		}
-		if err := errors.Join(r.checkpoints.Remove(), r.checkpoints.Save(s)); err != nil { // the others are of no use
+		if err := errors.Join(r.checkpoints.Remove(), r.checkpoints.Save(s)); err != nil { // the older ones are useless
 			return err
 		}
 	}
@@ -82,8 +80,8 @@ func (r *recovery) reach(ctx context.Context) error {
 	return nil
 }
 
-// earlier returns the own checkpoint for a start that gives up records, if the shards still
-// have all that it reflects.
+// earlier returns the newest local checkpoint for a start with AcceptLoss, if it covers the trimmed records and
+// includes no lost ones.
 func (r *recovery) earlier() (*core.Snapshot, error) {
 	if !r.config.AcceptLoss {
 		return nil, nil

@@ -14,8 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// list lists what is not listed, and records changed terms. Nothing is recorded
-// when one instrument's tick changed.
+// list lists new instruments and records changed terms. It records nothing if any instrument's tick has changed.
 func (r *recovery) list(l listing.Opening) error {
 	if r.config.outdated && len(l.Instruments()) > 0 {
 		return nil
@@ -36,18 +35,17 @@ func (r *recovery) list(l listing.Opening) error {
 }
 
 const (
-	// instrumentsEvery is the pause between two looks at the instrument file.
+	// instrumentsEvery is the interval at which the instrument file is checked.
 	instrumentsEvery = time.Second
-	// postponedEvery is how often a postponed change is tried again. The end of a trading day
-	// also has it tried.
+	// postponedEvery is the interval at which a postponed change is retried. It is also retried after a settlement.
 	postponedEvery = time.Minute
 )
 
 // errUnowned means that an instrument has no shard yet.
 var errUnowned = errors.New("no shard takes its records: add it to one")
 
-// taken returns why no shard takes the records of a new instrument yet. One that is listed too soon
-// would hold up what others want to be durable.
+// taken returns an error if no shard is ready for a new instrument's records. Listing it too soon would hold up durable
+// orders in all other instruments.
 func (x *Exchange) taken(ctx context.Context, instrument string) error {
 	shard := x.client.Map().ShardOf(instrument)
 	if shard == nil {
@@ -55,7 +53,7 @@ func (x *Exchange) taken(ctx context.Context, instrument string) error {
 	}
 	held, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
 	if err == nil && !slices.ContainsFunc(held.Instruments, func(s *storagepb.InstrumentStats) bool { return s.Instrument == instrument }) {
-		err = errors.New("it has not been told of it yet")
+		err = errors.New("it does not know the instrument yet")
 	}
 	if err == nil {
 		err = x.delivery.Add(shard.Name)
@@ -66,8 +64,7 @@ func (x *Exchange) taken(ctx context.Context, instrument string) error {
 	return nil
 }
 
-// keepInstruments has the list follow the instrument file, and makes changes that were postponed
-// once they are possible.
+// keepInstruments applies changes of the instrument file, and retries postponed ones.
 func (x *Exchange) keepInstruments() {
 	file := listing.File{Path: x.config.InstrumentFile, Money: x.config.Instruments.Money()}
 	wanted, why := x.config.Instruments.Instruments, errors.Join(x.recovery.Postponed...)
@@ -87,14 +84,14 @@ func (x *Exchange) keepInstruments() {
 		day, tried = x.router.Day(), time.Now()
 		said := fmt.Sprint(why)
 		why = x.follow(wanted)
-		x.phases.Follow(x.router) // by calendars that have changed
+		x.phases.Follow(x.router) // the calendars may have changed
 		if why != nil && why.Error() != said {
 			x.config.Log.Warn("some instruments stay as they are for now", "because", why)
 		}
 	}
 }
 
-// follow changes the list while requests are taken. The error says what could not be done yet.
+// follow lists and delists instruments while trading goes on. The error says what is postponed.
 func (x *Exchange) follow(wanted []order.Instrument) error {
 	c, err := listing.Difference(x.router, wanted, x.config.InstrumentFile != "")
 	if err != nil {
@@ -119,8 +116,8 @@ func (x *Exchange) follow(wanted []order.Instrument) error {
 	if most := x.config.readyRecords(); len(x.router.Instruments())+len(c.List) > most {
 		return fmt.Errorf("a settlement writes a record for each instrument at once, and at most %d fit into the outbox: use larger segments", most)
 	}
-	// If another exchange has taken over, it has fenced the streams of that time, but not one
-	// that begins now. So the shards are asked first.
+	// An exchange that has taken over has fenced the existing streams, but not one that begins now. So ask the shards
+	// first.
 	if c.Opens {
 		if err := x.Writes(ctx); err != nil {
 			return err
@@ -128,7 +125,7 @@ func (x *Exchange) follow(wanted []order.Instrument) error {
 	}
 	done, postponed, err := c.Apply(x.router)
 	if done > 0 {
-		x.config.Log.Info("instruments were listed, changed or taken off the list", "number", done)
+		x.config.Log.Info("instruments were listed, changed or delisted", "number", done)
 	}
 	return errors.Join(append(append(waits, postponed...), err)...)
 }

@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	// checkpointRecords is after how many records there is another checkpoint, however
-	// little time has passed. A start replays a million records in a second.
+	// checkpointRecords is the number of records after which a checkpoint is due, however little time has passed. A
+	// start replays a million records in a second.
 	checkpointRecords = 500_000
 	// Copying the state may take 1/copyShare of the time, because orders wait for it.
 	// Checkpoints as a whole may take 1/checkpointShare.
 	copyShare       = 1000
 	checkpointShare = 20
-	// dropLookEvery is how often keepState looks for dropped records under the policy Drop. A
-	// process that is killed sooner after its first drop leaves no note of it.
+	// dropLookEvery is how often keepState checks for dropped records under the policy Drop. A process that is killed
+	// within that time after its first drop leaves no note of it.
 	dropLookEvery = 10 * time.Millisecond
 	lookEvery     = time.Second
 )
@@ -30,8 +30,7 @@ func CheckpointDir(config Config) checkpoint.Dir {
 	return checkpoint.Dir{Path: config.OutboxDir + ".checkpoints", Cluster: config.Shards.Cluster}
 }
 
-// keepState notes the state from time to time, writes checkpoints of it, and notes at once
-// that records are being dropped.
+// keepState periodically writes the state file and checkpoints. It also notes at once if records are dropped.
 func (x *Exchange) keepState() {
 	every := x.config.CheckpointEvery
 	pause := lookEvery
@@ -43,8 +42,8 @@ func (x *Exchange) keepState() {
 	}
 	last, global := time.Now(), x.saved.GlobalSeq()
 	earliest := last
-	// It becomes a checkpoint once all its records are on a quorum. So a later start finds them
-	// in the shards, whatever the machine loses.
+	// copied becomes a checkpoint once all its records are on a quorum. So a later start finds them in the shards,
+	// whatever the machine loses.
 	var copied *core.Snapshot
 	for sleep.Together(x.alive, pause) {
 		if x.lost() > 0 && x.known.Dropped == 0 {
@@ -65,14 +64,14 @@ func (x *Exchange) keepState() {
 			return
 		}
 		if err := x.note(copied.State()); err != nil {
-			x.config.Log.Warn("the state was not noted", "error", err)
+			x.config.Log.Warn("writing the state file failed", "error", err)
 		}
 		global, earliest = copied.GlobalSeq, last.Add(max(copyShare*copying, checkpointShare*time.Since(last)))
 	}
 }
 
-// activateEvery is how often orders are tried again whose trigger prices were reached, or that have outlived a
-// settlement, when the outbox had no room, or before requests were taken.
+// activateEvery is the interval of Router.ActivateElected. It activates triggered and carried-over orders that had to
+// wait for outbox space, or for the exchange to accept requests.
 const activateEvery = 100 * time.Millisecond
 
 func (x *Exchange) keepActivating() {
@@ -92,15 +91,14 @@ func (x *Exchange) keepActivating() {
 func (x *Exchange) save(s *core.Snapshot) time.Duration {
 	began, before := time.Now(), x.saved.GlobalSeq()
 	if err := x.saveCheckpoint(s); err != nil {
-		x.config.Log.Warn("there is no new checkpoint", "error", err)
+		x.config.Log.Warn("writing a checkpoint failed", "error", err)
 	} else {
 		x.proveLater(before, s)
 	}
 	return time.Since(began)
 }
 
-// saveCheckpoint writes a checkpoint, unless records were dropped: then no start can go on
-// after it.
+// saveCheckpoint writes a checkpoint, unless records were dropped, in which case no start could use it.
 func (x *Exchange) saveCheckpoint(s *core.Snapshot) error {
 	if x.lost() > 0 {
 		return nil
@@ -112,8 +110,7 @@ func (x *Exchange) saveCheckpoint(s *core.Snapshot) error {
 	return err
 }
 
-// note writes the state file. Records that were dropped are in the state, but will not be
-// in a replay: then none is known.
+// note writes the state file. After a drop it stores no hash, because no replay could reach that state.
 func (x *Exchange) note(s core.State) error {
 	x.known.GlobalSeq, x.known.Hash = s.GlobalSeq, s.Hash()
 	if x.known.Dropped = x.lost(); x.known.Dropped > 0 {
@@ -123,18 +120,17 @@ func (x *Exchange) note(s core.State) error {
 	return x.known.Store()
 }
 
-// noteDrops notes that this outbox holds a part of the history only.
+// noteDrops notes in the state file that the history is incomplete.
 func (x *Exchange) noteDrops() {
 	x.known.Dropped = x.lost()
 	x.known.GlobalSeq, x.known.Hash = 0, ""
 	x.config.Log.Warn("the outbox is full and records are dropped; the exchange can not be restarted or rebuilt any more", "dropped", x.known.Dropped)
 	if err := x.known.Store(); err != nil {
-		x.config.Log.Error("it was not noted that records are dropped", "error", err)
+		x.config.Log.Error("noting the dropped records in the state file failed", "error", err)
 	}
 }
 
-// whole reports a history that records were dropped from, which no start can
-// replay.
+// whole returns ErrDropped if the state file says that records were dropped.
 func whole(s *statefile.State, outboxDir string) error {
 	if s.Dropped == 0 {
 		return nil

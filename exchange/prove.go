@@ -15,12 +15,12 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-// proveShare bounds a proof: it may take 1/proveShare of one processor's time.
+// proveShare throttles the verification of a checkpoint to 1/proveShare of one processor.
 const proveShare = 4
 
-// prove checks that the stored records lead from one checkpoint to a later one. So each is
-// what a replay of the whole history would make, although no start replays it any more. It
-// returns ErrDiverged if not, and other errors if it could not find out.
+// prove verifies that replaying the stored records from one checkpoint gives a later one. By induction, each checkpoint
+// equals a replay of the whole history, which no start does any more. It returns ErrDiverged on a mismatch, and other
+// errors if it could not find out.
 func (x *Exchange) prove(ctx context.Context, from uint64, to *core.Snapshot) error {
 	before, err := x.checkpoints.Load(from)
 	if err != nil {
@@ -54,13 +54,13 @@ func (x *Exchange) prove(ctx context.Context, from uint64, to *core.Snapshot) er
 
 func digest(s *core.Snapshot) (sum [sha256.Size]byte) {
 	h := sha256.New()
-	_ = checkpoint.Write(h, "", s) // a hash takes everything
+	_ = checkpoint.Write(h, "", s) // writing to a hash cannot fail
 	h.Sum(sum[:0])
 	return sum
 }
 
-// proveLater proves a checkpoint in the background, unless the proof of an earlier one still
-// runs. One that is not what the records say is removed: the next start then finds out, too.
+// proveLater verifies a checkpoint in the background, unless an earlier verification is still running. A checkpoint
+// that fails is removed, so that the next start finds the mismatch too.
 func (x *Exchange) proveLater(from uint64, to *core.Snapshot) {
 	if from == 0 || !x.proving.CompareAndSwap(false, true) {
 		return
@@ -73,12 +73,12 @@ func (x *Exchange) proveLater(from uint64, to *core.Snapshot) {
 			x.proved.Store(to.GlobalSeq)
 		case errors.Is(err, ErrDiverged):
 			x.disproved.Add(1)
-			x.config.Log.Error("the exchange is not what its records say; restart it in a quiet time to find out more", "checkpoint", to.GlobalSeq, "error", err)
+			x.config.Log.Error("the exchange's state differs from a replay of its records; restart it at a quiet time to find out more", "checkpoint", to.GlobalSeq, "error", err)
 			if err := x.checkpoints.RemoveOne(to.GlobalSeq); err != nil {
-				x.config.Log.Error("a false checkpoint was not removed", "error", err)
+				x.config.Log.Error("removing the wrong checkpoint failed", "error", err)
 			}
 		case x.alive.Err() == nil:
-			x.config.Log.Warn("a checkpoint was not proved", "checkpoint", to.GlobalSeq, "error", err)
+			x.config.Log.Warn("a checkpoint could not be verified", "checkpoint", to.GlobalSeq, "error", err)
 		}
 	})
 }

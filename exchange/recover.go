@@ -21,7 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Cursors that hold the outbox's records while a start reads them.
+// Cursors that keep the outbox from recycling records while a start reads them.
 const (
 	recoveryCursor = "recovery"
 	claimCursor    = "claim"
@@ -30,31 +30,29 @@ const (
 // Recovery says how an exchange got its state.
 type Recovery struct {
 	Outbox       outbox.RecoveryReport
-	FromOutbox   bool   // the stores were not read
+	FromOutbox   bool   // the shards were not read
 	Drained      bool   // nothing waited for delivery when the replay began
 	Records      uint64 // replayed
 	GlobalSeq    uint64 // of the last record, after new terms were recorded
-	Fenced       bool   // no exchange before this one can write any more
+	Fenced       bool   // no earlier exchange can write any more
 	StateChecked bool   // the replay passed the state file's state
-	Cut          *Cut   // records that were given up, nil for none
-	Checkpoint   uint64 // global of the checkpoint that the replay went on after, 0 for none
+	Cut          *Cut   // records that were voided, nil for none
+	Checkpoint   uint64 // global sequence number of the checkpoint that the replay started from, 0 for none
 	Listed       int    // instruments listed, or listed with changed terms
-	// Postponed holds, for each instrument that could not take its changed terms
-	// in the state it is in, the reason. The terms it has apply until it can, such as
-	// after a settlement.
+	// Postponed has an error for each instrument whose changed terms cannot apply yet. Its old terms stay until they
+	// can, for example after a settlement.
 	Postponed  []error
 	ReplayTook time.Duration
 }
 
-// recovery carries an Exchange from its configuration to its first order; the
-// package's documentation says how.
+// recovery takes an Exchange from its configuration to its first order; see the package's documentation.
 type recovery struct {
 	*Exchange
-	standby     *Standby           // that takes over, nil for another start
-	base        *rebuild.Rebuilder // what the replay goes on after, nil for the beginning
+	standby     *Standby           // the standby that takes over, or nil
+	base        *rebuild.Rebuilder // the state that the replay starts from; nil for an empty exchange
 	history     *held.History
-	stored      streams.Ends // nil when the stores are not read
-	incarnation uint64       // 0 until the stores are fenced
+	stored      streams.Ends // nil if the shards are not read
+	incarnation uint64       // 0 until earlier exchanges are fenced
 	fenced      time.Time
 }
 
@@ -105,18 +103,17 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	return r.enter(b)
 }
 
-// succeeds reports whether this is a takeover by a standby, which nothing may prevent that can wait.
+// succeeds reports whether this is a takeover by a standby. A problem that can wait must not prevent one.
 func (r *recovery) succeeds() bool { return r.base != nil && r.recovery.Checkpoint == 0 }
 
-// loadCheckpoint reads the newest checkpoint. A start that gives up records does without:
-// they may be in it.
+// loadCheckpoint reads the newest checkpoint. A start with AcceptLoss uses none, because it may include lost records.
 func (r *recovery) loadCheckpoint() error {
 	if r.config.AcceptLoss || r.base != nil {
 		return nil
 	}
 	s, damaged, err := r.checkpoints.Newest()
 	for _, err := range damaged {
-		r.config.Log.Warn("a checkpoint is passed over", "error", err)
+		r.config.Log.Warn("skipping a damaged checkpoint", "error", err)
 	}
 	if err != nil || s == nil {
 		return err
@@ -130,17 +127,17 @@ func (r *recovery) loadCheckpoint() error {
 	return nil
 }
 
-// succeed returns the global after which the outbox of a standby that takes over begins.
+// succeed returns the global sequence number after which the outbox begins in a takeover.
 func (r *recovery) succeed(ctx context.Context) (uint64, error) {
 	stored, err := within(ctx, r.config.StorageWait, func(ctx context.Context) (streams.Ends, error) { return streams.ReadEnds(ctx, r.client, nil) })
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrStores, err)
 	}
-	r.stored, r.known.NeedsStores = stored, true // the exchange before may go on until it is fenced
+	r.stored, r.known.NeedsStores = stored, true // the old exchange may write until it is fenced
 	return stored.GlobalSeq(), nil
 }
 
-// after returns the global of the last record that is not replayed.
+// after returns the global sequence number after which the replay starts.
 func (r *recovery) after() uint64 {
 	if r.base == nil {
 		return 0
@@ -154,12 +151,12 @@ func (c *Config) outboxOptions() outbox.Options {
 	}
 }
 
-// openOutbox opens the outbox as its only writer, and its records.
+// openOutbox opens the outbox for writing, and for reading the records it holds.
 func (r *recovery) openOutbox(startGlobal uint64) (err error) {
 	dir, o := r.config.OutboxDir, r.config.outboxOptions()
 	o.StartGlobalSeq, o.BootChanged = startGlobal, r.noteBoot
 	if spare := r.standby.takeSpare(); spare != nil {
-		if r.outbox, err = spare.Open(startGlobal, o.Cursors); err != nil { // such as where the directory is not empty
+		if r.outbox, err = spare.Open(startGlobal, o.Cursors); err != nil { // for example, the directory is not empty
 			r.config.Log.Warn("the spare outbox cannot be used, so the takeover takes longer", "error", err)
 		}
 	}
@@ -181,8 +178,7 @@ func (r *recovery) openOutbox(startGlobal uint64) (err error) {
 	return err
 }
 
-// holdDelivery keeps other processes from carrying the outbox's records, unless one
-// is meant to.
+// holdDelivery takes the subscriber's lock, unless the subscriber is external.
 func (r *recovery) holdDelivery() (err error) {
 	if r.config.ExternalSubscriber || r.hold != nil {
 		return nil
@@ -194,8 +190,8 @@ func (r *recovery) holdDelivery() (err error) {
 	return err
 }
 
-// noteBoot notes that the machine went down before the outbox forgets it: a
-// process that ends in between must not leave a start that does not ask.
+// noteBoot persists that the machine went down, before the outbox stores the new boot id. Otherwise a crash in between
+// would let the next start skip the shards.
 func (r *recovery) noteBoot() error {
 	r.known.NeedsStores = true
 	return r.known.Store()
@@ -204,12 +200,11 @@ func (r *recovery) noteBoot() error {
 // empty reports whether the outbox never held a record.
 func (r *recovery) empty() bool { return r.outbox.Published() == 0 }
 
-// storesNeeded returns why the start is not possible without the stores, "" if
-// it is.
+// storesNeeded returns why the start needs the shards, or "" if it does not.
 func (r *recovery) storesNeeded() string {
 	switch {
 	case r.known.NeedsStores:
-		return "the machine went down since the outbox was last in order, and only the stores know what it lost"
+		return "the machine went down since the outbox was last checked, and only the shards know what it lost"
 	case r.empty() && !r.config.Init:
 		return "the outbox is empty; if this is the cluster's first start and nothing is stored, declare it with Init (--init)"
 	case r.history.Reader.Cursor() > r.after():
@@ -220,7 +215,7 @@ func (r *recovery) storesNeeded() string {
 	return ""
 }
 
-// askStores learns what the streams end with, unless that is known.
+// askStores reads the ends of the streams, unless they are known.
 func (r *recovery) askStores(ctx context.Context) error {
 	if r.stored != nil {
 		return nil
@@ -245,13 +240,12 @@ func (r *recovery) askStores(ctx context.Context) error {
 	case needed != "":
 		return fmt.Errorf("%w, and this start needs them: %s; waited %v: %w", ErrStores, needed, wait, err)
 	default:
-		r.config.Log.Warn("starting without the stores", "waited", wait, "error", err)
+		r.config.Log.Warn("starting without the shards", "waited", wait, "error", err)
 	}
 	return nil
 }
 
-// takeOver makes this exchange the only one that writes, once nothing speaks
-// against it, and lets the outbox go on after what is stored.
+// takeOver fences all other exchanges if outbox and shards agree, and aligns the outbox with the shards.
 func (r *recovery) takeOver(ctx context.Context) error {
 	if err := r.agree(ctx); err != nil {
 		return err
@@ -263,7 +257,7 @@ func (r *recovery) takeOver(ctx context.Context) error {
 	}
 	err := r.fence(ctx, wait)
 	if errors.Is(err, ErrStores) && !errors.Is(err, ErrDiverged) && needed == "" && ctx.Err() == nil {
-		r.config.Log.Warn("starting without the stores, which take nothing", "waited", wait, "error", err)
+		r.config.Log.Warn("starting without the shards, which accept no writes", "waited", wait, "error", err)
 		r.stored = nil
 		return nil
 	}
@@ -273,7 +267,7 @@ func (r *recovery) takeOver(ctx context.Context) error {
 	return r.align(ctx)
 }
 
-// agree checks that outbox and stores tell one history.
+// agree checks that outbox and shards have the same history.
 func (r *recovery) agree(ctx context.Context) error {
 	if err := r.checkAhead(); err != nil {
 		return err
@@ -281,14 +275,14 @@ func (r *recovery) agree(ctx context.Context) error {
 	return r.compare(ctx)
 }
 
-// checkAhead reports why the stores must not hold more than the outbox.
+// checkAhead returns an error if the shards are ahead of the outbox without a good reason.
 func (r *recovery) checkAhead() error {
 	own, stored := r.outbox.Published(), r.stored.GlobalSeq()
 	switch {
 	case stored <= own:
 		return nil
 	case r.empty() && r.config.Init:
-		return fmt.Errorf("%w: Init declares a first start, but the stores hold records up to global %d: start without Init (--init) to go on from there",
+		return fmt.Errorf("%w: Init declares a first start, but the shards hold records up to global sequence number %d: start without Init (--init) to continue from there",
 			ErrDiverged, stored)
 	case !r.empty() && !r.known.NeedsStores:
 		return r.behind(stored, own, " although the machine did not go down")
@@ -296,7 +290,7 @@ func (r *recovery) checkAhead() error {
 	return nil
 }
 
-// align lets the outbox go on after what is stored, if that is more.
+// align makes the outbox continue after the stored records, if the shards are ahead of it.
 func (r *recovery) align(ctx context.Context) error {
 	own, stored := r.outbox.Published(), r.stored.GlobalSeq()
 	if stored <= own {
@@ -305,7 +299,7 @@ func (r *recovery) align(ctx context.Context) error {
 	if err := r.deliverRest(ctx, stored); err != nil {
 		return err
 	}
-	r.config.Log.Warn("the outbox goes on after what is stored", "outbox", own, "stored", stored)
+	r.config.Log.Warn("the outbox continues after the stored records", "outbox", own, "stored", stored)
 	if err := errors.Join(r.history.Close(), r.outbox.Close()); err != nil {
 		return err
 	}
@@ -325,15 +319,14 @@ func (r *recovery) compare(ctx context.Context) error {
 	return err
 }
 
-// awaitAgain waits until the shards have the records again that they had lost: the replay needs
-// them there.
+// awaitAgain waits until records that the shards had lost are redelivered, because the replay reads them there.
 func (r *recovery) awaitAgain(ctx context.Context) error {
 	if r.stored == nil {
 		return nil
 	}
 	through := r.history.Again
 	if r.base != nil {
-		if _, err := r.stored.After(r.base.LastSeqs()); err != nil { // an earlier start was stopped while they were delivered again
+		if _, err := r.stored.After(r.base.LastSeqs()); err != nil { // an earlier start was interrupted during the redelivery
 			through = max(through, min(r.base.GlobalSeq(), r.outbox.Published()))
 		}
 	}
@@ -366,7 +359,7 @@ func (r *recovery) deliver() subscriber.Config {
 func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	// Reading is repeated while a shard elects a leader, but not for ever.
+	// Reads are retried while a shard elects a leader, but not for ever.
 	watchdog := time.AfterFunc(r.config.StorageWait, func() {
 		cancel(fmt.Errorf("%w: no record came for %v", ErrStores, r.config.StorageWait))
 	})
@@ -375,7 +368,7 @@ func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 	told := began
 	known := r.known
 	if r.config.AcceptLoss {
-		known = nil // it may be what is lost
+		known = nil // its state may include lost records
 	}
 	run := replay.Replay{After: r.base, Total: max(r.outbox.Published(), r.after()) - r.after(), Known: known, Progress: func(done, total uint64) {
 		watchdog.Reset(r.config.StorageWait)
@@ -407,8 +400,7 @@ func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 	return b, r.checkEnd(b.GlobalSeq())
 }
 
-// sources returns the stored streams with what is not delivered yet, or the
-// outbox alone.
+// sources returns the stored streams merged with the undelivered records, or the outbox alone.
 func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 	if r.stored == nil {
 		r.recovery.FromOutbox = true
@@ -423,8 +415,8 @@ func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !r.recovery.Drained { // then a subscriber delivers
-		// Asked after the cursors were read: what they have passed is among it.
+	if !r.recovery.Drained { // a subscriber is delivering meanwhile
+		// Read the ends after the cursors, so that they include everything the cursors have passed.
 		if r.stored, err = streams.ReadEnds(ctx, r.client, nil); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrStores, err)
 		}
@@ -438,8 +430,7 @@ func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 	return streams.Open(ctx, r.client, parts, own), nil
 }
 
-// diverged marks the errors of a replay that say that the records are not one
-// whole history.
+// diverged wraps replay errors that mean an inconsistent history in ErrDiverged.
 func diverged(err error) error {
 	for _, target := range []error{rebuild.ErrGap, rebuild.ErrDoubled, rebuild.ErrTorn, core.ErrReplay, record.ErrCorrupt, statefile.ErrDiffers} {
 		if errors.Is(err, target) && !errors.Is(err, ErrDiverged) {
@@ -449,8 +440,7 @@ func diverged(err error) error {
 	return err
 }
 
-// checkEnd reports a replay that ended elsewhere than the outbox or before the
-// last known state.
+// checkEnd checks that the replay ended where the outbox ends, and not before the last known state.
 func (r *recovery) checkEnd(global uint64) error {
 	if !r.config.AcceptLoss {
 		if err := r.known.Reached(global); err != nil {
@@ -459,7 +449,7 @@ func (r *recovery) checkEnd(global uint64) error {
 		r.recovery.StateChecked = r.known.Checked()
 	}
 	if published := r.outbox.Published(); global != published {
-		return fmt.Errorf("%w: the records end with global %d, the outbox with %d", ErrDiverged, global, published)
+		return fmt.Errorf("%w: the records end with global sequence number %d, the outbox with %d", ErrDiverged, global, published)
 	}
 	return nil
 }
@@ -479,7 +469,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 		return err
 	}
 	ex.SetLiveOrdersMax(r.config.LiveOrdersMax)
-	if r.incarnation > 0 { // else it goes on with its own outbox, which has all that was answered
+	if r.incarnation > 0 { // otherwise it continues its own outbox, which has every id that was handed out
 		ex.BeginIDs(r.incarnation)
 	}
 	clock := r.clock(b.Latest())
@@ -501,8 +491,8 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 	return r.open(ex, router)
 }
 
-// checkMoney reports instruments in another currency than that of the accounts, or with another
-// minor unit: all money would change its worth. A takeover goes on with the instruments that there are.
+// checkMoney returns an error if the instruments' currency or minor unit differs from the accounts', which would
+// revalue all money. A takeover instead keeps the instruments that are listed.
 func (r *recovery) checkMoney(has order.Asset) error {
 	set := &r.config.Instruments
 	err := listing.KeepsMoney(has, set)
@@ -514,7 +504,7 @@ func (r *recovery) checkMoney(has order.Asset) error {
 	return nil
 }
 
-// clock returns the exchange's clock; it does not go back behind what is recorded.
+// clock returns the exchange's clock, which never goes back before the latest record.
 func (r *recovery) clock(latest int64) func() int64 {
 	now := r.config.Clock
 	return func() int64 { return max(now(), latest) }

@@ -50,9 +50,8 @@ func Succeeded(ctx context.Context, config Config) (yes bool, err error) {
 	return incarnationOf(stored) > own, err
 }
 
-// Retire clears what is left of a former exchange once another one has taken over: its outbox
-// and its state file, but not its checkpoints. An outbox with records that the shards lack
-// is kept under another name. The exchange must have ended.
+// Retire removes the outbox and the state file of a stopped exchange after another has taken over. It keeps the
+// checkpoints. An outbox with records that the shards lack is renamed instead.
 func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
 	if err := config.complete(); err != nil {
 		return lost, err
@@ -78,7 +77,7 @@ func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
 // orphans looks for records of the outbox that no shard has.
 func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 	w, err := outbox.Open(config.OutboxDir, outbox.Options{
-		// It is only read: the size of its files may be another one by now.
+		// No SegmentRecords: the outbox is only read, and the setting may have changed.
 		Cluster: config.Shards.Cluster, QuotaBytes: config.QuotaBytes, Cursors: subscriber.CursorNames(config.Shards),
 	})
 	if err != nil {
@@ -105,7 +104,7 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 	return lost, count(&lost, h, missing)
 }
 
-// firstMissing returns the global of the first record that no shard has, 0 if there is none.
+// firstMissing returns the global sequence number of the first record that its shard lacks, or 0.
 func firstMissing(ctx context.Context, c *client.Client, h *held.History) (first uint64, err error) {
 	src, err := h.Undelivered(0, h.Began)
 	if err != nil {
@@ -142,14 +141,14 @@ func firstMissing(ctx context.Context, c *client.Client, h *held.History) (first
 	return first, nil
 }
 
-// count counts the records from the transaction on in which one is missing. The exchange that took
-// over has gone on after the one before that.
+// count adds to l all records from the start of the transaction that contains missing. The exchange that took over
+// continued after the previous transaction.
 func count(l *loss.Loss, h *held.History, missing uint64) error {
 	src, err := h.Records(0, nil)
 	if err != nil {
 		return err
 	}
-	var transaction []record.Record // that of the missing record, as far as it comes before that
+	var transaction []record.Record // the current transaction's records before missing
 	for {
 		r, err := src.Next()
 		if errors.Is(err, io.EOF) {

@@ -27,12 +27,11 @@ import (
 // followPause is how long a standby waits before it asks the shards for new records again.
 const followPause = 20 * time.Millisecond
 
-// newsWait is how long the shards may hold back their answer while there are no new records.
+// newsWait is the long-poll timeout: how long the shards may delay their answer while there are no new records.
 const newsWait = time.Second
 
-// Standby has the state of an exchange that runs elsewhere. It follows the shards, answers
-// queries, and can take over. It changes nothing before. Its methods may be called from
-// anywhere.
+// Standby mirrors the state of an exchange that runs elsewhere. It follows the shards, answers queries, and can take
+// over. Until then it writes nothing to the shards. It is safe for concurrent use.
 type Standby struct {
 	config      Config
 	client      *client.Client
@@ -46,17 +45,17 @@ type Standby struct {
 	hurry   chan struct{} // see Reaches
 	end     context.CancelFunc
 	ended   sync.WaitGroup
-	rebuilt *rebuild.Rebuilder // run's; TakeOver's when that has ended
-	failure error              // the same
+	rebuilt *rebuild.Rebuilder // owned by run, then by TakeOver
+	failure error              // owned like rebuilt
 	failed  chan struct{}      // closed when the standby can not follow any more
 }
 
-// lag is how far a standby is. It is the sink of its exchange, which takes nothing.
+// lag tracks a standby's position. It is also the gateway.Sink of the standby's exchange, and never has room.
 type lag struct {
 	mu      sync.Mutex
 	global  uint64    // of the last record that was applied
-	stored  uint64    // highest that the shards had when they were last asked
-	current time.Time // when they were last asked
+	stored  uint64    // the shards' highest global sequence number when they last answered
+	current time.Time // when they last answered
 }
 
 func (l *lag) set(global uint64) {
@@ -88,14 +87,14 @@ func (l *lag) Published() uint64 {
 	return l.global
 }
 
-// Follow starts a standby. It loads the newest checkpoint beside Config.OutboxDir, which
-// nobody else may use, and returns when it has applied what the shards hold. If they do not
-// answer within Config.OfflineAfter, it returns all the same, and applies it later.
+// Follow starts a standby. It loads the newest checkpoint beside Config.OutboxDir, which nobody else may use, and
+// returns once it has caught up with the shards. If they do not answer within Config.OfflineAfter, it returns anyway
+// and catches up later.
 func Follow(ctx context.Context, config Config) (*Standby, error) {
 	if err := config.complete(); err != nil {
 		return nil, err
 	}
-	// It has no outbox before it takes over, and that is no time to find out that it can have none.
+	// Check the outbox options now, so that a takeover does not fail on them.
 	if err := (outbox.Options{SegmentRecords: config.SegmentRecords, QuotaBytes: cmp.Or(config.QuotaBytes, 1<<30)}).CheckFresh(config.OutboxDir); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
@@ -146,22 +145,22 @@ func (s *Standby) begin(ctx context.Context, elsewhere fetcher) (*streams.Follow
 	}
 	_, err = within(ctx, s.config.OfflineAfter, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.read(ctx, f) })
 	if err != nil && ctx.Err() == nil && !hopeless(err) {
-		s.config.Log.Warn("the standby does not get on", "error", err)
+		s.config.Log.Warn("the standby cannot read from the shards", "error", err)
 		err = nil
 	}
 	return f, err
 }
 
-// hopeless reports whether a standby can not follow after err, however often it tries.
+// hopeless reports whether err is permanent for a standby.
 func hopeless(err error) bool {
 	return errors.Is(err, ErrDiverged) || errors.Is(err, refusal.ErrTrimmed)
 }
 
-// load begins with the newest checkpoint, which may come from elsewhere, or with nothing.
+// load starts from the newest checkpoint, local or fetched, or from an empty exchange.
 func (s *Standby) load(ctx context.Context, elsewhere fetcher) (*streams.Follower, error) {
 	from, damaged, err := s.checkpoints.Newest()
 	for _, err := range damaged {
-		s.config.Log.Warn("a checkpoint is passed over", "error", err)
+		s.config.Log.Warn("skipping a damaged checkpoint", "error", err)
 	}
 	if err != nil {
 		return nil, err
@@ -172,7 +171,7 @@ func (s *Standby) load(ctx context.Context, elsewhere fetcher) (*streams.Followe
 	}
 	if newer := elsewhere(ctx, after); newer != nil {
 		if err := s.checkpoints.Save(newer); err != nil {
-			s.config.Log.Warn("the fetched checkpoint is not kept", "error", err)
+			s.config.Log.Warn("saving the fetched checkpoint failed", "error", err)
 		}
 		from = newer
 	}
@@ -188,7 +187,7 @@ func (s *Standby) load(ctx context.Context, elsewhere fetcher) (*streams.Followe
 	return streams.FollowAfter(s.client, from.GlobalSeq, from.LastSeqs()), nil
 }
 
-// errLost keeps a standby from taking over: it would give up records that were called durable.
+// errLost keeps a standby from taking over, which would void records that were acknowledged as durable.
 var errLost = errors.New("shards lack records that they had acknowledged: this exchange does not take over before the other one has " +
 	"delivered them again from its outbox; if that is lost, go on without them with --accept-loss")
 
@@ -228,13 +227,13 @@ func (s *Standby) run(ctx context.Context, f *streams.Follower) {
 			return
 		case err != nil && ctx.Err() == nil && time.Since(said) > s.config.StorageWait:
 			said = time.Now()
-			s.config.Log.Warn("the standby does not get on", "error", err)
+			s.config.Log.Warn("the standby cannot read from the shards", "error", err)
 		}
 		if now := s.lag.Published(); s.config.CheckpointEvery > 0 && now > saved && (now-saved >= checkpointRecords || time.Since(at) >= s.config.CheckpointEvery) {
 			saved, at = now, time.Now()
 			state := s.rebuilt.Snapshot()
 			if err := s.checkpoints.Save(state); err != nil {
-				s.config.Log.Warn("there is no new checkpoint", "error", err)
+				s.config.Log.Warn("writing a checkpoint failed", "error", err)
 			} else {
 				s.saved.Note(state)
 			}
@@ -243,7 +242,7 @@ func (s *Standby) run(ctx context.Context, f *streams.Follower) {
 	}
 }
 
-// stop ends the following. The rebuilder then belongs to the caller.
+// stop stops following the shards. The rebuilder then belongs to the caller.
 func (s *Standby) stop() {
 	s.end()
 	s.ended.Wait()
@@ -271,10 +270,10 @@ func (s *Standby) discardSpare() error {
 	return nil
 }
 
-// TakeOver makes the standby the exchange: it fences the one before, applies what that has
-// stored to the last, and takes orders when it returns. Records that the one before had not
-// brought to all shards are given up; none of them was called durable. The standby can not be
-// used any more, but after an error Follow may be called again. There must be no outbox.
+// TakeOver turns the standby into the active exchange. It fences the old one, applies its last stored records, and
+// accepts orders when it returns. Records that follow a gap in the old exchange's delivery are voided; none of them was
+// acknowledged as durable. There must be no outbox. The standby is unusable afterwards; after an error, call Follow
+// again.
 func (s *Standby) TakeOver(ctx context.Context, config Config) (*Exchange, error) {
 	s.stop()
 	config.Shards = s.Shards()
@@ -285,7 +284,7 @@ func (s *Standby) TakeOver(ctx context.Context, config Config) (*Exchange, error
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	config.AcceptLoss = true // of what only the exchange before had
+	config.AcceptLoss = true // of records that only the old exchange had
 	x, err := start(ctx, config, s.client, s)
 	if err != nil {
 		return nil, errors.Join(err, s.discardSpare())
@@ -296,16 +295,16 @@ func (s *Standby) TakeOver(ctx context.Context, config Config) (*Exchange, error
 // Router answers queries. It refuses everything else.
 func (s *Standby) Router() *router.Router { return s.router }
 
-// Published returns the global sequence number of the last record that was applied. It does not wait for others.
+// Published returns the global sequence number of the last record applied. It does not wait for the router's lock.
 func (s *Standby) Published() uint64 { return s.lag.Published() }
 
 // Config returns the configuration with its defaults filled in.
 func (s *Standby) Config() Config { return s.config }
 
-// Shards returns the shard map, with the instruments that shards have got since the start.
+// Shards returns the current shard map, including instruments added since the start.
 func (s *Standby) Shards() *client.Map { return s.client.Map() }
 
-// Fanout returns a fanout that never tells anything.
+// Fanout returns a fanout that never has events.
 func (s *Standby) Fanout() *gateway.Fanout { return s.gateway.Fanout() }
 
 // OnDurable calls done with an error: a standby has no records of its own.
@@ -320,8 +319,8 @@ func (s *Standby) State() (core.State, error) {
 	return state, nil
 }
 
-// Stats returns the numbers that a standby has: Outbox.Published is the last record that it
-// has applied, Subscriber.LagRecords how many the shards had more when they were last asked.
+// Stats returns the numbers that apply to a standby. Outbox.Published is the last record applied, and
+// Subscriber.LagRecords how far the shards were ahead when they last answered.
 func (s *Standby) Stats() Stats {
 	s.lag.mu.Lock()
 	global, stored := s.lag.global, s.lag.stored
@@ -332,15 +331,15 @@ func (s *Standby) Stats() Stats {
 	return out
 }
 
-// Silence returns for how long the shards have not told the standby what they have.
+// Silence returns the time since the shards last answered.
 func (s *Standby) Silence() time.Duration {
 	s.lag.mu.Lock()
 	defer s.lag.mu.Unlock()
 	return time.Since(s.lag.current)
 }
 
-// Reaches reports whether all shards have answered within the last d. An idle standby asks them rarely, so it
-// asks now if it has to, and waits until ctx ends.
+// Reaches reports whether all shards have answered within the last d. An idle standby polls rarely, so Reaches triggers
+// a poll if needed, and waits for it until ctx ends.
 func (s *Standby) Reaches(ctx context.Context, d time.Duration) bool {
 	for s.Silence() > d {
 		select {
@@ -369,7 +368,7 @@ func (s *Standby) Err() error {
 
 var (
 	standbyLagDesc = prometheus.NewDesc("countinghouse_standby_lag_records", "Records that the shards have and the standby has not applied.", nil, nil)
-	standbyAgeDesc = prometheus.NewDesc("countinghouse_standby_silence_seconds", "Time since the shards last told the standby what they have.", nil, nil)
+	standbyAgeDesc = prometheus.NewDesc("countinghouse_standby_silence_seconds", "Time since the shards last answered the standby.", nil, nil)
 )
 
 // Collector returns the standby's Prometheus metrics.

@@ -18,11 +18,11 @@ type RebuildOptions struct {
 	// From names the replica that is read for a shard; nil, or a zero Replica,
 	// means the shard's leader.
 	From func(shard string) client.Replica
-	// Progress, if set, is told how many records of how many were applied.
+	// Progress, if set, is called with the number of records applied and the total.
 	Progress func(done, total uint64)
 }
 
-// Rebuilt is an exchange that was made of stored records alone.
+// Rebuilt is an exchange rebuilt from stored records alone.
 type Rebuilt struct {
 	// Exchange has a gateway without room for further records.
 	Exchange  *core.Exchange

@@ -20,29 +20,26 @@ import (
 )
 
 const (
-	// fenceTriesMax bounds how often a start goes above another one's incarnation.
+	// fenceTriesMax bounds how often a start retries with a higher incarnation.
 	fenceTriesMax = 8
 	// fenceParallel is how many streams are opened at a time.
 	fenceParallel = 64
-	// claimTimeout is how long a claim waits for an answer before its error is
-	// noted, and it tries again.
+	// claimTimeout is how long claim waits for an answer before it notes the error and retries.
 	claimTimeout = 5 * time.Second
 	// notOwnedPause is how long a start waits before it asks a shard again that does
 	// not know one of its instruments yet.
 	notOwnedPause = 50 * time.Millisecond
 )
 
-// lastIncarnation returns the highest one that is known of.
+// lastIncarnation returns the highest known incarnation.
 func (r *recovery) lastIncarnation() uint64 {
 	return max(r.outbox.Incarnation(), r.known.Incarnation, incarnationOf(r.stored))
 }
 
-// fence opens every stream of every shard, so that no exchange before this one can write
-// any more. That stops whoever writes, even the exchange that should go on. So fence calls
-// agree before each try, with the ends of the streams, and opens nothing if agree returns an
-// error. If somebody wrote before all streams were open, fence calls agree once more.
-// stored is how the streams ended when they were last read, nil if they were not. Each answer
-// of the shards may take as long as wait.
+// fence opens every stream of every shard, so that no earlier exchange can write any more. That would also stop an
+// exchange that ought to continue. So before each attempt fence calls agree with the ends of the streams, and opens
+// nothing if agree fails. If records arrived before all streams were open, it calls agree again. stored holds the ends
+// as last read, or is nil. wait bounds each call to the shards.
 func (x *Exchange) fence(
 	ctx context.Context, wait time.Duration, last uint64, stored streams.Ends, agree func(context.Context, streams.Ends) error,
 ) (incarnation uint64, err error) {
@@ -56,8 +53,8 @@ func (x *Exchange) fence(
 		if err := agree(ctx, stored); err != nil {
 			return 0, err
 		}
-		// With the first session of an incarnation a stream can be opened once
-		// only, so no two exchanges fence all others with the same.
+		// A stream can be opened with an incarnation's first session only once, so two exchanges can never both fence
+		// with the same incarnation.
 		incarnation = max(last, incarnationOf(stored)) + 1
 		other := uint64(0)
 		fenced, err := within(ctx, wait, func(ctx context.Context) (ends streams.Ends, err error) {
@@ -104,8 +101,8 @@ func (r *recovery) fence(ctx context.Context, wait time.Duration) error {
 	return nil
 }
 
-// Writes asks the shard of the accounts whether this exchange still is the one that writes. If
-// another one has taken over, the error wraps subscriber.ErrFenced.
+// Writes asks the account stream's shard whether this exchange is still the writer. If another has taken over, the
+// error wraps subscriber.ErrFenced.
 func (x *Exchange) Writes(ctx context.Context) error {
 	own := x.incarnation.Load()
 	if own == 0 {
@@ -119,8 +116,8 @@ func (x *Exchange) Writes(ctx context.Context) error {
 	return writes(has.Instruments, own)
 }
 
-// writes looks at the streams of the accounts' shard for an exchange of that incarnation. A shard that
-// was restored has forgotten who wrote last, and tells nothing until that one has opened it again.
+// writes checks the epochs of the account shard's streams against the incarnation own. A restored shard has forgotten
+// its last writer, so it proves nothing until that writer has reopened it.
 func writes(streams []*storagepb.InstrumentStats, own uint64) error {
 	err := fmt.Errorf("%w: the shard of the accounts was restored, and this exchange has not written there since", ErrStores)
 	for _, st := range streams {
@@ -134,11 +131,10 @@ func writes(streams []*storagepb.InstrumentStats, own uint64) error {
 	return err
 }
 
-// claim fences all exchanges before one that started without the stores, once
-// they can be reached. Until then it delivers nothing; oldest is for the statistics,
-// see subscriber.Follower.
+// claim makes one attempt to fence all earlier exchanges after a start without the shards. Nothing is delivered until
+// it succeeds. oldest is for the statistics; see subscriber.Follower.Delayed.
 func (x *Exchange) claim(ctx context.Context, last uint64) (incarnation uint64, oldest map[string]int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, x.config.StorageWait) // a comparison may read much
+	ctx, cancel := context.WithTimeout(ctx, x.config.StorageWait) // the comparison may read many records
 	defer cancel()
 	h, err := held.Open(x.config.OutboxDir, claimCursor, x.config.Shards)
 	if err != nil {
@@ -154,14 +150,14 @@ func (x *Exchange) claim(ctx context.Context, last uint64) (incarnation uint64, 
 	return incarnation, h.Oldest(), err
 }
 
-// behind is the error of an outbox behind which another exchange has written.
+// behind returns the error for an outbox that another exchange has overtaken.
 func (x *Exchange) behind(stored, own uint64, although string) error {
-	return fmt.Errorf("%w: the stores hold records up to global %d, the outbox %s ends with %d%s: "+
-		"another exchange has written since; move the outbox away to go on from the stores", ErrDiverged, stored, x.config.OutboxDir, own, although)
+	return fmt.Errorf("%w: the shards hold records up to global sequence number %d, the outbox %s ends with %d%s: "+
+		"another exchange has written since; move the outbox away to continue from the shards", ErrDiverged, stored, x.config.OutboxDir, own, although)
 }
 
-// openAll opens all streams with the first session of an incarnation, and returns what they end
-// with. Where one is open with that or a later one, it returns the latest of them and an error.
+// openAll opens all streams with the first session of an incarnation, and returns their ends. If a stream is already
+// open under that or a later incarnation, it returns an error and the highest such incarnation.
 func openAll(ctx context.Context, c *client.Client, incarnation uint64) (ends streams.Ends, other uint64, err error) {
 	ends = make(streams.Ends)
 	var mu sync.Mutex
@@ -192,8 +188,8 @@ func openAll(ctx context.Context, c *client.Client, incarnation uint64) (ends st
 	return ends, other, err
 }
 
-// openOwned opens a stream. A shard that does not own it is being formed and will
-// be told its instruments, or the shard map is wrong: it is asked until ctx ends.
+// openOwned opens a stream, and retries until ctx ends if the shard does not own it. A new shard may not know its
+// instruments yet; otherwise the shard map is wrong.
 func openOwned(ctx context.Context, c *client.Client, sym record.Symbol, epoch uint64) (client.OpenResult, error) {
 	var refused error
 	for {
@@ -214,8 +210,7 @@ func openOwned(ctx context.Context, c *client.Client, sym record.Symbol, epoch u
 	}
 }
 
-// deliverRest delivers what an outbox holds that is behind the stores, which hold
-// records up to stored that it lost.
+// deliverRest drains an outbox that has lost its tail. The shards hold records up to stored.
 func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	if r.empty() {
 		return nil
@@ -240,7 +235,7 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	case errors.Is(err, ErrDiverged):
 		return err
 	case err != nil:
-		return fmt.Errorf("%w: the outbox goes on after what is stored, and must be delivered before: %w", ErrStores, err)
+		return fmt.Errorf("%w: the outbox must be drained before it can continue after the stored records: %w", ErrStores, err)
 	}
 	if r.stored, err = streams.ReadEnds(ctx, r.client, nil); err != nil {
 		return fmt.Errorf("%w: %w", ErrStores, err)
@@ -248,16 +243,16 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	return nil
 }
 
-// Cut tells which records do not count any more.
+// Cut describes the records that a history cut voids.
 type Cut struct {
-	From    uint64 // global of the last record that counts
-	To      uint64 // global of the last one that does not
+	From    uint64 // global sequence number of the last record that counts
+	To      uint64 // global sequence number of the last voided record
 	Records map[record.Symbol]uint64
 	Cause   error // what was missing
 }
 
-// cut gives up, if the configuration accepts that, what the streams hold after
-// the first record that is missing. It is recorded in those streams.
+// cut voids the stored records after the first missing one, if Config.AcceptLoss is set. It writes a HistoryCut to each
+// affected stream.
 func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 	if b.Taken() != r.outbox.Published() {
 		return cause // the outbox itself has records that do not fit
@@ -268,7 +263,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 		out.Records[records[i].Instrument] = records[i].HistoryCut().Records
 	}
 	if !r.config.AcceptLoss {
-		return fmt.Errorf("%w; other records before were lost with an outbox, so %s cannot be rebuilt from: "+
+		return fmt.Errorf("%w; earlier records were lost with an outbox, so %s cannot be replayed: "+
 			"bring that outbox back, or give them up with AcceptLoss (--accept-loss)", cause, out)
 	}
 	if !r.outbox.Reserve(len(records)) {
@@ -277,7 +272,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 	for i := range records {
 		slot := r.outbox.Next()
 		if slot.GlobalSeq != records[i].GlobalSeq {
-			return fmt.Errorf("%w; the outbox goes on with record %d, not %d", cause, slot.GlobalSeq, records[i].GlobalSeq)
+			return fmt.Errorf("%w; the outbox continues with record %d, not %d", cause, slot.GlobalSeq, records[i].GlobalSeq)
 		}
 		*slot = records[i]
 	}
@@ -288,7 +283,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 		}
 	}
 	r.recovery.Cut = out
-	if r.base == nil { // else it has followed the streams, and reflects nothing that was given up
+	if r.base == nil { // otherwise this is a standby, whose checkpoints include no voided record
 		if err := r.checkpoints.Remove(); err != nil {
 			return err
 		}
@@ -297,7 +292,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 	return nil
 }
 
-// String says how many records of which streams do not count.
+// String says how many records of how many streams are voided.
 func (c *Cut) String() string {
 	n := uint64(0)
 	for _, k := range c.Records {

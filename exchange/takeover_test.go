@@ -202,7 +202,7 @@ func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 		up()
 		rebuildFails(t, storage.Map())
 		config.AcceptLoss = false
-		mustRefuse(t, config, ErrDiverged, "--accept-loss", "cannot be rebuilt from")
+		mustRefuse(t, config, ErrDiverged, "--accept-loss", "cannot be replayed")
 		config.AcceptLoss = true
 		x = open(t, config)
 		if cut := x.Recovery().Cut; cut == nil || cut.From < kept || cut.To <= cut.From || len(cut.Records) == 0 {

@@ -78,7 +78,7 @@ func (s *Source) Sweep() {
 			continue
 		}
 		s.metrics.ended.Inc()
-		s.options.Logger.Info("a connection ends: its peer's certificate is not valid any more", "peer", f.RemoteAddr().String())
+		s.options.Logger.Info("closing a connection: its peer's certificate is no longer valid", "peer", f.RemoteAddr().String())
 		_ = f.Close() // gRPC notices, and fails its calls
 	}
 }

@@ -106,7 +106,7 @@ func (t *tracked) follow(conn net.Conn, info credentials.AuthInfo, err error) (n
 	of, ok := info.(credentials.TLSInfo)
 	if !ok {
 		conn.Close()
-		return nil, nil, fmt.Errorf("the handshake has left %T", info)
+		return nil, nil, fmt.Errorf("the handshake returned %T instead of TLS information", info)
 	}
 	return t.source.conns.add(conn, of.State.PeerCertificates, t.usage), info, nil
 }

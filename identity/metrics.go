@@ -16,8 +16,8 @@ func newMetrics(s *Source) metrics {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: namespace, Subsystem: subsystem, Name: name, Help: help}, value)
 	}
 	return metrics{
-		reloads:  counter("reloads_total", "Changes of the certificate files that were taken into use."),
-		failures: counter("reload_failures_total", "Changes of the certificate files that could not be taken into use."),
+		reloads:  counter("reloads_total", "Successful reloads of the certificate files."),
+		failures: counter("reload_failures_total", "Failed reloads of the certificate files."),
 		refused:  counter("handshakes_refused_total", "Handshakes refused because of the peer's certificate."),
 		ended:    counter("connections_ended_total", "Connections ended because the peer's certificate expired or is not trusted any more."),
 		expiry: gauge("certificate_expiry_timestamp_seconds", "When the certificate in use expires, in seconds since 1970.",

@@ -168,7 +168,7 @@ func (s *Source) refresh() {
 		"authorities_changed", !slices.Equal(before.fingerprints, next.fingerprints))
 }
 
-// keep notes that the files cannot be used. REQUIRES: mu held.
+// keep records that the files are unusable, and keeps the last good ones. REQUIRES: mu held.
 func (s *Source) keep(err error) {
 	if s.problem == err.Error() {
 		return

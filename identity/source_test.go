@@ -126,7 +126,7 @@ func TestWhatCanNotBeUsedIsNot(t *testing.T) {
 				t.Errorf("%v, issued by %s", s.Self(), s.Issuer())
 			}
 			stale(t, s, "1")
-			metric(t, s, "reload_failures_total", "Changes of the certificate files that could not be taken into use.", "counter", "1")
+			metric(t, s, "reload_failures_total", "Failed reloads of the certificate files.", "counter", "1")
 			d.Put(identitytest.Pair(t, other, node1), identitytest.Bundle(other))
 			s.Refresh()
 			if s.Issuer() != other.Fingerprint() {

@@ -83,7 +83,7 @@ func TestEitherProcessIsKilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	w := newTwoProcesses(t)
 	s := w.carry(t) // first of all: there is no outbox yet
-	s.await(t, "has not made the outbox yet")
+	s.await(t, "has not created the outbox yet")
 	var all []ack
 	killed := map[string]int{}
 	for round := range kills + 1 {
@@ -156,7 +156,7 @@ func TestTradesWithoutSubscriberAndStorage(t *testing.T) {
 	// Without the stores it starts from its outbox alone, and trades again.
 	p = mustStart(t, append(append([]string{}, w.exchange...), "--offline-after", "50ms")...)
 	s := w.carry(t)
-	s.await(t, "has not fenced the writers before it yet")
+	s.await(t, "has not fenced earlier writers yet")
 	more := tradeFor(t, p, 100*time.Millisecond)
 	for _, m := range w.cluster.Members() {
 		if err := w.cluster.StartNode(t.Context(), m.ID); err != nil {
@@ -229,7 +229,7 @@ func TestOneSubscriberAtATime(t *testing.T) {
 	w := newTwoProcesses(t)
 	p := mustStart(t, w.exchange...)
 	first := w.carry(t)
-	first.await(t, "carrying")
+	first.await(t, "delivering")
 	if err := first.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -289,7 +289,7 @@ func TestAnotherExchangeTakesOver(t *testing.T) {
 	if code := old.cmd.ProcessState.ExitCode(); code != program.ExitFailed || !strings.Contains(old.log.String(), "fenced by a later writer") {
 		t.Fatalf("the old exchange ended with code %d: %s", code, old.log)
 	}
-	s.await(t, "the next is waited for")
+	s.await(t, "waiting for the exchange to restart")
 	w.carrier = newArgs(w.carrier, "--outbox", other[len(other)-1])
 	w.carry(t)
 	fund2 := pb.NewAccountsClient(fresh.dial(t))
@@ -318,11 +318,11 @@ func TestSubscriberTellsWhatItWaitsFor(t *testing.T) {
 	l.Close()
 	w := newTwoProcesses(t)
 	s := w.carry(t, "--metrics-listen", address)
-	s.await(t, "has not made the outbox yet")
+	s.await(t, "has not created the outbox yet")
 	mustGet(t, "http://"+address+"/healthz", http.StatusOK)
 	mustGet(t, "http://"+address+"/readyz", http.StatusServiceUnavailable)
 	p := mustStart(t, w.exchange...)
-	s.await(t, "carrying")
+	s.await(t, "delivering")
 	mustGet(t, "http://"+address+"/readyz", http.StatusOK)
 	fund(t, p)
 	mustEqualReplay(t, w.client, p)

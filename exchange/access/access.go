@@ -16,7 +16,7 @@ var (
 	traders   = []identity.Role{identity.Trader, identity.Exchange}
 	watchers  = []identity.Role{identity.Trader, identity.Reader, identity.Operator}
 	operators = []identity.Role{identity.Operator, identity.Exchange}
-	// Subscriptions are passed on, too.
+	// Subscriptions are forwarded too.
 	subscribers = []identity.Role{identity.Trader, identity.Reader, identity.Operator, identity.Exchange}
 	anyone      = []identity.Role{identity.Exchange, identity.Reader, identity.Operator, identity.Trader}
 )
@@ -29,7 +29,7 @@ var Methods = identity.Access{
 	pb.OrderEntry_Cancel_FullMethodName:  traders,
 	pb.OrderEntry_Amend_FullMethodName:   traders,
 	pb.OrderEntry_Session_FullMethodName: traders,
-	// To stop an account, its orders must go as well.
+	// Stopping an account includes cancelling its orders.
 	pb.OrderEntry_CancelAll_FullMethodName: {identity.Trader, identity.Operator, identity.Exchange},
 	// After an interruption the operator checks resting orders, like their owner.
 	pb.OrderEntry_LiveOrders_FullMethodName:  {identity.Trader, identity.Operator, identity.Exchange},

@@ -76,7 +76,7 @@ func (l *Ledger) Opened(instrument int) Opened {
 	return all
 }
 
-var errLots = errors.New("what was opened today is not what the position has of today")
+var errLots = errors.New("the opened lots do not add up to today's position")
 
 // restoreOpened sets b.opened, and checks that it agrees with today's positions.
 func (b *book) restoreOpened(from Opened) error {

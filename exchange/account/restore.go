@@ -16,7 +16,7 @@ func (l *Ledger) Restore(instrument int, lotWorth int64, positions []Position, o
 		p.Realised, p.Fees = from.Realised, from.Fees
 		for _, h := range []struct{ from, to *Holding }{{&from.Long, &p.Long}, {&from.Short, &p.Short}} {
 			if h.from.Today.Volume < 0 || h.from.History.Volume < 0 {
-				return fmt.Errorf("account %d has less than no lots", a.ID)
+				return fmt.Errorf("account %d has a negative position", a.ID)
 			}
 			h.to.Today = Leg{Volume: h.from.Today.Volume, Cost: h.from.Today.Cost}
 			h.to.History = Leg{Volume: h.from.History.Volume, Cost: h.from.History.Cost}

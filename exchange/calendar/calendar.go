@@ -19,7 +19,8 @@ type Phase struct {
 	Ends int64        // Unix nanoseconds, 0 if Now has no end
 }
 
-// Begun is the phase of an instrument whose auction trades or has traded. Unlike the phase before a match, it has no end.
+// Begun is the phase of an instrument whose auction is being uncrossed, or has been. Unlike the Match phase before it,
+// it has no end time.
 var Begun = Phase{Now: record.Match}
 
 // Calendar has the sessions of an instrument or a product. It may be shared.
@@ -28,15 +29,15 @@ type Calendar struct {
 	sessions []session // in the order of the trading day
 	off      map[uint32]bool
 	weekends bool // Saturdays and Sundays are trading days, too
-	eves     bool // a night's sessions are on the date before the trading day, whatever that is
+	eves     bool // night sessions are on the calendar day before each trading day, even a holiday
 }
 
-// session is an auction or continuous trading. Times are minutes after the midnight with which the
-// date begins on which the session does.
+// session is an auction or a period of continuous trading. Times are in minutes after midnight of the date on which the
+// session begins.
 type session struct {
 	phase               record.Phase
 	begins, ends, match int  // match is ends, unless an auction's match comes later
-	night               bool // on the evening of the trading day before
+	night               bool // on the evening of the previous trading day
 }
 
 // daysAhead is how far At looks for the end of a phase. It is longer than any holiday.
@@ -58,7 +59,7 @@ func (c *Calendar) At(now int64) Phase {
 	p := Phase{Now: record.Closed}
 	next := change{to: p.Now}
 	var date time.Time
-	for day := -1; day <= daysAhead; day++ { // a night's session may have begun on the date before
+	for day := -1; day <= daysAhead; day++ { // a night session may have begun the day before
 		date = time.Date(local.Year(), local.Month(), local.Day()+day, 0, 0, 0, 0, c.zone)
 		for _, ch := range c.changes(date) {
 			switch {
@@ -72,7 +73,7 @@ func (c *Calendar) At(now int64) Phase {
 			}
 		}
 	}
-	if next.to != p.Now && next.at < date.UnixNano() { // else a session of the day after may follow at once
+	if next.to != p.Now && next.at < date.UnixNano() { // otherwise the next day's session may follow without a break
 		p.Next, p.Ends = next.to, next.at
 	}
 	return p
@@ -134,8 +135,7 @@ func (c *Calendar) Trades(day uint32) bool {
 	return c.trades(time.Date(int(day/10_000), time.Month(day/100%100), int(day%100), 0, 0, 0, 0, time.UTC))
 }
 
-// DayAfter returns the trading day after a date, both yyyymmdd. For a nil calendar these are all days but Saturdays and
-// Sundays.
+// DayAfter returns the trading day after a date, both yyyymmdd. A nil calendar trades from Monday to Friday.
 func (c *Calendar) DayAfter(day uint32) uint32 {
 	if c == nil {
 		c = &Calendar{}
@@ -149,8 +149,7 @@ func (c *Calendar) DayAfter(day uint32) uint32 {
 	return dayOf(date)
 }
 
-// holidayAfter reports whether there is a day off before the next trading day. Then nothing is traded
-// in the night between.
+// holidayAfter reports whether there is a holiday before the next trading day. If so, there is no night session.
 func (c *Calendar) holidayAfter(date time.Time) bool {
 	for range daysAhead {
 		date = date.AddDate(0, 0, 1)

@@ -18,7 +18,7 @@ type File struct {
 	Sessions []Session `json:"sessions"`
 }
 
-// Session has either Auction or Continuous, a time from and to such as "09:30-11:30".
+// Session has either Auction or Continuous, a time range such as "09:30-11:30".
 type Session struct {
 	Auction    string `json:"auction"`
 	Match      string `json:"match"`
@@ -28,7 +28,7 @@ type Session struct {
 
 const dayMinutes = 24 * 60
 
-// Calendar checks the calendar. The error names the field and says what would be right.
+// Calendar checks f and returns its calendar. The error names the field and the remedy.
 func (f *File) Calendar() (*Calendar, error) {
 	if f.TimeZone == "" || f.TimeZone == "Local" {
 		return nil, errors.New("time_zone: missing; name one such as \"Asia/Shanghai\"")
@@ -80,7 +80,7 @@ func follows(before, s *session) error {
 	case s.night && !before.night:
 		return errors.New("night: the sessions of the evening before come first, because they belong to the next trading day")
 	case s.inDay(s.begins) < before.inDay(before.match):
-		return errors.New("it begins before the one before has ended; list them in the order of the trading day")
+		return errors.New("it begins before the previous one has ended; list them in the order of the trading day")
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (f *Session) session() (s session, err error) {
 	begins, ok := minuteOf(from)
 	ends, ok2 := minuteOf(to)
 	if !ok || !ok2 || begins == dayMinutes {
-		return s, fmt.Errorf("%s: %q is not a time from and to such as \"09:30-11:30\"", field, span)
+		return s, fmt.Errorf("%s: %q is not a time range such as \"09:30-11:30\"", field, span)
 	}
 	s.begins, s.ends = begins, ends
 	if s.match = ends; f.Match != "" {

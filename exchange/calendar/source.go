@@ -10,8 +10,8 @@ type Source interface {
 	DayAfter(instrument record.Symbol, day uint32) uint32
 }
 
-// None is a Source of instruments without a calendar: they are traded at all times, and a trading day ends on each date but
-// Saturdays and Sundays.
+// None is the Source for instruments without a calendar. They trade at all times, and their trading days are Monday to
+// Friday.
 type None struct{}
 
 // At implements Source.

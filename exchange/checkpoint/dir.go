@@ -15,8 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
 )
 
-// kept is how many checkpoints a directory holds: if one is damaged, there is the one
-// before.
+// kept is how many checkpoints a directory holds. If the newest is damaged, the previous one is used.
 const kept = 2
 
 const suffix = ".checkpoint"
@@ -28,8 +27,7 @@ type Dir struct {
 	Cluster string // which the exchange belongs to
 }
 
-// Save writes a checkpoint and removes old ones. After a crash there is all of it or
-// nothing.
+// Save writes a checkpoint atomically, and removes old ones.
 func (d Dir) Save(s *core.Snapshot) error {
 	if err := os.MkdirAll(d.Path, 0o755); err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
@@ -94,8 +92,8 @@ func (d Dir) Newest() (s *core.Snapshot, damaged []error, err error) {
 	return nil, damaged, nil
 }
 
-// Open opens the newest checkpoint, to be sent elsewhere; nil if none is newer than after.
-// It may be called at any time.
+// Open opens the newest checkpoint's file, to send it to another process. It returns nil if none is newer than after.
+// Unlike the other methods, it may be called concurrently.
 func (d Dir) Open(after uint64) (io.ReadCloser, error) {
 	for {
 		globals, err := d.list()
@@ -106,7 +104,7 @@ func (d Dir) Open(after uint64) (io.ReadCloser, error) {
 		if err == nil {
 			return f, nil
 		}
-		if !errors.Is(err, fs.ErrNotExist) { // else there are newer ones by now
+		if !errors.Is(err, fs.ErrNotExist) { // if it is gone, a newer one has replaced it
 			return nil, fmt.Errorf("checkpoint: %w", err)
 		}
 	}

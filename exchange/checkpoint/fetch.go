@@ -12,8 +12,8 @@ import (
 // the given global sequence number.
 type Source func(ctx context.Context, after uint64) (io.ReadCloser, error)
 
-// Fetch returns the newest checkpoint that from has of the same cluster, nil if it is not newer
-// than after. It is not saved.
+// Fetch returns from's newest checkpoint, or nil if that is not newer than after. It must be of the same cluster. Fetch
+// does not save it.
 func (d Dir) Fetch(ctx context.Context, from Source, after uint64) (*core.Snapshot, error) {
 	r, err := from(ctx, after)
 	if err != nil || r == nil {

@@ -123,7 +123,7 @@ type writer struct {
 	part  pb.Part
 	items int
 	text  []byte
-	names map[record.Symbol]uint32 // positions in the names of the part's last answers
+	names map[record.Symbol]uint32 // indexes into Names of the answers being written
 	err   error
 }
 
@@ -414,7 +414,7 @@ func (r *reader) take() error {
 	return nil
 }
 
-// opened adds what an account has opened since the last settlement.
+// opened adds the lots that an account has opened since the last settlement.
 func (r *reader) opened(p *pb.Position, side record.Side, lots []*pb.Leg) {
 	if len(lots) == 0 {
 		return
@@ -429,7 +429,7 @@ func (r *reader) opened(p *pb.Position, side record.Side, lots []*pb.Leg) {
 	}
 }
 
-// asset adds balances of an asset, whose earlier ones were the last of the part before.
+// asset adds balances of an asset. An asset may continue from the end of the previous part.
 func (r *reader) asset(from *pb.Asset) error {
 	a, err := decodeAsset(from.Name, from.Decimals)
 	if err != nil {

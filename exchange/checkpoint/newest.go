@@ -6,16 +6,16 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 )
 
-// Newest says which checkpoint is the newest. It is safe for concurrent use.
+// Newest tracks the newest checkpoint. It is safe for concurrent use.
 type Newest struct{ global, time atomic.Int64 }
 
-// Note notes that there is a checkpoint of s.
+// Note records that s was saved as a checkpoint.
 func (n *Newest) Note(s *core.Snapshot) {
 	n.global.Store(int64(s.GlobalSeq))
 	n.time.Store(s.Time)
 }
 
-// Copy takes over what another one says.
+// Copy copies the values of from.
 func (n *Newest) Copy(from *Newest) {
 	n.global.Store(from.global.Load())
 	n.time.Store(from.time.Load())

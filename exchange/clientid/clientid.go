@@ -29,7 +29,7 @@ const (
 // letters is the alphabet of short texts. Codes start at 1; 0 ends a text.
 const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-"
 
-// Of returns the number of a text, never 0. hashed is whether Text cannot turn it back.
+// Of returns the number for a text, never 0. hashed means that Text cannot recover the text.
 func Of(text string) (number uint64, hashed bool) {
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil && n != 0 && strconv.FormatUint(n, 10) == text && unpack(n) == "" {
 		return n, false
@@ -41,10 +41,10 @@ func Of(text string) (number uint64, hashed bool) {
 	return binary.LittleEndian.Uint64(sum[:])&^madeFrom | fromHash, true
 }
 
-// Random returns a number for an order that its sender gives no name.
+// Random returns a number for an order that has no client id.
 func Random() uint64 { return rand.Uint64()&^madeFrom | fromHash }
 
-// Text returns a text whose number is n. hashed is whether its sender may have used another one.
+// Text returns a text that maps to n. hashed means that the client's text may have been a different one.
 func Text(n uint64) (text string, hashed bool) {
 	if text := unpack(n); text != "" {
 		return text, false
@@ -80,7 +80,7 @@ func unpack(n uint64) string {
 		}
 		text = append(text, letters[letter-1])
 	}
-	if again, ok := pack(string(text)); !ok || again != n { // a number of somebody who does not count from 1 on
+	if again, ok := pack(string(text)); !ok || again != n { // a client's own number that happens to have these top bits
 		return ""
 	}
 	return string(text)

@@ -66,7 +66,7 @@ func New() *cobra.Command {
 		Long: "Run an exchange in front of the shards that keep its records.\n\n" +
 			"It first recovers: it delivers what the outbox holds, rebuilds books and accounts from the shards, and\n" +
 			"compares them with the last known state. It prints one line when it takes orders, and logs to standard\n" +
-			"error. On SIGTERM or SIGINT it stops taking orders, delivers what it can, notes its state and ends.",
+			"error. On SIGTERM or SIGINT it stops taking orders, delivers what it can, saves its state and exits.",
 		Version: version.String(),
 		Args:    program.FlagsOnly,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd) },
@@ -86,12 +86,12 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.metricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; all connections then need a certificate of the cluster (default: none, and no TLS)")
 	fs.StringVar(&f.dialFrom, "dial-from", "", "IP address of this machine from which to connect to shards and to the second exchange (default: the system chooses)")
-	fs.StringVar(&f.quota, "quota", "1GiB", "bound of the outbox's files, in bytes or with KiB, MiB, GiB or TiB")
-	fs.StringVar(&f.policy, "policy", gateway.Reject.String(), "when the quota is used up: reject orders, or drop their records; drop gives up rebuild and restart, it is for simulators")
+	fs.StringVar(&f.quota, "quota", "1GiB", "maximum size of the outbox's files, in bytes or with KiB, MiB, GiB or TiB")
+	fs.StringVar(&f.policy, "policy", gateway.Reject.String(), "when the quota is used up: reject orders, or drop their records; drop is for simulators, and rules out rebuild and restart")
 	fs.IntVar(&f.segmentRecords, "segment-records", 0, "records in one file of the outbox, a multiple of 32, fixed at its creation (default 65536)")
 	fs.IntVar(&f.liveOrdersMax, "live-orders-max", core.DefaultLiveOrdersMax, "orders that may rest in one book")
 	fs.IntVar(&f.headroomRecords, "headroom-records", 0, "part of the quota reserved for cancels, cash movements and control (default 4096)")
-	fs.StringVar(&f.subscriber, "subscriber", subscriberInternal, "who carries the records to the shards: internal, this process; or external, a 'countinghouse subscriber' that shares the outbox")
+	fs.StringVar(&f.subscriber, "subscriber", subscriberInternal, "who delivers the records to the shards: internal (this process) or external (a 'countinghouse subscriber' that shares the outbox)")
 	f.delivery.Bind(cmd)
 	fs.BoolVar(&f.acceptLoss, "accept-loss", false, "void stored records that cannot be replayed, because earlier ones were lost with an outbox")
 	fs.BoolVar(&f.init, "init", false, "declare the first start of a cluster without stored records; it may then start without storage")
@@ -99,11 +99,11 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.DurationVar(&f.offlineAfter, "offline-after", 5*time.Second, "how long startup waits before it continues without unreachable shards, if checkpoint and outbox have all records")
 	fs.DurationVar(&f.closeWait, "close-wait", 5*time.Second, "how long shutdown waits for the outbox to be delivered")
 	fs.DurationVar(&f.checkpointEvery, "checkpoint-every", time.Minute, "how often a checkpoint is written beside the outbox; negative: only at shutdown")
-	fs.StringSliceVar(&f.checkpointsFrom, "checkpoints-from", nil, "host:port of exporters, which have checkpoints in the lake; asked when the start needs records that have left the shards. With --standby, of exchanges that have a partner; asked first (default: none)")
+	fs.StringSliceVar(&f.checkpointsFrom, "checkpoints-from", nil, "host:port of exporters to fetch a checkpoint from if the start needs trimmed records; with --standby, of a pair's exchanges, which are asked first (default: none)")
 	fs.DurationVar(&f.stopGrace, "stop-grace", time.Second, "how long shutdown waits for calls to finish")
 	fs.BoolVar(&f.standby, "standby", false, "only follow the exchange that takes orders, and answer queries")
-	fs.StringVar(&f.partner, "partner", "", "host:port of a second exchange: one of the two takes orders, the other follows it and takes over when it is silent; or those of both, of which one begins with this machine's name (default: none)")
-	fs.DurationVar(&f.takeoverAfter, "takeover-after", 600*time.Millisecond, "how long a silence makes the standby take over; the same for both")
+	fs.StringVar(&f.partner, "partner", "", "host:port of the other exchange of an active/standby pair; or both addresses, of which the one that starts with this host's name is ignored (default: none)")
+	fs.DurationVar(&f.takeoverAfter, "takeover-after", 600*time.Millisecond, "how long the active exchange may be silent before the standby takes over; set the same on both")
 	f.log.Bind(cmd.Flags())
 }
 
@@ -138,7 +138,7 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 	return c, err
 }
 
-// dial returns what connections to other processes need.
+// dial returns the dial options for connections to other processes.
 func (f *flags) dial() ([]grpc.DialOption, error) {
 	if f.dialFrom == "" {
 		return nil, nil
@@ -169,7 +169,7 @@ func (f *flags) checkPartner() error {
 		return err
 	}
 	if f.standby {
-		return errors.New("goes without --standby: a standby never takes over")
+		return errors.New("cannot be combined with --standby, which never takes over")
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (f *flags) archives(c *exchange.Config) (all []checkpoint.Source) {
 	return all
 }
 
-// external reports whether another process carries the records.
+// external reports whether the subscriber runs in another process.
 func (f *flags) external() (bool, error) {
 	switch f.subscriber {
 	case subscriberInternal, subscriberExternal:
@@ -228,7 +228,7 @@ func (f *flags) shardMap() (*client.Map, error) {
 	}
 	m, err := f.mapFile(nil).Read()
 	if errors.Is(err, fs.ErrNotExist) && f.cluster != "" {
-		return &client.Map{Cluster: f.cluster}, nil // open waits for the file
+		return &client.Map{Cluster: f.cluster}, nil // awaitShards waits for the file
 	}
 	return m, err
 }

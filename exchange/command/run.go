@@ -49,7 +49,7 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) (err error) {
 		return err
 	}
 	config.Archives = f.archives(&config)
-	// The ports first: a second exchange on the same ports then ends before it changes anything.
+	// Bind the ports first, so that a second exchange on the same ports exits before it changes anything.
 	l, err := program.Listen("listen", f.listen)
 	if err != nil {
 		return err
@@ -71,8 +71,8 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) (err error) {
 	return f.serve(ctx, cmd, config, l, readers, metrics)
 }
 
-// serve answers on l, and on readers and metrics unless they are nil: while the exchange
-// recovers only to say so, and then until ctx ends or the exchange cannot continue.
+// serve serves l, and readers and metrics unless they are nil, until ctx ends or the exchange fails. During the
+// recovery, calls are answered with Unavailable.
 func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.Config, l, readers, metrics net.Listener) error {
 	shards := f.mapFile(config.Log)
 	config.Follow = shards.Follow
@@ -91,7 +91,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 		return err
 	}
 	if config.Client.TLS != nil {
-		following, unfollow := context.WithCancel(context.Background()) // to the end, beyond ctx's
+		following, unfollow := context.WithCancel(context.Background()) // outlives ctx, for the shutdown
 		defer unfollow()
 		go config.Client.TLS.Run(following)
 	}
@@ -181,7 +181,7 @@ func opened(cmd *cobra.Command, x *exchange.Exchange, l net.Listener) {
 
 // follow answers queries until ctx ends or the records cannot be followed.
 func (f *flags) follow(ctx context.Context, cmd *cobra.Command, config exchange.Config, s *server.Server, l net.Listener) error {
-	if len(config.Archives) > 0 { // or it would apply all that the shards have
+	if len(config.Archives) > 0 { // otherwise it would replay the whole history
 		config.FetchCheckpoint = config.Archives[0]
 	}
 	x, err := exchange.Follow(ctx, config)

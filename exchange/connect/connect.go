@@ -20,15 +20,14 @@ const (
 	reconnectMin = 20 * time.Millisecond
 	reconnectMax = 500 * time.Millisecond
 	connectMax   = time.Second
-	// aliveEvery and aliveMax find out that an exchange's machine is gone.
+	// aliveEvery and aliveMax are the keepalive interval and timeout, which detect a dead machine.
 	aliveEvery = 10 * time.Second
 	aliveMax   = 3 * time.Second
 )
 
-// Dial returns a connection to the first exchange that answers, of the given host:port. When it is gone,
-// the connection leads to the next one. Either of two exchanges takes all calls. source is the
-// client's certificate, nil for none; the caller must run it. Until ctx ends, the exchanges' names are looked up
-// from time to time: so the next one is found also while no name server answers.
+// Dial returns a connection to the first of the addresses (host:port) that answers, and fails over to the next. Either
+// exchange of a pair accepts all calls. source is the client's certificate, or nil; the caller must run it. Until ctx
+// ends, the names are resolved periodically and cached, so that failover works even while DNS is down.
 func Dial(ctx context.Context, addresses []string, source *identity.Source) (*grpc.ClientConn, error) {
 	return dial(ctx, addresses, source, nil)
 }

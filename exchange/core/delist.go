@@ -18,7 +18,7 @@ func (e *Exchange) Delist(now int64, instrument record.Symbol) (Receipt, error) 
 		return Receipt{Reason: risk.UnknownInstrument}, &risk.Error{Reason: risk.UnknownInstrument, Detail: instrument.String()}
 	}
 	if m.Expired {
-		return Receipt{Reason: risk.Expired}, &risk.Error{Reason: risk.Expired, Detail: instrument.String() + " leaves the list with the next settlement"}
+		return Receipt{Reason: risk.Expired}, &risk.Error{Reason: risk.Expired, Detail: instrument.String() + " is delisted by the next settlement"}
 	}
 	if err := e.checkUnused(m); err != nil {
 		return Receipt{Reason: risk.BadTerms}, &risk.Error{Reason: risk.BadTerms, Detail: err.Error()}
@@ -36,10 +36,10 @@ func (e *Exchange) Delist(now int64, instrument record.Symbol) (Receipt, error) 
 // checkUnused returns an error if a market has live orders or positions.
 func (e *Exchange) checkUnused(m *market.Market) error {
 	if live := m.Orders.Len() + m.Stops.Len(); live > 0 {
-		return fmt.Errorf("instrument %s can not leave the list: it has %d live orders", m.Terms.Symbol, live)
+		return fmt.Errorf("instrument %s cannot be delisted: it has %d live orders", m.Terms.Symbol, live)
 	}
 	if holders := e.ledger.Holders(m.Index); len(holders) > 0 {
-		return fmt.Errorf("instrument %s can not leave the list: %d accounts hold it, the first is %d; close the positions, or give it a last trading day",
+		return fmt.Errorf("instrument %s cannot be delisted: %d accounts hold it, the first is %d; close the positions, or give it a last trading day",
 			m.Terms.Symbol, len(holders), e.ledger.Account(holders[0]).ID)
 	}
 	return nil

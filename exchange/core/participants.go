@@ -67,7 +67,7 @@ func (e *Exchange) restrict(state *record.ParticipantState) error {
 		return &risk.Error{Reason: why}
 	}
 	if state.Trading() > record.Stopped || min(state.OrderLots, state.OrderValue, state.Margin) < 0 {
-		return errors.New("no participant can be in this state")
+		return errors.New("the participant state is invalid")
 	}
 	e.setParticipant(state, i)
 	e.sweeping = e.participants.Stopped() > 0

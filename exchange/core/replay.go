@@ -145,7 +145,7 @@ func (p *Replayer) apply(r *record.Record) error {
 		p.named = *r.OrderNamed()
 		return nil
 	}
-	return fmt.Errorf("a record of type %s does not belong into an instrument's stream", r.Type)
+	return fmt.Errorf("a record of type %s does not belong in an instrument's stream", r.Type)
 }
 
 // applyCut skips the records that a history cut voids. The caller must have checked that the cut starts at the replay's
@@ -179,7 +179,7 @@ func (p *Replayer) applyAccount(r *record.Record) error {
 	case record.TypeParticipantState:
 		return p.e.restrict(r.ParticipantState())
 	}
-	return fmt.Errorf("a record of type %s does not belong into the account stream", r.Type)
+	return fmt.Errorf("a record of type %s does not belong in the account stream", r.Type)
 }
 
 func (p *Replayer) applyCash(typ record.Type, b *record.CashMove) error {

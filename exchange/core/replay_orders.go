@@ -22,7 +22,7 @@ func (p *Replayer) applyInsert(m *market.Market, b *record.OrderInsert) error {
 	case b.OrderID <= p.e.lastOrderID:
 		return fmt.Errorf("order id %d comes after %d", b.OrderID, p.e.lastOrderID)
 	case !order.DisplayFits(order.ActiveForce(b.Kind, b.TimeInForce, b.Trigger), b.Display(), b.Volume):
-		return fmt.Errorf("others see %d lots of order %d at a time, which is %s and has %d", b.Display(), b.OrderID, b.TimeInForce, b.Volume)
+		return fmt.Errorf("display size %d does not fit order %d, which is %s and has %d lots", b.Display(), b.OrderID, b.TimeInForce, b.Volume)
 	case !order.LastDayFits(b.TimeInForce, b.ValidUntil, p.e.day):
 		return fmt.Errorf("order %d is %s until %d, after day %d", b.OrderID, b.TimeInForce, b.ValidUntil, p.e.day)
 	}

@@ -17,24 +17,21 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// History is what an outbox still holds, as far as the recovery looks at it. It
-// is for one goroutine.
+// History reads the records that an outbox still holds, for the recovery. It is for one goroutine.
 type History struct {
 	dir    string
 	cursor string
 	Reader *outbox.Reader
 	owner  map[record.Symbol]string // shard by stream
-	// Began is what was delivered when the history was opened, by shard. A
-	// comparison goes by that: what another process delivers meanwhile may be more
-	// than the stores held when they were asked.
+	// Began has each shard's cursor from when the history was opened. Comparisons use it, because an external
+	// subscriber may since have delivered more than the shards held when they were asked.
 	Began map[string]uint64
-	// Again is the global up to which records were delivered that shards have lost since, and
-	// get again; 0 for none.
+	// Again is the global sequence number up to which records that the shards have lost are redelivered; 0 for none.
 	Again uint64
 }
 
-// Open opens the outbox's records, which stay until Close. The cursor must not be left over from an earlier process: see
-// DropCursor.
+// Open creates a cursor that keeps the outbox's records until Close. It must not be left over from an earlier process;
+// see DropCursor.
 func Open(dir, cursor string, m *client.Map) (*History, error) {
 	reader, err := outbox.OpenReader(dir, cursor)
 	if err != nil {
@@ -52,14 +49,13 @@ func Open(dir, cursor string, m *client.Map) (*History, error) {
 	return h, nil
 }
 
-// Close lets the records go.
+// Close removes the cursor, so that the records can be recycled.
 func (h *History) Close() error {
 	err := h.Reader.Close()
 	return errors.Join(err, outbox.RemoveCursor(h.dir, h.cursor))
 }
 
-// DropCursor removes a cursor that an exchange which was killed has left. It
-// would hold the outbox's records for ever.
+// DropCursor removes a cursor that a killed exchange left behind. It would keep the outbox from ever recycling.
 func DropCursor(dir, cursor string) error {
 	if err := outbox.RemoveCursor(dir, cursor); err != nil && !errors.Is(err, outbox.ErrNotFound) {
 		return err
@@ -67,8 +63,7 @@ func DropCursor(dir, cursor string) error {
 	return nil
 }
 
-// Delivered returns, for each shard, the global up to which all its records are
-// durable.
+// Delivered returns, for each shard, the global sequence number up to which all its records are durable.
 func (h *History) Delivered(m *client.Map) (map[string]uint64, error) {
 	list, err := outbox.ListCursors(h.dir)
 	if err != nil {
@@ -86,8 +81,7 @@ func (h *History) Delivered(m *client.Map) (map[string]uint64, error) {
 	return cursors, nil
 }
 
-// Oldest returns, for each shard that waits for records, the time of the first one
-// that it had not got when the history was opened.
+// Oldest returns, for each shard that lags, the time of the first record after its cursor in Began.
 func (h *History) Oldest() map[string]int64 {
 	times := make(map[string]int64, len(h.Began))
 	for shard, global := range h.Began {
@@ -98,8 +92,7 @@ func (h *History) Oldest() map[string]int64 {
 	return times
 }
 
-// Records is a source of the outbox's records after a global. With cursors it
-// leaves out what is delivered.
+// Records returns the outbox's records after a global sequence number. If cursors is set, it omits delivered ones.
 func (h *History) Records(after uint64, cursors map[string]uint64) (rebuild.Source, error) {
 	if err := h.Reader.Seek(max(after, h.Reader.Cursor())); err != nil {
 		return nil, err
@@ -107,8 +100,7 @@ func (h *History) Records(after uint64, cursors map[string]uint64) (rebuild.Sour
 	return &outboxSource{h: h, cursors: cursors}, nil
 }
 
-// Undelivered is a source of the records after a global that are not delivered to their
-// shards.
+// Undelivered returns the undelivered records after a global sequence number.
 func (h *History) Undelivered(after uint64, cursors map[string]uint64) (rebuild.Source, error) {
 	lowest := h.Reader.Published()
 	for _, global := range cursors {
@@ -163,10 +155,9 @@ func (s *outboxSource) wanted(r *record.Record) (bool, error) {
 	return r.GlobalSeq > s.cursors[shard], nil
 }
 
-// Compare checks, before anything is delivered, that what the outbox holds and
-// what the stores hold is one history. Where records wait for delivery, all that
-// is stored from the first of them on is read: another exchange that went on from
-// the stores has used their numbers, in whichever stream. known is from a checkpoint, if there is one.
+// Compare checks, before anything is delivered, that outbox and shards have the same history. If records are
+// undelivered, it reads everything stored from the first of them on, because another exchange may have reused their
+// numbers in any stream. known is from a checkpoint, if there is one.
 func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.Ends, known subscriber.Known) error {
 	if err := h.compareLast(ctx, c, stored); err != nil {
 		return err
@@ -200,12 +191,11 @@ func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.
 	return h.checkOverlap(src, waiting)
 }
 
-// span is a range of global numbers, both ends included; zero for none.
+// span is a range of global sequence numbers, both ends included; zero for none.
 type span struct{ first, last uint64 }
 
-// checkOverlap reads records that stand in the outbox, in the stores, or in both,
-// and checks that they are one history: each stream counts on, nobody else wrote
-// under the outbox's numbers, or gave up what waits in it.
+// checkOverlap checks that the merged records of outbox and shards are one history: no stream has a gap, and no other
+// exchange has reused the outbox's numbers or voided its undelivered records.
 func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 	last := make(map[record.Symbol]record.Header)
 	for {
@@ -214,13 +204,13 @@ func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case errors.Is(err, record.ErrCorrupt):
-			return fmt.Errorf("%w: %w: another exchange has written since; move the outbox %s away to go on from the stores", subscriber.ErrDiverged, err, h.dir)
+			return fmt.Errorf("%w: %w: another exchange has written since; move the outbox %s away to continue from the shards", subscriber.ErrDiverged, err, h.dir)
 		case err != nil:
 			return err
 		}
 		before, known := last[r.Instrument]
 		if known && r.Seq != before.Seq+1 {
-			return fmt.Errorf("%w: %s has seq %d with global %d and then seq %d with global %d",
+			return fmt.Errorf("%w: %s has seq %d with global_seq %d and then seq %d with global_seq %d",
 				subscriber.ErrDiverged, r.Instrument, before.Seq, before.GlobalSeq, r.Seq, r.GlobalSeq)
 		}
 		last[r.Instrument] = r.Header
@@ -228,14 +218,13 @@ func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 			return subscriber.Differ(h.owner[r.Instrument], r, own)
 		}
 		if r.Type == record.TypeHistoryCut && r.HistoryCut().From < waiting.last && r.HistoryCut().To >= waiting.first {
-			return fmt.Errorf("%w: another exchange has given up records %d to %d, of which the outbox %s still holds some; move it away to go on from the stores",
+			return fmt.Errorf("%w: another exchange has given up records %d to %d, of which the outbox %s still holds some; move it away to continue from the shards",
 				subscriber.ErrDiverged, r.HistoryCut().From+1, r.HistoryCut().To, h.dir)
 		}
 	}
 }
 
-// waiting returns the range of the records that are not delivered, and checks that
-// they go on where each stored stream ends.
+// waiting returns the range of undelivered records, and checks that they continue each stored stream without a gap.
 func (h *History) waiting(stored streams.Ends, cursors map[string]uint64) (span, error) {
 	src, err := h.Undelivered(0, cursors)
 	if err != nil {
@@ -259,7 +248,7 @@ func (h *History) waiting(stored streams.Ends, cursors map[string]uint64) (span,
 		}
 		seen[r.Instrument] = true
 		if end := stored[r.Instrument]; r.Seq > end.Seq+1 {
-			return span{}, fmt.Errorf("%w: the outbox goes on with %s seq %d, but shard %s holds it up to seq %d only: records %d to %d are lost there; "+
+			return span{}, fmt.Errorf("%w: the outbox continues with %s seq %d, but shard %s holds it up to seq %d only: records %d to %d are lost there; "+
 				"restore the shard's data", subscriber.ErrDiverged, r.Instrument, r.Seq, h.owner[r.Instrument], end.Seq, end.Seq+1, r.Seq-1)
 		}
 	}

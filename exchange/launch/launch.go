@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// Delivery are the flags that tune the way from the outbox to the shards.
+// Delivery holds the flags that tune delivery from the outbox to the shards.
 type Delivery struct {
 	preset            string
 	batchSize, window int
@@ -59,8 +59,8 @@ func (d *Delivery) Settings() (subscriber.Options, error) {
 	return s, nil
 }
 
-// Certificates opens the source of the exchange's certificates in dir, nil for no
-// dir. Its errors wrap program.ErrUsage and name the flag --tls-dir.
+// Certificates opens the exchange's certificates in dir; nil if dir is empty. Its errors wrap program.ErrUsage and name
+// the flag --tls-dir.
 func Certificates(dir, cluster string, log *slog.Logger) (*identity.Source, error) {
 	if dir == "" {
 		return nil, nil

@@ -25,7 +25,7 @@ type List interface {
 	Day() uint32
 }
 
-// Opening lists instruments before requests are taken.
+// Opening is the List of an exchange that does not accept requests yet.
 type Opening struct {
 	*core.Exchange
 	Clock func() int64
@@ -45,7 +45,7 @@ func (l Opening) Delist(instrument record.Symbol) (core.Receipt, error) {
 type Changes struct {
 	List   []order.Instrument // new, or with other terms
 	Delist []record.Symbol
-	Opens  bool // some are new, so that streams begin
+	Opens  bool // some instruments are new, and so are their streams
 }
 
 // Difference compares a list with the wanted instruments, ignoring expired ones. If only is
@@ -61,7 +61,7 @@ func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err er
 		if want.ExpiresBy(l.Day()) {
 			continue
 		}
-		if known && !have.Expired { // else the name is free after the next settlement
+		if known && !have.Expired { // an expired instrument's name is free after the next settlement
 			if want, err = reconcile(&have, want); err != nil {
 				return c, err
 			}
@@ -98,19 +98,18 @@ func reconcile(have *core.InstrumentView, want order.Instrument) (order.Instrume
 	return want, nil
 }
 
-// KeepsMoney reports a set whose money is not that which the accounts have, if they have any.
+// KeepsMoney returns an error if the currency of set differs from has, that of the existing accounts.
 func KeepsMoney(has order.Asset, set *order.Set) error {
 	wants := set.Money()
 	if has == (order.Asset{}) || has == wants {
 		return nil
 	}
-	return fmt.Errorf("currency, minor_unit: %s with %d decimals in place of %s with %d: the accounts' money would change its worth; keep both, or begin another cluster",
+	return fmt.Errorf("currency, minor_unit: %s with %d decimals in place of %s with %d: this would revalue all balances; keep both, or start a new cluster",
 		wants.Name, wants.Decimals, has.Name, has.Decimals)
 }
 
-// Apply makes the changes, and returns how many. An instrument that cannot take its change in
-// the state it is in keeps its terms, and postponed says why. err is any other failure, after
-// which nothing more is changed.
+// Apply makes the changes, and returns their number. An instrument whose state does not allow its change keeps its
+// terms, and postponed says why. Any other failure stops Apply and is returned in err.
 func (c *Changes) Apply(l List) (done int, postponed []error, err error) {
 	note := func(err error) error {
 		var refused *risk.Error
@@ -133,7 +132,7 @@ func (c *Changes) Apply(l List) (done int, postponed []error, err error) {
 	for _, sym := range c.Delist {
 		_, err := l.Delist(sym)
 		if err := note(err); err != nil {
-			return done, postponed, fmt.Errorf("take instrument %s off the list: %w", sym, err)
+			return done, postponed, fmt.Errorf("delist instrument %s: %w", sym, err)
 		}
 	}
 	return done, postponed, nil

@@ -85,7 +85,7 @@ func FirstMissing(ctx context.Context, c *client.Client, rs []record.Record) (ui
 	return 0, err
 }
 
-// firstMissingAfter is FirstMissing for records of which those before seq kept have left the shard.
+// firstMissingAfter is FirstMissing for a stream that was trimmed before seq kept.
 func firstMissingAfter(ctx context.Context, c *client.Client, rs []record.Record, kept uint64) (uint64, error) {
 	rest := rs[min(uint64(len(rs)), kept-rs[0].Seq):]
 	missing, err := FirstMissing(ctx, c, rest)

@@ -33,7 +33,7 @@ func (m *Market) Mark(day uint32, price int64, final order.FinalPrice, lotMax fu
 	}
 	lot, price, ok := t.FinalWorth(final)
 	if !ok || max(lot, -lot) > lotMax(m.Index) {
-		return Mark{}, fmt.Errorf("%s: the final price %s does not fit the terms, or the lots held are worth more than is kept exactly", t.Symbol, final)
+		return Mark{}, fmt.Errorf("%s: the final price %s does not fit the terms, or the lots held would be worth more than 2^60 minor units", t.Symbol, final)
 	}
 	return Mark{Price: price, Lot: lot, Final: final}, nil
 }

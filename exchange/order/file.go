@@ -172,7 +172,7 @@ func ParseSet(b []byte) (Set, error) {
 		return Set{}, fmt.Errorf("%w: %w", ErrFile, err)
 	}
 	if !oneDocument(b) {
-		return Set{}, fmt.Errorf("%w: more than one YAML document: take out the line \"---\" and what is behind it, or put it into a file of its own", ErrFile)
+		return Set{}, fmt.Errorf("%w: more than one YAML document: take out the line \"---\" and what follows it, or put that into a file of its own", ErrFile)
 	}
 	set, err := f.set()
 	if err != nil {
@@ -205,7 +205,7 @@ func (f *fileSet) set() (Set, error) {
 		return Set{}, err
 	}
 	if minor.coef != 1 {
-		return Set{}, errors.New("minor_unit: must be 1 or a one behind zeros, such as \"0.01\"")
+		return Set{}, errors.New("minor_unit: must be 1 or a negative power of ten, such as \"0.01\"")
 	}
 	if n := len(f.Instruments); n == 0 || n > maxInstruments {
 		return Set{}, fmt.Errorf("instruments: %d are listed; a file lists 1 to %d", n, maxInstruments)
@@ -295,7 +295,7 @@ func (f *fileInstrument) tick(t *Instrument, minor decimal) error {
 func (f *fileInstrument) margins(t *Instrument, minor decimal) error {
 	if f.Spot || f.exchanges() {
 		if f.LongMargin.raw != nil || f.ShortMargin.raw != nil || f.MarginPerLot != nil || f.MarginGroup.raw != nil {
-			return errors.New("spot: buyers pay in full, and nobody sells what it does not have; leave out long_margin, short_margin, margin_per_lot and margin_group")
+			return errors.New("spot: buyers pay in full, and there is no short selling; leave out long_margin, short_margin, margin_per_lot and margin_group")
 		}
 		t.LongMargin, t.ShortMargin, t.Closing, t.Options = million, million, record.CloseHistoryFirst, t.Options|record.Spot
 		return nil
@@ -445,7 +445,7 @@ func (f *fileInstrument) floating(t *Instrument, _ decimal) error {
 		return err
 	}
 	if t.Spot() {
-		return errors.New("floating: what was paid in full can not be lost, and what it has gained buys nothing: leave it out for spot")
+		return errors.New("floating: spot is paid in full, so unrealised profits and losses never count; leave it out")
 	}
 	for _, t.Floating = range []record.Floating{record.FloatingBoth, record.FloatingNone} {
 		if t.Floating.String() == rule {
@@ -565,7 +565,7 @@ func (f *fileInstrument) prices(t *Instrument, _ decimal) error {
 // priceLimit reads the width of the daily limits, a share of the settlement price or an amount.
 func (f *fileInstrument) priceLimit(t *Instrument) error {
 	if f.LimitRounding.raw != nil && (f.LimitAmount.raw != nil || f.BelowZero) {
-		return errors.New("price_limit_rounding: only a price_limit is rounded so, and of prices above zero; leave it out")
+		return errors.New("price_limit_rounding: applies only to a price_limit on positive prices; leave it out")
 	}
 	if f.LimitAmount.raw == nil {
 		var err error

@@ -17,7 +17,7 @@ func (f *fileInstrument) exchanges() bool { return f.Base.raw != nil || f.Quote.
 func (f *fileSet) pair(t *Instrument, from *fileInstrument) error {
 	var err error
 	if t.Base, err = f.asset("base", from.Base); err == nil && t.Base == (Asset{}) {
-		err = errors.New("base: is the exchange's currency, which is only paid with; name it as quote, or the other asset as currency")
+		err = errors.New("base: is the exchange's currency, which can only be a quote asset; name it as quote, or make the other asset the currency")
 	}
 	if err == nil && from.Quote.raw != nil {
 		t.Quote, err = f.asset("quote", from.Quote)
@@ -66,7 +66,7 @@ func (f *fileSet) asset(field string, from text) (a Asset, err error) {
 	}
 	minor, err := unit.decimal(field)
 	if err == nil && (minor.coef != 1 || minor.scale > maxDecimals) {
-		err = fmt.Errorf("%s: must be 1 or a one behind at most 11 zeros, such as \"0.00000001\"", field)
+		err = fmt.Errorf("%s: must be a power of ten from 1 down to 12 decimals, such as \"0.00000001\"", field)
 	}
 	a.Decimals = uint8(minor.scale)
 	return a, err

@@ -201,7 +201,7 @@ func (t *Instrument) Keeps(next *Instrument) error {
 	case t.Pair != next.Pair:
 		return fmt.Errorf("instrument %s: its base and quote assets and their minor units cannot change once listed; list the other one under another name", t.Symbol)
 	case t.CostByLot != next.CostByLot:
-		return fmt.Errorf("instrument %s: whose cost closed lots have cannot change once listed (cost)", t.Symbol)
+		return fmt.Errorf("instrument %s: the costing method cannot change once listed (cost)", t.Symbol)
 	case t.has(record.BelowZero) && !next.has(record.BelowZero):
 		return fmt.Errorf("instrument %s: its prices may be below zero, and that cannot change (below_zero)", t.Symbol)
 	}

@@ -56,7 +56,7 @@ func (t *Instrument) pairRules() []rule {
 	named := func(a *Asset) bool { return a.Name.Check() == nil && a.Decimals <= maxDecimals }
 	return []rule{
 		{named(&t.Base) && (t.InCurrency() || named(&t.Quote)), "an asset has a name like an instrument, and at most 12 decimals"},
-		{t.Base.Name != t.Quote.Name, "the base asset can not be paid with itself"},
+		{t.Base.Name != t.Quote.Name, "the base and quote assets must differ"},
 		{t.Spot() && t.Closing == record.CloseHistoryFirst, "an instrument with a base asset is spot that can be sold at once"},
 		{t.PositionLimit == 0, "an account may own any amount of a base asset; leave out position_limit"},
 		{t.FeeOpen.Lot()|t.FeeClose.Lot()|t.FeeCloseToday.Lot() == 0, "the fees of an instrument with a base asset are shares of the turnover, which are taken from what sellers get"},

@@ -64,7 +64,7 @@ func TestPairErrors(t *testing.T) {
 	for _, c := range []struct{ old, becomes, says string }{
 		{"base: ETH", "", "ETHBTC: base: missing"},
 		{"base: ETH", "base: USDT", "ETHBTC: base: is the exchange's currency"},
-		{"base: ETH", "base: BTC", "can not be paid with itself"},
+		{"base: ETH", "base: BTC", "base and quote assets must differ"},
 		{"base: ETH", "base: 7", "base: 7 is not text"},
 		{"base: ETH", "base: ETH 2", `base: instrument "ETH 2"`},
 		{"base: ETH", "base: ETH\n    closing: next-day", "closing: a base asset can be sold at once"},
@@ -72,7 +72,7 @@ func TestPairErrors(t *testing.T) {
 		{"base: ETH", "base: ETH\n    position_limit: 5", "leave out position_limit"},
 		{`maker: "0.001", taker: "0.002"}`, `open: "0", close: "0", close_today: "0", per_lot: {open: "1", close: "0", close_today: "0"}}`, "fees of an instrument with a base asset are shares"},
 		{"quote: BTC", "quote: SHIB", "ETHBTC: quote: prices, fees and frozen amounts count in minor_unit; take SHIB out of assets"},
-		{`{SHIB: "0.01"}`, `{SHIB: "100"}`, "assets: SHIB: must be 1 or a one behind"},
+		{`{SHIB: "0.01"}`, `{SHIB: "100"}`, "assets: SHIB: must be a power of ten"},
 		{`{SHIB: "0.01"}`, `{SHIB: "0.01", DOGE: "1"}`, "assets: DOGE: is the base of no instrument"},
 		{`{SHIB: "0.01"}`, `{SHIB: "0.01", ETH: "0.01"}`, "ETHBTC: multiplier: a lot must be a whole number of minor units of ETH, which has 2 decimals"},
 		{"max_order_volume: 1000000000", "max_order_volume: 1000000000000000000", "max_order_volume: the largest order"},

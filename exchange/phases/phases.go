@@ -38,7 +38,7 @@ const pauseMin = time.Millisecond
 func (k *Keeper) Begin(e *core.Exchange, now int64, log *slog.Logger) {
 	k.log = log
 	for _, v := range e.Instruments() {
-		k.follow(e, now, v.Terms.Symbol) // Run sees to those that can not follow yet
+		k.follow(e, now, v.Terms.Symbol) // Run retries those that fail
 	}
 }
 

@@ -36,7 +36,7 @@ func (v *void) add(r *record.Record) {
 // noteGap reports whether no global sequence number up to r is missing.
 func (b *Rebuilder) noteGap(r *record.Record) (whole bool) {
 	if b.void.cause == nil && r.GlobalSeq != b.global+1 && r.Type != record.TypeHistoryCut {
-		b.void.cause = fmt.Errorf("%s seq %d: global %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.global, ErrGap)
+		b.void.cause = fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.global, ErrGap)
 	}
 	return b.void.cause == nil
 }
@@ -54,7 +54,7 @@ func (b *Rebuilder) addCut(r *record.Record) error {
 	}
 	if r.GlobalSeq != body.To+1+uint64(len(v.cut)) {
 		if v.cause == nil {
-			v.cause = fmt.Errorf("%s seq %d: global %d, of a history cut up to %d: %w", r.Instrument, r.Seq, r.GlobalSeq, body.To, ErrGap)
+			v.cause = fmt.Errorf("%s seq %d: global_seq %d, of a history cut up to %d: %w", r.Instrument, r.Seq, r.GlobalSeq, body.To, ErrGap)
 		}
 		v.add(r)
 		return nil
@@ -76,8 +76,7 @@ func (b *Rebuilder) addCut(r *record.Record) error {
 	return nil
 }
 
-// Taken returns the global sequence number of the last record added, whether it counts
-// or not.
+// Taken returns the global sequence number of the last record added, even if it is voided.
 func (b *Rebuilder) Taken() uint64 { return b.global }
 
 // Cut returns a transaction of HistoryCuts that excludes everything after the last

@@ -25,9 +25,9 @@ var (
 	// ErrGap means that a seq or a global sequence number is missing.
 	ErrGap = errors.New("records are missing")
 	// ErrDoubled means that a sequence number comes twice or out of order.
-	ErrDoubled = errors.New("records are doubled or out of order")
+	ErrDoubled = errors.New("records are duplicated or out of order")
 	// ErrTorn means that the last transaction is incomplete.
-	ErrTorn = errors.New("the last transaction is not whole")
+	ErrTorn = errors.New("the last transaction is incomplete")
 )
 
 // Source yields records in ascending order of their global sequence numbers. Next
@@ -152,9 +152,9 @@ func (b *Rebuilder) check(r *record.Record, last uint64) error {
 	global, seq := follows(r.GlobalSeq, b.global), follows(r.Seq, last)
 	switch {
 	case global != nil && (seq != nil || errors.Is(global, ErrDoubled)):
-		return fmt.Errorf("%s seq %d: global %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.global, global)
+		return fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.global, global)
 	case seq != nil:
-		return fmt.Errorf("%s: seq %d after %d (global %d): %w", r.Instrument, r.Seq, last, r.GlobalSeq, seq)
+		return fmt.Errorf("%s: seq %d after %d (global_seq %d): %w", r.Instrument, r.Seq, last, r.GlobalSeq, seq)
 	}
 	return nil
 }

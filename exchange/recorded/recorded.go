@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Order returns the order that a record states, of the account with an index.
+// Order returns the order in a record. account is the index of its account.
 func Order(b *record.OrderInsert, account uint32) order.Order {
 	return order.Order{
 		ID: b.OrderID, ClientOrderID: b.ClientOrderID, Account: b.Account, AccountIndex: account,
@@ -23,7 +23,7 @@ func Order(b *record.OrderInsert, account uint32) order.Order {
 	}
 }
 
-// Same reports that a value is not as stated.
+// Same returns an error if a value differs from the one that a record states.
 func Same(what string, have, stated int64) error {
 	if have != stated {
 		return fmt.Errorf("%s is %d by the records before it, but stated as %d", what, have, stated)
@@ -66,7 +66,7 @@ func Trade(b *record.TradeExecuted, maker, taker *order.Order, price int64) erro
 	return nil
 }
 
-// Update reports the first field of an AccountUpdate that is not as the records before it have it.
+// Update returns an error for the first field of an AccountUpdate that differs from the replayed state.
 func Update(stated, have *record.Record) error {
 	if *have == *stated {
 		return nil
@@ -80,13 +80,13 @@ func Update(stated, have *record.Record) error {
 	return nil
 }
 
-// Stop reports why no order can wait like s.
+// Stop reports why s cannot be a waiting order.
 func Stop(s *order.Stop) error {
 	switch {
 	case risk.Form(s.Side, s.Offset, s.Kind, s.Active().TimeInForce) != risk.OK || s.Trigger > record.Fall || s.Trigger == 0 && !s.Elected:
 		return errors.New(risk.Malformed.Message())
 	case s.Visible != 0 || !order.DisplayFits(s.Active().TimeInForce, s.Display, record.DisplayMax): // an amend may have lowered the volume
-		return fmt.Errorf("others see %d lots of it at a time, and %d while it waits", s.Display, s.Visible)
+		return fmt.Errorf("a waiting order cannot have the display size %d with %d lots visible", s.Display, s.Visible)
 	case s.Remaining <= 0 || s.Trigger != 0 && s.Remaining != s.Volume || s.FrozenMargin != 0 || s.FrozenFee != 0:
 		return errors.New("a part of it has traded, or something is frozen for it, although it waits")
 	}
@@ -99,9 +99,9 @@ func Resting(o *order.Stop, settled uint32) error {
 	case risk.Form(o.Side, o.Offset, o.Kind, o.TimeInForce) != risk.OK || !o.TimeInForce.Rests() || !order.LastDayFits(o.TimeInForce, o.ValidUntil, settled):
 		return errors.New("it can not rest")
 	case o.Display < 0 || (o.Display > 0) != (o.Visible > 0) || o.Visible > min(o.Display, o.Remaining):
-		return fmt.Errorf("others see %d of %d lots, and %d at a time", o.Visible, o.Remaining, o.Display)
+		return fmt.Errorf("it cannot show %d of %d lots with the display size %d", o.Visible, o.Remaining, o.Display)
 	case o.Remaining <= 0 || o.FrozenMargin < 0 || o.FrozenFee < 0 || o.FrozenMargin%o.Remaining != 0 || o.FrozenFee%o.Remaining != 0:
-		return fmt.Errorf("frozen amounts %d and %d are not whole for each of %d lots", o.FrozenMargin, o.FrozenFee, o.Remaining)
+		return fmt.Errorf("frozen amounts %d and %d are not multiples of its %d lots", o.FrozenMargin, o.FrozenFee, o.Remaining)
 	}
 	return nil
 }
@@ -112,12 +112,12 @@ func Entry(t *order.Instrument, d *order.Order) error {
 		return fmt.Errorf("order %d: %s", d.ID, r.Message())
 	}
 	if d.FrozenMargin < 0 || d.FrozenFee < 0 || d.FrozenMargin%d.Remaining != 0 || d.FrozenFee%d.Remaining != 0 {
-		return fmt.Errorf("order %d: frozen amounts %d and %d are not whole for each of %d lots", d.ID, d.FrozenMargin, d.FrozenFee, d.Remaining)
+		return fmt.Errorf("order %d: frozen amounts %d and %d are not multiples of its %d lots", d.ID, d.FrozenMargin, d.FrozenFee, d.Remaining)
 	}
 	return nil
 }
 
-// Triggered reports why an order that waited cannot have become active as b says. s is nil for none.
+// Triggered reports why the waiting order s cannot have become active as b says. s is nil if there is no such order.
 func Triggered(b *record.OrderInsert, s *order.Stop) error {
 	switch {
 	case s == nil || !s.Elected:
@@ -128,7 +128,7 @@ func Triggered(b *record.OrderInsert, s *order.Stop) error {
 	return nil
 }
 
-// Amend reports why o cannot have become d as b says. waits is whether it waits for its trigger price.
+// Amend reports why o cannot have become d as b says. waits means that o is a stop order.
 func Amend(b *record.OrderAmend, o, d *order.Order, waits bool) error {
 	if b.OldPrice != o.Price || b.OldVolume != o.Remaining {
 		return fmt.Errorf("order %d is %d lots at %d by the records before it, but stated as %d at %d", o.ID, o.Remaining, o.Price, b.OldVolume, b.OldPrice)
@@ -139,7 +139,7 @@ func Amend(b *record.OrderAmend, o, d *order.Order, waits bool) error {
 	return nil
 }
 
-// Frozen reports that other amounts are frozen for o than for d, which it has become.
+// Frozen returns an error if the amounts frozen for o differ from those stated in d.
 func Frozen(o, d *order.Order) error {
 	if err := Same("frozen margin", o.FrozenMargin, d.FrozenMargin); err != nil {
 		return fmt.Errorf("order %d: %w", o.ID, err)
@@ -147,7 +147,7 @@ func Frozen(o, d *order.Order) error {
 	return Same("frozen fee", o.FrozenFee, d.FrozenFee)
 }
 
-// State reports why a market cannot have got other terms, or another phase, as b says. day is the last settled day.
+// State reports why a market cannot have changed its terms or phase as b says. day is the last settled day.
 func State(b *record.TradingState, m *market.Market, terms *order.Instrument, day uint32) error {
 	switch {
 	case m.Orders.Len() > 0 && !m.Terms.SameCharges(terms):

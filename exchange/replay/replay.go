@@ -13,10 +13,10 @@ import (
 
 // Replay drives a rebuild.
 type Replay struct {
-	After    *rebuild.Rebuilder       // what to go on from, nil for the beginning
+	After    *rebuild.Rebuilder       // the state to start from; nil for an empty exchange
 	Total    uint64                   // records expected, for progress
 	Progress func(done, total uint64) // nil for none
-	Known    *statefile.State         // looked for on the way, nil for none
+	Known    *statefile.State         // checked when the replay passes it; nil for none
 }
 
 // portionRecords is how many records are applied between context checks and progress reports.

@@ -139,7 +139,7 @@ var names = [reasonLimit]struct{ name, message string }{
 	StoppedByParticipant: {"stopped-by-participant", "the participant has stopped itself or the account, and can let it trade again; cancels are taken, and closing orders unless all are stopped"},
 	TradingHalted:        {"trading-halted", "trading in the instrument is halted; cancels are taken"},
 	WrongPhase:           {"wrong-phase", "the instrument is not traded now, or its auction takes only orders that can rest; cancels are taken"},
-	Expired:              {"expired", "the instrument was settled for the last time"},
+	Expired:              {"expired", "the instrument has had its final settlement"},
 	NotAnAsset:           {"not-an-asset", "only assets that instruments have named, and lots of other spot instruments, can be deposited and withdrawn"},
 	BadVolume:            {"bad-volume", "the volume is not positive or above the limit for one order"},
 	OffTick:              {"off-tick", "the price lies between two ticks"},
@@ -148,7 +148,7 @@ var names = [reasonLimit]struct{ name, message string }{
 	InsufficientToday:    {"insufficient-today", "not enough lots opened today are free to close"},
 	InsufficientHistory:  {"insufficient-history", "not enough lots carried over from earlier days are free to close"},
 	InsufficientPosition: {"insufficient-position", "not enough lots are free to close or sell"},
-	PositionLimit:        {"position-limit", "held and ordered lots on this side would exceed the limit, or all the account's lots be worth more than is kept exactly"},
+	PositionLimit:        {"position-limit", "held and ordered lots on this side would exceed the limit, or the account's lots would be worth more than 2^60 minor units"},
 	SelfTrade:            {"self-trade", "the order would trade with a resting order of its own account"},
 	WouldTrade:           {"would-trade", "the order is post-only and would trade at once"},
 	OrderLots:            {"order-lots", "the order has more lots than its participant may send in one order"},
@@ -162,10 +162,10 @@ var names = [reasonLimit]struct{ name, message string }{
 	BadPrices:            {"bad-prices", "every listed instrument needs one settlement price within its daily limits"},
 	BadTerms:             {"bad-terms", "the instrument's terms cannot be traded on, or cannot replace those it has"},
 	DuplicateID:          {"duplicate-id", "an earlier request of the account had this id; to get its answer again, send the same request, an order with resend"},
-	BookFull:             {"book-full", "the instrument has as many live orders as are kept, or the account as many that wait for a price"},
+	BookFull:             {"book-full", "the instrument has reached its limit of live orders, or the account its limit of stop orders"},
 	BacklogFull:          {"backlog-full", "the outbox has no room left; storage is behind, try again later"},
-	Unavailable:          {"unavailable", "the exchange is starting or stopping, or another one takes requests"},
-	Uncertain:            {"uncertain", "another exchange may have taken over during the request: ask it what became of this"},
+	Unavailable:          {"unavailable", "the exchange is starting or stopping, or another one is active"},
+	Uncertain:            {"uncertain", "another exchange may have taken over during the request: ask it for the outcome"},
 }
 
 // String returns the reason's name, such as "insufficient-funds"; "" for OK.

@@ -28,7 +28,7 @@ func (a *accounts) OpenAccount(_ context.Context, r *pb.OpenAccountRequest) (*pb
 	participant := record.Symbol{}
 	if r.Participant != "" {
 		if _, err := (identity.Identity{Cluster: "any", Role: identity.Trader, Participant: r.Participant}).URL(); err != nil {
-			return nil, invalid("participant", "%q are not valid in a certificate: use letters, digits, dots and hyphens", r.Participant)
+			return nil, invalid("participant", "%q is not valid in a certificate: use letters, digits, dots and hyphens", r.Participant)
 		}
 		var err error
 		if participant, err = record.MakeSymbol(r.Participant); err != nil {
@@ -49,7 +49,7 @@ func (a *accounts) Withdraw(ctx context.Context, r *pb.CashRequest) (*pb.Account
 	return a.move(ctx, r, record.TypeWithdraw)
 }
 
-// move carries out a deposit or withdrawal, and answers when it is durable if that was asked.
+// move executes a deposit or withdrawal. If the request is durable, it waits for that before it answers.
 func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type) (*pb.AccountResponse, error) {
 	do, err := a.movement(r, typ)
 	if err != nil {
@@ -84,7 +84,7 @@ func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type)
 	return out, err
 }
 
-// movement returns what a deposit or withdrawal does: it moves money, or lots of an asset.
+// movement checks a deposit or withdrawal, and returns the core call that moves the money, asset or lots.
 func (a *accounts) movement(r *pb.CashRequest, typ record.Type) (func(int64, *core.Exchange) core.Receipt, error) {
 	switch {
 	case r.Asset != "" && (r.Instrument != "" || r.Volume != 0):
@@ -133,7 +133,7 @@ func (a *accounts) assetMovement(r *pb.CashRequest, typ record.Type) (func(int64
 	}, err
 }
 
-// assetOf returns an asset by its name, nil if no instrument has named it.
+// assetOf returns a base or quote asset by name, or nil.
 func (a *accounts) assetOf(name string) *order.Asset {
 	sym, err := record.MakeSymbol(name)
 	if err != nil {
@@ -188,7 +188,7 @@ func (a *accounts) CloseOuts(_ context.Context, r *pb.CloseOutsRequest) (*pb.Clo
 	return out, nil
 }
 
-// answer returns the account after a request about money or an asset, with the seq of the request's record.
+// answer returns the account's state after a request, with the seq of the request's record.
 func (a *accounts) answer(id uint64, asset string, res core.Receipt, view core.AccountView) (*pb.AccountResponse, error) {
 	who := fmt.Sprintf("account %d", id)
 	if res.Reason == risk.InsufficientFunds {
@@ -204,7 +204,7 @@ func (a *accounts) answer(id uint64, asset string, res core.Receipt, view core.A
 	return out, nil
 }
 
-// available says how much an account can withdraw, of its money or of an asset.
+// available formats how much of its money or of an asset an account can withdraw.
 func (a *accounts) available(v *core.AccountView, asset string) string {
 	if asset == "" || asset == a.money().Currency {
 		return grouped(a.money().FormatMoney(v.Available))
@@ -231,7 +231,7 @@ func (a *accounts) account(v *core.AccountView) *pb.AccountResponse {
 		p := &v.Positions[i]
 		tick := a.tickOf(p.Instrument)
 		if tick != nil && tick.Paired() {
-			continue // what it traded is among the assets
+			continue // its holdings are listed under assets
 		}
 		out.Positions = append(out.Positions, &pb.Position{
 			Instrument: p.Instrument.String(), LongToday: p.Long.Today.Volume, LongHistory: p.Long.History.Volume,

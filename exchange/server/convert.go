@@ -16,8 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// reject is a reason to refuse a request, found before the router saw it. The router
-// may find one that takes precedence.
+// reject is a fault in a request, found before the router saw it. The router may find one that takes precedence.
 type reject struct {
 	why     risk.Reason
 	message string // names the field
@@ -105,7 +104,8 @@ func ticks(t *order.Instrument, field, decimal string, inTicks int64) (int64, *r
 	return price, nil
 }
 
-// clientID returns the number of a request whose sender names it by a number or a text. name is the text if it is to be recorded.
+// clientID returns the numeric client order id of a request that gives a number or a text. name is the text, if that
+// must be recorded.
 func clientID(number uint64, text string) (id uint64, name string, bad *reject) {
 	if text == "" {
 		return number, "", nil
@@ -154,7 +154,7 @@ func (s *Server) newOrder(r *pb.SubmitRequest) (*core.NewOrder, *reject) {
 	return n, bad
 }
 
-// trigger returns what makes an order active, 0 if it does not wait.
+// trigger returns a stop order's trigger, or 0 for other orders.
 func trigger(r *pb.SubmitRequest) (record.Trigger, *reject) {
 	switch priced := r.TriggerPrice != "" || r.TriggerPriceTicks != 0; {
 	case r.Trigger < 0 || r.Trigger > pb.Trigger_TRIGGER_FALL:
@@ -259,8 +259,8 @@ func (s *Server) response(instrument string, res *core.Result, bad *reject) *pb.
 	return out
 }
 
-// measure says by how much a refused request failed, such as ": 141,148.80 needed, 12,000.00
-// available" or ": 3529.4 to 4313.4", or nothing.
+// measure returns the numbers behind a rejection, such as ": 141,148.80 needed, 12,000.00 available" or ": 3529.4 to
+// 4313.4", or "".
 func (s *Server) measure(instrument string, res *core.Result) string {
 	switch res.Reason {
 	case risk.OutsideLimits:
@@ -286,7 +286,7 @@ func (s *Server) measure(instrument string, res *core.Result) string {
 	return fmt.Sprintf(": %s needed, %s available", format(res.Needed), format(res.Available))
 }
 
-// lacking returns the asset that an account lacked for an order in an instrument that exchanges assets, else nil.
+// lacking returns the base or quote asset that a rejected order lacked, or nil if the instrument has no assets.
 func (s *Server) lacking(instrument string, why risk.Reason) *order.Asset {
 	_, terms, _ := s.termsOf(instrument)
 	switch {
@@ -304,7 +304,7 @@ func (s *Server) lacking(instrument string, why risk.Reason) *order.Asset {
 	return nil
 }
 
-// limits says between which prices an instrument may trade today.
+// limits formats an instrument's daily price limits.
 func (s *Server) limits(instrument string) string {
 	sym, err := record.MakeSymbol(instrument)
 	if err != nil {
@@ -317,7 +317,7 @@ func (s *Server) limits(instrument string) string {
 	return fmt.Sprintf(": %s to %s", view.Terms.FormatPrice(view.Terms.LowerLimit), view.Terms.FormatPrice(view.Terms.UpperLimit))
 }
 
-// phase says in which phase an instrument is, and what comes next.
+// phase formats an instrument's current phase and the next one.
 func (s *Server) phase(instrument string) string {
 	sym, err := record.MakeSymbol(instrument)
 	if err != nil {
@@ -331,7 +331,7 @@ func (s *Server) phase(instrument string) string {
 	return text
 }
 
-// money returns the set that knows the currency's minor unit.
+// money returns the instrument set, for its currency.
 func (s *Server) money() *order.Set { return &s.x.Load().money }
 
 // grouped puts a comma before every three digits of a decimal's whole part.

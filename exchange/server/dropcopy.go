@@ -44,7 +44,7 @@ func (m *marketData) copyExecutions(ctx context.Context, sub *gateway.Subscripti
 	who, money := callerOf(stream.Context()), m.money()
 	var e gateway.Event
 	var seen, told uint64  // lost events: those before e, and those reported to the client
-	var name record.Record // the last OrderNamed, whose order comes next
+	var name record.Record // the last OrderNamed; its order's record comes next
 	for {
 		if !sub.TryNext(&e) {
 			if lost := sub.Lost(); lost > told {
@@ -123,7 +123,7 @@ func execution(e *gateway.Event) *pb.Execution {
 	return out
 }
 
-// inDecimals adds prices and fees in decimals. What the reader may not see must be gone already.
+// inDecimals adds prices and fees as decimals. Fields that the reader may not see must already be cleared.
 func inDecimals(e *pb.Execution, tick *order.Instrument, money *order.Set) {
 	if o := e.Order; o != nil {
 		o.PriceDecimal = decimalOf(tick, o.Price)

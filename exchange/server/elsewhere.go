@@ -21,24 +21,22 @@ import (
 )
 
 const (
-	// elsewhereMax is how long a request waits until one of two exchanges takes it. It is
-	// longer than a takeover.
+	// elsewhereMax is how long a request waits for either exchange to accept it. It is longer than a takeover.
 	elsewhereMax = 5 * time.Second
-	// One waiting request is tried again after elsewherePause, the others when that one is through or after elsewherePauseMax.
+	// One waiting request retries after elsewherePause. The others retry when it succeeds, or after elsewherePauseMax.
 	elsewherePause, elsewherePauseMax = 2 * time.Millisecond, 50 * time.Millisecond
 	// answerMax is how long to wait for a deposed exchange to reject a request.
 	answerMax = 200 * time.Millisecond
-	// forwardedKey marks calls that another exchange has passed on. They are not passed on
-	// again.
+	// forwardedKey marks calls that the other exchange has forwarded. They are not forwarded again.
 	forwardedKey = "countinghouse-forwarded"
 )
 
-// repeatable are the methods, besides queries, whose calls do no harm when they are carried out twice.
+// repeatable lists the idempotent methods, besides queries.
 var repeatable = map[string]bool{
 	pb.OrderEntry_CancelAll_FullMethodName: true, pb.Participants_SetTrading_FullMethodName: true, pb.Participants_SetLimits_FullMethodName: true,
 }
 
-// passesOn reports whether a request that this exchange does not take may be passed on.
+// passesOn reports whether a request may be forwarded to the other exchange.
 func (s *Server) passesOn(ctx context.Context) bool {
 	return s.options.Elsewhere != nil && len(metadata.ValueFromIncomingContext(ctx, forwardedKey)) == 0
 }
@@ -62,7 +60,7 @@ func (s *Server) elsewhere(ctx context.Context, method string, in, out proto.Mes
 		case err != nil && reached.Addr != nil && !isUnavailable(err) && !brokeOff(err):
 			return err
 		case err != nil && reached.Addr != nil && !isUnavailable(err) && !repeatable[method] && !queries[method]:
-			return refusal(risk.Uncertain, "") // it may have been carried out
+			return refusal(risk.Uncertain, "") // it may have been executed
 		case here():
 			return nil
 		}
@@ -99,13 +97,13 @@ func brokeOff(err error) bool {
 	return code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.Canceled
 }
 
-// refusedBy reports whether an answer says that the exchange takes no requests.
+// refusedBy reports whether an order response says that the exchange is unavailable.
 func refusedBy(out proto.Message) bool {
 	r, ok := out.(*pb.OrderResponse)
 	return ok && r.RejectReason == risk.Unavailable.String()
 }
 
-// isUnavailable reports whether an exchange has refused a call because it takes no requests.
+// isUnavailable reports whether an exchange has rejected a call with the reason Unavailable.
 func isUnavailable(err error) bool {
 	for _, d := range status.Convert(err).Details() {
 		if r, ok := d.(*pb.Refusal); ok {
@@ -115,11 +113,11 @@ func isUnavailable(err error) bool {
 	return false
 }
 
-// passOn is an interceptor for calls that are no orders: those have their own way, so that
-// sessions go it too.
+// passOn is an interceptor that forwards calls other than orders. Orders are forwarded by orderEntry.run, which also
+// serves sessions.
 func (s *Server) passOn(ctx context.Context, in any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	answer, err := next(ctx, in)
-	if !isUnavailable(err) || !s.passesOn(ctx) || info.FullMethod == pb.Control_Role_FullMethodName { // which asks about this process
+	if !isUnavailable(err) || !s.passesOn(ctx) || info.FullMethod == pb.Control_Role_FullMethodName { // Role is about this process
 		return answer, err
 	}
 	request, ok := in.(proto.Message)
@@ -156,7 +154,7 @@ func (s *Server) passStream(stream grpc.ServerStream, method string) error {
 		return err
 	}
 	header, err := from.Header()
-	if err == nil && header != nil { // else it has ended already, and RecvMsg says why
+	if err == nil && header != nil { // without a header the stream has ended, and RecvMsg says why
 		err = stream.SendHeader(nil)
 	}
 	if err != nil {

@@ -171,7 +171,7 @@ func (s *Server) whenDurable(out *pb.OrderResponse, done func()) {
 	})
 }
 
-// notDurable says what happens to an order whose records were not stored in time.
+// notDurable explains what becomes of an order whose records were not stored.
 func notDurable(err error) string {
 	if errors.Is(err, subscriber.ErrFenced) || errors.Is(err, subscriber.ErrDiverged) {
 		return "another exchange has taken over: the order is lost unless that one shows it: " + err.Error()
@@ -208,7 +208,7 @@ func (e *orderEntry) refused(r *request, why risk.Reason) *pb.OrderResponse {
 	return out
 }
 
-// Submit takes closing orders only from an operator.
+// Submit enters an order. An operator may send only closing orders.
 func (e *orderEntry) Submit(ctx context.Context, r *pb.SubmitRequest) (*pb.OrderResponse, error) {
 	if id, known := identity.FromContext(ctx); known && id.Role == identity.Operator && record.Offset(r.Offset).Opens() {
 		return nil, status.Error(codes.PermissionDenied, "offset: an operator may close the positions of accounts, and open none")
@@ -220,7 +220,7 @@ func (e *orderEntry) Cancel(ctx context.Context, r *pb.CancelRequest) (*pb.Order
 	return e.unary(ctx, e.cancel(r))
 }
 
-// CancelAll counts like a cancel, but not for an operator.
+// CancelAll counts against a trader's rate limit like a cancel.
 func (e *orderEntry) CancelAll(ctx context.Context, r *pb.CancelAllRequest) (*pb.CancelAllResponse, error) {
 	if who := callerOf(ctx); who.trader {
 		if bad := e.early(who, r.Account, true); bad != nil {
@@ -243,7 +243,7 @@ func (e *orderEntry) cancelAll(ctx context.Context, r *pb.CancelAllRequest) (*pb
 	for _, sym := range symbols {
 		n, why := e.x.Router().CancelAll(r.Account, sym)
 		out.Canceled += uint64(n)
-		if why != risk.OK && (why != risk.UnknownInstrument || r.Instrument != "") { // it may have left the list
+		if why != risk.OK && (why != risk.UnknownInstrument || r.Instrument != "") { // it may have been delisted meanwhile
 			e.metrics.Called("cancel_all", why.String(), time.Since(began))
 			return nil, refusal(why, fmt.Sprintf("%d orders were cancelled", out.Canceled))
 		}

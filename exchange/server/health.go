@@ -13,8 +13,8 @@ func (s *Server) Alive() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ALIVE") })
 }
 
-// Ready answers readiness probes over HTTP, like the health service does for the service that
-// the query names, such as ?service=active, or for "". It returns 200 while that serves, else 503.
+// Ready answers readiness probes over HTTP: 200 while the health service reports SERVING, otherwise 503. The query can
+// name a service, as in ?service=active.
 func (s *Server) Ready() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		answer, err := s.health.Check(r.Context(), &grpc_health_v1.HealthCheckRequest{Service: r.URL.Query().Get("service")})

@@ -32,8 +32,8 @@ func pageOf(limit uint32) (int, error) {
 	return int(limit), nil
 }
 
-// LiveOrders lists an account's orders that rest or wait. It queries the router for one
-// instrument at a time, so that other requests wait for the scan of one book at most.
+// LiveOrders lists an account's resting and stop orders. It queries the router for one instrument at a time, so that
+// other requests wait for at most one book to be scanned.
 func (e *orderEntry) LiveOrders(ctx context.Context, r *pb.LiveOrdersRequest) (*pb.LiveOrdersResponse, error) {
 	if err := e.notYours(ctx, r.Account); err != nil {
 		return nil, err
@@ -70,8 +70,7 @@ func (e *orderEntry) liveOrders(r *pb.LiveOrdersRequest) (*pb.LiveOrdersResponse
 	return &pb.LiveOrdersResponse{Orders: live[:min(len(live), limit)], More: len(live) > limit}, nil
 }
 
-// OrderStatus returns the answer to a request by its sender's own id, and the order if it
-// rests or waits.
+// OrderStatus returns the answer to a request by client order id, and the order if it is still live.
 func (e *orderEntry) OrderStatus(ctx context.Context, r *pb.OrderStatusRequest) (*pb.OrderStatusResponse, error) {
 	if err := e.notYours(ctx, r.Account); err != nil {
 		return nil, err

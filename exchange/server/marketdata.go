@@ -77,7 +77,7 @@ func (m *marketData) instruments() (*pb.InstrumentsResponse, error) {
 	return out, nil
 }
 
-// bookOf returns which book is asked for, how deep, and its tick if prices are wanted in decimals.
+// bookOf returns the requested instrument and depth, and the tick if prices are wanted as decimals.
 func (m *marketData) bookOf(r *pb.BookRequest) (sym record.Symbol, depth int, tick *order.Instrument, err error) {
 	sym, tick, bad := m.termsOf(r.Instrument)
 	if bad != nil {
@@ -129,7 +129,7 @@ func snapshot(v *core.BookView, tick *order.Instrument) *pb.BookSnapshot {
 	return book
 }
 
-// phase converts p. The protocol has a number for none.
+// phase converts p. The protocol reserves 0 for unspecified.
 func phase(p record.Phase) pb.Phase { return pb.Phase(p) + pb.Phase_PHASE_CONTINUOUS }
 
 func levels(in []matching.Level, tick *order.Instrument) []*pb.Level {
@@ -187,12 +187,12 @@ type bookWatch struct {
 	sub     *gateway.Subscription
 	sym     record.Symbol
 	event   gateway.Event
-	changes uint64 // of the book, after the snapshot
-	told    uint64 // lost events, of any book, that were reported
+	changes uint64 // changes of the book since the last snapshot
+	told    uint64 // lost events, of any book, that were already reported
 }
 
-// next waits until the book has changed after the change with number after, and then
-// for the pause pauseMin. It returns how many more changes the next snapshot includes.
+// next waits for a change of the book after the change numbered after, and then for pauseMin. It returns how many
+// further changes the next snapshot includes.
 func (w *bookWatch) next(ctx context.Context, after uint64, pauseMin time.Duration) (missed uint64, err error) {
 	w.changes = 0
 	for w.drain(after); w.changes == 0 && w.sub.Lost() == w.told; w.drain(after) {

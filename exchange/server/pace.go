@@ -23,7 +23,7 @@ type pace struct {
 // queriesMore is the number of queries allowed per order: gateways query on behalf of their clients.
 const queriesMore = 10
 
-// learnPaces reads the limits on requests from the exchange, which has them from its records.
+// learnPaces reloads the rate limits from the exchange.
 func (t *tenure) learnPaces() {
 	t.learning.Lock()
 	defer t.learning.Unlock()
@@ -77,7 +77,7 @@ func (s *Server) early(who caller, account uint64, cancel bool) *reject {
 		"%s may send %d %s a second; the request was not taken, try again in %v", of, p.requests, what, max(wait, 0).Truncate(time.Millisecond)+time.Millisecond)}
 }
 
-// asksTooOften refuses a query of a trader whose participant sends too many.
+// asksTooOften returns an error if a trader's query exceeds its participant's rate limit.
 func (s *Server) asksTooOften(who caller) error {
 	paces := s.x.Load().paces.Load()
 	if paces == nil || !who.trader {

@@ -11,13 +11,12 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// participantKey names the participant of a trader whose call another exchange has passed on. It is
-// believed from an exchange only.
+// participantKey carries the trader's participant in a forwarded call. It is trusted only from an exchange.
 const participantKey = "countinghouse-participant"
 
 // caller identifies on whose behalf a call is made.
 type caller struct {
-	trader      bool // who may use the accounts of its participant only
+	trader      bool // a trader may use only its participant's accounts
 	participant string
 }
 
@@ -37,7 +36,7 @@ func callerOf(ctx context.Context) caller {
 	return caller{}
 }
 
-// tell adds the caller to a call that is passed on.
+// tell adds the caller to a forwarded call.
 func (c caller) tell(ctx context.Context) context.Context {
 	if !c.trader {
 		return ctx
@@ -55,7 +54,7 @@ func (s *Server) owns(c caller, account uint64) bool {
 	return !open || of.String() == c.participant
 }
 
-// participantOf returns whom an account belongs to, zero for nobody; open is false when it is not open.
+// participantOf returns an account's owner, zero for none; open is false if the account is not open.
 func (t *tenure) participantOf(account uint64) (of record.Symbol, open bool) {
 	if known, ok := t.participants.Load(account); ok {
 		return known.(record.Symbol), true
@@ -74,8 +73,7 @@ func (s *Server) notYours(ctx context.Context, account uint64) error {
 	return refusal(risk.NotYourAccount, "")
 }
 
-// own removes from an event of the drop copy what belongs to other participants. It returns false
-// if nothing is left.
+// own clears the fields of a drop copy event that belong to other participants. It returns false if nothing is left.
 func (s *Server) own(c caller, e *pb.Execution) bool {
 	switch {
 	case !c.trader:

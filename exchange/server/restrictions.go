@@ -30,7 +30,7 @@ func (s *restrictions) SetTrading(ctx context.Context, r *pb.SetTradingRequest) 
 		return nil, invalid("trading", "%s; use TRADING_STOPPED, TRADING_CLOSING_ONLY or TRADING_ALLOWED", r.Trading)
 	}
 	trading, now := record.Trading(r.Trading-pb.Trading_TRADING_ALLOWED), record.ParticipantState{}
-	if who.trader && trading != record.Stopped { // a stop is always taken
+	if who.trader && trading != record.Stopped { // the kill switch is never rate-limited
 		if bad := s.early(who, r.Account, false); bad != nil {
 			return nil, statusOf(codes.ResourceExhausted, bad.why.String(), bad.message)
 		}
@@ -45,9 +45,9 @@ func (s *restrictions) SetTrading(ctx context.Context, r *pb.SetTradingRequest) 
 	})
 	switch {
 	case res.Reason == risk.BacklogFull && res.GlobalSeq > 0:
-		return nil, refusal(res.Reason, fmt.Sprintf("it is in force, but not all orders are cancelled yet, only %d; the others follow before anything trades", canceled))
+		return nil, refusal(res.Reason, fmt.Sprintf("the restriction is in force, but only %d orders are cancelled so far; the rest will be cancelled before anything trades", canceled))
 	case res.Reason != risk.OK && res.GlobalSeq > 0 && r.Account != 0:
-		return nil, refusal(res.Reason, fmt.Sprintf("account %d itself is set, but its participant is stopped, which counts", r.Account))
+		return nil, refusal(res.Reason, fmt.Sprintf("account %d is updated, but its participant is stopped, which takes precedence", r.Account))
 	case res.Reason != risk.OK:
 		return nil, refusal(res.Reason, "")
 	case who.trader && trading < now.Operator:
@@ -56,8 +56,8 @@ func (s *restrictions) SetTrading(ctx context.Context, r *pb.SetTradingRequest) 
 	return &pb.SetTradingResponse{Restriction: s.restriction(&now), Canceled: uint64(canceled), Durable: s.stored(ctx, res.GlobalSeq)}, nil
 }
 
-// subject returns the participant that a request is for, zero if it is for an account. The caller
-// must be an operator, or it must be its own.
+// subject returns the participant that a request is for, or zero if it is for an account. A trader may name only its
+// own participant and accounts.
 func (s *restrictions) subject(who caller, participant string, account uint64) (name record.Symbol, err error) {
 	switch {
 	case participant == "" && account == 0:
@@ -78,7 +78,8 @@ func (s *restrictions) subject(who caller, participant string, account uint64) (
 // storedMax limits the wait for durability when an answer does not require it.
 const storedMax = time.Second
 
-// stored reports whether a record is durable before storedMax has passed. If too many requests wait for that, it does not wait.
+// stored reports whether a record becomes durable within storedMax. It returns false at once if too many requests are
+// waiting.
 func (s *Server) stored(ctx context.Context, global uint64) bool {
 	if !s.claim() {
 		return false
@@ -131,7 +132,7 @@ func (s *restrictions) SetLimits(ctx context.Context, r *pb.SetLimitsRequest) (*
 		}
 		now = *state
 	})
-	s.x.Load().learnPaces() // also if the answer is uncertain
+	s.x.Load().learnPaces() // even if the outcome is uncertain
 	if res.Reason != risk.OK {
 		return nil, refusal(res.Reason, "")
 	}
@@ -210,7 +211,8 @@ func (s *restrictions) set(subjects subjects) (out []*pb.Restriction) {
 	return out
 }
 
-// fillIn adds the participants for which nothing is set, or the accounts of one participant. It counts the accounts of each.
+// fillIn adds entries for unrestricted participants or, if one participant is selected, for its accounts. It also
+// counts each participant's accounts.
 func (s *restrictions) fillIn(set []*pb.Restriction, subjects subjects) []*pb.Restriction {
 	type subject struct {
 		participant string
@@ -227,7 +229,7 @@ func (s *restrictions) fillIn(set []*pb.Restriction, subjects subjects) []*pb.Re
 		}
 		return known[key]
 	}
-	var ids []uint64 // copied while nobody can trade: only if they are shown
+	var ids []uint64 // copying them blocks trading, so do it only if they are shown
 	if !subjects.everybody {
 		ids = s.x.Router().AccountIDs()
 	}

@@ -66,7 +66,7 @@ func TestSetTrading(t *testing.T) {
 		{set(operator, "acme", 0, stopped), "own 1 operator 3 canceled 2"},
 		{order(mine), "stopped-by-operator"},
 		{set(acme, "acme", 0, allowed), "stopped-by-operator"},
-		{set(operator, "", mine, allowed), "stopped-by-operator: account 11 itself is set, but its participant is stopped"},
+		{set(operator, "", mine, allowed), "stopped-by-operator: account 11 is updated, but its participant is stopped"},
 		{order(mine), "stopped-by-operator"},
 		{set(operator, "acme", 0, allowed), "own 1 operator 1 canceled 0"},
 		{order(mine), ""},

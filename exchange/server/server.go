@@ -66,12 +66,12 @@ type Options struct {
 	BookPause time.Duration
 	// ReaderAge is how long a connection of ServeReaders lasts. Default 30 s.
 	ReaderAge time.Duration
-	// Pair, if set, is what the other exchange of the cluster asks. It answers before Start.
+	// Pair, if set, serves the calls of the cluster's other exchange. It answers even before Start.
 	Pair pb.PairServer
-	// Describe, if set, adds to the answer of Control.Role what the server does not know.
+	// Describe, if set, adds the pair's state to the answer of Control.Role.
 	Describe func(*pb.RoleResponse)
-	// Elsewhere, if set, is the connection to that exchange. Requests that this one does not
-	// take are passed on to it.
+	// Elsewhere, if set, is the connection to the other exchange. Requests that this one cannot accept are forwarded
+	// there.
 	Elsewhere grpc.ClientConnInterface
 	// Metrics are served together with the server's own, even before Start.
 	Metrics []prometheus.Collector
@@ -124,7 +124,7 @@ func (o *Options) complete() error {
 // with Unavailable. Call Serve, ServeReaders and Stop only once, and Start and StandBy from one
 // goroutine.
 type Server struct {
-	x current // nobody uses it before its first tenure
+	x current // unused before the first tenure
 
 	options  Options
 	grpc     *grpc.Server
@@ -135,7 +135,7 @@ type Server struct {
 
 	durableWaits atomic.Int64
 	subscribers  atomic.Int64
-	waiting      sleep.Crowd // requests that neither exchange takes yet
+	waiting      sleep.Crowd // requests that wait for either exchange to become active
 
 	stopping chan struct{} // closed to end the streams that would not end by themselves
 	stop     sync.Once
@@ -171,8 +171,8 @@ func New(o Options) (*Server, error) {
 // WindowBytes is the flow control window. It is fixed because gRPC would send a ping for each call to estimate it.
 const WindowBytes = 1 << 20
 
-// serving returns a gRPC server for all services. It asks clients to connect anew when a
-// connection has lasted for age; 0 for never.
+// serving returns a gRPC server for all services. It asks clients to reconnect when their connection reaches age; 0
+// means never.
 func (s *Server) serving(age time.Duration) *grpc.Server {
 	g := grpc.NewServer(append(s.protection(),
 		grpc.MaxConcurrentStreams(uint32(s.options.ConnectionStreamsMax)),
@@ -215,7 +215,7 @@ func (s *Server) tell(status grpc_health_v1.HealthCheckResponse_ServingStatus) {
 	}
 }
 
-// admit refuses calls to the exchange's own services that the present tenure cannot answer.
+// admit rejects calls to the exchange's own services that the current tenure cannot answer.
 func (s *Server) admit(method string) error {
 	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
 	if !slices.Contains(services, service) {
@@ -241,7 +241,7 @@ func (s *Server) admitUnary(ctx context.Context, r any, info *grpc.UnaryServerIn
 		}
 	}
 	out, err := next(ctx, r)
-	if status.Code(err) == codes.NotFound && s.x.Load() != before { // it was looked for while exchanges changed
+	if status.Code(err) == codes.NotFound && s.x.Load() != before { // the backend changed during the lookup
 		return next(ctx, r)
 	}
 	return out, err
@@ -295,8 +295,7 @@ func (s *Server) Stop(grace time.Duration) {
 	})
 }
 
-// streaming returns a context that ends with ctx, with the present tenure, or when the server
-// stops.
+// streaming returns a context that ends with ctx, with the current tenure, or when the server stops.
 func (s *Server) streaming(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	over := s.x.Load().over

@@ -30,7 +30,7 @@ type session struct {
 	stopped bool                  // the server has ended the session
 
 	began    bool            // the first request has come
-	accounts map[uint64]bool // whose orders are cancelled at the end, nil for none; for receive only
+	accounts map[uint64]bool // accounts for cancel_on_disconnect, nil without it; used only by receive
 }
 
 // Session serves a stream of requests. It ends when the client has closed its side and
@@ -84,8 +84,8 @@ func (s *session) receive() error {
 	}
 }
 
-// protect carries out cancel_on_disconnect: it cancels all orders of the session's accounts, unless
-// the server has ended the session.
+// protect implements cancel_on_disconnect: it cancels all orders of the session's accounts, unless the server has ended
+// the session.
 func (s *session) protect() {
 	s.mu.Lock()
 	stopped := s.stopped
@@ -98,7 +98,7 @@ func (s *session) protect() {
 			select {
 			case <-s.e.stopping:
 				return
-			case <-time.After(protectPause): // such as for room in the outbox
+			case <-time.After(protectPause): // for example, until the outbox has room
 			}
 		}
 	}
@@ -111,7 +111,7 @@ const protectPause = 50 * time.Millisecond
 // tried again.
 func (s *session) cancelAll(account uint64) bool {
 	r := &pb.CancelAllRequest{Account: account}
-	// On behalf of the client: an account that was not open when the order came may be another's now.
+	// Act as the client: an account that was not open when the order came may belong to someone else now.
 	ctx := context.WithoutCancel(s.stream.Context())
 	var err error
 	here := func() bool {

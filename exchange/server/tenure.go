@@ -33,17 +33,17 @@ var queries = map[string]bool{
 	pb.Control_Role_FullMethodName:              true,
 }
 
-// tenure is the time during which the server has one backend.
+// tenure is the server's state while it has one backend.
 type tenure struct {
 	backend Backend
-	active  bool          // it takes requests; else it answers queries only
+	active  bool          // it accepts requests, not only queries
 	over    chan struct{} // closed when the next tenure begins
-	money   order.Set     // of which only the currency counts
+	money   order.Set     // only the currency is used
 
-	// Constant for one backend. The next may have different accounts and listings, if this one's
-	// records were lost.
-	terms        sync.Map // record.Symbol → *order.Instrument, of which only the tick counts
-	participants sync.Map // account → record.Symbol, for accounts that traders asked about, and all while paces are set
+	// Caches, valid for one backend. The next may have different accounts and listings, if this one's records were
+	// lost.
+	terms        sync.Map // record.Symbol → *order.Instrument; only the tick is used
+	participants sync.Map // account → owner, for open accounts that were looked up
 
 	paces    atomic.Pointer[map[record.Symbol]*pace] // nil if no participant's requests are limited
 	learning sync.Mutex                              // held while paces change
@@ -60,8 +60,8 @@ func (c *current) Stats() exchange.Stats                { return c.Load().backen
 func (c *current) Config() exchange.Config              { return c.Load().backend.Config() }
 func (c *current) Collector() prometheus.Collector      { return c.Load().backend.Collector() }
 
-// Start opens the server to calls for x, which must accept orders, and adds its metrics. If it
-// had another backend before, all streams of that end.
+// Start makes the server accept calls for the active exchange x, and adds its metrics. All streams of the previous
+// backend end.
 func (s *Server) Start(x Backend) error {
 	t := &tenure{backend: x, active: true, over: make(chan struct{})}
 	t.learnPaces()
@@ -74,7 +74,7 @@ func (s *Server) Start(x Backend) error {
 	return nil
 }
 
-// StandBy opens the server to queries about x, which follows the exchange that takes requests.
+// StandBy makes the server answer queries from the standby x.
 func (s *Server) StandBy(x Backend) error {
 	if err := s.begin(&tenure{backend: x, over: make(chan struct{})}); err != nil {
 		return err
@@ -108,8 +108,8 @@ func (s *Server) begin(next *tenure) error {
 	return nil
 }
 
-// present answers a query. If the answer has to be current, it only counts if no other exchange
-// can have taken requests by then; else the query is refused, so that the other one gets it.
+// present answers a query. If current is set, the answer counts only if this exchange was active throughout. Otherwise
+// the query fails with Unavailable, and is forwarded to the other exchange.
 func present[T any](s *Server, current bool, query func() (T, error)) (T, error) {
 	before := s.x.Load()
 	out, err := query()

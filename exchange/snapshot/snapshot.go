@@ -14,7 +14,7 @@ import (
 // pieces, so trading pauses only briefly. Restore turns it back into an exchange.
 type Snapshot struct {
 	GlobalSeq   uint64 // global sequence number of the last record that it reflects
-	Time        int64  // Unix nanoseconds; no record up to GlobalSeq is later. The exchange does not know it, a router.Router does
+	Time        int64  // Unix nanoseconds; no record up to GlobalSeq is later. Set by router.Router
 	LastOrderID uint64
 	LastTradeID uint64
 	Orders      uint64 // accepted
@@ -25,16 +25,14 @@ type Snapshot struct {
 
 	Accounts []account.Account // in the order in which they were opened
 	Assets   []account.Asset   // their balances; what is locked follows from the orders
-	// Participants says whom each of them belongs to, see Participant. It must not be changed: the
-	// exchange shares it.
+	// Participants has each account's owner; see Participant. It is shared with the exchange and must not be modified.
 	Participants []record.Symbol
-	States       []record.Record // what is set for participants and accounts, as participant.List returns it
+	States       []record.Record // restrictions, as participant.List.States returns them
 	Markets      []Market        // in the order of listing
 	Former       map[record.Symbol]Former
-	// Answers has the remembered answers, the oldest first. It must not be changed: the
-	// exchange shares it.
+	// Answers has the remembered answers, oldest first. It is shared with the exchange and must not be modified.
 	Answers [][]answers.Answer
-	Cash    [][]answers.Answer // to deposits and withdrawals, likewise
+	Cash    [][]answers.Answer // the same for deposits and withdrawals
 }
 
 // Market is an instrument in a Snapshot.
@@ -54,13 +52,13 @@ type Market struct {
 	Positions  []account.Position       // by account, in the order of Snapshot.Accounts
 	Opened     account.Opened           // since the last settlement, nil if it is not kept
 	Bids, Asks []order.Order            // by priority
-	Stops      []order.Stop             // orders that wait, in the order in which they become active
+	Stops      []order.Stop             // in the order in which they become active
 	Until      map[uint64]uint32        // last days of GTD orders in Bids and Asks, by order id
 	Names      map[uint64]string        // of those in Bids and Asks, by order id; see order.Stop
-	Icebergs   map[uint64]order.Iceberg // what others see of them, by order id
+	Icebergs   map[uint64]order.Iceberg // for those in Bids and Asks, by order id
 }
 
-// Stated returns a copy of one of Bids or Asks, with its last day, its name and what others see of it.
+// Stated returns a copy of an order from Bids or Asks, together with its last day, name and iceberg state.
 func (m *Market) Stated(o *order.Order) order.Stop {
 	return order.Stop{Order: *o, ValidUntil: m.Until[o.ID], Name: m.Names[o.ID], Iceberg: m.Icebergs[o.ID]}
 }
@@ -94,9 +92,9 @@ var accountStream = record.MustSymbol(record.AccountStream)
 // Former is the remaining state of an instrument that was delisted, or whose listing a
 // HistoryCut voided.
 type Former struct {
-	Seq uint64 // last of its stream, which goes on if the name is listed again
-	// Its tick, zero if it was never listed. The name has this one forever, because stored
-	// prices are in ticks.
+	Seq uint64 // last seq of its stream, which continues if the name is listed again
+	// The tick, or zero if the instrument was never listed. It is fixed for the name, because stored prices are in
+	// ticks.
 	TickValue int64
 	TickSize  uint32
 	Decimals  uint8

@@ -136,7 +136,7 @@ func positionLine(id uint64, s record.Symbol, p *account.Position) string {
 		id, s, holdingText(&p.Long), holdingText(&p.Short), p.Realised, p.Fees, p.Bids.Orders, p.Asks.Orders)
 }
 
-// openedText has the lots that an account has opened since the last settlement, empty if they are not kept.
+// openedText formats the lots that an account has opened since the last settlement; empty if they are not kept.
 func openedText(o account.Opened, i uint32) (text string) {
 	for _, side := range []record.Side{record.Buy, record.Sell} {
 		for n, lots := range o[account.Holder{Account: i, Side: side}] {

@@ -29,8 +29,8 @@ type State struct {
 	Time      time.Time `json:"time"`
 	// Incarnation is the one that the subscriber used last.
 	Incarnation uint64 `json:"incarnation"`
-	// NeedsStores is set from the first start after the machine went down until
-	// one has compared outbox and stores: what the outbox lost only they know.
+	// NeedsStores is set from the first start after a machine crash until a start has compared outbox and shards. Only
+	// the shards know what the outbox lost.
 	NeedsStores bool `json:"needs_stores,omitempty"`
 	// Dropped is the last known number of records lost to the policy Drop. If it is not zero, the
 	// history is incomplete.
@@ -48,7 +48,7 @@ const stateFormat = 1
 // Path returns the state file that belongs to an outbox.
 func Path(outboxDir string) string { return outboxDir + ".state" }
 
-// New returns a state of which nothing is known.
+// New returns an empty state.
 func New(outboxDir, cluster string) *State {
 	return &State{Format: stateFormat, Cluster: cluster, path: Path(outboxDir)}
 }
@@ -59,7 +59,7 @@ func (s *State) Path() string { return s.path }
 // Checked reports whether Compare has found the known state.
 func (s *State) Checked() bool { return s.checked }
 
-// Load reads the state file; a missing one is a state that is not known.
+// Load reads the state file. If it is missing, the state is empty.
 func Load(outboxDir, cluster string) (*State, error) {
 	s := New(outboxDir, cluster)
 	b, err := os.ReadFile(s.path)
@@ -81,7 +81,7 @@ func Load(outboxDir, cluster string) (*State, error) {
 	}
 	if want, err := read.checksum(); err != nil || want != read.CRC32C {
 		return nil, fmt.Errorf("state file %s: %w: its CRC32C is %s, it says %q; remove it to start without the comparison, "+
-			"but not after the machine went down: without it the exchange may start without asking the stores", s.path, record.ErrCorrupt, want, read.CRC32C)
+			"but not after the machine went down: without it the exchange may start without asking the shards", s.path, record.ErrCorrupt, want, read.CRC32C)
 	}
 	return &read, nil
 }
@@ -123,8 +123,7 @@ func (s *State) Compare(b *rebuild.Rebuilder) error {
 	return nil
 }
 
-// Reached reports whether a replay that ended at global came as far as the known
-// state.
+// Reached returns an error if a replay that ended at global did not reach the known state.
 func (s *State) Reached(global uint64) error {
 	if global >= s.GlobalSeq {
 		return nil

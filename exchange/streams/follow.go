@@ -59,8 +59,8 @@ func FollowAfter(c *client.Client, through uint64, last map[record.Symbol]uint64
 	return f
 }
 
-// Await makes each Read wait until a shard has something new, until hurry yields, or for d, which is at most a second. By default
-// Read returns at once.
+// Await makes each Read a long poll: it waits until a shard has something new, hurry is signalled, or d has passed. d
+// is at most a second. By default Read returns at once.
 func (f *Follower) Await(d time.Duration, hurry <-chan struct{}) {
 	f.news.wait, f.news.hurry = d, hurry
 }
@@ -73,15 +73,15 @@ func (f *Follower) Through() uint64 { return f.through }
 // ones are stored, and since when; 0 for none.
 func (f *Follower) Missing() (global uint64, since time.Time) { return f.missing, f.missingSince }
 
-// Lost reports whether the shards had fewer records of a stream at the last Read than were read before, as
-// after a restore. An exchange that still has them delivers them again.
+// Lost reports whether, at the last Read, a stream was shorter than before, as after a restore. An exchange that still
+// has the records redelivers them.
 func (f *Follower) Lost() bool { return f.lost }
 
 // Transactions are consecutive whole transactions. The records may be kept, the slice is
 // valid only during the call of yield.
 type Transactions struct {
 	Records []*record.Record
-	Voids   int // how many of them, from the first on, do not count; see record.HistoryCut
+	Voids   int // the first Voids records do not count; see record.HistoryCut
 }
 
 // Read yields all records that the shards hold at the time of the call and that the

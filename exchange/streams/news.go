@@ -9,8 +9,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// news asks the shards for the ends of their streams, and lets them wait with the answer while there is nothing new:
-// a follower of an idle exchange would ask all the time.
+// news long-polls the shards for the ends of their streams, so that a follower of an idle exchange need not ask all the
+// time.
 type news struct {
 	wait  time.Duration   // 0 for answers at once
 	hurry <-chan struct{} // ends one wait
@@ -19,7 +19,7 @@ type news struct {
 	applied map[string]uint64 // of the last answer, by shard
 }
 
-// ends is ReadEnds. As soon as one shard has something new, all answer.
+// ends is ReadEnds as a long poll. As soon as one shard has something new, the others are asked to answer too.
 func (n *news) ends(ctx context.Context, c *client.Client) (Ends, error) {
 	if n.wait == 0 {
 		return ReadEnds(ctx, c, nil)

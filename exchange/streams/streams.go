@@ -29,12 +29,12 @@ type End struct {
 	GlobalSeq uint64         // global sequence number of the last record
 	Epoch     uint64         // of the last writer
 
-	Trimmed          uint64 // seq of the last record that has left the shard, 0 for none
+	Trimmed          uint64 // seq of the last trimmed record, 0 for none
 	TrimmedGlobalSeq uint64 // of that record
 	Where            string // where the records up to Trimmed are
 }
 
-// left returns the error for records that have left the shard.
+// left returns the error for trimmed records.
 func (e *End) left() error {
 	return refusal.New(storagepb.Code_CODE_TRIMMED, "the records of %s up to seq %d have left the shards and are in %s", e.Symbol, e.Trimmed, e.Where)
 }
@@ -100,11 +100,11 @@ func shardEnds(ctx context.Context, shard *client.Shard, from client.Replica, as
 	return list, nil
 }
 
-// restorePause is how long readers wait before they ask a shard again that is restored.
+// restorePause is the polling interval for a shard that is being restored.
 const restorePause = 200 * time.Millisecond
 
-// restored returns what a shard holds. While it is restored from a backup, that is a part, and
-// restored waits.
+// restored asks a shard for its streams. It waits while the shard is being restored from a backup, and has only some
+// records.
 func restored(ctx context.Context, shard string, from client.Replica, ask asker) (*storagepb.InstrumentsResponse, error) {
 	for {
 		answer, err := ask(ctx, shard, from)
@@ -162,8 +162,7 @@ func (e Ends) All() []Part {
 	return parts
 }
 
-// Left returns refusal.ErrTrimmed if records that follow the given last seq of a stream have
-// left the shards.
+// Left returns refusal.ErrTrimmed if any stream was trimmed beyond its seq in last.
 func (e Ends) Left(last map[record.Symbol]uint64) error {
 	for _, end := range e {
 		if end.Trimmed > last[end.Symbol] {

@@ -16,8 +16,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// errForgotten ends a session when the shard lacks records that it had acknowledged. The next
-// one opens all streams anew, and delivers them again.
+// errForgotten ends a session when the shard lacks records that it had acknowledged. The next session reopens all
+// streams and redelivers them.
 var errForgotten = errors.New("the shard lacks records that it had acknowledged, as after a restore")
 
 // Known holds the last seq of each stream at a global sequence number, as a checkpoint does.
@@ -36,7 +36,7 @@ func NewKnown(global uint64, lastSeqs map[record.Symbol]uint64) Known {
 	return k
 }
 
-// heldAll reports whether a shard has all that is known of its streams.
+// heldAll reports whether a shard still has all records up to k.
 func (k *Known) heldAll(held map[record.Symbol]client.OpenResult) bool {
 	for sym, end := range held {
 		if end.LastSeq < k.LastSeqs[sym.String()] {
@@ -56,7 +56,7 @@ func (k *Known) heldAll(held map[record.Symbol]client.OpenResult) bool {
 func Rewind(
 	r *outbox.Reader, shard string, upTo uint64, held map[record.Symbol]client.OpenResult, acked map[record.Symbol]uint64, known Known,
 ) (again uint64, err error) {
-	first := make(map[record.Symbol]uint64) // that the shard lacks and the outbox has
+	first := make(map[record.Symbol]uint64) // by stream, the first seq that the shard lacks and the outbox has
 	var differs error
 	all := known.heldAll(held)
 	if _, err := r.Rewind(func(r *record.Record) (yes, more bool) {
@@ -178,7 +178,7 @@ func missing(shard string, gaps []gap) error {
 	if more := len(gaps) - gapsNamed; more > 0 {
 		names = append(names, fmt.Sprintf("and of %d more streams", more))
 	}
-	return fmt.Errorf("%w: shard %s has lost %d records that the outbox has no more: %s: restore the shard's data, "+
+	return fmt.Errorf("%w: shard %s has lost %d records that the outbox no longer has: %s: restore the shard's data, "+
 		"or give up what followed: start once with an empty outbox and --accept-loss", ErrMissing, shard, total, strings.Join(names, ", "))
 }
 
@@ -191,7 +191,7 @@ func (sd *sender) again(ends []client.OpenResult) error {
 		s.durable = ends[i].LastSeq
 	}
 	n, err := Rewind(sd.reader, sd.shard, sd.reader.Cursor(), held, acked, sd.known)
-	sd.known = Known{} // if the shard forgets something later, all that is kept is looked at
+	sd.known = Known{} // after a later loss, scan everything that is retained
 	if err == nil && n > 0 && sd.log != nil {
 		sd.log.Warn("the shard lacks records that it had acknowledged: they are delivered again", "shard", sd.shard, "records", n, "from", sd.reader.Cursor()+1)
 	}

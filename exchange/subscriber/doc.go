@@ -48,26 +48,25 @@ var (
 	// ErrFenced means that an exchange with a higher incarnation writes the
 	// shard's streams: this process is the old one and must end.
 	ErrFenced = errors.New("fenced by a later writer")
-	// ErrSuperseded means that another process that carries the records of the same
-	// outbox has begun after this one, which must end.
+	// ErrSuperseded means that a newer subscriber process for the same outbox has started. This one must exit.
 	ErrSuperseded = errors.New("superseded by a later process")
-	// ErrDiverged means that the shard holds other bytes than the outbox under
-	// the same number: the outbox or the shard belongs to another history.
-	ErrDiverged = errors.New("outbox and stores diverge")
+	// ErrDiverged means that shard and outbox have different records under the same number. They belong to different
+	// histories.
+	ErrDiverged = errors.New("outbox and shards diverge")
 	// ErrMissing means that the outbox no longer has records that the shard
 	// still lacks.
 	ErrMissing = errors.New("records are missing")
-	// ErrOutbox means that the outbox can not be read, or that a record in it is
-	// not what the exchange wrote there; what stands before it is delivered.
+	// ErrOutbox means that the outbox cannot be read, or has a damaged record. The records before the damage are
+	// delivered.
 	ErrOutbox = errors.New("outbox can not be read")
 	// ErrSessions means that the session numbers of this incarnation, or of this
 	// tenure of it, are used up; a restart of the exchange raises the incarnation.
 	ErrSessions = errors.New("no session numbers left")
 )
 
-// ErrUnowned means that the next record is of an instrument that no shard owns. It and all
-// behind it stay in the outbox until the shard map names an owner.
+// ErrUnowned means that no shard owns the next record's instrument. That record and all later ones stay in the outbox
+// until the shard map names an owner.
 var ErrUnowned = errors.New("no shard owns the instrument")
 
-// ErrStopped means that the subscriber was stopped before what was waited for.
+// ErrStopped means that the subscriber stopped before the awaited records were durable.
 var ErrStopped = errors.New("subscriber stopped")

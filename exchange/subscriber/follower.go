@@ -20,7 +20,7 @@ type FollowerConfig struct {
 	// OutboxDir is the outbox's directory; its writer has opened it and made the
 	// senders' cursors.
 	OutboxDir string
-	// Opening is the outbox's incarnation: reports for another one do not count.
+	// Opening is the outbox's incarnation. Reports for another one are ignored.
 	Opening uint64
 	Shards  *client.Map
 	// Published returns the last published global sequence number.
@@ -37,9 +37,9 @@ type FollowerConfig struct {
 // cursors. Its methods are safe for concurrent use; call Run only once.
 type Follower struct {
 	config  FollowerConfig
-	senders atomic.Pointer[[]senderView] // in the order of the map, then in that of their coming
+	senders atomic.Pointer[[]senderView] // in the order of the shard map, then as added
 	whole   watermark
-	waits   chan struct{} // holds one token when somebody waits
+	waits   chan struct{} // signalled when there is a new waiter
 	delay   atomic.Pointer[delay]
 }
 
@@ -53,7 +53,7 @@ type senderView struct {
 type delay struct {
 	err    error
 	at     time.Time
-	errors uint64           // up to this one
+	errors uint64           // number of errors so far
 	oldest map[string]int64 // see Delayed
 }
 
@@ -163,7 +163,7 @@ func (f *Follower) reported() bool {
 	}
 	r, err := readReport(f.config.OutboxDir)
 	if err != nil || r.Opening != f.config.Opening {
-		return false // none, or one that is half of an older build's: the next look may tell
+		return false // no report, or a stale or unreadable one; check again later
 	}
 	f.Stopped(r.Shard, r.cause())
 	return true
@@ -184,8 +184,8 @@ func (f *Follower) Delayed(err error, oldest map[string]int64) {
 	f.delay.Store(d)
 }
 
-// Stopped ends all waits, because a sender has stopped for good, and calls OnStop. What is
-// durable by then stays so.
+// Stopped fails all waits because a sender has stopped for good, and calls OnStop. Waits for records that are already
+// durable succeed.
 func (f *Follower) Stopped(shard string, err error) {
 	f.Look()
 	f.whole.fail(err)

@@ -17,8 +17,7 @@ type group struct {
 	since       time.Time // when the first record came
 }
 
-// batcher holds the groups of a sender and says which are due. It knows neither
-// the clock nor the network.
+// batcher holds a sender's groups and decides which are due. It uses neither the clock nor the network.
 type batcher struct {
 	size   int
 	linger time.Duration
@@ -117,6 +116,6 @@ func (b *batcher) oldest() (uint64, bool) {
 // seal writes the batch's header before its records and returns its bytes.
 func (g *group) seal(epoch uint64) ([]byte, error) {
 	rs := unsafe.Slice((*record.Record)(unsafe.Pointer(&g.buffer[record.BatchHeaderSize])), g.count)
-	// The records lie where AppendBatch puts them: it moves nothing.
+	// The records are already where AppendBatch puts them, so it copies nothing.
 	return record.AppendBatch(g.buffer[:0], epoch, rs)
 }

@@ -21,7 +21,7 @@ const (
 type link struct {
 	stream  Stream
 	cancel  context.CancelFunc
-	answers chan answer // holds every answer that can come: Recv never waits for the sender
+	answers chan answer // has room for all answers, so that receive never blocks
 	flight  []sent      // in the order of sending; at most Options.Window
 	// watch ends the stream when an answer is overdue: a Send that waits for a
 	// hung leader returns then, too.
@@ -72,7 +72,7 @@ func (k *link) receive() {
 		select {
 		case k.answers <- answer{ack, err}:
 		default:
-			return // more answers than batches: the sender sees that from the first of them
+			return // more answers than batches; the sender notices from the first extra one
 		}
 		if err != nil {
 			return
@@ -193,7 +193,7 @@ func (sd *sender) takeAnswer(a answer) error {
 		return sd.answerError(a.err)
 	}
 	if len(k.flight) == 0 {
-		return fmt.Errorf("answer for %s seq %d: nothing is on its way", a.ack.Instrument, a.ack.FirstSeq)
+		return fmt.Errorf("answer for %s seq %d: no batch is in flight", a.ack.Instrument, a.ack.FirstSeq)
 	}
 	head := k.flight[0]
 	if err := sd.refused(a.ack, head); err != nil {
@@ -255,7 +255,7 @@ func (sd *sender) rests(active time.Time) bool {
 		sd.reader.Position() == sd.reader.Published()
 }
 
-// rest returns when there is a record, or when it is time to look at the shard.
+// rest blocks until there is a new record, or until the next check of the shard is due.
 func (sd *sender) rest(ctx context.Context) error {
 	grown := sd.grown(sd.reader.Position())
 	if sd.reader.Published() > sd.reader.Position() {
@@ -265,7 +265,7 @@ func (sd *sender) rest(ctx context.Context) error {
 	defer timer.Stop()
 	var answers chan answer
 	if sd.link != nil {
-		answers = sd.link.answers // tells if the stream breaks
+		answers = sd.link.answers // reports a broken stream
 	}
 	select {
 	case <-ctx.Done():

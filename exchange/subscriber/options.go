@@ -112,8 +112,8 @@ type Config struct {
 	// Ahead is the global sequence number up to which the shards may hold records that the outbox
 	// lost in a machine crash. If it is 0, any such record is ErrDiverged.
 	Ahead uint64
-	// Lost, if set, tells how many records the exchange dropped because the
-	// outbox was full; it only goes into the statistics.
+	// Lost, if set, returns how many records the exchange dropped because the outbox was full. It is only for
+	// statistics.
 	Lost func() uint64
 	// OnMoved, if set, is called after a sender's cursor has moved, from the sender's
 	// goroutine. It must not block.
@@ -126,7 +126,7 @@ type Config struct {
 	Grown func(global uint64) <-chan struct{}
 	// Known is what the shards held at some point. The first check for lost records starts there.
 	Known Known
-	// Log, if set, is told when a shard has lost records.
+	// Log, if set, gets a warning when a shard has lost records.
 	Log *slog.Logger
 }
 
@@ -166,7 +166,7 @@ func RestoreEpoch(incarnation uint64) uint64 { return Epoch(incarnation, 1) }
 // only has the incarnation of its last order; later ones may have handed out ids too.
 const incarnationsPassed = 100
 
-// Restored reports whether an epoch is that of a restore: no exchange has opened the stream since.
+// Restored reports whether an epoch was set by a restore, so that no exchange has opened the stream since.
 func Restored(epoch uint64) bool {
 	session := uint32(epoch)
 	return session != 0 && tenureOf(session) == 0
@@ -181,7 +181,7 @@ func LastIncarnation(epoch uint64) uint64 {
 	return IncarnationOf(epoch)
 }
 
-// tenureBits is how many bits of a session's number count within a tenure.
+// tenureBits is the number of low bits of a session number that count sessions within a tenure.
 const tenureBits = 16
 
 // firstSession and lastSession bound the sessions of a tenure.

@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// recheckEvery is how often a Process or Follower checks the outbox's directory and the shard map although it was told of no change.
+	// recheckEvery is how often a Process or Follower checks the outbox's directory and the shard map without a
+	// notification.
 	recheckEvery = time.Second
 	// cursorRetry is how long a Process waits for a cursor that somebody else has open.
 	cursorRetry = 50 * time.Millisecond
@@ -45,8 +46,8 @@ type ProcessConfig struct {
 	Lost    func() uint64
 	// Waiting, if set, gives the metrics of the senders while there are none.
 	Waiting prometheus.Collector
-	// OnStop is told why a sender has stopped for good, if the exchange must hear of it.
-	// Default: it is written into a file, which the exchange's Follower reads.
+	// OnStop is called if a sender stops for good for a reason that must stop the exchange. By default the reason is
+	// written to the report file, which the exchange's Follower reads.
 	OnStop func(shard string, err error)
 	// Log receives messages for operators. Default: nothing is logged.
 	Log *slog.Logger
@@ -59,7 +60,7 @@ type Process struct {
 	config  ProcessConfig
 	changes *dirwatch.Watch // of the outbox; set by Run
 	hold    *outbox.Hold
-	failed  outbox.Identity // under its incarnation a sender stopped for good
+	failed  outbox.Identity // the opening of the outbox in which the senders stopped for good
 	cause   error           // valid with failed
 
 	current atomic.Pointer[Subscriber] // nil while it waits, except after all senders have stopped for good
@@ -67,11 +68,11 @@ type Process struct {
 	reporting sync.Mutex // held while a sender writes its report, since several stop at once
 
 	mu     sync.Mutex
-	word   string // what it waits for, empty while it carries
+	word   string // why it waits; empty while it delivers
 	wordAt time.Time
 }
 
-// NewProcess returns a Process that has not begun.
+// NewProcess returns a Process that is not running yet.
 func NewProcess(c ProcessConfig) (*Process, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
@@ -80,7 +81,7 @@ func NewProcess(c ProcessConfig) (*Process, error) {
 	if err := probe.complete(); err != nil {
 		return nil, err
 	}
-	return &Process{config: c, hold: c.Hold, word: "has not begun"}, nil
+	return &Process{config: c, hold: c.Hold, word: "not started"}, nil
 }
 
 // Run delivers records until ctx is done, and then returns nil. It fails if another process
@@ -130,8 +131,8 @@ func (p *Process) await(ctx context.Context) (*Grant, error) {
 	}
 }
 
-// inside reports whether the exchange is in this process. Its outbox is not opened again
-// while it runs, so that a grant holds until the end.
+// inside reports whether the exchange is in this process. It never reopens its outbox while it runs, so its grant does
+// not expire.
 func (p *Process) inside() bool { return p.config.Hold != nil }
 
 // look returns a usable grant, or the reason to keep waiting.
@@ -143,20 +144,20 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 	id, err := outbox.Identify(dir)
 	switch {
 	case errors.Is(err, outbox.ErrNotFound):
-		return nil, "the exchange has not made the outbox yet", nil
+		return nil, "the exchange has not created the outbox yet", nil
 	case err != nil:
 		return nil, err.Error(), nil
 	case id.Cluster != p.config.Shards.Cluster:
 		return nil, "", fmt.Errorf("outbox %s: %w: %q, the shard map is of %q", dir, outbox.ErrWrongCluster, id.Cluster, p.config.Shards.Cluster)
 	}
-	if p.hold != nil && !p.hold.Valid() { // another outbox lies where this one was
+	if p.hold != nil && !p.hold.Valid() { // the outbox was replaced
 		p.release()
 	}
 	if p.hold == nil {
 		if p.hold, err = outbox.HoldSubscriber(dir); errors.Is(err, fs.ErrNotExist) {
 			return nil, "the outbox was just removed", nil
 		} else if err != nil {
-			return nil, "", fmt.Errorf("%w: one at a time may; end that one first", err)
+			return nil, "", fmt.Errorf("%w: only one may run; stop that one first", err)
 		}
 		p.failed, p.cause = outbox.Identity{}, nil
 	}
@@ -165,9 +166,9 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 	case !id.ThisBoot:
 		return nil, "the machine went down since the exchange ran; its start recovers the outbox", nil
 	case p.cause != nil && id == p.failed:
-		return nil, "this start of the exchange can not go on, and the next is waited for: " + p.cause.Error(), nil
+		return nil, "delivery has failed; waiting for the exchange to restart: " + p.cause.Error(), nil
 	case errors.Is(err, fs.ErrNotExist), err == nil && g.Opening != id.Incarnation:
-		return nil, "the exchange has not fenced the writers before it yet", nil
+		return nil, "the exchange has not fenced earlier writers yet", nil
 	case err != nil:
 		return nil, err.Error(), nil
 	}
@@ -213,14 +214,14 @@ func (p *Process) carry(ctx context.Context, grant *Grant) error {
 	switch {
 	case err != nil && p.inside() && !errors.Is(err, outbox.ErrCursorInUse):
 		return err
-	case err != nil: // such as a cursor that a starting exchange reads with, or one that was killed
+	case err != nil: // for example, a starting or just killed exchange still holds a cursor
 		p.say(err.Error())
 		sleep.For(ctx, cursorRetry)
 		return nil
 	}
 	p.current.Store(s)
 	p.say("")
-	p.config.Log.Info("carrying", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.senders[0].reader.Published())
+	p.config.Log.Info("delivering", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.senders[0].reader.Published())
 	var watching sync.WaitGroup
 	watching.Go(func() { p.watch(ctx, grant, len(c.Shards.Shards), cancel) })
 	err = s.Run(ctx)
@@ -229,7 +230,7 @@ func (p *Process) carry(ctx context.Context, grant *Grant) error {
 	switch {
 	case errors.Is(cause, context.Canceled): // by the owner, who may still ask for the statistics
 	case unknown == nil && id.Incarnation == grant.Opening && cause == nil:
-		p.failed, p.cause = id, err // every sender stopped for good, which the metrics go on to show
+		p.failed, p.cause = id, err // every sender stopped for good; keep showing that in the metrics
 	default:
 		p.current.Store(nil)
 	}
@@ -254,7 +255,7 @@ func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel co
 	for ; ctx.Err() == nil; sleep.Until(ctx, changed) {
 		changed = p.changes.Next()
 		if now := len(p.config.Storage.Shards().Shards); now > shards {
-			p.config.Log.Info("a shard is new", "shards", now)
+			p.config.Log.Info("a shard was added", "shards", now)
 			cancel(errNewShard)
 			return
 		}
@@ -263,7 +264,7 @@ func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel co
 		}
 		id, err := outbox.Identify(p.config.OutboxDir)
 		if errors.Is(err, outbox.ErrNotFound) || err == nil && (id.Incarnation != grant.Opening || !p.hold.Valid()) {
-			p.config.Log.Info("the grant is void: the exchange starts again", "incarnation", grant.Incarnation)
+			p.config.Log.Info("the grant has expired: the exchange is restarting", "incarnation", grant.Incarnation)
 			cancel(errGrantVoid)
 			return
 		}
@@ -288,7 +289,7 @@ func (p *Process) senderStopped(grant *Grant, shard string, err error, cancel co
 		log.Info("fenced by the exchange's start")
 		return
 	}
-	log.Error("the shard sender stops; the exchange is told and stops, too")
+	log.Error("the shard sender has stopped; the exchange is notified and stops too")
 	if p.config.OnStop != nil {
 		p.config.OnStop(shard, err)
 		return
@@ -297,7 +298,7 @@ func (p *Process) senderStopped(grant *Grant, shard string, err error, cancel co
 	defer p.reporting.Unlock()
 	if r := newReport(grant.Opening, shard, err); r != nil {
 		if err := r.write(p.config.OutboxDir); err != nil {
-			log.Error("the exchange was not told", "because", err)
+			log.Error("notifying the exchange failed", "because", err)
 		}
 	}
 }
@@ -319,10 +320,10 @@ func (p *Process) Senders() []Stats {
 	return nil
 }
 
-var readyDesc = desc("ready", "1 while the process carries records under the exchange's grant, 0 while it waits for one.", nil)
+var readyDesc = desc("ready", "1 while the process delivers records under the exchange's grant, 0 while it waits for one.", nil)
 
-// Collector returns the senders' Prometheus metrics, to be registered once. They count
-// from each start of the exchange on.
+// Collector returns the senders' Prometheus metrics, to be registered once. Counters restart with each start of the
+// exchange.
 func (p *Process) Collector() prometheus.Collector { return processCollector{p} }
 
 type processCollector struct{ p *Process }

@@ -277,7 +277,7 @@ func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 		t.Errorf("statistics %+v", s)
 	}
 	r.publish("D") // so that both senders learn it
-	run.awaitWord("the next is waited for")
+	run.awaitWord("waiting for the exchange to restart")
 	r.openWriter(0)
 	r.fence(6)
 	r.grant(6)

@@ -21,7 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 )
 
-// stream is one instrument on its way to the shard.
+// stream is the delivery state of one instrument.
 type stream struct {
 	sym record.Symbol
 
@@ -29,10 +29,10 @@ type stream struct {
 	opened   bool
 	durable  uint64         // last seq on a quorum, as far as is known
 	next     uint64         // the seq to be gathered next
-	stored   *record.Record // what the shard ended with when the stream was opened, nil for nothing
+	stored   *record.Record // the stream's last record when it was opened, or nil
 	group    group
 	received uint64 // highest seq read in this process
-	counted  uint64 // up to here seqs are in stats.persisted
+	counted  uint64 // last seq counted in stats.persisted
 }
 
 // sender delivers one shard's records. Its goroutine owns all fields except the watermarks,
@@ -50,12 +50,12 @@ type sender struct {
 
 	session uint32
 	last    uint32 // the highest session that this sender may use
-	begun   bool   // the streams are open in this sender's tenure, whose end last is
+	begun   bool   // the streams are open in this sender's tenure, which ends with last
 	batcher batcher
 	link    *link  // nil until the first batch of a session
-	seen    uint64 // highest global ever read
+	seen    uint64 // highest global sequence number ever read
 
-	known   Known        // for the first look, see again
+	known   Known        // for the first check for lost records; see again
 	log     *slog.Logger // nil for none
 	lookAt  time.Time    // see look
 	asked   map[record.Symbol]uint64
@@ -194,9 +194,8 @@ func (sd *sender) runSession(ctx context.Context) error {
 	}
 }
 
-// read gathers records until the outbox is empty, a full group can not be sent,
-// or it is time to look at the answers again. It returns how many it has taken
-// in, and whether a full group stopped it.
+// read batches records until it reaches the end of the outbox, a full group cannot be sent, or it has read readMax. It
+// returns the number of records, and whether a full group blocked it.
 func (sd *sender) read(ctx context.Context) (n int, blocked bool, err error) {
 	rs := sd.reader.PeekWhole(readMax)
 	if err := sd.reader.Err(); err != nil && sd.settled() {
@@ -272,7 +271,7 @@ func (sd *sender) passStored(s *stream, r *record.Record) error {
 	return Differ(sd.shard, last, r)
 }
 
-// count takes a record that is read for the first time into the statistics.
+// count adds a record to the statistics, unless it was read before.
 func (sd *sender) count(s *stream, r *record.Record) {
 	if r.GlobalSeq <= sd.seen {
 		return
@@ -340,7 +339,7 @@ func (sd *sender) passForeign() {
 	sd.moveCursor()
 }
 
-// open opens a stream with this session's epoch and finds out where to go on.
+// open opens a stream with this session's epoch, and resumes it at its end.
 func (sd *sender) open(ctx context.Context, s *stream) error {
 	ctx, cancel := context.WithTimeout(ctx, sd.options.OpenTimeout)
 	defer cancel()
@@ -361,10 +360,10 @@ func (sd *sender) fenced(s *stream, err error) error {
 	other, last := IncarnationOf(r.Epoch), uint32(r.Epoch)
 	switch {
 	case sd.superseded(r.Epoch):
-		return fmt.Errorf("%w: shard %s: stream %s was opened by another process that carries the same outbox", ErrSuperseded, sd.shard, s.sym)
+		return fmt.Errorf("%w: shard %s: stream %s was opened by another subscriber of the same outbox", ErrSuperseded, sd.shard, s.sym)
 	case other > sd.incarnation:
 		return fmt.Errorf("%w: shard %s: stream %s was opened by an exchange that started after this one (incarnation %d, this one's is %d); "+
-			"one at a time may run", ErrFenced, sd.shard, s.sym, other, sd.incarnation)
+			"only one may run at a time", ErrFenced, sd.shard, s.sym, other, sd.incarnation)
 	case other < sd.incarnation || last < sd.session:
 		return err
 	case last == sd.last:
@@ -374,7 +373,7 @@ func (sd *sender) fenced(s *stream, err error) error {
 	return err
 }
 
-// resume compares what the shard says with the outbox and goes on from there.
+// resume compares the end of the shard's stream with the outbox, and continues from there.
 func (sd *sender) resume(s *stream, res client.OpenResult) error {
 	if err := sd.compare(s, res); err != nil {
 		return err
@@ -396,7 +395,7 @@ func (sd *sender) compare(s *stream, res client.OpenResult) error {
 		return nil
 	}
 	if last.GlobalSeq > max(sd.reader.Published(), sd.ahead) {
-		return fmt.Errorf("%w: shard %s holds %s seq %d with global %d, and the outbox has published %d only: "+
+		return fmt.Errorf("%w: shard %s holds %s seq %d with global_seq %d, but the outbox has published only %d: "+
 			"another exchange has written since", ErrDiverged, sd.shard, s.sym, last.Seq, last.GlobalSeq, sd.reader.Published())
 	}
 	own, ok := sd.reader.At(last.GlobalSeq)
@@ -410,7 +409,7 @@ func (sd *sender) compare(s *stream, res client.OpenResult) error {
 // the outbox's record with the same global sequence number.
 func Differ(shard string, stored, own *record.Record) error {
 	return fmt.Errorf("%w: record %d in shard %s is not what the outbox has in its place: %s: "+
-		"they are of two histories; move the outbox away to go on from the stores, or give the exchange its own stores",
+		"they belong to different histories; move the outbox away to continue from the shards, or give the exchange its own shards",
 		ErrDiverged, stored.GlobalSeq, shard, strings.Join(stored.Diff(own), ", "))
 }
 

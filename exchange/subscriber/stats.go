@@ -18,11 +18,11 @@ const (
 	StateRunning
 	StateRetrying // waits after an error
 	StateStopped  // ended by its owner
-	StateFenced   // the rest: stopped for good, see the errors of those names
+	StateFenced   // this and the next three are final; see the errors of the same names
 	StateDiverged
 	StateMissing
 	StateFailed
-	StateExternal // another process has the sender and knows its state
+	StateExternal // the sender runs in another process
 )
 
 var stateNames = [...]string{"starting", "running", "retrying", "stopped", "fenced", "diverged", "missing", "failed", "external"}
@@ -68,16 +68,15 @@ type Stats struct {
 	Received    uint64 // records of the shard read from the outbox
 	Persisted   uint64 // of these, durable on a quorum
 	Batches     uint64 // acknowledged
-	InFlight    int    // batches on their way
+	InFlight    int    // batches sent but not acknowledged
 	Errors      uint64
 	LastError   error
 	LastErrorAt time.Time
-	Cursor      uint64 // global up to which the shard has everything
+	Cursor      uint64 // the shard has all its records up to this global sequence number
 	LagRecords  uint64 // records, of any shard, after the cursor
-	// LagAge is the age of the first record after the cursor, by the time that
-	// it carries; 0 without a lag.
+	// LagAge is the age of the first record after the cursor, by its timestamp; 0 without a lag.
 	LagAge time.Duration
-	Lost   uint64 // dropped by the exchange before the outbox; only for all together
+	Lost   uint64 // records that the exchange dropped; only in the total
 }
 
 func (sd *sender) snapshot(now time.Time) Stats {
@@ -110,8 +109,8 @@ func (s *Subscriber) Senders() []Stats {
 	return all
 }
 
-// Stats returns the statistics of all senders together: sums, the lowest cursor,
-// the greatest lag, the last error, and the state of the sender that is worst off.
+// Stats returns the statistics of all senders together: sums, the lowest cursor, the largest lag, the last error, and
+// the worst state.
 func (s *Subscriber) Stats() Stats {
 	var sum Stats
 	for i, sd := range s.Senders() {
@@ -158,8 +157,8 @@ var (
 	receivedDesc  = desc("received_records_total", "Records of the shard read from the outbox.", shardLabel)
 	persistedDesc = desc("persisted_records_total", "Records that are durable on a quorum of the shard.", shardLabel)
 	batchesDesc   = desc("batches_total", "Batches acknowledged by the shard.", shardLabel)
-	errorsDesc    = desc("errors_total", "Errors after which the shard sender went back to its cursor, and its stop.", shardLabel)
-	inFlightDesc  = desc("in_flight_batches", "Batches on their way to the shard.", shardLabel)
+	errorsDesc    = desc("errors_total", "Errors that made the shard sender go back to its cursor, or stop.", shardLabel)
+	inFlightDesc  = desc("in_flight_batches", "Batches sent to the shard and not yet acknowledged.", shardLabel)
 	lagDesc       = desc("lag_records", "Records in the outbox after the shard sender's cursor.", shardLabel)
 	lagAgeDesc    = desc("lag_age_seconds", "Age of the first record after the shard sender's cursor.", shardLabel)
 	lostDesc      = desc("lost_records_total", "Records dropped by the exchange because the outbox was full.", nil)

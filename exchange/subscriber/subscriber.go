@@ -19,8 +19,8 @@ type Subscriber struct {
 	senders []*sender
 }
 
-// New opens the senders' cursors, which keeps the outbox's records from then on.
-// It does not connect to a shard.
+// New opens the senders' cursors, which keep the outbox from recycling undelivered records. It does not connect to a
+// shard.
 func New(c Config) (*Subscriber, error) {
 	if err := c.complete(); err != nil {
 		return nil, err

@@ -35,7 +35,7 @@ func (sd *sender) begin(ctx context.Context) error {
 		case lastSession(tenureOf(uint32(refused.Epoch))) == sd.last:
 			return fmt.Errorf("%w: restart the exchange", ErrSessions)
 		}
-		// Whoever used that tenure, this sender or an earlier process: the next is free.
+		// This sender or an earlier process has used that tenure. Take the next.
 		sd.session = firstSession(tenureOf(uint32(refused.Epoch)) + 1)
 	}
 }
@@ -90,8 +90,7 @@ func (sd *sender) adopt(ends []client.OpenResult) error {
 	return nil
 }
 
-// superseded reports whether an epoch is that of a process of the same incarnation
-// that began after this one.
+// superseded reports whether an epoch belongs to a later subscriber process of the same incarnation.
 func (sd *sender) superseded(epoch uint64) bool {
 	return sd.begun && IncarnationOf(epoch) == sd.incarnation && uint32(epoch) > sd.last
 }

@@ -44,8 +44,8 @@ paths:
                 - name: current
                   in: query
                   description: |-
-                    Have the exchange answer that takes requests: what it has answered before is in the account. Else a standby may
-                     answer from its own state, which is some milliseconds older.
+                    Get the answer from the active exchange, so that it reflects every request answered before. Otherwise a standby may
+                     answer from its own state, which is a few milliseconds older.
                   schema:
                     type: boolean
             responses:
@@ -95,7 +95,7 @@ paths:
         get:
             tags:
                 - OrderEntry
-            description: LiveOrders lists an account's orders that rest in books or wait for a price, ascending by id.
+            description: LiveOrders lists an account's resting and stop orders, ascending by id.
             operationId: OrderEntry_LiveOrders
             parameters:
                 - name: account
@@ -110,7 +110,7 @@ paths:
                     type: string
                 - name: afterOrderId
                   in: query
-                  description: Only orders with a higher id; the last one of the answer before.
+                  description: 'For paging: only orders with a higher id. Use the last id of the previous answer.'
                   schema:
                     type: string
                 - name: limit
@@ -140,7 +140,7 @@ paths:
         delete:
             tags:
                 - OrderEntry
-            description: CancelAll cancels all orders of an account that rest or wait, in one instrument or in all.
+            description: CancelAll cancels all of an account's resting and stop orders, in one instrument or in all.
             operationId: OrderEntry_CancelAll
             parameters:
                 - name: account
@@ -170,7 +170,7 @@ paths:
         get:
             tags:
                 - OrderEntry
-            description: OrderStatus tells what became of an order by its sender's own id.
+            description: OrderStatus looks up an order by its client order id.
             operationId: OrderEntry_OrderStatus
             parameters:
                 - name: account
@@ -180,7 +180,7 @@ paths:
                     type: string
                 - name: clientOrderId
                   in: path
-                  description: Of the order, or of its last amend or cancel that had one.
+                  description: The id of the order, or of its last amend or cancel that had one.
                   required: true
                   schema:
                     type: string
@@ -243,9 +243,7 @@ paths:
             parameters:
                 - name: afterAccount
                   in: query
-                  description: |-
-                    0 from the first account on, in the order of their opening, else from behind
-                     this one: the last one of the answer before.
+                  description: 'For paging: the last account of the previous answer, or 0 to start. Accounts come in the order of their opening.'
                   schema:
                     type: string
                 - name: limit
@@ -272,11 +270,9 @@ paths:
             tags:
                 - MarketData
             description: |-
-                Executions is the drop copy: from the time of the call on, every order that
-                 is accepted, amended or cancelled, also by a settlement, every trade, and
-                 every order, cancel and amend that is refused. A reader that lags is told how
-                 many events it missed: with the next event, or at once in a message without
-                 kind when there is none.
+                Executions is the drop copy. From the time of the call, it sends every trade, every order that is accepted, amended
+                 or cancelled (including by a settlement), and every rejected order, cancel and amend. A reader that lags learns how
+                 many events it missed: with the next event or, if there is none, at once in a message without a kind.
             operationId: MarketData_Executions
             parameters:
                 - name: instrument
@@ -485,7 +481,7 @@ paths:
                     type: boolean
                 - name: clientOrderId
                   in: query
-                  description: The cancel's own id; 0 for none. The same cancel sent again gets the first answer.
+                  description: A new id for the cancel; 0 for none. A resent cancel gets the first answer.
                   schema:
                     type: string
                 - name: clientOrderText
@@ -539,7 +535,7 @@ paths:
         get:
             tags:
                 - Participants
-            description: Restrictions lists the participants and accounts for which something is set, or all.
+            description: Restrictions lists the participants and accounts that have restrictions, or all of them.
             operationId: Participants_Restrictions
             parameters:
                 - name: participant
@@ -549,7 +545,7 @@ paths:
                     type: string
                 - name: all
                   in: query
-                  description: Also list participants for which nothing is set, and if one is named, its accounts.
+                  description: Also list participants without restrictions and, if a participant is named, its accounts.
                   schema:
                     type: boolean
             responses:
@@ -570,9 +566,9 @@ paths:
             tags:
                 - Participants
             description: |-
-                SetTrading stops a participant or one account, or lets it trade again. Live orders that may not be sent any
-                 more are cancelled, with CANCEL_REASON_STOPPED. A participant can undo what it has set itself, an operator
-                 everything. It answers when an exchange that takes over knows of it, or after a second.
+                SetTrading stops a participant or one account, or lets it trade again. Live orders that are no longer allowed are
+                 cancelled with CANCEL_REASON_STOPPED. A participant can lift its own restrictions, and an operator can lift any.
+                 The answer comes when the change is durable, or after a second.
             operationId: Participants_SetTrading
             requestBody:
                 content:
@@ -628,7 +624,7 @@ paths:
         get:
             tags:
                 - Control
-            description: Role tells what this exchange does, and what it could go on after.
+            description: Role reports whether this exchange is active, and how well it is prepared for a restart or failover.
             operationId: Control_Role
             responses:
                 "200":
@@ -727,13 +723,13 @@ components:
                         - TRADING_CLOSING_ONLY
                         - TRADING_STOPPED
                     type: string
-                    description: Which orders are taken from the account.
+                    description: Which orders the account may send.
                     format: enum
                 assets:
                     type: array
                     items:
                         $ref: '#/components/schemas/AssetBalance'
-                    description: What it owns besides money in the currency.
+                    description: The account's assets other than the currency.
         AmendRequest:
             type: object
             properties:
@@ -751,21 +747,19 @@ components:
                 volume:
                     type: string
                     description: |-
-                        Lots that the order shall trade in all, with those that it has; 0 keeps them. So a
-                         fill that the sender has not seen does not enlarge the order. If as many have
-                         traded, what is left of the order is cancelled.
+                        The new total volume, including filled lots; 0 keeps it. So a fill that the client has not seen yet does not
+                         enlarge the order. If that many lots have already traded, the rest of the order is cancelled.
                 durable:
                     type: boolean
                 clientOrderId:
                     type: string
                     description: |-
-                        The amend's own id, and from then on the order's, like ClOrdID in FIX; 0 for none.
-                         An amend of the order whose id was used gets the answer that it got then, whatever
-                         else it says.
+                        A new id for the amend, which then replaces the order's, like ClOrdID in FIX; 0 for none. An amend of the same
+                         order that repeats an id gets the first answer, whatever its other fields say.
                 clientOrderText:
                     type: string
                     description: As in SubmitRequest.
-            description: An order that waits keeps its trigger price, and an iceberg its display.
+            description: An amend cannot change a stop order's trigger price or an iceberg's display size.
         AssetBalance:
             type: object
             properties:
@@ -775,7 +769,7 @@ components:
                     type: string
                 locked:
                     type: string
-                    description: 'For live orders: of sellers what they sell, of buyers what they may pay.'
+                    description: 'Locked by live orders: the amount on sale, or the most that buy orders may pay.'
                 free:
                     type: string
                     description: What can be sold, spent or withdrawn.
@@ -793,7 +787,7 @@ components:
                     description: With the lots that icebergs hide.
                 surplus:
                     type: string
-                    description: 'Lots that would be left over at this price or a better one: above zero of buyers, below zero of sellers.'
+                    description: 'Lots that would be left unfilled at this price or better: positive for buyers, negative for sellers.'
             description: Auction is what an auction would trade if it ended now.
         BookSnapshot:
             type: object
@@ -836,24 +830,23 @@ components:
                     type: string
                 amount:
                     type: string
-                    description: Minor units of money. Exactly one of money and amount is set, neither to move lots.
+                    description: Minor units of money. Set exactly one of money and amount, or neither to move lots.
                 reference:
                     type: string
                     description: |-
-                        The sender's own id; 0 for none. The same request sent again counts once. The
-                         exchange remembers at least the last 262,144 of them, of all accounts.
+                        An idempotency key; 0 for none. A request that repeats it is executed only once. The exchange remembers at least
+                         the last 262,144 references across all accounts.
                 durable:
                     type: boolean
                     description: |-
-                        Answer only when the record is on disk on a quorum of its shard: then no exchange
-                         that takes over lacks it. If that can not be said, the call fails with Unknown, and
-                         can be sent again with its reference.
+                        Delay the answer until the record is on disk on a quorum of its shard, so that it survives a failover. If that is
+                         uncertain, the call fails with Unknown, and can be retried with the same reference.
                 instrument:
                     type: string
                     description: |-
-                        To move lots of a spot instrument without a base asset: its name, and how many. Lots that come in are worth
-                         the last price in the account's balance, and as much margin; so they change what is
-                         available no more than lots that go out.
+                        To move lots of a spot instrument without a base asset: its name, and the number of lots. Deposited lots add their
+                         value at the last price to both balance and margin. So neither a deposit nor a withdrawal of lots changes the
+                         available funds.
                 volume:
                     type: string
                 money:
@@ -861,7 +854,7 @@ components:
                     description: Decimal amount such as "1000000.00".
                 asset:
                     type: string
-                    description: 'What money or amount is of: an asset that an instrument names as base or quote, such as "BTC". Empty for the currency.'
+                    description: 'The asset that money or amount is in: a base or quote asset such as "BTC". Empty for the currency.'
         CloseOut:
             type: object
             properties:
@@ -887,7 +880,7 @@ components:
             properties:
                 longMargin:
                     type: string
-                    description: 'The margin of a position: a share of what it is worth, such as "0.12", or, with margin_per_lot, an amount for each lot.'
+                    description: 'The margin of a position: a fraction of its value, such as "0.12", or with margin_per_lot an amount per lot.'
                 shortMargin:
                     type: string
                 marginPerLot:
@@ -895,7 +888,7 @@ components:
                 open:
                     allOf:
                         - $ref: '#/components/schemas/Fee'
-                    description: Fees of an order that opens, closes, and closes what was opened today.
+                    description: Fees for opening, for closing, and for closing lots opened today.
                 close:
                     $ref: '#/components/schemas/Fee'
                 closeToday:
@@ -903,21 +896,21 @@ components:
                 maker:
                     allOf:
                         - $ref: '#/components/schemas/Fee'
-                    description: 'In place of these: what the order pays that rested, and the one that came in.'
+                    description: Set instead of those if fees depend on whether the order is the maker or the taker.
                 taker:
                     $ref: '#/components/schemas/Fee'
-            description: Costs are what it costs to trade an instrument.
+            description: Costs are an instrument's margins and fees.
         Execution:
             type: object
             properties:
                 instrument:
                     type: string
-                    description: 'Of a refusal: empty when what was asked for is no instrument''s name.'
+                    description: Empty for a rejected request whose instrument is not a valid name.
                 seq:
                     type: string
                     description: |-
-                        The event's record in the instrument's stream; 0 for a refusal, and for what
-                         the outbox had no room for under the policy drop.
+                        The seq of the event's record in the instrument's stream; 0 for a rejection, and for a record dropped under the
+                         policy drop.
                 tradeId:
                     type: string
                 price:
@@ -943,9 +936,7 @@ components:
                     type: string
                 missed:
                     type: string
-                    description: |-
-                        Events that were passed over since the message before, because the reader
-                         lagged.
+                    description: Events skipped since the previous message, because the reader lagged.
                 kind:
                     enum:
                         - EXECUTION_KIND_UNSPECIFIED
@@ -994,9 +985,7 @@ components:
                     type: string
                 takerFeeDecimal:
                     type: string
-            description: |-
-                Execution is one event of the drop copy: a trade, with the fields from
-                 trade_id on, or something that became of one order, with order set.
+            description: Execution is one event of the drop copy. A trade sets the fields from trade_id on. Other events set order.
         Fee:
             type: object
             properties:
@@ -1043,7 +1032,7 @@ components:
                     type: string
                 halted:
                     type: boolean
-                    description: Also when it has expired.
+                    description: Also set if the instrument has expired.
                 lastSeq:
                     type: string
                 lastTradingDay:
@@ -1052,12 +1041,12 @@ components:
                     format: uint32
                 expired:
                     type: boolean
-                    description: It was settled for the last time. The next settlement takes it off the list.
+                    description: It has had its final settlement. The next settlement delists it.
                 lastPrice:
                     type: string
                     description: |-
-                        Decimal prices: of the last trade, or of the settlement after it, empty before both; of the last
-                         settlement, empty before the first; and today's limits.
+                        Decimal prices. last_price is that of the last trade or settlement, and settlement_price that of the last
+                         settlement; each is empty if there was none. The limits are today's.
                 settlementPrice:
                     type: string
                 upperLimitPrice:
@@ -1066,7 +1055,7 @@ components:
                     type: string
                 volume:
                     type: string
-                    description: 'Since the last settlement: lots that were traded, and their worth in the currency.'
+                    description: Lots traded since the last settlement, and their value in the currency.
                 turnover:
                     type: string
                 openInterest:
@@ -1098,8 +1087,8 @@ components:
                 base:
                     type: string
                     description: |-
-                        Of an instrument that exchanges assets: which one is bought and sold, in which one prices, turnover and fees are, and how
-                         much of base a lot is, such as "0.000001". Else empty.
+                        For an instrument that exchanges assets: the asset that is bought and sold, the asset of prices, turnover and fees,
+                         and the amount of base in a lot, such as "0.000001". Otherwise empty.
                 quote:
                     type: string
                 lot:
@@ -1115,7 +1104,7 @@ components:
                         $ref: '#/components/schemas/Instrument'
                 currency:
                     type: string
-                    description: In which all money is counted, such as "CNY".
+                    description: The currency of all accounts, such as "CNY".
         Level:
             type: object
             properties:
@@ -1180,7 +1169,7 @@ components:
                     type: string
                 volume:
                     type: string
-                    description: Lots in all, and how many of them have not traded.
+                    description: Total lots, and lots still open.
                 remaining:
                     type: string
                 priceDecimal:
@@ -1191,7 +1180,7 @@ components:
                         - TRIGGER_RISE
                         - TRIGGER_FALL
                     type: string
-                    description: 'Of an order that waits: for which price.'
+                    description: Set for a stop order.
                     format: enum
                 triggerPrice:
                     type: string
@@ -1202,7 +1191,7 @@ components:
                     format: uint32
                 display:
                     type: string
-                    description: How many lots others see at a time, 0 for all.
+                    description: An iceberg's display size, 0 for other orders.
                 clientOrderText:
                     type: string
                     description: The text that client_order_id stands for, if it is longer than a few letters.
@@ -1224,9 +1213,8 @@ components:
                 participant:
                     type: string
                     description: |-
-                        Whom the account belongs to for ever: only traders whose certificate names this participant
-                         may use and see it. Empty for traders whose certificate names none. 1 to 16 letters, digits,
-                         dots and hyphens.
+                        The account's permanent owner: 1 to 16 letters, digits, dots and hyphens. Only traders whose certificate names this
+                         participant may use and see the account. If it is empty, only traders whose certificate names none may.
         OrderEvent:
             type: object
             properties:
@@ -1235,9 +1223,7 @@ components:
                     description: 0 when a new order was refused.
                 clientOrderId:
                     type: string
-                    description: |-
-                        Of a cancel or amend its own, if it had one. 0 when one was refused of an order
-                         that is not live.
+                    description: For a cancel or amend, the request's id if it had one. 0 if a request for an order that is not live was rejected.
                 account:
                     type: string
                 side:
@@ -1264,7 +1250,7 @@ components:
                         - KIND_MARKET
                         - KIND_POST_ONLY
                     type: string
-                    description: Of an accepted order.
+                    description: Set for an accepted order.
                     format: enum
                 timeInForce:
                     enum:
@@ -1278,13 +1264,13 @@ components:
                     format: enum
                 price:
                     type: string
-                    description: As the event leaves the order; of a market order how far it may trade.
+                    description: The price after the event; for a market order, the worst price it may trade at.
                 volume:
                     type: string
-                    description: Lots that came in, were left by an amend, or were cancelled.
+                    description: Lots that were entered, are open after an amend, or were cancelled.
                 oldPrice:
                     type: string
-                    description: Before an amend, and whether it kept the order's place in its queue.
+                    description: The values before an amend, and whether the order kept its time priority.
                 oldVolume:
                     type: string
                 keptPriority:
@@ -1325,7 +1311,7 @@ components:
                         - TRIGGER_RISE
                         - TRIGGER_FALL
                     type: string
-                    description: Of an accepted order that waits, and when it is triggered.
+                    description: Set when a stop order is accepted, and when it triggers.
                     format: enum
                 triggerPrice:
                     type: string
@@ -1338,10 +1324,8 @@ components:
                     type: string
                 clientOrderText:
                     type: string
-                    description: The text that client_order_id stands for, when it is new and the text longer than a few letters.
-            description: |-
-                OrderEvent is what became of one order. A refusal has ids, account, reason and
-                 message only.
+                    description: The text that client_order_id stands for, if the id is new and the text is longer than a few letters.
+            description: OrderEvent describes a change of one order. A rejection has only ids, account, reason and message.
         OrderResponse:
             type: object
             properties:
@@ -1377,14 +1361,13 @@ components:
                 durable:
                     type: boolean
                     description: |-
-                        True when the answer waited until an exchange can be rebuilt with them. An
-                         answer to a durable request without it says in message why not; the order
-                         stands all the same, unless message says that another exchange has taken over.
+                        True if the request is durable: a rebuilt exchange would include it. If a durable request is answered without this
+                         flag, message says why. The order still stands, unless message says that another exchange has taken over.
                 averagePrice:
                     type: string
                     description: |-
-                        Of what the request traded: the average price as a decimal, rounded to four decimals more than
-                         the tick has, empty if nothing did; and the fees in minor units, of the quote asset if the instrument has one.
+                        For this request's fills: the average price as a decimal with up to four more decimals than the tick, empty if
+                         nothing traded; and the fees in minor units, of the quote asset if the instrument has one.
                 fees:
                     type: string
                 feesDecimal:
@@ -1396,12 +1379,12 @@ components:
                     allOf:
                         - $ref: '#/components/schemas/OrderResponse'
                     description: |-
-                        The answer that the request with this id got. It does not say whether the order is
-                         durable: Submit with resend and durable makes sure.
+                        The answer that the request with this id got. It does not say whether the order is durable; to make sure, submit it
+                         again with resend and durable.
                 live:
                     allOf:
                         - $ref: '#/components/schemas/LiveOrder'
-                    description: The order as it rests or waits now; unset if it is done.
+                    description: The order's current state; unset if it is no longer live.
         Position:
             type: object
             properties:
@@ -1425,7 +1408,7 @@ components:
                     type: string
                 longFree:
                     type: string
-                    description: 'Lots that no live order will close. Of a spot instrument: what can be sold or withdrawn.'
+                    description: Lots that no live order will close. For a spot instrument, the lots that can be sold or withdrawn.
                 shortFree:
                     type: string
                 marginDecimal:
@@ -1439,8 +1422,8 @@ components:
                 longPrice:
                     type: string
                     description: |-
-                        Average decimal prices at which the lots are held, empty for none: those carried over at the last
-                         settlement price, the others at what was paid. Rounded to four decimals more than the tick has.
+                        Average decimal prices of the lots held, empty for none. Lots carried over count at the last settlement price,
+                         today's at their trade price. Rounded to four more decimals than the tick.
                 shortPrice:
                     type: string
         Restriction:
@@ -1482,8 +1465,8 @@ components:
                     description: How many accounts a participant has, if the request was for all.
                     format: uint32
             description: |-
-                Restriction is what is set for a participant, or for an account. For each order the strictest counts that
-                 is set for its account and for its participant.
+                Restriction holds the restrictions of a participant or of an account. For each order, the stricter of its account's
+                 and its participant's applies.
         RestrictionsResponse:
             type: object
             properties:
@@ -1500,27 +1483,25 @@ components:
             properties:
                 active:
                     type: boolean
-                    description: It takes requests. Else it follows the one that does.
+                    description: True for the active exchange, false for the standby.
                 globalSeq:
                     type: string
                     description: Last record that its state reflects.
                 lagRecords:
                     type: string
-                    description: |-
-                        Records that it has not applied yet, of a standby; or not delivered, of the
-                         active one.
+                    description: Records that a standby has not applied yet, or that the active exchange has not delivered yet.
                 unsavedRecords:
                     type: string
-                    description: Records since the newest checkpoint, and seconds; 0 seconds before the first.
+                    description: Records and seconds since the newest checkpoint; 0 seconds if there is none.
                 checkpointSeconds:
                     type: number
                     format: double
                 covered:
                     type: boolean
-                    description: Another exchange stands by, and lacks little.
+                    description: The other exchange is the standby, and is not far behind.
                 takeoverSeconds:
                     type: number
-                    description: How long nobody took requests when this exchange took over; 0 if it has not.
+                    description: How long requests were not accepted when this exchange took over; 0 if it never has.
                     format: double
                 lostRecords:
                     type: string
@@ -1533,19 +1514,19 @@ components:
                 requests:
                     type: integer
                     description: |-
-                        Orders and amends a second, of all accounts together, as many cancels, and ten times as many queries. Those above
-                         it are refused with too-many-requests. As many may come at once after a second without any.
+                        Orders and amends per second, across all accounts. The same number of cancels and ten times as many queries are
+                         allowed. Requests beyond that are rejected with too-many-requests. The burst size is one second's allowance.
                     format: uint32
                 orderLots:
                     type: string
                     description: Lots of one order.
                 orderValue:
                     type: string
-                    description: 'Worth of one order as a decimal amount such as "1000000.00": price by volume, in the currency.'
+                    description: Value of one order, price times volume, as a decimal amount of the currency such as "1000000.00".
                 margin:
                     type: string
-                    description: 'Margin of all accounts together as a decimal amount: for their positions, and for orders that open some.'
-            description: What is left out stays as it is, and 0 ends a limit.
+                    description: Total margin of all accounts, for positions and opening orders, as a decimal amount.
+            description: Omitted fields stay as they are, and 0 removes a limit.
         SetLimitsResponse:
             type: object
             properties:
@@ -1580,7 +1561,7 @@ components:
                     description: Orders that were cancelled.
                 durable:
                     type: boolean
-                    description: 'False if storage is slow: it is in force, but would be lost with the exchange''s machine. Send it again.'
+                    description: 'False if storage is slow: the change is in force, but would be lost with the exchange''s machine. Send it again.'
         SettleRequest:
             type: object
             properties:
@@ -1593,14 +1574,13 @@ components:
                     additionalProperties:
                         type: string
                     description: |-
-                        Decimal settlement price by instrument. Every listed one is named, but for those that have
-                         expired. The price of one whose last trading day ends is final, closes all positions, and
-                         may have four decimals more than the tick.
+                        Decimal settlement prices by instrument. Name every listed instrument that has not expired. On an instrument's last
+                         trading day its price is final: it closes all positions, and may have four more decimals than the tick.
                 unusual:
                     type: boolean
                     description: |-
-                        Settle also if the day is far after the one before or no trading day, or if a final price is far beyond the daily limits. Nobody
-                         can undo a settlement: without this, what looks like a typing error is refused.
+                        Skip the checks for typing errors: a day that is long after the last settlement or is not a trading day, and a
+                         final price far beyond the daily limits. The checks exist because a settlement cannot be undone.
         SettleResponse:
             type: object
             properties:
@@ -1622,7 +1602,7 @@ components:
                     type: array
                     items:
                         type: string
-                    description: Instruments that were settled for the last time.
+                    description: Instruments that had their final settlement.
         StateResponse:
             type: object
             properties:
@@ -1667,9 +1647,8 @@ components:
                 clientOrderId:
                     type: string
                     description: |-
-                        The sender's own id, repeated in every answer; 0 for none. An account's orders,
-                         amends and cancels share these ids. The exchange remembers at least the last
-                         262,144 of them, of all accounts.
+                        The client's id for the order, repeated in every answer; 0 for none. An account's orders, amends and cancels share
+                         one id space. The exchange remembers at least the last 262,144 ids across all accounts.
                 side:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -1708,8 +1687,8 @@ components:
                 price:
                     type: string
                     description: |-
-                        Decimal price such as "3921.4"; empty for a market order. Exactly one of
-                         price and price_ticks is set for a limit order. A price of zero can only be set here.
+                        Decimal price such as "3921.4"; empty for a market order. A limit order sets exactly one of price and price_ticks.
+                         A price of zero must be given as a decimal.
                 priceTicks:
                     type: string
                 volume:
@@ -1717,30 +1696,27 @@ components:
                 durable:
                     type: boolean
                     description: |-
-                        Answer only when the order's records, and all before them, are on disk on a
-                         quorum of their shards: when an exchange can be rebuilt with the order in it.
-                         The order trades at once either way.
+                        Delay the answer until the order's records, and all earlier ones, are on disk on a quorum of their shards. A
+                         rebuilt exchange then includes the order. The order trades at once either way.
                 resend:
                     type: boolean
                     description: |-
-                        The answer to this order may have been lost, and it is sent again. If the
-                         exchange has taken it, it answers as it did then. Without resend, an order whose
-                         id was used is refused.
+                        This is a retry, because the first answer may have been lost. If the exchange has accepted the order, it repeats
+                         that answer. Without resend, an order that reuses an id is rejected.
                 cancelOwn:
                     type: boolean
                     description: |-
-                        Cancel the account's own orders that are in the way: those on the other side whose
-                         prices this one reaches, and those that would close the lots that this one closes, the
-                         newest first. Otherwise this one is refused. If it has waited for its trigger price, it
-                         also shrinks to the lots that there still are.
+                        Cancel the account's own orders that are in the way, instead of rejecting this one. These are the orders on the
+                         other side whose prices this one reaches, and, newest first, those that would close the same lots. A closing stop
+                         order is also reduced to the lots that are left when it triggers.
                 triggerPrice:
                     type: string
                     description: |-
-                        With a trigger price the order waits until the last price reaches it, and then comes in like a new
-                         order, of its kind and time in force. Only then are margin, fees and lots to close asked for; if it
-                         would be refused, it is cancelled, with the reason. It waits until the settlement, or longer with GTC and GTD. If the last
-                         price is there already, it is refused with would-trigger. At most one of these prices is set; zero can
-                         only be set in the first.
+                        A trigger price makes this a stop order. It waits until the last price reaches the trigger price, and then enters
+                         like a new order of its kind and time in force. Margin, fees and lots to close are checked only then; if the order
+                         fails a check, it is cancelled with the reason. It waits until the settlement, or longer with GTC and GTD. If the
+                         last price has already reached the trigger price, it is rejected with would-trigger. Set at most one of the two
+                         prices; zero must be given as a decimal.
                 triggerPriceTicks:
                     type: string
                 trigger:
@@ -1757,24 +1733,23 @@ components:
                 display:
                     type: string
                     description: |-
-                        Of an iceberg: how many lots others see at a time, up to volume. When they have traded, the next ones
-                         appear at the end of the queue at its price. 0 shows all. Only an order that can rest may have it.
+                        For an iceberg order: the lots shown at a time, up to volume. When they have traded, the next part joins the end of
+                         the queue at its price. 0 shows all. The order must be able to rest.
                 clientOrderText:
                     type: string
                     description: |-
-                        In place of client_order_id, a text of up to 56 bytes. The exchange answers with a client_order_id that stands
-                         for it, and the order's records have the text.
+                        A text of up to 56 bytes, in place of client_order_id. The exchange answers with a client_order_id that stands for
+                         the text, and records the text with the order.
 tags:
     - name: Accounts
-      description: Accounts opens accounts, moves money and answers what they hold.
+      description: Accounts opens accounts, moves money and reports holdings.
     - name: Control
       description: Control runs the trading day.
     - name: MarketData
       description: MarketData publishes order books and the drop copy.
     - name: OrderEntry
       description: |-
-        OrderEntry takes orders. A single call may come on any connection; within one
-         Session answers come in the order of the requests, but for answers that wait
-         for durability, which come when it is reached.
+        OrderEntry accepts orders. Single calls may come on any connection. Within a Session, answers come in the order of
+         the requests, except that a durable request is answered when it has become durable.
     - name: Participants
-      description: Participants says which orders participants may send, and their accounts.
+      description: Participants restricts the orders that participants and their accounts may send.

@@ -1,6 +1,5 @@
-// Package apiserver gives tests a Kubernetes API server and its etcd, as processes
-// on loopback, with the CRDs of config/crd. Nothing else of a cluster runs: no
-// controller, no scheduler, no kubelet. What those do, a test does itself.
+// Package apiserver gives tests a Kubernetes API server and its etcd, as processes on loopback, with the CRDs of
+// config/crd. There is no controller, scheduler or kubelet; a test must play their parts itself.
 package apiserver
 
 import (
@@ -21,7 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/apiserver/binaries"
 )
 
-// assetsVariable names a directory with other binaries than those that are built.
+// assetsVariable names a directory with binaries to use instead of building them.
 const assetsVariable = "KUBEBUILDER_ASSETS"
 
 // startTimeout bounds how long etcd and the API server may take to be healthy, each.
@@ -30,13 +29,13 @@ const startTimeout = 2 * time.Minute
 var shared struct {
 	sync.Mutex
 	env     *envtest.Environment
-	release func() // of its guard
+	release func() // stops the guard process
 	err     error
 }
 
-// Main runs the tests of a package, and ends what Config started. For TestMain.
+// Main runs a package's tests, and stops what Config started. Call it from TestMain.
 func Main(m *testing.M) int {
-	logf.SetLogger(logf.Log.WithSink(logf.NullLogSink{})) // tests say what is wrong
+	logf.SetLogger(logf.Log.WithSink(logf.NullLogSink{})) // failing tests report their own errors
 	code := m.Run()
 	shared.Lock()
 	defer shared.Unlock()
@@ -71,8 +70,7 @@ func Config(t *testing.T) *rest.Config {
 	return rest.CopyConfig(shared.env.Config)
 }
 
-// As returns how to reach the API server as a user that has no rights but those
-// given to it by name.
+// As returns a configuration for a user who has only the rights that are bound to that name.
 func As(t *testing.T, user string) *rest.Config {
 	t.Helper()
 	base := Config(t)
@@ -119,7 +117,7 @@ func crdDirectory() (string, error) {
 	return filepath.Join(root, "config", "crd"), err
 }
 
-// lastWords keeps the end of what a process says.
+// lastWords keeps the tail of a process's output.
 type lastWords struct {
 	mu   sync.Mutex
 	text []byte

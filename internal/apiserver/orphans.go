@@ -9,9 +9,8 @@ import (
 	"strings"
 )
 
-// guard starts a process that ends the API server and etcd should this one end
-// without having done so, as with a test that takes too long. Until release is
-// called it waits for the end of its input, which is this process's.
+// guard starts a watchdog that kills the API server and etcd if this process dies without stopping them, as after a
+// test timeout. The watchdog notices the death when its standard input closes. release stops it.
 func guard() (release func(), err error) {
 	children, err := childProcesses()
 	if err != nil || len(children) == 0 {
@@ -26,7 +25,7 @@ func guard() (release func(), err error) {
 		return nil, err
 	}
 	return func() {
-		_, _ = io.WriteString(in, "over\n") // it is told to end, and has nothing to do if it has
+		_, _ = io.WriteString(in, "over\n") // an error means that it has exited already
 		_ = cmd.Wait()
 	}, nil
 }

@@ -1,5 +1,5 @@
-// Package atomicfile replaces files of the operating system as a whole. Storage nodes,
-// whose file system may be a simulated one, have package durable for that.
+// Package atomicfile replaces files atomically. Storage nodes, whose file system may be simulated, use package durable
+// instead.
 package atomicfile
 
 import (
@@ -10,8 +10,7 @@ import (
 	"path/filepath"
 )
 
-// Write gives a file the content. After a crash, of the machine too, the file has all of
-// it or what it had before.
+// Write replaces a file atomically and durably. After any crash, the file has either its old or its new content.
 func Write(path string, content []byte) error {
 	return WriteFrom(path, func(w io.Writer) error {
 		_, err := w.Write(content)
@@ -39,7 +38,7 @@ func WriteFrom(path string, write func(io.Writer) error) error {
 	return SyncDir(filepath.Dir(path))
 }
 
-// WriteUnsynced is Write for a file that means nothing after a crash of the machine. It does not wait for the disk.
+// WriteUnsynced is Write without syncs, for a file that is irrelevant after a machine crash.
 func WriteUnsynced(path string, content []byte) error {
 	if err := os.WriteFile(path+".tmp", content, 0o644); err != nil {
 		return err

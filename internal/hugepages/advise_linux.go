@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// advise marks memory that the heap gets new from the kernel. The mark stays when the heap has it back. Go does not clear such
-// memory, so nothing is touched.
+// advise marks fresh heap memory for huge pages. The mark stays after the allocation is freed. Go does not clear memory
+// that is fresh from the kernel, so no page is touched.
 //
 //go:noinline
 func advise(size int) {
@@ -17,6 +17,6 @@ func advise(size int) {
 	b := make([]byte, size)
 	skip := int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % page)
 	if end := skip + (size-skip)/page*page; end > skip {
-		_ = unix.Madvise(b[skip:end], unix.MADV_HUGEPAGE) // the kernel may have none
+		_ = unix.Madvise(b[skip:end], unix.MADV_HUGEPAGE) // the kernel may not support them
 	}
 }

@@ -2,5 +2,5 @@
 
 package hugepages
 
-// advise does nothing: the race detector would fill its own memory for all that is marked.
+// advise does nothing. The race detector would fill shadow memory for the whole range.
 func advise(int) {}

@@ -9,10 +9,10 @@ import (
 // heapBytes is the part of the heap that gets huge pages: room for what a storage node or an exchange holds in memory.
 const heapBytes = 1 << 30
 
-// ForHeap asks the kernel for huge pages in the first gigabyte by which the Go heap grows, once in a process. They take no
-// memory before they are used. A fault of 4 KiB takes 0.1 to 4 µs, longest in virtual machines: for the 32 records that fit, this
-// can be more than all else that is done with them. Where there are no huge pages, nothing changes.
+// ForHeap asks the kernel, once per process, to use huge pages for the next gigabyte of Go heap. They take no memory
+// until they are used. A 4 KiB page fault takes 0.1 to 4 µs, longest in virtual machines, which can exceed all other
+// work on the 32 records in that page. Without huge page support it has no effect.
 var ForHeap = sync.OnceFunc(func() {
 	advise(heapBytes)
-	debug.FreeOSMemory() // the heap gets the addresses back, and the runtime knows that there is no memory behind them
+	debug.FreeOSMemory() // returns the range to the heap, marked as not backed by memory
 })

@@ -52,13 +52,13 @@ type Printer struct {
 	live  io.Writer // progress; nil when nobody watches
 	drawn bool      // a progress line is on the screen
 
-	told   string // format of the last progress line that was printed elsewhere
+	told   string // format of the last progress line printed to a non-terminal
 	toldAt time.Time
 }
 
 const (
 	widthDefault = 80
-	widthMin     = 20 // what is narrower is not believed
+	widthMin     = 20 // a narrower width is taken for a wrong report
 )
 
 // New returns a printer of results to out. Progress goes to progress, in place
@@ -71,8 +71,7 @@ func New(format Format, out, progress io.Writer) *Printer {
 	return p
 }
 
-// Width returns the width in columns of the terminal that w is, and whether it is
-// one.
+// Width reports whether w is a terminal, and its width in columns.
 func Width(w io.Writer) (columns int, terminal bool) {
 	f, ok := w.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
@@ -105,7 +104,7 @@ func (p *Printer) Line(format string, args ...any) {
 	fmt.Fprintf(p.out, format+"\n", args...)
 }
 
-// tellEvery is the pause between two lines of the same work where they add up.
+// tellEvery is the minimum interval between progress lines of the same format on a non-terminal.
 const tellEvery = 400 * time.Millisecond
 
 // Progress shows the state of long-running work: in place on a terminal, otherwise as an
@@ -129,7 +128,7 @@ func (p *Printer) Progress(format string, args ...any) {
 	p.drawn = true
 }
 
-// Note prints a line that stays among the progress.
+// Note prints a permanent line to the progress stream.
 func (p *Printer) Note(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -155,7 +154,7 @@ func (p *Printer) endProgress() {
 	}
 }
 
-// Good and Bad colour a verdict where colours are on.
+// Good colours s as a success if colours are on.
 func (p *Printer) Good(s string) string { return p.paint("32", s) }
 
 // Bad colours s as a failure where colours are on.
@@ -168,9 +167,8 @@ func (p *Printer) paint(code, s string) string {
 	return "\x1b[" + code + "m" + s + "\x1b[0m"
 }
 
-// Table prints rows below a header, which is left out when it says nothing.
-// Columns are aligned: those whose cells are all numbers to the right, others to
-// the left.
+// Table prints rows below a header, which is omitted if it is all empty. Numeric columns are aligned to the right,
+// others to the left.
 func (p *Printer) Table(header []string, rows [][]string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

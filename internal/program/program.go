@@ -20,7 +20,7 @@ import (
 // The exit codes of all commands.
 const (
 	ExitOK          = 0
-	ExitFailed      = 1 // the work was done and found something wrong, or could not go on
+	ExitFailed      = 1 // the command found a problem, or could not continue
 	ExitUsage       = 2 // a flag, an argument or a file that one names is wrong; nothing was started
 	ExitUnavailable = 3 // a server could not be reached or is not ready
 	ExitInterrupted = 130
@@ -45,7 +45,7 @@ func Exit(code int, err error) error {
 	return &exitError{err, code}
 }
 
-// ExitCode returns the code that err decides, ExitFailed when it decides none.
+// ExitCode returns the exit code for err, by default ExitFailed.
 func ExitCode(err error) int {
 	var e *exitError
 	switch {
@@ -59,8 +59,8 @@ func ExitCode(err error) int {
 	return ExitFailed
 }
 
-// Run runs a command line until its work ends, or until SIGTERM or SIGINT ends the
-// context of the work. It prints the error and returns the exit code.
+// Run runs a command line until it finishes, or until SIGTERM or SIGINT cancels its context. It prints the error and
+// returns the exit code.
 func Run(ctx context.Context, root *cobra.Command, args []string, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
@@ -79,8 +79,8 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdout, stderr
 	return code
 }
 
-// Execute runs a command line. Its error decides the exit code: one before the work begins
-// is one of usage.
+// Execute runs a command line, and returns an error for ExitCode. An error before the command's RunE starts is a usage
+// error.
 func Execute(ctx context.Context, root *cobra.Command) error {
 	begun := false
 	markBegun(root, &begun)

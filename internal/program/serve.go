@@ -14,8 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Listen listens on the address that a flag gives. Its errors name the flag; one that
-// names an impossible address wraps ErrUsage.
+// Listen listens on the address given by a flag. Its errors name the flag, and wrap ErrUsage if the address is invalid.
 func Listen(flag, address string) (net.Listener, error) {
 	l, err := net.Listen("tcp", address)
 	switch {

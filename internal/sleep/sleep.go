@@ -1,4 +1,4 @@
-// Package sleep waits.
+// Package sleep provides waits that end with a context.
 package sleep
 
 import (
@@ -32,21 +32,22 @@ func Until(ctx context.Context, event <-chan struct{}) bool {
 // began is when the process began, roughly.
 var began = time.Now()
 
-// Together waits until the next multiple of d since the process began. All who wait so wake up at the same times, which costs
-// an idle process less than if each had its own. It returns false as soon as ctx ends.
+// Together waits until the next multiple of d since the process began. Goroutines that use it wake up together, which
+// costs an idle process less than separate timers. It returns false as soon as ctx ends.
 func Together(ctx context.Context, d time.Duration) bool { return For(ctx, Left(d)) }
 
 // Left returns how long Together waits.
 func Left(d time.Duration) time.Duration { return d - time.Since(began)%d }
 
-// Crowd is for goroutines that all retry until the same thing has happened. One of them retries often, and wakes the others when it
-// is through. If all did, they would slow down what they wait for. The zero value is ready.
+// Crowd coordinates goroutines that retry until the same event. One of them, the scout, retries often, and wakes the
+// others when it is done. If all retried often, they would slow down what they wait for. The zero value is ready.
 type Crowd struct {
-	scout atomic.Pointer[chan struct{}] // closed when that one leaves
+	scout atomic.Pointer[chan struct{}] // closed when the scout leaves
 }
 
-// Join returns what one goroutine calls between its tries, and what it calls at the end. The first one to pause waits for often,
-// the others for seldom at most. pause returns false as soon as ctx ends.
+// Join returns two functions for one goroutine: pause to call between attempts, and leave to call at the end. The first
+// goroutine to pause is the scout and waits for often. The others wait for at most seldom. pause returns false as soon
+// as ctx ends.
 func (c *Crowd) Join(often, seldom time.Duration) (pause func(ctx context.Context) bool, leave func()) {
 	own := new(make(chan struct{}))
 	pause = func(ctx context.Context) bool {

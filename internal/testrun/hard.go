@@ -27,7 +27,7 @@ const (
 	turnRunsMax = 1000
 	// testTimeout ends a run that hangs.
 	testTimeout = 8 * time.Minute
-	// testsPerProcessor run at a time, so that each is interrupted at any place.
+	// testsPerProcessor oversubscribes the processors, so that tests are preempted at arbitrary points.
 	testsPerProcessor = 2
 )
 
@@ -119,7 +119,7 @@ func commandError(what string, err error) error {
 // hardRun repeats tests, each in turn.
 type hardRun struct {
 	out   *screen
-	tmp   string // for the tests' files, which those that are interrupted leave behind
+	tmp   string // for the tests' files, because interrupted tests do not clean up
 	queue chan *hardTest
 
 	mu     sync.Mutex
@@ -146,8 +146,7 @@ func (h *hardRun) work(ctx context.Context) {
 	}
 }
 
-// turn repeats t for about turnTime. Runs that the end of the time interrupts do
-// not count.
+// turn repeats t for about turnTime. Runs that the deadline interrupts do not count.
 func (h *hardRun) turn(ctx context.Context, t *hardTest) {
 	name := short(t.pkg) + "." + t.name
 	h.mu.Lock()
@@ -184,14 +183,14 @@ func (h *hardRun) turn(ctx context.Context, t *hardTest) {
 	h.runs += t.next
 	h.failed += failed
 	h.mu.Unlock()
-	if failed > 0 && t.failed == failed { // the first time: more would say the same
+	if failed > 0 && t.failed == failed { // print only the first failure
 		h.out.Line("%s\n%s %s", bytes.TrimSpace(said), h.out.Bad("FAILED"), name)
 	}
 	per := time.Since(began) / time.Duration(t.next)
 	t.next = int(min(max(turnTime/max(per, 1), 1), turnRunsMax))
 }
 
-// print prints the sum, and last what failed.
+// print prints the totals, and then the failures.
 func (h *hardRun) print(tests []*hardTest, took time.Duration) error {
 	var sum tally
 	runs, left := 0, 0

@@ -45,10 +45,10 @@ func main() {
 	os.Exit(program.ExitCode(err))
 }
 
-// errFailed says that tests failed, which has been printed.
+// errFailed means that tests failed. The details are already printed.
 var errFailed = errors.New("tests failed")
 
-// keepBusy has n goroutines compute until ctx is done.
+// keepBusy keeps n goroutines spinning until ctx is done.
 func keepBusy(ctx context.Context, n int) {
 	runtime.GOMAXPROCS(n + 1) // the others still get their turn
 	for range n {
@@ -59,7 +59,7 @@ func keepBusy(ctx context.Context, n int) {
 	}
 }
 
-// screen prints, and says now and then what is being done.
+// screen prints results, and progress at intervals.
 type screen struct {
 	*output.Printer
 	terminal bool

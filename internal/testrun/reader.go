@@ -41,7 +41,7 @@ func (t *tally) add(o tally) {
 	t.skipped, t.again, t.times = append(t.skipped, o.skipped...), append(t.again, o.again...), append(t.times, o.times...)
 }
 
-// print prints the sum, and last what failed.
+// print prints the totals, and then the failures.
 func (t *tally) print(out *screen, took time.Duration) error {
 	for _, s := range t.skipped {
 		out.Line("skipped: %s", s)
@@ -63,18 +63,18 @@ func (t *tally) print(out *screen, took time.Duration) error {
 	return errFailed
 }
 
-// reader follows a step by what the go tool prints.
+// reader tracks a step by parsing the go tool's output.
 type reader struct {
 	step *step
 	out  *screen
 
-	mu      sync.Mutex // guards what follows: progress is asked for meanwhile
+	mu      sync.Mutex // guards the fields below against the progress goroutine
 	tally   tally
-	begun   bool                // a test has started: building is not all that is done
+	begun   bool                // a test has started
 	done    int                 // packages
 	running map[string]*running // by package
-	built   map[string]string   // what the compiler said, by package
-	last    string              // line of the go tool's own
+	built   map[string]string   // compiler output, by package
+	last    string              // the go tool's last own line
 }
 
 // running is a package whose tests run.
@@ -178,7 +178,7 @@ func (r *reader) testEnded(p *running, e *event) {
 	delete(p.tests, e.Test)
 }
 
-// reason returns what a test said as it skipped itself.
+// reason returns a skipped test's message.
 func reason(text string) string {
 	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "===") && !strings.HasPrefix(line, "---") {
@@ -188,8 +188,8 @@ func reason(text string) string {
 	return "no reason given"
 }
 
-// failed counts a failure and prints what led to it. Without a test it is the
-// package's: it does not build, or its process died.
+// failed counts a failure and prints its output. If test is empty, the package failed: it did not build, or its process
+// died.
 func (r *reader) failed(pkg, test, text string) {
 	name := strings.TrimSpace(short(pkg) + " " + test)
 	r.tally.failed++
@@ -202,8 +202,7 @@ func (r *reader) packageEnded(p *running, e *event) {
 	r.done++
 	r.tally.passed += p.passed
 	if e.Action == "fail" {
-		// What was still running when the process died, or the race detector
-		// found something outside of any test.
+		// Tests were still running when the process died, or the race detector found something outside of any test.
 		own := r.built[e.Package+" ["+e.Package+".test]"] + r.built[e.Package] + text(p.tests[""])
 		delete(p.tests, "")
 		for _, test := range slices.Sorted(maps.Keys(p.tests)) {
@@ -228,8 +227,7 @@ func text(b *strings.Builder) string {
 	return b.String()
 }
 
-// end takes the result of the go tool: an error that no test accounts for is a
-// failure of its own.
+// end handles the go tool's result. An error that no failed test explains counts as a failure.
 func (r *reader) end(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -247,7 +245,7 @@ func (r *reader) end(err error) {
 	}
 }
 
-// lines is a writer that hands on whole lines.
+// lines is a writer that passes on complete lines.
 type lines struct {
 	each func(line []byte)
 	rest []byte
@@ -265,7 +263,7 @@ func (l *lines) Write(b []byte) (int, error) {
 	}
 }
 
-// end hands on a line that was not finished.
+// end passes on an unterminated last line.
 func (l *lines) end() {
 	if len(l.rest) > 0 {
 		l.each(l.rest)

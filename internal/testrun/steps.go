@@ -14,16 +14,16 @@ import (
 
 const module = "github.com/countinghouse/countinghouse"
 
-// exhaustive matches the tests that try one fault after the other at each place there is. Others of the same packages have the race
-// detector look at the same code.
+// exhaustive matches the tests that inject every fault at every point. They run without the race detector, which sees
+// the same code in other tests.
 const exhaustive = "Test.*(EveryFlip|AtEvery|PowerFailure)"
 
-// step is one call of the go tool: of go test, or of what the tests need first.
+// step is one call of the go tool: go test, or a build that the tests need first.
 type step struct {
 	what  string
-	needs []string // arguments of go for something that is not a test
+	needs []string // arguments of go for a step that is not a test
 
-	dir      string   // of another module than the one here, else ""
+	dir      string   // directory of another module, or ""
 	flags    []string // of go test
 	which    []string // flags that pick tests
 	packages []string
@@ -80,7 +80,7 @@ func paths(packages []string) []string {
 	return out
 }
 
-// choose replaces the packages by those that are not left out.
+// choose expands s.packages and removes those in s.except.
 func (s *step) choose(ctx context.Context) error {
 	if len(s.except) == 0 {
 		return nil
@@ -124,7 +124,7 @@ func (s *step) repeat(pkg, test string) string {
 	return strings.Join(append(append(words, "."+path), s.args...), " ")
 }
 
-// runAll runs the steps, also after one has failed, and prints the sum.
+// runAll runs all steps, even after a failure, and prints the totals.
 func runAll(ctx context.Context, out *screen, all []step) error {
 	began := time.Now()
 	out.Line("%d steps: some 40 minutes on 2 cores, and longer the first time on a machine, to download and to build", len(all))
@@ -142,7 +142,7 @@ func runAll(ctx context.Context, out *screen, all []step) error {
 	return sum.print(out, time.Since(began))
 }
 
-// run runs the step and returns what came of its tests.
+// run runs the step and returns its test results.
 func (s *step) run(ctx context.Context, out *screen, began time.Time) tally {
 	r := newReader(s, out)
 	cmd := goCommand(ctx, s.goArgs()...)

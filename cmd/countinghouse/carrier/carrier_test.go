@@ -90,7 +90,7 @@ func TestWaitsForWhatIsNotThereYet(t *testing.T) {
 		t.Errorf("not ready: %s, %s", r.Status, text)
 	}
 	write(t, shards, oneShard)
-	log.Await(t, "has not made the outbox yet")
+	log.Await(t, "has not created the outbox yet")
 	cancel()
 	if err := <-done; err != nil {
 		t.Error(err)

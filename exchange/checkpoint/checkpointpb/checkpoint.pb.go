@@ -24,7 +24,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// The lists go on in later parts. A part refers by index only to what stands before it.
+// Lists continue in later parts. An index refers only to an earlier item.
 type Part struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the first part only.
@@ -32,13 +32,13 @@ type Part struct {
 	Accounts  []*Account  `protobuf:"bytes,2,rep,name=accounts,proto3" json:"accounts,omitempty"`
 	Markets   []*Market   `protobuf:"bytes,3,rep,name=markets,proto3" json:"markets,omitempty"`
 	Positions []*Position `protobuf:"bytes,4,rep,name=positions,proto3" json:"positions,omitempty"`
-	// Of one side of a book by priority; those that wait for a price, in the order in which they become active.
+	// Resting orders by side and priority, then stop orders in the order in which they become active.
 	Orders []*Order `protobuf:"bytes,5,rep,name=orders,proto3" json:"orders,omitempty"`
 	// In the last part only.
 	Last bool `protobuf:"varint,6,opt,name=last,proto3" json:"last,omitempty"`
 	// The oldest first.
 	Answers *Answers `protobuf:"bytes,7,opt,name=answers,proto3" json:"answers,omitempty"`
-	// To deposits and withdrawals.
+	// Answers to deposits and withdrawals.
 	Cash *Answers `protobuf:"bytes,8,opt,name=cash,proto3" json:"cash,omitempty"`
 	// What participants and accounts may do: ParticipantState records, of which only the body counts.
 	Participants [][]byte `protobuf:"bytes,9,rep,name=participants,proto3" json:"participants,omitempty"`
@@ -229,7 +229,7 @@ type Head struct {
 	AccountSeq  uint64 `protobuf:"varint,6,opt,name=account_seq,json=accountSeq,proto3" json:"account_seq,omitempty"`
 	// The last settled day, yyyymmdd.
 	Day uint32 `protobuf:"varint,7,opt,name=day,proto3" json:"day,omitempty"`
-	// Instruments that are not listed any more, by name.
+	// Delisted instruments, by name.
 	Former map[string]*Former `protobuf:"bytes,8,rep,name=former,proto3" json:"former,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Orders uint64             `protobuf:"varint,9,opt,name=orders,proto3" json:"orders,omitempty"`
 	Trades uint64             `protobuf:"varint,10,opt,name=trades,proto3" json:"trades,omitempty"`
@@ -358,7 +358,7 @@ type Account struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Id      uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Balance int64                  `protobuf:"zigzag64,2,opt,name=balance,proto3" json:"balance,omitempty"`
-	// Whom it belongs to, empty for nobody.
+	// The owner, empty for none.
 	Participant   string `protobuf:"bytes,3,opt,name=participant,proto3" json:"participant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -791,7 +791,7 @@ type Position struct {
 	ShortHistory *Leg                   `protobuf:"bytes,6,opt,name=short_history,json=shortHistory,proto3" json:"short_history,omitempty"`
 	Realised     int64                  `protobuf:"zigzag64,7,opt,name=realised,proto3" json:"realised,omitempty"`
 	Fees         int64                  `protobuf:"zigzag64,8,opt,name=fees,proto3" json:"fees,omitempty"`
-	// What was opened since the last settlement, the oldest first, if closed lots have their own cost.
+	// The lots opened since the last settlement, oldest first. Only with FIFO costing.
 	LongOpened    []*Leg `protobuf:"bytes,9,rep,name=long_opened,json=longOpened,proto3" json:"long_opened,omitempty"`
 	ShortOpened   []*Leg `protobuf:"bytes,10,rep,name=short_opened,json=shortOpened,proto3" json:"short_opened,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -951,8 +951,8 @@ func (x *Leg) GetCost() int64 {
 	return 0
 }
 
-// Answers are those to requests with their sender's own id, as in answers.Answer. There are hundreds of
-// thousands, which every start reads: each list has one entry for each answer.
+// Answers holds the answers to requests with a client id, as in answers.Answer. Every start reads hundreds of
+// thousands, so they are stored in columns: each list has one entry per answer.
 type Answers struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Account   []uint64               `protobuf:"varint,1,rep,packed,name=account,proto3" json:"account,omitempty"`
@@ -1122,7 +1122,7 @@ type Order struct {
 	// 0 for GFD.
 	TimeInForce uint32 `protobuf:"varint,14,opt,name=time_in_force,json=timeInForce,proto3" json:"time_in_force,omitempty"`
 	ValidUntil  uint32 `protobuf:"varint,15,opt,name=valid_until,json=validUntil,proto3" json:"valid_until,omitempty"`
-	// Of an iceberg: how many lots others see at a time, and how many now, 0 while it waits.
+	// For an iceberg: the display size, and the lots visible now, which is 0 until it is in the book.
 	Display int64 `protobuf:"varint,16,opt,name=display,proto3" json:"display,omitempty"`
 	Visible int64 `protobuf:"varint,17,opt,name=visible,proto3" json:"visible,omitempty"`
 	// The text that client_order_id stands for, empty if it needs none.
@@ -1287,7 +1287,7 @@ func (x *Order) GetName() string {
 	return ""
 }
 
-// Waits says for which price an order waits, as the record's fields of these names.
+// Waits holds a stop order's trigger, as in the record's fields of these names.
 type Waits struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Trigger      uint32                 `protobuf:"varint,1,opt,name=trigger,proto3" json:"trigger,omitempty"`

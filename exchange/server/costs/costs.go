@@ -30,7 +30,7 @@ func Of(t *order.Instrument, money *order.Set) *pb.Costs {
 	return c
 }
 
-// share writes parts of a whole, which has at most 10 digits, as a decimal.
+// share formats parts / whole as a decimal. whole has at most 10 digits.
 func share(parts int64, whole float64) string {
 	return strconv.FormatFloat(float64(parts)/whole, 'f', -1, 64)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 )
 
-// Server are the metrics that a server updates itself. They are safe for concurrent use.
+// Server holds the metrics that a server updates itself. It is safe for concurrent use.
 type Server struct {
 	requests *prometheus.CounterVec
 	latency  *prometheus.HistogramVec
@@ -23,12 +23,12 @@ type Server struct {
 	forbidden *prometheus.CounterVec
 }
 
-// NewServer returns the metrics, which Register shows.
+// NewServer returns the metrics. Register exposes them.
 func NewServer() *Server {
 	return &Server{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "countinghouse_exchange_requests_total",
-			Help: "Orders, cancels and amends by what became of them: a state, or the reason of the refusal.",
+			Help: "Orders, cancels and amends by result: the order's state, or the reason for the rejection.",
 		}, []string{"request", "result"}),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "countinghouse_exchange_request_latency_nanoseconds",
@@ -37,7 +37,7 @@ func NewServer() *Server {
 		}, []string{"request"}),
 		durables: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "countinghouse_exchange_durable_wait_nanoseconds",
-			Help:    "Time from the result to its durability on a quorum, of requests that asked for it.",
+			Help:    "Time that durable requests waited for a quorum after they were executed.",
 			Buckets: prometheus.ExponentialBuckets(100_000, 2, 18), // 100 µs to 13 s
 		}),
 		Sessions: prometheus.NewGauge(prometheus.GaugeOpts{
@@ -45,15 +45,15 @@ func NewServer() *Server {
 		}),
 		forbidden: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "countinghouse_exchange_calls_forbidden_total",
-			Help: "Calls refused because the role of their caller may not make them.",
+			Help: "Calls rejected because the caller's role does not allow them.",
 		}, []string{"method", "role"}),
 		Started: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "countinghouse_exchange_started", Help: "1 since the recovery is over, 0 before.",
+			Name: "countinghouse_exchange_started", Help: "1 once the recovery has finished, 0 before.",
 		}),
 	}
 }
 
-// Forbid counts a call that the role of its caller may not make.
+// Forbid counts a call that its caller's role does not allow.
 func (m *Server) Forbid(method string, role identity.Role) {
 	m.forbidden.WithLabelValues(method, string(role)).Inc()
 }
@@ -73,12 +73,12 @@ func (m *Server) Answered(name string, out *pb.OrderResponse, took time.Duration
 	m.Called(name, result, took)
 }
 
-// CanceledAll counts a cancel of many orders that was carried out.
+// CanceledAll counts a successful mass cancel.
 func (m *Server) CanceledAll(name string, took time.Duration) {
 	m.Called(name, results[pb.OrderState_ORDER_STATE_CANCELED], took)
 }
 
-// Called is Answered for requests with another answer.
+// Called counts a request by its result, and how long it took.
 func (m *Server) Called(name, result string, took time.Duration) {
 	m.requests.WithLabelValues(name, result).Inc()
 	m.latency.WithLabelValues(name).Observe(float64(took.Nanoseconds()))
@@ -99,18 +99,18 @@ func desc(name, help string) *prometheus.Desc {
 }
 
 var (
-	ordersDesc       = desc("orders_accepted_total", "Orders accepted, ever.")
-	tradesDesc       = desc("trades_total", "Trades, ever.")
+	ordersDesc       = desc("orders_accepted_total", "Orders accepted since the cluster's first start.")
+	tradesDesc       = desc("trades_total", "Trades since the cluster's first start.")
 	publishedDesc    = desc("published_records", "Global sequence number of the last record.")
 	droppedDesc      = desc("dropped_records_total", "Records lost under the policy drop.")
 	replayDesc       = desc("unsaved_records", "Records since the newest checkpoint, which the next start replays.")
 	ageDesc          = desc("checkpoint_age_seconds", "Age of the newest checkpoint; 0 before the first.")
 	unprovedDesc     = desc("unproved_records", "Records since the newest checkpoint that a replay has confirmed.")
-	falseDesc        = desc("false_checkpoints_total", "Checkpoints that are not what the records say.")
+	falseDesc        = desc("false_checkpoints_total", "Checkpoints that differ from a replay of their records.")
 	backlogDesc      = desc("backlog_refused_total", "Requests refused because the outbox had no room.")
 	outboxFreeDesc   = desc("outbox_free_records", "Records that fit before the outbox's quota is used up.")
 	outboxUsedDesc   = desc("outbox_used_bytes", "Size of the outbox's files.")
-	outboxFilesDesc  = desc("outbox_segments", "The outbox's files.")
+	outboxFilesDesc  = desc("outbox_segments", "Number of the outbox's segment files.")
 	quotaRefusedDesc = desc("outbox_quota_refused_total", "Reservations refused because of the quota.")
 	roomRefusedDesc  = desc("outbox_room_refused_total", "Reservations refused because the next file was not ready.")
 	accountsDesc     = desc("accounts", "Accounts that are open.")

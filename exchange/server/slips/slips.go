@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// daysMax is how many days a settlement may be after the one before. No market closes for longer.
+// daysMax is the longest plausible gap between two settlements. No market closes for longer.
 const daysMax = 31
 
 // Find returns what looks wrong in a settlement of day, or nil. last is the previous settlement's day,
