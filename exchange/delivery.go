@@ -21,7 +21,7 @@ const (
 func (r *recovery) startDelivery() error {
 	last := r.lastIncarnation()
 	r.known.Incarnation = max(last, r.incarnation)
-	if r.succeeds() { // its outbox begins where the fenced streams end
+	if r.isTakeover() { // its outbox begins where the fenced streams end
 		r.known.NeedsStores = false
 	}
 	if err := r.known.Store(); err != nil {

@@ -39,8 +39,8 @@ func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.
 	return newest
 }
 
-// noBeginning returns the error for a start whose first records were trimmed, and that has no checkpoint.
-func noBeginning(own checkpoint.Dir, left error) error {
+// errTrimmedStart returns the error for a start whose first records were trimmed, and that has no checkpoint.
+func errTrimmedStart(own checkpoint.Dir, left error) error {
 	return fmt.Errorf("%w: %w. No checkpoint covers them: restore the files of %s, or fetch a checkpoint from an exporter with Archives (--checkpoints-from)",
 		ErrNoCheckpoint, left, own.Path)
 }
@@ -66,7 +66,7 @@ func (r *recovery) reach(ctx context.Context) error {
 	}
 	if s == nil {
 		if s = r.config.fromArchives(ctx, 0); s == nil || r.stored.Left(s.LastSeqs()) != nil {
-			return noBeginning(r.checkpoints, left)
+			return errTrimmedStart(r.checkpoints, left)
 		}
 		if err := errors.Join(r.checkpoints.Remove(), r.checkpoints.Save(s)); err != nil { // the older ones are useless
 			return err

@@ -20,7 +20,7 @@ func (r *recovery) list(l listing.Opening) error {
 		return nil
 	}
 	c, err := listing.Difference(l, r.config.Instruments.Instruments, r.config.InstrumentFile != "")
-	if err != nil && r.succeeds() {
+	if err != nil && r.isTakeover() {
 		r.config.Log.Warn("the instruments stay as they are", "because", err)
 		return nil
 	}

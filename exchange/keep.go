@@ -15,14 +15,14 @@ const (
 	// checkpointRecords is the number of records after which a checkpoint is due, however little time has passed. A
 	// start replays a million records in a second.
 	checkpointRecords = 500_000
-	// Copying the state may take 1/copyShare of the time, because orders wait for it.
-	// Checkpoints as a whole may take 1/checkpointShare.
-	copyShare       = 1000
-	checkpointShare = 20
-	// dropLookEvery is how often keepState checks for dropped records under the policy Drop. A process that is killed
+	// Copying the state may take 1/copyDivisor of the time, because orders wait for it.
+	// Checkpoints as a whole may take 1/checkpointDivisor.
+	copyDivisor       = 1000
+	checkpointDivisor = 20
+	// dropCheckEvery is how often keepState checks for dropped records under the policy Drop. A process that is killed
 	// within that time after its first drop leaves no note of it.
-	dropLookEvery = 10 * time.Millisecond
-	lookEvery     = time.Second
+	dropCheckEvery = 10 * time.Millisecond
+	lookEvery      = time.Second
 )
 
 // CheckpointDir returns the directory of an exchange's checkpoints, beside its outbox.
@@ -35,7 +35,7 @@ func (x *Exchange) keepState() {
 	every := x.config.CheckpointEvery
 	pause := lookEvery
 	if x.config.Policy == gateway.Drop {
-		pause = dropLookEvery
+		pause = dropCheckEvery
 	}
 	if every > 0 {
 		pause = min(pause, every)
@@ -50,7 +50,7 @@ func (x *Exchange) keepState() {
 			x.noteDrops()
 		}
 		if copied != nil && x.delivery.Durable() >= copied.GlobalSeq {
-			earliest = earliest.Add(checkpointShare * x.save(copied))
+			earliest = earliest.Add(checkpointDivisor * x.save(copied))
 			copied = nil
 		}
 		published := x.outbox.Published()
@@ -66,7 +66,7 @@ func (x *Exchange) keepState() {
 		if err := x.note(copied.State()); err != nil {
 			x.config.Log.Warn("writing the state file failed", "error", err)
 		}
-		global, earliest = copied.GlobalSeq, last.Add(max(copyShare*copying, checkpointShare*time.Since(last)))
+		global, earliest = copied.GlobalSeq, last.Add(max(copyDivisor*copying, checkpointDivisor*time.Since(last)))
 	}
 }
 

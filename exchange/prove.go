@@ -15,8 +15,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-// proveShare throttles the verification of a checkpoint to 1/proveShare of one processor.
-const proveShare = 4
+// proveDivisor throttles the verification of a checkpoint to 1/proveDivisor of one processor.
+const proveDivisor = 4
 
 // prove verifies that replaying the stored records from one checkpoint gives a later one. By induction, each checkpoint
 // equals a replay of the whole history, which no start does any more. It returns ErrDiverged on a mismatch, and other
@@ -38,7 +38,7 @@ func (x *Exchange) prove(ctx context.Context, from uint64, to *core.Snapshot) er
 	defer src.Close()
 	worked := time.Now()
 	run := replay.Replay{After: b, Progress: func(uint64, uint64) {
-		sleep.For(ctx, (proveShare-1)*time.Since(worked))
+		sleep.For(ctx, (proveDivisor-1)*time.Since(worked))
 		worked = time.Now()
 	}}
 	if b, err = run.Run(ctx, src); err != nil {

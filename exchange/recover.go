@@ -61,8 +61,8 @@ func (r *recovery) run(ctx context.Context) (err error) {
 		return err
 	}
 	begin := uint64(0)
-	if r.succeeds() {
-		if begin, err = r.succeed(ctx); err != nil {
+	if r.isTakeover() {
+		if begin, err = r.takeoverStart(ctx); err != nil {
 			return err
 		}
 	}
@@ -88,7 +88,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err := r.startDelivery(); err != nil {
 		return err
 	}
-	if err := r.awaitAgain(ctx); err != nil {
+	if err := r.awaitRedelivery(ctx); err != nil {
 		return err
 	}
 	b, err := r.replay(ctx)
@@ -103,8 +103,8 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	return r.enter(b)
 }
 
-// succeeds reports whether this is a takeover by a standby. A problem that can wait must not prevent one.
-func (r *recovery) succeeds() bool { return r.base != nil && r.recovery.Checkpoint == 0 }
+// isTakeover reports whether this is a takeover by a standby. A problem that can wait must not prevent one.
+func (r *recovery) isTakeover() bool { return r.base != nil && r.recovery.Checkpoint == 0 }
 
 // loadCheckpoint reads the newest checkpoint. A start with AcceptLoss uses none, because it may include lost records.
 func (r *recovery) loadCheckpoint() error {
@@ -127,8 +127,8 @@ func (r *recovery) loadCheckpoint() error {
 	return nil
 }
 
-// succeed returns the global sequence number after which the outbox begins in a takeover.
-func (r *recovery) succeed(ctx context.Context) (uint64, error) {
+// takeoverStart returns the global sequence number after which the outbox begins in a takeover.
+func (r *recovery) takeoverStart(ctx context.Context) (uint64, error) {
 	stored, err := within(ctx, r.config.StorageWait, func(ctx context.Context) (streams.Ends, error) { return streams.ReadEnds(ctx, r.client, nil) })
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrStores, err)
@@ -319,8 +319,8 @@ func (r *recovery) compare(ctx context.Context) error {
 	return err
 }
 
-// awaitAgain waits until records that the shards had lost are redelivered, because the replay reads them there.
-func (r *recovery) awaitAgain(ctx context.Context) error {
+// awaitRedelivery waits until records that the shards had lost are redelivered, because the replay reads them there.
+func (r *recovery) awaitRedelivery(ctx context.Context) error {
 	if r.stored == nil {
 		return nil
 	}
@@ -496,7 +496,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 func (r *recovery) checkMoney(has order.Asset) error {
 	set := &r.config.Instruments
 	err := listing.KeepsMoney(has, set)
-	if err == nil || !r.succeeds() {
+	if err == nil || !r.isTakeover() {
 		return err
 	}
 	r.config.Log.Warn("the instruments stay as they are", "because", err)

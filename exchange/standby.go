@@ -27,8 +27,8 @@ import (
 // followPause is how long a standby waits before it asks the shards for new records again.
 const followPause = 20 * time.Millisecond
 
-// newsWait is the long-poll timeout: how long the shards may delay their answer while there are no new records.
-const newsWait = time.Second
+// longPollWait is the long-poll timeout: how long the shards may delay their answer while there are no new records.
+const longPollWait = time.Second
 
 // Standby mirrors the state of an exchange that runs elsewhere. It follows the shards, answers queries, and can take
 // over. Until then it writes nothing to the shards. It is safe for concurrent use.
@@ -112,7 +112,7 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	f, err := s.begin(ctx, config.fromPartner)
 	if errors.Is(err, refusal.ErrTrimmed) {
 		if f, err = s.begin(ctx, config.fromArchives); errors.Is(err, refusal.ErrTrimmed) {
-			err = noBeginning(s.checkpoints, err)
+			err = errTrimmedStart(s.checkpoints, err)
 		}
 	}
 	if err == nil && config.Lease != nil {
@@ -131,7 +131,7 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	if config.Follow != nil {
 		s.ended.Go(func() { config.Follow(running, c) })
 	}
-	f.Await(newsWait, s.hurry)
+	f.Await(longPollWait, s.hurry)
 	s.ended.Go(func() { s.run(running, f) })
 	return s, nil
 }
@@ -144,15 +144,15 @@ func (s *Standby) begin(ctx context.Context, elsewhere fetcher) (*streams.Follow
 		return nil, err
 	}
 	_, err = within(ctx, s.config.OfflineAfter, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.read(ctx, f) })
-	if err != nil && ctx.Err() == nil && !hopeless(err) {
+	if err != nil && ctx.Err() == nil && !permanent(err) {
 		s.config.Log.Warn("the standby cannot read from the shards", "error", err)
 		err = nil
 	}
 	return f, err
 }
 
-// hopeless reports whether err is permanent for a standby.
-func hopeless(err error) bool {
+// permanent reports whether a standby can never recover from err.
+func permanent(err error) bool {
 	return errors.Is(err, ErrDiverged) || errors.Is(err, refusal.ErrTrimmed)
 }
 
@@ -220,7 +220,7 @@ func (s *Standby) run(ctx context.Context, f *streams.Follower) {
 	for ctx.Err() == nil {
 		err := s.read(ctx, f)
 		switch {
-		case hopeless(err):
+		case permanent(err):
 			s.config.Log.Error("the standby can not follow", "error", err)
 			s.failure = err
 			close(s.failed)

@@ -265,7 +265,7 @@ func TestAnIdleStandbyAsksRarely(t *testing.T) {
 	caughtUp(t, s, x.Stats().Outbox.Published)
 	before := calls.Load()
 	time.Sleep(2 * time.Second)
-	// It asks two shards once in newsWait, and both once more if there was something new.
+	// It asks two shards once in longPollWait, and both once more if there was something new.
 	if n := calls.Load() - before; n > 12 {
 		t.Errorf("%d calls in 2 s without a record, expected at most 12", n)
 	}

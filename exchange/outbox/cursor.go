@@ -85,13 +85,13 @@ func wholeCursor(page []byte, off int) bool {
 	return kernel.Word(page, off+8).Load() == seal.Number(kernel.Word(page, off).Load())
 }
 
-// cursorLooks is how often a cursor that seems damaged is read. While its reader moves it, one read can overlap the
+// cursorReadAttempts is how often a cursor that seems damaged is read. While its reader moves it, one read can overlap the
 // writes of both values.
-const cursorLooks = 5
+const cursorReadAttempts = 5
 
 func readCursor(dir, name string) (v uint64, err error) {
 	path := cursorPath(dir, name)
-	for look := 0; look < cursorLooks; look++ {
+	for look := 0; look < cursorReadAttempts; look++ {
 		var page []byte
 		if page, err = files.ReadPage(path); err != nil {
 			return 0, err
@@ -279,7 +279,7 @@ func ViewCursor(dir, name string) (*CursorView, error) {
 
 // GlobalSeq returns the cursor's position. It may be one step behind, as the reader itself may be after a restart.
 func (v *CursorView) GlobalSeq() uint64 {
-	for range cursorLooks {
+	for range cursorReadAttempts {
 		if global, err := decodeCursor(v.page); err == nil {
 			v.raise(global)
 			break

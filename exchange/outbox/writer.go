@@ -206,7 +206,7 @@ func (w *Writer) Commit() {
 	w.checks[last] = seal.Word(&w.slots[last])
 	w.committed = w.global
 	files.Storing(files.StepPublish)
-	seal.Release(w.published, w.global, w.ahead(n), min(n, claimAhead))
+	seal.Release(w.published, w.global, w.ahead(n), min(n, prefetchAhead))
 	w.bell.Ring()
 }
 
@@ -222,13 +222,13 @@ func (w *Writer) sealBefore(end, n int) {
 	}
 }
 
-// claimAhead is how many slots ahead the writer prefetches. The slots are in the cache of the keeper's core, which
+// prefetchAhead is how many slots ahead the writer prefetches. The slots are in the cache of the keeper's core, which
 // cleared them, and the hardware prefetcher stops at every page boundary.
-const claimAhead = 16
+const prefetchAhead = 16
 
 // ahead returns the address of the first slot to prefetch after n records were published.
 func (w *Writer) ahead(n int) uintptr {
-	return uintptr(unsafe.Pointer(unsafe.SliceData(w.slots))) + uintptr(w.at+claimAhead-min(n, claimAhead))*record.Size
+	return uintptr(unsafe.Pointer(unsafe.SliceData(w.slots))) + uintptr(w.at+prefetchAhead-min(n, prefetchAhead))*record.Size
 }
 
 // sealEarlier writes the check words of the open transaction's records in earlier segments, and returns their number.

@@ -163,7 +163,7 @@ func (a *accounts) Account(ctx context.Context, r *pb.AccountRequest) (*pb.Accou
 	if err := a.notYours(ctx, r.Account); err != nil {
 		return nil, err
 	}
-	return present(a.Server, r.Current, func() (*pb.AccountResponse, error) {
+	return answerQuery(a.Server, r.Current, func() (*pb.AccountResponse, error) {
 		view, ok := a.x.Router().Account(r.Account)
 		if !ok {
 			return nil, a.unknownAccount(r.Account)

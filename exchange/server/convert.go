@@ -254,14 +254,14 @@ func (s *Server) response(instrument string, res *core.Result, bad *reject) *pb.
 		if bad != nil && bad.why == res.Reason {
 			out.Message = bad.message
 		}
-		out.Message += s.measure(instrument, res)
+		out.Message += s.rejectionDetail(instrument, res)
 	}
 	return out
 }
 
-// measure returns the numbers behind a rejection, such as ": 141,148.80 needed, 12,000.00 available" or ": 3529.4 to
+// rejectionDetail returns the numbers behind a rejection, such as ": 141,148.80 needed, 12,000.00 available" or ": 3529.4 to
 // 4313.4", or "".
-func (s *Server) measure(instrument string, res *core.Result) string {
+func (s *Server) rejectionDetail(instrument string, res *core.Result) string {
 	switch res.Reason {
 	case risk.OutsideLimits:
 		return s.limits(instrument)

@@ -92,6 +92,6 @@ func TestCallsArePassedOnBeforeTheFirstTenure(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*answerMax)
 		defer cancel()
-		s.whenOver(ctx, func() { t.Error("the call was given up") })
+		s.cancelOnTakeover(ctx, func() { t.Error("the call was given up") })
 	})
 }

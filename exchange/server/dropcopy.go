@@ -54,7 +54,7 @@ func (m *marketData) copyExecutions(ctx context.Context, sub *gateway.Subscripti
 				told = lost
 			}
 			if sub.Next(ctx, &e) != nil {
-				return m.streamEnd(stream.Context())
+				return streamEnd(stream.Context())
 			}
 		}
 		// e.Missed includes losses that were reported while the ring was empty.

@@ -93,18 +93,18 @@ func isMalformed(bad *reject) bool { return bad != nil && bad.why == risk.Malfor
 // run executes a request here, or forwards it if the other exchange is active. A forwarded
 // answer already has the requested durability. who is the caller of ctx.
 func (e *orderEntry) run(ctx context.Context, who caller, r *request) *pb.OrderResponse {
-	if out := e.hurries(who, r); out != nil {
+	if out := e.rejectOverRate(who, r); out != nil {
 		return out
 	}
 	if !e.owns(who, r.account) {
 		return e.refused(r, risk.NotYourAccount)
 	}
 	out := e.runHere(r)
-	if !refusedBy(out) || !e.passesOn(ctx) {
+	if !refusedBy(out) || !e.mayForward(ctx) {
 		return out
 	}
 	there, here := new(pb.OrderResponse), false
-	err := e.elsewhere(ctx, r.method, r.in, there, func() bool {
+	err := e.forward(ctx, r.method, r.in, there, func() bool {
 		out = e.runHere(r)
 		here = !refusedBy(out)
 		return here
@@ -223,7 +223,7 @@ func (e *orderEntry) Cancel(ctx context.Context, r *pb.CancelRequest) (*pb.Order
 // CancelAll counts against a trader's rate limit like a cancel.
 func (e *orderEntry) CancelAll(ctx context.Context, r *pb.CancelAllRequest) (*pb.CancelAllResponse, error) {
 	if who := callerOf(ctx); who.trader {
-		if bad := e.early(who, r.Account, true); bad != nil {
+		if bad := e.checkRate(who, r.Account, true); bad != nil {
 			return nil, statusOf(codes.ResourceExhausted, bad.why.String(), bad.message)
 		}
 	}

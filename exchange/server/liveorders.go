@@ -38,7 +38,7 @@ func (e *orderEntry) LiveOrders(ctx context.Context, r *pb.LiveOrdersRequest) (*
 	if err := e.notYours(ctx, r.Account); err != nil {
 		return nil, err
 	}
-	return present(e.Server, r.Current, func() (*pb.LiveOrdersResponse, error) { return e.liveOrders(r) })
+	return answerQuery(e.Server, r.Current, func() (*pb.LiveOrdersResponse, error) { return e.liveOrders(r) })
 }
 
 func (e *orderEntry) liveOrders(r *pb.LiveOrdersRequest) (*pb.LiveOrdersResponse, error) {
@@ -75,7 +75,7 @@ func (e *orderEntry) OrderStatus(ctx context.Context, r *pb.OrderStatusRequest) 
 	if err := e.notYours(ctx, r.Account); err != nil {
 		return nil, err
 	}
-	return present(e.Server, true, func() (*pb.OrderStatusResponse, error) { return e.orderStatus(r) })
+	return answerQuery(e.Server, true, func() (*pb.OrderStatusResponse, error) { return e.orderStatus(r) })
 }
 
 func (e *orderEntry) orderStatus(r *pb.OrderStatusRequest) (*pb.OrderStatusResponse, error) {

@@ -34,7 +34,7 @@ const (
 var errDropped = errors.New("the outbox was full and the records were dropped")
 
 func (m *marketData) Instruments(_ context.Context, r *pb.InstrumentsRequest) (*pb.InstrumentsResponse, error) {
-	return present(m.Server, r.Current, m.instruments)
+	return answerQuery(m.Server, r.Current, m.instruments)
 }
 
 func (m *marketData) instruments() (*pb.InstrumentsResponse, error) {
@@ -177,7 +177,7 @@ func (m *marketData) Books(r *pb.BookRequest, stream grpc.ServerStreamingServer[
 			return err
 		}
 		if missed, err = w.next(ctx, view.Change, m.options.BookPause); err != nil {
-			return m.streamEnd(stream.Context())
+			return streamEnd(stream.Context())
 		}
 	}
 }
@@ -223,9 +223,8 @@ func (w *bookWatch) count(after uint64) {
 	}
 }
 
-func (s *Server) streamEnd(stream context.Context) error { return refusalStopping(stream) }
-
-func refusalStopping(stream context.Context) error {
+// streamEnd returns the status of a stream that its client or the server has ended.
+func streamEnd(stream context.Context) error {
 	if err := stream.Err(); err != nil {
 		return status.FromContextError(err).Err()
 	}

@@ -31,7 +31,7 @@ func (s *restrictions) SetTrading(ctx context.Context, r *pb.SetTradingRequest) 
 	}
 	trading, now := record.Trading(r.Trading-pb.Trading_TRADING_ALLOWED), record.ParticipantState{}
 	if who.trader && trading != record.Stopped { // the kill switch is never rate-limited
-		if bad := s.early(who, r.Account, false); bad != nil {
+		if bad := s.checkRate(who, r.Account, false); bad != nil {
 			return nil, statusOf(codes.ResourceExhausted, bad.why.String(), bad.message)
 		}
 	}
@@ -132,7 +132,7 @@ func (s *restrictions) SetLimits(ctx context.Context, r *pb.SetLimitsRequest) (*
 		}
 		now = *state
 	})
-	s.x.Load().learnPaces() // even if the outcome is uncertain
+	s.x.Load().loadRateLimits() // even if the outcome is uncertain
 	if res.Reason != risk.OK {
 		return nil, refusal(res.Reason, "")
 	}

@@ -180,7 +180,7 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 		grpc.MaxRecvMsgSize(s.options.MessageBytesMax),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second, MaxConnectionAge: age}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
-		grpc.ChainUnaryInterceptor(s.passOn, s.admitUnary),
+		grpc.ChainUnaryInterceptor(s.forwardUnary, s.admitUnary),
 		grpc.ChainStreamInterceptor(s.admitStream),
 	)...)
 	pb.RegisterOrderEntryServer(g, &orderEntry{Server: s})
@@ -236,7 +236,7 @@ func (s *Server) admitUnary(ctx context.Context, r any, info *grpc.UnaryServerIn
 		return nil, err
 	}
 	if queries[info.FullMethod] && before != nil {
-		if err := s.asksTooOften(callerOf(ctx)); err != nil {
+		if err := s.checkQueryRate(callerOf(ctx)); err != nil {
 			return nil, err
 		}
 	}
@@ -252,8 +252,8 @@ func (s *Server) admitStream(srv any, stream grpc.ServerStream, info *grpc.Strea
 	switch {
 	case err == nil:
 		return next(srv, stream)
-	case info.IsServerStream && !info.IsClientStream && s.x.Load() != nil && s.passesOn(stream.Context()):
-		return s.passStream(stream, info.FullMethod)
+	case info.IsServerStream && !info.IsClientStream && s.x.Load() != nil && s.mayForward(stream.Context()):
+		return s.forwardStream(stream, info.FullMethod)
 	}
 	return err
 }

@@ -54,14 +54,14 @@ func (e *orderEntry) Session(stream grpc.BidiStreamingServer[pb.SessionRequest, 
 	received := make(chan error, 1)
 	go func() {
 		err := s.receive()
-		s.protect()
+		s.cancelOnDisconnect()
 		received <- err
 	}()
 	if err := s.send(); err != nil {
 		return err
 	}
 	if ctx.Err() != nil {
-		return refusalStopping(stream.Context())
+		return streamEnd(stream.Context())
 	}
 	return <-received
 }
@@ -84,9 +84,9 @@ func (s *session) receive() error {
 	}
 }
 
-// protect implements cancel_on_disconnect: it cancels all orders of the session's accounts, unless the server has ended
+// cancelOnDisconnect implements cancel_on_disconnect: it cancels all orders of the session's accounts, unless the server has ended
 // the session.
-func (s *session) protect() {
+func (s *session) cancelOnDisconnect() {
 	s.mu.Lock()
 	stopped := s.stopped
 	s.mu.Unlock()
@@ -98,14 +98,14 @@ func (s *session) protect() {
 			select {
 			case <-s.e.stopping:
 				return
-			case <-time.After(protectPause): // for example, until the outbox has room
+			case <-time.After(cancelRetryPause): // for example, until the outbox has room
 			}
 		}
 	}
 }
 
-// protectPause is how long a session waits before it tries again to cancel orders.
-const protectPause = 50 * time.Millisecond
+// cancelRetryPause is how long a session waits before it tries again to cancel orders.
+const cancelRetryPause = 50 * time.Millisecond
 
 // cancelAll cancels an account's orders, here or at the other exchange. It returns false if that must be
 // tried again.
@@ -119,7 +119,7 @@ func (s *session) cancelAll(account uint64) bool {
 		return !isUnavailable(err)
 	}
 	if !here() && s.e.options.Elsewhere != nil {
-		there := s.e.elsewhere(ctx, pb.OrderEntry_CancelAll_FullMethodName, r, new(pb.CancelAllResponse), here)
+		there := s.e.forward(ctx, pb.OrderEntry_CancelAll_FullMethodName, r, new(pb.CancelAllResponse), here)
 		if isUnavailable(err) {
 			err = there
 		}

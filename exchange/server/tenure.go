@@ -45,8 +45,8 @@ type tenure struct {
 	terms        sync.Map // record.Symbol → *order.Instrument; only the tick is used
 	participants sync.Map // account → owner, for open accounts that were looked up
 
-	paces    atomic.Pointer[map[record.Symbol]*pace] // nil if no participant's requests are limited
-	learning sync.Mutex                              // held while paces change
+	rateLimits atomic.Pointer[map[record.Symbol]*rateLimit] // nil if no participant's requests are limited
+	loading    sync.Mutex                                   // held while rateLimits change
 }
 
 // current is the Backend of the current tenure.
@@ -64,7 +64,7 @@ func (c *current) Collector() prometheus.Collector      { return c.Load().backen
 // backend end.
 func (s *Server) Start(x Backend) error {
 	t := &tenure{backend: x, active: true, over: make(chan struct{})}
-	t.learnPaces()
+	t.loadRateLimits()
 	if err := s.begin(t); err != nil {
 		return err
 	}
@@ -108,9 +108,9 @@ func (s *Server) begin(next *tenure) error {
 	return nil
 }
 
-// present answers a query. If current is set, the answer counts only if this exchange was active throughout. Otherwise
+// answerQuery answers a query. If current is set, the answer counts only if this exchange was active throughout. Otherwise
 // the query fails with Unavailable, and is forwarded to the other exchange.
-func present[T any](s *Server, current bool, query func() (T, error)) (T, error) {
+func answerQuery[T any](s *Server, current bool, query func() (T, error)) (T, error) {
 	before := s.x.Load()
 	out, err := query()
 	if current && (!before.active || s.x.Load() != before || !before.backend.Router().Takes()) {

@@ -16,9 +16,9 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// errForgotten ends a session when the shard lacks records that it had acknowledged. The next session reopens all
+// errShardLostRecords ends a session when the shard lacks records that it had acknowledged. The next session reopens all
 // streams and redelivers them.
-var errForgotten = errors.New("the shard lacks records that it had acknowledged, as after a restore")
+var errShardLostRecords = errors.New("the shard lacks records that it had acknowledged, as after a restore")
 
 // Known holds the last seq of each stream at a global sequence number, as a checkpoint does.
 // The zero value stands for an empty history.
@@ -209,7 +209,7 @@ func (sd *sender) look(ctx context.Context) error {
 		for sym, seq := range asked {
 			if held != nil && held[sym] < seq {
 				sd.begun = false
-				return errForgotten
+				return errShardLostRecords
 			}
 		}
 	default:

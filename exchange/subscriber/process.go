@@ -24,8 +24,8 @@ const (
 	recheckEvery = time.Second
 	// cursorRetry is how long a Process waits for a cursor that somebody else has open.
 	cursorRetry = 50 * time.Millisecond
-	// sameWordEvery is how often a waiting Process repeats its log message.
-	sameWordEvery = 30 * time.Second
+	// waitLogEvery is how often a waiting Process repeats its log message.
+	waitLogEvery = 30 * time.Second
 )
 
 // ProcessConfig configures a Process.
@@ -67,9 +67,9 @@ type Process struct {
 
 	reporting sync.Mutex // held while a sender writes its report, since several stop at once
 
-	mu     sync.Mutex
-	word   string // why it waits; empty while it delivers
-	wordAt time.Time
+	mu       sync.Mutex
+	reason   string // why it waits; empty while it delivers
+	reasonAt time.Time
 }
 
 // NewProcess returns a Process that is not running yet.
@@ -81,7 +81,7 @@ func NewProcess(c ProcessConfig) (*Process, error) {
 	if err := probe.complete(); err != nil {
 		return nil, err
 	}
-	return &Process{config: c, hold: c.Hold, word: "not started"}, nil
+	return &Process{config: c, hold: c.Hold, reason: "not started"}, nil
 }
 
 // Run delivers records until ctx is done, and then returns nil. It fails if another process
@@ -97,7 +97,7 @@ func (p *Process) Run(ctx context.Context) error {
 			return nil
 		}
 		if err == nil {
-			err = p.carry(ctx, grant)
+			err = p.deliver(ctx, grant)
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -179,15 +179,15 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 }
 
 // say records the reason for waiting, and logs it periodically and when it changes.
-func (p *Process) say(word string) {
+func (p *Process) say(reason string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if word == p.word && time.Since(p.wordAt) < sameWordEvery {
+	if reason == p.reason && time.Since(p.reasonAt) < waitLogEvery {
 		return
 	}
-	p.word, p.wordAt = word, time.Now()
-	if word != "" {
-		p.config.Log.Info("waiting", "outbox", p.config.OutboxDir, "because", word)
+	p.reason, p.reasonAt = reason, time.Now()
+	if reason != "" {
+		p.config.Log.Info("waiting", "outbox", p.config.OutboxDir, "because", reason)
 	}
 }
 
@@ -195,11 +195,11 @@ func (p *Process) say(word string) {
 func (p *Process) Waits() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.word
+	return p.reason
 }
 
-// carry delivers records while the grant is valid. Any error is fatal for this process.
-func (p *Process) carry(ctx context.Context, grant *Grant) error {
+// deliver runs the senders while the grant is valid. Any error is fatal for this process.
+func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	c := Config{

@@ -380,7 +380,7 @@ func (sd *sender) resume(s *stream, res client.OpenResult) error {
 	}
 	if sd.begun && res.LastSeq < s.durable {
 		sd.begun = false
-		return errForgotten
+		return errShardLostRecords
 	}
 	s.opened, s.next, s.stored = true, res.LastSeq+1, res.LastRecord
 	s.durable = max(s.durable, res.LastSeq)

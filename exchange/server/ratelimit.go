@@ -13,21 +13,21 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// pace limits a participant's request rate. Cancels are counted separately, so a participant
+// rateLimit limits a participant's request rate. Cancels are counted separately, so a participant
 // that has sent too many orders can still cancel them.
-type pace struct {
+type rateLimit struct {
 	requests                 uint32
 	orders, cancels, queries *rate.Limiter
 }
 
-// queriesMore is the number of queries allowed per order: gateways query on behalf of their clients.
-const queriesMore = 10
+// queriesPerOrder is the number of queries allowed per order: gateways query on behalf of their clients.
+const queriesPerOrder = 10
 
-// learnPaces reloads the rate limits from the exchange.
-func (t *tenure) learnPaces() {
-	t.learning.Lock()
-	defer t.learning.Unlock()
-	all, before := make(map[record.Symbol]*pace), t.paces.Load()
+// loadRateLimits reloads the rate limits from the exchange.
+func (t *tenure) loadRateLimits() {
+	t.loading.Lock()
+	defer t.loading.Unlock()
+	all, before := make(map[record.Symbol]*rateLimit), t.rateLimits.Load()
 	for _, r := range t.backend.Router().Restrictions() {
 		state := r.ParticipantState()
 		n := state.Requests
@@ -39,28 +39,28 @@ func (t *tenure) learnPaces() {
 			continue
 		}
 		each := func(n uint32) *rate.Limiter { return rate.NewLimiter(rate.Limit(n), int(n)) }
-		all[state.Participant] = &pace{n, each(n), each(n), each(min(n, math.MaxUint32/queriesMore) * queriesMore)}
+		all[state.Participant] = &rateLimit{n, each(n), each(n), each(min(n, math.MaxUint32/queriesPerOrder) * queriesPerOrder)}
 	}
 	if len(all) == 0 {
-		t.paces.Store(nil)
+		t.rateLimits.Store(nil)
 		return
 	}
-	t.paces.Store(&all)
+	t.rateLimits.Store(&all)
 }
 
-// early rejects a request that exceeds its participant's rate, and otherwise returns nil. It runs before the
+// checkRate rejects a request that exceeds its participant's rate, and otherwise returns nil. It runs before the
 // core, so a flood slows nobody else. A trader's own limit applies, whichever account it names.
-func (s *Server) early(who caller, account uint64, cancel bool) *reject {
+func (s *Server) checkRate(who caller, account uint64, cancel bool) *reject {
 	t := s.x.Load()
-	paces := t.paces.Load()
-	if paces == nil {
+	rateLimits := t.rateLimits.Load()
+	if rateLimits == nil {
 		return nil
 	}
 	of, _ := record.MakeSymbol(who.participant)
 	if !who.trader {
 		of, _ = t.participantOf(account)
 	}
-	p := (*paces)[of]
+	p := (*rateLimits)[of]
 	if p == nil {
 		return nil
 	}
@@ -77,22 +77,22 @@ func (s *Server) early(who caller, account uint64, cancel bool) *reject {
 		"%s may send %d %s a second; the request was not taken, try again in %v", of, p.requests, what, max(wait, 0).Truncate(time.Millisecond)+time.Millisecond)}
 }
 
-// asksTooOften returns an error if a trader's query exceeds its participant's rate limit.
-func (s *Server) asksTooOften(who caller) error {
-	paces := s.x.Load().paces.Load()
-	if paces == nil || !who.trader {
+// checkQueryRate returns an error if a trader's query exceeds its participant's rate limit.
+func (s *Server) checkQueryRate(who caller) error {
+	rateLimits := s.x.Load().rateLimits.Load()
+	if rateLimits == nil || !who.trader {
 		return nil
 	}
 	of, _ := record.MakeSymbol(who.participant)
-	if p := (*paces)[of]; p != nil && !p.queries.Allow() {
-		return refusal(risk.TooManyRequests, fmt.Sprintf("%s may send %d queries a second", of, uint64(p.requests)*queriesMore))
+	if p := (*rateLimits)[of]; p != nil && !p.queries.Allow() {
+		return refusal(risk.TooManyRequests, fmt.Sprintf("%s may send %d queries a second", of, uint64(p.requests)*queriesPerOrder))
 	}
 	return nil
 }
 
-// hurries rejects a request that exceeds the rate limit, and otherwise returns nil.
-func (e *orderEntry) hurries(who caller, r *request) *pb.OrderResponse {
-	bad := e.early(who, r.account, r.name == "cancel")
+// rejectOverRate rejects a request that exceeds the rate limit, and otherwise returns nil.
+func (e *orderEntry) rejectOverRate(who caller, r *request) *pb.OrderResponse {
+	bad := e.checkRate(who, r.account, r.name == "cancel")
 	if bad == nil {
 		return nil
 	}

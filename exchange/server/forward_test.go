@@ -141,7 +141,7 @@ func TestAStartingExchangeDoesNotClaimTheOthersRole(t *testing.T) {
 		t.Fatal(err)
 	}
 	info := &grpc.UnaryServerInfo{FullMethod: pb.Control_Role_FullMethodName}
-	role, err := starting.passOn(t.Context(), &pb.RoleRequest{}, info, func(context.Context, any) (any, error) { return nil, starting.admit(info.FullMethod) })
+	role, err := starting.forwardUnary(t.Context(), &pb.RoleRequest{}, info, func(context.Context, any) (any, error) { return nil, starting.admit(info.FullMethod) })
 	if !isUnavailable(err) {
 		t.Errorf("%v, %v", role, err)
 	}

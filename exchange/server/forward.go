@@ -21,37 +21,37 @@ import (
 )
 
 const (
-	// elsewhereMax is how long a request waits for either exchange to accept it. It is longer than a takeover.
-	elsewhereMax = 5 * time.Second
-	// One waiting request retries after elsewherePause. The others retry when it succeeds, or after elsewherePauseMax.
-	elsewherePause, elsewherePauseMax = 2 * time.Millisecond, 50 * time.Millisecond
+	// forwardWaitMax is how long a request waits for either exchange to accept it. It is longer than a takeover.
+	forwardWaitMax = 5 * time.Second
+	// One waiting request retries after forwardPause. The others retry when it succeeds, or after forwardPauseMax.
+	forwardPause, forwardPauseMax = 2 * time.Millisecond, 50 * time.Millisecond
 	// answerMax is how long to wait for a deposed exchange to reject a request.
 	answerMax = 200 * time.Millisecond
 	// forwardedKey marks calls that the other exchange has forwarded. They are not forwarded again.
 	forwardedKey = "countinghouse-forwarded"
 )
 
-// repeatable lists the idempotent methods, besides queries.
-var repeatable = map[string]bool{
+// idempotent lists the methods, besides queries, that are safe to retry.
+var idempotent = map[string]bool{
 	pb.OrderEntry_CancelAll_FullMethodName: true, pb.Participants_SetTrading_FullMethodName: true, pb.Participants_SetLimits_FullMethodName: true,
 }
 
-// passesOn reports whether a request may be forwarded to the other exchange.
-func (s *Server) passesOn(ctx context.Context) bool {
+// mayForward reports whether a request may be forwarded to the other exchange.
+func (s *Server) mayForward(ctx context.Context) bool {
 	return s.options.Elsewhere != nil && len(metadata.ValueFromIncomingContext(ctx, forwardedKey)) == 0
 }
 
-// elsewhere forwards a request to the other exchange, retrying until one of the two accepts it. here
+// forward sends a request to the other exchange, retrying until one of the two accepts it. here
 // tries this exchange, which may have taken over meanwhile, and reports whether it accepted.
-func (s *Server) elsewhere(ctx context.Context, method string, in, out proto.Message, here func() bool) error {
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(callerOf(ctx).tell(ctx), forwardedKey, "1"), elsewhereMax)
+func (s *Server) forward(ctx context.Context, method string, in, out proto.Message, here func() bool) error {
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(callerOf(ctx).tell(ctx), forwardedKey, "1"), forwardWaitMax)
 	defer cancel()
-	pause, leave := s.waiting.Join(elsewherePause, elsewherePauseMax)
+	pause, leave := s.waiting.Join(forwardPause, forwardPauseMax)
 	defer leave()
 	for {
 		var reached peer.Peer
 		call, giveUp := context.WithCancel(ctx)
-		go s.whenOver(call, giveUp)
+		go s.cancelOnTakeover(call, giveUp)
 		err := s.options.Elsewhere.Invoke(call, method, in, out, grpc.Peer(&reached))
 		giveUp()
 		switch {
@@ -59,20 +59,20 @@ func (s *Server) elsewhere(ctx context.Context, method string, in, out proto.Mes
 			return nil
 		case err != nil && reached.Addr != nil && !isUnavailable(err) && !brokeOff(err):
 			return err
-		case err != nil && reached.Addr != nil && !isUnavailable(err) && !repeatable[method] && !queries[method]:
+		case err != nil && reached.Addr != nil && !isUnavailable(err) && !idempotent[method] && !queries[method]:
 			return refusal(risk.Uncertain, "") // it may have been executed
 		case here():
 			return nil
 		}
 		if !pause(ctx) {
-			return refusal(risk.Unavailable, fmt.Sprintf("waited %v", elsewhereMax))
+			return refusal(risk.Unavailable, fmt.Sprintf("waited %v", forwardWaitMax))
 		}
 	}
 }
 
-// whenOver cancels a forwarded call shortly after this exchange takes over, because the other
+// cancelOnTakeover cancels a forwarded call shortly after this exchange takes over, because the other
 // may be hung.
-func (s *Server) whenOver(ctx context.Context, giveUp func()) {
+func (s *Server) cancelOnTakeover(ctx context.Context, giveUp func()) {
 	tick := time.NewTicker(answerMax)
 	defer tick.Stop()
 	for took := false; ; {
@@ -113,11 +113,11 @@ func isUnavailable(err error) bool {
 	return false
 }
 
-// passOn is an interceptor that forwards calls other than orders. Orders are forwarded by orderEntry.run, which also
+// forwardUnary is an interceptor that forwards calls other than orders. Orders are forwarded by orderEntry.run, which also
 // serves sessions.
-func (s *Server) passOn(ctx context.Context, in any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+func (s *Server) forwardUnary(ctx context.Context, in any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	answer, err := next(ctx, in)
-	if !isUnavailable(err) || !s.passesOn(ctx) || info.FullMethod == pb.Control_Role_FullMethodName { // Role is about this process
+	if !isUnavailable(err) || !s.mayForward(ctx) || info.FullMethod == pb.Control_Role_FullMethodName { // Role is about this process
 		return answer, err
 	}
 	request, ok := in.(proto.Message)
@@ -126,7 +126,7 @@ func (s *Server) passOn(ctx context.Context, in any, info *grpc.UnaryServerInfo,
 		return answer, err
 	}
 	taken := false
-	failed := s.elsewhere(ctx, info.FullMethod, request, out, func() bool {
+	failed := s.forward(ctx, info.FullMethod, request, out, func() bool {
 		answer, err = next(ctx, in)
 		taken = !isUnavailable(err)
 		return taken
@@ -137,8 +137,8 @@ func (s *Server) passOn(ctx context.Context, in any, info *grpc.UnaryServerInfo,
 	return out, failed
 }
 
-// passStream forwards a subscription to the other exchange. It ends with the current tenure.
-func (s *Server) passStream(stream grpc.ServerStream, method string) error {
+// forwardStream forwards a subscription to the other exchange. It ends with the current tenure.
+func (s *Server) forwardStream(stream grpc.ServerStream, method string) error {
 	d := methodOf(method)
 	in := emptyOf(d.Input())
 	if err := stream.RecvMsg(in); err != nil {
