@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -117,5 +118,28 @@ func TestCancelOnDisconnect(t *testing.T) {
 	}
 	if n := f.live(t, 1); n != 1 {
 		t.Errorf("%d orders have outlived the exchange's end of the session", n)
+	}
+}
+
+// backgroundStream is the stream of a session whose requests a test passes to take itself.
+type backgroundStream struct{ pb.OrderEntry_SessionServer }
+
+func (backgroundStream) Context() context.Context { return context.Background() }
+
+// A client cannot make its session remember ever more accounts by naming ids that are not open. Open accounts are
+// still remembered beyond that bound, even if their requests are rejected.
+func TestSessionBoundsUnknownAccounts(t *testing.T) {
+	f := start(t, Options{SessionAnswersMax: 4 * unknownAccountsMax})
+	s := &session{e: &orderEntry{Server: f.server}, stream: backgroundStream{}}
+	s.changed = sync.NewCond(&s.mu)
+	for account := uint64(2 * unknownAccountsMax); account > 0; account-- { // only 1 and 2 are open
+		r := buy()
+		r.Account, r.Volume = account, 0
+		if err := s.take(&pb.SessionRequest{Request: &pb.SessionRequest_Submit{Submit: r}, CancelOnDisconnect: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(s.accounts) != unknownAccountsMax+2 || !s.accounts[1] || !s.accounts[2] {
+		t.Errorf("the session remembers %d accounts; of the open ones: %t, %t", len(s.accounts), s.accounts[1], s.accounts[2])
 	}
 }

@@ -127,6 +127,9 @@ func (s *session) cancelAll(account uint64) bool {
 	return err == nil || status.Code(err) == codes.NotFound || status.Code(err) == codes.PermissionDenied
 }
 
+// unknownAccountsMax bounds how many accounts that are not open a session remembers for cancel_on_disconnect.
+const unknownAccountsMax = 1024
+
 func (s *session) take(in *pb.SessionRequest) error {
 	if !s.began && in.CancelOnDisconnect {
 		s.accounts = make(map[uint64]bool)
@@ -143,7 +146,8 @@ func (s *session) take(in *pb.SessionRequest) error {
 	default:
 		return invalid("request", "missing in request_id %d; set submit, cancel or amend", in.RequestId)
 	}
-	if s.accounts != nil && s.e.owns(s.who, r.account) {
+	added := s.accounts != nil && !s.accounts[r.account] && s.e.owns(s.who, r.account)
+	if added {
 		s.accounts[r.account] = true
 	}
 	if !s.room() {
@@ -159,6 +163,12 @@ func (s *session) take(in *pb.SessionRequest) error {
 		s.put(answer)
 	default:
 		s.takeDurable(&r, answer)
+	}
+	// Only a rejection shows that the request left no order: a standby may not know the account yet.
+	if why := answer.Response.RejectReason; added && len(s.accounts) > unknownAccountsMax && why != "" && why != risk.Uncertain.String() {
+		if _, open := s.e.x.Load().participantOf(r.account); !open {
+			delete(s.accounts, r.account)
+		}
 	}
 	return nil
 }
