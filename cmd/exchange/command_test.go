@@ -150,7 +150,7 @@ func TestProgram(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, p.log)
 	}
 	var noted struct {
-		GlobalSeq uint64
+		GlobalSeq uint64 `json:"global"`
 		Hash      string
 	}
 	text, err := os.ReadFile(outbox + ".state")
