@@ -101,8 +101,11 @@ func rest(open, operations int) measure.Sample {
 	before := memory()
 	book := matching.New()
 	orders := make([]*order.Order, open)
+	id := uint64(0)
 	add := func(slot int) {
+		id++
 		o := book.Acquire()
+		o.ID = id
 		o.Side, o.Kind, o.TimeInForce, o.Price = record.Buy, record.Limit, record.GFD, 20_000-rng.Int64N(1000)
 		o.Volume, o.Remaining = 1, 1
 		book.Rest(o)

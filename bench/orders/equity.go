@@ -100,7 +100,7 @@ func drawEquity(kind scenario, warm, n int) (*flow, *equity, error) {
 			return nil, nil, fmt.Errorf("message %d was refused: %v", e.drawn, res.Reason)
 		}
 	}
-	f.warm, f.measured, f.orders = all[:warm], all[warm:], e.ex.LastOrderID()
+	f.warm, f.measured = all[:warm], all[warm:]
 	return f, e, nil
 }
 

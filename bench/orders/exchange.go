@@ -121,7 +121,6 @@ func (b *blindSink) Published() uint64 { return b.global }
 func (b *blindSink) Next() *record.Record {
 	b.global++
 	r := &b.slots[b.global%uint64(len(b.slots))]
-	*r = record.Record{}
 	r.GlobalSeq = b.global
 	return r
 }
@@ -129,13 +128,12 @@ func (b *blindSink) Next() *record.Record {
 // matchingSystem is the books alone: no checks, no accounts, no records.
 type matchingSystem struct {
 	books map[record.Symbol]*matching.Book
-	live  []*order.Order // by order id; nil when it does not rest
 	fills []matching.Fill
 	lost  int
 }
 
 func openMatching(f *flow, _ string) (system, error) {
-	s := &matchingSystem{books: map[record.Symbol]*matching.Book{}, live: make([]*order.Order, f.orders+1)}
+	s := &matchingSystem{books: map[record.Symbol]*matching.Book{}}
 	for _, t := range f.terms {
 		s.books[t.Symbol] = matching.New()
 	}
@@ -154,14 +152,14 @@ func (s *matchingSystem) do(r *request) {
 		s.submit(b, r)
 		return
 	}
-	o := s.live[r.id]
+	o := b.Find(r.id)
 	if o == nil {
 		s.lost++
 		return
 	}
 	if r.kind == orderflow.Cancel {
 		b.Remove(o)
-		s.release(b, o)
+		b.Release(o)
 		return
 	}
 	s.amend(b, o, r)
@@ -178,15 +176,14 @@ func (s *matchingSystem) match(b *matching.Book, o *order.Order) {
 	s.fills = b.Match(o, s.fills[:0])
 	for i := range s.fills {
 		if s.fills[i].MakerDone {
-			s.release(b, s.fills[i].Maker)
+			b.Release(s.fills[i].Maker)
 		}
 	}
 	if o.Remaining == 0 || o.TimeInForce != record.GFD {
-		s.release(b, o)
+		b.Release(o)
 		return
 	}
 	b.Rest(o)
-	s.live[o.ID] = o
 }
 
 func (s *matchingSystem) amend(b *matching.Book, o *order.Order, r *request) {
@@ -204,11 +201,6 @@ func (s *matchingSystem) amend(b *matching.Book, o *order.Order, r *request) {
 	b.Remove(o)
 	o.Price, o.Volume, o.Remaining = price, remaining, remaining
 	s.match(b, o)
-}
-
-func (s *matchingSystem) release(b *matching.Book, o *order.Order) {
-	s.live[o.ID] = nil
-	b.Release(o)
 }
 
 func (s *matchingSystem) refused() int { return s.lost }
@@ -239,8 +231,18 @@ func openCore(f *flow, _ string) (system, error) {
 	return s, nil
 }
 
+// do is carryOut without copies of the result, which would be a tenth of what is measured.
 func (s *coreSystem) do(r *request) {
-	if res := carryOut(s.ex, r); (res.Reason == risk.OK) != r.taken {
+	var reason risk.Reason
+	switch o := &r.order; r.kind {
+	case orderflow.Submit:
+		reason = s.ex.Submit(1, o).Reason
+	case orderflow.Cancel:
+		reason = s.ex.Cancel(1, &core.CancelOrder{Instrument: o.Instrument, Account: o.Account, OrderID: r.id}).Reason
+	default:
+		reason = s.ex.Amend(1, &core.AmendOrder{Instrument: o.Instrument, Account: o.Account, OrderID: r.id, Price: o.Price, Open: o.Volume}).Reason
+	}
+	if (reason == risk.OK) != r.taken {
 		s.lost++
 	}
 }

@@ -28,7 +28,6 @@ type flow struct {
 	accounts int
 	warm     []request // brings books and pools to their steady state
 	measured []request
-	orders   uint64 // accepted in all, which is also the highest order id
 }
 
 const (
@@ -71,7 +70,7 @@ func drawFlow(instruments, warm, n int) (*flow, error) {
 		}
 		all = append(all, request{order: r.Order, id: r.OrderID, kind: r.Kind, taken: r.Result.Status != core.Refused})
 	}
-	f.warm, f.measured, f.orders = all[:warm], all[warm:], ex.LastOrderID()
+	f.warm, f.measured = all[:warm], all[warm:]
 	return f, nil
 }
 

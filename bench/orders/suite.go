@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/bench/measure"
+	"github.com/countinghouse/countinghouse/internal/hugepages"
 )
 
 // Suite returns what measures orders, in process and over gRPC.
@@ -28,6 +29,7 @@ type sizes struct {
 }
 
 func run(ctx context.Context, b *measure.Bench) error {
+	hugepages.ForHeap() // as exchange.Open does
 	s := sizes{
 		warm: 300_000, saturated: 1_000_000, atRate: 1_000_000,
 		rates: map[int][]int{3: {100_000, 500_000, 1_000_000}, 300: {500_000}},

@@ -17,47 +17,51 @@ type group struct {
 	floating int64   // scratch for Ledger.free
 }
 
-// sides are the margins of an account in a group, in minor units: long, then short.
+// sides says by how much an account's long margin in a group exceeds its short margin, in minor units. That is all it
+// takes to tell how the larger of the two changes.
 type sides struct {
-	held   [2]int64 // of positions
-	frozen [2]int64 // of opening orders
+	positions lead
+	all       lead // of positions and opening orders
 }
 
-// growth returns the increase of the larger side, counting orders as filled, if margin is added to one side.
-func (s *sides) growth(side record.Side, margin int64) int64 {
-	n := (side - record.Buy) & 1
-	return growth(s.held[n]+s.frozen[n]-s.held[n^1]-s.frozen[n^1], margin)
+// lead is a long margin minus a short margin.
+type lead int64
+
+// growth returns the increase of the larger side if margin is added to one side. It has no branch, because neither the
+// side nor the sign of the lead is predictable.
+func (l lead) growth(side record.Side, margin int64) int64 {
+	own := int64(l) * sign(side)
+	return max(own+margin, 0) - max(own, 0)
 }
 
-// growth returns the increase of max(a, b) when more is added to a, given lead = a − b. It has no branch, because the
-// sign of lead is unpredictable.
-func growth(lead, more int64) int64 {
-	after := lead + more
-	return after&^(after>>63) - lead&^(lead>>63)
+// add adds margin to one side, and returns the increase of the larger side.
+func (l *lead) add(side record.Side, margin int64) int64 {
+	more := l.growth(side, margin)
+	*l += lead(margin * sign(side))
+	return more
 }
 
-// tie adds to an account's margins in an instrument: held for positions, frozen for opening orders. Buy is the long
-// side, Sell the short side.
-func (l *Ledger) tie(b *book, i uint32, side record.Side, held, frozen int64) {
-	a := &l.accounts[i]
+// sign returns 1 for Buy, the long side, and −1 for Sell.
+func sign(side record.Side) int64 { return int64(record.Buy+record.Sell) - 2*int64(side) }
+
+// tie adds to the margin of an account's position in an instrument. Buy is the long side, Sell the short side.
+func (l *Ledger) tie(b *book, i uint32, side record.Side, margin int64) {
+	all, positions := margin, margin
 	if b.group != nil {
 		s := &b.group.accounts[i]
-		n := (side - record.Buy) & 1
-		all, positions := s.growth(side, held+frozen), growth(s.held[n]-s.held[n^1], held)
-		s.held[n] += held
-		s.frozen[n] += frozen
-		held, frozen = positions, all-positions
+		all, positions = s.all.add(side, margin), s.positions.add(side, margin)
 	}
-	a.Margin += held
-	a.FrozenMargin += frozen
-	l.owners.add(i, held+frozen)
+	a := &l.accounts[i]
+	a.Margin += positions
+	a.FrozenMargin += all - positions
+	l.owners.add(i, all)
 }
 
 // untie frees the margin of an account's position.
 func (l *Ledger) untie(b *book, i uint32) {
 	p := &b.positions[i]
-	l.tie(b, i, record.Buy, -p.Long.Margin, 0)
-	l.tie(b, i, record.Sell, -p.Short.Margin, 0)
+	l.tie(b, i, record.Buy, -p.Long.Margin)
+	l.tie(b, i, record.Sell, -p.Short.Margin)
 	p.Long.Margin, p.Short.Margin = 0, 0
 }
 
@@ -84,7 +88,7 @@ func (l *Ledger) Commits(instrument int, d, old *order.Order) int64 {
 		margin, fee = margin-old.FrozenMargin, fee-old.FrozenFee
 	}
 	if g := l.books[instrument].group; g != nil {
-		margin = g.accounts[d.AccountIndex].growth(d.Side, margin)
+		margin = g.accounts[d.AccountIndex].all.growth(d.Side, margin)
 	}
 	return margin + fee
 }

@@ -23,7 +23,7 @@ func newIDIndex() idIndex {
 	return idIndex{slots: make([]idSlot, idSlotsMin), shift: uint(64 - bits.TrailingZeros(idSlotsMin))}
 }
 
-func (x *idIndex) home(id uint64) int { return int(id * 0x9E3779B97F4A7C15 >> x.shift) }
+func (x *idIndex) home(id uint64) int { return int(id * 0x9E3779B97F4A7C15 >> (x.shift & 63)) }
 
 func (x *idIndex) get(id uint64) (index uint32, ok bool) {
 	mask := len(x.slots) - 1

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/prefetch"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -47,11 +49,11 @@ func (l *Leg) Free() int64 { return l.Volume - l.Frozen }
 // Holding is one side of an account's position in an instrument, with its orders: long,
 // built by buying, or short, built by selling.
 type Holding struct {
+	Opening int64 // lots of live opening orders
+	Closing int64 // lots of live closing orders that may take either leg
 	Today   Leg
 	History Leg
 	Margin  int64 // minor units
-	Opening int64 // lots of live opening orders
-	Closing int64 // lots of live closing orders that may take either leg
 }
 
 // Volume returns the lots held.
@@ -102,14 +104,20 @@ func (h *Holding) split(rule record.Closing, offset record.Offset, volume int64)
 }
 
 // Position is an account's position in one instrument, with its orders and results.
+//
+// The fields are ordered so that an opening order changes only one cache line: that of its side's Quotes and Opening.
 type Position struct {
-	Long     Holding
-	Short    Holding
-	Realised int64 // total realised profit in minor units; saturates
-	Fees     int64 // total fees paid in minor units; saturates
 	Bids     Quotes
+	Long     Holding
+	Realised int64 // total realised profit in minor units; saturates
 	Asks     Quotes
+	Short    Holding
+	Fees     int64 // total fees paid in minor units; saturates
 }
+
+// Prefetch starts to load what an opening order on a side will change. With hundreds of instruments, the positions do
+// not fit into the processor's cache.
+func (p *Position) Prefetch(side record.Side) { prefetch.Line(unsafe.Pointer(p.Quotes(side))) }
 
 // Quotes sums up an account's resting orders on one side of a book. With it, most
 // orders need no search for a self-trade.
@@ -123,17 +131,17 @@ type Quotes struct {
 
 // Quotes returns the summary of the account's orders on one side of the book.
 func (p *Position) Quotes(side record.Side) *Quotes {
-	if side == record.Buy {
-		return &p.Bids
-	}
-	return &p.Asks
+	return [2]*Quotes{&p.Asks, &p.Bids}[side&record.Buy]
 }
 
 // Add counts an order that rests at price.
 func (q *Quotes) Add(side record.Side, price int64) {
-	if q.Orders == 0 || (side == record.Buy) == (price > q.Best) {
-		q.Best = price
+	flip := -int64(side & record.Buy) // reverses the order of bids, so that neither side needs a branch
+	best := min(price^flip, q.Best^flip) ^ flip
+	if q.Orders == 0 {
+		best = price
 	}
+	q.Best = best
 	q.Orders++
 }
 
@@ -151,10 +159,10 @@ func (l *Ledger) Resting(instrument int, accounts ...uint32) (orders int) {
 
 // Holding returns the side of the position that an order increases or reduces.
 func (p *Position) Holding(side record.Side, offset record.Offset) *Holding {
-	if (side == record.Buy) == offset.Opens() {
-		return &p.Long
+	if offset.Opens() {
+		side = side.Opposite()
 	}
-	return &p.Short
+	return [2]*Holding{&p.Long, &p.Short}[side&record.Buy] // no branch: the side is unpredictable
 }
 
 // Floating returns the unrealised profit if one lot is worth lot. Both are in minor units.

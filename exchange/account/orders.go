@@ -12,18 +12,7 @@ import (
 // the order, and the position that it will close. The caller must have checked that
 // there is enough.
 func (l *Ledger) Freeze(instrument int, o *order.Order) {
-	l.freeze(&l.books[instrument], o, o.FrozenMargin, o.FrozenFee)
-	l.hold(instrument, o, o.Remaining)
-}
-
-// freeze changes how much money or quote asset is frozen for o.
-func (l *Ledger) freeze(b *book, o *order.Order, margin, fee int64) {
-	if b.quote != nil {
-		b.quote.lock(o.AccountIndex, margin+fee)
-		return
-	}
-	l.tie(b, o.AccountIndex, o.Side, 0, margin)
-	l.accounts[o.AccountIndex].FrozenFee += fee
+	l.reserve(instrument, o, o.Remaining, o.FrozenMargin, o.FrozenFee)
 }
 
 // Release undoes Freeze for volume of the order's Remaining lots. It changes the
@@ -39,36 +28,52 @@ func (l *Ledger) Release(instrument int, o *order.Order, volume int64) (margin, 
 
 // Refreeze changes the amounts that are frozen for o.
 func (l *Ledger) Refreeze(instrument int, o *order.Order, margin, fee int64) {
-	l.freeze(&l.books[instrument], o, margin-o.FrozenMargin, fee-o.FrozenFee)
+	l.reserve(instrument, o, 0, margin-o.FrozenMargin, fee-o.FrozenFee)
 	o.FrozenMargin, o.FrozenFee = margin, fee
 }
 
-// hold adds lots to those that the account's live orders will open or close. Of a base asset, all lots on order count as
-// opening.
-func (l *Ledger) hold(instrument int, o *order.Order, lots int64) {
-	b := &l.books[instrument]
-	h := b.positions[o.AccountIndex].Holding(o.Side, o.Offset)
-	if b.base != nil && o.Side == record.Sell {
+// reserve adds to the lots, margin and fee that o holds of its account. Negative amounts release.
+func (l *Ledger) reserve(instrument int, o *order.Order, lots, margin, fee int64) {
+	b, i, side := &l.books[instrument], o.AccountIndex, o.Side
+	if b.base != nil {
+		b.lock(o, lots, margin+fee)
+	}
+	a := &l.accounts[i]
+	if b.quote == nil {
+		if b.group != nil {
+			margin = b.group.accounts[i].all.add(side, margin)
+		}
+		a.FrozenMargin += margin
+		a.FrozenFee += fee
+		l.owners.add(i, margin)
+	}
+	h := b.positions[i].Holding(side, o.Offset)
+	switch {
+	case o.Offset.Opens() || b.base != nil: // of a base asset, all lots on order count as opening
+		h.Opening += lots
+		a.Worth += lots * b.lotWorth
+		l.pool(b, i, side, lots)
+	case b.terms.Closing != record.CloseAsAsked || o.Offset == record.CloseAny:
+		h.Closing += lots
+	default:
+		h.Leg(o.Offset).Frozen += lots
+	}
+}
+
+// lock is the part of reserve that concerns the assets of a pair. amount is in minor units of the quote asset.
+func (b *book) lock(o *order.Order, lots, amount int64) {
+	if b.quote != nil {
+		b.quote.lock(o.AccountIndex, amount)
+	}
+	if o.Side == record.Sell {
 		b.base.lock(o.AccountIndex, lots*b.terms.BaseLot)
 	}
-	if o.Offset.Opens() || b.base != nil {
-		h.Opening += lots
-		l.pool(b, o.AccountIndex, o.Side, lots)
-		l.accounts[o.AccountIndex].Worth += lots * b.lotWorth
-		return
-	}
-	if b.terms.Closing != record.CloseAsAsked || o.Offset == record.CloseAny {
-		h.Closing += lots
-		return
-	}
-	h.Leg(o.Offset).Frozen += lots
 }
 
 func (l *Ledger) release(instrument int, o *order.Order, volume, margin, fee int64) {
-	l.freeze(&l.books[instrument], o, -margin, -fee)
 	o.FrozenMargin -= margin
 	o.FrozenFee -= fee
-	l.hold(instrument, o, -volume)
+	l.reserve(instrument, o, -volume, -margin, -fee)
 }
 
 // Fee returns the fee for a fill of volume lots of o at price. Call it before Fill.
@@ -223,6 +228,6 @@ func (l *Ledger) remargin(b *book, i uint32, h *Holding) {
 		side = record.Sell
 	}
 	margin := b.terms.MarginOf(side, h.Volume(), h.Cost())
-	l.tie(b, i, side, margin-h.Margin, 0)
+	l.tie(b, i, side, margin-h.Margin)
 	h.Margin = margin
 }

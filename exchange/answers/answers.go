@@ -3,8 +3,9 @@
 package answers
 
 import (
-	"sync/atomic"
+	"unsafe"
 
+	"github.com/countinghouse/countinghouse/internal/prefetch"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -38,7 +39,6 @@ type Answer struct {
 // The answers are kept in two generations, so that they are dropped in bulk and never one by one.
 type List struct {
 	young, old generation
-	terms      [64]byte // scratch for TermsOf
 }
 
 // Find returns the answer to a request of an account, nil if there is none.
@@ -50,26 +50,57 @@ func (a *List) Find(account, id uint64) *Answer {
 	return a.old.find(h, account, id)
 }
 
-// Add returns the slot for a new answer. The caller must fill it in before it calls any other method.
-func (a *List) Add() *Answer {
-	if a.young.count == Kept {
-		a.young.index()
-		a.young, a.old = generation{slots: a.old.slots}, a.young
-		clear(a.young.slots)
+// Add returns a new answer, which is zero but for account and id. The caller must fill it in before it calls any other
+// method.
+func (a *List) Add(account, id uint64) *Answer {
+	g := &a.young
+	if g.count%answersChunk == 0 {
+		a.extend()
 	}
-	return a.young.add()
+	queued := &g.queue[g.count%answersQueued]
+	if g.count >= answersQueued {
+		g.index(*queued, g.count-answersQueued)
+	}
+	*queued = hashID(account, id)
+	prefetch.Line(unsafe.Pointer(&g.slots[*queued>>answersShift]))
+	added := &g.last[g.count%answersChunk]
+	g.count++
+	added.Account, added.ID = account, id
+	return added
+}
+
+// extend adds a chunk to the young generation. If that is full, it becomes the old one first.
+func (a *List) extend() {
+	if a.young.count == Kept {
+		a.young, a.old = generation{slots: a.old.slots}, a.young
+		if a.young.slots != nil {
+			clear(a.young.slots[:])
+		}
+	}
+	g := &a.young
+	if g.slots == nil {
+		g.slots = new([answersSlots]uint32)
+	}
+	g.last = new([answersChunk]Answer)
+	g.chunks = append(g.chunks, g.last)
 }
 
 // Chunks returns all answers, oldest first. They share memory with the exchange and must not
 // be modified.
 func (a *List) Chunks() [][]Answer {
 	all := make([][]Answer, 0, len(a.old.chunks)+len(a.young.chunks))
-	return append(append(all, a.old.chunks...), a.young.chunks...)
+	for _, g := range []*generation{&a.old, &a.young} {
+		for i, chunk := range g.chunks {
+			n := min(g.count-uint(i)*answersChunk, answersChunk)
+			all = append(all, chunk[:n:n])
+		}
+	}
+	return all
 }
 
 const (
 	answersChunk  = 1 << 10 // allocated at once
-	answersBatch  = 1 << 5  // indexed at once, so that the processor fetches their slots together
+	answersQueued = 8       // not in the index yet, while their slots are fetched from memory
 	answersSlots  = 2 * Kept
 	slotPosition  = answersSlots - 1 // bits of a slot that hold a position
 	answersShift  = 64 - 19          // 64 − log2(answersSlots)
@@ -81,10 +112,11 @@ const (
 // holds the answer's position, counted from 1, in its low bits and part of the hash in the rest, so that a lookup
 // rarely reads a wrong answer.
 type generation struct {
-	chunks  [][]Answer
-	count   int
-	indexed int // answers in the index; later ones are searched linearly
-	slots   []uint32
+	chunks []*[answersChunk]Answer
+	last   *[answersChunk]Answer // of chunks
+	count  uint
+	slots  *[answersSlots]uint32
+	queue  [answersQueued]uint64 // hashes of the newest answers, by position modulo answersQueued
 }
 
 func hashID(account, id uint64) uint64 {
@@ -93,13 +125,16 @@ func hashID(account, id uint64) uint64 {
 }
 
 func (g *generation) find(h, account, id uint64) *Answer {
-	for i := g.indexed; i < g.count; i++ {
+	if g.count == 0 {
+		return nil
+	}
+	for i := g.count - min(g.count, answersQueued); i < g.count; i++ {
+		if g.queue[i%answersQueued] != h {
+			continue
+		}
 		if a := g.at(i); a.Account == account && a.ID == id {
 			return a
 		}
-	}
-	if g.indexed == 0 {
-		return nil
 	}
 	for i := h >> answersShift; ; i = (i + 1) & (answersSlots - 1) {
 		slot := g.slots[i]
@@ -109,48 +144,19 @@ func (g *generation) find(h, account, id uint64) *Answer {
 		if (slot^uint32(h))&^slotPosition != 0 {
 			continue
 		}
-		if a := g.at(int(slot&slotPosition) - 1); a.Account == account && a.ID == id {
+		if a := g.at(uint(slot&slotPosition) - 1); a.Account == account && a.ID == id {
 			return a
 		}
 	}
 }
 
-func (g *generation) at(i int) *Answer { return &g.chunks[i/answersChunk][i%answersChunk] }
+func (g *generation) at(i uint) *Answer { return &g.chunks[i/answersChunk][i%answersChunk] }
 
-func (g *generation) add() *Answer {
-	if g.count-g.indexed == answersBatch {
-		g.index()
+// index enters the answer at position i, whose hash is h.
+func (g *generation) index(h uint64, i uint) {
+	at := h >> answersShift
+	for g.slots[at%answersSlots] != 0 {
+		at++
 	}
-	n := g.count % answersChunk
-	if n == 0 {
-		g.chunks = append(g.chunks, make([]Answer, 0, answersChunk))
-	}
-	last := &g.chunks[len(g.chunks)-1]
-	*last = (*last)[:n+1]
-	g.count++
-	return &(*last)[n]
-}
-
-func (g *generation) index() {
-	if g.slots == nil {
-		g.slots = make([]uint32, answersSlots)
-	}
-	// No branch depends on the first look at each slot, so that the cache misses overlap.
-	var hashes [answersBatch]uint64
-	batch := hashes[:g.count-g.indexed]
-	for n := range batch {
-		a := g.at(g.indexed + n)
-		batch[n] = hashID(a.Account, a.ID)
-	}
-	for _, h := range batch {
-		atomic.LoadUint32(&g.slots[h>>answersShift]) // a prefetch: the compiler keeps atomic loads
-	}
-	for _, h := range batch {
-		g.indexed++
-		i := h >> answersShift
-		for g.slots[i] != 0 {
-			i = (i + 1) & (answersSlots - 1)
-		}
-		g.slots[i] = uint32(h)&^slotPosition | uint32(g.indexed)
-	}
+	g.slots[at%answersSlots] = uint32(h)&^slotPosition | uint32(i+1)
 }

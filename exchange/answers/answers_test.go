@@ -13,7 +13,7 @@ func TestOldOnesAreForgotten(t *testing.T) {
 	var copied [][]Answer
 	const n = 3*Kept + 77
 	for id := uint64(1); id <= n; id++ {
-		*a.Add() = Answer{Account: id % 3, ID: id, Seq: id, Request: record.TypeOrderInsert}
+		*a.Add(id%3, id) = Answer{Account: id % 3, ID: id, Seq: id, Request: record.TypeOrderInsert}
 		if id == Kept+5 {
 			copied = a.Chunks()
 		}

@@ -131,7 +131,7 @@ func (e *Exchange) MoveLots(now int64, typ record.Type, instrument record.Symbol
 	if res, known := e.movedBefore(typ, instrument, id, volume, reference); known {
 		return res
 	}
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	if m == nil {
 		return Receipt{Reason: risk.UnknownInstrument}
 	}

@@ -10,32 +10,33 @@ import (
 )
 
 // remember keeps the result of an order, amend or cancel that has a client order id.
-func (e *Exchange) remember(typ record.Type, instrument record.Symbol, account uint32, id uint64, terms uint32, res *Result) {
+func (e *Exchange) remember(typ record.Type, m *market.Market, account uint32, id uint64, terms uint32, res *Result) {
 	if id != 0 {
-		e.rememberResult(typ, instrument, account, id, terms, res)
+		e.rememberResult(typ, m, account, id, terms, res)
 	}
 }
 
-func (e *Exchange) rememberResult(typ record.Type, instrument record.Symbol, account uint32, id uint64, terms uint32, res *Result) {
-	a := e.answers.Add()
-	a.Account, a.ID, a.OrderID, a.Filled, a.Remaining = e.ledger.Account(account).ID, id, res.OrderID, res.Filled, res.Remaining
-	a.Instrument, a.Turnover, a.Fees, a.Seq, a.GlobalSeq = instrument, res.Turnover, res.Fees, res.Seq, res.GlobalSeq
+func (e *Exchange) rememberResult(typ record.Type, m *market.Market, account uint32, id uint64, terms uint32, res *Result) {
+	a := e.answers.Add(e.ledger.Account(account).ID, id)
+	a.Instrument = m.Terms.Symbol
+	a.OrderID, a.Filled, a.Remaining = res.OrderID, res.Filled, res.Remaining
+	a.Turnover, a.Fees, a.Seq, a.GlobalSeq = res.Turnover, res.Fees, res.Seq, res.GlobalSeq
 	a.Request, a.Status, a.Terms = typ, uint8(res.Status), terms
 	e.highestIDs[account] = max(e.highestIDs[account], id)
 }
 
 func (e *Exchange) keep(account uint32, a *answers.Answer) {
-	*e.answers.Add() = *a
+	*e.answers.Add(a.Account, a.ID) = *a
 	e.highestIDs[account] = max(e.highestIDs[account], a.ID)
 }
 
 // answered returns the remembered answer to an order, amend or cancel. Most clients count their ids up, so a new id is
 // usually above all earlier ones and needs no search.
-func (e *Exchange) answered(account uint32, id uint64) *answers.Answer {
-	if id == 0 || id > e.highestIDs[account] {
+func (e *Exchange) answered(i uint32, account, id uint64) *answers.Answer {
+	if id == 0 || id > e.highestIDs[i] {
 		return nil
 	}
-	return e.answers.Find(e.ledger.Account(account).ID, id)
+	return e.answers.Find(account, id)
 }
 
 // rememberCash keeps the answer to a deposit or withdrawal. in names the asset or instrument, or is accountSymbol.
@@ -43,7 +44,7 @@ func (e *Exchange) rememberCash(typ record.Type, in record.Symbol, account uint6
 	if reference == 0 {
 		return
 	}
-	*e.cash.Add() = answers.Answer{Instrument: in, Account: account, ID: reference, Filled: res.Balance, Remaining: amount, Seq: res.Seq, GlobalSeq: res.GlobalSeq, Request: typ}
+	*e.cash.Add(account, reference) = answers.Answer{Instrument: in, Account: account, ID: reference, Filled: res.Balance, Remaining: amount, Seq: res.Seq, GlobalSeq: res.GlobalSeq, Request: typ}
 }
 
 // Answer returns the remembered answer to an order, amend or cancel by client order id; ok is false if there is none.
@@ -56,7 +57,7 @@ func (e *Exchange) Answer(account, id uint64) (a answers.Answer, ok bool) {
 
 // again answers an order that repeats a client order id. It never creates a second order.
 func (e *Exchange) again(now int64, m *market.Market, n *NewOrder, d *order.Order, first *answers.Answer) Result {
-	if n.Resend && first.Request == record.TypeOrderInsert && first.Terms == e.answers.TermsOf(n.Instrument, d, n.Trigger, n.TriggerPrice, n.ValidUntil, n.Display) {
+	if n.Resend && first.Request == record.TypeOrderInsert && first.Terms == answers.TermsOf(&n.Instrument, d, n.Trigger, n.TriggerPrice, n.ValidUntil, n.Display) {
 		return request.Repeat(first)
 	}
 	if d.Offset == record.Net { // it may have been accepted as a closing order; see mustClose
@@ -75,7 +76,7 @@ func (e *Exchange) answeredFormerly(n *NewOrder) *answers.Answer {
 	if _, former := e.former[n.Instrument]; !ok || !former {
 		return nil
 	}
-	if first := e.answered(i, n.ClientOrderID); first != nil && first.Request == record.TypeOrderInsert {
+	if first := e.answered(i, n.Account, n.ClientOrderID); first != nil && first.Request == record.TypeOrderInsert {
 		return first
 	}
 	return nil
@@ -84,14 +85,14 @@ func (e *Exchange) answeredFormerly(n *NewOrder) *answers.Answer {
 // changedBefore reports whether an amend or cancel repeats a client order id, and if so puts the answer into res. An
 // amend may have been answered as a cancel.
 func (e *Exchange) changedBefore(now int64, c *change, typ record.Type, res *Result) bool {
-	i, ok := e.ledger.Find(c.account)
+	i, ok := e.ledger.Find(c.Account)
 	if !ok {
 		return false
 	}
-	switch first := e.answered(i, c.id); {
+	switch first := e.answered(i, c.Account, c.ClientOrderID); {
 	case first == nil:
 		return false
-	case first.OrderID != c.orderID || first.Request != typ && first.Request != record.TypeOrderCancel:
+	case first.OrderID != c.OrderID || first.Request != typ && first.Request != record.TypeOrderCancel:
 		*res = e.refuseChange(now, c, nil, risk.DuplicateID)
 	default:
 		*res = request.Repeat(first)

@@ -11,13 +11,12 @@ import (
 
 // Cancel takes an order off the book. It works while trading is halted, and may use the
 // headroom that orders leave in the outbox.
-func (e *Exchange) Cancel(now int64, c *CancelOrder) (res Result) {
-	asked := &change{c.Instrument, c.Account, c.OrderID, c.ClientOrderID, c.Name}
-	if asked.id != 0 && e.changedBefore(now, asked, record.TypeOrderCancel, &res) {
+func (e *Exchange) Cancel(now int64, asked *CancelOrder) (res Result) {
+	if asked.ClientOrderID != 0 && e.changedBefore(now, asked, record.TypeOrderCancel, &res) {
 		return res
 	}
 	if !e.finish(now) {
-		return e.RefuseChange(now, c.Instrument, c.Account, c.OrderID, risk.BacklogFull)
+		return e.RefuseChange(now, asked.Instrument, asked.Account, asked.OrderID, risk.BacklogFull)
 	}
 	m, o, reason := e.find(asked)
 	if reason != risk.OK {
@@ -30,7 +29,7 @@ func (e *Exchange) Cancel(now int64, c *CancelOrder) (res Result) {
 // CancelAll cancels all live orders of an account in an instrument, and returns how many. If
 // the outbox has no room for all, the reason is BacklogFull, and the call can be repeated.
 func (e *Exchange) CancelAll(now int64, account uint64, instrument record.Symbol) (canceled int, reason risk.Reason) {
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	if m == nil {
 		return 0, risk.UnknownInstrument
 	}
@@ -53,7 +52,7 @@ func (e *Exchange) CancelAll(now int64, account uint64, instrument record.Symbol
 
 // cancelAsked cancels a live order at its owner's request.
 func (e *Exchange) cancelAsked(now int64, m *market.Market, o *order.Order, asked *change, res *Result) {
-	if !e.gw.Begin(1+min(len(asked.name), 1), gateway.Urgent) {
+	if !e.gw.Begin(1+min(len(asked.Name), 1), gateway.Urgent) {
 		*res = e.refuseChange(now, asked, o, risk.BacklogFull)
 		return
 	}
@@ -62,33 +61,33 @@ func (e *Exchange) cancelAsked(now int64, m *market.Market, o *order.Order, aske
 	res.OrderID, res.ClientOrderID, res.Status, res.Remaining = o.ID, o.ClientOrderID, Canceled, o.Remaining
 	e.cancel(now, m, o, record.CancelByUser)
 	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
-	e.remember(record.TypeOrderCancel, m.Terms.Symbol, account, asked.id, 0, res)
-	e.announce(m)
+	e.remember(record.TypeOrderCancel, m, account, asked.ClientOrderID, 0, res)
+	m.Announce(e.gw.Fanout())
 }
 
 // find returns the live order that a cancel or amend names.
 func (e *Exchange) find(c *change) (*market.Market, *order.Order, risk.Reason) {
-	m := e.bySymbol.Get(c.instrument)
+	m := e.bySymbol.Get(&c.Instrument)
 	if m == nil {
 		return nil, nil, risk.UnknownInstrument
 	}
-	o := m.Orders.Get(c.orderID)
-	if s := m.Stops.Get(c.orderID); s != nil {
+	o := m.Book.Find(c.OrderID)
+	if s := m.Stops.Get(c.OrderID); s != nil {
 		o = &s.Order
 	}
-	if o == nil || o.Account != c.account { // an order of the account proves that it is open
-		if _, ok := e.ledger.Find(c.account); !ok {
+	if o == nil || o.Account != c.Account { // an order of the account proves that it is open
+		if _, ok := e.ledger.Find(c.Account); !ok {
 			return nil, nil, risk.UnknownAccount
 		}
 	}
 	switch {
-	case c.orderID == 0 || c.orderID > e.lastOrderID:
+	case c.OrderID == 0 || c.OrderID > e.lastOrderID:
 		return nil, nil, risk.UnknownOrder
 	case o == nil:
 		return nil, nil, risk.OrderDone
-	case o.Account != c.account:
+	case o.Account != c.Account:
 		return nil, nil, risk.NotYourOrder
-	case c.id != 0 && c.id == o.ClientOrderID:
+	case c.ClientOrderID != 0 && c.ClientOrderID == o.ClientOrderID:
 		return nil, nil, risk.DuplicateID
 	}
 	return m, o, risk.OK
@@ -110,24 +109,19 @@ func (e *Exchange) cancel(now int64, m *market.Market, o *order.Order, why recor
 }
 
 // change identifies a cancel or an amend, and the order it is for.
-type change struct {
-	instrument       record.Symbol
-	account, orderID uint64
-	id               uint64 // the request's client order id; 0 for none
-	name             string // the text that id stands for, if any
-}
+type change = CancelOrder
 
 // rename gives an order the client order id of the request that changes it, and records that.
 func (e *Exchange) rename(now int64, m *market.Market, o *order.Order, c *change) {
-	if c.id != 0 {
-		m.Rename(o, c.id, c.name)
-		e.gw.Named(&m.Stream, now, o, c.name)
+	if c.ClientOrderID != 0 {
+		m.Rename(o, c.ClientOrderID, c.Name)
+		e.gw.Named(&m.Stream, now, o, c.Name)
 	}
 }
 
 // RefuseChange is Refuse for a cancel or an amend.
 func (e *Exchange) RefuseChange(now int64, instrument record.Symbol, account, id uint64, why risk.Reason) Result {
-	c := &change{instrument: instrument, account: account, orderID: id}
+	c := &change{Instrument: instrument, Account: account, OrderID: id}
 	_, o, _ := e.find(c)
 	return e.refuseChange(now, c, o, why)
 }
@@ -135,13 +129,13 @@ func (e *Exchange) RefuseChange(now int64, instrument record.Symbol, account, id
 // refuseChange rejects a cancel or amend and reports that to the drop copy. o is the order, or nil if it is unknown or
 // belongs to another account.
 func (e *Exchange) refuseChange(now int64, c *change, o *order.Order, why risk.Reason) Result {
-	res := Result{OrderID: c.orderID, Reason: why}
+	res := Result{OrderID: c.OrderID, Reason: why}
 	if o != nil {
 		res.ClientOrderID = o.ClientOrderID
 	}
 	if f := e.gw.Fanout(); f.Wanted(gateway.Executions) {
 		f.Reject(&gateway.Rejected{
-			Instrument: c.instrument, Account: c.account, ClientOrderID: res.ClientOrderID, OrderID: c.orderID,
+			Instrument: c.Instrument, Account: c.Account, ClientOrderID: res.ClientOrderID, OrderID: c.OrderID,
 			Reason: uint8(why), Time: now,
 		})
 	}
@@ -151,8 +145,8 @@ func (e *Exchange) refuseChange(now int64, c *change, o *order.Order, why risk.R
 // Amend changes a resting order; see AmendOrder.
 func (e *Exchange) Amend(now int64, a *AmendOrder) (res Result) {
 	e.sweep(now)
-	asked := &change{a.Instrument, a.Account, a.OrderID, a.ClientOrderID, a.Name}
-	if asked.id != 0 && e.changedBefore(now, asked, record.TypeOrderAmend, &res) {
+	asked := &change{Instrument: a.Instrument, Account: a.Account, OrderID: a.OrderID, ClientOrderID: a.ClientOrderID, Name: a.Name}
+	if asked.ClientOrderID != 0 && e.changedBefore(now, asked, record.TypeOrderAmend, &res) {
 		return res
 	}
 	if !e.finish(now) {
@@ -193,7 +187,7 @@ func (e *Exchange) Amend(now int64, a *AmendOrder) (res Result) {
 	default:
 		e.requeue(now, m, o, &draft, &res)
 	}
-	e.remember(record.TypeOrderAmend, m.Terms.Symbol, draft.AccountIndex, asked.id, 0, &res)
+	e.remember(record.TypeOrderAmend, m, draft.AccountIndex, asked.ClientOrderID, 0, &res)
 	if res.Filled > 0 && m.Stops.Len() > 0 {
 		e.trigger(now, m)
 	}
@@ -231,20 +225,17 @@ func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fa
 	if r := m.CheckLots(e.ledger, p, d, d.Remaining-o.Remaining); r != risk.OK {
 		return r
 	}
-	if risk.MayMeetItself(p, d.Side, d.Price) && m.Book.MeetsOwn(d) {
-		return risk.SelfTrade
-	}
-	if d.Kind == record.PostOnly && m.Book.Crosses(d) {
-		return risk.WouldTrade
+	if _, r := m.CheckMakers(p, d, false); r != risk.OK {
+		return r
 	}
 	frozen.Price(d, m.Book, &m.Terms)
 	if r, _, _ := e.overLimit(m, d, o); r != risk.OK {
 		return r
 	}
-	if r := m.CheckFunds(e.ledger, e.marks, d, e.ledger.Commits(m.Index, d, o)); r != risk.OK {
+	if r := m.CheckFunds(e.ledger, e.marks, d, o); r != risk.OK {
 		return r
 	}
-	return e.begin(m, d, nil, gateway.Orders)
+	return e.begin(m, d, nil, m.Book.FillsMax(d), gateway.Orders)
 }
 
 // shrink lowers a resting order's volume. The order keeps its place in the queue.
@@ -255,7 +246,7 @@ func (e *Exchange) shrink(now int64, m *market.Market, o *order.Order, remaining
 	e.gw.Amended(&m.Stream, now, o, o.Price, old, true)
 	res := Result{OrderID: o.ID, ClientOrderID: o.ClientOrderID, Status: Resting, Remaining: remaining}
 	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
-	e.announce(m)
+	m.Announce(e.gw.Fanout())
 	return res
 }
 

@@ -7,13 +7,12 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/exchange/symbolindex"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // Delist delists an instrument that has no positions and no orders. The error, if any, is a *risk.Error.
 func (e *Exchange) Delist(now int64, instrument record.Symbol) (Receipt, error) {
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	if m == nil {
 		return Receipt{Reason: risk.UnknownInstrument}, &risk.Error{Reason: risk.UnknownInstrument, Detail: instrument.String()}
 	}
@@ -35,7 +34,7 @@ func (e *Exchange) Delist(now int64, instrument record.Symbol) (Receipt, error) 
 
 // checkUnused returns an error if a market has live orders or positions.
 func (e *Exchange) checkUnused(m *market.Market) error {
-	if live := m.Orders.Len() + m.Stops.Len(); live > 0 {
+	if live := m.Book.Len() + m.Stops.Len(); live > 0 {
 		return fmt.Errorf("instrument %s cannot be delisted: it has %d live orders", m.Terms.Symbol, live)
 	}
 	if holders := e.ledger.Holders(m.Index); len(holders) > 0 {
@@ -57,9 +56,9 @@ func (e *Exchange) remove(gone ...*market.Market) {
 		}
 	}
 	e.unstated = slices.DeleteFunc(e.unstated, func(h holding) bool { return slices.Contains(gone, h.market) })
-	e.bySymbol = symbolindex.New[market.Market]()
+	e.bySymbol = market.NewIndex()
 	for _, m := range e.markets {
-		e.bySymbol.Put(m.Terms.Symbol, m)
+		e.bySymbol.Put(m)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/participant"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/exchange/symbolindex"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -19,7 +18,7 @@ type Exchange struct {
 	gw       *gateway.Gateway
 	ledger   *account.Ledger
 	markets  []*market.Market // in the order of listing
-	bySymbol symbolindex.Index[market.Market]
+	bySymbol market.Index
 	accounts gateway.Stream // the account stream
 	marks    []int64        // ticks, by market: last trade or settlement price, 0 before the first
 
@@ -67,7 +66,7 @@ func New(gw *gateway.Gateway) *Exchange {
 func empty() *Exchange {
 	return &Exchange{
 		ledger:   account.NewLedger(),
-		bySymbol: symbolindex.New[market.Market](),
+		bySymbol: market.NewIndex(),
 		former:   make(map[record.Symbol]Former),
 		accounts: gateway.Stream{Symbol: accountSymbol}, calendars: calendar.None{},
 
@@ -76,7 +75,7 @@ func empty() *Exchange {
 }
 
 // DefaultLiveOrdersMax is the default limit of resting orders per book. An order takes
-// 72 bytes, and 32 to 64 in the index of ids.
+// 128 bytes, and 16 to 32 in the table of ids.
 const DefaultLiveOrdersMax = 1 << 20
 
 // SetLiveOrdersMax limits the resting orders per book. Orders that rest already stay. A
@@ -94,8 +93,8 @@ func (e *Exchange) ListInstrument(now int64, terms order.Instrument) (Receipt, e
 	if !e.finish(now) {
 		return Receipt{Reason: risk.BacklogFull}, &risk.Error{Reason: risk.BacklogFull, Detail: terms.Symbol.String()}
 	}
-	m := e.bySymbol.Get(terms.Symbol)
-	pause := m != nil && !m.Terms.SameCharges(&terms) && m.Orders.Len() > 0 && m.AllOutlive() && m.Phase.Now != record.Match && e.gw.HasRoom(2, gateway.Urgent)
+	m := e.bySymbol.Get(&terms.Symbol)
+	pause := m != nil && !m.Terms.SameCharges(&terms) && m.Book.Len() > 0 && m.AllOutlive() && m.Phase.Now != record.Match && e.gw.HasRoom(2, gateway.Urgent)
 	if err := e.checkListing(&terms, pause); err != nil {
 		return Receipt{Reason: risk.BadTerms}, err
 	}
@@ -124,7 +123,7 @@ func (e *Exchange) ListInstrument(now int64, terms order.Instrument) (Receipt, e
 
 // list applies a listing that has been checked.
 func (e *Exchange) list(terms order.Instrument) *market.Market {
-	if m := e.bySymbol.Get(terms.Symbol); m != nil {
+	if m := e.bySymbol.Get(&terms.Symbol); m != nil {
 		m.Terms = terms
 		e.ledger.Remargin(m.Index)
 		e.pool(m)
@@ -134,7 +133,7 @@ func (e *Exchange) list(terms order.Instrument) *market.Market {
 	delete(e.former, terms.Symbol)
 	m.Index = e.ledger.AddInstrument(&m.Terms)
 	e.markets = append(e.markets, m)
-	e.bySymbol.Put(m.Terms.Symbol, m)
+	e.bySymbol.Put(m)
 	e.marks = append(e.marks, 0)
 	e.pool(m)
 	return m
@@ -167,7 +166,7 @@ func (e *Exchange) Resume(now int64, instrument record.Symbol) Receipt {
 }
 
 func (e *Exchange) setHalted(now int64, instrument record.Symbol, halted bool) Receipt {
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	switch {
 	case m == nil:
 		return Receipt{Reason: risk.UnknownInstrument}

@@ -16,7 +16,7 @@ func (e *Exchange) checkListing(terms *order.Instrument, paused bool) error {
 	if err := terms.Check(); err != nil {
 		return err
 	}
-	m := e.bySymbol.Get(terms.Symbol)
+	m := e.bySymbol.Get(&terms.Symbol)
 	switch {
 	case m == nil && len(e.markets) == maxMarkets:
 		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf("%d instruments are listed already", maxMarkets)}

@@ -16,7 +16,7 @@ import (
 // If this ends an auction, the book is first uncrossed at a single price; see match. An auction does not end while
 // trading is halted.
 func (e *Exchange) SetPhase(now int64, instrument record.Symbol, to calendar.Phase) Receipt {
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	switch {
 	case m == nil:
 		return Receipt{Reason: risk.UnknownInstrument}
@@ -33,7 +33,7 @@ func (e *Exchange) SetPhase(now int64, instrument record.Symbol, to calendar.Pha
 		return Receipt{Reason: risk.BacklogFull}
 	}
 	res := Receipt{Seq: m.Stream.Seq, GlobalSeq: e.gw.Published()}
-	e.announce(m)
+	m.Announce(e.gw.Fanout())
 	e.activateElected(now, m)
 	return res
 }
@@ -72,7 +72,7 @@ func (e *Exchange) cover(now int64, m *market.Market) bool {
 	m.Book.Collect(true)
 	short, undo := frozen.Again(e.ledger, m.Index, m.Book, &m.Terms, func(d, o *order.Order) bool {
 		limit, _, _ := e.overLimit(m, d, o)
-		return limit != risk.CreditLimit && m.CheckFunds(e.ledger, e.marks, d, e.ledger.Commits(m.Index, d, o)) != risk.InsufficientFunds
+		return limit != risk.CreditLimit && m.CheckFunds(e.ledger, e.marks, d, o) != risk.InsufficientFunds
 	})
 	undo()
 	m.Book.Collect(false)

@@ -28,7 +28,7 @@ func (e *Exchange) Instruments() []InstrumentView {
 
 // Instrument returns one instrument; ok is false when it is not listed.
 func (e *Exchange) Instrument(instrument record.Symbol) (view InstrumentView, ok bool) {
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	if m == nil {
 		return InstrumentView{}, false
 	}
@@ -38,14 +38,14 @@ func (e *Exchange) Instrument(instrument record.Symbol) (view InstrumentView, ok
 func (e *Exchange) view(m *market.Market) InstrumentView {
 	return InstrumentView{
 		Terms: m.Terms, Halted: m.Halted, Expired: m.Expired, Traded: m.Traded(), Last: e.marks[m.Index], Settled: m.Settled, Settlement: m.Settlement, Final: m.Final, TradingDay: e.calendars.DayAfter(m.Terms.Symbol, e.day),
-		Phase: m.Phase, Seq: m.Stream.Seq, Orders: m.Orders.Len(), Waiting: m.Stops.Len(), Volume: m.Traffic.Volume, Turnover: m.Traffic.Turnover, OpenInterest: m.Traffic.OpenInterest,
+		Phase: m.Phase, Seq: m.Stream.Seq, Orders: m.Book.Len(), Waiting: m.Stops.Len(), Volume: m.Traffic.Volume, Turnover: m.Traffic.Turnover, OpenInterest: m.Traffic.OpenInterest,
 	}
 }
 
 // Book returns the best depth levels of either side; ok is false when the
 // instrument is not listed.
 func (e *Exchange) Book(instrument record.Symbol, depth int) (view BookView, ok bool) {
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	if m == nil {
 		return BookView{}, false
 	}
@@ -62,7 +62,7 @@ func (e *Exchange) Book(instrument record.Symbol, depth int) (view BookView, ok 
 // Order returns a copy of a live order; ok is false if the instrument has no live order
 // with that id.
 func (e *Exchange) Order(instrument record.Symbol, id uint64) (o order.Stop, ok bool) {
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	if m == nil {
 		return order.Stop{}, false
 	}
@@ -71,7 +71,7 @@ func (e *Exchange) Order(instrument record.Symbol, id uint64) (o order.Stop, ok 
 
 // Orders returns copies of the resting orders of one side, by priority; nil if the instrument is not listed.
 func (e *Exchange) Orders(instrument record.Symbol, side record.Side) []order.Order {
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	if m == nil {
 		return nil
 	}
@@ -81,7 +81,7 @@ func (e *Exchange) Orders(instrument record.Symbol, side record.Side) []order.Or
 // LiveOrders returns copies of an account's live orders in an instrument, ascending by id, and the seq of the last
 // record that they reflect. It scans the book until it has found all of the account's resting orders.
 func (e *Exchange) LiveOrders(account uint64, instrument record.Symbol) (orders []order.Stop, seq uint64) {
-	m := e.bySymbol.Get(instrument)
+	m := e.bySymbol.Get(&instrument)
 	i, ok := e.ledger.Find(account)
 	if m == nil || !ok {
 		return nil, 0
@@ -162,7 +162,7 @@ func (e *Exchange) Totals() Totals {
 		Accounts: e.ledger.Len(), Instruments: len(e.markets), Stopped: e.participants.Stopped(),
 	}
 	for _, m := range e.markets {
-		t.LiveOrders += m.Orders.Len()
+		t.LiveOrders += m.Book.Len()
 		t.Waiting += m.Stops.Len()
 	}
 	return t

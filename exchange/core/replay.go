@@ -117,7 +117,7 @@ func (p *Replayer) apply(r *record.Record) error {
 	if r.Type == record.TypeInstrumentListed {
 		return p.applyListing(r)
 	}
-	m := p.e.bySymbol.Get(r.Instrument)
+	m := p.e.bySymbol.Get(&r.Instrument)
 	if m == nil {
 		return fmt.Errorf("instrument %s is not listed", r.Instrument)
 	}
@@ -151,7 +151,7 @@ func (p *Replayer) apply(r *record.Record) error {
 // applyCut skips the records that a history cut voids. The caller must have checked that the cut starts at the replay's
 // position.
 func (p *Replayer) applyCut(r *record.Record) {
-	m := p.e.bySymbol.Get(r.Instrument)
+	m := p.e.bySymbol.Get(&r.Instrument)
 	switch {
 	case r.Instrument == accountSymbol:
 		p.e.accounts.Seq = r.Seq
@@ -229,7 +229,7 @@ func (p *Replayer) applyLots(m *market.Market, typ record.Type, b *record.CashMo
 func (p *Replayer) applyListing(r *record.Record) error {
 	terms := order.FromListed(r.InstrumentListed())
 	terms.Pair = p.e.former[terms.Symbol].Pair // the TradingState that follows confirms it
-	if m := p.e.bySymbol.Get(terms.Symbol); m != nil {
+	if m := p.e.bySymbol.Get(&terms.Symbol); m != nil {
 		terms.Stated = m.Terms.Stated
 	}
 	if err := p.e.checkListing(&terms, false); err != nil {
@@ -269,7 +269,7 @@ func (p *Replayer) applyState(m *market.Market, b *record.TradingState) error {
 }
 
 func (p *Replayer) applySettlement(m *market.Market, b *record.Settlement) error {
-	if live := m.Orders.Len() + int(b.Final)*m.Stops.Len(); live > 0 || p.hand != nil {
+	if live := m.Book.Len() + int(b.Final)*m.Stops.Len(); live > 0 || p.hand != nil {
 		return fmt.Errorf("%d orders are live at the settlement", live)
 	}
 	if err := recorded.Same("previous settlement price", m.Settlement, b.Previous); err != nil {

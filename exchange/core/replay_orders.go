@@ -48,7 +48,7 @@ func (p *Replayer) applyInsert(m *market.Market, b *record.OrderInsert) error {
 	p.answerTo = d.AccountIndex
 	p.answer = answers.Answer{
 		Account: d.Account, ID: d.ClientOrderID, OrderID: d.ID, Instrument: m.Terms.Symbol, Remaining: d.Volume, Request: record.TypeOrderInsert,
-		Terms: p.e.answers.TermsOf(m.Terms.Symbol, &d, b.Trigger, b.TriggerPrice, b.ValidUntil, b.Display()),
+		Terms: answers.TermsOf(&m.Terms.Symbol, &d, b.Trigger, b.TriggerPrice, b.ValidUntil, b.Display()),
 	}
 	if b.Trigger != 0 {
 		p.answer.Status = uint8(Waiting)
@@ -140,7 +140,7 @@ func (p *Replayer) settleHand() error {
 func (p *Replayer) live(m *market.Market, id, account uint64) (*order.Order, error) {
 	o := p.hand
 	if o == nil || o.ID != id || p.handMarket != m {
-		o = m.Orders.Get(id)
+		o = m.Book.Find(id)
 	}
 	if s := m.Stops.Get(id); s != nil {
 		o = &s.Order

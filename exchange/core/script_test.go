@@ -454,7 +454,7 @@ func (s *script) checkReplay() {
 	for _, e := range []*Exchange{s.e, rebuilt} {
 		for _, m := range e.markets {
 			for id := range m.Names {
-				if m.Orders.Get(id) == nil {
+				if m.Book.Find(id) == nil {
 					s.t.Errorf("the name of order %d is kept, which is not in the book", id)
 				}
 			}

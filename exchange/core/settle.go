@@ -62,7 +62,7 @@ func (e *Exchange) Settle(now int64, day uint32, prices []SettlementPrice) Settl
 	e.ActivateElected(now)
 	res.GlobalSeq = e.gw.Published()
 	for _, m := range e.markets {
-		e.announce(m)
+		m.Announce(e.gw.Fanout())
 	}
 	return res
 }
@@ -74,7 +74,7 @@ func (e *Exchange) checkSettlement(day uint32, prices []SettlementPrice) (map[*m
 	}
 	marks := make(map[*market.Market]market.Mark, len(e.markets))
 	for i := range prices {
-		m := e.bySymbol.Get(prices[i].Instrument)
+		m := e.bySymbol.Get(&prices[i].Instrument)
 		if _, twice := marks[m]; twice {
 			return nil, badPrice("%s is named twice", prices[i].Instrument)
 		}

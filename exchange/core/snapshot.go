@@ -81,7 +81,7 @@ func Restore(s *Snapshot) (*Replayer, error) {
 	}
 	for _, chunk := range s.Cash {
 		for i := range chunk {
-			*e.cash.Add() = chunk[i]
+			*e.cash.Add(chunk[i].Account, chunk[i].ID) = chunk[i]
 		}
 	}
 	return &Replayer{e: e, global: s.GlobalSeq}, nil
@@ -91,7 +91,7 @@ func (e *Exchange) restore(s *Market) error {
 	if err := s.Terms.Check(); err != nil {
 		return err
 	}
-	if e.bySymbol.Get(s.Terms.Symbol) != nil {
+	if e.bySymbol.Get(&s.Terms.Symbol) != nil {
 		return errors.New("it is listed twice")
 	}
 	if err := e.ledger.CheckPair(&s.Terms.Pair); err != nil {
@@ -134,7 +134,7 @@ func (e *Exchange) restore(s *Market) error {
 // checkOwner checks that o has an unused, valid order id and an open account.
 func (e *Exchange) checkOwner(m *market.Market, o *order.Order) error {
 	switch {
-	case o.ID == 0 || o.ID > e.lastOrderID || m.Orders.Get(o.ID) != nil || m.Stops.Get(o.ID) != nil:
+	case o.ID == 0 || o.ID > e.lastOrderID || m.Book.Find(o.ID) != nil || m.Stops.Get(o.ID) != nil:
 		return fmt.Errorf("the id is not that of one order up to %d", e.lastOrderID)
 	case int(o.AccountIndex) >= e.ledger.Len() || e.ledger.Account(o.AccountIndex).ID != o.Account:
 		return fmt.Errorf("account %d is not open", o.Account)

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/frozen"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/market"
@@ -17,7 +18,7 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 	var own []*order.Order
 	m, reason := e.draft(n, &draft)
 	if reason == risk.OK {
-		if first := e.answered(draft.AccountIndex, n.ClientOrderID); first != nil {
+		if first := e.answered(draft.AccountIndex, n.Account, n.ClientOrderID); first != nil {
 			return e.again(now, m, n, &draft, first)
 		}
 		if n.ValidUntil != 0 && n.ValidUntil <= e.day {
@@ -62,7 +63,7 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 	}
 	e.run(now, m, o, &res)
 	if n.ClientOrderID != 0 {
-		e.remember(record.TypeOrderInsert, m.Terms.Symbol, draft.AccountIndex, n.ClientOrderID, e.answers.TermsOf(n.Instrument, &draft, 0, 0, n.ValidUntil, n.Display), &res)
+		e.remember(record.TypeOrderInsert, m, draft.AccountIndex, n.ClientOrderID, answers.TermsOf(&n.Instrument, &draft, 0, 0, n.ValidUntil, n.Display), &res)
 	}
 	if m.Stops.Len() > 0 {
 		e.trigger(now, m)
@@ -73,7 +74,7 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 // draft fills d from the request, if its form is valid and instrument and account are
 // known.
 func (e *Exchange) draft(n *NewOrder, d *order.Order) (*market.Market, risk.Reason) {
-	m, terms := e.bySymbol.Get(n.Instrument), (*order.Instrument)(nil)
+	m, terms := e.bySymbol.Get(&n.Instrument), (*order.Instrument)(nil)
 	if m != nil {
 		terms = &m.Terms
 	}
@@ -88,6 +89,7 @@ func (e *Exchange) draft(n *NewOrder, d *order.Order) (*market.Market, risk.Reas
 		return nil, risk.UnknownAccount
 	}
 	d.AccountIndex = i
+	e.ledger.Position(m.Index, i).Prefetch(d.Side)
 	return m, risk.OK
 }
 
@@ -101,7 +103,7 @@ func (e *Exchange) mustClose(m *market.Market, d order.Order) bool {
 	frozen.Price(&d, m.Book, &m.Terms)
 	limit, _, _ := e.overLimit(m, &d, nil)
 	return limit != risk.OK || e.participants.Refuses(d.AccountIndex, d.Offset) || m.CheckLots(e.ledger, p, &d, d.Remaining) != risk.OK ||
-		m.CheckFunds(e.ledger, e.marks, &d, e.ledger.Commits(m.Index, &d, nil)) != risk.OK
+		m.CheckFunds(e.ledger, e.marks, &d, nil) != risk.OK
 }
 
 // admit checks an order of a known instrument and account, calculates what it freezes,
@@ -114,46 +116,38 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 		return nil, r
 	}
 	p := e.ledger.Position(m.Index, d.AccountIndex)
-	var holders []*order.Order
 	if r := m.CheckLots(e.ledger, p, d, d.Remaining); r != risk.OK {
-		needed, free := e.ledger.ToClose(m.Index, d, d.Remaining)
-		if n.CancelOwn && m.TakesEffect(d) { // cancel other orders only if this one will trade or rest
-			for _, o := range m.Closers(d, e.ledger.Resting(m.Index, d.AccountIndex)) {
-				if free < needed {
-					holders, free = append(holders, o), free+o.Remaining
-				}
-			}
+		if n.CancelOwn {
+			own = m.InTheWay(e.ledger, d)
 		}
-		if holders == nil || free < needed {
+		if own == nil {
 			return nil, r
 		}
 	}
 	if d.Offset == record.Net {
-		holders = m.Overtaken(p, d)
+		own = m.Overtaken(p, d)
 	}
-	if risk.MayMeetItself(p, d.Side, d.Price) && m.Book.MeetsOwn(d) {
-		if !n.CancelOwn {
-			return nil, risk.SelfTrade
+	worst, fills := d.Price, 0
+	if m.Book.Touches(d) {
+		met, r := m.CheckMakers(p, d, n.CancelOwn)
+		if r != risk.OK {
+			return nil, r
 		}
-		if own = m.Book.Own(d); d.TimeInForce == record.FOK && !m.Book.CanFill(d.Side, d.Price, d.Remaining+order.Open(own)) {
-			return nil, risk.SelfTrade // it would cancel them and then be killed itself
+		own, worst, fills = append(met, own...), m.Book.Farthest(d, &m.Terms), m.Book.FillsMax(d)
+	}
+	frozen.At(d, &m.Terms, worst)
+	if e.participants.Limited(d.AccountIndex) {
+		if r, _, _ := e.overLimit(m, d, nil); r != risk.OK {
+			return nil, r
 		}
 	}
-	own = append(own, holders...)
-	if d.Kind == record.PostOnly && m.Book.Crosses(d) {
-		return nil, risk.WouldTrade
-	}
-	frozen.Price(d, m.Book, &m.Terms)
-	if r, _, _ := e.overLimit(m, d, nil); r != risk.OK {
+	if r := m.CheckFunds(e.ledger, e.marks, d, nil); r != risk.OK {
 		return nil, r
 	}
-	if r := m.CheckFunds(e.ledger, e.marks, d, e.ledger.Commits(m.Index, d, nil)); r != risk.OK {
-		return nil, r
-	}
-	if d.TimeInForce.Rests() && m.Orders.Len() >= e.liveOrdersMax {
+	if m.Book.Len() >= e.liveOrdersMax && d.TimeInForce.Rests() {
 		return nil, risk.BookFull
 	}
-	return own, e.begin(m, d, own, class)
+	return own, e.begin(m, d, own, fills, class)
 }
 
 // explain adds the amounts needed and available to the rejection of d. d has volume more lots than old, which may be
@@ -179,11 +173,12 @@ func (e *Exchange) explain(res *Result, m *market.Market, d, old *order.Order, v
 }
 
 // begin starts the transaction of an order that is about to be matched, with room for cancelling the orders in own.
-func (e *Exchange) begin(m *market.Market, o *order.Order, own []*order.Order, class gateway.Class) risk.Reason {
+// fills is an upper bound of its fills.
+func (e *Exchange) begin(m *market.Market, o *order.Order, own []*order.Order, fills int, class gateway.Class) risk.Reason {
 	if e.sweeping { // any room is for the cancels of stopped accounts first
 		return risk.BacklogFull
 	}
-	if e.gw.TryBegin(len(own)+request.RecordsMax(m.Book.FillsMax(o)), class) {
+	if e.gw.TryBegin(len(own)+request.RecordsMax(fills), class) {
 		return risk.OK
 	}
 	if !e.gw.Begin(m.RecordsMax(o, own), class) {
@@ -209,8 +204,8 @@ func (e *Exchange) Refuse(now int64, n *NewOrder, why risk.Reason) Result {
 func (e *Exchange) run(now int64, m *market.Market, o *order.Order, res *Result) {
 	res.OrderID, res.ClientOrderID = o.ID, o.ClientOrderID
 	open := o.Remaining
-	e.fills = m.Book.Match(o, e.fills[:0])
-	if len(e.fills) > 0 {
+	if e.fills = e.fills[:0]; m.Book.Touches(o) {
+		e.fills = m.Book.Match(o, e.fills)
 		res.Turnover, res.Fees = e.book(now, m, o, open)
 	}
 	res.Remaining, res.Filled = o.Remaining, open-o.Remaining
@@ -220,7 +215,7 @@ func (e *Exchange) run(now int64, m *market.Market, o *order.Order, res *Result)
 		e.restate(now, m, taker)
 	}
 	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
-	e.announce(m)
+	m.Announce(e.gw.Fanout())
 }
 
 // book enters the fills of taker into records and accounts, and forgets filled makers.
@@ -289,7 +284,6 @@ func (e *Exchange) place(now int64, m *market.Market, o *order.Order, filled int
 
 func (e *Exchange) rest(m *market.Market, o *order.Order) {
 	m.Book.Rest(o)
-	m.Orders.Put(o)
 	e.ledger.Position(m.Index, o.AccountIndex).Quotes(o.Side).Add(o.Side, o.Price)
 }
 
@@ -299,9 +293,8 @@ func (e *Exchange) forget(m *market.Market, o *order.Order) {
 	m.Release(o)
 }
 
-// unlist removes an order from the index and from its account's quotes.
+// unlist removes an order from its account's quotes.
 func (e *Exchange) unlist(m *market.Market, o *order.Order) {
-	m.Orders.Remove(o.ID)
 	e.ledger.Position(m.Index, o.AccountIndex).Quotes(o.Side).Remove()
 }
 
@@ -311,17 +304,4 @@ func (e *Exchange) restate(now int64, m *market.Market, taker uint32) {
 		e.ledger.Update(m.Index, i, e.gw.Account(&m.Stream, now))
 	}
 	e.ledger.Update(m.Index, taker, e.gw.Account(&m.Stream, now))
-}
-
-// announce counts a change of the book and publishes the best prices to market data subscribers.
-func (e *Exchange) announce(m *market.Market) {
-	m.Changes++
-	f := e.gw.Fanout()
-	if !f.Wanted(gateway.MarketData) {
-		return
-	}
-	t := gateway.Top{Instrument: m.Terms.Symbol, Seq: m.Stream.Seq, Change: m.Changes}
-	t.BidPrice, t.BidVolume, _ = m.Book.Best(record.Buy)
-	t.AskPrice, t.AskVolume, _ = m.Book.Best(record.Sell)
-	f.Top(&t)
 }

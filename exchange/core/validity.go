@@ -41,7 +41,7 @@ func (e *Exchange) cancelAll(now int64, m *market.Market, orders []*order.Order,
 			e.cancel(now, m, o, reason)
 		}
 		e.gw.End()
-		e.announce(m)
+		m.Announce(e.gw.Fanout())
 		orders = orders[n:]
 	}
 	return canceled, true

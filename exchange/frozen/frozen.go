@@ -9,8 +9,10 @@ import (
 
 // Price sets the margin and fee that d freezes for its Remaining lots, lot by lot, at the price farthest from zero that it
 // can trade at.
-func Price(d *order.Order, b *matching.Book, t *order.Instrument) {
-	worst := b.Farthest(d, t)
+func Price(d *order.Order, b *matching.Book, t *order.Instrument) { At(d, t, b.Farthest(d, t)) }
+
+// At is Price for a caller that knows that price, in ticks.
+func At(d *order.Order, t *order.Instrument, worst int64) {
 	d.FrozenMargin = t.LotMargin(d.Side, d.Offset, worst) * d.Remaining
 	d.FrozenFee = t.LotFee(d.Offset, worst) * d.Remaining
 }

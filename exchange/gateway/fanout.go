@@ -74,8 +74,8 @@ const (
 // Fanout copies events to subscribers and never waits for them. Without subscribers it
 // costs the core nothing.
 type Fanout struct {
-	mu   sync.Mutex // guards changes of subs
-	subs atomic.Pointer[[]*Subscription]
+	mu   sync.Mutex                      // guards changes of subs
+	subs atomic.Pointer[[]*Subscription] // nil without subscribers
 }
 
 // Subscription is one subscriber's bounded ring of events: one writer, the core,
@@ -122,8 +122,11 @@ func (f *Fanout) Subscribe(topics Topics, ringEvents int) *Subscription {
 func (f *Fanout) change(edit func([]*Subscription) []*Subscription) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	subs := edit(append([]*Subscription(nil), f.list()...))
-	f.subs.Store(&subs)
+	if subs := edit(append([]*Subscription(nil), f.list()...)); len(subs) > 0 {
+		f.subs.Store(&subs)
+	} else {
+		f.subs.Store(nil)
+	}
 }
 
 func (f *Fanout) list() []*Subscription {
@@ -132,6 +135,9 @@ func (f *Fanout) list() []*Subscription {
 	}
 	return nil
 }
+
+// Subscribed reports whether there is any subscriber.
+func (f *Fanout) Subscribed() bool { return f.subs.Load() != nil }
 
 // Wanted reports whether anyone subscribed to one of the topics.
 func (f *Fanout) Wanted(topics Topics) bool {
@@ -143,10 +149,16 @@ func (f *Fanout) Wanted(topics Topics) bool {
 	return false
 }
 
-// push copies a record to the subscribers of any of topics. They see it after flush.
-func (f *Fanout) push(r *record.Record, topics Topics) {
+// push copies a record to the drop copy's subscribers. They see it after flush.
+func (f *Fanout) push(r *record.Record) {
+	if f.Subscribed() { // inlined, which spares most records the call
+		f.copyOut(r)
+	}
+}
+
+func (f *Fanout) copyOut(r *record.Record) {
 	for _, s := range f.list() {
-		if s.topics&topics == 0 {
+		if s.topics&Executions == 0 {
 			continue
 		}
 		if e := s.slot(RecordEvent); e != nil {

@@ -86,7 +86,8 @@ type Gateway struct {
 	fan      Fanout
 	scratch  record.Record // stands in for a slot while a transaction is dropped
 	dropping bool
-	written  int // records of the running transaction
+	last     uint64 // global sequence number of the last record written
+	written  int    // records of the running transaction
 
 	// Only the core counts these. Atomic additions would wait for the stores of the
 	// transaction.
@@ -173,8 +174,10 @@ func (g *Gateway) End() (global uint64) {
 	g.sink.Commit()
 	g.records += n
 	g.transactions++
-	g.fan.flush()
-	return g.sink.Published()
+	if g.fan.Subscribed() {
+		g.fan.flush()
+	}
+	return g.last
 }
 
 // next returns a record that is all zero except for its header.
@@ -188,9 +191,10 @@ func (g *Gateway) next(s *Stream, t record.Type, now int64) *record.Record {
 		global := r.GlobalSeq
 		*r = record.Record{}
 		s.Seq++
-		r.Seq, r.GlobalSeq = s.Seq, global
+		r.Seq, r.GlobalSeq, g.last = s.Seq, global, global
 	}
 	r.Begin(t)
-	r.Time, r.Instrument = now, s.Symbol
+	r.Time = now
+	r.Instrument = s.Symbol
 	return r
 }

@@ -15,14 +15,14 @@ func (g *Gateway) Named(s *Stream, now int64, o *order.Order, text string) {
 	b := r.OrderNamed()
 	b.OrderID, b.ClientOrderID, b.Account = o.ID, o.ClientOrderID, o.Account
 	b.SetText(text)
-	g.fan.push(r, Executions)
+	g.fan.push(r)
 }
 
 // Inserted writes the acceptance of o, as it enters matching.
 func (g *Gateway) Inserted(s *Stream, now int64, o *order.Order) {
 	r := g.next(s, record.TypeOrderInsert, now)
 	state(r.OrderInsert(), o)
-	g.fan.push(r, Executions)
+	g.fan.push(r)
 }
 
 func state(b *record.OrderInsert, o *order.Order) {
@@ -41,7 +41,7 @@ func (g *Gateway) Stop(s *Stream, now int64, typ record.Type, o *order.Stop) {
 	state(b, &o.Order)
 	b.Volume, b.Trigger, b.TriggerPrice, b.CancelOwn, b.ValidUntil = o.Remaining, o.Trigger, o.TriggerPrice, flag(o.CancelOwn), o.ValidUntil
 	b.SetDisplay(o.Display)
-	g.fan.push(r, Executions)
+	g.fan.push(r)
 }
 
 // Canceled writes that the Remaining lots of o have left the book. o must still have
@@ -53,7 +53,7 @@ func (g *Gateway) Canceled(s *Stream, now int64, o *order.Order, why record.Canc
 	b.Price, b.Volume = o.Price, o.Remaining
 	b.ReleasedMargin, b.ReleasedFee = o.FrozenMargin, o.FrozenFee
 	b.Side, b.Offset, b.Reason = o.Side, o.Offset, why
-	g.fan.push(r, Executions)
+	g.fan.push(r)
 }
 
 // Amended writes a change of price or volume. o has its values after the change.
@@ -65,7 +65,7 @@ func (g *Gateway) Amended(s *Stream, now int64, o *order.Order, oldPrice, oldVol
 	b.FrozenMargin, b.FrozenFee = o.FrozenMargin, o.FrozenFee
 	b.Side, b.Offset = o.Side, o.Offset
 	b.KeptPriority = flag(kept)
-	g.fan.push(r, Executions)
+	g.fan.push(r)
 }
 
 // Trade is one fill as Traded records it.

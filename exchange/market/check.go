@@ -12,30 +12,72 @@ import (
 
 // CheckLots checks whether the account of d may order volume more lots.
 func (m *Market) CheckLots(l *account.Ledger, p *account.Position, d *order.Order, volume int64) risk.Reason {
-	if !m.Terms.Paired() {
-		if r := risk.Holdings(&m.Terms, p, d.Side, d.Offset, volume); r != risk.OK {
+	switch t := &m.Terms; {
+	case t.Paired():
+		if needed, free := l.ToClose(m.Index, d, volume); d.Side == record.Sell && needed > free {
+			return risk.InsufficientPosition
+		}
+	case !d.Offset.Opens():
+		return risk.Holdings(t, p, d.Side, d.Offset, volume)
+	case t.PositionLimit > 0:
+		if r := risk.Holdings(t, p, d.Side, d.Offset, volume); r != risk.OK {
 			return r
 		}
-		if lots, pooled := l.Pooled(m.Index, d.AccountIndex, d.Side); pooled && d.Offset.Opens() && m.Terms.PositionLimit > 0 && volume > max(0, m.Terms.PositionLimit-lots) {
+		if lots, pooled := l.Pooled(m.Index, d.AccountIndex, d.Side); pooled && volume > max(0, t.PositionLimit-lots) {
 			return risk.PositionLimit
 		}
-	} else if needed, free := l.ToClose(m.Index, d, volume); d.Side == record.Sell && needed > free {
-		return risk.InsufficientPosition
 	}
-	return risk.Worth(l.Account(d.AccountIndex), l.LotWorth(m.Index), m.Terms.Commits(d.Offset), volume)
+	return risk.Worth(l.Account(d.AccountIndex), l.LotWorth(m.Index), record.Open, volume)
 }
 
-// CheckFunds checks whether the account of d may commit more. Floating losses count, at the last prices in marks.
-func (m *Market) CheckFunds(l *account.Ledger, marks []int64, d *order.Order, more int64) risk.Reason {
+// InTheWay returns the account's resting closing orders that must be cancelled, newest first, to free the lots that d
+// closes. It returns nil if that would not free enough, or if d would neither trade nor rest.
+func (m *Market) InTheWay(l *account.Ledger, d *order.Order) (closers []*order.Order) {
+	if !m.TakesEffect(d) {
+		return nil
+	}
+	needed, free := l.ToClose(m.Index, d, d.Remaining)
+	for _, o := range m.Closers(d, l.Resting(m.Index, d.AccountIndex)) {
+		if free < needed {
+			closers, free = append(closers, o), free+o.Remaining
+		}
+	}
+	if free < needed {
+		return nil
+	}
+	return closers
+}
+
+// CheckMakers checks d against the resting orders that it reaches. It refuses a post-only order that would trade, and a
+// self-trade. With cancelOwn it returns the account's own orders that must be cancelled first instead.
+func (m *Market) CheckMakers(p *account.Position, d *order.Order, cancelOwn bool) (own []*order.Order, reason risk.Reason) {
+	if risk.MayMeetItself(p, d.Side, d.Price) && m.Book.MeetsOwn(d) {
+		if !cancelOwn {
+			return nil, risk.SelfTrade
+		}
+		if own = m.Book.Own(d); d.TimeInForce == record.FOK && !m.Book.CanFill(d.Side, d.Price, d.Remaining+order.Open(own)) {
+			return nil, risk.SelfTrade // it would cancel them and then be killed itself
+		}
+	}
+	if d.Kind == record.PostOnly && m.Book.Crosses(d) {
+		return nil, risk.WouldTrade
+	}
+	return own, risk.OK
+}
+
+// CheckFunds checks whether the account can afford d in place of old, which is nil for a new order. Floating losses
+// count, at the last prices in marks.
+func (m *Market) CheckFunds(l *account.Ledger, marks []int64, d, old *order.Order) risk.Reason {
+	more := l.Commits(m.Index, d, old)
 	a, inCurrency := l.Account(d.AccountIndex), m.Terms.InCurrency()
 	if r := risk.Funds(a, m.Terms.Commits(d.Offset), more); r != risk.OK && inCurrency {
 		return r
 	}
-	if !d.Offset.Opens() || more <= 0 {
+	// Floating losses never exceed Worth, so most accounts need not add them up.
+	if inCurrency && more <= a.Available()-a.Worth || !d.Offset.Opens() || more <= 0 {
 		return risk.OK
 	}
-	// Floating losses never exceed Worth, so most accounts need not add them up.
-	if (!inCurrency || more > a.Available()-a.Worth) && more > l.Spendable(m.Index, d.AccountIndex, marks) {
+	if more > l.Spendable(m.Index, d.AccountIndex, marks) {
 		return risk.InsufficientFunds
 	}
 	return risk.OK

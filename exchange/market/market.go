@@ -9,7 +9,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
-	"github.com/countinghouse/countinghouse/exchange/liveindex"
 	"github.com/countinghouse/countinghouse/exchange/matching"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/request"
@@ -23,7 +22,6 @@ type Market struct {
 	Terms      order.Instrument
 	Index      int // in the order of listing
 	Book       *matching.Book
-	Orders     liveindex.Index   // in the book
 	Stops      trigger.List      // stop orders, and orders carried over a settlement
 	Until      map[uint64]uint32 // the last days of GTD orders in the book, by order id
 	Names      map[uint64]string // of orders in the book, by order id; see order.Stop
@@ -42,7 +40,7 @@ type Market struct {
 // New returns an empty market whose stream continues after seq.
 func New(terms *order.Instrument, seq uint64) *Market {
 	return &Market{
-		Terms: *terms, Book: matching.New(), Orders: liveindex.New(), Until: make(map[uint64]uint32), Names: make(map[uint64]string),
+		Terms: *terms, Book: matching.New(), Until: make(map[uint64]uint32), Names: make(map[uint64]string),
 		Stream: gateway.Stream{Symbol: terms.Symbol, Seq: seq},
 	}
 }
@@ -77,7 +75,7 @@ func (m *Market) Accepts(terms *order.Instrument, paused bool) error {
 	refused := func(format string, args ...any) error {
 		return &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf("instrument %s: %s", terms.Symbol, fmt.Sprintf(format, args...))}
 	}
-	live := m.Orders.Len()
+	live := m.Book.Len()
 	switch err := m.Terms.Keeps(terms); {
 	case m.Expired:
 		return &risk.Error{Reason: risk.Expired, Detail: terms.Symbol.String()}
@@ -102,7 +100,7 @@ func (m *Market) Find(id uint64) (o order.Stop, ok bool) {
 	if s := m.Stops.Get(id); s != nil {
 		return *s, true
 	}
-	if live := m.Orders.Get(id); live != nil {
+	if live := m.Book.Find(id); live != nil {
 		return m.Stated(live), true
 	}
 	return o, false
@@ -199,6 +197,23 @@ func (m *Market) RecordsMax(o *order.Order, own []*order.Order) int {
 // Own returns an account's resting orders, given their number.
 func (m *Market) Own(account uint32, resting int) []*order.Order {
 	return m.Book.Of(resting, func(o *order.Order) bool { return o.AccountIndex == account })
+}
+
+// Announce counts a change of the book and publishes the best prices to market data subscribers.
+func (m *Market) Announce(f *gateway.Fanout) {
+	if m.Changes++; f.Subscribed() { // inlined, which spares most requests the call
+		m.publishTop(f)
+	}
+}
+
+func (m *Market) publishTop(f *gateway.Fanout) {
+	if !f.Wanted(gateway.MarketData) {
+		return
+	}
+	t := gateway.Top{Instrument: m.Terms.Symbol, Seq: m.Stream.Seq, Change: m.Changes}
+	t.BidPrice, t.BidVolume, _ = m.Book.Best(record.Buy)
+	t.AskPrice, t.AskVolume, _ = m.Book.Best(record.Sell)
+	f.Top(&t)
 }
 
 // Elect marks the stop orders whose trigger prices the fills have reached.

@@ -106,6 +106,6 @@ func (b *Book) Fill(o *order.Order, volume int64) {
 	}
 	n.level.volume -= volume
 	if n.Remaining -= volume; n.Remaining == 0 {
-		b.dequeue(b.half(o.Side), n)
+		b.Remove(o)
 	}
 }

@@ -3,6 +3,7 @@ package matching
 import (
 	"math"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -11,11 +12,12 @@ import (
 
 // flow is a prepared sequence of calls, so that a benchmark times only the book.
 type flow struct {
-	book  *Book
-	calls []call
-	slots []*order.Order // by slot: the resting order, or nil
-	next  int
-	fills []Fill
+	book   *Book
+	lastID uint64
+	calls  []call
+	slots  []*order.Order // by slot: the resting order, or nil
+	next   int
+	fills  []Fill
 }
 
 // call submits an order and keeps it in slot. Before that, it cancels the order that
@@ -67,6 +69,8 @@ func (f *flow) step() {
 		f.slots[c.slot] = nil
 	}
 	o := b.Acquire()
+	f.lastID++
+	o.ID = f.lastID
 	o.AccountIndex, o.Side, o.Kind, o.TimeInForce = uint32(c.slot), c.side, record.Limit, c.tif
 	o.Price, o.Volume, o.Remaining = c.price, c.volume, c.volume
 	f.fills = b.Match(o, f.fills[:0])
@@ -139,8 +143,11 @@ func BenchmarkAnyPrice(b *testing.B) {
 	}
 }
 
+var lastID atomic.Uint64
+
 func rest(book *Book, price int64) *order.Order {
 	o := book.Acquire()
+	o.ID = lastID.Add(1)
 	o.Side, o.Kind, o.TimeInForce, o.Price, o.Volume, o.Remaining = record.Buy, record.Limit, record.GFD, price, 1, 1
 	book.Rest(o)
 	return o

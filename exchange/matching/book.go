@@ -11,6 +11,7 @@ import (
 // int64.
 type Book struct {
 	halves   [2]half // buy, sell
+	ids      ids
 	pool     pool
 	collects bool // see Collect
 
@@ -55,11 +56,13 @@ type node struct {
 	order.Order
 	next, prev *node
 	level      *level
+	sameBucket *node    // see ids
+	_          [24]byte // to 128 bytes, so that a node takes two cache lines and not three
 }
 
 // New returns an empty book.
 func New() *Book {
-	b := &Book{}
+	b := &Book{ids: newIDs(idBucketsMin)}
 	b.half(record.Buy).flip = -1
 	return b
 }
@@ -69,17 +72,14 @@ func (b *Book) half(side record.Side) *half { return &b.halves[(side-record.Buy)
 func (h *half) rankOf(price int64) int64   { return price ^ h.flip }
 func (h *half) priceOf(level *level) int64 { return level.rank ^ h.flip }
 
-// Rest puts o at the end of the queue at its price. o must be from Acquire, have open
-// lots and not cross the other side. Rest ignores an order that rests already.
+// Rest puts o at the end of the queue at its price. o must be from Acquire, have open lots and an id that no resting
+// order has, and must not cross the other side. Rest ignores an order that rests already.
 func (b *Book) Rest(o *order.Order) {
 	n := nodeOf(o)
 	if n.level != nil {
 		return
 	}
-	b.enqueue(b.half(o.Side), n)
-}
-
-func (b *Book) enqueue(h *half, n *node) {
+	h := b.half(o.Side)
 	rank := h.rankOf(n.Price)
 	lv := h.index.find(rank)
 	if lv == nil {
@@ -95,6 +95,10 @@ func (b *Book) enqueue(h *half, n *node) {
 	lv.orders++
 	lv.volume += n.Remaining
 	h.orders++
+	if b.ids.full() {
+		b.ids.grow()
+	}
+	b.ids.add(n)
 	if len(b.icebergs) > 0 {
 		b.hide(n)
 	}
@@ -122,11 +126,7 @@ func (b *Book) Remove(o *order.Order) {
 	if n.level == nil || n.level == &pooled {
 		return
 	}
-	b.dequeue(b.half(o.Side), n)
-}
-
-func (b *Book) dequeue(h *half, n *node) {
-	lv := n.level
+	h, lv := b.half(o.Side), n.level
 	if lv.icebergs > 0 {
 		b.unhide(n)
 	}
@@ -144,6 +144,7 @@ func (b *Book) dequeue(h *half, n *node) {
 	lv.orders--
 	lv.volume -= n.Remaining
 	h.orders--
+	b.ids.remove(n)
 	if lv.head == nil {
 		b.dropLevel(h, lv)
 	}
@@ -180,11 +181,10 @@ func (b *Book) Amend(o *order.Order, price, remaining int64) (keptPriority bool)
 		n.resize(remaining)
 		return true
 	}
-	h := b.half(o.Side)
-	b.dequeue(h, n)
+	b.Remove(o)
 	n.Price = price
 	n.resize(remaining)
-	b.enqueue(h, n)
+	b.Rest(o)
 	return false
 }
 

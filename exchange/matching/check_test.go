@@ -18,9 +18,28 @@ func (b *Book) check() error {
 			return fmt.Errorf("%v side: %w", side, err)
 		}
 	}
+	if err := b.checkIDs(); err != nil {
+		return err
+	}
 	buy, sell := b.half(record.Buy), b.half(record.Sell)
 	if buy.best != nil && sell.best != nil && buy.priceOf(buy.best) >= sell.priceOf(sell.best) {
 		return fmt.Errorf("crossed: buy %d, sell %d", buy.priceOf(buy.best), sell.priceOf(sell.best))
+	}
+	return nil
+}
+
+func (b *Book) checkIDs() error {
+	chained := 0
+	for i := range b.ids.buckets {
+		for n := b.ids.buckets[i]; n != nil; n = n.sameBucket {
+			if n.level == nil || n.level == &pooled || b.ids.bucket(n.ID) != &b.ids.buckets[i] {
+				return fmt.Errorf("order %d does not belong in bucket %d", n.ID, i)
+			}
+			chained++
+		}
+	}
+	if resting := b.Orders(record.Buy) + b.Orders(record.Sell); chained != resting || b.Len() != resting {
+		return fmt.Errorf("%d orders rest, the table of ids holds %d and counts %d", resting, chained, b.Len())
 	}
 	return nil
 }

@@ -12,6 +12,7 @@
 //	        │                     │ head … tail
 //	        │                     └─► node ─next─► node ─► …   orders in time priority
 //	        └── index: rank ─► level                           32-way trie of bitmaps, see index.go
+//	ids: order id ─► node                                      hash table, see ids.go
 //
 // Matching walks the two lists and never uses the index. The index finds the level for
 // an order that comes to rest, and the place in the list for a new level.

@@ -15,11 +15,14 @@ const (
 // trie that resolves five bits of the rank per page. A leaf holds 32 consecutive ranks.
 // Chains of pages with a single entry are left out, so there are fewer than twice as
 // many pages as levels, and a lookup touches at most 13 pages. Nearly all orders go
-// near the best price, where one comparison finds the last used leaf.
+// near the best price, where one comparison finds a recently used leaf.
 type index struct {
 	root *page
-	near *page // the last used leaf, or nil
+	near [nearLeaves]*page // recently used leaves by their prefix modulo nearLeaves, or nil
 }
+
+// nearLeaves leaves cover 256 consecutive ranks.
+const nearLeaves = 8
 
 // page is one node of the trie: a leaf (shift 0) whose slots are levels of
 // consecutive ranks, or an inner page whose slots are pages.
@@ -56,13 +59,14 @@ func (p *page) clear(slot uint) {
 
 func (x *index) find(rank int64) *level {
 	key := keyOf(rank)
-	if p := x.near; p != nil && key>>pageBits == p.prefix {
+	near := &x.near[key>>pageBits%nearLeaves]
+	if p := *near; p != nil && key>>pageBits == p.prefix {
 		return (*level)(p.slots[key&slotMask])
 	}
 	p := x.root
 	for p != nil && p.covers(key) {
 		if p.shift == 0 {
-			x.near = p
+			*near = p
 			return (*level)(p.slots[key&slotMask])
 		}
 		p = (*page)(p.slots[p.slot(key)])
@@ -76,13 +80,13 @@ func (x *index) add(pool *pool, lv *level) *level {
 	key := keyOf(lv.rank)
 	leaf := x.leafFor(pool, key)
 	leaf.put(leaf.slot(key), unsafe.Pointer(lv))
-	lv.leaf, x.near = leaf, leaf
+	lv.leaf, x.near[leaf.prefix%nearLeaves] = leaf, leaf
 	return leaf.before(key)
 }
 
 // leafFor returns the leaf that covers key, and creates it if necessary.
 func (x *index) leafFor(pool *pool, key uint64) *page {
-	if p := x.near; p != nil && p.covers(key) {
+	if p := x.near[key>>pageBits%nearLeaves]; p != nil && p.covers(key) {
 		return p
 	}
 	var parent *page
@@ -155,8 +159,8 @@ func (x *index) remove(pool *pool, lv *level) {
 	if leaf.used != 0 {
 		return
 	}
-	if x.near == leaf {
-		x.near = nil
+	if near := &x.near[leaf.prefix%nearLeaves]; *near == leaf {
+		*near = nil
 	}
 	parent := leaf.parent
 	pool.putPage(leaf)

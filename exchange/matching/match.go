@@ -35,7 +35,7 @@ func (b *Book) Match(o *order.Order, fills []Fill) []Fill {
 			}
 			delete(b.hidden, lv)
 		}
-		fills = h.take(lv, o, fills)
+		fills = b.take(h, lv, o, fills)
 		if lv.head != nil {
 			break
 		}
@@ -45,7 +45,7 @@ func (b *Book) Match(o *order.Order, fills []Fill) []Fill {
 }
 
 // take fills o from the head of one level's queue.
-func (h *half) take(lv *level, o *order.Order, fills []Fill) []Fill {
+func (b *Book) take(h *half, lv *level, o *order.Order, fills []Fill) []Fill {
 	price := h.priceOf(lv)
 	for n := lv.head; n != nil && o.Remaining > 0; n = lv.head {
 		volume := min(n.Remaining, o.Remaining)
@@ -55,6 +55,7 @@ func (h *half) take(lv *level, o *order.Order, fills []Fill) []Fill {
 		done := n.Remaining == 0
 		if done {
 			h.popHead(lv, n)
+			b.ids.remove(n)
 		}
 		fills = append(fills, Fill{Maker: &n.Order, Price: price, Volume: volume, MakerDone: done})
 	}

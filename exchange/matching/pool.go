@@ -11,7 +11,7 @@ import (
 // caller bounds it by limiting the open orders.
 const (
 	slabOrders = 512
-	slabLevels = 128
+	slabLevels = 512 // 32 KiB, from which size on Go aligns memory to pages
 	slabPages  = 16
 )
 

@@ -5,11 +5,15 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Crosses reports whether the incoming order o could trade at once.
-func (b *Book) Crosses(o *order.Order) bool {
-	best, _, ok := b.Best(o.Side.Opposite())
-	return ok && Reaches(o, best) && !b.collects
+// Touches reports whether o reaches the best price of the other side, or the book collects orders for an auction.
+// Most orders do neither, and need none of the other questions in this file.
+func (b *Book) Touches(o *order.Order) bool {
+	h := b.half(o.Side.Opposite())
+	return b.collects || h.best != nil && h.best.rank <= h.rankOf(o.Price)
 }
+
+// Crosses reports whether o could trade at all when it comes in.
+func (b *Book) Crosses(o *order.Order) bool { return !b.collects && b.Touches(o) }
 
 // Reaches reports whether o may trade at price.
 func Reaches(o *order.Order, price int64) bool {

@@ -100,8 +100,8 @@ func TestMulDiv(t *testing.T) {
 	}
 }
 
-// Shares in parts per million and per billion, which are reckoned faster, are those of MulDiv.
-func TestShare(t *testing.T) {
+// atRate agrees with MulDiv.
+func TestAtRate(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 50_000 {
 		for _, of := range []int64{million, billion} {
@@ -109,9 +109,9 @@ func TestShare(t *testing.T) {
 			if rng.IntN(4) == 0 {
 				amount -= amount % (of / 2) // halves
 			}
-			for _, r := range []Rounding{Down, Up, Nearest} {
+			for r, bias := range map[Rounding]int64{Down: 0, Up: of - 1, Nearest: of / 2} {
 				want, ok := MulDiv(amount, rate, of, r)
-				if got := share(amount, rate, of, r); !ok || got != want {
+				if got := atRate(-amount, uint64(rate), uint64(of), uint64(bias)); !ok || got != want {
 					t.Fatalf("%d × %d / %d rounded %d: %d, not %d", amount, rate, of, r, got, want)
 				}
 			}

@@ -177,7 +177,7 @@ func (t *Instrument) MarginOf(side record.Side, lots, cost int64) int64 {
 	if t.has(record.MarginPerLot) {
 		return int64(t.margin(side)) * lots
 	}
-	return share(abs(cost), int64(t.margin(side)), million, Up)
+	return atRate(cost, uint64(t.margin(side)), million, million-1)
 }
 
 // PaidInFull reports whether buyers pay the whole price, as for a plain cash instrument.
@@ -231,25 +231,32 @@ func (t *Instrument) Commits(offset record.Offset) record.Offset {
 }
 
 func (t *Instrument) margin(side record.Side) uint32 {
-	if side == record.Buy {
-		return t.LongMargin
+	margin, long := t.ShortMargin, t.LongMargin
+	if side == record.Buy { // compiles to a conditional move; the side is unpredictable
+		margin = long
 	}
-	return t.ShortMargin
+	return margin
 }
 
 // LotMargin returns the margin that an opening order freezes for each lot if price is
 // the worst price it can trade at. It is rounded up for each lot, so that it always
 // covers the margin of a fill.
 func (t *Instrument) LotMargin(side record.Side, offset record.Offset, price int64) int64 {
-	if !offset.Opens() {
+	switch {
+	case !offset.Opens():
 		return 0
+	case t.has(record.MarginPerLot):
+		return int64(t.margin(side))
 	}
-	return t.Margin(side, 1, price)
+	return atRate(t.Turnover(price), uint64(t.margin(side)), million, million-1)
 }
 
 // LotFee returns the fee that an order freezes per lot, in minor units, rounded up. A sale of a base asset freezes
 // nothing: its fee comes out of the proceeds.
 func (t *Instrument) LotFee(offset record.Offset, price int64) int64 {
+	if offset == record.Open && !t.has(record.MakerTaker) {
+		return t.lotFee(t.FeeOpen, price)
+	}
 	if offset != record.Open && t.Paired() {
 		return 0
 	}
@@ -259,14 +266,14 @@ func (t *Instrument) LotFee(offset record.Offset, price int64) int64 {
 	if offset == record.Net { // it may open or close
 		return max(t.lotFee(t.FeeOpen, price), t.lotFee(t.FeeClose, price), t.lotFee(t.FeeCloseToday, price))
 	}
-	if offset != record.Open && (t.Closing != record.CloseAsAsked || offset == record.CloseAny) { // it may close lots of either leg
+	if t.Closing != record.CloseAsAsked || offset == record.CloseAny { // it may close lots of either leg
 		return max(t.lotFee(t.FeeClose, price), t.lotFee(t.FeeCloseToday, price))
 	}
 	return t.lotFee(t.fee(offset), price)
 }
 
 func (t *Instrument) lotFee(fee record.Fee, price int64) int64 {
-	return fee.Lot() + share(abs(t.Turnover(price)), fee.PPB(), billion, Up)
+	return fee.Lot() + atRate(t.Turnover(price), uint64(fee.PPB()), billion, billion-1)
 }
 
 // Fee returns the fee of one fill in minor units, rounded to the nearest. The offset says which
@@ -276,7 +283,7 @@ func (t *Instrument) Fee(offset record.Offset, price, volume int64) int64 {
 	fee := t.fee(offset)
 	charged := fee.Lot() * volume
 	if ppb := fee.PPB(); ppb > 0 {
-		charged += share(abs(t.Turnover(price*volume)), ppb, billion, Nearest)
+		charged += atRate(t.Turnover(price*volume), uint64(ppb), billion, billion/2)
 	}
 	return charged
 }

@@ -56,14 +56,6 @@ func Part(a, b, c int64) int64 {
 // share returns a × b / c if the quotient is known to fit. Terms that passed Check
 // guarantee it: amounts stay below MaxAmount, rates below one.
 func share(a, b, c int64, r Rounding) int64 {
-	if hi, lo := bits.Mul64(uint64(a), uint64(b)); hi == 0 && lo < 1<<63 { // the common case; dividing by a constant is much faster
-		switch c {
-		case million:
-			return int64((lo + r.bias(million)) / million)
-		case billion:
-			return int64((lo + r.bias(billion)) / billion)
-		}
-	}
 	q, ok := MulDiv(a, b, c, r)
 	if !ok {
 		return maxAmount
@@ -71,13 +63,9 @@ func share(a, b, c int64, r Rounding) int64 {
 	return q
 }
 
-// bias returns what to add to a dividend so that truncating division by c, an even number, rounds as r says.
-func (r Rounding) bias(c uint64) uint64 {
-	switch r {
-	case Up:
-		return c - 1
-	case Nearest:
-		return c / 2
-	}
-	return 0
+// atRate returns (|amount| × rate + bias) / of, for rate ≤ of ≤ billion. A bias of of−1 rounds up, and of/2 to the
+// nearest. It needs no 128-bit division, and is small enough to be inlined, which makes of a constant divisor.
+func atRate(amount int64, rate, of, bias uint64) int64 {
+	a := uint64(abs(amount))
+	return int64(a/of*rate + (a%of*rate+bias)/of)
 }

@@ -20,10 +20,10 @@ type Pair struct {
 }
 
 // Paired reports whether the instrument trades a base asset, of which each account has one balance for all instruments.
-func (p *Pair) Paired() bool { return p.Base != Asset{} }
+func (p *Pair) Paired() bool { return p.Base.Name[0] != 0 }
 
 // InCurrency reports whether prices, turnover and fees are amounts of the exchange's currency.
-func (p *Pair) InCurrency() bool { return p.Quote == Asset{} }
+func (p *Pair) InCurrency() bool { return p.Quote.Name[0] == 0 }
 
 // Format writes an amount in minor units as a decimal.
 func (a *Asset) Format(minorUnits int64) string { return formatScaled(minorUnits, int(a.Decimals)) }
@@ -55,7 +55,7 @@ func (t *Instrument) pairRules() []rule {
 	}
 	named := func(a *Asset) bool { return a.Name.Check() == nil && a.Decimals <= maxDecimals }
 	return []rule{
-		{named(&t.Base) && (t.InCurrency() || named(&t.Quote)), "an asset has a name like an instrument, and at most 12 decimals"},
+		{named(&t.Base) && (t.Quote == Asset{} || named(&t.Quote)), "an asset has a name like an instrument, and at most 12 decimals"},
 		{t.Base.Name != t.Quote.Name, "the base and quote assets must differ"},
 		{t.Spot() && t.Closing == record.CloseHistoryFirst, "an instrument with a base asset is spot that can be sold at once"},
 		{t.PositionLimit == 0, "an account may own any amount of a base asset; leave out position_limit"},

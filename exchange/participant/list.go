@@ -56,9 +56,12 @@ func (l *List) Refuses(i uint32, offset record.Offset) bool {
 	return l.rules[i] != 0 && l.Trading(i).Refuses(offset)
 }
 
+// Limited reports whether the participant of account i limits orders.
+func (l *List) Limited(i uint32) bool { return l.rules[i]&ruleLimited != 0 }
+
 // Limits returns the state of the participant of account i if it limits orders, else nil.
 func (l *List) Limits(i uint32) *record.ParticipantState {
-	if l.rules[i]&ruleLimited == 0 {
+	if !l.Limited(i) {
 		return nil
 	}
 	return l.participants[l.of[i]]

@@ -150,8 +150,8 @@ func Frozen(o, d *order.Order) error {
 // State reports why a market cannot have changed its terms or phase as b says. day is the last settled day.
 func State(b *record.TradingState, m *market.Market, terms *order.Instrument, day uint32) error {
 	switch {
-	case m.Orders.Len() > 0 && !m.Terms.SameCharges(terms):
-		return fmt.Errorf("instrument %s: its margin group changes while %d orders are live", terms.Symbol, m.Orders.Len())
+	case m.Book.Len() > 0 && !m.Terms.SameCharges(terms):
+		return fmt.Errorf("instrument %s: its margin group changes while %d orders are live", terms.Symbol, m.Book.Len())
 	case b.Phase > record.Closed:
 		return fmt.Errorf("phase %s does not exist", b.Phase)
 	case m.Expired || terms.ExpiresBy(day):

@@ -11,7 +11,7 @@ import (
 // Form reports whether side, offset, kind and time in force exist and can be combined.
 func Form(side record.Side, offset record.Offset, kind record.Kind, tif record.TimeInForce) Reason {
 	switch {
-	case side != record.Buy && side != record.Sell,
+	case side < record.Buy || side > record.Sell,
 		offset < record.Open || offset > record.Net,
 		kind < record.Limit || kind > record.PostOnly,
 		tif < record.GFD || tif > record.GTD,

@@ -1,45 +1,48 @@
-package symbolindex
+package market
 
 import (
 	"fmt"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
 )
 
+func named(s record.Symbol) *Market { return &Market{Terms: order.Instrument{Symbol: s}} }
+
 func TestIndex(t *testing.T) {
-	x := New[record.Symbol]()
+	x := NewIndex()
 	var all []record.Symbol
 	for _, format := range []string{"%d", "IF25%02d", "%016d", "%08dXXXXXXXX"} {
 		for i := range 300 {
 			s := record.MustSymbol(fmt.Sprintf(format, i))
-			if v := x.Get(s); v != nil {
-				t.Fatalf("%s is found as %s before it was put in", s, v)
+			if v := x.Get(&s); v != nil {
+				t.Fatalf("%s is found as %s before it was put in", s, v.Terms.Symbol)
 			}
-			x.Put(s, &s)
+			x.Put(named(s))
 			all = append(all, s)
 		}
 	}
 	for _, s := range all {
-		if got := x.Get(s); got == nil || *got != s {
+		if got := x.Get(&s); got == nil || got.Terms.Symbol != s {
 			t.Errorf("%s: %v", s, got)
 		}
 	}
-	if got := x.Get(record.Symbol{}); got != nil {
-		t.Errorf("the empty name is %s", got)
+	if got := x.Get(&record.Symbol{}); got != nil {
+		t.Errorf("the empty name is %s", got.Terms.Symbol)
 	}
 }
 
 // Names that count up must not cluster in the same slots.
 func TestNamesSpread(t *testing.T) {
-	x := New[int]()
+	x := NewIndex()
 	for i := range 1000 {
-		x.Put(record.MustSymbol(fmt.Sprintf("FUT-%06d", i)), new(int))
+		x.Put(named(record.MustSymbol(fmt.Sprintf("FUT-%06d", i))))
 	}
 	mask, steps := len(x.slots)-1, 0
 	for i := range x.slots {
-		if s := &x.slots[i]; s.value != nil {
-			steps += (i - x.home(&s.symbol)) & mask
+		if s := &x.slots[i]; s.market != nil {
+			steps += (i - x.home(s.name)) & mask
 		}
 	}
 	if steps > x.count {
