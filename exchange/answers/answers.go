@@ -39,6 +39,7 @@ type Answer struct {
 // The answers are kept in two generations, so that they are dropped in bulk and never one by one.
 type List struct {
 	young, old generation
+	terms      [64]byte // scratch for TermsOf
 }
 
 // Find returns the answer to a request of an account, nil if there is none.

@@ -57,7 +57,7 @@ func (e *Exchange) Answer(account, id uint64) (a answers.Answer, ok bool) {
 
 // again answers an order that repeats a client order id. It never creates a second order.
 func (e *Exchange) again(now int64, m *market.Market, n *NewOrder, d *order.Order, first *answers.Answer) Result {
-	if n.Resend && first.Request == record.TypeOrderInsert && first.Terms == answers.TermsOf(&n.Instrument, d, n.Trigger, n.TriggerPrice, n.ValidUntil, n.Display) {
+	if n.Resend && first.Request == record.TypeOrderInsert && first.Terms == e.answers.TermsOf(&n.Instrument, d, n.Trigger, n.TriggerPrice, n.ValidUntil, n.Display) {
 		return request.Repeat(first)
 	}
 	if d.Offset == record.Net { // it may have been accepted as a closing order; see mustClose

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -26,7 +25,7 @@ func (e *Exchange) wait(now int64, m *market.Market, n *NewOrder, d *order.Order
 	e.gw.Stop(&m.Stream, now, record.TypeOrderInsert, s)
 	res := Result{OrderID: s.ID, ClientOrderID: s.ClientOrderID, Status: Waiting, Remaining: s.Remaining}
 	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
-	terms := answers.TermsOf(&n.Instrument, d, s.Trigger, s.TriggerPrice, s.ValidUntil, s.Display)
+	terms := e.answers.TermsOf(&n.Instrument, d, s.Trigger, s.TriggerPrice, s.ValidUntil, s.Display)
 	e.remember(record.TypeOrderInsert, m, s.AccountIndex, s.ClientOrderID, terms, &res)
 	return res
 }

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/frozen"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/market"
@@ -63,7 +62,7 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 	}
 	e.run(now, m, o, &res)
 	if n.ClientOrderID != 0 {
-		e.remember(record.TypeOrderInsert, m, draft.AccountIndex, n.ClientOrderID, answers.TermsOf(&n.Instrument, &draft, 0, 0, n.ValidUntil, n.Display), &res)
+		e.remember(record.TypeOrderInsert, m, draft.AccountIndex, n.ClientOrderID, e.answers.TermsOf(&n.Instrument, &draft, 0, 0, n.ValidUntil, n.Display), &res)
 	}
 	if m.Stops.Len() > 0 {
 		e.trigger(now, m)
