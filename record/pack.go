@@ -40,7 +40,7 @@ const (
 	packedHeadBytes = 8
 	packedHeadBits  = 8 + 4*packedDiffs // bits that may be set
 	// packedWindow is how many bytes from a record's start a reader may touch, whatever
-	// lengths the head states. It reads whole words.
+	// lengths the head states. It reads up to 16 bytes at once.
 	packedWindow = packedHeadBytes + 0xf*packedDiffs + 8
 )
 
@@ -66,14 +66,18 @@ var lengthMask = func() (m [16]uint64) {
 	return m
 }()
 
-// references holds the last record for each value of a type's low four bits.
-type references [1 << 4]*words
+// history is what the next record is packed against. The assembly code knows its layout.
+type history struct {
+	// header has Version as its first word, the next record's seq, and the other words of the record before.
+	header [wordBody]uint64
+	// bodies holds the last body for each value of a type's low four bits.
+	bodies [1 << 4][BodySize / 8]uint64
+}
 
-func newReferences(zero *words) (r references) {
-	for i := range r {
-		r[i] = zero
-	}
-	return r
+// begin prepares an unused history for a run of records that starts at seq first.
+func (h *history) begin(instrument Symbol, first uint64) {
+	h.header[0], h.header[wordSeq] = Version, first
+	*(*Symbol)(unsafe.Pointer(&h.header[wordName])) = instrument
 }
 
 // PackBatch appends b to dst in packed form and returns the result. It returns false if
@@ -93,26 +97,33 @@ func PackBatch(dst []byte, b *Batch) ([]byte, bool) {
 // if rs cannot be packed, for example because they are not of one instrument and
 // consecutive in seq. rs must not be empty.
 func PackRecords(dst []byte, rs []Record) ([]byte, bool) {
-	start, first := len(dst), (*words)(unsafe.Pointer(&rs[0]))
-	var zero words
-	refs := newReferences(&zero)
-	before, odd := &zero, uint64(0)
-	for i := range rs {
+	start := len(dst)
+	var h history
+	h.begin(rs[0].Instrument, rs[0].Seq)
+	for len(rs) > 0 {
 		if cap(dst)-len(dst) < packedWindow {
-			dst = growPacked(dst, len(rs)-i)
+			dst = growPacked(dst, len(rs))
 		}
-		r := (*words)(unsafe.Pointer(&rs[i]))
-		ref := &refs[r[0]>>8%uint64(len(refs))]
-		n := packRecord((*[packedWindow]byte)(dst[len(dst):cap(dst)]), r, before, *ref)
-		dst = dst[:len(dst)+n]
-		before, *ref = r, r
-		odd |= (r[0]^Version)&^firstWord | (r[wordSeq] - first[wordSeq] - uint64(i)) |
-			(r[wordName] ^ first[wordName]) | (r[wordName+1] ^ first[wordName+1])
-	}
-	if odd != 0 {
-		return dst[:start], false
+		done, used, odd := pack(&h, rs, dst[len(dst):cap(dst)])
+		if odd != 0 {
+			return dst[:start], false
+		}
+		rs, dst = rs[done:], dst[:len(dst)+used]
 	}
 	return dst, true
+}
+
+// packPortable packs records while out has packedWindow bytes left. It returns the number of records and of bytes. odd
+// is not 0 if one of the records cannot be packed.
+func packPortable(h *history, rs []Record, out []byte) (done, used int, odd uint64) {
+	for ; done < len(rs) && len(out)-used >= packedWindow; done++ {
+		r := (*words)(unsafe.Pointer(&rs[done]))
+		odd |= (r[0]^Version)&^firstWord | (r[wordSeq] ^ h.header[wordSeq]) |
+			(r[wordName] ^ h.header[wordName]) | (r[wordName+1] ^ h.header[wordName+1])
+		h.header[wordSeq]++
+		used += packRecord(h, r, (*[packedWindow]byte)(out[used:]))
+	}
+	return done, used, odd
 }
 
 // growPacked makes room for the given number of records of the usual size, and for one
@@ -126,27 +137,30 @@ func growPacked(dst []byte, records int) []byte {
 
 // packRecord writes r to out and returns its packed size. A loop or a branch would
 // double its time.
-func packRecord(out *[packedWindow]byte, r, before, ref *words) int {
+func packRecord(h *history, r *words, out *[packedWindow]byte) int {
 	head, at := r[0]>>8&packedTypes|r[0]>>16&uint64(FlagLast)*packedLast, uint64(packedHeadBytes)
-	put := func(shift int, d uint64) {
+	put := func(shift int, word uint64, last *uint64) {
+		d := word - *last
+		*last = word
 		d = d<<1 ^ uint64(int64(d)>>63)
 		binary.LittleEndian.PutUint64(out[at:], d)
 		n := uint64(bits.Len64(d)+7) / 8
 		head |= n << shift
 		at += n
 	}
-	put(8, r[wordGlobal]-before[wordGlobal])
-	put(12, r[wordTime]-before[wordTime])
-	put(16, r[wordBody]-ref[wordBody])
-	put(20, r[wordBody+1]-ref[wordBody+1])
-	put(24, r[wordBody+2]-ref[wordBody+2])
-	put(28, r[wordBody+3]-ref[wordBody+3])
-	put(32, r[wordBody+4]-ref[wordBody+4])
-	put(36, r[wordBody+5]-ref[wordBody+5])
-	put(40, r[wordBody+6]-ref[wordBody+6])
-	put(44, r[wordBody+7]-ref[wordBody+7])
-	put(48, r[wordBody+8]-ref[wordBody+8])
-	put(52, r[wordBody+9]-ref[wordBody+9])
+	body := &h.bodies[head%uint64(len(h.bodies))]
+	put(8, r[wordGlobal], &h.header[wordGlobal])
+	put(12, r[wordTime], &h.header[wordTime])
+	put(16, r[wordBody], &body[0])
+	put(20, r[wordBody+1], &body[1])
+	put(24, r[wordBody+2], &body[2])
+	put(28, r[wordBody+3], &body[3])
+	put(32, r[wordBody+4], &body[4])
+	put(36, r[wordBody+5], &body[5])
+	put(40, r[wordBody+6], &body[6])
+	put(44, r[wordBody+7], &body[7])
+	put(48, r[wordBody+8], &body[8])
+	put(52, r[wordBody+9], &body[9])
 	binary.LittleEndian.PutUint64(out[:], head)
 	return int(at)
 }
@@ -202,63 +216,82 @@ func packedCount(packed []byte) (int, error) {
 // its capacity. Damaged input gives an error that wraps ErrCorrupt, or wrong records:
 // the caller must verify a checksum.
 func UnpackRecords(rs []Record, instrument Symbol, first uint64, packed []byte) (int, error) {
-	name := (*[2]uint64)(unsafe.Pointer(&instrument))
-	var zero words
-	refs := newReferences(&zero)
-	before, odd := &zero, uint64(0)
-	in, at, skipped := packed[:cap(packed)], 0, 0
-	for i := range rs {
-		if len(in)-at < packedWindow {
-			if skipped+at >= len(packed) {
-				return 0, fmt.Errorf("packed records: %w: they end before record %d of %d", ErrCorrupt, i, len(rs))
-			}
-			skipped += at
-			in, at = padded(in[at:]), 0
-		}
-		r := (*words)(unsafe.Pointer(&rs[i]))
-		r[wordSeq], r[wordName], r[wordName+1] = first+uint64(i), name[0], name[1]
-		head := binary.LittleEndian.Uint64(in[at:])
-		ref := &refs[head%uint64(len(refs))]
-		at += unpackRecord(r, (*[packedWindow]byte)(in[at:]), head, before, *ref)
-		before, *ref = r, r
+	var u Unpacker
+	u.begin(instrument, first, packed)
+	if err := u.Next(rs); err != nil {
+		return 0, err
+	}
+	return len(packed) - len(u.rest), nil
+}
+
+// Unpacker unpacks records piece by piece, so that a small buffer does for a large batch. Only one goroutine may use
+// it.
+type Unpacker struct {
+	h    history
+	rest []byte
+}
+
+// begin prepares an unused Unpacker.
+func (u *Unpacker) begin(instrument Symbol, first uint64, packed []byte) {
+	u.h.begin(instrument, first)
+	u.rest = packed
+}
+
+// Next fills rs with the next records. Damaged input gives an error that wraps ErrCorrupt, or wrong records.
+func (u *Unpacker) Next(rs []Record) error {
+	done, used, odd := unpack(&u.h, rs, u.rest[:cap(u.rest)])
+	if done < len(rs) && used < len(u.rest) {
+		// Less than a window is left: the last records are read from a padded copy.
+		var padded [2 * packedWindow]byte
+		n := copy(padded[:], u.rest[used:])
+		moreDone, moreUsed, moreOdd := unpack(&u.h, rs[done:], padded[:n+packedWindow-1])
+		done, used, odd = done+moreDone, used+moreUsed, odd|moreOdd
+	}
+	if done < len(rs) || used > len(u.rest) || odd != 0 {
+		return fmt.Errorf("packed records: %w: the lengths of %d records do not fit %d bytes", ErrCorrupt, len(rs), len(u.rest))
+	}
+	u.rest = u.rest[used:]
+	return nil
+}
+
+// unpackPortable unpacks records while in has packedWindow bytes left. It returns the number of records and of bytes.
+// odd is not 0 if a head was invalid.
+func unpackPortable(h *history, rs []Record, in []byte) (done, used int, odd uint64) {
+	for ; done < len(rs) && len(in)-used >= packedWindow; done++ {
+		r := (*words)(unsafe.Pointer(&rs[done]))
+		r[wordSeq], r[wordName], r[wordName+1] = h.header[wordSeq], h.header[wordName], h.header[wordName+1]
+		h.header[wordSeq]++
+		head := binary.LittleEndian.Uint64(in[used:])
+		used += unpackRecord(h, r, (*[packedWindow]byte)(in[used:]), head)
 		odd |= head>>packedHeadBits | head&(head<<1|head<<2|head<<3)&lengthTops
 	}
-	if skipped+at > len(packed) || odd != 0 {
-		return 0, fmt.Errorf("packed records: %w: the lengths of %d records do not fit %d bytes", ErrCorrupt, len(rs), len(packed))
-	}
-	return skipped + at, nil
+	return done, used, odd
 }
 
-// padded returns a copy of b with packedWindow zero bytes after it, so that the last
-// records can be read as whole words.
-func padded(b []byte) []byte {
-	out := make([]byte, len(b)+packedWindow)
-	copy(out, b)
-	return out
-}
-
-// unpackRecord reads what packRecord has written and returns its size. Invalid lengths
-// give nonsense, which the batch's checksum reveals, but never a read outside in.
-func unpackRecord(r *words, in *[packedWindow]byte, head uint64, before, ref *words) int {
+// unpackRecord reads what packRecord has written and returns its size. Invalid lengths give nonsense, but never a read
+// outside in.
+func unpackRecord(h *history, r *words, in *[packedWindow]byte, head uint64) int {
 	r[0] = Version | head&packedTypes<<8 | head/packedLast&1*uint64(FlagLast)<<16
 	at := uint64(packedHeadBytes)
-	next := func(shift int) uint64 {
+	next := func(shift int, last *uint64) uint64 {
 		n := head >> shift & 0xf
 		d := binary.LittleEndian.Uint64(in[at:]) & lengthMask[n]
 		at += n
-		return d>>1 ^ -(d & 1)
+		*last += d>>1 ^ -(d & 1)
+		return *last
 	}
-	r[wordGlobal] = before[wordGlobal] + next(8)
-	r[wordTime] = before[wordTime] + next(12)
-	r[wordBody] = ref[wordBody] + next(16)
-	r[wordBody+1] = ref[wordBody+1] + next(20)
-	r[wordBody+2] = ref[wordBody+2] + next(24)
-	r[wordBody+3] = ref[wordBody+3] + next(28)
-	r[wordBody+4] = ref[wordBody+4] + next(32)
-	r[wordBody+5] = ref[wordBody+5] + next(36)
-	r[wordBody+6] = ref[wordBody+6] + next(40)
-	r[wordBody+7] = ref[wordBody+7] + next(44)
-	r[wordBody+8] = ref[wordBody+8] + next(48)
-	r[wordBody+9] = ref[wordBody+9] + next(52)
+	body := &h.bodies[head%uint64(len(h.bodies))]
+	r[wordGlobal] = next(8, &h.header[wordGlobal])
+	r[wordTime] = next(12, &h.header[wordTime])
+	r[wordBody] = next(16, &body[0])
+	r[wordBody+1] = next(20, &body[1])
+	r[wordBody+2] = next(24, &body[2])
+	r[wordBody+3] = next(28, &body[3])
+	r[wordBody+4] = next(32, &body[4])
+	r[wordBody+5] = next(36, &body[5])
+	r[wordBody+6] = next(40, &body[6])
+	r[wordBody+7] = next(44, &body[7])
+	r[wordBody+8] = next(48, &body[8])
+	r[wordBody+9] = next(52, &body[9])
 	return int(at)
 }
