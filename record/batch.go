@@ -22,19 +22,53 @@ const batchMagic = "CHB1"
 // Castagnoli is the CRC32C table used for every checksum of this project.
 var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Batch is a checked batch. Its records share the memory of the bytes it was
-// parsed from, which must not change while it is in use.
+// Batch is a checked batch. It shares the memory of the bytes it was parsed from, which must not change while it is in
+// use. A batch from CheckPacked is still packed: it has a Reader instead of Records.
 type Batch struct {
 	Instrument Symbol
 	Epoch      uint64
 	FirstSeq   uint64
 	CRC        uint32
-	Records    []Record // 1 … MaxBatchRecords, seq ascending from FirstSeq
-	Bytes      []byte   // header and records
+	Records    []Record // 1 … MaxBatchRecords, seq ascending from FirstSeq; nil if the batch is packed
+	Bytes      []byte   // header and records, packed or not
+
+	ends *[2]Record // the first and the last record of a packed batch; otherwise nil
+}
+
+// Packed reports whether b comes from CheckPacked.
+func (b *Batch) Packed() bool { return b.ends != nil }
+
+// Len returns the number of records.
+func (b *Batch) Len() int {
+	if b.Packed() {
+		return int(b.ends[1].Seq-b.FirstSeq) + 1
+	}
+	return len(b.Records)
+}
+
+// Size returns the number of bytes of the batch when it is not packed.
+func (b *Batch) Size() int { return BatchHeaderSize + b.Len()*Size }
+
+// Ends returns the first and the last record. They must not be changed.
+func (b *Batch) Ends() (first, last *Record) {
+	if b.Packed() {
+		return &b.ends[0], &b.ends[1]
+	}
+	return &b.Records[0], &b.Records[len(b.Records)-1]
 }
 
 // LastSeq returns the seq of the last record.
-func (b *Batch) LastSeq() uint64 { return b.FirstSeq + uint64(len(b.Records)) - 1 }
+func (b *Batch) LastSeq() uint64 { return b.FirstSeq + uint64(b.Len()) - 1 }
+
+// HeaderCRC returns the state of the batch's checksum before the first record.
+func (b *Batch) HeaderCRC() uint32 { return batchCRC(b.Bytes[:BatchHeaderSize]) }
+
+func (b *Batch) checkCRC(got uint32) error {
+	if got != b.CRC {
+		return fmt.Errorf("batch %s seq %d: %w: CRC32C is %08x, the header says %08x", b.Instrument, b.FirstSeq, ErrCorrupt, got, b.CRC)
+	}
+	return nil
+}
 
 // AppendBatch appends a batch of the given records to dst and returns the result. The
 // records must be valid, of one instrument, and consecutive in seq. Only AppendBatch
@@ -68,14 +102,11 @@ func AppendBatch(dst []byte, epoch uint64, rs []Record) ([]byte, error) {
 // instrument and seq of every record. The result shares b's memory. Errors wrap
 // ErrCorrupt or ErrVersion.
 func ParseBatch(b []byte) (Batch, error) {
-	batch, err := parseBatchHeader(b)
+	batch, err := TrustBatch(b)
 	if err != nil {
 		return Batch{}, err
 	}
-	if got := batchCRC(b); got != batch.CRC {
-		return Batch{}, fmt.Errorf("batch %s seq %d: %w: CRC32C is %08x, the header says %08x", batch.Instrument, batch.FirstSeq, ErrCorrupt, got, batch.CRC)
-	}
-	if batch.Records, err = View(b[BatchHeaderSize:]); err != nil {
+	if err := batch.checkCRC(batchCRC(b)); err != nil {
 		return Batch{}, err
 	}
 	if err := checkRun(batch.Records, batch.Instrument, batch.FirstSeq); err != nil {
@@ -87,26 +118,30 @@ func ParseBatch(b []byte) (Batch, error) {
 // TrustBatch parses bytes that this process has checked before. It verifies neither the
 // checksum nor the records.
 func TrustBatch(b []byte) (Batch, error) {
-	batch, err := parseBatchHeader(b)
+	batch, count, err := parseBatchHeader(b)
 	if err != nil {
 		return Batch{}, err
+	}
+	if len(b) != BatchHeaderSize+count*Size {
+		return Batch{}, fmt.Errorf("batch: %w: %d bytes for %d records, not %d", ErrCorrupt, len(b), count, BatchHeaderSize+count*Size)
 	}
 	batch.Records, err = View(b[BatchHeaderSize:])
 	return batch, err
 }
 
-func parseBatchHeader(b []byte) (Batch, error) {
+// parseBatchHeader checks the header and returns a batch without Records, and their number.
+func parseBatchHeader(b []byte) (Batch, int, error) {
 	if len(b) < BatchHeaderSize {
-		return Batch{}, fmt.Errorf("batch: %w: %d bytes; the header alone has %d", ErrCorrupt, len(b), BatchHeaderSize)
+		return Batch{}, 0, fmt.Errorf("batch: %w: %d bytes; the header alone has %d", ErrCorrupt, len(b), BatchHeaderSize)
 	}
 	if string(b[:4]) != batchMagic {
-		return Batch{}, fmt.Errorf("batch: %w: magic %q, not %q", ErrCorrupt, b[:4], batchMagic)
+		return Batch{}, 0, fmt.Errorf("batch: %w: magic %q, not %q", ErrCorrupt, b[:4], batchMagic)
 	}
 	if v := binary.LittleEndian.Uint16(b[4:]); v != BatchVersion {
-		return Batch{}, fmt.Errorf("batch: %w %d (this build reads version %d)", ErrVersion, v, BatchVersion)
+		return Batch{}, 0, fmt.Errorf("batch: %w %d (this build reads version %d)", ErrVersion, v, BatchVersion)
 	}
 	if n := binary.LittleEndian.Uint16(b[6:]); n != BatchHeaderSize {
-		return Batch{}, fmt.Errorf("batch: %w: header size %d, not %d", ErrCorrupt, n, BatchHeaderSize)
+		return Batch{}, 0, fmt.Errorf("batch: %w: header size %d, not %d", ErrCorrupt, n, BatchHeaderSize)
 	}
 	out := Batch{
 		Epoch:    binary.LittleEndian.Uint64(b[24:]),
@@ -118,13 +153,11 @@ func parseBatchHeader(b []byte) (Batch, error) {
 	count := binary.LittleEndian.Uint32(b[40:])
 	switch {
 	case count == 0 || count > MaxBatchRecords:
-		return Batch{}, fmt.Errorf("batch: %w: count %d; a batch has 1 to %d records", ErrCorrupt, count, MaxBatchRecords)
-	case len(b) != BatchHeaderSize+int(count)*Size:
-		return Batch{}, fmt.Errorf("batch: %w: %d bytes for %d records, not %d", ErrCorrupt, len(b), count, BatchHeaderSize+int(count)*Size)
+		return Batch{}, 0, fmt.Errorf("batch: %w: count %d; a batch has 1 to %d records", ErrCorrupt, count, MaxBatchRecords)
 	case out.Epoch == 0:
-		return Batch{}, fmt.Errorf("batch: %w: epoch 0; epochs start at 1", ErrCorrupt)
+		return Batch{}, 0, fmt.Errorf("batch: %w: epoch 0; epochs start at 1", ErrCorrupt)
 	}
-	return out, nil
+	return out, int(count), nil
 }
 
 // batchCRC covers everything but the four bytes it is stored in.

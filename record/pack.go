@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/bits"
-	"slices"
-	"strings"
 	"unsafe"
 )
 
@@ -23,8 +21,6 @@ import (
 // leading zero bytes. Version, seq and instrument are not stored: the reader knows them. Records are not packed if one
 // has an unexpected version, seq or instrument, or an unknown bit in its first word. Otherwise packing would silently
 // repair damaged records.
-//
-// A packed batch is the unchanged batch header, with the checksum of the whole batch, and the packed records.
 
 // words is a record viewed as 16 words. Twelve are stored as differences; the reader derives the other four.
 type words [Size / 8]uint64
@@ -78,19 +74,6 @@ type history struct {
 func (h *history) begin(instrument Symbol, first uint64) {
 	h.header[0], h.header[wordSeq] = Version, first
 	*(*Symbol)(unsafe.Pointer(&h.header[wordName])) = instrument
-}
-
-// PackBatch appends b to dst in packed form and returns the result. It returns false if
-// b cannot be packed.
-func PackBatch(dst []byte, b *Batch) ([]byte, bool) {
-	if len(b.Records) == 0 || b.Records[0].Seq != b.FirstSeq || b.Records[0].Instrument != b.Instrument {
-		return dst, false
-	}
-	out, ok := PackRecords(append(dst, b.Bytes[:BatchHeaderSize]...), b.Records)
-	if !ok {
-		return dst, false
-	}
-	return out, true
 }
 
 // PackRecords appends rs to dst in packed form and returns the result. It returns false
@@ -165,80 +148,33 @@ func packRecord(h *history, r *words, out *[packedWindow]byte) int {
 	return int(at)
 }
 
-// UnpackBatch returns the unpacked batch in new memory, checked as ParseBatch does.
-// Errors wrap ErrCorrupt or ErrVersion.
-func UnpackBatch(packed []byte) (Batch, error) {
-	count, err := packedCount(packed)
-	if err != nil {
-		return Batch{}, err
-	}
-	b := unclearedBatch(packed[:BatchHeaderSize], BatchHeaderSize+count*Size)
-	rs, err := View(b[BatchHeaderSize:])
-	if err != nil {
-		return Batch{}, err
-	}
-	var instrument Symbol
-	copy(instrument[:], packed[8:])
-	n, err := UnpackRecords(rs, instrument, binary.LittleEndian.Uint64(packed[32:]), slices.Clip(packed[BatchHeaderSize:]))
-	if err != nil {
-		return Batch{}, err
-	}
-	if n != len(packed)-BatchHeaderSize {
-		return Batch{}, fmt.Errorf("packed batch: %w: %d bytes behind the last of %d records", ErrCorrupt, len(packed)-BatchHeaderSize-n, count)
-	}
-	return ParseBatch(b)
-}
-
-// unclearedBatch returns size bytes: the header, and uninitialised memory. Clearing it
-// would add a tenth to the time of filling it.
-func unclearedBatch(header []byte, size int) []byte {
-	var b strings.Builder // does not clear the memory it allocates, and nobody else has its string
-	b.Grow(size)
-	b.Write(header)
-	return unsafe.Slice(unsafe.StringData(b.String()), size)
-}
-
-// packedCount returns the header's record count, or an error if packed cannot hold
-// that many.
-func packedCount(packed []byte) (int, error) {
-	if len(packed) < BatchHeaderSize {
-		return 0, fmt.Errorf("packed batch: %w: %d bytes; the header alone has %d", ErrCorrupt, len(packed), BatchHeaderSize)
-	}
-	count := int(binary.LittleEndian.Uint32(packed[40:]))
-	if rest := len(packed) - BatchHeaderSize; count == 0 || count > MaxBatchRecords || rest < count*packedHeadBytes || rest > count*Size {
-		return 0, fmt.Errorf("packed batch: %w: count %d in %d bytes", ErrCorrupt, count, rest)
-	}
-	return count, nil
-}
-
 // UnpackRecords fills rs from the start of packed and returns the number of bytes read.
 // first is the seq of the first record. UnpackRecords may read beyond packed, within
 // its capacity. Damaged input gives an error that wraps ErrCorrupt, or wrong records:
 // the caller must verify a checksum.
 func UnpackRecords(rs []Record, instrument Symbol, first uint64, packed []byte) (int, error) {
-	var u Unpacker
+	var u unpacker
 	u.begin(instrument, first, packed)
-	if err := u.Next(rs); err != nil {
+	if err := u.next(rs); err != nil {
 		return 0, err
 	}
 	return len(packed) - len(u.rest), nil
 }
 
-// Unpacker unpacks records piece by piece, so that a small buffer does for a large batch. Only one goroutine may use
-// it.
-type Unpacker struct {
+// unpacker unpacks records piece by piece.
+type unpacker struct {
 	h    history
 	rest []byte
 }
 
-// begin prepares an unused Unpacker.
-func (u *Unpacker) begin(instrument Symbol, first uint64, packed []byte) {
+// begin prepares an unused unpacker.
+func (u *unpacker) begin(instrument Symbol, first uint64, packed []byte) {
 	u.h.begin(instrument, first)
 	u.rest = packed
 }
 
-// Next fills rs with the next records. Damaged input gives an error that wraps ErrCorrupt, or wrong records.
-func (u *Unpacker) Next(rs []Record) error {
+// next fills rs with the next records. Damaged input gives an error that wraps ErrCorrupt, or wrong records.
+func (u *unpacker) next(rs []Record) error {
 	done, used, odd := unpack(&u.h, rs, u.rest[:cap(u.rest)])
 	if done < len(rs) && used < len(u.rest) {
 		// Less than a window is left: the last records are read from a padded copy.
@@ -251,6 +187,14 @@ func (u *Unpacker) Next(rs []Record) error {
 		return fmt.Errorf("packed records: %w: the lengths of %d records do not fit %d bytes", ErrCorrupt, len(rs), len(u.rest))
 	}
 	u.rest = u.rest[used:]
+	return nil
+}
+
+// end returns an error if there are bytes behind the last record.
+func (u *unpacker) end() error {
+	if len(u.rest) != 0 {
+		return fmt.Errorf("packed records: %w: %d bytes behind the last one", ErrCorrupt, len(u.rest))
+	}
 	return nil
 }
 

@@ -34,10 +34,65 @@ func mustPack(tb testing.TB, rs []Record) (packed []byte, b *Batch) {
 	return packed, b
 }
 
+// unpackBothWays is UnpackBatch. It fails the test unless CheckPacked and Reader give the same records, or the same kind
+// of error.
+func unpackBothWays(t *testing.T, packed []byte) (Batch, error) {
+	t.Helper()
+	want, wantErr := UnpackBatch(packed)
+	got, err := CheckPacked(packed)
+	if (err == nil) != (wantErr == nil) || errors.Is(err, ErrCorrupt) != errors.Is(wantErr, ErrCorrupt) || errors.Is(err, ErrVersion) != errors.Is(wantErr, ErrVersion) {
+		t.Fatalf("CheckPacked: %v; UnpackBatch: %v", err, wantErr)
+	}
+	if err != nil {
+		return want, wantErr
+	}
+	r := got.Reader()
+	defer r.Close()
+	var all []Record
+	for {
+		rs, err := r.Next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(rs) == 0 {
+			break
+		}
+		all = append(all, rs...)
+	}
+	first, last := got.Ends()
+	if !slices.Equal(all, want.Records) || *first != all[0] || *last != all[len(all)-1] || got.Len() != len(all) || got.Size() != len(want.Bytes) ||
+		got.Instrument != want.Instrument || got.Epoch != want.Epoch || got.LastSeq() != want.LastSeq() || got.CRC != want.CRC || got.HeaderCRC() != want.HeaderCRC() {
+		t.Fatalf("the batch of %d records differs if it stays packed", len(want.Records))
+	}
+	return want, nil
+}
+
+// A writer's mistake has a correct checksum. It is refused wherever in the batch it is.
+func TestInvalidRecordsInAPackedBatchAreRefused(t *testing.T) {
+	for _, at := range []int{0, pieceRecords - 1, pieceRecords, 2 * pieceRecords} {
+		for _, c := range []struct {
+			spoil func(*Record)
+			want  error
+		}{
+			{func(r *Record) { r.Type = 0 }, ErrVersion},
+			{func(r *Record) { r.Type = typeLimit }, ErrVersion},
+			{func(r *Record) { r.GlobalSeq = 0 }, ErrCorrupt},
+		} {
+			b := mustBatch(t, run(2*pieceRecords+1))
+			c.spoil(&b.Records[at])
+			binary.LittleEndian.PutUint32(b.Bytes[44:], batchCRC(b.Bytes))
+			packed, ok := PackBatch(nil, b)
+			if _, err := unpackBothWays(t, packed); !ok || !errors.Is(err, c.want) {
+				t.Errorf("record %d: packed %t, %v, want %v", at, ok, err, c.want)
+			}
+		}
+	}
+}
+
 func TestPackedBatchBytesAreGolden(t *testing.T) {
 	packed, b := mustPack(t, run(15)) // each type, three of them twice
 	golden(t, "packed.golden", hex.Dump(packed))
-	if got, err := UnpackBatch(packed); err != nil || !bytes.Equal(got.Bytes, b.Bytes) {
+	if got, err := unpackBothWays(t, packed); err != nil || !bytes.Equal(got.Bytes, b.Bytes) {
 		t.Errorf("read back as something else: %v", err)
 	}
 }
@@ -70,9 +125,9 @@ func TestPackedBatchReadsBack(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
-	for _, n := range []int{1, 2, 3, 10, 99, 1000, MaxBatchRecords} {
+	for _, n := range []int{1, 2, 3, 10, 99, pieceRecords, pieceRecords + 1, 1000, MaxBatchRecords} {
 		packed, b := mustPack(t, scrambled(rnd, n))
-		got, err := UnpackBatch(packed)
+		got, err := unpackBothWays(t, packed)
 		if err != nil {
 			t.Fatalf("%d records: %v", n, err)
 		}
@@ -114,7 +169,7 @@ func TestPackingMendsNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		if packed, ok := PackBatch(nil, &b); ok {
-			if _, err := UnpackBatch(packed); !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrVersion) {
+			if _, err := unpackBothWays(t, packed); !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrVersion) {
 				t.Errorf("byte %d of record %d: %v", (i-BatchHeaderSize)%Size, (i-BatchHeaderSize)/Size, err)
 			}
 		}
@@ -136,7 +191,7 @@ func TestLongDifferencesAreRefused(t *testing.T) {
 			}
 			long := slices.Insert(bytes.Clone(packed), at+n, make([]byte, length-n)...)
 			binary.LittleEndian.PutUint64(long[BatchHeaderSize:], head&^(0xf<<shift)|uint64(length)<<shift)
-			if _, err := UnpackBatch(long); !errors.Is(err, ErrCorrupt) {
+			if _, err := unpackBothWays(t, long); !errors.Is(err, ErrCorrupt) {
 				t.Errorf("difference %d of %d bytes: %v", i, length, err)
 			}
 		}
@@ -147,7 +202,7 @@ func TestDamagedPackedBatchIsRefused(t *testing.T) {
 	packed, b := mustPack(t, run(20))
 	check := func(what string, damaged []byte) {
 		t.Helper()
-		got, err := UnpackBatch(damaged)
+		got, err := unpackBothWays(t, damaged)
 		if err == nil && !bytes.Equal(got.Bytes, b.Bytes) {
 			t.Errorf("%s: taken for another batch", what)
 		}
@@ -156,11 +211,11 @@ func TestDamagedPackedBatchIsRefused(t *testing.T) {
 		}
 	}
 	for n := range packed {
-		if _, err := UnpackBatch(packed[:n:n]); err == nil {
+		if _, err := unpackBothWays(t, packed[:n:n]); err == nil {
 			t.Errorf("the first %d of %d bytes are taken for a batch", n, len(packed))
 		}
 	}
-	if _, err := UnpackBatch(append(bytes.Clone(packed), 0)); err == nil {
+	if _, err := unpackBothWays(t, append(bytes.Clone(packed), 0)); err == nil {
 		t.Error("a byte behind the batch is not noticed")
 	}
 	for bit := range 8 * len(packed) {
@@ -200,7 +255,7 @@ func FuzzUnpackBatch(f *testing.F) {
 		f.Add(packed)
 	}
 	f.Fuzz(func(t *testing.T, packed []byte) {
-		b, err := UnpackBatch(packed)
+		b, err := unpackBothWays(t, packed)
 		if err != nil {
 			return
 		}
@@ -208,7 +263,7 @@ func FuzzUnpackBatch(f *testing.F) {
 		if !ok {
 			t.Fatal("what was packed can not be packed again")
 		}
-		if back, err := UnpackBatch(again); err != nil || !bytes.Equal(back.Bytes, b.Bytes) {
+		if back, err := unpackBothWays(t, again); err != nil || !bytes.Equal(back.Bytes, b.Bytes) {
 			t.Fatalf("packed again it reads differently: %v", err)
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store/memtable"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
 
@@ -147,7 +148,7 @@ func (i *ingest) take(ctx context.Context, req *storagepb.AppendRequest) *pendin
 	p := &pendingBatch{arrived: time.Now(), answer: &storagepb.AppendResponse{}}
 	parse, packed := record.ParseBatch, []byte(nil)
 	if req.Packed {
-		parse, packed = record.UnpackBatch, req.Batch
+		parse, packed = memtable.ParsePacked, req.Batch
 	}
 	batch, err := parse(req.Batch)
 	if err != nil {
@@ -159,7 +160,7 @@ func (i *ingest) take(ctx context.Context, req *storagepb.AppendRequest) *pendin
 		return p
 	}
 	p.answer.Instrument, p.answer.Epoch, p.answer.FirstSeq = batch.Instrument.String(), batch.Epoch, batch.FirstSeq
-	p.records = len(batch.Records)
+	p.records = batch.Len()
 	p.proposal = i.server.replica.ProposeParsed(ctx, &batch, packed)
 	return p
 }

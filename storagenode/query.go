@@ -49,10 +49,14 @@ type chunker struct {
 
 // add copies the records, because a message outlives the memory that they are read from.
 // It sends each message that is full.
-func (c *chunker) add(rs []record.Record) error {
+func (c *chunker) add(rs []record.Record) error { return c.addBefore(rs, 0) }
+
+// addBefore is add for a caller that will add ahead more records. A message then gets its final size at once.
+func (c *chunker) addBefore(rs []record.Record, ahead uint64) error {
+	more := int(min(ahead*record.Size, uint64(c.server.opts.ChunkBytes)))
 	for b := record.SliceBytes(rs); len(b) > 0; {
 		if c.buf == nil {
-			c.buf = make([]byte, 0, min(len(b), c.server.opts.ChunkBytes))
+			c.buf = make([]byte, 0, min(len(b)+more, c.server.opts.ChunkBytes))
 		}
 		n := min(len(b), c.server.opts.ChunkBytes-len(c.buf))
 		c.buf = append(c.buf, b[:n]...)
@@ -166,7 +170,7 @@ func scanInto(c *chunker, view *statemachine.View, sym record.Symbol, o store.Sc
 	defer it.Close()
 	for it.Next() {
 		rs := it.Records()
-		if err := c.add(rs); err != nil {
+		if err := c.addBefore(rs, it.Ahead()); err != nil {
 			return last, err
 		}
 		last = rs[len(rs)-1].Seq

@@ -10,6 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/bench/history"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/store"
+	"github.com/countinghouse/countinghouse/storagenode/store/memtable"
 )
 
 // ours is a shard's store as a node holds it, without the log in front of it.
@@ -43,9 +44,15 @@ func (o *ours) open() (err error) {
 	return err
 }
 
+// append gives the store the batch as a node does: parsed from its packed form.
 func (o *ours) append(_ int, b record.Batch) error {
+	packed, _ := record.PackBatch(nil, &b)
+	b, err := memtable.ParsePacked(packed)
+	if err != nil {
+		return err
+	}
 	o.index++
-	_, err := o.shard.Append(o.index, b)
+	_, err = o.shard.Append(o.index, b)
 	return err
 }
 

@@ -77,7 +77,7 @@ func TestHugePages(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer m.Close()
-	if err := m.fill(t.Context(), 50e6); err != nil {
+	if err := m.fill(t.Context(), 250e6); err != nil { // packed, that is about 50 MB
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", m.PID()))

@@ -81,8 +81,8 @@ func (r *Replica) ProposeBatch(ctx context.Context, batch []byte) *Proposal {
 	return r.ProposeParsed(ctx, &b, nil)
 }
 
-// ProposeParsed is ProposeBatch for a result of record.ParseBatch. packed is the batch's
-// packed form in memory of its own, or nil.
+// ProposeParsed is ProposeBatch for a result of record.ParseBatch or memtable.ParsePacked. packed is the batch's packed
+// form in memory of its own, or nil.
 func (r *Replica) ProposeParsed(ctx context.Context, b *record.Batch, packed []byte) *Proposal {
 	entry, bytes := r.machine.BatchEntry(b, packed)
 	p := r.propose(ctx, entry, int64(bytes))

@@ -50,7 +50,5 @@ func shiftCRC(a uint32, n int64) uint32 {
 // checksum, without reading the records. So the chain reflects what the writer sent,
 // and reveals records that change in memory later.
 func ChainBatch(chain uint32, b *record.Batch) uint32 {
-	head := crc32.Update(0, record.Castagnoli, b.Bytes[:44])
-	head = crc32.Update(head, record.Castagnoli, b.Bytes[48:record.BatchHeaderSize])
-	return shiftCRC(chain^head, int64(len(b.Records))*record.Size) ^ b.CRC
+	return shiftCRC(chain^b.HeaderCRC(), int64(b.Len())*record.Size) ^ b.CRC
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/store/memtable"
 )
 
 // checkedBatches caches the batches that this process has already checked, so that the state machine need not unpack
@@ -66,7 +67,7 @@ func pack(b *record.Batch) []byte {
 // parseBatch returns the batch in an entry after all checks.
 func parseBatch(kind commandKind, l *raft.Log) (record.Batch, error) {
 	if kind == commandPackedBatch {
-		return record.UnpackBatch(l.Data)
+		return memtable.ParsePacked(l.Data)
 	}
 	return record.ParseBatch(l.Data)
 }

@@ -57,13 +57,14 @@ var (
 	trimExtensions   = []byte{byte(commandTrim), commandVersion}
 )
 
-// BatchEntry returns the log entry of a batch that record.ParseBatch has checked, and how
-// many bytes of memory the entry takes until it is applied. packed is the batch's packed
-// form in memory of its own, or nil. The batch must never be changed. Call Forget once
-// the entry was applied or has failed.
+// BatchEntry returns the log entry of a checked batch, and an upper bound of the bytes of memory that the entry takes
+// until it is applied. packed is the batch's packed form in memory of its own, or nil. The batch must never be changed.
+// Call Forget once the entry was applied or has failed.
 func (m *Machine) BatchEntry(b *record.Batch, packed []byte) (entry raft.Log, bytes int) {
-	entry, bytes = raft.Log{Data: b.Bytes, Extensions: batchExtensions}, len(b.Bytes)
-	if packed == nil {
+	entry, bytes = raft.Log{Data: b.Bytes, Extensions: batchExtensions}, b.Size()
+	if b.Packed() {
+		packed = b.Bytes
+	} else if packed == nil {
 		packed = pack(b)
 	}
 	if packed != nil {

@@ -326,12 +326,12 @@ func (m *Machine) append(shard *store.Shard, kind commandKind, l *raft.Log) (any
 		}
 		b = &parsed
 	}
-	m.bytes += int64(len(b.Bytes))
+	m.bytes += int64(b.Size())
 	last, err := shard.Append(l.Index, *b)
 	if err != nil {
 		return nil, err
 	}
-	m.metrics.records.Add(float64(len(b.Records)))
+	m.metrics.records.Add(float64(b.Len()))
 	return AppendResult{LastSeq: last}, nil
 }
 

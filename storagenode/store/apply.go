@@ -36,8 +36,8 @@ func (s *Shard) OpenStream(index uint64, sym record.Symbol, epoch uint64) (OpenR
 }
 
 // Append stores a batch and returns the instrument's last sequence number. The shard keeps b.Bytes, so the caller must
-// never change them. b must come from record.ParseBatch, or from record.TrustBatch if its bytes were checked before.
-// FSM goroutine only.
+// never change them. b must come from memtable.ParsePacked or record.ParseBatch, or from record.TrustBatch if its bytes
+// were checked before. FSM goroutine only.
 //
 // A *refusal.Error has CODE_NOT_OWNER, CODE_FENCED, CODE_DUPLICATE or CODE_GAP. Any other error is fatal.
 //
@@ -53,7 +53,7 @@ func (s *Shard) Append(index uint64, b record.Batch) (lastSeq uint64, err error)
 	if err := s.writable(); err != nil {
 		return 0, err
 	}
-	if len(b.Records) == 0 || len(b.Bytes) != record.BatchHeaderSize+len(b.Records)*record.Size {
+	if !b.Packed() && (len(b.Records) == 0 || len(b.Bytes) != b.Size()) {
 		return 0, fmt.Errorf("store %s: append at index %d: %d records in %d bytes are not a parsed batch", s.dir, index, len(b.Records), len(b.Bytes))
 	}
 	defer s.noteApplied(index)
@@ -72,9 +72,9 @@ func (s *Shard) Append(index uint64, b record.Batch) (lastSeq uint64, err error)
 	}
 	in.wake()
 	s.metrics.batches.Add(1)
-	s.metrics.records.Add(uint64(len(b.Records)))
-	total := s.memBytes.Add(after.memBytes - before.memBytes)
-	if after.memBytes >= s.opts.MemtableBytesMax {
+	s.metrics.records.Add(uint64(b.Len()))
+	total := s.memBytes.Add(after.mem.Bytes() - before.mem.Bytes())
+	if after.mem.Bytes() >= s.opts.MemtableBytesMax {
 		s.work.flush(in)
 	} else if total >= s.opts.MemtableTotalBytesMax {
 		s.work.flushLargest()

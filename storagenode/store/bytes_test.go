@@ -126,7 +126,7 @@ func TestVerifyLive(t *testing.T) {
 	if err := s.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	b := makeBatch(t, sym, 5, 11, 10)
+	b := plainBatch(t, sym, 5, 11, 10)
 	if _, err := s.Append(4, b); err != nil {
 		t.Fatal(err)
 	}

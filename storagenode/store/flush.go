@@ -127,17 +127,16 @@ func writeTable(s *Shard, dir string, in *instrument, v *view, from uint64, chai
 		return sharddir.Table{}, err
 	}
 	pace := s.paceOfFlush()
-	for _, r := range v.runs {
-		if r.last <= from { // an earlier flush took it
-			continue
+	err = v.mem.Each(from, func(rs []record.Record) error {
+		if err := w.Append(rs); err != nil {
+			return err
 		}
-		for _, rs := range r.batches {
-			if err := w.Append(rs); err != nil {
-				w.Abort()
-				return sharddir.Table{}, err
-			}
-			pace.wrote(len(rs) * record.Size)
-		}
+		pace.wrote(len(rs) * record.Size)
+		return nil
+	})
+	if err != nil {
+		w.Abort()
+		return sharddir.Table{}, err
 	}
 	info, err := w.Finish()
 	if err != nil {
@@ -166,6 +165,6 @@ func (s *Shard) installFlushed(in *instrument, t *table) {
 	next := old.withFlushed(t, t.meta.Last)
 	in.publish(next)
 	in.mu.Unlock()
-	s.memBytes.Add(next.memBytes - old.memBytes)
+	s.memBytes.Add(next.mem.Bytes() - old.mem.Bytes())
 	s.work.madeRoom()
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
-	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -98,14 +97,7 @@ func (g *search) instrument(in *instrument) error {
 		}
 		next = t.meta.Last + 1
 	}
-	for _, r := range v.runs {
-		if r.indexed().has(g.id) {
-			if err := g.batches(r.batches, next); err != nil {
-				return err
-			}
-		}
-	}
-	return g.batches(v.open, next)
+	return v.mem.Search(g.id, func(rs []record.Record) error { return g.emitFrom(rs, next) })
 }
 
 // begin returns the first sequence number to search. It sets g.left if a trimmed record may carry the id.
@@ -140,14 +132,4 @@ func (g *search) table(t *table, next uint64) error {
 	st, err := open.Lookup(g.id, func(rs []record.Record) error { return g.emitFrom(rs, next) })
 	g.shard.metrics.looked(st)
 	return err
-}
-
-// batches searches batches from sequence number next.
-func (g *search) batches(batches [][]record.Record, next uint64) error {
-	for _, rs := range batches {
-		if _, err := sstable.Select(rs, g.id, func(rs []record.Record) error { return g.emitFrom(rs, next) }); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -57,9 +57,10 @@ func (in *instrument) publish(v *view) { in.view.Store(v) }
 func (in *instrument) capture() *view {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	v := in.view.Load().seal()
-	in.publish(v)
-	return v
+	v := *in.view.Load()
+	v.mem = v.mem.Sealed()
+	in.publish(&v)
+	return &v
 }
 
 // wake closes the channel that Watch returned.
@@ -110,7 +111,7 @@ func (in *instrument) append(index uint64, b *record.Batch) (before, after *view
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	v := in.view.Load()
-	switch last := &b.Records[len(b.Records)-1]; {
+	switch _, last := b.Ends(); {
 	case index == v.index && (v.lastRecord == nil || *v.lastRecord != *last || v.epoch != b.Epoch):
 		return v, v, in.otherEntry(v, "a batch of epoch %d, seq %d to %d", b.Epoch, b.FirstSeq, last.Seq)
 	case index <= v.index:
@@ -133,18 +134,13 @@ func (in *instrument) otherEntry(v *view, format string, args ...any) error {
 
 func (v *view) withBatch(index uint64, b *record.Batch) *view {
 	next := *v
-	last := &b.Records[len(b.Records)-1]
+	first, last := b.Ends()
 	next.index, next.lastSeq, next.lastGlobal, next.lastTime, next.lastRecord = index, last.Seq, last.GlobalSeq, last.Time, last
 	if v.lastSeq == 0 {
-		next.firstTime = b.Records[0].Time
+		next.firstTime = first.Time
 	}
 	next.chain = sstable.ChainBatch(v.chain, b)
-	next.open = append(v.open, b.Records) // the spare capacity is invisible to earlier views
-	next.openRecords += len(b.Records)
-	next.memBytes += int64(len(b.Records))*record.Size + record.BatchHeaderSize + batchOverhead
-	if next.openRecords >= runRecords {
-		return next.seal()
-	}
+	next.mem = v.mem.With(b)
 	return &next
 }
 

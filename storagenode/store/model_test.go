@@ -55,7 +55,27 @@ func makeRecords(sym record.Symbol, first uint64, n int) []record.Record {
 	return rs
 }
 
+// makeBatch returns a batch that is packed in one case of three, so that every test meets both forms side by side.
 func makeBatch(t testing.TB, sym record.Symbol, epoch, first uint64, n int) record.Batch {
+	t.Helper()
+	b := plainBatch(t, sym, epoch, first, n)
+	if b.CRC%3 == 0 {
+		return packed(t, b)
+	}
+	return b
+}
+
+func packed(t testing.TB, b record.Batch) record.Batch {
+	t.Helper()
+	data, _ := record.PackBatch(nil, &b)
+	b, err := record.CheckPacked(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func plainBatch(t testing.TB, sym record.Symbol, epoch, first uint64, n int) record.Batch {
 	t.Helper()
 	b, err := record.AppendBatch(nil, epoch, makeRecords(sym, first, n))
 	if err != nil {

@@ -2,7 +2,8 @@ package store
 
 import "time"
 
-// Options configure a Shard. A zero field takes its default.
+// Options configure a Shard. A zero field takes its default. Sizes count records unpacked, so a memtable of packed
+// batches takes less memory than its size.
 type Options struct {
 	// MemtableBytesMax is the size in bytes at which an instrument's memtable is
 	// flushed; default 64 MiB.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/sstable"
+	"github.com/countinghouse/countinghouse/storagenode/store/memtable"
 )
 
 // ScanOptions select records. All bounds are inclusive, and a record must satisfy all
@@ -61,7 +62,7 @@ func (s *Shard) Scan(sym record.Symbol, o ScanOptions) (*Iterator, error) {
 	return it, nil
 }
 
-// Iterator returns records in slices, without copying them. Only one goroutine may use it. It holds at most one table
+// Iterator returns records in slices. Only one goroutine may use it. It holds at most one table
 // and one run of batches at a time, so a slow reader does not keep other memory or files from being freed.
 type Iterator struct {
 	shard *Shard
@@ -75,7 +76,7 @@ type Iterator struct {
 	// The table or run that holds next, if one is in use.
 	table *table
 	open  *sstable.Table
-	run   *run
+	run   memtable.Cursor
 
 	unpacked sstable.Buffer
 	loaded   []record.Record // not yet checked against the time bounds
@@ -135,9 +136,8 @@ func (it *Iterator) load() error {
 	switch {
 	case it.table != nil && it.next <= it.table.meta.Last:
 		return it.loadBlock()
-	case it.run != nil && it.next <= it.run.last:
-		it.loadBatch(it.run.batches)
-		return nil
+	case it.run.Reaches(it.next):
+		return it.loadRun()
 	}
 	it.release()
 	v := it.in.view.Load()
@@ -147,14 +147,34 @@ func (it *Iterator) load() error {
 	if it.next <= v.flushedSeq {
 		return it.enterTable(v.tables[v.tableOf(it.next)])
 	}
-	if it.run = v.runOf(it.next); it.run == nil {
-		it.loadBatch(v.open)
-	} else if it.timed {
-		if x := it.run.indexed(); x.maxTime < it.fromTime || x.minTime > it.toTime {
-			it.next = it.run.last + 1
+	if r := v.mem.RunOf(it.next); r != nil {
+		return it.enterRun(r)
+	}
+	it.clip(v.mem.OpenBatchOf(it.next))
+	return nil
+}
+
+func (it *Iterator) enterRun(r *memtable.Run) error {
+	if it.timed {
+		lo, hi, err := r.Times()
+		if err != nil {
+			return err
+		}
+		if hi < it.fromTime || lo > it.toTime {
+			it.next = r.Last() + 1
+			return nil
 		}
 	}
+	it.run = r.Cursor()
 	return nil
+}
+
+func (it *Iterator) loadRun() error {
+	rs, err := it.run.At(it.next)
+	if err == nil {
+		it.clip(rs)
+	}
+	return err
 }
 
 func (it *Iterator) enterTable(t *table) error {
@@ -203,13 +223,9 @@ func (it *Iterator) lastWanted() uint64 {
 	return last
 }
 
-func (it *Iterator) loadBatch(batches [][]record.Record) {
-	it.clip(batches[batchOf(batches, it.next)])
-}
-
 // clip loads the part of rs that the scan wants. rs holds next.
 func (it *Iterator) clip(rs []record.Record) {
-	first, last := rs[0].Seq, lastSeqOf(rs)
+	first, last := rs[0].Seq, rs[len(rs)-1].Seq
 	end := min(last, it.to)
 	it.loaded = rs[it.next-first : end-first+1]
 	it.next = end + 1
@@ -220,12 +236,20 @@ func (it *Iterator) release() {
 		it.table.unpin()
 		it.table, it.open = nil, nil
 	}
-	it.run = nil
+	it.run.Close()
 }
 
 // Records returns the current slice, without copying it. It has at least one record.
 // The records are valid until Next or Close is called, and must not be changed.
 func (it *Iterator) Records() []record.Record { return it.cur }
+
+// Ahead returns how many records follow the current slice, as far as that is certain: 0 with time bounds.
+func (it *Iterator) Ahead() uint64 {
+	if it.timed || it.next > it.to {
+		return 0
+	}
+	return min(it.to-it.next+1, it.left)
+}
 
 // Err returns the error that ended the iteration, or nil if it reached the end.
 func (it *Iterator) Err() error { return it.err }

@@ -128,20 +128,18 @@ func (v *view) chainAt(seq uint64, each func([]record.Record)) (uint32, error) {
 		return open.ChainAt(seq, each)
 	}
 	chain := v.flushedChain
-	note := func(batches [][]record.Record) {
-		for _, rs := range batches {
-			if rs[0].Seq > seq {
-				return
-			}
-			rs = rs[:min(uint64(len(rs)), seq-rs[0].Seq+1)]
-			chain = crc32.Update(chain, record.Castagnoli, record.SliceBytes(rs))
-			each(rs)
+	err := v.mem.Each(0, func(rs []record.Record) error {
+		if rs[0].Seq > seq {
+			return errEnough
 		}
+		rs = rs[:min(uint64(len(rs)), seq-rs[0].Seq+1)]
+		chain = crc32.Update(chain, record.Castagnoli, record.SliceBytes(rs))
+		each(rs)
+		return nil
+	})
+	if err != nil && !errors.Is(err, errEnough) {
+		return 0, err
 	}
-	for _, r := range v.runs {
-		note(r.batches)
-	}
-	note(v.open)
 	return chain, nil
 }
 

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 
@@ -65,13 +66,16 @@ func (in *instrument) verify(c *sharddir.Checker) error {
 }
 
 func (in *instrument) verifyMemtable(c *sharddir.Checker, v *view, chain uint32) error {
-	for _, r := range v.runs {
-		for _, rs := range r.batches {
-			chain = crc32.Update(chain, record.Castagnoli, record.SliceBytes(rs))
-			if err := c.Checked(len(rs)); err != nil {
-				return err
-			}
-		}
+	err := v.mem.Each(0, func(rs []record.Record) error {
+		chain = crc32.Update(chain, record.Castagnoli, record.SliceBytes(rs))
+		return c.Checked(len(rs))
+	})
+	if errors.Is(err, ErrCorrupt) {
+		c.Found(in.dir, 0, "%v", err)
+		return nil
+	}
+	if err != nil {
+		return err
 	}
 	if chain != v.chain {
 		c.Found(in.dir, 0, "instrument %s: records in memory up to seq %d have chain %08x, the writers' batches make %08x: restart the process, the log has them", in.sym, v.lastSeq, chain, v.chain)

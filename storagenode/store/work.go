@@ -180,7 +180,7 @@ func (s *Shard) largestMemtable() *instrument {
 	var best *instrument
 	var largest int64
 	for _, in := range s.owned.Load().sorted {
-		if n := in.view.Load().memBytes; n > largest {
+		if n := in.view.Load().mem.Bytes(); n > largest {
 			best, largest = in, n
 		}
 	}

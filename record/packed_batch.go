@@ -1,0 +1,150 @@
+package record
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"sync"
+	"unsafe"
+)
+
+// A packed batch is the unchanged batch header, with the checksum of the unpacked batch, and the packed records.
+
+// PackBatch appends b to dst in packed form and returns the result. It returns false if
+// b cannot be packed.
+func PackBatch(dst []byte, b *Batch) ([]byte, bool) {
+	if len(b.Records) == 0 || b.Records[0].Seq != b.FirstSeq || b.Records[0].Instrument != b.Instrument {
+		return dst, false
+	}
+	out, ok := PackRecords(append(dst, b.Bytes[:BatchHeaderSize]...), b.Records)
+	if !ok {
+		return dst, false
+	}
+	return out, true
+}
+
+// PackedLen returns the number of records that a packed batch claims to have, or 0 if it has no header.
+func PackedLen(packed []byte) int {
+	if len(packed) < BatchHeaderSize {
+		return 0
+	}
+	return int(binary.LittleEndian.Uint32(packed[40:]))
+}
+
+// UnpackBatch returns the unpacked batch in new memory, checked as ParseBatch does. Errors wrap ErrCorrupt or
+// ErrVersion.
+func UnpackBatch(packed []byte) (Batch, error) {
+	b, count, err := parsePackedHeader(packed)
+	if err != nil {
+		return Batch{}, err
+	}
+	raw := unclearedBatch(packed[:BatchHeaderSize], BatchHeaderSize+count*Size)
+	rs, err := View(raw[BatchHeaderSize:])
+	if err != nil {
+		return Batch{}, err
+	}
+	var u unpacker
+	u.begin(b.Instrument, b.FirstSeq, slices.Clip(packed[BatchHeaderSize:]))
+	if err := u.next(rs); err != nil {
+		return Batch{}, err
+	}
+	if err := u.end(); err != nil {
+		return Batch{}, err
+	}
+	return ParseBatch(raw)
+}
+
+// CheckPacked makes every check that UnpackBatch makes, with the same errors, but leaves the batch packed. The result
+// shares packed's memory and has no Records.
+func CheckPacked(packed []byte) (Batch, error) {
+	b, count, err := parsePackedHeader(packed)
+	if err != nil {
+		return Batch{}, err
+	}
+	b.ends = new([2]Record)
+	r := b.reader(count)
+	defer r.Close()
+	crc := b.HeaderCRC()
+	var invalid error // damage that the checksum explains is reported as such
+	for seq := b.FirstSeq; r.left > 0; {
+		rs, err := r.Next()
+		if err != nil {
+			return Batch{}, err
+		}
+		crc = crc32.Update(crc, Castagnoli, SliceBytes(rs))
+		if invalid == nil {
+			invalid = checkRun(rs, b.Instrument, seq)
+		}
+		if seq == b.FirstSeq {
+			b.ends[0] = rs[0]
+		}
+		b.ends[1] = rs[len(rs)-1]
+		seq += uint64(len(rs))
+	}
+	if err := cmp.Or(r.u.end(), b.checkCRC(crc), invalid); err != nil {
+		return Batch{}, err
+	}
+	return b, nil
+}
+
+// parsePackedHeader is parseBatchHeader for a packed batch.
+func parsePackedHeader(packed []byte) (b Batch, count int, err error) {
+	if b, count, err = parseBatchHeader(packed); err != nil {
+		return Batch{}, 0, err
+	}
+	if rest := len(packed) - BatchHeaderSize; rest < count*packedHeadBytes || rest > count*Size {
+		return Batch{}, 0, fmt.Errorf("packed batch: %w: count %d in %d bytes", ErrCorrupt, count, rest)
+	}
+	return b, count, nil
+}
+
+// unclearedBatch returns size bytes: the header, and uninitialised memory. Clearing it
+// would add a tenth to the time of filling it.
+func unclearedBatch(header []byte, size int) []byte {
+	var b strings.Builder // does not clear the memory it allocates, and nobody else has its string
+	b.Grow(size)
+	b.Write(header)
+	return unsafe.Slice(unsafe.StringData(b.String()), size)
+}
+
+// pieceRecords is how many records a PackedReader unpacks at once. Their 16 KiB stay in the nearest CPU cache.
+const pieceRecords = 128
+
+// PackedReader reads the records of a packed batch, piece by piece. Only one goroutine may use it.
+type PackedReader struct {
+	piece [pieceRecords]Record
+	u     unpacker
+	left  int // records
+}
+
+var packedReaders = sync.Pool{New: func() any { return new(PackedReader) }}
+
+// Reader returns a reader of a batch from CheckPacked. The caller must close it.
+func (b *Batch) Reader() *PackedReader { return b.reader(b.Len()) }
+
+func (b *Batch) reader(count int) *PackedReader {
+	r := packedReaders.Get().(*PackedReader)
+	r.u.begin(b.Instrument, b.FirstSeq, slices.Clip(b.Bytes[BatchHeaderSize:]))
+	r.left = count
+	return r
+}
+
+// Next returns the next records, or none after the last. They are valid until Next or Close is called. Next verifies no
+// checksum. An error wraps ErrCorrupt and means that the batch has changed since it was checked.
+func (r *PackedReader) Next() ([]Record, error) {
+	rs := r.piece[:min(r.left, pieceRecords)]
+	if err := r.u.next(rs); err != nil {
+		return nil, err
+	}
+	r.left -= len(rs)
+	return rs, nil
+}
+
+// Close recycles the reader, which must not be used again.
+func (r *PackedReader) Close() {
+	r.u = unpacker{}
+	packedReaders.Put(r)
+}

@@ -1,0 +1,136 @@
+// Package memtable holds an instrument's records that are in no sorted table yet. Batches collect in an open part,
+// which is then closed into a run with a Bloom filter. A large batch is a run by itself, and stays packed.
+//
+// Errors of reads wrap record.ErrCorrupt and mean that a packed batch has changed in memory.
+package memtable
+
+import (
+	"slices"
+	"sort"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/sstable"
+)
+
+// RunRecords is the number of records at which open batches are closed into a run.
+const RunRecords = sstable.BlockRecords
+
+// batchOverhead is about what a batch needs in memory besides its bytes.
+const batchOverhead = 64
+
+// ParsePacked checks a packed batch for a memtable. A batch that fills a run stays packed, in the memory that the log
+// holds anyway. A smaller one is unpacked, because every search reads all open batches. Errors wrap record.ErrCorrupt
+// or record.ErrVersion.
+func ParsePacked(packed []byte) (record.Batch, error) {
+	if record.PackedLen(packed) < RunRecords {
+		return record.UnpackBatch(packed)
+	}
+	return record.CheckPacked(packed)
+}
+
+// Memtable is an immutable value that any goroutine may read; the zero value is empty. Versions share memory, so only
+// the newest one may be given to With or Sealed, by one goroutine at a time.
+type Memtable struct {
+	runs        []*Run
+	open        [][]record.Record // batches that are in no run yet
+	openRecords int
+	bytes       int64
+}
+
+// Bytes returns the size of the batches, counted unpacked. It is 0 only if there are none.
+func (m *Memtable) Bytes() int64 { return m.bytes }
+
+// With returns m followed by b, whose memory it keeps.
+func (m Memtable) With(b *record.Batch) Memtable {
+	m.bytes += int64(b.Size()) + batchOverhead
+	if b.Packed() {
+		m = m.Sealed()
+		packed := *b
+		m.runs = append(m.runs, &Run{first: b.FirstSeq, last: b.LastSeq(), packed: &packed})
+		return m
+	}
+	m.open = append(m.open, b.Records) // the spare capacity is invisible to earlier versions
+	if m.openRecords += len(b.Records); m.openRecords >= RunRecords {
+		return m.Sealed()
+	}
+	return m
+}
+
+// Sealed returns m with its open batches closed into a run.
+func (m Memtable) Sealed() Memtable {
+	if len(m.open) > 0 {
+		m.runs = append(m.runs, &Run{first: m.open[0][0].Seq, last: lastSeqOf(m.open[len(m.open)-1]), batches: m.open})
+		m.open, m.openRecords = nil, 0
+	}
+	return m
+}
+
+// After returns m without the runs that end at sequence number last or before.
+func (m Memtable) After(last uint64) Memtable {
+	done := m.position(last + 1)
+	for _, r := range m.runs[:done] {
+		m.bytes -= r.bytes()
+	}
+	m.runs = slices.Clone(m.runs[done:]) // the others can be freed
+	return m
+}
+
+// position returns the index of the first run that ends at seq or later.
+func (m *Memtable) position(seq uint64) int {
+	return sort.Search(len(m.runs), func(i int) bool { return m.runs[i].last >= seq })
+}
+
+// RunOf returns the run that holds seq, or nil if seq is in an open batch. seq must be in the memtable.
+func (m *Memtable) RunOf(seq uint64) *Run {
+	if i := m.position(seq); i < len(m.runs) {
+		return m.runs[i]
+	}
+	return nil
+}
+
+// OpenBatchOf returns the open batch that holds seq. There must be one.
+func (m *Memtable) OpenBatchOf(seq uint64) []record.Record { return batchOf(m.open, seq) }
+
+// Each calls yield with the records of m.After(last) in order, until yield fails. The slice is valid only during the
+// call.
+func (m *Memtable) Each(last uint64, yield func([]record.Record) error) error {
+	for _, r := range m.runs[m.position(last+1):] {
+		if err := r.each(yield); err != nil {
+			return err
+		}
+	}
+	return eachBatch(m.open, yield)
+}
+
+// Search is like Each for all records that carry id.
+func (m *Memtable) Search(id record.ID, yield func([]record.Record) error) error {
+	search := func(rs []record.Record) error {
+		_, err := sstable.Select(rs, id, yield)
+		return err
+	}
+	for _, r := range m.runs {
+		x, err := r.indexed()
+		if err == nil && x.has(id) {
+			err = r.each(search)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return eachBatch(m.open, search)
+}
+
+func eachBatch(batches [][]record.Record, yield func([]record.Record) error) error {
+	for _, rs := range batches {
+		if err := yield(rs); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func batchOf(batches [][]record.Record, seq uint64) []record.Record {
+	return batches[sort.Search(len(batches), func(i int) bool { return lastSeqOf(batches[i]) >= seq })]
+}
+
+func lastSeqOf(rs []record.Record) uint64 { return rs[len(rs)-1].Seq }

@@ -1,0 +1,162 @@
+package memtable
+
+import (
+	"fmt"
+	"math"
+	"sync/atomic"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/sstable"
+)
+
+// Run is a closed part of a memtable: either unpacked batches, or one packed batch. Any goroutine may use it.
+type Run struct {
+	first, last uint64
+	batches     [][]record.Record
+	packed      *record.Batch
+	index       atomic.Pointer[runIndex]
+}
+
+// bytes returns the run's share of Memtable.Bytes.
+func (r *Run) bytes() int64 {
+	return int64(r.last-r.first+1)*record.Size + int64(max(len(r.batches), 1))*(record.BatchHeaderSize+batchOverhead)
+}
+
+// Last returns the sequence number of the run's last record.
+func (r *Run) Last() uint64 { return r.last }
+
+// Times returns the minimum and the maximum time of the run's records, in Unix nanoseconds.
+func (r *Run) Times() (lo, hi int64, err error) {
+	x, err := r.indexed()
+	if err != nil {
+		return 0, 0, err
+	}
+	return x.minTime, x.maxTime, nil
+}
+
+func (r *Run) each(yield func([]record.Record) error) error {
+	if r.packed == nil {
+		return eachBatch(r.batches, yield)
+	}
+	c := r.Cursor()
+	defer c.Close()
+	for seq := r.first; seq <= r.last; {
+		rs, err := c.At(seq)
+		if err != nil {
+			return err
+		}
+		if err := yield(rs); err != nil {
+			return err
+		}
+		seq += uint64(len(rs))
+	}
+	return nil
+}
+
+// Cursor moves forward through a run. Only one goroutine may use it. The zero value has no run.
+type Cursor struct {
+	run    *Run
+	reader *record.PackedReader // nil unless the run is packed
+}
+
+// Cursor returns a cursor before the run's first record. The caller must close it.
+func (r *Run) Cursor() Cursor {
+	if r.packed == nil {
+		return Cursor{run: r}
+	}
+	return Cursor{run: r, reader: r.packed.Reader()}
+}
+
+// Reaches reports whether the cursor has a run that ends at seq or later.
+func (c *Cursor) Reaches(seq uint64) bool { return c.run != nil && seq <= c.run.last }
+
+// At returns consecutive records that include seq, which must be in the run, after all records returned so far. They
+// are valid until At or Close is called.
+func (c *Cursor) At(seq uint64) ([]record.Record, error) {
+	r := c.run
+	if r.packed == nil {
+		return batchOf(r.batches, seq), nil
+	}
+	for {
+		rs, err := c.reader.Next()
+		if err != nil {
+			return nil, fmt.Errorf("instrument %s: records of seq %d to %d changed in memory: restart the process, the log has them: %w", r.packed.Instrument, r.first, r.last, err)
+		}
+		if lastSeqOf(rs) >= seq {
+			return rs, nil
+		}
+	}
+}
+
+// Close makes c the zero value.
+func (c *Cursor) Close() {
+	if c.reader != nil {
+		c.reader.Close()
+	}
+	*c = Cursor{}
+}
+
+// runIndex is built when a run is first searched. A run that is flushed before that
+// costs nothing.
+type runIndex struct {
+	ranges           [record.AccountID]idRange // by record.IDKind − 1
+	ids              *sstable.Bloom
+	minTime, maxTime int64
+}
+
+// idRange is the smallest and the largest id of one kind. If there are none, it
+// contains nothing.
+type idRange struct{ min, max uint64 }
+
+// has reports whether the run may hold id; false is certain. Ids rise with time, so
+// most ids that are searched for are below the range of a run in memory. Checking the
+// range first saves the cache misses of the Bloom filter.
+func (x *runIndex) has(id record.ID) bool {
+	r := &x.ranges[id.Kind-1]
+	return id.Value >= r.min && id.Value <= r.max && x.ids.Has(id)
+}
+
+func (x *runIndex) add(id record.ID) {
+	r := &x.ranges[id.Kind-1]
+	r.min, r.max = min(r.min, id.Value), max(r.max, id.Value)
+	x.ids.Add(id)
+}
+
+func (r *Run) indexed() (*runIndex, error) {
+	if x := r.index.Load(); x != nil {
+		return x, nil
+	}
+	x, err := r.makeIndex()
+	if err != nil {
+		return nil, err
+	}
+	r.index.CompareAndSwap(nil, x) // concurrent callers build the same index
+	return x, nil
+}
+
+func (r *Run) makeIndex() (*runIndex, error) {
+	var ids [record.MaxIDs]record.ID
+	n := 0
+	err := r.each(func(rs []record.Record) error {
+		for i := range rs {
+			n += rs[i].IDs(&ids)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	x := &runIndex{ids: sstable.NewBloom(n), minTime: math.MaxInt64, maxTime: math.MinInt64}
+	for i := range x.ranges {
+		x.ranges[i].min = math.MaxUint64
+	}
+	return x, r.each(func(rs []record.Record) error {
+		for i := range rs {
+			x.minTime, x.maxTime = min(x.minTime, rs[i].Time), max(x.maxTime, rs[i].Time)
+			for _, id := range ids[:rs[i].IDs(&ids)] {
+				x.add(id)
+			}
+		}
+		return nil
+	})
+}
