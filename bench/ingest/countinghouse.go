@@ -58,6 +58,8 @@ type houses struct {
 
 // houseWriter takes the batches of one shard's instrument, in order.
 type houseWriter interface {
+	// buffer returns empty memory for the next batch.
+	buffer(size int) []byte
 	submit(batch []byte, lastSeq uint64, done func(error))
 	close()
 }
@@ -207,7 +209,7 @@ func (s *houseShard) awaitOwned(ctx context.Context, c *client.Client) error {
 
 func (h *houses) Submit(shard int, batch []byte, done func(error)) {
 	s := h.shards[shard]
-	b, err := s.build(batch)
+	b, err := s.build(h.writers[shard].buffer(record.BatchHeaderSize+len(batch)), batch)
 	if err != nil {
 		done(err)
 		return
@@ -215,8 +217,8 @@ func (h *houses) Submit(shard int, batch []byte, done func(error)) {
 	h.writers[shard].submit(b, s.next-1, done)
 }
 
-// build returns a batch of the stream's next records.
-func (s *houseShard) build(batch []byte) ([]byte, error) {
+// build appends a batch of the stream's next records to dst.
+func (s *houseShard) build(dst, batch []byte) ([]byte, error) {
 	if len(s.records)*recordBytes != len(batch) {
 		rs, err := record.View(batch)
 		if err != nil {
@@ -231,7 +233,7 @@ func (s *houseShard) build(batch []byte) ([]byte, error) {
 		s.records[i].Seq, s.records[i].GlobalSeq = s.next+uint64(i), s.next+uint64(i)
 	}
 	s.next += uint64(len(s.records))
-	return record.AppendBatch(make([]byte, 0, record.BatchHeaderSize+len(batch)), houseEpoch, s.records)
+	return record.AppendBatch(dst, houseEpoch, s.records)
 }
 
 func (h *houses) Stored(shard int) (int, error) {

@@ -16,10 +16,12 @@ const pendingMax = 1024
 type houseStream struct {
 	appender *client.Appender
 	pending  chan pendingBatch // in the order of sending
+	free     chan []byte       // acknowledged batches; an exchange reuses their memory, too
 	ended    chan struct{}
 }
 
 type pendingBatch struct {
+	batch   []byte
 	lastSeq uint64
 	done    func(error)
 }
@@ -29,13 +31,22 @@ func appendOverGRPC(ctx context.Context, h *houses, s *houseShard) (houseWriter,
 	if err != nil {
 		return nil, err
 	}
-	w := &houseStream{appender: a, pending: make(chan pendingBatch, pendingMax), ended: make(chan struct{})}
+	w := &houseStream{appender: a, pending: make(chan pendingBatch, pendingMax), free: make(chan []byte, pendingMax), ended: make(chan struct{})}
 	go w.receive()
 	return w, nil
 }
 
+func (w *houseStream) buffer(size int) []byte {
+	select {
+	case b := <-w.free:
+		return b[:0]
+	default:
+		return make([]byte, 0, size)
+	}
+}
+
 func (w *houseStream) submit(batch []byte, lastSeq uint64, done func(error)) {
-	w.pending <- pendingBatch{lastSeq, done}
+	w.pending <- pendingBatch{batch, lastSeq, done}
 	// The receiving side learns of an error as well, with its reason.
 	_ = w.appender.Send(batch)
 }
@@ -50,6 +61,8 @@ func (w *houseStream) receive() {
 			err = ack.Refusal
 		case ack.LastSeq != p.lastSeq:
 			err = fmt.Errorf("acknowledged up to seq %d, not %d", ack.LastSeq, p.lastSeq)
+		default:
+			w.free <- p.batch
 		}
 		p.done(err)
 	}
@@ -70,6 +83,9 @@ type houseProposer struct {
 func proposeInProcess(ctx context.Context, _ *houses, s *houseShard) (houseWriter, error) {
 	return &houseProposer{ctx: ctx, replica: s.leader()}, nil
 }
+
+// buffer returns new memory, because the leader keeps the batch.
+func (w *houseProposer) buffer(size int) []byte { return make([]byte, 0, size) }
 
 func (w *houseProposer) submit(batch []byte, lastSeq uint64, done func(error)) {
 	p := w.replica.ProposeBatch(w.ctx, batch)
