@@ -127,10 +127,14 @@ func (b *idBuilder) endGroup() {
 	for i, at := range next {
 		binary.LittleEndian.PutUint32(starts[placeSize*i:], at)
 	}
-	for _, key := range b.keys {
+	// Two loops are faster than one: no load has to wait for a store whose address is not known yet.
+	for i, key := range b.keys {
 		at := &next[bucketOf(uint32(key>>32), n)]
-		binary.LittleEndian.PutUint32(places[placeSize**at:], uint32(key>>16)&^fingerprintMask|uint32(key))
+		b.keys[i] = uint64(*at)<<32 | uint64(uint32(key>>16)&^fingerprintMask|uint32(key))
 		*at++
+	}
+	for _, key := range b.keys {
+		binary.LittleEndian.PutUint32(places[placeSize*(key>>32):], uint32(key))
 	}
 	b.groups = append(b.groups, g)
 	b.keys, b.records, b.ranges = b.keys[:0], 0, IDRanges{}
