@@ -45,8 +45,8 @@ func copyOf(t *testing.T, c Config) Config {
 	return c
 }
 
-// A start replays only what follows the newest checkpoint. If that is damaged, it goes on
-// after the one before, and without any it replays everything.
+// A start replays only the records after the newest checkpoint. If that is damaged it uses the previous one, and
+// without any it replays everything.
 func TestStartAfterACheckpoint(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -157,7 +157,7 @@ func TestStartWithoutStorageAfterACheckpoint(t *testing.T) {
 	mustRefuse(t, config, ErrStores, "the outbox holds no records before")
 }
 
-// A shard that has lost records of the checkpoint is not gone on from.
+// An exchange does not start if a shard has lost records that the checkpoint includes.
 func TestShardBehindTheCheckpoint(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -169,8 +169,7 @@ func TestShardBehindTheCheckpoint(t *testing.T) {
 	mustRefuse(t, config, ErrDiverged, "restore the shard's data")
 }
 
-// While an exchange runs, its checkpoints are proved by its stored records. One that they do
-// not lead to is noticed.
+// A running exchange verifies its checkpoints against the stored records, and notices a mismatch.
 func TestCheckpointsAreProved(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())

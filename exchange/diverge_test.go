@@ -73,8 +73,7 @@ func TestLostOutbox(t *testing.T) {
 	mustRebuild(t, storage.Map(), closeDrained(t, x))
 }
 
-// Records that only a lost outbox held are missed, if the state file is there to
-// tell.
+// If the state file survives, a start notices that records were lost with the outbox.
 func TestLostOutboxWithUndeliveredRecords(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -96,8 +95,7 @@ func TestLostOutboxWithUndeliveredRecords(t *testing.T) {
 	mustRefuse(t, config, ErrDiverged, "lost", statefile.Path(config.OutboxDir))
 }
 
-// An outbox with another history than the stores' is refused before it writes,
-// and stopped when the stores come later.
+// An exchange whose outbox diverges from the shards does not start. If the shards come up later, it stops then.
 func TestOutboxOfAnotherHistory(t *testing.T) {
 	storage := startStorage(t, 1)
 	first := testConfig(t, storage.Map())
@@ -153,8 +151,7 @@ func TestOutboxBehindTheStores(t *testing.T) {
 	mustRefuse(t, config, ErrDiverged, "another exchange has written", behind)
 }
 
-// An outbox that lost its end with the machine goes on after what the stores
-// hold, with and without records that still wait for delivery.
+// An outbox that lost its tail in a machine crash continues after the shards' records, with or without a backlog.
 func TestOutboxThatLostItsEnd(t *testing.T) {
 	for _, waiting := range []bool{false, true} {
 		t.Run(fmt.Sprintf("waiting %t", waiting), func(t *testing.T) {
@@ -191,8 +188,8 @@ func TestOutboxThatLostItsEnd(t *testing.T) {
 	}
 }
 
-// A shard that has lost its data gets it again from the outbox. If that does not have it any more,
-// this is noticed: the shard is not filled up from the middle.
+// A shard that has lost its data gets it again from the outbox. If the outbox no longer has all of it, the exchange
+// notices, and does not deliver the later part alone.
 func TestStoreThatLostItsData(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -266,8 +263,7 @@ func TestStoresThatAreNeededAreWaitedFor(t *testing.T) {
 	mustRefuse(t, storageless(config), ErrStores, "machine went down")
 }
 
-// A start that ends before it could note that the machine went down must not
-// make the next one forget it.
+// If a start dies before it has handled a machine crash, the next start must still know of the crash.
 func TestMachineThatWentDownIsNotForgotten(t *testing.T) {
 	config := storageless(testConfig(t, noStorage()))
 	config.StorageWait = 200 * time.Millisecond
@@ -348,8 +344,7 @@ func TestStateFile(t *testing.T) {
 	}
 }
 
-// The state is noted while the exchange runs, so that also a killed one is
-// compared with something.
+// The state file is written periodically, so that even the start after a kill has something to compare with.
 func TestStateIsNotedNowAndThen(t *testing.T) {
 	config := storageless(testConfig(t, noStorage()))
 	config.CheckpointEvery = time.Millisecond

@@ -20,8 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// What an exchange was at its end, it is at its next start, and so is what an
-// independent replay makes of each replica.
+// A restarted exchange has the state it stopped with, and so has an independent replay of each replica.
 func TestRestartRecoversTheState(t *testing.T) {
 	storage := startStorage(t, 3)
 	config := testConfig(t, storage.Map())
@@ -174,8 +173,8 @@ func TestQuotaReached(t *testing.T) {
 	}
 }
 
-// Orders that a settlement has taken off the book, but had no room to bring back, are in it again as soon as there is room
-// and requests are taken, although nobody sends any.
+// Carried-over orders that a full outbox kept from returning after a settlement return by themselves once there is
+// room, without any new request.
 func TestOrdersComeBackByThemselves(t *testing.T) {
 	config := storageless(testConfig(t, noStorage()))
 	config.SegmentRecords, config.HeadroomRecords = 1024, 64
@@ -230,8 +229,7 @@ func lowest(x *Exchange, sym record.Symbol) int64 {
 	return v.Terms.LowerLimit
 }
 
-// What is not delivered within OfflineAfter is replayed from the outbox, the rest
-// from the stores.
+// Records that are not delivered within OfflineAfter are replayed from the outbox, the rest from the shards.
 func TestStartBeforeEverythingIsDelivered(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -271,9 +269,8 @@ func TestStartBeforeEverythingIsDelivered(t *testing.T) {
 	mustRebuild(t, storage.Map(), closed.State)
 }
 
-// With the policy Drop orders go on when the quota is used up, and what is lost
-// is counted and noted, at once and at the end. The next start is refused, until
-// it is one from nothing.
+// With the policy Drop, trading continues when the quota is used up. Dropped records are counted and noted, at once and
+// at shutdown. Further starts fail until the exchange is reset.
 func TestDropPolicy(t *testing.T) {
 	config := storageless(testConfig(t, noStorage()))
 	config.Policy = gateway.Drop

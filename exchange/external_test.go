@@ -19,8 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// carry carries an outbox's records as another process would, until stop is called
-// or the test ends.
+// carry delivers an outbox's records as an external subscriber would, until stop is called or the test ends.
 func carry(t *testing.T, config Config) (p *subscriber.Process, stop func() error) {
 	t.Helper()
 	c, err := client.New(config.Shards, config.Client)
@@ -53,8 +52,7 @@ func external(c Config) Config {
 	return c
 }
 
-// An exchange starts again and again while its records are under way, and each time
-// it is what it was.
+// An exchange restarts repeatedly while its records are being delivered, and recovers its state each time.
 func TestExternalSubscriberThroughRestarts(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -96,7 +94,7 @@ func abandon(t *testing.T, x *Exchange) {
 	}
 }
 
-// Durable orders of an exchange wait for what another process carries.
+// Durable orders wait for the external subscriber.
 func TestExternalDurability(t *testing.T) {
 	config := external(testConfig(t, startStorage(t, 1).Map()))
 	x := open(t, config)
@@ -121,8 +119,8 @@ func TestExternalDurability(t *testing.T) {
 	}
 }
 
-// An exchange that started without the stores fences the others once they are there,
-// and only then anything is carried.
+// An exchange that started without the shards fences the others once the shards are up. Nothing is delivered before
+// that.
 func TestExternalStartWithoutStores(t *testing.T) {
 	cluster := startStorage(t, 1)
 	for _, m := range cluster.Members() {
@@ -150,8 +148,7 @@ func TestExternalStartWithoutStores(t *testing.T) {
 	}
 }
 
-// An exchange that started without the stores, whose history is another one, stops
-// when they are back, and nothing of it is carried.
+// An exchange that started without the shards stops when they come up with a different history, and delivers nothing.
 func TestExternalStartWithoutStoresThatDiverge(t *testing.T) {
 	cluster := startStorage(t, 1)
 	first := open(t, testConfig(t, cluster.Map()))
@@ -181,8 +178,7 @@ func TestExternalStartWithoutStoresThatDiverge(t *testing.T) {
 	mustRebuild(t, cluster.Map(), want)
 }
 
-// While nobody carries, orders are taken until the quota is used up, and again when
-// somebody has carried what there is.
+// Without a subscriber, orders are accepted until the quota is used up, and again after the backlog is delivered.
 func TestExternalQuota(t *testing.T) {
 	cluster := startStorage(t, 1)
 	config := external(testConfig(t, cluster.Map()))
@@ -212,8 +208,7 @@ func TestExternalQuota(t *testing.T) {
 	mustRebuild(t, cluster.Map(), closeDrained(t, x))
 }
 
-// Two exchanges share no outbox: the later one fences the earlier, which hears of it
-// from the process that carries its records.
+// Of two exchanges with separate outboxes, the later fences the earlier, which learns of it from its subscriber.
 func TestExternalIsTakenOver(t *testing.T) {
 	cluster := startStorage(t, 1)
 	config := external(testConfig(t, cluster.Map()))
@@ -233,7 +228,7 @@ func TestExternalIsTakenOver(t *testing.T) {
 	mustRebuild(t, cluster.Map(), closeDrained(t, later))
 }
 
-// One of the two carries, never both.
+// Either the internal or the external subscriber delivers, never both.
 func TestInternalBesideAnotherProcess(t *testing.T) {
 	config := testConfig(t, startStorage(t, 1).Map())
 	x := open(t, external(config))
@@ -256,8 +251,7 @@ func TestInternalBesideAnotherProcess(t *testing.T) {
 	}
 }
 
-// A comparison is not misled by what another process delivers while it reads: the
-// cursors may have passed what the stores held when they were asked.
+// Concurrent delivery does not mislead the comparison, although the cursors may pass the stream ends that it has read.
 func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 	config := external(testConfig(t, startStorage(t, 1).Map()))
 	config.CloseWait = time.Nanosecond
@@ -285,8 +279,7 @@ func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 	}
 }
 
-// While an exchange that started without the stores waits for them, its metrics say
-// for how long, and the alerts can go by them.
+// While an exchange waits for the shards that it started without, its metrics show the delay, for alerts.
 func TestMetricsWhileNothingIsDelivered(t *testing.T) {
 	x := open(t, storageless(testConfig(t, noStorage())))
 	registry := prometheus.NewPedanticRegistry()

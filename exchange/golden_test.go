@@ -39,8 +39,8 @@ func writeGoldenOutbox(t *testing.T) {
 	}
 }
 
-// An outbox and its state file that an earlier build of this version wrote are
-// read, replayed to the state that was noted, delivered, and gone on with.
+// An outbox and state file from an earlier build of this format version can be replayed to the noted state, delivered,
+// and continued.
 func TestGoldenOutbox(t *testing.T) {
 	if *rewrite {
 		writeGoldenOutbox(t)

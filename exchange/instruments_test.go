@@ -82,8 +82,8 @@ func awaitListed(t *testing.T, x *Exchange, want ...string) {
 	}
 }
 
-// A contract is listed, changed, expires and leaves the list, and its successor is listed, all
-// while trading goes on and without another start. A rebuild from the shards comes to the same.
+// A contract is listed, changed, expires and is delisted, and its successor is listed, all during trading and without a
+// restart. A rebuild from the shards gives the same state.
 func TestInstrumentsFollowTheirFile(t *testing.T) {
 	storage := startStorage(t, 1)
 	shards := make(chan *client.Map, 1)
@@ -111,8 +111,8 @@ func TestInstrumentsFollowTheirFile(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 
-	// A file with a fault changes nothing. What somebody holds stays, what nobody does goes, and a
-	// new contract waits for its shard.
+	// A faulty file changes nothing. Instruments with positions stay, unused ones are delisted, and a new contract
+	// waits for its shard.
 	file.write("instruments: [")
 	file.write(contracts("IF2502"))
 	awaitListed(t, x, "IF2501")
@@ -181,7 +181,7 @@ func TestInstrumentsFollowTheirFile(t *testing.T) {
 	}
 	mustEqual(t, "the state after another start", last, state(t, x))
 
-	// With another currency or minor unit, all money would have another worth.
+	// A different currency or minor unit would revalue all balances.
 	closeDrained(t, x)
 	for was, now := range map[string]string{"CNY": "USD", `"0.01"`: `"0.001"`} {
 		file.write(strings.Replace(contracts("IF2503"), was, now, 1))

@@ -46,8 +46,8 @@ func caughtUp(t *testing.T, s *Standby, global uint64) core.State {
 	return got
 }
 
-// A standby is what the exchange is, and takes nothing. When it takes over, no durable record
-// is lost, and the exchange before it ends.
+// A standby has the active exchange's state, and accepts no requests. When it takes over, no durable record is lost,
+// and the old exchange stops.
 func TestStandbyTakesOver(t *testing.T) {
 	storage := startStorage(t, 1)
 	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
@@ -98,7 +98,7 @@ func TestStandbyTakesOver(t *testing.T) {
 	if had, has := s.Stats().Checkpoint, y.Stats().Checkpoint; had.Newest == 0 || has.Newest < had.Newest || has.Time < had.Time {
 		t.Errorf("the standby had the checkpoint %+v, the exchange has %+v", had, has)
 	}
-	// The exchange before may have answered orders that nobody has: their ids name no others.
+	// The old exchange may have acknowledged orders that are lost. Their ids must not be reused.
 	if res := y.Router().Submit(&n); last.OrderID == 0 || res.OrderID < last.OrderID+1_000_000 {
 		t.Errorf("the order after %+v is %+v", last, res)
 	}
@@ -155,8 +155,7 @@ func TestStandbyFetchesACheckpoint(t *testing.T) {
 	}
 }
 
-// Shards that have records behind a missing one have them in vain: the exchange that takes over gives
-// them up. What was lost is told with them.
+// The exchange that takes over voids stored records that follow a gap, and they are reported as lost.
 func TestWhatIsGivenUpIsCountedAsLost(t *testing.T) {
 	storage := startStorage(t, 1)
 	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
@@ -194,7 +193,7 @@ func TestWhatIsGivenUpIsCountedAsLost(t *testing.T) {
 	}
 }
 
-// What no outbox can be created with is refused when a standby starts, not when it takes over.
+// Invalid outbox options fail when a standby starts, not when it takes over.
 func TestAStandbyThatCouldNotTakeOver(t *testing.T) {
 	c := testConfig(t, noStorage())
 	c.OfflineAfter, c.QuotaBytes = time.Millisecond, 1<<20

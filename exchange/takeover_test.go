@@ -86,7 +86,7 @@ func TestLaterExchangeFencesTheEarlier(t *testing.T) {
 	mustEqual(t, "the state after another start", last, state(t, open(t, config)))
 }
 
-// Whoever starts when, one of them writes at a time, and what is durable stays.
+// However exchanges start, only one writes at a time, and durable records survive.
 func TestExchangesThatStartAtOnce(t *testing.T) {
 	storage := startStorage(t, 1)
 	x := open(t, testConfig(t, storage.Map()))
@@ -172,9 +172,8 @@ func rebuildFails(t *testing.T, m *client.Map) {
 	}
 }
 
-// An outbox is lost while one shard had its records and the other one had not.
-// What was durable is kept, the rest is given up when somebody says so, and the
-// exchange goes on; also when that happens again.
+// An outbox is lost when one shard has its records and the other does not. Durable records are kept, the rest are
+// voided with AcceptLoss, and trading continues, even if it happens again.
 func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -349,8 +348,8 @@ func TestFollowGivesTheMembers(t *testing.T) {
 	}
 }
 
-// Two exchanges that started without the stores meet when these come: one
-// delivers, the other one stops before it has written anything.
+// Two exchanges start without the shards. When the shards come up, one delivers, and the other stops without writing
+// anything.
 func TestTwoStartsWithoutStorage(t *testing.T) {
 	storage := startStorage(t, 1)
 	ups := []func(){down(t, storage, "s1"), down(t, storage, "s2")}
@@ -389,8 +388,8 @@ func TestTwoStartsWithoutStorage(t *testing.T) {
 	mustRefuse(t, configs[1-winner], ErrDiverged)
 }
 
-// What started without the stores, from an outbox that is not theirs, stops when
-// they come, and leaves the exchange that is in the right alone.
+// An exchange that started without the shards, from a foreign outbox, stops when they come up. It does not fence the
+// rightful exchange.
 func TestStaleExchangeDoesNotFence(t *testing.T) {
 	for _, longer := range []bool{false, true} {
 		t.Run(fmt.Sprintf("longer %t", longer), func(t *testing.T) {
@@ -446,10 +445,9 @@ func resting(ctx context.Context, x *Exchange, sym record.Symbol) error {
 	return x.WaitDurable(ctx, res.GlobalSeq)
 }
 
-// A machine goes down with records that were not delivered, another one goes on
-// from the stores, and the first comes back: what it still holds must not get
-// beside what has taken its numbers, in whichever stream. What is stored stays as
-// it is, and whoever wrote it goes on.
+// A machine goes down with undelivered records, another exchange continues from the shards, and the first comes back.
+// Its records must not be stored beside those that reused their numbers, in any stream. The stored records stay, and
+// their writer continues.
 func TestMachineThatComesBackLate(t *testing.T) {
 	for _, c := range []struct {
 		name     string
@@ -511,8 +509,7 @@ func TestMachineThatComesBackLate(t *testing.T) {
 	}
 }
 
-// Another exchange writes at an instant between the looks of a start at what is
-// stored: it is noticed, and nothing is accepted.
+// Another exchange writes between a start's reads of the stream ends. The start notices, and accepts nothing.
 func TestAnotherWritesWhileAStartFences(t *testing.T) {
 	for _, method := range []string{storagepb.Query_Instruments_FullMethodName, storagepb.Ingest_OpenStream_FullMethodName} {
 		for calls := 1; calls <= 6; calls++ {
@@ -559,8 +556,8 @@ func TestAnotherWritesWhileAStartFences(t *testing.T) {
 	}
 }
 
-// Another exchange writes while one that started without the stores fences it, to a
-// shard that has nothing of the later one's: nothing is delivered beside that.
+// Another exchange writes while a late start fences it, to a shard for which the late start has no records. Nothing is
+// delivered.
 func TestAnotherWritesWhileALateStartFences(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -615,8 +612,7 @@ func TestAnotherWritesWhileALateStartFences(t *testing.T) {
 	mustRebuild(t, storage.Map(), state(t, other))
 }
 
-// Once outbox and stores were compared, that the machine went down is forgotten, on
-// disk as well.
+// Once outbox and shards have been compared, the note of the machine crash is cleared, on disk too.
 func TestComparisonIsNoted(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())

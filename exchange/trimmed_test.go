@@ -17,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// leave lets all records up to the given last seqs leave the shards.
+// leave trims all records up to the given last seqs from the shards.
 func leave(t *testing.T, m *client.Map, last map[record.Symbol]uint64) {
 	t.Helper()
 	c, err := client.New(m, client.Options{})
@@ -42,8 +42,8 @@ func leave(t *testing.T, m *client.Map, last map[record.Symbol]uint64) {
 	}
 }
 
-// When old records have left the shards, an exchange and a standby go on after a checkpoint: their
-// own, or else one from an archive. Without any they do not start from the rest.
+// After old records were trimmed, an exchange and a standby start from a checkpoint: their own, or one from an archive.
+// Without any, they do not start.
 func TestStartAfterRecordsHaveLeft(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -110,8 +110,8 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 	}
 }
 
-// An exchange that was killed has records in its outbox of which it does not know that they are
-// stored. When it comes back after they have left the shards, it goes on all the same.
+// A killed exchange does not know that some records in its outbox are stored. It can still restart after they were
+// trimmed.
 func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -161,8 +161,8 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	trade(x, rand.New(rand.NewPCG(9, 1)), 100)
 	closeDrained(t, x)
 
-	// Now another exchange has gone on. Nobody can tell here whether the records that have left were
-	// the same, so the outbox is kept.
+	// Now another exchange has continued. Nobody can tell whether the trimmed records were the same, so the outbox is
+	// kept.
 	if yes, err := Succeeded(t.Context(), retired); !yes || err != nil {
 		t.Fatal(yes, err)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// futures trade in the evening before, too.
+// futures have a night session.
 func futures() File {
 	return File{
 		TimeZone: "Asia/Shanghai", DaysOff: []string{"2025-01-28", "2025-01-29", "2025-01-30", "2025-01-31", "2025-02-03", "2025-02-04"},

@@ -39,8 +39,8 @@ func small(t testing.TB) []byte {
 	return out.Bytes()
 }
 
-// Whatever stands in a part whose checksum is right, such as one that another exchange has sent, it is read, or refused
-// with an error.
+// A part with a valid checksum may still hold anything, since another exchange can send it. Read must accept it or
+// return an error.
 func FuzzPart(f *testing.F) {
 	whole := small(f)
 	head, part := whole[:16], whole[24:]

@@ -2,7 +2,7 @@ package clientid
 
 import "testing"
 
-// All numbers can be turned into a text that names them again, and those of short texts and of numbers into the very text.
+// Every number has a text that maps back to it. Short texts and decimal numbers come back unchanged.
 func TestTexts(t *testing.T) {
 	seen := map[uint64]string{}
 	for _, c := range []struct {

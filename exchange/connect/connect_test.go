@@ -61,7 +61,7 @@ func ask(t *testing.T, conn *grpc.ClientConn) string {
 	}
 }
 
-// The other exchange is found although its name is needed for the first time when no name server answers.
+// Failover finds the other exchange even if DNS is down when its name is first needed.
 func TestDialNeedsNoNameServerInAnEmergency(t *testing.T) {
 	first, dying := serve(t)
 	second, _ := serve(t)

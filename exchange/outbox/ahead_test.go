@@ -44,9 +44,8 @@ func await(t *testing.T, what string, is func() bool) {
 	}
 }
 
-// No call of the keeper returns any more. Records are published for as long as the
-// segments last that lie ready, which are a quarter of the quota, and to the end of
-// the quota when the calls return.
+// The keeper's file system calls hang. Publishing continues for the prepared segments, a quarter of the quota, and to
+// the end of the quota once the calls return.
 func TestPublishGoesOnWhileTheFileSystemHangs(t *testing.T) {
 	const segments, ahead, n = 40, 10, 32
 	h := &hang{over: make(chan struct{})}
@@ -97,9 +96,8 @@ func TestSegmentsAheadAreAQuarterOfTheQuota(t *testing.T) {
 	}
 }
 
-// What the kernel took away of the pages before the writer is there again when the
-// keeper has looked after them: a store does not enter the kernel. It takes them away
-// by writing them back.
+// The kernel write-protects pages when it writes them back. After the keeper has refreshed the pages ahead of the
+// writer, a store does not fault.
 func TestPagesAheadOfTheWriterAreKept(t *testing.T) {
 	const n = 2048
 	w, err := openWriter(filepath.Join(t.TempDir(), "outbox"), Options{
@@ -148,7 +146,7 @@ func faultsOf(t *testing.T, k *keeper, first, last uint64) int64 {
 	return after.Minflt - before.Minflt
 }
 
-// A page that can not be had is noted, and asked for again at the next look.
+// A failed prefault is reported, and retried on the next tick.
 func TestAnErrorOfThePagesAheadIsNoted(t *testing.T) {
 	o := scriptOptions(32)
 	must(t, o.complete())
@@ -190,8 +188,7 @@ func TestOpenFailsWithoutThePagesAhead(t *testing.T) {
 	}
 }
 
-// The keeper looks about four times while the writer uses up what lies ready, and is
-// never away for longer than when nothing is published.
+// The keeper polls about four times while the writer uses up the prepared slots, and never less often than when idle.
 func TestTheKeeperLooksAsOftenAsTheWriterNeeds(t *testing.T) {
 	for _, c := range []struct {
 		tick      time.Duration

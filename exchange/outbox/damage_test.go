@@ -123,9 +123,8 @@ func meaning(file string, page []byte, o *original) string {
 	return fmt.Sprint(err, checkSegmentHeader(page, &h, number))
 }
 
-// Every byte of the control page, of a cursor and of segment headers is flipped.
-// Either nothing that is read changes by it, or a start refuses and names the
-// file, or everything is served as it was.
+// Every byte of the control page, of a cursor and of the segment headers is flipped. Each flip is either never read, or
+// fails the start with the file's name, or leaves everything served as before.
 func TestEveryFlippedByteOfAPage(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -280,7 +279,7 @@ func (o *original) reboot(t *testing.T, g uint64) {
 	}
 }
 
-// Inspect says of every global whether it is there.
+// Inspect reports which records are intact and which are not.
 func TestInspectSaysWhatIsGood(t *testing.T) {
 	o := atRest(t)
 	o.image.restore(t, o.dir)

@@ -68,8 +68,8 @@ func faults(try func(f *fault)) (n int) {
 	return n
 }
 
-// Every call of the file system that a start makes fails. The start says so, or
-// goes without; the next one finds everything as it was.
+// Each file system call of a start fails in turn. The start reports the error or does without the call, and the next
+// start finds everything intact.
 func TestStartWithAnErrorAtEveryCall(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)

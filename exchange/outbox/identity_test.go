@@ -126,8 +126,7 @@ func TestViewsOfAMovingCursor(t *testing.T) {
 	}
 }
 
-// A reader that comes while a writer recovers goes by what that has made of the
-// outbox.
+// A reader that opens during a writer's recovery sees the recovered outbox.
 func TestReaderComesAmidARecovery(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	opened := func(start uint64) {

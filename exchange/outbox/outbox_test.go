@@ -43,7 +43,7 @@ func openReader(t *testing.T, dir, name string) *Reader {
 	return r
 }
 
-// fill writes a record whose every field follows from its global.
+// fill writes a record whose every field follows from its global sequence number.
 func fill(r *record.Record) {
 	g := r.GlobalSeq
 	r.Version, r.Type, r.Seq, r.Time = record.Version, record.TypeDeposit, g, int64(g)

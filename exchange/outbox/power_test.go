@@ -165,8 +165,7 @@ func (f *diskFile) fail(rng *rand.Rand, lost func() bool) []byte {
 	return left
 }
 
-// mustServePrefix demands that what a reader is served are whole transactions as
-// they were written, and behind them nothing but voids.
+// mustServePrefix checks that a reader gets complete transactions as they were written, followed only by voids.
 func (m *moment) mustServePrefix(t *testing.T, dir, cursor string) {
 	t.Helper()
 	r, err := OpenReader(dir, cursor)
@@ -195,7 +194,7 @@ func (m *moment) mustServePrefix(t *testing.T, dir, cursor string) {
 	}
 }
 
-// mustSayWhatIsLost demands of a refusal what an operator needs to go on.
+// mustSayWhatIsLost checks that an error tells an operator what is lost and how to continue.
 func (m *moment) mustSayWhatIsLost(t *testing.T, dir string, err error) {
 	t.Helper()
 	says := []string{dir + "/", "move the directory away", "is then lost"}

@@ -198,7 +198,7 @@ func TestRandomPageLoss(t *testing.T) {
 	}
 }
 
-// A cursor has passed what the outbox lost: those globals are not used again.
+// A cursor has passed records that the outbox lost. Their sequence numbers are not reused.
 func TestGlobalsKnownElsewhereAreNotUsedAgain(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	w := open(t, dir, wide())

@@ -544,7 +544,7 @@ func TestCounterBeforeTheLowestSegment(t *testing.T) {
 	}
 }
 
-// Who must act on a change of the boot is told before the outbox forgets it.
+// BootChanged is called before the outbox stores the new boot id.
 func TestBootChangeIsToldBeforeItIsForgotten(t *testing.T) {
 	dir := filepath.Join(memoryDir(t), "outbox")
 	told := 0

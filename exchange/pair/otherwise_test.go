@@ -13,8 +13,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server"
 )
 
-// Two exchanges that are set up to take over after different times can not tell each other what they do. The
-// one that starts does not interrupt the one that trades, or they would take over from each other for ever.
+// Two exchanges with different TakeoverAfter reject each other's heartbeats. The starting one must not interrupt the
+// active one, or they would take over from each other for ever.
 func TestAnExchangeThatIsSetUpOtherwiseGoesOn(t *testing.T) {
 	other, err := New(Config{Cluster: "test", Partner: "127.0.0.1:1", TakeoverAfter: 2 * TakeoverMin})
 	if err != nil {

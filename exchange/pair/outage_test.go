@@ -40,8 +40,8 @@ func (w *world) connect(x *exchange.Exchange) (member int, to, other *grpc.Clien
 	return member, conns[member], conns[1-member]
 }
 
-// While the shards take no records, the active exchange hands nothing over: the other one could not
-// begin, and would later give up what only the active one has.
+// While the shards accept no records, there is no handover. The standby could not start, and would later void records
+// that only the active exchange has.
 func TestNoHandoverWithoutStorage(t *testing.T) {
 	w := newWorld(t, 1)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -83,8 +83,8 @@ func awaitStandby(t *testing.T, conn *grpc.ClientConn) {
 	}
 }
 
-// An exchange that is told to end while the shards take no records trades on, because the other one could not. When they
-// do, the other one takes over, and has everything.
+// An exchange that is told to stop while the shards accept no records keeps trading, because the standby could not.
+// When the shards are back, the standby takes over without loss.
 func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
 	w := newWorld(t, 1)
 	w.closeWait = time.Minute
@@ -118,8 +118,8 @@ func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
 	}
 }
 
-// A standby that reaches no shard can not take over. So it goes on to confirm the active exchange
-// when it hears of that again, and orders are taken although the shards are still away.
+// A standby that reaches no shard cannot take over. So it answers the active exchange's heartbeats when they resume,
+// and trading continues although the shards are still down.
 func TestNoTakeoverWithoutStorage(t *testing.T) {
 	w := newWorld(t, 1)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -158,7 +158,7 @@ func (w *world) takeovers() (n int) {
 	return n
 }
 
-// However long a request takes, such as the settlement of many orders, the exchange tells the other one that it is active.
+// Heartbeats continue during a long request, such as a settlement with many orders.
 func TestLongRequestsAreNoSilence(t *testing.T) {
 	set, err := order.DefaultSet()
 	if err != nil {

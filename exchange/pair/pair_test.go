@@ -196,8 +196,8 @@ func (w *world) trade(ctx context.Context, i int, seed uint64) (all []acks) {
 	return all
 }
 
-// Whatever is cut off from whatever, two exchanges never acknowledge orders at the same time.
-// Once the network is whole, one of them trades, and is what its stored records say.
+// Under any network partition, two exchanges never acknowledge orders at the same time. After it heals, one of them
+// trades, and its state matches its stored records.
 func TestPartitions(t *testing.T) {
 	seed := *seedFlag
 	if seed == 0 {
@@ -447,8 +447,8 @@ func (w *world) checkState(x *exchange.Exchange) {
 	}
 }
 
-// A shard that has lost its records makes no exchange give up its own. If the outbox does not have them
-// any more either, the start fails, and the outbox stays.
+// An exchange does not discard its records because a shard has lost them. If the outbox no longer has them either, the
+// start fails and the outbox is kept.
 func TestLostShardIsNoTakeover(t *testing.T) {
 	first, second := newWorld(t, 1), newWorld(t, 2)
 	config := exchange.Config{Shards: first.direct, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20, CheckpointEvery: -1}

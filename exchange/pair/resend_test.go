@@ -33,8 +33,7 @@ type sender struct {
 	history []porcupine.Operation        // durable answers: client order id in, order id out
 }
 
-// once is what the exchanges are to a client that sends an order until it is answered: for
-// each of its ids there is one order.
+// once is the model for a client that resends an order until it is answered: each id gives exactly one order.
 var once = porcupine.Model{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		byID := make(map[any][]porcupine.Operation)
@@ -103,8 +102,8 @@ func (s *sender) insist(order *pb.SubmitRequest) *pb.OrderResponse {
 	}
 }
 
-// Whatever is cut off from whatever, an order that is sent until it is answered as durable is
-// there once, and has one answer.
+// Under any network partition, an order that is resent until it is acknowledged as durable exists once, and has one
+// answer.
 func TestSentAgain(t *testing.T) {
 	seed := *seedFlag
 	if seed == 0 {

@@ -147,8 +147,8 @@ func (w *wallets) judge(f *flow, n *core.NewOrder, why risk.Reason) error {
 	return nil
 }
 
-// Balances of assets are what a plain sum of the records has, nobody sells or spends what it has not, and an exchange that is
-// rebuilt from all records, or from a checkpoint and those after it, has the same ones.
+// Asset balances equal a plain sum over the records, and nobody sells or spends more than it has. An exchange rebuilt
+// from all records, or from a checkpoint and the rest, has the same balances.
 func TestBalancesOfAssets(t *testing.T) {
 	lacked, traded := make(map[risk.Reason]int), make(map[record.Symbol]int)
 	for _, seed := range seeds() {

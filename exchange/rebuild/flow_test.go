@@ -247,10 +247,10 @@ func (f *flow) submit() {
 	f.keep(n.ClientOrderID, asked{submit: n, result: res})
 }
 
-// ownID returns a request's own id: 0 for none, and sometimes one that was used.
+// ownID returns a client order id: sometimes 0, and sometimes one that was used before.
 func (f *flow) ownID() uint64 { return uint64(max(0, f.rng.IntN(4000)-500)) }
 
-// nameOf returns the text that an own id stands for, empty for half of them.
+// nameOf returns the text that a client order id stands for, empty for half of them.
 func nameOf(id uint64) string {
 	if id%2 == 0 {
 		return ""
@@ -508,7 +508,7 @@ func (f *flow) relist() {
 	f.said = fmt.Sprintf("list %+v → %v", terms, err)
 }
 
-// leaving keeps what accounts have earned in instruments that do takes off the list.
+// leaving keeps what accounts have earned in instruments that do delists.
 func (f *flow) leaving(do func()) {
 	earned := make(map[record.Symbol]map[uint64]int64)
 	for _, id := range f.accounts {

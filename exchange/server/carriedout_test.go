@@ -6,8 +6,8 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
-// An exchange that ends after it has carried out a deposit, and before it answers, must not say that it has taken
-// nothing: the other one of two would carry it out again.
+// An exchange that stops between executing a deposit and answering it must not answer Unavailable, or the other
+// exchange would execute it again.
 func TestADepositIsAnsweredAfterTheEnd(t *testing.T) {
 	f := start(t, Options{})
 	go func() {

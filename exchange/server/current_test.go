@@ -27,8 +27,7 @@ func (c *counting) Invoke(ctx context.Context, method string, in, out any, o ...
 	return c.ClientConnInterface.Invoke(ctx, method, in, out, o...)
 }
 
-// An exchange that another one may have replaced answers queries from its own state, unless the
-// present one is asked for.
+// An exchange that may have been replaced answers queries from its own state, unless the query sets current.
 func TestTheActiveExchangeAnswersWhatMustBeCurrent(t *testing.T) {
 	f := start(t, Options{})
 	other := &counting{ClientConnInterface: f.conn}

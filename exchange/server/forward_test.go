@@ -42,8 +42,8 @@ type address string
 func (a address) Network() string { return "test" }
 func (a address) String() string  { return string(a) }
 
-// An exchange that has handed over waits for the answer of the other one, such as for an order that is to be
-// durable. It gives up once it takes requests itself.
+// An exchange that has handed over waits for the other one's answer, for example to a durable order. It gives up once
+// it is active again itself.
 func TestAnswersFromElsewhereAreWaitedFor(t *testing.T) {
 	lease := new(router.Lease)
 	f := startEmpty(t, Options{Elsewhere: slow{takes: 3 * answerMax}}, func(c *exchange.Config) { c.Lease = lease })
@@ -109,7 +109,8 @@ func TestQueriesAreRepeatedElsewhere(t *testing.T) {
 	}
 }
 
-// A subscription that the other exchange refuses has no header: who waits for one learns at once that there is no stream.
+// A forwarded subscription that is rejected has no header, so a client that waits for the header learns of the failure
+// at once.
 func TestRefusedStreamsFromElsewhereHaveNoHeader(t *testing.T) {
 	active := start(t, Options{})
 	standby := startEmpty(t, Options{Elsewhere: active.conn}, nil)

@@ -147,7 +147,7 @@ func TestParticipants(t *testing.T) {
 		t.Fatalf("%v, %v", out, err)
 	}
 
-	// In the drop copy stand the trader's own events only, and nothing of whom it traded with.
+	// The drop copy has only the trader's own events, and nothing about its counterparties.
 	for {
 		e, err := copies.Recv()
 		if err != nil {

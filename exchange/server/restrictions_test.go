@@ -120,8 +120,8 @@ func TestSetTrading(t *testing.T) {
 	}
 }
 
-// A participant that sends too much is told so, can still cancel, and is no burden on others. An exchange that takes over
-// holds it to the same.
+// A participant over its rate limit is told so, can still cancel, and does not slow others. The limit survives a
+// takeover.
 func TestSetLimits(t *testing.T) {
 	f := start(t, Options{})
 	f.storeAtOnce()
@@ -242,8 +242,8 @@ func TestSetLimits(t *testing.T) {
 	}
 }
 
-// A request comes again and again until one of two exchanges takes it. The one that does not take it must not
-// count that.
+// During a takeover a request is retried until one exchange accepts it. The other must not count the retries against
+// the rate limit.
 func TestPaceDuringTakeover(t *testing.T) {
 	lease := new(router.Lease)
 	lease.Extend(time.Now().Add(time.Hour))

@@ -42,8 +42,8 @@ func secured(t *testing.T, f *fixture) (*Server, func(role identity.Role, partic
 	}
 }
 
-// An account that was opened shortly before a takeover may be lost with it, and be opened again for
-// another participant. The one before must not keep the use of it.
+// An account that was opened shortly before a takeover may be lost in it, and be reopened for another participant. The
+// first participant must lose access.
 func TestAnAccountAfterATakeover(t *testing.T) {
 	f, g := start(t, Options{}), start(t, Options{})
 	s, as := secured(t, f)
@@ -68,8 +68,8 @@ func TestAnAccountAfterATakeover(t *testing.T) {
 	}
 }
 
-// Who has sent an order for an account before it was opened for somebody else does not cancel that one's orders
-// by leaving.
+// A session that named an account before it was opened for another participant does not cancel that account's orders
+// when it ends.
 func TestLeavingCancelsNoOrdersOfOthers(t *testing.T) {
 	f := start(t, Options{})
 	_, as := secured(t, f)

@@ -46,8 +46,8 @@ func FuzzStateFile(f *testing.F) {
 	})
 }
 
-// A flipped bit of the state file is noticed, or changes nothing: what it says of
-// the machine decides whether a start asks the stores.
+// A flipped bit in the state file is detected or has no effect. That matters, because the file decides whether a start
+// asks the shards.
 func TestEveryFlipOfTheStateFileIsNoticed(t *testing.T) {
 	outbox := filepath.Join(t.TempDir(), "outbox")
 	known := State{

@@ -465,7 +465,7 @@ func TestHandoverFilesThatAreNone(t *testing.T) {
 	}
 }
 
-// A start does not read again what the outbox keeps of long ago: the shards have it, as a checkpoint says.
+// A start does not rescan old retained records that a checkpoint shows the shards to have.
 func TestTheFirstLookEndsWhereEverythingIsKnownToBeHeld(t *testing.T) {
 	for known, want := range map[uint64]int{2: 2, 3: 3} { // of A, which has 3 records and loses the last
 		r := newRig(t)
@@ -495,7 +495,7 @@ func TestTheFirstLookEndsWhereEverythingIsKnownToBeHeld(t *testing.T) {
 	}
 }
 
-// A sender without records does not look for them, and misses none.
+// An idle sender does not poll, and misses no record.
 func TestASenderRestsUntilThereIsARecord(t *testing.T) {
 	r := newRig(t)
 	rests := make(chan uint64, 1000)

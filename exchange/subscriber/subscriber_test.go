@@ -450,8 +450,8 @@ func TestWhatIsLostTwiceIsDeliveredTwice(t *testing.T) {
 	r.compare()
 }
 
-// What the shard has acknowledged may come after a record of another stream that it has not. If it
-// is lost then, the outbox still has it, behind the cursor.
+// An acknowledged record may follow an unacknowledged one of another stream. If the shard then loses it, the outbox
+// still has it, after the cursor.
 func TestWhatIsLostBehindTheCursorIsDeliveredAgain(t *testing.T) {
 	r := newRig(t)
 	gate := make(chan struct{}, 1)
@@ -645,8 +645,7 @@ func TestDurableWatermark(t *testing.T) {
 	}
 }
 
-// A record is durable when an exchange can be rebuilt with it, which needs what
-// other shards are to keep of the time before it.
+// A record is durable when an exchange can be rebuilt with it, which needs all earlier records on the other shards too.
 func TestDurableMeansAllBefore(t *testing.T) {
 	r := newRig(t)
 	c := r.fake.held[record.MustSymbol("C")]

@@ -16,8 +16,8 @@ var (
 	claim       = regexp.MustCompile("`([^`]+)` = ([0-9][0-9,]*)( (?:KiB|MiB|GiB|ms|s|min)\\b)?")
 )
 
-// Whatever a page sets in type is to be found in the code: a name of a package,
-// a flag, a piece of a source's text, a file. Metrics have a test of their own.
+// Everything that a page sets in code font must exist in the code: a package, a flag, a piece of source text or a file.
+// Metrics have their own test.
 func TestNamesExist(t *testing.T) {
 	c := theCode(t)
 	flags, text := c.serverFlags(), c.text.String()

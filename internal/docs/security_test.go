@@ -13,7 +13,7 @@ import (
 
 const security = "docs/security.md"
 
-// Who may do what is what the servers let them do.
+// The documented tables of roles match what the servers allow.
 func TestTheTablesOfRolesAreTheServers(t *testing.T) {
 	for heading, access := range map[string]identity.Access{"Storage node": storagenode.Access, "Exchange": access.Methods} {
 		want := map[string][]string{}

@@ -39,7 +39,7 @@ func TestPipedOutputHasNoEscapes(t *testing.T) {
 	}
 }
 
-// Work that several goroutines do at once is told on one printer.
+// Several goroutines can report progress on one printer.
 func TestGoroutinesShareAPrinter(t *testing.T) {
 	var out, progress strings.Builder
 	p := New(Human, &out, &progress)

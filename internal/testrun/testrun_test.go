@@ -73,7 +73,7 @@ func TestB(t *testing.T) { t.Skip("not on a Sunday") }
 	if t.Failed() {
 		t.Log(text)
 	}
-	// What it says to type does repeat the failure.
+	// The printed command does repeat the failure.
 	again := exec.CommandContext(t.Context(), "sh", "-c", "go -C "+dir+" test -count=1 -timeout 1m -run '^TestBad$' ./bad")
 	if b, err := again.CombinedOutput(); err == nil || !strings.Contains(string(b), "one is not two") || strings.Contains(string(b), "TestGood") {
 		t.Errorf("%v: %s", err, b)
