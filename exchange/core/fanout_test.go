@@ -54,8 +54,8 @@ func TestRefusalsReachTheDropCopy(t *testing.T) {
 
 // Diff names the lines that differ.
 func TestStateDiff(t *testing.T) {
-	a := State{Lines: []string{"exchange global_seq=1", "account 1 balance=5", "account 3 balance=1", "order X buy 0 id=1"}}
-	b := State{Lines: []string{"exchange global_seq=1", "account 1 balance=6", "account 2 balance=1", "order X buy 0 id=1"}}
+	a := State{Lines: []string{"exchange global=1", "account 1 balance=5", "account 3 balance=1", "order X buy 0 id=1"}}
+	b := State{Lines: []string{"exchange global=1", "account 1 balance=6", "account 2 balance=1", "order X buy 0 id=1"}}
 	got := a.Diff(b)
 	want := []string{"- account 1 balance=5", "+ account 1 balance=6", "- account 3 balance=1", "+ account 2 balance=1"}
 	if len(got) != len(want) {

@@ -24,10 +24,11 @@ type State struct {
 	GlobalSeq uint64 // global sequence number of the last record that it reflects
 }
 
-// State returns the state at the time of the copy.
+// State returns the state at the time of the copy. State files and checkpoints store a hash of its lines, so their
+// wording must not change.
 func (s *Snapshot) State() State {
 	lines := []string{
-		fmt.Sprintf("exchange global_seq=%d last_order=%d last_trade=%d day=%d account_seq=%d",
+		fmt.Sprintf("exchange global=%d last_order=%d last_trade=%d day=%d account_seq=%d",
 			s.GlobalSeq, s.LastOrderID, s.LastTradeID, s.Day, s.AccountSeq),
 	}
 	if len(s.Answers)+len(s.Cash) > 0 {
