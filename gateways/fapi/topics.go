@@ -257,7 +257,10 @@ func (s *Server) tickers(ctx context.Context, event string, publish func(any)) e
 	before := map[string]int64{}
 	for {
 		all, err := s.listed.Known(ctx, listed.Fresh)
-		if err != nil && status.Code(err) != codes.Unavailable { // another exchange takes over: there is news later
+		if status.Code(err) == codes.Unavailable && sleep.For(ctx, tickerEvery) {
+			continue // a standby may be taking over
+		}
+		if err != nil {
 			return err
 		}
 		var changed []object
