@@ -47,8 +47,8 @@ func New() *cobra.Command {
 		Short: "Serve an exchange over HTTP: REST, gRPC-Web, Connect and gRPC on one port, and a page to watch it",
 		Long: "Serves an exchange over HTTP: REST with JSON, gRPC-Web, Connect and gRPC on one port, and a page to watch it.\n" +
 			"Trading bots find the API that the library ccxt knows for USD-margined futures. FIX 4.4 has a port of its own.\n\n" +
-			"It keeps nothing but the sessions of FIX clients, may be restarted at any time, and there can be several. It calls\n" +
-			"the exchange with its own certificate, so nobody can do more through it than that one may.",
+			"Its only state is FIX sessions. It may be restarted at any time, and several can run side by side. It calls\n" +
+			"the exchange with its own certificate, so no client can do more than that certificate allows.",
 		Version: version.String(),
 		Args:    program.FlagsOnly,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd) },
@@ -58,31 +58,31 @@ func New() *cobra.Command {
 	fs.StringVar(&f.shards, "shards", "", "file with the shard map, which may change at any time; without it there is no page")
 	fs.StringVar(&f.listen, "listen", "127.0.0.1:8080", "host:port to serve on; port 0 takes a free one; without --tls-dir only loopback addresses")
 	fs.StringVar(&f.fixListen, "fix-listen", "", "host:port to serve FIX 4.4 on, under the same rules as --listen; needs --shards (default: none)")
-	fs.StringVar(&f.fixSessions, "fix-sessions", "fix-sessions", "directory in which the sessions of FIX clients are kept, so that they go on when the gateway is started again; empty for none")
+	fs.StringVar(&f.fixSessions, "fix-sessions", "fix-sessions", "directory for FIX sessions, so that they survive a restart; empty for none")
 	fs.StringVar(&f.metricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; clients then need a certificate of the cluster (default: none, and no TLS)")
 	fs.StringVar(&f.shardsTLSDir, "shards-tls-dir", "", "directory like that of --tls-dir with a certificate of the role reader, for --shards; a trader's may not read records (default: that of --tls-dir)")
 	fs.StringVar(&f.hostTLS, "host-tls-dir", "", "directory with tls.crt and tls.key for the host names that browsers and bots use, of an authority that they trust; may change at any time; other names get the certificate of --tls-dir (default: none)")
-	fs.StringVar(&f.keys, "keys", "", "file with the keys of people and bots without a certificate, which may change at any time; the command new-key makes its lines; without --tls-dir they are only good for signed requests (default: none)")
-	fs.BoolVar(&f.publicMarket, "public-market-data", false, "let everybody who reaches the gateway have market data under /fapi and /ws, also without a key")
-	fs.IntVar(&f.limits.ClientRate, "client-rate", 2000, "requests a second of one client, on average")
-	fs.IntVar(&f.limits.ClientCallsMax, "client-calls-max", 64, "calls of one client at a time, and as many streams and as many pages")
+	fs.StringVar(&f.keys, "keys", "", "file with the keys of people and bots without a certificate, which may change at any time; new-key generates its lines; without --tls-dir they only work for signed requests (default: none)")
+	fs.BoolVar(&f.publicMarket, "public-market-data", false, "serve market data under /fapi and /ws without a key")
+	fs.IntVar(&f.limits.ClientRate, "client-rate", 2000, "average requests per second per client")
+	fs.IntVar(&f.limits.ClientCallsMax, "client-calls-max", 64, "concurrent calls per client; the same limit applies to its streams and to its open pages")
 	fs.IntVar(&f.limits.ConnectionsMax, "http-connections-max", 1024, "open connections; a quarter of them may come from one address")
-	fs.DurationVar(&f.stopGrace, "stop-grace", time.Second, "how long the end waits for calls to finish")
+	fs.DurationVar(&f.stopGrace, "stop-grace", time.Second, "how long shutdown waits for calls to finish")
 	f.log.Bind(fs)
 	cmd.AddCommand(newKey())
 	return cmd
 }
 
-// newKey returns the command that makes lines for --keys.
+// newKey returns the command that generates a key and its line for --keys.
 func newKey() *cobra.Command {
 	var account uint64
 	cmd := &cobra.Command{
 		Use:   "new-key NAME ROLE >>FILE",
 		Short: "Make a key, and a line for the file of --keys",
-		Long: "Makes a key for a person or a bot, and prints it on standard error, and the line with which --keys lets its owner\n" +
-			"in on standard output. The key can not be told from the line. ROLE is reader, operator, trader or\n" +
-			"trader/<participant>. A gateway lets nobody do more than its own certificate may.\n\n" +
+		Long: "Generates a key for a person or a bot and prints it on standard error. The line for the --keys file goes\n" +
+			"to standard output. The key cannot be derived from the line. ROLE is reader, operator, trader or\n" +
+			"trader/<participant>. No key allows more than the gateway's own certificate does.\n\n" +
 			"With --account it makes an API key and a secret, with which futures clients sign requests for that account.",
 		Example: "  gateway new-key alices-bot trader/alice >>keys.txt\n  gateway new-key alices-futures-bot trader/alice --account 1000 >>keys.txt",
 		Args:    cobra.ExactArgs(2),
@@ -140,7 +140,7 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) error {
 	defer l.Close()
 	options := web.Options{Access: web.Access{Methods: access.Methods, TLS: source, PublicMarket: f.publicMarket}, Limits: f.limits, Log: log}
 	if f.keys != "" {
-		cluster := "local" // nobody compares it without certificates
+		cluster := "local" // the cluster's name only matters with certificates
 		if source != nil {
 			cluster = source.Self().Cluster
 		}
@@ -195,7 +195,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, o web.Options, l 
 	}
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
-	if f.metricsListen != "" { // not before: they say that the gateway is ready
+	if f.metricsListen != "" { // only now, because the probes report the gateway as ready
 		m, err := program.Listen("metrics-listen", f.metricsListen)
 		if err != nil {
 			s.Stop(0)
@@ -217,7 +217,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, o web.Options, l 
 	return <-served
 }
 
-// serveFIX lets FIX clients connect, and returns what logs them out.
+// serveFIX accepts FIX clients. It returns a function that logs them out.
 func (f *flags) serveFIX(cmd *cobra.Command, log *slog.Logger, s *fix.Server, beside *web.Server) (stop func(), err error) {
 	l, err := program.Listen("fix-listen", f.fixListen)
 	if err != nil {
@@ -232,13 +232,13 @@ func (f *flags) serveFIX(cmd *cobra.Command, log *slog.Logger, s *fix.Server, be
 	}()
 	fmt.Fprintf(cmd.OutOrStdout(), "FIX 4.4 on %s, as %s\n", l.Addr(), fix.CompID)
 	return func() {
-		_ = l.Close() // Serve returns
+		_ = l.Close() // makes Serve return
 		s.Stop(f.stopGrace)
 		<-served
 	}, nil
 }
 
-// onLoopback refuses an address of a flag that others could reach.
+// onLoopback returns an error unless a flag's address is a loopback address.
 func onLoopback(flag, address string) error {
 	host, _, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err != nil || host != "localhost" && (ip == nil || !ip.IsLoopback()) {
@@ -247,7 +247,7 @@ func onLoopback(flag, address string) error {
 	return nil
 }
 
-// certificates opens those of --tls-dir, nil for none.
+// certificates opens --tls-dir. It returns nil if the flag is not set.
 func (f *flags) certificates(log *slog.Logger) (*identity.Source, error) {
 	if f.tlsDir == "" {
 		err := onLoopback("listen", f.listen)
@@ -290,7 +290,8 @@ func (f *flags) reader(ctx context.Context, o *web.Options) (*identity.Source, e
 	return source, nil
 }
 
-// readShards adds what the page, trading bots and FIX clients need from the shards, and returns what ends it.
+// readShards sets the options through which the page, trading bots and FIX clients read the shards. It returns a
+// function that closes them.
 func (f *flags) readShards(ctx context.Context, o *web.Options) (stop func(), err error) {
 	source, err := f.reader(ctx, o)
 	if err != nil {
@@ -307,7 +308,7 @@ func (f *flags) readShards(ctx context.Context, o *web.Options) (stop func(), er
 	}
 	go file.Follow(ctx, storage)
 	o.Storage, o.Tapes = storage, tape.NewSet(storage, o.Log)
-	if o.Access.TLS != nil && o.Access.TLS.Self().Role == identity.Trader { // the page would show it what others do
+	if o.Access.TLS != nil && o.Access.TLS.Self().Role == identity.Trader { // the page would show a trader the orders of others
 		return func() {
 			o.Tapes.Close()
 			_ = storage.Close()

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/listed"
 )
 
-// books returns what an account has, and the instruments with their present prices.
+// books returns an account's balances and positions, and the instruments with their current prices.
 func (s *Server) books(ctx context.Context, account uint64) (*pb.AccountResponse, *listed.Known, error) {
 	all, err := s.listed.Known(ctx, listed.Fresh)
 	if err != nil {
@@ -24,7 +24,7 @@ func (s *Server) books(ctx context.Context, account uint64) (*pb.AccountResponse
 	return a, all, err
 }
 
-// money writes what an account has in the currency.
+// money formats an account's balance in the exchange's currency.
 func (s *Server) money(a *pb.AccountResponse) object {
 	floating := decimal.Read("0")
 	for _, p := range a.Positions {
@@ -39,7 +39,7 @@ func (s *Server) money(a *pb.AccountResponse) object {
 	}
 }
 
-// wallets writes what an account has in each asset, the currency first.
+// wallets formats an account's balance in each asset, the currency first.
 func (s *Server) wallets(a *pb.AccountResponse) []object {
 	all := []object{s.money(a)}
 	for _, x := range a.Assets {
@@ -52,7 +52,7 @@ func (s *Server) wallets(a *pb.AccountResponse) []object {
 	return all
 }
 
-// positions writes what an account holds, in one instrument or in all.
+// positions formats an account's positions in the instrument only, or in all if only is empty.
 func positions(a *pb.AccountResponse, all *listed.Known, only string) []object {
 	out := []object{}
 	for _, p := range a.Positions {
@@ -105,7 +105,7 @@ func (s *Server) positionRisk(r *request) (any, error) {
 	return positions(a, all, only), nil
 }
 
-// accountUpdate returns the message about an account's balance, and its positions in some instruments.
+// accountUpdate returns the ACCOUNT_UPDATE message: an account's balances, and its positions in the traded instruments.
 func (s *Server) accountUpdate(ctx context.Context, account uint64, traded map[string]bool) (object, error) {
 	a, all, err := s.books(ctx, account)
 	if err != nil {
@@ -125,7 +125,7 @@ func (s *Server) accountUpdate(ctx context.Context, account uint64, traded map[s
 	return object{"e": "ACCOUNT_UPDATE", "E": at, "T": at, "a": object{"m": "ORDER", "B": balances, "P": changed}}, nil
 }
 
-// leverageBracket has one bracket for positions of all sizes, with the larger one of both margins.
+// leverageBracket returns one bracket for all position sizes, based on the larger of the long and short margins.
 func (s *Server) leverageBracket(r *request) (any, error) {
 	return s.each(r, func(in *instrument) object {
 		brackets := []object{}
@@ -136,7 +136,8 @@ func (s *Server) leverageBracket(r *request) (any, error) {
 	})
 }
 
-// leverageOf returns how many times its margin a position is worth, rounded down, and the margin as a share of that; 0 if there is none.
+// leverageOf returns an instrument's leverage, rounded down, and its margin rate. The leverage is 0 if there is no
+// margin.
 func leverageOf(in *instrument) (times int, margin *big.Rat) {
 	margin = decimal.Read(in.Costs.GetLongMargin())
 	if short := decimal.Read(in.Costs.GetShortMargin()); short.Cmp(margin) > 0 {
@@ -152,11 +153,11 @@ func leverageOf(in *instrument) (times int, margin *big.Rat) {
 	return max(1, int(leverage)), margin
 }
 
-// notionalMax is above what a position can be worth: brackets must have a limit.
+// notionalMax exceeds any position's notional value. Brackets must have a cap.
 const notionalMax = 1 << 60
 
-// ofWorth returns an amount for each lot as a share of what a lot is worth: at the last price, or, before there is one, in the
-// middle of the daily limits. It is 0 if that is not above 0.
+// ofWorth converts an amount per lot to a fraction of a lot's notional value. It uses the last price or, before the
+// first trade, the middle of the daily limits. It returns 0 if the notional value is not positive.
 func ofWorth(in *instrument, lot *big.Rat) *big.Rat {
 	price := decimal.Read(in.LastPrice)
 	if in.LastPrice == "" {
@@ -170,7 +171,7 @@ func ofWorth(in *instrument, lot *big.Rat) *big.Rat {
 	return worth.Quo(lot, worth)
 }
 
-// commissionRate tells fees as shares of the turnover. Those for each lot depend on the last price.
+// commissionRate returns fees as fractions of the turnover. Fees per lot are converted at the last price.
 func (s *Server) commissionRate(r *request) (any, error) {
 	in, err := s.now(r, r.Values["symbol"])
 	if err != nil {
@@ -191,7 +192,7 @@ func (s *Server) setPositionMode(r *request) (any, error) {
 	if dual, err := r.Truth("dualSidePosition"); err != nil {
 		return nil, err
 	} else if dual {
-		return nil, errcode.Fail(errcode.NotSupported, "dualSidePosition: positions are told as one number; orders may name positionSide LONG or SHORT all the same")
+		return nil, errcode.Fail(errcode.NotSupported, "dualSidePosition: positions are reported net; orders may still set positionSide LONG or SHORT")
 	}
 	return nil, errcode.Fail(errcode.PositionMode, "No need to change position side.")
 }
@@ -203,7 +204,7 @@ func (s *Server) setMarginType(r *request) (any, error) {
 	return nil, errcode.Fail(errcode.MarginType, "No need to change margin type.")
 }
 
-// setLeverage answers with the leverage that the instrument's terms give, whatever is asked for. Bots set one before each trade.
+// setLeverage ignores the requested leverage and returns the instrument's. Bots set one before each trade.
 func (s *Server) setLeverage(r *request) (any, error) {
 	if _, err := r.Integer("leverage", 1, 1000, 0); err != nil {
 		return nil, err

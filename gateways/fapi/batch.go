@@ -10,7 +10,8 @@ import (
 // batchMax bounds the orders of a call.
 const batchMax = 10
 
-// batch carries out a call for each of some sets of parameters, one after the other. An error is the answer for its own only.
+// batch calls do with each set of parameters in turn. An error becomes that element's result, and does not stop the
+// rest.
 func (r *request) batch(all []params.Values, do func(*request) (any, error)) (any, error) {
 	if len(all) > batchMax {
 		return nil, errcode.Fail(errcode.Invalid, "%d orders: send at most %d in a call", len(all), batchMax)

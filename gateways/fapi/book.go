@@ -9,19 +9,18 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/prices"
 )
 
-// bookPause is the least time between two messages about a book.
+// bookPause is the minimum time between two messages about a book.
 const bookPause = 100 * time.Millisecond
 
-// book is one whose changes are published. A client takes a snapshot by a call, and applies the messages
-// that follow. Each message says what differs from the one before. So a snapshot must show the book as some
-// message left it: snapshots of a book that is followed come from here.
+// book is an order book whose changes are published. A client fetches a snapshot and applies the deltas that follow.
+// The snapshot must match the state after some delta, so snapshots of a published book are served from here.
 type book struct {
 	in *instrument
 
 	mu    sync.Mutex
-	now   *pb.BookSnapshot // newest one; guarded by mu
-	told  *pb.BookSnapshot // as the last message left it; guarded by mu
-	ready chan struct{}    // closed once there is one
+	now   *pb.BookSnapshot // the newest snapshot; guarded by mu
+	told  *pb.BookSnapshot // the state after the last message; guarded by mu
+	ready chan struct{}    // closed when the first snapshot has arrived
 }
 
 func newBook(in *instrument) *book { return &book{in: in, ready: make(chan struct{})} }
@@ -85,8 +84,8 @@ func (b *book) take(now *pb.BookSnapshot) {
 	}
 }
 
-// tell publishes what has changed since the last message. Clients begin with a message whose first number is not above that of the
-// snapshot that they have, which is the last message's: so they overlap by that.
+// tell publishes the changes since the last message. A client starts with a message whose first update id is at most
+// its snapshot's id. So each message's first id is the previous message's last.
 func (b *book) tell(publish func(any)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -102,7 +101,7 @@ func (b *book) tell(publish func(any)) {
 	b.told = b.now
 }
 
-// tops are the levels of the streams that send the best ones.
+// tops maps each top-of-book stream to its number of levels.
 var tops = map[string]uint32{"bookTicker": 1, "depth5": 5, "depth10": 10, "depth20": 20}
 
 // followTop publishes the best levels of a book whenever they change.

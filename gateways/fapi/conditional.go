@@ -9,10 +9,10 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
 )
 
-// Clients know an order that waits for a price as a conditional order with an id of its own, from which another order
-// comes when it is triggered. Here both are one order, and both ids are the same.
+// To clients, a stop order is a conditional order with its own id, which creates a second order when it triggers. Here
+// they are one order, and both ids are the same.
 
-// conditional has a call for conditional orders answered like the one for all orders.
+// conditional adapts a handler for ordinary orders to conditional orders.
 func conditional(answer func(*Server, *request) (any, error)) func(*Server, *request) (any, error) {
 	return func(s *Server, r *request) (any, error) {
 		r.conditional = true
@@ -21,7 +21,7 @@ func conditional(answer func(*Server, *request) (any, error)) func(*Server, *req
 	}
 }
 
-// trigger sets for which price an order waits. It returns the type that the order has from then on.
+// trigger sets an order's trigger from the request. It returns the type that the order has once triggered.
 func (r *request) trigger(o *pb.SubmitRequest) (then string, err error) {
 	if r.Values["algoType"] != "CONDITIONAL" {
 		return "", errcode.Fail(errcode.Invalid, "algoType: %.20q: use CONDITIONAL", r.Values["algoType"])
@@ -37,7 +37,7 @@ func (r *request) trigger(o *pb.SubmitRequest) (then string, err error) {
 	return then, err
 }
 
-// waits reports whether the order has not been triggered, also when it was cancelled before.
+// waits reports whether the order is conditional and has not triggered. It may have been cancelled.
 func (o *state) waits() bool { return o.trigger != 0 && o.triggered == 0 }
 
 // phase returns the status of a conditional order.
@@ -70,7 +70,7 @@ func (o *state) writeConditional() object {
 
 func (s *Server) conditionalOrder(r *request) (any, error) {
 	o, in, err := s.named(r)
-	if err == nil && o.trigger == 0 { // it rests, and the list of live orders does not tell for what it has waited
+	if err == nil && o.trigger == 0 { // a triggered order is in the list of live orders without its trigger
 		o, err = s.stored(r, r.holder.Account, in.Name, in.Ticks, o.id, math.MaxUint64)
 	}
 	if err == nil && (o == nil || o.trigger == 0) {
@@ -93,7 +93,7 @@ func (s *Server) cancelConditional(r *request) (any, error) {
 	return object{"algoId": out.(object)["orderId"], "clientAlgoId": out.(object)["clientOrderId"], "code": "200", "msg": "success"}, nil
 }
 
-// cancelOnly cancels an account's orders in an instrument that wait, or those that do not.
+// cancelOnly cancels an account's untriggered conditional orders in an instrument or, if waiting is false, all others.
 func (s *Server) cancelOnly(r *request, instrument string, waiting bool) error {
 	live, err := s.liveOrders(r, r.holder.Account, instrument)
 	if err != nil {

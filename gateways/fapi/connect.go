@@ -19,7 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-// encode writes a message. None of our types fails.
+// encode marshals a message. That cannot fail for the types used here.
 func encode(v any) []byte {
 	text, _ := json.Marshal(v)
 	return text
@@ -53,7 +53,7 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 	k.Serve(ctx, w, r, names)
 }
 
-// socketError returns an error as a message carries it.
+// socketError converts an error for a WebSocket message.
 func socketError(err error) any {
 	var f *errcode.Failure
 	if _, fromExchange := status.FromError(err); !fromExchange && !errors.As(err, &f) {
@@ -75,10 +75,10 @@ func streamsOf(r *http.Request) (names []string, listenKey string) {
 	case strings.ContainsRune(name, '@'):
 		names = append(names, name)
 	}
-	return names, listenKey // another name only tells connections apart
+	return names, listenKey // any other name only labels the connection
 }
 
-// KeyOf returns the API key that a request shows, by itself or in a listen key; empty for none.
+// KeyOf returns a request's API key, from its header or its listen key, or "".
 func KeyOf(r *http.Request) string {
 	if key := r.Header.Get(keyHeader); key != "" {
 		return key
@@ -105,7 +105,7 @@ func (s *Server) listener(r *http.Request, listenKey string) (*trader, error) {
 	return s.trader(ctx, h.Account)
 }
 
-// listens returns who has a listen key.
+// listens returns the holder of a listen key.
 func (s *Server) listens(listenKey string) (*Holder, error) {
 	apiKey, _, _ := strings.Cut(listenKey, ".")
 	h, err := s.holder(apiKey, pb.MarketData_Executions_FullMethodName)

@@ -10,7 +10,7 @@ import (
 // instrument is one that the exchange lists.
 type instrument = listed.Instrument
 
-// instrument returns the one of a name, whatever the case of its letters.
+// instrument looks up an instrument by name, ignoring case.
 func (s *Server) instrument(ctx context.Context, name string) (*instrument, error) {
 	if name == "" {
 		return nil, errcode.Fail(errcode.Missing, "symbol: is required")
@@ -22,7 +22,7 @@ func (s *Server) instrument(ctx context.Context, name string) (*instrument, erro
 	return in, err
 }
 
-// now returns an instrument with its present prices.
+// now returns an instrument with its current prices.
 func (s *Server) now(ctx context.Context, name string) (*instrument, error) {
 	if _, err := s.instrument(ctx, name); err != nil {
 		return nil, err

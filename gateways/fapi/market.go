@@ -40,7 +40,7 @@ func (s *Server) depth(r *request) (any, error) {
 		return nil, err
 	}
 	now := time.Now().UnixMilli()
-	if b := s.topics.book(r, in.Name); b != nil { // the client may follow it: numbers and levels must fit
+	if b := s.topics.book(r, in.Name); b != nil { // the client may apply the stream's deltas to this snapshot
 		return object{"lastUpdateId": b.Seq, "E": now, "T": now, "bids": prices.Levels(in, b.Bids, limit), "asks": prices.Levels(in, b.Asks, limit)}, nil
 	}
 	b, err := s.market.Book(r, &pb.BookRequest{Instrument: in.Name, Depth: uint32(limit), NumbersOnly: true})

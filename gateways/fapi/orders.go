@@ -31,8 +31,8 @@ func (r *request) side() (pb.Side, error) {
 	return 0, errcode.Fail(errcode.Side, "Invalid side: %.20q: use BUY or SELL", r.Values["side"])
 }
 
-// clientID returns the number of the id that the sender gives a new order. Without one it gets a random number: an
-// order must have one to be sent again.
+// clientID returns the numeric client order id of a new order. If the client gave none, it is random, because only an
+// order with an id can be resent safely.
 func (r *request) clientID() (uint64, error) {
 	text := r.Values["newClientOrderId"]
 	if text == "" {
@@ -45,7 +45,7 @@ func (r *request) clientID() (uint64, error) {
 	return number, nil
 }
 
-// newOrder reads an order, but for its offset.
+// newOrder parses an order, except for its offset.
 func (s *Server) newOrder(r *request) (*pb.SubmitRequest, error) {
 	in, err := s.instrument(r, r.Values["symbol"])
 	if err != nil {
@@ -79,7 +79,7 @@ func (s *Server) newOrder(r *request) (*pb.SubmitRequest, error) {
 		}
 		o.Kind, o.TimeInForce = pb.Kind_KIND_MARKET, pb.TimeInForce_TIME_IN_FORCE_IOC
 		if r.conditional {
-			o.TimeInForce = pb.TimeInForce_TIME_IN_FORCE_GTC // so long it waits
+			o.TimeInForce = pb.TimeInForce_TIME_IN_FORCE_GTC // applies while the order waits for its trigger
 		}
 	default:
 		return nil, errcode.Fail(errcode.OrderType, "Invalid orderType: %.30q: use LIMIT or MARKET", r.Values["type"])
@@ -119,10 +119,10 @@ func (s *Server) submit(r *request) (any, error) {
 	return s.submitted(r, t, o, got)
 }
 
-// send has the exchange take an order. If the answer is lost, as when an exchange dies, the order is sent again, and
-// counts once.
+// send submits an order. If the response is lost, as when an exchange dies, it resends the order, and the exchange
+// deduplicates it.
 func (s *Server) send(r *request, o *pb.SubmitRequest) (got *pb.OrderResponse, err error) {
-	if !o.Resend && !time.Now().Before(r.until) { // the exchange has not answered for so long
+	if !o.Resend && !time.Now().Before(r.until) { // earlier calls to the exchange have used up the window
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the exchange does not answer, and the recvWindow has ended: the order was not placed")
 	}
 	err = r.insist(func() error {
@@ -139,10 +139,10 @@ func (s *Server) send(r *request, o *pb.SubmitRequest) (got *pb.OrderResponse, e
 	return got, err
 }
 
-// insistEvery is the pause before the exchange is asked again. It takes another one some hundred milliseconds to take over.
+// insistEvery is the pause between retries. A standby needs a few hundred milliseconds to take over.
 const insistEvery = 50 * time.Millisecond
 
-// insist repeats what the exchange does not answer while the request's window lasts.
+// insist retries do while the exchange is unavailable and the request's window lasts.
 func (r *request) insist(do func() error) error {
 	for {
 		err := do()
@@ -152,7 +152,7 @@ func (r *request) insist(do func() error) error {
 	}
 }
 
-// submitted answers an order that the exchange has taken.
+// submitted builds the response to an accepted order.
 func (s *Server) submitted(r *request, t *trader, o *pb.SubmitRequest, got *pb.OrderResponse) (any, error) {
 	in, err := s.instrument(r, o.Instrument)
 	if err != nil {
@@ -197,8 +197,8 @@ func (s *Server) named(r *request) (*state, *instrument, error) {
 	return o, in, err
 }
 
-// find returns an order by its id, or by its sender's number if that is not 0; nil if there is none. The
-// account's events know the newest orders, the shards all others.
+// find returns an order by its id, or by its client order id if that is not 0; nil if there is none. Recent orders come
+// from the account's events, all others from the shards.
 func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, client uint64) (*state, error) {
 	t, err := s.trader(ctx, account)
 	if err != nil {
@@ -276,7 +276,7 @@ func (s *Server) cancel(r *request) (any, error) {
 	return s.changed(r, o, in, (*state).done)
 }
 
-// changed answers a change of an order, once the exchange has told of it.
+// changed builds the response to a cancel or amend, once its event has arrived.
 func (s *Server) changed(r *request, o *state, in *instrument, holds func(*state) bool) (any, error) {
 	t, err := s.trader(r, r.holder.Account)
 	if err != nil {
@@ -346,7 +346,7 @@ func (s *Server) cancelAll(r *request) (any, error) {
 	return object{"code": 200, "msg": "The operation of cancel all open order is done."}, nil
 }
 
-// liveOrders asks the exchange for an account's orders that rest, in one instrument or in all.
+// liveOrders asks the exchange for an account's live orders, in one instrument or in all.
 func (s *Server) liveOrders(ctx context.Context, account uint64, instrument string) (all []*state, err error) {
 	for after := uint64(0); ; {
 		got, err := s.entry.LiveOrders(ctx, &pb.LiveOrdersRequest{Account: account, Instrument: instrument, AfterOrderId: after, Current: true})
@@ -383,14 +383,14 @@ func (s *Server) openOrders(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(r, recallMax) // for all of them
+	ctx, cancel := context.WithTimeout(r, recallMax) // one timeout for all orders
 	defer cancel()
 	out := make([]object, 0, len(live))
 	for _, o := range live {
 		if o.waits() != r.conditional {
 			continue
 		}
-		if known, _ := t.find(o.id, 0); known != nil { // it knows times, and what has traded
+		if known, _ := t.find(o.id, 0); known != nil { // it has the times and the fill prices
 			known = t.recall(ctx, t.account, known)
 			o.came, o.last = known.came, known.last
 			if known.priced == o.filled {

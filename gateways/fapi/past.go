@@ -20,8 +20,8 @@ import (
 // recordsMax bounds the records of one order that are read.
 const recordsMax = 10_000
 
-// stored reads an order of an account from its shard, as its records up to a seq say. It returns nil if they are not
-// there, and refusal.ErrTrimmed if they may have left the shard.
+// stored rebuilds an account's order from its shard's records up to sequence number last. It returns nil if there are
+// none, and refusal.ErrTrimmed if they may have been trimmed.
 func (s *Server) stored(ctx context.Context, account uint64, instrument string, tick order.Instrument, id, last uint64) (*state, error) {
 	if s.options.Storage == nil {
 		return nil, nil
@@ -53,11 +53,11 @@ func (s *Server) stored(ctx context.Context, account uint64, instrument string, 
 	return o, err
 }
 
-// recallMax is how long an answer waits for what its orders did before the server knew them.
+// recallMax bounds how long a response waits for the history of its orders.
 const recallMax = time.Second
 
-// recall returns an order with its times and the prices of all its trades. The exchange's list of live orders has
-// neither, so they are read from the shard. What is not stored in time stays unknown.
+// recall returns an order with its times and fill prices. The exchange's list of live orders has neither, so they are
+// read from the shard. What is not stored within recallMax stays unknown.
 func (s *Server) recall(ctx context.Context, account uint64, o *state) *state {
 	if o.listed == 0 || s.options.Storage == nil {
 		return o
@@ -67,7 +67,7 @@ func (s *Server) recall(ctx context.Context, account uint64, o *state) *state {
 	for {
 		was, err := s.stored(ctx, account, o.instrument, o.tick, o.id, o.listed)
 		if errors.Is(err, refusal.ErrTrimmed) {
-			was = &state{filled: o.filled - o.priced} // nobody can tell
+			was = &state{filled: o.filled - o.priced} // the earlier fill prices are gone
 		}
 		if was != nil && was.filled == o.filled-o.priced {
 			return s.traders.learn(account, o, was)
@@ -94,7 +94,7 @@ func (a *traders) learn(account uint64, o, was *state) *state {
 	return o
 }
 
-// recallTraded learns at which prices live orders have traded, so that the account's streams can tell averages.
+// recallTraded reads the fill prices of live orders, so that the account's streams can report average prices.
 func (t *trader) recallTraded(ctx context.Context) {
 	t.mu.Lock()
 	var traded []*state
@@ -110,7 +110,7 @@ func (t *trader) recallTraded(ctx context.Context) {
 	}
 }
 
-// allOrders answers with an account's orders in an instrument, also those that are done.
+// allOrders returns an account's orders in an instrument, including finished ones.
 func (s *Server) allOrders(r *request) (any, error) {
 	in, err := s.instrument(r, r.Values["symbol"])
 	if err != nil {
@@ -120,7 +120,7 @@ func (s *Server) allOrders(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := s.trader(r, p.Account) // the shards do not know whose accounts are
+	t, err := s.trader(r, p.Account) // the exchange checks access to the account; the shards cannot
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (s *Server) storedOrders(ctx context.Context, in *instrument, account uint6
 	return found, err
 }
 
-// newer replaces orders of an instrument by what the account's events tell, if that is newer than the records.
+// newer updates found with an instrument's orders from the account's events, where those are newer than the records.
 func (t *trader) newer(found map[uint64]*state, instrument string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/signature"
 )
 
-// Holder is who has an API key.
+// Holder is the owner of an API key.
 type Holder struct {
 	Name string
 	// Account is the one that the key trades for.
@@ -32,11 +32,10 @@ type request struct {
 	holder      *Holder // nil for a public call, like apiKey
 	apiKey      string
 	until       time.Time // the end of a signed request's window: it must not be carried out later
-	conditional bool      // only about orders that wait for a price
+	conditional bool      // the call concerns conditional orders only
 }
 
-// only returns an error if a request has parameters that its call does not know: a misspelled one must not
-// be left out of an order.
+// only returns an error for unknown parameters, so that a misspelled one is not silently dropped from an order.
 func (r *request) only(known []string) error {
 	for name := range r.Values {
 		if slices.Contains(known, name) || r.holder != nil && slices.Contains(signature.Parameters, name) {

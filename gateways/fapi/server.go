@@ -23,7 +23,7 @@ import (
 type Access interface {
 	// Market returns an error if the sender of a request may not see market data.
 	Market(r *http.Request) error
-	// Holder returns who has an API key, nil for nobody.
+	// Holder returns the owner of an API key, or nil.
 	Holder(apiKey string) *Holder
 }
 
@@ -31,13 +31,13 @@ type Access interface {
 type Options struct {
 	// Exchange is the connection to the exchange.
 	Exchange grpc.ClientConnInterface
-	// Storage reads the shards. Without it there are no trades and bars, and what orders did before the server began is
-	// not known.
+	// Storage reads the shards. Without it there are no trades, no bars, and no order history from before the server's
+	// start.
 	Storage *client.Client
 	// Tapes have the trades; nil without Storage.
 	Tapes  *tape.Set
 	Access Access
-	// CallMax is how long a call may take, ReadMax how long a reader may take for a message.
+	// CallMax is the timeout of a call. ReadMax is how long a client may take to read a message.
 	CallMax, ReadMax time.Duration
 	Log              *slog.Logger
 }
@@ -85,21 +85,21 @@ func (s *Server) Followed() (accounts, streams int) {
 	return accounts, len(s.topics.known)
 }
 
-// who says what a call asks of its sender.
+// who is the authentication that a call requires.
 type who int
 
 const (
-	anybody who = iota // who may see market data
+	anybody who = iota // anybody who may see market data
 	keyed              // an API key
 	signed             // an API key and a signature
 )
 
-// call is one of the API.
+// call is an endpoint of the API.
 type call struct {
 	verb, path string
 	who        who
-	method     string // the exchange's, which the holder of the key must be allowed to call
-	known      string // parameters
+	method     string // the exchange's method that the key's holder must be allowed to call
+	known      string // the accepted parameters
 	answer     func(*Server, *request) (any, error)
 }
 
@@ -163,7 +163,7 @@ var calls = []call{
 	{"PUT", "/fapi/v1/listenKey", keyed, pb.MarketData_Executions_FullMethodName, "listenKey", (*Server).listenKey},
 	{"DELETE", "/fapi/v1/listenKey", keyed, pb.MarketData_Executions_FullMethodName, "listenKey", (*Server).closeListenKey},
 
-	// ccxt asks for the coins of a spot account, and what is lent, when it loads markets. There is neither.
+	// When ccxt loads markets, it asks for spot coins and margin pairs. There are none.
 	{"GET", "/sapi/v1/capital/config/getall", signed, pb.Accounts_Account_FullMethodName, "", (*Server).noCoins},
 	{"GET", "/sapi/v1/margin/allPairs", signed, pb.Accounts_Account_FullMethodName, "", (*Server).noCoins},
 	{"GET", "/sapi/v1/system/status", anybody, "", "", (*Server).status},
@@ -182,7 +182,7 @@ func (s *Server) Calls(add func(pattern string, h http.Handler)) {
 
 // Streams adds the handlers of the WebSocket connections by pattern.
 func (s *Server) Streams(add func(pattern string, h http.Handler)) {
-	for _, category := range []string{"", "/public", "/market", "/private"} { // newer clients use them, and any does for all streams
+	for _, category := range []string{"", "/public", "/market", "/private"} { // newer clients use these prefixes; each serves all streams
 		for _, path := range []string{"/ws", "/ws/{name}", "/stream"} {
 			add("GET "+category+path, http.HandlerFunc(s.connect))
 		}
@@ -225,7 +225,7 @@ func (s *Server) carryOut(c *call, r *http.Request) (any, error) {
 	return c.answer(s, in)
 }
 
-// holder returns who has an API key and may call a method.
+// holder returns the owner of an API key, and an error unless the owner may call method.
 func (s *Server) holder(apiKey, method string) (*Holder, error) {
 	h := s.options.Access.Holder(apiKey)
 	if h == nil {
@@ -240,7 +240,7 @@ func (s *Server) time(*request) (any, error) {
 	return object{"serverTime": time.Now().UnixMilli()}, nil
 }
 
-// status tells that the exchange is at work.
+// status reports whether the exchange is up.
 func (s *Server) status(r *request) (any, error) {
 	_, err := s.listed.Known(r, listed.AskAgain)
 	return object{"status": 0, "msg": "normal"}, err
@@ -262,7 +262,7 @@ type object map[string]any
 
 var errNoStorage = errcode.Fail(errcode.NotSupported, "this gateway does not read the shards: ask one that runs with --shards")
 
-// tape returns an instrument's trades, and what the caller must call in the end.
+// tape returns an instrument's trades, and a function that releases them.
 func (s *Server) tape(ctx context.Context, in *pb.Instrument) (*tape.Tape, func(), error) {
 	if s.options.Tapes == nil {
 		return nil, nil, errNoStorage

@@ -19,23 +19,23 @@ type state struct {
 	instrument string
 	tick       order.Instrument // TickSize and Decimals only
 	seq        uint64           // last record of the instrument's stream that it reflects
-	changed    uint64           // the one that last changed price or volume, 0 if nobody looked
+	changed    uint64           // the record that last changed price or volume, 0 if none was seen
 	side       pb.Side
 	offset     pb.Offset
 	kind       pb.Kind
 	force      pb.TimeInForce
 	price      int64 // ticks
-	volume     int64 // lots in all
+	volume     int64 // total lots
 	filled     int64
 	cost       int64 // ticks × lots, of the lots in priced
-	priced     int64 // lots whose prices are known: all of filled, unless some traded before anybody looked
+	priced     int64 // lots with known prices: all of filled, unless some traded before the order was first seen
 	status     string
 	came, last int64 // Unix nanoseconds, 0 if not known
-	// listed is the last record that the order reflected when it was first seen in the list of live orders. It is 0 once
-	// the records up to there are known, too.
+	// listed is the order's seq when it was first seen in the list of live orders. It is reset to 0 once the records up
+	// to there have been read.
 	listed uint64
 
-	// Of an order that waits for a price, or has waited:
+	// For conditional orders:
 	trigger      pb.Trigger
 	triggerPrice int64 // ticks
 	triggered    int64 // Unix nanoseconds, 0 before
@@ -47,8 +47,8 @@ const (
 	statusPartly   = "PARTIALLY_FILLED"
 	statusFilled   = "FILLED"
 	statusCanceled = "CANCELED"
-	statusRejected = "REJECTED" // when it was triggered
-	statusExpired  = "EXPIRED"  // by itself: it was immediate, or the trading day has ended
+	statusRejected = "REJECTED" // rejected when it triggered
+	statusExpired  = "EXPIRED"  // an immediate order's remainder, or the trading day has ended
 )
 
 func (o *state) done() bool { return o.status != statusNew && o.status != statusPartly }
@@ -71,10 +71,10 @@ func resting(l *pb.LiveOrder, in *instrument) *state {
 	return o
 }
 
-// began adds what the order did before it was listed.
+// began merges in the order's history from before it was listed.
 func (o *state) began(was *state) {
 	o.cost, o.priced, o.came, o.last, o.listed = o.cost+was.cost, o.priced+was.priced, was.came, max(o.last, was.last), 0
-	if was.trigger != 0 { // which the list does not tell once the order rests
+	if was.trigger != 0 { // the list omits the trigger once the order rests
 		o.trigger, o.triggerPrice, o.triggered = was.trigger, was.triggerPrice, was.triggered
 	}
 }
@@ -110,7 +110,7 @@ func (o *state) amended(client names.Name, price, left, at int64) {
 	o.price, o.volume, o.last = price, o.filled+left, at
 }
 
-// apply adds a stored record of the order, which calls it by a name.
+// apply applies a stored record of the order. name is the client order id in that record.
 func (o *state) apply(r *record.Record, name names.Name) {
 	o.seq = r.Seq
 	switch r.Type {
@@ -120,7 +120,7 @@ func (o *state) apply(r *record.Record, name names.Name) {
 		o.price, o.volume, o.came, o.last, o.status = b.Price, b.Volume, r.Time, r.Time, statusNew
 		o.trigger, o.triggerPrice = pb.Trigger(b.Trigger), b.TriggerPrice
 	case record.TypeOrderTriggered:
-		if b := r.OrderInsert(); b.Trigger != 0 { // else it comes back after a settlement
+		if b := r.OrderInsert(); b.Trigger != 0 { // otherwise the order is re-entered after a settlement
 			o.price, o.last, o.triggered = b.Price, r.Time, r.Time
 		}
 	case record.TypeOrderAmend:
@@ -145,7 +145,7 @@ func (o *state) average() string {
 	return o.tick.FormatAverage(o.cost, o.filled)
 }
 
-// limit returns the price that the order's sender has set.
+// limit returns the limit price, "0" for a market order.
 func (o *state) limit() string {
 	if o.kind == pb.Kind_KIND_MARKET {
 		return "0"
@@ -153,7 +153,7 @@ func (o *state) limit() string {
 	return o.tick.FormatPrice(o.price)
 }
 
-// write returns the order as calls answer it.
+// write formats the order for a response.
 func (o *state) write(in *instrument) object {
 	out := object{
 		"orderId": o.id, "clientOrderId": o.client.String(), "symbol": o.instrument, "status": o.status, "side": kinds.Side(o.side), "positionSide": "BOTH",

@@ -20,27 +20,27 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-// topicsMax bounds what is followed for streams: a book takes a stream of the exchange's.
+// topicsMax bounds the topics. Each book costs one stream from the exchange.
 const topicsMax = 128
 
-// topics has what clients follow. Each is made once, however many follow it.
+// topics holds the topics that have subscribers. All subscribers of a topic share one source.
 type topics struct {
 	server *Server
 	mu     sync.Mutex
 	known  map[string]*topic // guarded by mu
 }
 
-// topic is one kind of news, such as the changes of a book.
+// topic is a source of messages, such as the changes of a book.
 type topic struct {
 	name string
 	end  context.CancelFunc
-	book *book // of a topic that follows one
+	book *book // nil unless the topic is a book's
 
 	mu      sync.Mutex
 	readers map[reader]struct{} // guarded by mu
 }
 
-// reader is a connection that follows a topic, and by which name: there can be several for one topic.
+// reader is a subscribed connection and the stream name that it used. A topic can have several names.
 type reader struct {
 	*socket.Socket
 	stream string
@@ -59,7 +59,7 @@ func (t *topic) publish(message any) {
 	}
 }
 
-// join has a connection follow a stream, and returns what ends that.
+// join subscribes a connection to a stream. It returns a function that unsubscribes.
 func (a *topics) join(ctx context.Context, stream string, k *socket.Socket) (func(), error) {
 	name, from, b, err := a.server.source(ctx, stream)
 	if err != nil {
@@ -78,7 +78,7 @@ func (a *topics) join(ctx context.Context, stream string, k *socket.Socket) (fun
 		ctx, cancel := context.WithCancel(a.server.running)
 		t = &topic{name: name, end: cancel, book: b, readers: map[reader]struct{}{}}
 		a.known[name] = t
-		defer func() { go a.run(ctx, t, from) }() // once somebody reads its first message
+		defer func() { go a.run(ctx, t, from) }() // start after the first reader is registered
 	}
 	r := reader{k, stream}
 	t.mu.Lock()
@@ -116,7 +116,7 @@ func (a *topics) leave(t *topic, r reader) {
 	}
 }
 
-// source returns the topic of a stream: its name, and what makes it.
+// source returns the name and the source of a stream's topic.
 func (s *Server) source(ctx context.Context, stream string) (name string, from source, b *book, err error) {
 	if event := tickerEvents[strings.TrimSuffix(strings.TrimPrefix(stream, "!"), "@arr")]; event != "" {
 		return stream, func(ctx context.Context, t *topic) error { return s.tickers(ctx, event, t.publish) }, nil, nil
@@ -186,7 +186,7 @@ func (s *Server) tapeSource(in *instrument, follow func(context.Context, *tape.T
 	}
 }
 
-// followTrades publishes each trade behind a seq.
+// followTrades publishes each trade after seq.
 func followTrades(ctx context.Context, in *instrument, kind string, from *tape.Tape, seq uint64, publish func(any)) {
 	for {
 		next, changed := from.After(seq, math.MaxInt)
@@ -204,10 +204,10 @@ func followTrades(ctx context.Context, in *instrument, kind string, from *tape.T
 	}
 }
 
-// barPause is the least time between two messages of a bar.
+// barPause is the minimum time between two messages of a bar.
 const barPause = 250 * time.Millisecond
 
-// followBars publishes the bar that grows, and each one once more when the next one begins.
+// followBars publishes the current bar as it changes, and a last time when the next one begins.
 func followBars(ctx context.Context, in *instrument, interval string, length time.Duration, from *tape.Tape, publish func(any)) {
 	tell := func(b *tape.Bar, closed bool) {
 		price := in.Ticks.FormatPrice
@@ -239,13 +239,13 @@ func followBars(ctx context.Context, in *instrument, interval string, length tim
 	}
 }
 
-// tickerEvery is how often prices are looked at.
+// tickerEvery is how often prices are polled.
 const tickerEvery = time.Second
 
-// tickerEvents are the streams of prices, with what their messages are called.
+// tickerEvents maps ticker streams to their event names.
 var tickerEvents = map[string]string{"ticker": "24hrTicker", "miniTicker": "24hrMiniTicker"}
 
-// tickerOf writes an instrument's trading day as streams tell it.
+// tickerOf formats an instrument's daily statistics for a stream.
 func tickerOf(in *instrument, event string) object {
 	out := object{"e": event, "E": time.Now().UnixMilli(), "s": in.Name, "v": decimalInt(in.Volume)}
 	prices.Day(in, out, "c", "x", "p", "P", "q", "w")

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// tradersMax bounds the accounts that are followed: each takes a stream of the exchange's.
+	// tradersMax bounds the accounts that are followed. Each costs one stream from the exchange.
 	tradersMax = 64
 	// doneMax bounds the orders of an account that are remembered after they are done.
 	doneMax = 10_000
@@ -39,7 +39,7 @@ type traders struct {
 	known  map[uint64]*trader // by account; guarded by mu
 }
 
-// trader is an account that is followed: the exchange tells what happens to its orders.
+// trader tracks an account's orders through the exchange's execution stream.
 type trader struct {
 	*Server
 	account uint64
@@ -48,12 +48,12 @@ type trader struct {
 	mu       sync.Mutex
 	used     time.Time                 // guarded by mu, like what follows
 	orders   map[uint64]*state         // all live ones, and the last that are done
-	byClient map[uint64]uint64         // the orders by their senders' numbers
-	done     []uint64                  // those of orders that are done, in that order
-	fresh    chan struct{}             // closed while orders is what the exchange has
+	byClient map[uint64]uint64         // order ids by client order id
+	done     []uint64                  // ids of finished orders, oldest first
+	fresh    chan struct{}             // closed while orders is in sync with the exchange
 	changed  chan struct{}             // closed by the next change
-	refused  error                     // why the exchange tells nothing, if asking again is of no use
-	sockets  map[*socket.Socket]string // who is told, with its listen key
+	refused  error                     // the exchange's permanent error for this account, if any
+	sockets  map[*socket.Socket]string // subscribers, with their listen keys
 	touched  map[string]bool           // instruments that were traded since the last ACCOUNT_UPDATE
 }
 
@@ -75,7 +75,7 @@ func (s *Server) trader(ctx context.Context, account uint64) (*trader, error) {
 			return t, nil
 		case <-changed:
 		case <-ctx.Done():
-			return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the exchange does not tell of the account's orders: try again")
+			return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the exchange does not report the account's orders: try again")
 		}
 	}
 }
@@ -125,7 +125,7 @@ func (a *traders) run(t *trader) {
 	}
 }
 
-// forget takes an account off the list if nobody uses it.
+// forget drops an idle account, and reports whether it did.
 func (a *traders) forget(t *trader) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -140,7 +140,7 @@ func (a *traders) forget(t *trader) bool {
 
 var errMissed = errors.New("events of the exchange were missed")
 
-// follow takes what happens to the account's orders, until the stream ends or has a gap.
+// follow applies the account's events until the stream ends or has a gap.
 func (t *trader) follow(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -148,7 +148,7 @@ func (t *trader) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if header, err := events.Header(); err != nil || header == nil { // header: the subscription has begun
+	if header, err := events.Header(); err != nil || header == nil { // the header confirms the subscription
 		_, err := events.Recv()
 		return err
 	}
@@ -183,7 +183,7 @@ func (t *trader) load(ctx context.Context) error {
 	}
 	t.refused = nil
 	close(t.fresh)
-	t.change() // who waits for an order may find it now
+	t.change() // a waiting call may find its order now
 	return nil
 }
 
@@ -195,8 +195,8 @@ func (t *trader) keep(o *state) {
 	}
 }
 
-// lose forgets live orders, because what becomes of them is not known, and ends the streams of who relied
-// on it: clients begin again and ask. It reports whether the exchange has refused to tell.
+// lose handles the end of the event stream. It forgets the live orders, whose state is now unknown, and disconnects the
+// subscribers so that they resynchronize. It reports whether the error is permanent.
 func (t *trader) lose(err error) (refused bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -221,7 +221,7 @@ func (t *trader) lose(err error) (refused bool) {
 	return t.refused != nil
 }
 
-// change wakes who waits for one. REQUIRES: mu held.
+// change wakes the goroutines that wait for a change. REQUIRES: mu held.
 func (t *trader) change() {
 	close(t.changed)
 	t.changed = make(chan struct{})
@@ -237,8 +237,7 @@ func (t *trader) drop(id uint64) {
 	}
 }
 
-// find returns a copy of an order by its id, or by its sender's number if that is not 0; nil if it is
-// not known here.
+// find returns a copy of an order by its id, or by its client order id if that is not 0; nil if it is unknown here.
 func (t *trader) find(id, client uint64) (o *state, changed <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -253,20 +252,19 @@ func (t *trader) find(id, client uint64) (o *state, changed <-chan struct{}) {
 }
 
 const (
-	// lagMax is how long an order that is asked for may be unknown here while the exchange has it.
+	// lagMax is how long a query waits for an order that the exchange may have but whose event has not arrived.
 	lagMax = time.Second
-	// awaitMax is how long the exchange may take to tell what it has done. If another one takes over, the account's
-	// events must be followed again.
+	// awaitMax bounds the wait for an event. It includes the time to resubscribe after a failover.
 	awaitMax = 5 * time.Second
 )
 
-// await returns an order once something holds of it, nil if that takes too long. Calls that change an order wait for
-// it: those that come after see the change.
+// await returns an order once holds is true of it, or nil on timeout. Calls that change an order wait here, so that
+// later calls see the change.
 func (t *trader) await(ctx context.Context, in *instrument, id uint64, holds func(*state) bool) *state {
 	if o := t.awaitEvent(ctx, id, lagMax, holds); o != nil {
 		return o
 	}
-	// If another exchange has taken over, no event tells of what was done before.
+	// After a failover, earlier events are not replayed: read the shard.
 	if o, err := t.stored(ctx, t.account, in.Name, in.Ticks, id, math.MaxUint64); err == nil && o != nil && o.done() {
 		return o
 	}
@@ -290,9 +288,10 @@ func (t *trader) awaitEvent(ctx context.Context, id uint64, most time.Duration, 
 	}
 }
 
-// take applies an event, and tells it to the account's streams.
+// take applies an event, and publishes it to the account's streams.
 func (t *trader) take(ctx context.Context, e *pb.Execution) error {
-	// Who sent a refused request has the answer. For clients, an order that outlives the day never leaves the book.
+	// Skip rejections, which the sender got as a response. Skip carry-overs too: to clients, such an order never leaves
+	// the book.
 	if e.Kind == pb.ExecutionKind_EXECUTION_KIND_REFUSED || e.Order.GetCancelReason() == pb.CancelReason_CANCEL_REASON_CARRIED || e.Kind == pb.ExecutionKind_EXECUTION_KIND_TRIGGERED && e.Order.GetTrigger() == 0 {
 		return nil
 	}
@@ -364,7 +363,7 @@ func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, ma
 	})
 }
 
-// tell sends what became of an order. REQUIRES: mu held.
+// tell publishes an order update. REQUIRES: mu held.
 func (t *trader) tell(in *instrument, e *pb.Execution, o *state, what string, more object) {
 	o.seq = e.Seq
 	if o.done() {
@@ -423,7 +422,7 @@ func (t *trader) tellAccount(ctx context.Context) {
 		t.mu.Lock()
 		if err != nil {
 			for k := range t.sockets {
-				k.End("the exchange does not tell the account's positions: ask for them")
+				k.End("the exchange does not report the account's positions: ask for them")
 			}
 		} else {
 			t.send(update)
@@ -432,7 +431,7 @@ func (t *trader) tellAccount(ctx context.Context) {
 	}
 }
 
-// join has a socket told what happens to the account.
+// join subscribes a socket to the account's events.
 func (t *trader) join(k *socket.Socket, listenKey string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -15,15 +15,15 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 )
 
-// fromTape looks for the trades among an instrument's last ones. It reports whether no earlier one could be
-// asked for, and since when all trades are there.
+// fromTape searches an instrument's recent trades. It reports whether the result is complete, and since when the tape
+// has all trades.
 func (s *Server) fromTape(r *request, in *instrument, p *span.Trades) (complete bool, since int64, err error) {
 	t, done, err := s.tape(r, in.Instrument)
 	if err != nil {
 		return false, 0, err
 	}
 	defer done()
-	if p.Account != 0 { // who was told that he has traded sees the trade
+	if p.Account != 0 { // a client that got a fill must see its trade
 		ctx, cancel := context.WithTimeout(r, awaitMax)
 		defer cancel()
 		if !t.Reach(ctx, in.LastSeq) {
@@ -92,14 +92,13 @@ const accountRecordsMax = 100_000
 
 var errTooMany = errors.New("too many records")
 
-// userTrades answers with an account's trades: from the last ones of the instrument if they are enough, else
-// from all that the shard has of the account.
+// userTrades returns an account's trades: from the instrument's tape if that suffices, otherwise from the shard.
 func (s *Server) userTrades(r *request) (any, error) {
 	p, err := span.Of(r.Values, r.holder.Account)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.trader(r, p.Account); err != nil { // the shards do not know whose accounts are
+	if _, err := s.trader(r, p.Account); err != nil { // the exchange checks access to the account; the shards cannot
 		return nil, err
 	}
 	if _, err := s.instrument(r, r.Values["symbol"]); err != nil {
@@ -163,7 +162,7 @@ func (s *Server) fromShard(r *request, in *instrument, p *span.Trades) error {
 	return err
 }
 
-// ownTrade writes a trade as it is told to one of its accounts.
+// ownTrade formats a trade for one of its two accounts.
 func (s *Server) ownTrade(in *instrument, e *record.TradeExecuted, account uint64) object {
 	maker := e.MakerAccount == account
 	order, fee, side := e.TakerOrderID, e.TakerFee, e.TakerSide

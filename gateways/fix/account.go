@@ -36,7 +36,7 @@ type (
 	execution = reports.Execution
 )
 
-// account has the orders of an account as its records say, and the clients that are told of them.
+// account holds an account's orders, built from its records, and the clients that get its reports.
 type account struct {
 	server *Server
 	id     uint64
@@ -48,17 +48,17 @@ type account struct {
 
 	mu       sync.Mutex
 	taking   map[string]*sync.Mutex // by instrument, see takes; guarded by mu, like what follows
-	refused  error                  // why the exchange does not tell of the account
+	refused  error                  // why the exchange refuses access to the account
 	orders   map[uint64]*state      // all live ones, and the last that are done
-	byClient map[uint64]uint64      // ids of orders by the last numbers that their senders gave them
-	done     []uint64               // those of orders that are done, in that order
+	byClient map[uint64]uint64      // order ids by latest client order id
+	done     []uint64               // ids of finished orders, oldest first
 
 	telling sync.Mutex       // taken with mu or records.mu held, and only for a moment
 	clients map[*trader]bool // guarded by telling
 }
 
-// takes returns a lock that is held while a record of an instrument is taken, which may have to wait for its shard: meanwhile the
-// account trades in others. It is taken before mu.
+// takes returns the lock that is held while a record of an instrument is applied. That may wait for the instrument's
+// shard, and must not block the account's other instruments. Lock it before mu.
 func (a *account) takes(instrument string) *sync.Mutex {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -71,19 +71,19 @@ func (a *account) takes(instrument string) *sync.Mutex {
 	return a.taking[instrument]
 }
 
-// await waits until the account's resting orders are known. refused is whether the exchange does not tell of them.
+// await waits until the account's resting orders are loaded. refused means that the exchange denies access to them.
 func (a *account) await(ctx context.Context) (refused bool, err error) {
 	select {
 	case <-a.ready:
 	case <-ctx.Done():
-		return false, status.Error(codes.Unavailable, "the exchange does not tell of the account's orders")
+		return false, status.Error(codes.Unavailable, "the exchange does not report the account's orders")
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.refused != nil, a.refused
 }
 
-// join has a client told of an account's orders from now on.
+// join subscribes a client to an account's reports.
 func (s *Server) join(id uint64, c *trader) (*account, error) {
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
@@ -123,7 +123,7 @@ func (s *Server) followed(id uint64) (*account, error) {
 	return a, nil
 }
 
-// unfollow ends what was begun for an account that the exchange refuses.
+// unfollow drops an account that the exchange refuses.
 func (s *Server) unfollow(a *account) {
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
@@ -185,11 +185,12 @@ func (a *account) resting(ctx context.Context) (all []*state, err error) {
 	}
 }
 
-// recallMax is how long an answer waits for the prices of an order's trades.
+// recallMax bounds how long a response waits for an order's fill prices.
 const recallMax = 300 * time.Millisecond
 
-// recall reads at which prices an order has traded before it was listed. o is a copy of the caller's own. insist is for a report
-// that a record makes: its shard answers, and the report must be the same each time. It returns false if the shard does not answer.
+// recall reads the prices of an order's fills from before it was listed. o must be the caller's own copy. With insist
+// it retries, because a report made from a record must be the same every time. It returns false if the shard does not
+// answer.
 func (a *account) recall(o *state, insist bool) bool {
 	if !o.Owed {
 		return true
@@ -212,7 +213,7 @@ func (a *account) recall(o *state, insist bool) bool {
 	return false
 }
 
-// traded is recall for one time.
+// traded is one attempt of recall.
 func (a *account) traded(o *state, insist bool) (stored bool, err error) {
 	ctx := a.server.running
 	if !insist {
@@ -224,7 +225,7 @@ func (a *account) traded(o *state, insist bool) (stored bool, err error) {
 	if err != nil || was == nil {
 		return false, err
 	}
-	if stored = was.Filled == o.Filled; was.Cut { // the first trades may have left the shard
+	if stored = was.Filled == o.Filled; was.Cut { // the first trades may have been trimmed
 		stored, err = a.server.past.Has(ctx, o.In, o.Seq)
 	}
 	if stored {
@@ -233,8 +234,8 @@ func (a *account) traded(o *state, insist bool) (stored bool, err error) {
 	return stored, err
 }
 
-// begin adds the orders that rest, but for those of which a record has come already: it is newer. It returns those of which only the
-// last records are known.
+// begin adds the resting orders, except those already known from a record, which is newer. It returns the orders whose
+// first records are missing.
 func (a *account) begin(live []*state) (cut []*state) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -248,8 +249,8 @@ func (a *account) begin(live []*state) (cut []*state) {
 	return cut
 }
 
-// complete adds to an order what had traded before its oldest record in the shard. The list of live orders, which o is from, tells
-// what has traded in all.
+// complete adds the fills that precede an order's oldest record in the shard. o comes from the list of live orders,
+// which has the total filled volume.
 func (a *account) complete(o *state) {
 	taking := a.takes(o.In.Name)
 	taking.Lock()
@@ -268,7 +269,8 @@ func (a *account) complete(o *state) {
 	}
 }
 
-// take takes a record of one of the account's orders, which calls it by a name, and reports it. A nil account takes nothing.
+// take applies a record of one of the account's orders, and reports it. name is the client order id in the record. A
+// nil account ignores it.
 func (a *account) take(in *instrument, id uint64, r *record.Record, name names.Name) {
 	if a == nil {
 		return
@@ -283,7 +285,7 @@ func (a *account) take(in *instrument, id uint64, r *record.Record, name names.N
 		return
 	case o == nil && r.Type == record.TypeOrderInsert:
 		o = &state{In: in}
-	case o == nil: // it came before the account was followed
+	case o == nil: // the order predates the subscription
 		if o = a.before(in, id, r.Seq); o == nil {
 			return
 		}
@@ -330,9 +332,9 @@ func (a *account) late(in *instrument, id uint64, r *record.Record, name names.N
 	}
 }
 
-// tell gives the account's clients a report that a record has made.
+// tell sends a record's report to the account's clients.
 func (a *account) tell(in *instrument, r *record.Record, body wire.Body) {
-	again := r.Time < a.server.records.started.Load() // another gateway may have told it
+	again := r.Time < a.server.records.started.Load() // another gateway may have sent it
 	a.telling.Lock()
 	defer a.telling.Unlock()
 	for c := range a.clients {
@@ -345,11 +347,11 @@ func (a *account) before(in *instrument, id, seq uint64) *state {
 	end, ask := a.unread.Until(id)
 	for ask {
 		o, err := a.server.past.History(a.server.running, in, id, seq)
-		if o != nil && o.Account != 0 { // else nothing but its trades is known
+		if o != nil && o.Account != 0 { // otherwise only its trades are known
 			return o
 		}
 		if err == nil {
-			a.server.options.Log.Error("an execution report is left out: the first record of the order has left the shard", "instrument", in.Name, "order", id, "seq", seq)
+			a.server.options.Log.Error("an execution report is left out: the first record of the order was trimmed", "instrument", in.Name, "order", id, "seq", seq)
 			return nil
 		}
 		if !time.Now().Before(end) {
@@ -363,7 +365,7 @@ func (a *account) before(in *instrument, id, seq uint64) *state {
 	return nil
 }
 
-// keep adds an order, or its new number. REQUIRES: mu held.
+// keep stores an order and indexes its client order id. REQUIRES: mu held.
 func (a *account) keep(o *state) {
 	a.orders[o.ID] = o
 	if o.Name.Number != 0 {
@@ -379,7 +381,7 @@ func (a *account) drop(id uint64) {
 	}
 }
 
-// find returns a copy of an order by its id, or by a number that its sender gave it; nil if it is not known here.
+// find returns a copy of an order by its id or, if id is 0, by its client order id; nil if it is unknown here.
 func (a *account) find(id, number uint64) *state {
 	if a == nil {
 		return nil
@@ -396,7 +398,7 @@ func (a *account) find(id, number uint64) *state {
 	return nil
 }
 
-// exact is find by id, with all that the order has traded.
+// exact is find by id, with the prices of all fills.
 func (a *account) exact(id uint64) *state {
 	o := a.find(id, 0)
 	if o != nil {
@@ -405,7 +407,7 @@ func (a *account) exact(id uint64) *state {
 	return o
 }
 
-// idOf returns the id of an order by its sender's number, 0 if it is not known here.
+// idOf returns the id of an order by its client order id, 0 if it is unknown here.
 func (a *account) idOf(number uint64) uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -421,11 +423,11 @@ func (a *account) learn(number, id uint64) {
 	}
 }
 
-// statusMax bounds the orders that a client is told of at once.
+// statusMax bounds the orders in one mass status response.
 const statusMax = 10_000
 
-// eachLive calls tell with each order that rests, ascending by id, and how many there are; of one instrument, or of all
-// if it is empty. No other report of the account comes between.
+// eachLive calls tell for each resting order of an instrument, or of all if it is empty, in id order. n is their
+// number. No other report of the account is interleaved.
 func (a *account) eachLive(ctx context.Context, instrument string, tell func(i, n int, o *state)) error {
 	ctx, cancel := context.WithTimeout(ctx, recordMax)
 	defer cancel()
@@ -465,8 +467,8 @@ func (a *account) live(instrument string) (all []*state) {
 	return all
 }
 
-// show calls tell with an order by its id. It returns false if the order is not known here. No other report of the account comes
-// between.
+// show calls tell with an order. It returns false if the id is unknown here. No other report of the account is
+// interleaved.
 func (a *account) show(ctx context.Context, id uint64, tell func(*state)) bool {
 	o := a.find(id, 0)
 	if o == nil {
@@ -482,8 +484,8 @@ func (a *account) show(ctx context.Context, id uint64, tell func(*state)) bool {
 	return true
 }
 
-// refresh waits until all has been reported that an order reflects, and learns at which prices it has traded. It returns false if the
-// shard does not tell in time.
+// refresh waits until all records that an order reflects have been reported, and reads its fill prices. It returns
+// false if the shard does not answer in time.
 func (a *account) refresh(ctx context.Context, o state) bool {
 	ahead := o.Ahead && !a.server.reach(ctx, o.In.Name, o.Seq)
 	told := !ahead && a.recall(&o, false)

@@ -1,8 +1,8 @@
 // Package fix serves an exchange over FIX 4.4: orders, execution reports, lists of instruments, books and trades.
 //
-// Execution reports are made from the records of the shards, as they reach a quorum. So nothing that was reported is
-// ever taken back, and no failure of an exchange or a leader leaves a report out or repeats one. Refusals leave no
-// record: they are reported from the exchange's answers.
+// Execution reports are made from the shards' records once they are on a quorum. So no report is ever retracted, and no
+// failure of an exchange or a leader drops or repeats one. Rejections leave no record: they are reported from the
+// exchange's responses.
 //
-// Package session has the sessions, package wire the bytes.
+// Package session implements the session layer, package wire the encoding.
 package fix

@@ -55,7 +55,7 @@ func (r *request) securityList() error {
 	}
 }
 
-// listHead begins a SecurityList.
+// listHead returns the first fields of a SecurityList.
 func (r *request) listHead(result string) wire.Body {
 	var b wire.Body
 	b.Add(tags.SecurityReqID, r.Get(tags.SecurityReqID))
@@ -82,7 +82,7 @@ func list(b *wire.Body, in *instrument) {
 	b.Add(tags.Text, fmt.Sprintf("tick %s, prices from %s to %s, up to %d lots", in.Tick, in.LowerLimitPrice, in.UpperLimitPrice, in.MaxOrderVolume))
 }
 
-// refuseList answers a SecurityListRequest that can not be carried out. A SecurityList has no field for a text.
+// refuseList rejects a SecurityListRequest. A SecurityList has no field for an error text.
 func (r *request) refuseList(f *faults.Fault) {
 	if r.incomplete(tags.SecurityReqID) || f.Reason != "unknown-instrument" {
 		r.refuseBusiness(f)

@@ -12,14 +12,14 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/sent"
 )
 
-// expect notes a request that is about to be sent. refuse tells its sender if it is lost with an exchange.
+// expect records a request that is about to be sent. refuse notifies the client if the request is lost in a failover.
 func (a *account) expect(number uint64, instrument string, refuse func(*faults.Fault)) *sent.Request {
 	return a.sent.Add(number, instrument, a.server.readTo(instrument), func() {
 		refuse(&faults.Fault{Reason: "lost", Text: "the request was lost with the machine of an exchange, and had no effect: send it again"})
 	})
 }
 
-// tellLost refuses what was lost with an exchange.
+// tellLost rejects the requests that were lost in a failover.
 func (s *Server) tellLost(ctx context.Context) {
 	s.records.mu.RLock()
 	read := maps.Clone(s.records.read)
@@ -32,7 +32,7 @@ func (s *Server) tellLost(ctx context.Context) {
 		certain, doubtful := a.sent.Lost(read)
 		for _, r := range doubtful {
 			_, err := s.entry.OrderStatus(ctx, &pb.OrderStatusRequest{Account: a.id, ClientOrderId: r.Number})
-			if status.Code(err) == codes.NotFound && a.sent.Remove(r) { // else the shard is late, or nobody can say
+			if status.Code(err) == codes.NotFound && a.sent.Remove(r) { // otherwise the shard lags, or the outcome is unknown
 				certain = append(certain, r)
 			}
 		}

@@ -19,7 +19,7 @@ const (
 	symbolsMax       = 64
 )
 
-// subscription is a MarketDataRequest that is in force.
+// subscription is an active MarketDataRequest.
 type subscription struct {
 	quotes.Terms
 	key string // in trader.books: the id, unless only a snapshot is wanted
@@ -60,7 +60,7 @@ func (r *request) marketData() error {
 	for _, in := range all {
 		var feed func()
 		if feed, err = t.feed(ctx, sub, in); err != nil {
-			t.unsubscribe(sub) // which ends those that run
+			t.unsubscribe(sub) // stops the feeds already started
 			break
 		}
 		running.Go(feed)
@@ -72,7 +72,7 @@ func (r *request) marketData() error {
 	return err
 }
 
-// subscription reads what is asked for.
+// subscription parses a MarketDataRequest.
 func (r *request) subscription() (sub *subscription, all []*instrument, err error) {
 	sub = &subscription{Terms: quotes.Terms{ID: r.Get(tags.MDReqID), Entries: map[string]bool{}}, key: r.Get(tags.MDReqID)}
 	switch kind := r.Get(tags.SubscriptionRequest); kind {
@@ -97,7 +97,7 @@ func (r *request) subscription() (sub *subscription, all []*instrument, err erro
 		sub.Depth = books.LevelsMax
 	}
 	if r.Get(tags.AggregatedBook) == "N" {
-		return nil, nil, marketFault("7", tags.AggregatedBook, "AggregatedBook (266): N: orders are told by price level only")
+		return nil, nil, marketFault("7", tags.AggregatedBook, "AggregatedBook (266): N: the book is published by price level only")
 	}
 	for _, f := range r.Message {
 		switch f.Tag {
@@ -154,7 +154,7 @@ func (t *trader) unsubscribeAll() {
 	clear(t.books)
 }
 
-// feed returns what tells the client of an instrument until ctx ends.
+// feed returns a function that sends the client an instrument's market data until ctx ends.
 func (t *trader) feed(ctx context.Context, sub *subscription, in *instrument) (func(), error) {
 	v := &quotes.View{Terms: &sub.Terms, Session: t.session, In: in}
 	var done []func()

@@ -21,7 +21,7 @@ func newMetrics(s *Server) metrics {
 	m.all = []prometheus.Collector{
 		m.refused,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "countinghouse_gateway_fix_sessions", Help: "FIX sessions that are known, also those without a connection.",
+			Name: "countinghouse_gateway_fix_sessions", Help: "Known FIX sessions, including disconnected ones.",
 		}, func() float64 {
 			known, _ := s.sessions.Sessions()
 			return float64(known)
@@ -33,7 +33,7 @@ func newMetrics(s *Server) metrics {
 			return float64(connected)
 		}),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "countinghouse_gateway_fix_received_total", Help: "Messages of FIX clients that have come.",
+			Name: "countinghouse_gateway_fix_received_total", Help: "Messages received from FIX clients.",
 		}, func() float64 {
 			received, _ := s.sessions.Messages()
 			return float64(received)

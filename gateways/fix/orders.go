@@ -31,7 +31,7 @@ import (
 // kinds are the messages that clients may send, by MsgType.
 var kinds map[string]*kind
 
-func init() { // the functions name the table
+func init() { // in init, because the handlers refer to the table
 	kinds = map[string]*kind{
 		"D": {
 			"NewOrderSingle", pb.OrderEntry_Submit_FullMethodName,
@@ -89,7 +89,7 @@ func (r *request) number(tag int, name string) (uint64, error) {
 	return number, nil
 }
 
-// newOrder reads an order, but for account and offset.
+// newOrder parses an order, except for account and offset.
 func (r *request) newOrder() (*pb.SubmitRequest, error) {
 	number, err := r.number(tags.ClOrdID, "ClOrdID")
 	if err != nil {
@@ -136,13 +136,13 @@ func (r *request) offset(o *pb.SubmitRequest) (err error) {
 		a, err = r.trader.server.accounts.Account(r, &pb.AccountRequest{Account: o.Account, Current: true})
 		return err
 	})
-	if err == nil && oneway.Of(a, o.Instrument).Closable(o.Side) >= o.Volume { // it takes the lots from orders that rest to close them
+	if err == nil && oneway.Of(a, o.Instrument).Closable(o.Side) >= o.Volume { // it takes its lots from resting closing orders
 		o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, true
 	}
 	return err
 }
 
-// submit has the exchange take an order. Its records make the reports.
+// submit submits an order. Its reports come from its records.
 func (r *request) submit() error {
 	o, err := r.newOrder()
 	if err != nil {
@@ -156,7 +156,7 @@ func (r *request) submit() error {
 	if told, err := r.taken(a, o.ClientOrderId); told || err != nil {
 		return err
 	}
-	if a.find(0, o.ClientOrderId) != nil { // the exchange remembers the last requests only
+	if a.find(0, o.ClientOrderId) != nil { // the exchange only remembers recent requests
 		return refused(&pb.OrderResponse{RejectReason: "duplicate-id"})
 	}
 	if err := r.stale(); err != nil {
@@ -180,11 +180,11 @@ func (r *request) submit() error {
 	return nil
 }
 
-// staleAfter is how old an order or a replace may be. Clients send again what they have queued while they were not connected, and
-// requests wait for those before while the exchange does not answer.
+// staleAfter bounds the age of an order or a replace. Requests get old in a disconnected client's queue, or behind
+// earlier requests while the exchange does not answer.
 const staleAfter = 10 * time.Second
 
-// stale refuses what was first sent long ago.
+// stale rejects a request that was first sent staleAfter ago or more.
 func (r *request) stale() error {
 	since := r.Get(tags.OrigSendingTime)
 	if _, err := time.Parse("20060102-15:04:05", since); err != nil && (since != "" || r.Get(tags.PossDupFlag) == "Y") {
@@ -197,7 +197,7 @@ func (r *request) stale() error {
 	return &faults.Fault{Tag: tags.SendingTime, Reason: "stale", Text: fmt.Sprintf("SendingTime (52), OrigSendingTime (122), TransactTime (60): this is %v old, and prices may have moved: send a new one. If your clock was set back, log on again", age.Round(time.Second))}
 }
 
-// send sends an order until it is answered. It counts once.
+// send submits an order and retries until it is answered. The exchange deduplicates the retries.
 func (r *request) send(o *pb.SubmitRequest) (got *pb.OrderResponse, err error) {
 	r.sent = true
 	err = r.insist(func() error {
@@ -216,7 +216,7 @@ func unanswered(got *pb.OrderResponse, err error) error {
 	return err
 }
 
-// refusedFields has the fields that are wrong if the exchange refuses an order for a reason that does not name them.
+// refusedFields maps reject reasons to the FIX field at fault, where the exchange's message does not name it.
 var refusedFields = map[string]string{"would-trigger": "StopPx (99): ", "bad-day": "ExpireDate (432): "}
 
 func refused(got *pb.OrderResponse) error {
@@ -230,9 +230,9 @@ func refused(got *pb.OrderResponse) error {
 	return &faults.Fault{Reason: got.RejectReason, Text: got.RejectReason + ": " + refusedFields[got.RejectReason] + message}
 }
 
-// taken reports whether a request that its client marks as sent before has come then. If so, it tells how the order is: the exchange
-// does not record it twice, so that no execution report would follow. The exchange remembers the last requests only: what is older
-// is looked for in the shard, and never carried out.
+// taken handles a request that is marked as resent, and reports whether it has dealt with it. If the original arrived,
+// taken sends the order's status, because the exchange writes no second record and so no report would follow. The
+// exchange only remembers recent requests: older ones are looked up in the shard and never executed.
 func (r *request) taken(a *account, number uint64) (told bool, err error) {
 	if !r.comesAgain() {
 		r.first = true
@@ -260,8 +260,8 @@ func (r *request) taken(a *account, number uint64) (told bool, err error) {
 	return true, nil
 }
 
-// tell reports the state of an order by its id, or by a number that its sender gave it or a request for it, if there is one. What has
-// led to that state is reported before.
+// tell reports the status of an order, found by its id or by the client order id of any of its requests. Reports of the
+// events that led to this status are sent first.
 func (r *request) tell(a *account, id, number uint64) (told bool, err error) {
 	in, err := r.instrument()
 	if err != nil {
@@ -287,13 +287,13 @@ func (r *request) tell(a *account, id, number uint64) (told bool, err error) {
 	}
 	o.Ahead = !r.trader.server.reach(r, o.In.Name, seq)
 	if !a.show(r, id, tell) {
-		tell(o) // it is done, and known to the shard only
+		tell(o) // the order is done, and only the shard knows it
 	}
 	return true, nil
 }
 
-// named returns the id of the order that a request was for, by its sender's number, and its last record if the exchange remembers it.
-// The id is 0 if there was none.
+// named returns the id of the order that a client order id belongs to, or 0. seq is the request's last record, if the
+// exchange remembers it.
 func (r *request) named(a *account, in *instrument, number uint64) (id, seq uint64, err error) {
 	got, err := r.answer(a, number)
 	if id = got.GetOrderId(); id != 0 || err != nil {
@@ -306,7 +306,7 @@ func (r *request) named(a *account, in *instrument, number uint64) (id, seq uint
 	return id, 0, err
 }
 
-// soughtMax bounds the clients for which many records are read at the same time.
+// soughtMax bounds the clients with a concurrent search of the shards.
 const soughtMax = 8
 
 var errFound = errors.New("found")
@@ -334,13 +334,13 @@ func (r *request) search(a *account, in *instrument, number uint64) (id uint64, 
 	return 0, unsure("the order's shard does not answer: ask for its status later")
 }
 
-var errUntold = unsure("ClOrdID (11): the exchange has taken this, and the shard of Symbol (55) does not tell of it yet: ask for its status later")
+var errUntold = unsure("ClOrdID (11): the exchange has taken this, and the shard of Symbol (55) does not have it yet: ask for its status later")
 
 func unsure(text string) error { return &faults.Fault{Business: 4, Unsure: true, Text: text} }
 
-// turn waits until many records may be read for the client: its requests do so one after the other. The caller must call done.
+// turn waits for a slot to search the shards. Each client runs one search at a time. The caller must call done.
 func (r *request) turn() (done func(), err error) {
-	busy := unsure("your own requests for old orders and trades are still answered, or too many of others: ask again later")
+	busy := unsure("too many searches for old orders and trades are running: ask again later")
 	select {
 	case r.trader.search <- struct{}{}:
 	case <-r.Done():
@@ -370,18 +370,18 @@ func (r *request) find(a *account, in *instrument, id, number uint64) (*state, e
 	return r.read(a, in, id)
 }
 
-// read returns an order of the account as its shard has it, nil if it does not.
+// read returns an order of the account from its shard, or nil.
 func (r *request) read(a *account, in *instrument, id uint64) (*state, error) {
 	o, err := r.trader.server.past.History(r, in, id, 0)
-	if o != nil && o.Account != a.id { // or nothing but its trades has stayed in the shard
+	if o != nil && o.Account != a.id { // or all but its trades were trimmed
 		return nil, err
 	}
 	return o, err
 }
 
-// written returns the record that a shard must have to know an order, 0 if none of the order's records can be on their way.
-// The exchange knows orders that rest, and the latest ones by their senders' numbers. A client learns the ids of others from
-// reports, which come when the shard has the records.
+// written returns the sequence number that the shard must reach to know an order, or 0 if no record of the order can be
+// in flight. The exchange knows resting orders, and recent ones by client order id. A client learns the ids of other
+// orders only from reports, and by then the shard has the records.
 func (r *request) written(a *account, in *instrument, id, number uint64) (uint64, error) {
 	o, err := r.live(a, in, id)
 	switch {
@@ -397,7 +397,7 @@ func (r *request) written(a *account, in *instrument, id, number uint64) (uint64
 	return got.GetSeq(), err
 }
 
-// live returns an order as the exchange has it, nil if it neither rests nor waits for a price.
+// live returns an order from the exchange, or nil if it is not live.
 func (r *request) live(a *account, in *instrument, id uint64) (*state, error) {
 	var got *pb.LiveOrdersResponse
 	err := r.insist(func() (err error) {
@@ -410,7 +410,7 @@ func (r *request) live(a *account, in *instrument, id uint64) (*state, error) {
 	return reports.Resting(got.Orders[0], a.id, in), nil
 }
 
-// idOf returns the id of an order by a number that its sender gave it or a request for it, 0 if there is none.
+// idOf returns the id of the order that a client order id belongs to, or 0.
 func (r *request) idOf(a *account, number uint64) (uint64, error) {
 	if id := a.idOf(number); id != 0 {
 		return id, nil
@@ -419,7 +419,7 @@ func (r *request) idOf(a *account, number uint64) (uint64, error) {
 	return got.GetOrderId(), err
 }
 
-// answer returns what the exchange has answered to a request by its sender's number, nil if it knows none.
+// answer returns the exchange's response to the request with a client order id, or nil if it knows none.
 func (r *request) answer(a *account, number uint64) (*pb.OrderResponse, error) {
 	if number == 0 {
 		return nil, nil
@@ -437,7 +437,7 @@ func (r *request) answer(a *account, number uint64) (*pb.OrderResponse, error) {
 
 // orderID returns the exchange's id of an order if the message has it, else 0.
 func (r *request) orderID() uint64 {
-	id, _ := wire.Number(r.Get(tags.OrderID)) // some write NONE
+	id, _ := wire.Number(r.Get(tags.OrderID)) // some clients send NONE
 	return uint64(id)
 }
 
@@ -447,10 +447,11 @@ type change struct {
 	instrument string
 	order      uint64
 	now        *state // the order, nil if it is done and not known here
-	number     uint64 // the request's own
+	number     uint64 // the client order id of the cancel or replace itself
 }
 
-// change reads which order a message is to change. told is whether the client has sent it again, and was answered.
+// change finds the order that a cancel or replace refers to. told means that the message was a resend and is dealt
+// with.
 func (r *request) change() (c *change, told bool, err error) {
 	c = &change{}
 	if c.number, err = r.number(tags.ClOrdID, "ClOrdID"); err != nil {
@@ -474,7 +475,7 @@ func (r *request) change() (c *change, told bool, err error) {
 	return c, false, err
 }
 
-// choose finds the order that a message is to change: by OrderID if it has that, else by OrigClOrdID, whose number is before.
+// choose finds the order to change: by OrderID if the message has one, otherwise by before, the numeric OrigClOrdID.
 func (r *request) choose(c *change, in *instrument, before uint64) (err error) {
 	byID := r.orderID() != 0
 	if c.order = r.orderID(); !byID {
@@ -486,20 +487,20 @@ func (r *request) choose(c *change, in *instrument, before uint64) (err error) {
 	case c.order == 0:
 		return unknownOrder(tags.OrigClOrdID, "OrigClOrdID", r.Get(tags.OrigClOrdID))
 	}
-	if c.now = c.account.find(c.order, 0); c.now == nil { // its record may be on its way
+	if c.now = c.account.find(c.order, 0); c.now == nil { // its record may be in flight
 		c.now, err = r.live(c.account, in, c.order)
 	}
 	if c.now != nil && err == nil {
 		return r.fits(c.now)
 	}
-	return err // the exchange knows what became of it
+	return err // the exchange will say why the order is not live
 }
 
 func unknownOrder(tag int, name, value string) error {
 	return &faults.Fault{Tag: tag, Reason: "unknown-order", Text: fmt.Sprintf("%s (%d): %.40q: the account has no such order", name, tag, value)}
 }
 
-// fits refuses a change that says something else of the order than what it is: its sender may mean another one.
+// fits rejects a change whose symbol or side differs from the order's, because the client may mean another order.
 func (r *request) fits(o *state) error {
 	if symbol := r.Get(tags.Symbol); symbol != o.In.Name {
 		return faults.Wrong(tags.Symbol, "Symbol", symbol, o.In.Name+" for this order")
@@ -545,14 +546,14 @@ func (r *request) replace() error {
 	})
 }
 
-// keeps refuses a replace that would change more of an order than price and volume. What it leaves out, the order keeps.
+// keeps rejects a replace that would change anything but price and volume. Omitted fields stay as they are.
 func (r *request) keeps(o *state) error {
 	if o == nil || o.Done() {
 		return nil // the exchange refuses it
 	}
 	stop, err := o.In.Ticks.ParsePrice(r.Get(tags.StopPx))
 	display, errDisplay := terms.Lots(r.Message, tags.MaxFloor, "MaxFloor")
-	total, _ := terms.Lots(r.Message, tags.OrderQty, "OrderQty") // it was checked
+	total, _ := terms.Lots(r.Message, tags.OrderQty, "OrderQty") // the caller has validated it
 	shown := min(o.Display, cmp.Or(total, o.Volume))
 	for _, f := range []struct {
 		tag       int
@@ -579,7 +580,7 @@ func (r *request) keeps(o *state) error {
 	return nil
 }
 
-// ask has the exchange change an order. The records of the change make the reports.
+// ask sends a cancel or replace to the exchange. Its reports come from its records.
 func (r *request) ask(c *change, do func() (*pb.OrderResponse, error)) error {
 	var got *pb.OrderResponse
 	r.sent = true
@@ -600,7 +601,7 @@ func (r *request) ask(c *change, do func() (*pb.OrderResponse, error)) error {
 	return nil
 }
 
-// repeated answers a request whose ClOrdID an earlier one had.
+// repeated answers a request whose ClOrdID was used before.
 func (r *request) repeated(a *account, number uint64) error {
 	if !r.comesAgain() {
 		return refused(&pb.OrderResponse{RejectReason: "duplicate-id"})
@@ -615,7 +616,7 @@ func (r *request) repeated(a *account, number uint64) error {
 	return nil
 }
 
-// comesAgain reports whether the client says that it may have sent this before.
+// comesAgain reports whether the message is marked as a possible resend.
 func (r *request) comesAgain() bool {
 	return r.Get(tags.PossResend) == "Y" || r.Get(tags.PossDupFlag) == "Y"
 }
@@ -723,7 +724,7 @@ func (r *request) massCancel() error {
 	return nil
 }
 
-// massCanceled begins an OrderMassCancelReport.
+// massCanceled returns the first fields of an OrderMassCancelReport.
 func (r *request) massCanceled() wire.Body {
 	var b wire.Body
 	b.Add(tags.ClOrdID, r.Get(tags.ClOrdID))
@@ -740,7 +741,7 @@ func (r *request) refuseMassCancel(f *faults.Fault) {
 	}
 	b := r.massCanceled()
 	b.Add(tags.MassCancelResponse, "0")
-	if f.Reason == "unknown-instrument" { // the field is one character, so that clients refuse 99, which stands for all else
+	if f.Reason == "unknown-instrument" { // the field is one character, so clients reject 99 (other)
 		b.Add(tags.MassCancelReject, "1")
 	}
 	b.Add(tags.Text, f.Text)
@@ -770,7 +771,7 @@ func (r *request) noOrder(kind string, f *faults.Fault) wire.Body {
 	}
 	symbol := r.Get(tags.Symbol)
 	if symbol == "" {
-		symbol = "NONE" // the same
+		symbol = "NONE" // required too
 	}
 	var b wire.Body
 	b.Add(tags.OrderID, "NONE")
@@ -783,7 +784,7 @@ func (r *request) noOrder(kind string, f *faults.Fault) wire.Body {
 	b.Add(tags.Symbol, symbol)
 	b.Add(tags.Side, side)
 	if lots, err := terms.Lots(r.Message, tags.OrderQty, "OrderQty"); err == nil && lots > 0 {
-		b.Int(tags.OrderQty, lots) // a client may refuse a report that repeats what is no number
+		b.Int(tags.OrderQty, lots) // a client may reject a report that echoes an invalid number
 	}
 	b.Int(tags.LeavesQty, 0)
 	b.Int(tags.CumQty, 0)
@@ -793,7 +794,8 @@ func (r *request) noOrder(kind string, f *faults.Fault) wire.Body {
 	return b
 }
 
-// refuseOrder reports that an order was refused, or that there is none. Of an order that may be there, it says nothing.
+// refuseOrder reports that an order was rejected or does not exist. If the order may exist, it sends a
+// BusinessMessageReject instead.
 func (r *request) refuseOrder(f *faults.Fault) {
 	asks := r.Get(tags.MsgType) == "H"
 	_, errSide := terms.Side(r.Message)
@@ -814,7 +816,7 @@ func (r *request) refuseOrder(f *faults.Fault) {
 	}
 }
 
-// refuseChange answers with an OrderCancelReject. If it is not known here how the order is, the answer comes later.
+// refuseChange answers with an OrderCancelReject. If the order's status must be looked up, it answers asynchronously.
 func (r *request) refuseChange(f *faults.Fault) {
 	late := f.Reason == "order-done"
 	switch o := r.subject(!late); {
@@ -836,8 +838,8 @@ func (r *request) refuseChange(f *faults.Fault) {
 	}
 }
 
-// subject returns the order that a cancel or replace names, if it is known here. With either set, OrigClOrdID counts if OrderID names
-// none.
+// subject returns the order that a cancel or replace names, if it is known here. With either set, it falls back to
+// OrigClOrdID if OrderID is unknown.
 func (r *request) subject(either bool) *state {
 	account, err := r.accountID()
 	a := r.trader.server.follower(account)
@@ -852,8 +854,8 @@ func (r *request) subject(either bool) *state {
 	return a.find(0, number)
 }
 
-// sought returns the order that a refused cancel or replace names by an earlier ClOrdID, nil if the account has none. What is wrong
-// with the request matters more than an error.
+// sought returns the order that a rejected cancel or replace names by an earlier ClOrdID, or nil. It ignores errors,
+// because the reason for the rejection matters more.
 func (r *request) sought() *state {
 	account, err := r.accountID()
 	a := r.trader.server.follower(account)
@@ -861,7 +863,7 @@ func (r *request) sought() *state {
 		return nil
 	}
 	number, _ := clientid.Of(r.Get(tags.OrigClOrdID))
-	id, err := r.idOf(a, number) // the exchange knows the order's earlier numbers, too
+	id, err := r.idOf(a, number) // the exchange knows the order's earlier client order ids too
 	if err != nil || id == 0 {
 		return nil
 	}
@@ -876,7 +878,7 @@ func (r *request) sought() *state {
 	return o
 }
 
-// tooLate refuses a change of an order that was done when it came. The last report of the order comes first.
+// tooLate rejects a change of an order that was already done. The order's last report is sent first.
 func (r *request) tooLate(f *faults.Fault) {
 	a, err := r.account()
 	in, err2 := r.instrument()
@@ -887,7 +889,7 @@ func (r *request) tooLate(f *faults.Fault) {
 	number, _ := clientid.Of(r.Get(tags.OrigClOrdID))
 	id, byID := r.orderID(), r.orderID() != 0
 	if !byID {
-		id, _ = r.idOf(a, number) // else the order is not found
+		id, _ = r.idOf(a, number) // on error, the order counts as unknown
 	}
 	ctx, cancel := context.WithTimeout(r, recordMax)
 	defer cancel()

@@ -21,19 +21,19 @@ type records struct {
 	accounts map[uint64]*account      // that are followed; guarded by mu, like what follows
 	tailed   map[string]bool          // instruments whose streams are read
 	read     map[string]uint64        // up to which record
-	starts   map[string]chan struct{} // closed when it is certain from which record on a stream is read
+	starts   map[string]chan struct{} // closed once the stream's starting point is fixed
 	begun    bool
 	started  atomic.Int64 // when it began, in Unix nanoseconds
 }
 
 const (
-	// listEvery is how often the exchange is asked for new instruments. A long list is asked for less often: instrumentPause
-	// for each instrument is added.
+	// listEvery is how often the exchange is polled for new instruments. instrumentPause is added per listed
+	// instrument.
 	listEvery       = time.Second
 	instrumentPause = time.Millisecond
 	// endsMax is how long clients wait for shards that do not answer.
 	endsMax = time.Second
-	// clocksMax is how far the clocks of gateway and exchange may be apart.
+	// clocksMax bounds the clock skew between gateway and exchange.
 	clocksMax = 2 * time.Second
 	// repeatEvery is the pause after a failure.
 	repeatEvery = time.Second
@@ -74,7 +74,7 @@ func (s *Server) followRecords(ctx context.Context) error {
 	return nil
 }
 
-// ends returns the first record that each instrument's stream does not have yet, without those of shards that do not answer at once.
+// ends returns the next sequence number of each instrument's stream. It omits shards that do not answer within endsMax.
 func (s *Server) ends(ctx context.Context) map[string]uint64 {
 	ctx, cancel := context.WithTimeout(ctx, endsMax)
 	defer cancel()
@@ -96,8 +96,8 @@ func (s *Server) ends(ctx context.Context) map[string]uint64 {
 	return all
 }
 
-// begins returns from which record on the stream of an instrument is read whose shard did not answer at first: from the first one
-// that was made since then.
+// begins returns where to start reading an instrument whose shard did not answer at first: at the first record written
+// since then.
 func (s *Server) begins(symbol record.Symbol) (seq uint64, err error) {
 	last, err := s.options.Storage.LastSeq(s.running, symbol, client.Replica{})
 	if err != nil {
@@ -111,8 +111,7 @@ func (s *Server) begins(symbol record.Symbol) (seq uint64, err error) {
 	return seq, err
 }
 
-// followNew reads the streams of instruments that were listed meanwhile, from their beginning, or from where they were
-// read to before.
+// followNew starts reading newly listed instruments, from their beginning or from where an earlier read stopped.
 func (s *Server) followNew(all []*instrument) {
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
@@ -123,7 +122,8 @@ func (s *Server) followNew(all []*instrument) {
 	}
 }
 
-// tailFrom reads an instrument's stream, from what was made since followRecords if seq is 0. REQUIRES: records.mu held.
+// tailFrom reads an instrument's stream from seq on or, if seq is 0, from the time of followRecords. REQUIRES:
+// records.mu held.
 func (s *Server) tailFrom(in *instrument, seq uint64) {
 	starts := make(chan struct{})
 	s.records.tailed[in.Name], s.records.starts[in.Name] = true, starts
@@ -138,7 +138,8 @@ func (s *Server) tailFrom(in *instrument, seq uint64) {
 
 var errDelisted = errors.New("the instrument has left the list")
 
-// tail reads an instrument's stream from a record on until the instrument leaves the list, and returns the last record.
+// tail reads an instrument's stream from next on until the instrument is delisted. It returns the last sequence number
+// read.
 func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last uint64) {
 	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil { // the exchange lists no such name
@@ -152,7 +153,7 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 		}
 	}
 	s.records.mu.Lock()
-	s.records.read[in.Name] = max(s.records.read[in.Name], next-1) // nothing comes of what was before
+	s.records.read[in.Name] = max(s.records.read[in.Name], next-1) // earlier records are never delivered
 	s.records.mu.Unlock()
 	close(starts)
 	var texts names.Reader
@@ -175,7 +176,7 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 		case errors.Is(err, errDelisted):
 			return next - 1
 		case s.running.Err() != nil:
-		case errors.As(err, &refused) && refused.FirstSeq > next: // those before have left the shard
+		case errors.As(err, &refused) && refused.FirstSeq > next: // the earlier records were trimmed
 			next = refused.FirstSeq
 		default:
 			s.options.Log.Warn("execution reports wait for a shard", "instrument", in.Name, "error", err)
@@ -185,11 +186,11 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 	return next - 1
 }
 
-// recordMax is how long a record that the exchange has made may be on its way.
+// recordMax bounds the wait for a record to get from the exchange to the gateway.
 const recordMax = 2 * time.Second
 
-// reach waits until an instrument's stream was read up to a record, and all that it tells was reported. It returns false if that takes
-// longer than recordMax. The records of one that has left the list are all in its shard.
+// reach waits until an instrument's stream has been read and reported up to seq. It returns false after recordMax. It
+// does not wait for a delisted instrument, whose records are all stored.
 func (s *Server) reach(ctx context.Context, instrument string, seq uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, recordMax)
 	defer cancel()
@@ -204,7 +205,7 @@ func (s *Server) reach(ctx context.Context, instrument string, seq uint64) bool 
 	return true
 }
 
-// reachEvery is the pause between two looks.
+// reachEvery is the polling interval of reach.
 const reachEvery = 5 * time.Millisecond
 
 // deliver gives a record to the accounts that it is about.

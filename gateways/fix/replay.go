@@ -15,17 +15,17 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// A client that begins a new session can say which reports it has. It first gets all others, made from the same records as
-// they were at first. Those that come meanwhile wait.
+// A client that begins a new session can say which reports it has. The missing ones are replayed from the same records
+// as the originals. New reports are held back meanwhile.
 
 const (
-	// searchesMax bounds the instruments whose old reports a client gets at the same time.
+	// searchesMax bounds the instruments that are replayed to a client concurrently.
 	searchesMax = 4
-	// unreadMax bounds the old reports that wait for the client to read them, in bytes.
+	// unreadMax bounds the replayed reports that the client has not read yet, in bytes.
 	unreadMax = 1 << 20
 )
 
-// first returns the first record of which the client may lack the report.
+// first returns the first record whose report the client may lack.
 func (s *Server) first(ctx context.Context, h *had.Reports, in *instrument) (seq uint64, err error) {
 	if last, known := h.Read[in.Name]; known {
 		return last + 1, nil
@@ -33,12 +33,13 @@ func (s *Server) first(ctx context.Context, h *had.Reports, in *instrument) (seq
 	return s.past.Since(ctx, in, h.Until)
 }
 
-// awaitStart waits until it is certain which records of an instrument come by its stream: all others are in its shard.
+// awaitStart waits until the starting point of an instrument's live stream is fixed. All earlier records are in its
+// shard.
 func (s *Server) awaitStart(ctx context.Context, in *instrument) error {
 	s.records.mu.RLock()
 	starts := s.records.starts[in.Name]
 	s.records.mu.RUnlock()
-	if starts == nil { // it was listed in this moment
+	if starts == nil { // it has just been listed
 		return nil
 	}
 	select {
@@ -49,7 +50,7 @@ func (s *Server) awaitStart(ctx context.Context, in *instrument) error {
 	}
 }
 
-// catchUp tells a client all reports of its accounts that it lacks.
+// catchUp replays the reports that a client lacks.
 func (t *trader) catchUp(has map[uint64]had.Reports, hold int) {
 	ctx := t.server.running
 	known, err := t.server.listed.Known(ctx, listed.Kept)
@@ -62,7 +63,7 @@ func (t *trader) catchUp(has map[uint64]had.Reports, hold int) {
 	searches := make(chan struct{}, searchesMax)
 	replay := func(in *instrument) {
 		all.Go(func() error {
-			if err := t.server.awaitStart(ctx, in); err != nil { // the others do not wait for its shard
+			if err := t.server.awaitStart(ctx, in); err != nil { // before taking a slot, so that a slow shard does not block others
 				return err
 			}
 			searches <- struct{}{}
@@ -91,7 +92,7 @@ func (t *trader) catchUp(has map[uint64]had.Reports, hold int) {
 	}
 }
 
-// eachFormer calls yield with each instrument of a shard that has left the list, if a client may lack reports of it.
+// eachFormer calls yield with each delisted instrument of a shard whose reports a client may lack.
 func (s *Server) eachFormer(ctx context.Context, shard string, known *listed.Known, has map[uint64]had.Reports, yield func(*instrument)) error {
 	held, err := s.options.Storage.Instruments(ctx, shard, client.Replica{})
 	if err != nil {
@@ -119,13 +120,13 @@ func (s *Server) eachFormer(ctx context.Context, shard string, known *listed.Kno
 
 var errAnew = errors.New("the client has logged on anew")
 
-// repeat sends the reports of an instrument that a client lacks, as fast as it reads them, and then those that were held back.
+// repeat replays an instrument's missing reports at the client's pace, and then sends those that were held back.
 func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]had.Reports, hold int) error {
 	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil {
 		return err
 	}
-	last, err := t.server.options.Storage.LastSeq(ctx, symbol, client.Replica{}) // each search finds all up to here
+	last, err := t.server.options.Storage.LastSeq(ctx, symbol, client.Replica{}) // every search below covers the records up to here
 	if err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]had.
 			return nil
 		}
 		err := t.server.past.EachExecution(ctx, account, in, 0, send)
-		if errors.Is(err, past.ErrTooMany) { // the account has traded for long: search the new records only
+		if errors.Is(err, past.ErrTooMany) { // the history is too long: search only the recent records
 			var from uint64
 			if from, err = t.server.first(ctx, &h, in); err == nil {
 				err = t.server.past.EachExecution(ctx, account, in, from, send)

@@ -34,20 +34,20 @@ import (
 //go:embed FIX44.xml
 var Dictionary []byte
 
-// CompID is the name of the exchange's end of each session.
+// CompID is the exchange's CompID in every session.
 const CompID = "COUNTINGHOUSE"
 
 // Access says who may do what.
 type Access interface {
 	// TLS returns the configuration of connections, nil for none.
 	TLS() *tls.Config
-	// Login returns who has logged on, by a certificate or by what a Logon says. state is nil without TLS.
+	// Login authenticates a client by its certificate or by the credentials in its Logon. state is nil without TLS.
 	Login(state *tls.ConnectionState, username, password string) (*Holder, error)
 }
 
-// Holder is who has logged on.
+// Holder is an authenticated client.
 type Holder struct {
-	// Name says who it is, and on whose behalf. Sessions belong to it.
+	// Name identifies the client and its role. Sessions belong to this name.
 	Name string
 	// Account is the only one that the holder may trade for, 0 for all of its participant.
 	Account uint64
@@ -64,7 +64,7 @@ type Options struct {
 	// Tapes have the trades.
 	Tapes  *tape.Set
 	Access Access
-	// Sessions is the directory in which sessions are kept, so that another process goes on with them; empty for nobody.
+	// Sessions is the directory in which sessions are stored, so that they survive a restart; empty for none.
 	Sessions string
 	// Rate is how many messages a second a client may send, on average.
 	Rate int
@@ -86,7 +86,7 @@ type Server struct {
 	records  records
 	books    *books.Set
 	answers  atomic.Uint64 // for ids of reports that have no record
-	searches chan struct{} // has an element for each client for which many records are read
+	searches chan struct{} // semaphore for searches of the shards
 
 	running context.Context // ends what follows the exchange and the shards
 	stop    context.CancelFunc
@@ -126,7 +126,7 @@ func (s *Server) Serve(l net.Listener) error { return s.sessions.Serve(l) }
 
 // Stop logs all clients out, and waits up to grace for them. The listener must be closed already.
 func (s *Server) Stop(grace time.Duration) {
-	late := time.AfterFunc(grace, s.stop) // who waits for the exchange
+	late := time.AfterFunc(grace, s.stop) // cancels calls that still wait for the exchange
 	defer late.Stop()
 	s.sessions.Stop(grace)
 	s.stop()
@@ -139,7 +139,7 @@ func (s *Server) Stop(grace time.Duration) {
 // login is what a client has logged on with.
 type login struct {
 	*Holder
-	had had.Reports // which the client has
+	had had.Reports // the reports that the client already has
 }
 
 // login checks the sender of a Logon.

@@ -27,35 +27,35 @@ import (
 )
 
 const (
-	// answerMax is how long the exchange is asked for an answer. Another one takes over in less.
+	// answerMax is how long a call to the exchange is retried. A failover takes less.
 	answerMax = 5 * time.Second
-	// insistEvery is the pause before it is asked again.
+	// insistEvery is the pause between retries.
 	insistEvery = 50 * time.Millisecond
 	// tradedMax bounds the accounts of one client.
 	tradedMax = 64
 	// attendEvery is the pause before the exchange is asked again for an account that is not open yet.
 	attendEvery = 250 * time.Millisecond
-	// askedMax bounds the answers that a client waits for. It may ask for all its orders when it has connected.
+	// askedMax bounds a client's pending queries. A client may query all its orders after connecting.
 	askedMax = 1024
 )
 
-// trader takes the messages of one session.
+// trader is the application of one session.
 type trader struct {
 	server  *Server
 	session *session.Session
-	out     *outlet.Outlet // for reports that records make
+	out     *outlet.Outlet // for reports made from records
 	pace    *rate.Limiter
-	asked   chan struct{} // has an element for each answer that the client waits for
-	search  chan struct{} // has an element while many records are read for the client
+	asked   chan struct{} // semaphore for the client's pending queries
+	search  chan struct{} // held while the shards are searched for the client
 
 	mu       sync.Mutex
 	holder   *Holder                  // guarded by mu, like what follows
-	accounts map[uint64]*account      // whose orders the client is told of
+	accounts map[uint64]*account      // the accounts whose reports the client gets
 	books    map[string]*subscription // by MDReqID
 	ended    bool                     // the session is forgotten
 }
 
-// begin returns what takes the messages of a new session.
+// begin returns the application for a new session.
 func (s *Server) begin(of *session.Session) session.Application {
 	return &trader{
 		server: s, session: of, out: outlet.New(of), pace: rate.NewLimiter(rate.Limit(s.options.Rate), 2*s.options.Rate), asked: make(chan struct{}, askedMax), search: make(chan struct{}, 1),
@@ -70,7 +70,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 	t.mu.Lock()
 	t.holder = h
 	t.mu.Unlock()
-	t.unsubscribeAll() // a new connection asks anew
+	t.unsubscribeAll() // a new connection subscribes again
 	if h.May(pb.MarketData_Executions_FullMethodName) != nil {
 		return
 	}
@@ -84,8 +84,8 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 	if h.Account == 0 {
 		return
 	}
-	if !s.Anew { // the session sends again what the client has missed, and an account that is not open yet is waited for already
-		_, _ = t.follow(h.Account) // who sends an order gets the error
+	if !s.Anew { // the session resends what the client has missed, and attend is already waiting for an unopened account
+		_, _ = t.follow(h.Account) // the next order gets the error
 		return
 	}
 	hold := t.out.Hold(h.Account)
@@ -101,7 +101,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 			t.out.End(hold)
 		case in.had.Until.IsZero():
 			t.out.End(hold)
-			_ = a.eachLive(t.server.running, "", func(_, _ int, o *state) { // too many are asked for
+			_ = a.eachLive(t.server.running, "", func(_, _ int, o *state) { // fails only if there are too many orders
 				t.session.Report("8", o.Report(&execution{Kind: reports.Asked, ID: "0"}))
 			})
 		default:
@@ -110,7 +110,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 	})
 }
 
-// note has the accounts of which the client is told known to another process that goes on with the session.
+// note stores the client's accounts in the session, so that the next process can resume their reports.
 func (t *trader) note(in *login) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -122,8 +122,7 @@ func (t *trader) note(in *login) {
 	}
 }
 
-// resume tells a client what has happened since another process has told it of its accounts. own is the only account of
-// the login, or 0.
+// resume replays what has happened since an earlier process last reported. own is the login's only account, or 0.
 func (t *trader) resume(before *session.Before, own uint64) {
 	notes := before.Notes
 	if own != 0 && len(notes) == 0 { // the process was killed during the first logon
@@ -153,8 +152,7 @@ func (t *trader) resume(before *session.Before, own uint64) {
 	})
 }
 
-// attend waits until an account is open, of which the client is to be told. It returns nil if the session ends before, or
-// the client logs on anew.
+// attend waits until an account has been opened. It returns nil if the session ends or the client logs on again first.
 func (t *trader) attend(a *account, hold int) *account {
 	for {
 		refused, err := a.await(t.server.running)
@@ -182,7 +180,7 @@ func (t *trader) Forgotten() {
 	}
 }
 
-// follow has the client told of an account's orders from now on.
+// follow subscribes the client to an account's reports.
 func (t *trader) follow(id uint64) (*account, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -212,7 +210,7 @@ func (t *trader) forgo(a *account) {
 	}
 }
 
-// request is a message that is carried out.
+// request is a message being handled.
 type request struct {
 	context.Context
 	wire.Message
@@ -220,12 +218,12 @@ type request struct {
 	trader *trader
 	holder *Holder
 	began  time.Time
-	waited time.Duration // for the client's requests before
+	waited time.Duration // behind the client's earlier requests
 	sent   bool          // to the exchange, which may have carried it out; queries do not count
-	first  bool          // it is certain that it has not come before
+	first  bool          // it is certainly not a duplicate
 }
 
-// later carries on with a request while the client's next ones are taken: a shard may have to answer, which orders must not wait for.
+// later finishes a request in the background, so that the client's next orders do not wait for a shard.
 func (r *request) later(do func(*request) error) {
 	t := r.trader
 	select {
@@ -285,8 +283,7 @@ func (r *request) account() (*account, error) {
 	}
 }
 
-// insist repeats what the exchange does not answer, however the call broke off. So do must do no harm when it is carried out
-// twice.
+// insist retries do while its outcome is unknown, so do must be idempotent.
 func (r *request) insist(do func() error) error {
 	for {
 		err := do()
@@ -311,7 +308,7 @@ func (r *request) instrument() (in *instrument, err error) {
 	return in, err
 }
 
-// former returns an instrument that has left the list, nil if there is none of that name.
+// former returns a delisted instrument, or nil if there is none of that name.
 func (s *Server) former(ctx context.Context, name string) (*instrument, error) {
 	known, err := s.listed.Known(ctx, listed.Kept)
 	if err != nil {
@@ -335,18 +332,18 @@ func (s *Server) instrument(ctx context.Context, name string) (*instrument, erro
 	return in, err
 }
 
-// kind is one of the messages that clients may send.
+// kind describes a message type that clients may send.
 type kind struct {
 	name   string
-	method string // the exchange's, which the holder of the login must be allowed to call
-	uses   []int  // tags
-	groups []int  // tags of uses that can be repeated
-	asks   bool   // it changes nothing, and a shard may have to answer
+	method string // the exchange's method that the login must be allowed to call
+	uses   []int  // the supported tags
+	groups []int  // the supported tags that may repeat
+	asks   bool   // a query, which may have to wait for a shard
 	do     func(*request) error
 	refuse func(*request, *faults.Fault)
 }
 
-// ages reports whether a message must not be carried out when it is older than staleAfter.
+// ages reports whether messages of this kind expire after staleAfter.
 func (k *kind) ages() bool {
 	return k != nil && (k.method == pb.OrderEntry_Submit_FullMethodName || k.method == pb.OrderEntry_Amend_FullMethodName)
 }
@@ -406,10 +403,10 @@ func (r *request) fault(err error) *faults.Fault {
 	return f
 }
 
-// groupCounts has the tags that say how often others come.
+// groupCounts maps each repeating tag to its NumInGroup tag.
 var groupCounts = map[int]int{tags.Symbol: tags.NoRelatedSym, tags.MDEntryType: tags.NoMDEntryTypes, tags.TransactTime: tags.NoDates}
 
-// check refuses fields that would not have the effect that their sender expects.
+// check rejects empty, unsupported and repeated fields, which would not have the effect that the client expects.
 func (k *kind) check(m wire.Message) error {
 	seen := map[int]int{}
 	for _, f := range m {

@@ -89,7 +89,7 @@ func (r *request) span() (from, to time.Time, err error) {
 	return from, to, &faults.Fault{Tag: tags.TransactTime, Text: "TransactTime (60): give the time from which, and to which at most"}
 }
 
-// stored returns an account's trades between two times as TradeCaptureReports tell them, but for their first fields.
+// stored returns TradeCaptureReports, without their first fields, for an account's trades between two times.
 func (r *request) stored(account uint64, in *instrument, from, to time.Time) (found []wire.Body, err error) {
 	done, err := r.turn()
 	if err != nil {

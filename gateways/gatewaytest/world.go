@@ -31,7 +31,7 @@ func Main(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// World is an exchange with the accounts 1 and 2, which are rich, and its shard s1.
+// World is an exchange with the well-funded accounts 1 and 2, and its shard s1.
 type World struct {
 	Cluster  *localcluster.Cluster
 	Storage  *client.Client

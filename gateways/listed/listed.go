@@ -1,4 +1,4 @@
-// Package listed keeps the exchange's list of instruments, as the exchange told it last.
+// Package listed caches the exchange's list of instruments.
 package listed
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 )
 
-// Instrument is one with what its prices need.
+// Instrument is a listed instrument, with what is needed to format its prices.
 type Instrument struct {
 	*pb.Instrument
 	Ticks order.Instrument // TickSize and Decimals only
@@ -28,7 +28,7 @@ type Instrument struct {
 	Currency string
 }
 
-// Worth returns what lots are worth at a price, as a decimal of its currency. A price that is none counts as 0.
+// Worth returns the notional value of lots at a price, as a decimal. An invalid price counts as 0.
 func (in *Instrument) Worth(price string, lots int64) string {
 	v, ok := new(big.Rat).SetString(price)
 	if !ok {
@@ -40,11 +40,11 @@ func (in *Instrument) Worth(price string, lots int64) string {
 const (
 	// Fresh is how old the list may be for prices.
 	Fresh = 100 * time.Millisecond
-	// Kept is how old it may be for names and ticks.
+	// Kept is how old the list may be for names and ticks.
 	Kept = 10 * time.Second
-	// AskAgain is how old it may be for a name that it lacks.
+	// AskAgain is how old the list may be when a name is not in it.
 	AskAgain = time.Second
-	// askMax is how long the exchange may take for the list.
+	// askMax is the timeout for fetching the list.
 	askMax = 2 * time.Second
 )
 
@@ -60,10 +60,10 @@ type List struct {
 	known *Known
 }
 
-// Known is the list as it was at a time.
+// Known is a snapshot of the list.
 type Known struct {
 	All      []*Instrument
-	Currency string // in what the exchange counts money, empty as long as it has not told
+	Currency string // the exchange's currency, empty until it has answered
 	byName   map[string]*Instrument
 	fold     func(string) string
 }
@@ -71,12 +71,12 @@ type Known struct {
 // Find returns the instrument of a name, nil if it is not listed.
 func (k *Known) Find(name string) *Instrument { return k.byName[k.fold(name)] }
 
-// New returns a list that is not known yet. Names are the same if they are after fold.
+// New returns an empty cache. Names are compared after applying fold.
 func New(market pb.MarketDataClient, log *slog.Logger, fold func(name string) string) *List {
 	return &List{market: market, log: log, fold: fold, known: &Known{fold: fold}}
 }
 
-// Known returns the exchange's list, not older than a time.
+// Known returns the list, and fetches it if the cached one is older than age. It returns nil with an error.
 func (l *List) Known(ctx context.Context, age time.Duration) (*Known, error) {
 	l.mu.Lock()
 	known, at := l.known, l.at
@@ -94,7 +94,7 @@ func (l *List) Known(ctx context.Context, age time.Duration) (*Known, error) {
 	}
 }
 
-// Current returns the list of the exchange that takes requests: what it has answered before is in there.
+// Current fetches the list from the active exchange, so that it reflects all earlier responses.
 func (l *List) Current(ctx context.Context) (*Known, error) { return l.ask(ctx, true) }
 
 // ask asks the exchange for the list.
@@ -129,7 +129,7 @@ func (l *List) ask(ctx context.Context, current bool) (*Known, error) {
 	return k, nil
 }
 
-// Read returns an instrument as the exchange tells it, whose money is in a currency unless it says another one.
+// Read converts an instrument of the exchange. currency applies unless the instrument has its own quote asset.
 func Read(in *pb.Instrument, currency string) (*Instrument, error) {
 	tick, err := order.ParseTick(in.Tick)
 	if err != nil {
@@ -158,7 +158,7 @@ func (l *List) Find(ctx context.Context, name string) (*Instrument, error) {
 	return nil, nil
 }
 
-// Currency returns in what the exchange counts money, as far as it has told.
+// Currency returns the exchange's currency, empty until it has answered.
 func (l *List) Currency() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,4 +1,4 @@
-// Package names has the texts by which clients call their orders, which the exchange knows by numbers. See package clientid.
+// Package names pairs textual client order ids with the numbers that the exchange uses. See package clientid.
 package names
 
 import (
@@ -6,10 +6,10 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Name is how an order, an amend or a cancel is called.
+// Name is the client order id of an order, an amend or a cancel.
 type Name struct {
 	Number uint64 // 0 for none
-	Text   string // empty if the number can be turned into it
+	Text   string // empty if it can be derived from Number
 }
 
 // String returns the text, empty for none.
@@ -21,14 +21,14 @@ func (n Name) String() string {
 	return text
 }
 
-// Reader finds the names in records that follow each other. The zero value is at their beginning.
+// Reader extracts names from consecutive records. The zero value is ready for use.
 type Reader struct{ last record.OrderNamed }
 
-// Read returns how an order is called from a record of it on, zero if the record does not say.
+// Read returns the name that a record gives its order, or zero.
 func (t *Reader) Read(r *record.Record) (n Name) {
 	order := uint64(0)
 	switch r.Type {
-	case record.TypeOrderNamed: // for the next one
+	case record.TypeOrderNamed: // it holds the text for the next record
 		t.last = *r.OrderNamed()
 		return n
 	case record.TypeOrderInsert, record.TypeOrderTriggered:

@@ -27,7 +27,7 @@ type used struct {
 	end   context.CancelFunc
 }
 
-// lingering is how long a tape is kept after its last user has left it: the next one is often near.
+// lingering is how long an unused tape is kept, because another user often follows soon.
 const lingering = time.Minute
 
 // NewSet returns a set that reads from storage. Close ends it.
@@ -35,8 +35,8 @@ func NewSet(storage *client.Client, log *slog.Logger) *Set {
 	return &Set{storage: storage, log: log, tapes: map[string]*used{}}
 }
 
-// Open returns the tape of an instrument whose stream has a record with the number last, and what its user
-// must call in the end. It returns nil if there are too many tapes.
+// Open returns an instrument's tape, and a function that releases it. last is the stream's latest sequence number. Open
+// returns nil if there are too many tapes.
 func (s *Set) Open(instrument string, last uint64) (*Tape, func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

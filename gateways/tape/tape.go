@@ -1,5 +1,5 @@
-// Package tape follows the trades of instruments and draws bars from them. It reads the shards: no
-// trade is missing and none comes twice, whatever happens to exchanges and leaders.
+// Package tape follows the trades of instruments and aggregates them into bars. It reads the shards, so no failure of
+// an exchange or a leader drops or repeats a trade.
 package tape
 
 import (
@@ -20,7 +20,7 @@ import (
 const (
 	// BarNanos is how long a bar is.
 	BarNanos = int64(10 * time.Second)
-	// lookBack is how many records of an instrument are read to learn what was traded before.
+	// lookBack is how many past records a new tape reads.
 	lookBack = 200_000
 	// tradesMax and barsMax bound what is kept. The bars are those of a day.
 	tradesMax = 5000
@@ -55,7 +55,7 @@ type Tape struct {
 	tradesFrom, barsFrom int64
 }
 
-// New returns the tape of an instrument whose stream has a record with the number last. Run fills it.
+// New returns an instrument's tape. last is the stream's latest sequence number. Run fills the tape.
 func New(storage *client.Client, instrument string, last uint64, log *slog.Logger) *Tape {
 	return &Tape{storage: storage, name: instrument, last: last, log: log, ready: make(chan struct{}), changed: make(chan struct{})}
 }
@@ -88,7 +88,7 @@ func (t *Tape) Run(ctx context.Context) {
 		var refused *refusal.Error
 		switch {
 		case ctx.Err() != nil:
-		case errors.As(err, &refused) && refused.FirstSeq > next: // those before have left the shard
+		case errors.As(err, &refused) && refused.FirstSeq > next: // the earlier records were trimmed
 			if next <= t.last && refused.FirstSeq > t.last {
 				close(t.ready)
 			}
@@ -151,7 +151,7 @@ func (b *Bar) add(next *Bar) {
 	b.Trades += next.Trades
 }
 
-// After returns the last trades behind a seq, at most so many, and a channel that the next trade closes.
+// After returns the newest trades after seq, at most last of them, and a channel that the next trade closes.
 func (t *Tape) After(seq uint64, last int) ([]record.TradeExecuted, <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -159,10 +159,10 @@ func (t *Tape) After(seq uint64, last int) ([]record.TradeExecuted, <-chan struc
 	return slices.Clone(t.trades[max(i, len(t.trades)-last):]), t.changed
 }
 
-// reachEvery is the pause between two looks.
+// reachEvery is the polling interval of Reach.
 const reachEvery = 5 * time.Millisecond
 
-// Reach waits until the tape has an instrument's records up to one. It returns false if ctx ends before.
+// Reach waits until the tape has read the records up to seq. It returns false if ctx ends first.
 func (t *Tape) Reach(ctx context.Context, seq uint64) bool {
 	for {
 		t.mu.Lock()
@@ -177,7 +177,7 @@ func (t *Tape) Reach(ctx context.Context, seq uint64) bool {
 	}
 }
 
-// TradesFrom returns since when all trades are kept, in Unix nanoseconds, 1 for the instrument's first.
+// TradesFrom returns the time from which the tape has all trades, in Unix nanoseconds; 1 if it has every trade.
 func (t *Tape) TradesFrom() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()

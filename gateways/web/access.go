@@ -30,25 +30,24 @@ var public = []string{
 // opening are the methods by which positions are opened.
 var opening = []string{pb.OrderEntry_Submit_FullMethodName, pb.OrderEntry_Amend_FullMethodName, pb.OrderEntry_Session_FullMethodName}
 
-// Access decides what callers may do. The exchange sees the gateway's certificate, not the
-// caller's, and allows what that one may do. So the gateway must allow no more than the
-// caller's own certificate would at the exchange.
+// Access decides what callers may do. The exchange sees only the gateway's certificate, so the gateway must itself deny
+// whatever the exchange would deny the caller.
 type Access struct {
 	// Methods says which role may call which method of the exchange.
 	Methods identity.Access
 	// TLS holds the gateway's own certificate. Without it anybody may do anything.
 	TLS *identity.Source
-	// Host, if set, is the certificate that clients see who ask for one of its host names.
+	// Host, if set, is the certificate presented to clients that ask for one of its host names.
 	Host *HostCertificate
-	// Keys, if set, let clients in that have no certificate. Without TLS they are only good for signed requests.
+	// Keys, if set, authenticate clients without a certificate. Without TLS they only work for signed requests.
 	Keys *Keys
-	// PublicMarket lets everybody have market data in the shape that futures clients know, also without a key.
+	// PublicMarket serves the futures API's market data without a key.
 	PublicMarket bool
 }
 
-// Check returns a gRPC status error if the caller may not call a method through this gateway.
-// A trader may use a gateway with the same identity; elsewhere only what is public, because the
-// answers to others would include other participants' accounts.
+// Check returns a gRPC status error if the caller may not call a method through this gateway. Unless the gateway has a
+// trader's own identity, that trader may only call public methods: other responses could include other participants'
+// accounts.
 func (a *Access) Check(caller *identity.Identity, method string) error {
 	if a.TLS == nil {
 		return nil
@@ -62,7 +61,7 @@ func (a *Access) Check(caller *identity.Identity, method string) error {
 	case !slices.Contains(a.Methods[method], self.Role):
 		return status.Errorf(codes.PermissionDenied, "this gateway may not call %s: its certificate is that of %s", method, self)
 	case caller.Role == identity.Operator && self.Role != identity.Operator && slices.Contains(opening, method):
-		return status.Errorf(codes.PermissionDenied, "%s may only close positions, and the exchange can not see here that it is one: use a gateway of an operator, or the exchange itself", caller)
+		return status.Errorf(codes.PermissionDenied, "%s may only close positions, which the exchange can not enforce through this gateway: use a gateway of an operator, or the exchange itself", caller)
 	case caller.Role == identity.Trader && *caller != self && !slices.Contains(public, method):
 		return status.Errorf(codes.PermissionDenied, "%s may not call %s here: use a gateway with the same identity, or the exchange itself", caller, method)
 	}
@@ -104,12 +103,12 @@ func (a *Access) identify(r *http.Request) (*http.Request, error) {
 	if a.TLS == nil || r.TLS == nil || !ok {
 		return r, nil
 	}
-	if len(r.TLS.PeerCertificates) == 0 { // which the connection allows if there are keys or public data
+	if len(r.TLS.PeerCertificates) == 0 { // the handshake allows this if there are keys or public market data
 		if a.Keys == nil {
 			return nil, errNoKey
 		}
 		h := a.Keys.find(keyOf(r))
-		if h == nil || h.account != 0 { // which must sign
+		if h == nil || h.account != 0 { // a signing key is not valid without a signature
 			return nil, errNoKey
 		}
 		return r.WithContext(context.WithValue(context.WithValue(r.Context(), callerKey{}, &h.id), holderKey{}, h.name)), nil
@@ -121,11 +120,10 @@ func (a *Access) identify(r *http.Request) (*http.Request, error) {
 	return r.WithContext(context.WithValue(r.Context(), callerKey{}, id)), nil
 }
 
-// recheckEvery is how often the certificate or key of a request that lasts is checked again.
+// recheckEvery is how often the certificate or key of a long-lived request is checked again.
 const recheckEvery = 2 * time.Second
 
-// whileValid ends a request that lasts once its certificate or key is not valid any more. The caller must
-// call done.
+// whileValid cancels a long-lived request once its certificate or key is no longer valid. The caller must call done.
 func (a *Access) whileValid(r *http.Request) (same *http.Request, done func()) {
 	if a.TLS == nil {
 		return r, func() {}

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-// aliveEvery is how often a line without content tells a reader of events that the stream lives.
+// aliveEvery is the interval between keep-alive comments in an event stream.
 const aliveEvery = 5 * time.Second
 
 // subscription answers with what the exchange streams, as server-sent events.
@@ -46,7 +46,7 @@ func (s *subscription) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		case err = <-ended:
 			if !errors.Is(err, io.EOF) {
-				_ = e.send("error", []byte(statusText(brokenOff(err)))) // the last words
+				_ = e.send("error", []byte(statusText(brokenOff(err)))) // the stream ends either way
 			}
 		case <-alive.C:
 			err = e.alive()
@@ -54,7 +54,8 @@ func (s *subscription) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// bookEvery is the shortest time between two books for one reader. Each has all levels: those between say nothing more.
+// bookEvery is the minimum time between two books for one reader. Each is a full snapshot, so skipping some loses
+// nothing.
 const bookEvery = 50 * time.Millisecond
 
 // read passes on what the exchange streams, and returns why it has ended.
@@ -136,7 +137,7 @@ func newEvents(w http.ResponseWriter, wait time.Duration) *events {
 	h := w.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-store")
-	h.Set("X-Accel-Buffering", "no") // for a proxy before the gateway
+	h.Set("X-Accel-Buffering", "no") // for a reverse proxy
 	return &events{w: w, control: http.NewResponseController(w), wait: wait}
 }
 

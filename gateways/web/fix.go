@@ -9,10 +9,10 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 )
 
-// fixClients decides for package fix who may do what. Its clients show a certificate, or a key in their Logon.
+// fixClients implements fix.Access. Clients present a certificate, or a key in their Logon.
 type fixClients struct{ *Access }
 
-// FIX returns what package fix asks about its clients.
+// FIX returns the access rules for package fix.
 func (a *Access) FIX() fix.Access { return fixClients{a} }
 
 // TLS returns the configuration of connections, nil for none.
@@ -21,12 +21,12 @@ func (f fixClients) TLS() *tls.Config {
 		return nil
 	}
 	c := f.serverConfig()
-	c.NextProtos = nil // HTTP's
+	c.NextProtos = nil // no ALPN: the protocols are HTTP's
 	return c
 }
 
-// Login returns who has logged on. A key that signs requests is the username, and its secret the password. Of other keys
-// the key is the password.
+// Login authenticates a client. For a signing key, the username is the key and the password its secret. For other keys,
+// the password is the key.
 func (f fixClients) Login(state *tls.ConnectionState, username, password string) (*fix.Holder, error) {
 	if state != nil && len(state.PeerCertificates) > 0 {
 		id, err := new(connection).verify(f.Access.TLS.ServerConfig().VerifyConnection, state)
@@ -36,7 +36,7 @@ func (f fixClients) Login(state *tls.ConnectionState, username, password string)
 		if f.Keys == nil || password == "" {
 			return f.holder(id.String(), id, 0), nil
 		}
-	} // a key says more than the certificate
+	} // a key takes precedence over the certificate
 	if state == nil && username == "" && password == "" {
 		return f.holder("", nil, 0), nil // anybody may do anything
 	}

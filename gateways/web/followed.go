@@ -6,11 +6,10 @@ import (
 	"time"
 )
 
-// lookEvery is how often a followed file is looked at.
+// lookEvery is the minimum time between two checks of a followed file.
 const lookEvery = time.Second
 
-// followed is what was read from files that may change at any time. While they can not be used, the last good content
-// stays in force.
+// followed reloads files that may change at any time. While they are invalid, the last good content stays in force.
 type followed struct {
 	what string       // such as "the file of keys"
 	load func() error // reads the files if they have changed; called with mu held
@@ -18,10 +17,10 @@ type followed struct {
 
 	mu     sync.Mutex
 	looked time.Time // guarded by mu, like what follows
-	said   string    // why the files are not in use
+	said   string    // the last error that was logged
 }
 
-// refresh looks at the files if that was some time ago. REQUIRES: mu held.
+// refresh reloads the files if lookEvery has passed. REQUIRES: mu held.
 func (f *followed) refresh() {
 	now := time.Now()
 	if now.Sub(f.looked) <= lookEvery {

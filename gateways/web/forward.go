@@ -42,8 +42,8 @@ func (frames) Unmarshal(data mem.BufferSlice, v any) error {
 
 var bothWays = &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
 
-// forward has the exchange answer a call of any gRPC method. No metadata is passed on: the exchange
-// believes some keys, and they would say what a caller likes.
+// forward proxies a call of any gRPC method to the exchange. It drops all metadata, because the exchange trusts some
+// keys and a caller could forge them.
 func (s *Server) forward(_ any, caller grpc.ServerStream) error {
 	method, ok := grpc.MethodFromServerStream(caller)
 	if !ok {
@@ -67,7 +67,7 @@ func (s *Server) forward(_ any, caller grpc.ServerStream) error {
 	return brokenOff(err)
 }
 
-// brokenOff says what to do if the connection to the exchange has broken off, and returns other errors as they are.
+// brokenOff adds a remedy to the error of a broken connection to the exchange. It returns other errors unchanged.
 func brokenOff(err error) error {
 	if st, is := status.FromError(err); !is || st.Code() != codes.Unavailable || len(st.Details()) > 0 {
 		return err
@@ -75,8 +75,8 @@ func brokenOff(err error) error {
 	return status.Errorf(codes.Unavailable, "the exchange has not answered: try again; what you have asked for may have been carried out: send an order again with resend (%s)", status.Convert(err).Message())
 }
 
-// bounded returns a context that ends when a stream must, or when a call has taken too long. The
-// request's own context must not end before: gRPC would then break off without an answer.
+// bounded returns a context that ends when the server stops, for a stream, or after CallMax, for other calls. The
+// request's own context must outlive it, or gRPC would abort without a response.
 func (s *Server) bounded(ctx context.Context, method string) (context.Context, context.CancelFunc) {
 	if !s.lasting[method] {
 		return context.WithTimeout(ctx, s.options.Limits.CallMax)

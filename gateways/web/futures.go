@@ -7,8 +7,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi"
 )
 
-// futures decides for package fapi who may do what. Clients of that API have no certificate: a request
-// shows its key, and is signed.
+// futures implements fapi.Access. Clients of that API have no certificate: each request carries a key and a signature.
 type futures struct{ *Access }
 
 // Market returns an error if the sender of a request may not see market data.
@@ -20,7 +19,7 @@ func (f futures) Market(r *http.Request) error {
 	return f.Check(caller, pb.MarketData_Book_FullMethodName)
 }
 
-// Holder returns who has a key that signs requests, nil for nobody.
+// Holder returns the owner of a signing key, or nil.
 func (f futures) Holder(key string) *fapi.Holder {
 	if f.Keys == nil {
 		return nil

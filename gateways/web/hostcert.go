@@ -9,8 +9,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
 )
 
-// HostCertificate is one that browsers and bots trust, for the host names in it. Its files may change at any time. It is
-// safe for concurrent use.
+// HostCertificate is a certificate for public host names that browsers and bots trust. Its files may change at any
+// time. It is safe for concurrent use.
 type HostCertificate struct {
 	followed
 	cert *tls.Certificate // guarded by mu, like what follows
@@ -38,8 +38,8 @@ func (h *HostCertificate) read(dir string) error {
 	return nil
 }
 
-// before returns how connections get their certificate: this one if they ask for one of its names, else what
-// otherwise returns. A nil certificate is for no name.
+// before returns a GetCertificate function that presents this certificate for its host names, and calls otherwise for
+// other names. A nil HostCertificate matches no name.
 func (h *HostCertificate) before(otherwise func(*tls.ClientHelloInfo) (*tls.Certificate, error)) func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if h == nil {
 		return otherwise

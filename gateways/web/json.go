@@ -17,16 +17,15 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// inJSON leaves out what is not there, as the OpenAPI description says, and writes zeros.
+// inJSON writes zero values and omits unset optional fields, as the OpenAPI description says.
 var inJSON = protojson.MarshalOptions{EmitDefaultValues: true}
 
-// strictJSON refuses fields that a message does not have: a misspelled one must not be left out of
-// an order.
+// strictJSON rejects unknown fields, so that a misspelled one is not silently dropped from an order.
 type strictJSON struct{ *vanguard.JSONCodec }
 
 // Unmarshal reads a message.
 func (c *strictJSON) Unmarshal(b []byte, m proto.Message) error {
-	if !utf8.Valid(b) { // an error that repeats it could not be sent
+	if !utf8.Valid(b) { // an error that quotes it could not be encoded
 		return connect.NewError(connect.CodeInvalidArgument, errors.New("the body is not UTF-8: send JSON in that encoding"))
 	}
 	options := c.UnmarshalOptions
@@ -37,7 +36,7 @@ func (c *strictJSON) Unmarshal(b []byte, m proto.Message) error {
 	return nil
 }
 
-// fault returns which field of a JSON object is not what a message takes, nil if that is not certain.
+// fault returns an error that names the invalid field of a JSON object, or nil if it cannot tell.
 func fault(b []byte, of protoreflect.MessageDescriptor) error {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(b, &fields) != nil {
@@ -50,7 +49,7 @@ func fault(b []byte, of protoreflect.MessageDescriptor) error {
 		}
 		switch {
 		case f == nil:
-			return fmt.Errorf("%s: there is no such field: /openapi.yaml lists those that there are", name)
+			return fmt.Errorf("%s: there is no such field: /openapi.yaml lists the fields", name)
 		case f.IsList() || f.IsMap():
 		case f.Kind() == protoreflect.StringKind && fields[name][0] != '"' && string(fields[name]) != "null":
 			return fmt.Errorf("%s: %.40s: put it in quotation marks", name, fields[name])
@@ -64,7 +63,7 @@ func fault(b []byte, of protoreflect.MessageDescriptor) error {
 	return nil
 }
 
-// valuesOf lists the values of an enumeration but for the one that stands for none.
+// valuesOf lists the values of an enum, except the zero value.
 func valuesOf(e protoreflect.EnumDescriptor) string {
 	var all []string
 	for i := 1; i < e.Values().Len(); i++ {

@@ -20,12 +20,12 @@ import (
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
 )
 
-// Keys are those of people and bots that have no certificate. A file has a line for each: its name,
-// what it may do, such as reader or trader/alice, and the hash of the key. Empty lines and those that
-// begin with # do not count. The file may change at any time.
+// Keys authenticate people and bots without a certificate. The file has one line per key: a name, a role such as reader
+// or trader/alice, and the key's hash. Empty lines and lines that begin with # are ignored. The file may change at any
+// time.
 //
-// A key that signs requests has two more words: the account that it trades for, and a salt. Key and salt together
-// give the secret. So neither the file nor the key, which such clients do not hide, is enough to sign.
+// A signing key has two more fields: its account and a salt. The secret is derived from key and salt. So neither the
+// file alone nor the key alone, which such clients send openly, is enough to sign.
 //
 // Keys are safe for concurrent use.
 type Keys struct {
@@ -35,16 +35,16 @@ type Keys struct {
 	seen          os.FileInfo
 }
 
-// holder is who has a key.
+// holder is the owner of a key.
 type holder struct {
 	name string
 	id   identity.Identity
-	// Of a key that signs requests, else 0 and empty.
+	// Set for a signing key only.
 	account uint64
 	salt    string
 }
 
-// secret returns what signs the requests of a key.
+// secret derives the secret of a signing key.
 func (h *holder) secret(key string) string {
 	mac := hmac.New(sha256.New, []byte(key))
 	mac.Write([]byte(h.salt))
@@ -118,7 +118,7 @@ func roleOf(role, cluster string) (identity.Identity, error) {
 	return id, nil
 }
 
-// find returns who has a key, nil for nobody.
+// find returns the owner of a key, or nil.
 func (k *Keys) find(key string) *holder {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -154,8 +154,7 @@ func NewSigningKey(name, role string, account uint64) (key, secret, line string,
 	return key, h.secret(key), fmt.Sprintf("%s %d %s", line, account, h.salt), err
 }
 
-// keyOf returns the key that a request brings: a bot's as a bearer token, a person's as the password
-// that the browser asks for.
+// keyOf returns a request's key: a bot's bearer token, or the basic-auth password from a browser.
 func keyOf(r *http.Request) string {
 	if _, password, ok := r.BasicAuth(); ok {
 		return password

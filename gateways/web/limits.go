@@ -14,21 +14,21 @@ import (
 
 // Limits bound what clients can make a gateway do. A field that is zero has its default.
 type Limits struct {
-	// Connections at a time, and of one address. Others are closed at once. Defaults 1024 and 256.
+	// ConnectionsMax and AddressConnectionsMax bound the open connections, in total and per address. Further ones are
+	// closed at once. Defaults 1024 and 256.
 	ConnectionsMax, AddressConnectionsMax int
-	// ClientCallsMax are the calls of one client at a time, and as many streams and as many pages. A client is one
-	// certificate or key, or else one address. Default 64: the exchange has 256 streams for all.
+	// ClientCallsMax bounds a client's concurrent calls, and separately its streams and its pages. A client is a
+	// certificate, a key, or else an address. Default 64, because the exchange allows 256 streams in total.
 	ClientCallsMax int
-	// ClientRate are the requests of one client in a second, on average; twice as many may come at
-	// once. Default 2000.
+	// ClientRate bounds a client's average requests per second, with bursts of twice as many. Default 2000.
 	ClientRate int
 	// BodyBytesMax bounds a request's body, other than that of an order session. Default 256 KiB.
 	BodyBytesMax int64
-	// CallMax is how long a call that is no stream may take. Default 30 s.
+	// CallMax is the timeout of a unary call. Default 30 s.
 	CallMax time.Duration
-	// ReadMax is how long a reader of events may take for one, before its connection ends. Default 10 s.
+	// ReadMax is how long a client may take to read an event before it is disconnected. Default 10 s.
 	ReadMax time.Duration
-	// WatchersMax are the pages that are served with news at a time. Default 256.
+	// WatchersMax bounds the pages that get live updates. Default 256.
 	WatchersMax int
 }
 
@@ -78,7 +78,7 @@ type clientState struct {
 	pace *rate.Limiter
 }
 
-// kind is what requests are counted as. Who follows many streams can still call, and cancel orders.
+// kind is a class of requests with its own limit, so that a client with many streams can still cancel orders.
 type kind int
 
 const (
@@ -129,8 +129,8 @@ func (m *clients) forget() {
 	}
 }
 
-// clientName returns by which name a client's requests are counted. Many clients can have one address, so it only counts
-// for those that show neither certificate nor key.
+// clientName returns the name under which a client's requests are counted. Many clients can share an address, so the
+// address alone is used only for those without a certificate or key.
 func (a *Access) clientName(r *http.Request) string {
 	if name, is := r.Context().Value(holderKey{}).(string); is {
 		return name
@@ -142,7 +142,7 @@ func (a *Access) clientName(r *http.Request) string {
 	if a.Keys != nil {
 		for _, key := range []string{fapi.KeyOf(r), keyOf(r)} {
 			if h := a.Keys.find(key); key != "" && h != nil {
-				return h.name + " at " + host // signatures are checked later: who has only seen the key elsewhere can not use this up
+				return h.name + " at " + host // the signature is not checked yet: someone who has only seen the key must not use up its owner's limit
 			}
 		}
 	}
@@ -163,7 +163,7 @@ type boundedListener struct {
 	*connections
 }
 
-// connections are those of a gateway, whichever port they came to.
+// connections counts a gateway's connections across all its ports.
 type connections struct {
 	limits  *Limits
 	refused func()
@@ -187,7 +187,7 @@ func (l *boundedListener) Accept() (net.Conn, error) {
 			return &countedConn{Conn: c, leave: func() { l.leave(host) }}, nil
 		}
 		l.refused()
-		_ = c.Close() // it has told us nothing yet
+		_ = c.Close() // nothing has been read from it
 	}
 }
 

@@ -22,13 +22,13 @@ func newMetrics(s *Server) metrics {
 	m := metrics{
 		registry: program.Registry(),
 		requests: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "countinghouse_gateway_requests_total", Help: "Requests that were let in.",
+			Name: "countinghouse_gateway_requests_total", Help: "Requests that were admitted.",
 		}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "countinghouse_gateway_refused_total", Help: "Connections and requests that were turned away, by reason.",
 		}, []string{"reason"}),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "countinghouse_gateway_call_seconds", Help: "Time that calls took, other than streams, with the exchange's part.", Buckets: prometheus.ExponentialBuckets(0.0001, 2, 18),
+			Name: "countinghouse_gateway_call_seconds", Help: "Duration of unary calls, including the time in the exchange.", Buckets: prometheus.ExponentialBuckets(0.0001, 2, 18),
 		}),
 	}
 	for _, reason := range refusals {
@@ -57,7 +57,7 @@ func newMetrics(s *Server) metrics {
 			Name: "countinghouse_gateway_tapes", Help: "Instruments whose trades are followed, for pages and futures clients.",
 		}, func() float64 { return float64(s.options.Tapes.Len()) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "countinghouse_gateway_pages", Help: "Pages that are served with news.",
+			Name: "countinghouse_gateway_pages", Help: "Open pages that get live updates.",
 		}, func() float64 {
 			if s.options.Watch == nil {
 				return 0

@@ -7,11 +7,10 @@ import (
 	"strings"
 )
 
-// foreign says why a browser must not send a request from another site, or returns "". Programs
-// other than browsers do not send these headers.
+// foreign returns why a browser's cross-site request is rejected, or "". Other programs do not send these headers.
 func foreign(r *http.Request, encrypted bool) string {
 	if !encrypted && !local(r.Host) {
-		// A foreign name that leads to this machine would make its pages ours.
+		// Prevent DNS rebinding: a foreign name that resolves to this machine would be same-origin.
 		return fmt.Sprintf("host %q: without certificates this gateway answers to localhost only", r.Host)
 	}
 	site, mode := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Sec-Fetch-Mode")

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 )
 
-// httpCodes are the HTTP status codes of gRPC's. All others are internal errors.
+// httpCodes maps gRPC codes to HTTP status codes. All others are internal errors.
 var httpCodes = map[codes.Code]int{
 	codes.InvalidArgument:    http.StatusBadRequest,
 	codes.FailedPrecondition: http.StatusBadRequest,

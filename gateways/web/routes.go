@@ -24,7 +24,7 @@ type route struct {
 	pattern string // as http.ServeMux wants it
 	path    []string
 	in, out protoreflect.MessageType
-	body    bool // takes one
+	body    bool // the request has a body
 	streams bool
 }
 
@@ -68,8 +68,8 @@ func verbOf(rule *annotations.HttpRule) (verb, path string) {
 	return "", ""
 }
 
-// request returns the message that a URL states. What it does not know is an error: a filter
-// with a wrong name must not become a request without one.
+// request builds the request message from a URL. Unknown parameters are errors, so that a misspelled filter is not
+// silently dropped.
 func (r *route) request(from *http.Request) (proto.Message, error) {
 	query, err := url.ParseQuery(from.URL.RawQuery)
 	if err != nil {
@@ -107,8 +107,8 @@ func (r *route) request(from *http.Request) (proto.Message, error) {
 	return in, nil
 }
 
-// ask has the exchange that takes requests answer a query, unless the caller says otherwise: who has sent an order here
-// sees it. A standby's answer may lack it.
+// ask routes a query to the active exchange, unless the caller says otherwise, so that callers see their own orders. A
+// standby may lag.
 func (r *route) ask(from *http.Request) {
 	if fields := from.URL.Query(); r.in.Descriptor().Fields().ByName("current") != nil && !fields.Has("current") {
 		fields.Set("current", "true")
@@ -116,8 +116,7 @@ func (r *route) ask(from *http.Request) {
 	}
 }
 
-// literal returns a text as JSON states it in a field. Numbers may stand in quotation marks, truth
-// values may not.
+// literal returns the JSON value for a field's text. Numbers may be quoted, booleans may not.
 func literal(of protoreflect.MessageDescriptor, name, value string) any {
 	f := fieldOf(of, name)
 	if f != nil && f.Kind() == protoreflect.BoolKind && (value == "true" || value == "false") {
@@ -134,7 +133,7 @@ func fieldOf(of protoreflect.MessageDescriptor, name string) protoreflect.FieldD
 	return of.Fields().ByJSONName(name)
 }
 
-// checked refuses what next, which translates requests, would not name clearly.
+// checked validates a request before the transcoder next, whose errors are less clear.
 func (r *route) checked(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, from *http.Request) {
 		if from.ContentLength == 0 && r.body {

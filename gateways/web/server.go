@@ -48,7 +48,7 @@ type Options struct {
 	Exchange grpc.ClientConnInterface
 	// Access says what callers may do.
 	Access Access
-	// Watch has what the page shows; nil for no page.
+	// Watch provides the page's data; nil for no page.
 	Watch *watch.Hub
 	// Storage and Tapes read the shards, for futures clients that ask for trades, bars and old orders; nil for none.
 	Storage *client.Client
@@ -69,8 +69,8 @@ type Server struct {
 	http        *http.Server
 	grpc        *grpc.Server
 	futures     *fapi.Server
-	lasting     map[string]bool // patterns of the paths whose requests may last, and have bodies of any length; gRPC's methods are among them
-	signed      map[string]bool // patterns of the paths that check keys by themselves
+	lasting     map[string]bool // patterns of long-lived requests with unbounded bodies, including streaming gRPC methods
+	signed      map[string]bool // patterns whose handlers check keys themselves
 
 	stopping context.Context // ends the streams that would not end by themselves
 	stop     context.CancelFunc
@@ -82,7 +82,7 @@ var services = []string{
 	pb.Accounts_ServiceDesc.ServiceName, pb.Participants_ServiceDesc.ServiceName, pb.Control_ServiceDesc.ServiceName,
 }
 
-// standard are the services of every gRPC server: tools ask them what there is, and how it is.
+// standard are gRPC's health and reflection services.
 var standard = []*grpc.ServiceDesc{
 	&grpc_health_v1.Health_ServiceDesc, &grpc_reflection_v1.ServerReflection_ServiceDesc, &grpc_reflection_v1alpha.ServerReflection_ServiceDesc,
 }
@@ -123,7 +123,7 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// paths returns what the server has.
+// paths returns the server's routes.
 func (s *Server) paths() (*http.ServeMux, error) {
 	api, err := s.api()
 	if err != nil {
@@ -180,10 +180,10 @@ func (s *Server) paths() (*http.ServeMux, error) {
 	return mux, nil
 }
 
-// watchPattern is the path by which pages get their news.
+// watchPattern is the path of the page's live updates.
 const watchPattern = "GET /watch"
 
-// kindOf returns as what the requests of a pattern are counted.
+// kindOf returns the limit class of a pattern's requests.
 func (s *Server) kindOf(pattern string) kind {
 	switch {
 	case pattern == watchPattern:
@@ -194,7 +194,7 @@ func (s *Server) kindOf(pattern string) kind {
 	return calls
 }
 
-// lasts adds a path whose requests may last.
+// lasts adds a route for long-lived requests.
 func (s *Server) lasts(mux *http.ServeMux, pattern string, handler http.Handler) {
 	s.lasting[pattern] = true
 	mux.Handle(pattern, handler)
@@ -242,7 +242,8 @@ func (s *Server) api() (http.Handler, error) {
 	)
 }
 
-// named adds to a request whose path names a method that it speaks Connect, which may leave that out: https://connectrpc.com/docs/protocol.
+// named marks a JSON request to a method's path as Connect. The protocol lets clients omit that header:
+// https://connectrpc.com/docs/protocol.
 func named(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost && strings.HasPrefix(r.Header.Get("Content-Type"), "application/json") && r.Header.Get("Connect-Protocol-Version") == "" {
@@ -252,7 +253,7 @@ func named(next http.Handler) http.Handler {
 	})
 }
 
-// unknown refuses what no REST call is.
+// unknown answers requests under /v1/ that match no route, with 404 or 405.
 func unknown(known *http.ServeMux) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for _, verb := range []string{http.MethodGet, http.MethodPost, http.MethodPatch, http.MethodDelete} {
@@ -270,7 +271,7 @@ func unknown(known *http.ServeMux) http.Handler {
 	})
 }
 
-// guard lets only well-behaved requests through.
+// guard enforces origin, authentication, rate and body limits.
 func (s *Server) guard(next *http.ServeMux) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -318,8 +319,7 @@ func (s *Server) refuse(w http.ResponseWriter, why string, code int, err error) 
 	refuseAs(w, code, err)
 }
 
-// setDeadlines bounds how long a request's body and its answer may be on their way. They end with the
-// request.
+// setDeadlines bounds the time to read a request's body and to write its response. The deadlines end with the request.
 func (s *Server) setDeadlines(w http.ResponseWriter) {
 	control, until := http.NewResponseController(w), time.Now().Add(s.options.Limits.CallMax)
 	// Errors mean that the connection is gone, which the handler finds out.

@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 )
 
-// watchers lets only those see the page's news who may read all records.
+// watchers restricts the page's updates to roles that may read all records.
 func (s *Server) watchers(next http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.options.Access.TLS != nil {
@@ -28,7 +28,7 @@ func (s *Server) watchers(next http.HandlerFunc) http.Handler {
 	})
 }
 
-// hello is what a page is told first.
+// hello is the first event that a page gets.
 type hello struct {
 	// May says which of the page's buttons this caller may press.
 	May map[string]bool `json:"may"`
@@ -68,7 +68,7 @@ func (s *Server) news(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// life answers with what became of an order.
+// life answers with an order's history.
 func (s *Server) life(w http.ResponseWriter, r *http.Request) {
 	id, err := strconv.ParseUint(r.PathValue("order"), 10, 64)
 	if err != nil {

@@ -1,9 +1,9 @@
-// Package decimal reads and writes numbers as clients know them.
+// Package decimal parses and formats decimal strings.
 package decimal
 
 import "math/big"
 
-// Read reads a decimal of the exchange's, 0 if it is empty.
+// Read parses a decimal from the exchange. It returns 0 if text is empty or invalid.
 func Read(text string) *big.Rat {
 	v, ok := new(big.Rat).SetString(text)
 	if !ok {
@@ -12,10 +12,10 @@ func Read(text string) *big.Rat {
 	return v
 }
 
-// decimalsMax is how many decimals a number has that is none.
+// decimalsMax bounds the decimal places that Write prints.
 const decimalsMax = 12
 
-// Write writes a number without needless zeros.
+// Write formats a number without trailing zeros, rounded to at most decimalsMax places.
 func Write(v *big.Rat) string {
 	digits, exact := v.FloatPrec()
 	if !exact {

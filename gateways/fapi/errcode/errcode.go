@@ -1,12 +1,12 @@
-// Package errcode has the codes of errors that clients of futures APIs know. ccxt turns each into an exception, and by these
-// it takes the same one as usual.
+// Package errcode has the error codes of the futures API. ccxt maps each code to an exception, so bots get the
+// exceptions that they expect.
 package errcode
 
-// What was wrong.
+// The error codes.
 const (
 	Busy          = -1001 // try again
 	TooMany       = -1003
-	Unknown       = -1007 // nobody knows whether it was carried out
+	Unknown       = -1007 // the outcome is unknown
 	NotSupported  = -1020
 	Timestamp     = -1021
 	Signature     = -1022
@@ -25,11 +25,11 @@ const (
 	CancelRefused = -2011
 	NoOrder       = -2013
 	NoKey         = -2015
-	MarginType    = -4046 // it is so already
+	MarginType    = -4046 // no change needed
 	Volume        = -4005
 	OffTick       = -4014
 	OutsideLimits = -4016
-	PositionMode  = -4059 // it is so already
+	PositionMode  = -4059 // no change needed
 	Funds         = -4050
 	Closed        = -4141
 	Path          = -5000

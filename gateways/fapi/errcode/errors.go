@@ -12,9 +12,9 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
-// Failure is an error as clients get it.
+// Failure is an error response.
 type Failure struct {
-	Status int    `json:"-"` // of HTTP
+	Status int    `json:"-"` // HTTP status
 	Code   int    `json:"code"`
 	Msg    string `json:"msg"`
 }
@@ -33,7 +33,7 @@ func FailWith(httpStatus, code int, format string, args ...any) *Failure {
 	return f
 }
 
-// reasons has the codes of the exchange's refusals. All others are OrderRefused.
+// reasons maps the exchange's reject reasons to codes. All others are OrderRefused.
 var reasons = map[string]int{
 	"malformed": Invalid, "unknown-instrument": Symbol, "unknown-account": NoKey, "not-your-account": NoKey,
 	"trading-halted": Closed, "wrong-phase": Closed, "expired": Closed, "bad-volume": Volume, "off-tick": OffTick, "outside-limits": OutsideLimits,
@@ -41,17 +41,17 @@ var reasons = map[string]int{
 	"overloaded": Busy, "backlog-full": Busy, "book-full": Busy, "unavailable": Busy, "uncertain": Unknown,
 }
 
-// marketClosed is the sentence by which ccxt knows that nothing is traded.
+// marketClosed is the exact text by which ccxt recognizes a closed market.
 const marketClosed = "Market is closed."
 
-// Refused returns the error for a documented reason of the exchange.
+// Refused returns the failure for one of the exchange's reject reasons.
 func Refused(reason, message string) *Failure {
 	code, known := reasons[reason]
 	if !known {
 		code = OrderRefused
 	}
 	if reason == "duplicate-id" { // the exchange names a remedy that clients of this API do not have
-		message = "an earlier order of the account had this id: use another one, and ask by this one what became of that order"
+		message = "an earlier order of the account had this id: use another one, or query that order by this id"
 	}
 	f := Fail(code, "%s: %s", reason, message)
 	switch code {
@@ -63,7 +63,7 @@ func Refused(reason, message string) *Failure {
 	return f
 }
 
-// Of returns an error of a call to the exchange as clients get it.
+// Of converts the error of a call to the exchange to a failure.
 func Of(err error) *Failure {
 	var own *Failure
 	if errors.As(err, &own) {

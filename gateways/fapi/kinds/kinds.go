@@ -1,4 +1,4 @@
-// Package kinds turns the kinds of orders that clients know into the exchange's, and back.
+// Package kinds converts between the API's order types and the exchange's.
 package kinds
 
 import pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -15,14 +15,14 @@ var limits = map[string]struct {
 	"GTX": {pb.Kind_KIND_POST_ONLY, pb.TimeInForce_TIME_IN_FORCE_GTC},
 }
 
-// Limit returns how the exchange knows a limit order with a time in force.
+// Limit returns the exchange's kind and time in force for a limit order with the API's timeInForce.
 func Limit(timeInForce string) (kind pb.Kind, force pb.TimeInForce, known bool) {
 	l, known := limits[timeInForce]
 	return l.kind, l.force, known
 }
 
-// conditional are the types of orders that wait for a price, with the types that they have from then on. Those that
-// take a profit wait for a price that is better for them, the others for a worse one.
+// conditional maps conditional order types to their type once triggered. A take-profit order triggers when the price
+// moves in its favour, a stop order when the price moves against it.
 var conditional = map[string]struct {
 	then   string
 	profit bool
@@ -30,7 +30,7 @@ var conditional = map[string]struct {
 	"STOP": {"LIMIT", false}, "STOP_MARKET": {"MARKET", false}, "TAKE_PROFIT": {"LIMIT", true}, "TAKE_PROFIT_MARKET": {"MARKET", true},
 }
 
-// Conditional returns what triggers an order of a type that waits for a price, and the type that it has from then on.
+// Conditional returns the trigger direction of a conditional order type, and its type once triggered.
 func Conditional(name string, side pb.Side) (then string, trigger pb.Trigger, known bool) {
 	c, known := conditional[name]
 	if (side == pb.Side_SIDE_BUY) != c.profit {
@@ -39,7 +39,7 @@ func Conditional(name string, side pb.Side) (then string, trigger pb.Trigger, kn
 	return c.then, pb.Trigger_TRIGGER_FALL, known
 }
 
-// Type returns the type of an order; trigger is 0 if it does not wait for a price.
+// Type returns the API's type of an order. trigger is 0 unless the order is conditional.
 func Type(k pb.Kind, side pb.Side, trigger pb.Trigger) string {
 	then := "LIMIT"
 	if k == pb.Kind_KIND_MARKET {
@@ -61,8 +61,7 @@ func Side(s pb.Side) string {
 	return "BUY"
 }
 
-// forces are the times in force that clients know, and GFD for an order that ends with the trading day: they have no word
-// for it.
+// forces has the API's names of the times in force. The API has no name for a day order, so it gets GFD.
 var forces = map[pb.TimeInForce]string{
 	pb.TimeInForce_TIME_IN_FORCE_GFD: "GFD", pb.TimeInForce_TIME_IN_FORCE_IOC: "IOC", pb.TimeInForce_TIME_IN_FORCE_FOK: "FOK",
 	pb.TimeInForce_TIME_IN_FORCE_GTC: "GTC", pb.TimeInForce_TIME_IN_FORCE_GTD: "GTD",

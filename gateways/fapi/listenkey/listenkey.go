@@ -1,4 +1,4 @@
-// Package listenkey makes the keys by which the holder of an API key follows its account.
+// Package listenkey derives the listen keys with which clients subscribe to their account's events.
 package listenkey
 
 import (
@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// Of returns the key that lets its bearer follow an account. It is the API key with a mark that needs
-// the secret. So it is good as long as the API key, also after a restart and at other gateways.
+// Of returns the listen key of an API key: the API key plus an HMAC made with the secret. It is therefore valid as long
+// as the API key, across restarts and on every gateway.
 func Of(apiKey, secret string) string {
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write([]byte("listen key"))
 	return apiKey + "." + hex.EncodeToString(mac.Sum(nil)[:16])
 }
 
-// Is reports whether a text can be a listen key, and no stream's name.
+// Is reports whether text looks like a listen key rather than a stream name.
 func Is(text string) bool {
 	return strings.Contains(text, ".") && !strings.Contains(text, "@")
 }

@@ -1,8 +1,8 @@
-// Package oneway turns the long and short lots that an account holds into the one position that clients know.
+// Package oneway presents an account's long and short lots as the single net position that clients expect.
 //
-// That position is the long lots less the short ones. To buy a lot raises it by one, whether that opens a long lot or
-// closes a short one. So the position that clients see is right whatever offset an order gets. An account only has lots on both sides
-// if others had claimed those that a net order could have closed, or if its orders say which side they are for.
+// The net position is long lots minus short lots. Buying a lot raises it by one, whether that opens a long lot or
+// closes a short one, so it is right whatever offset an order gets. An account holds lots on both sides only if other
+// orders had reserved the lots that a net order could have closed, or if its orders set positionSide.
 package oneway
 
 import (
@@ -36,8 +36,8 @@ func (h Held) Empty() bool { return h.long()+h.short() == 0 }
 // Net returns the position: lots above zero for a long one, below for a short one.
 func (h Held) Net() int64 { return h.long() - h.short() }
 
-// Entry returns the decimal price at which the position would have its present profit, "0" without a position: the average of its
-// lots, and with them what is gained or lost for certain by those that are held on both sides.
+// Entry returns the entry price as a decimal, "0" without a position. It is the average price of the lots, adjusted for
+// the profit or loss that is locked in by lots held on both sides.
 func (h Held) Entry() string {
 	switch net := h.Net(); {
 	case net == 0:
@@ -63,7 +63,7 @@ func (h Held) Free(side pb.Side) int64 {
 	return h.GetShortFree()
 }
 
-// Closable returns the lots that an order of this side can close once no other order is to close them.
+// Closable is like Free, but includes the lots that other closing orders have reserved.
 func (h Held) Closable(side pb.Side) int64 {
 	if side == pb.Side_SIDE_SELL {
 		return h.long()
@@ -71,7 +71,7 @@ func (h Held) Closable(side pb.Side) int64 {
 	return h.short()
 }
 
-// Reducible returns by how many lots an order of this side can bring the position nearer to zero, of those that are free.
+// Reducible returns by how many lots, at most free, an order of this side can reduce the net position.
 func (h Held) Reducible(side pb.Side, free int64) int64 {
 	net := h.Net()
 	if side == pb.Side_SIDE_BUY {
@@ -110,7 +110,7 @@ func Offset(o *pb.SubmitRequest, v params.Values, held func() (Held, error)) err
 			o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, takes
 		}
 		return nil
-	case "LONG", "SHORT": // clients that keep both sides apart say it themselves
+	case "LONG", "SHORT": // clients in hedge mode name the side themselves
 		if reduceOnly {
 			return errcode.Fail(errcode.NotNeeded, "reduceOnly: positionSide %s and side say already whether the order opens", side)
 		}

@@ -16,7 +16,7 @@ import (
 // Values are a call's parameters by name.
 type Values map[string]string
 
-// Text returns a parameter that must be there.
+// Text returns a required parameter.
 func (v Values) Text(name string) (string, error) {
 	if text := v[name]; text != "" {
 		return text, nil
@@ -50,7 +50,7 @@ func (v Values) Lots(name string) (int64, error) {
 	return Values{name: whole}.Integer(name, 1, math.MaxInt64, 0)
 }
 
-// Truth returns a parameter that is true or false, false if it is not there.
+// Truth returns a boolean parameter, false if it is absent.
 func (v Values) Truth(name string) (bool, error) {
 	switch strings.ToLower(v[name]) {
 	case "true":
@@ -70,7 +70,7 @@ func (v Values) Millis(name string, without int64) (int64, error) {
 	return ms * int64(time.Millisecond), nil
 }
 
-// List returns the elements of the first of some parameters that is there. Such a parameter is a JSON list of texts and
+// List returns the elements of the first named parameter that is present. It must be a JSON list of strings and
 // numbers.
 func (v Values) List(names ...string) ([]string, error) {
 	for _, name := range names {
@@ -118,11 +118,11 @@ var errList = errors.New("an element is a list or an object")
 
 func decode(text string, to any) error {
 	d := json.NewDecoder(strings.NewReader(text))
-	d.UseNumber() // as it is written
+	d.UseNumber() // keep numbers as written
 	return d.Decode(to)
 }
 
-// textOf returns a JSON value as a parameter would have it.
+// textOf returns a JSON scalar as a parameter's text.
 func textOf(value any) (text string, plain bool) {
 	switch value.(type) {
 	case string, json.Number, bool:

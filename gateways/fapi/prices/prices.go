@@ -1,4 +1,4 @@
-// Package prices writes instruments, their prices and their trades as clients read them.
+// Package prices formats instruments, prices and trades for the API.
 package prices
 
 import (
@@ -19,7 +19,7 @@ type object = map[string]any
 
 func integer(n int64) string { return strconv.FormatInt(n, 10) }
 
-// Terms says what is traded.
+// Terms returns an instrument's entry in exchangeInfo.
 func Terms(in *listed.Instrument) object {
 	state := "TRADING"
 	if in.Expired {
@@ -62,7 +62,7 @@ func Levels(in *listed.Instrument, from []*pb.Level, limit int64) [][2]string {
 	return out
 }
 
-// Day adds what is known of the trading day: numbers since the last settlement.
+// Day adds the statistics since the last settlement to out, under the given keys.
 func Day(in *listed.Instrument, out object, last, settled, change, percent, turnover, average string) {
 	if in.Turnover != "" {
 		out[turnover] = in.Turnover
@@ -115,7 +115,7 @@ func Changes(in *listed.Instrument, before, now []*pb.Level) [][2]string {
 	return out
 }
 
-// Trade writes a trade as it is told to everybody.
+// Trade formats a public trade.
 func Trade(in *listed.Instrument, e *record.TradeExecuted) object {
 	return object{
 		"a": e.TradeID, "p": in.Ticks.FormatPrice(e.Price), "q": integer(e.Volume), "f": e.TradeID, "l": e.TradeID, "T": e.Time / 1e6, "m": e.TakerSide == record.Sell,

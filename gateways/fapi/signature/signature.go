@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// windowDefault and windowMax are how old a signed request may be; aheadMax is how far its clock may
-	// be ahead.
+	// windowDefault and windowMax bound the age of a signed request. aheadMax is how far the client's clock may be
+	// ahead.
 	windowDefault = 5 * time.Second
 	windowMax     = time.Minute
 	aheadMax      = time.Second
@@ -27,8 +27,7 @@ const (
 // Parameters are those of every signed call.
 var Parameters = []string{"timestamp", "recvWindow", "signature"}
 
-// Read returns a request's parameters, which stand in its URL, its body or both. text is what its signature
-// covers.
+// Read returns a request's parameters, from its URL and its body. text is what the signature covers.
 func Read(r *http.Request) (values map[string]string, text string, err error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -57,7 +56,7 @@ func unsigned(part string) string {
 	return strings.Join(slices.DeleteFunc(all, func(p string) bool { return strings.HasPrefix(p, "signature=") }), "&")
 }
 
-// Verify checks that the holder of a key has signed a request just now. It returns until when the request counts.
+// Verify checks a request's signature and timestamp. It returns when the request expires.
 func Verify(values map[string]string, text, secret string, now time.Time) (until time.Time, err error) {
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write([]byte(text))

@@ -1,5 +1,5 @@
-// Package socket serves one client over WebSocket: it queues the messages of the streams that the client
-// follows, and answers what it asks. Everything that a client can make it hold is bounded.
+// Package socket serves one WebSocket client: it queues the messages of the client's streams and answers its requests.
+// All memory per client is bounded.
 package socket
 
 import (
@@ -17,27 +17,27 @@ import (
 )
 
 const (
-	// askBytesMax bounds a message of a client, asksRate how many it may send in a second, twice as many at once.
+	// askBytesMax bounds a client's message. asksRate bounds its messages per second, with bursts of twice as many.
 	askBytesMax = 32 << 10
 	asksRate    = 20
 	// streamsMax bounds the streams of one client, backlogBytesMax what it has not read yet.
 	streamsMax      = 200
 	backlogBytesMax = 4 << 20
-	// aliveEvery is how often a silent client is asked whether it lives.
+	// aliveEvery is the interval between pings.
 	aliveEvery = 30 * time.Second
-	// whyBytesMax bounds the reason that a client is told in the end.
+	// whyBytesMax bounds the reason in a close frame.
 	whyBytesMax = 120
 )
 
 // Options configure a Socket.
 type Options struct {
-	// Combined has each message say of which stream it is.
+	// Combined wraps each message with the name of its stream.
 	Combined bool
-	// ReadMax is how long the client may take for a message, JoinMax how long streams may take to begin.
+	// ReadMax is how long the client may take to read a message. JoinMax is the timeout of a subscription request.
 	ReadMax, JoinMax time.Duration
-	// Join has the client follow a stream. It returns what ends that.
+	// Join subscribes the client to a stream. It returns a function that unsubscribes.
 	Join func(ctx context.Context, stream string, s *Socket) (leave func(), err error)
-	// Error returns an error as clients get it.
+	// Error converts an error for the client.
 	Error func(error) any
 }
 
@@ -49,20 +49,19 @@ type Socket struct {
 	mu      sync.Mutex
 	backlog [][]byte // guarded by mu, like what follows
 	bytes   int
-	why     string        // it ends for this reason
+	why     string        // the reason for closing, or ""
 	news    chan struct{} // has one element when backlog or why have changed
 
-	streams map[string]func() // what leaves each; for the reading goroutine
+	streams map[string]func() // the unsubscribe function of each stream; only the reading goroutine uses it
 }
 
-// New returns a socket that takes messages already. Serve sends them.
+// New returns a socket. It queues messages until Serve sends them.
 func New(o Options) *Socket {
 	return &Socket{options: o, news: make(chan struct{}, 1), streams: map[string]func(){}}
 }
 
-// Serve answers a request for a WebSocket connection, and serves the client until either side ends that.
-// When the client learns that it is connected, it follows the first streams already: it misses nothing that
-// happens from then on.
+// Serve accepts a WebSocket connection and serves it until either side closes it. It subscribes to streams before the
+// handshake completes, so the client misses nothing from then on.
 func (s *Socket) Serve(ctx context.Context, w http.ResponseWriter, r *http.Request, streams []string) {
 	defer func() {
 		for _, leave := range s.streams {
@@ -88,8 +87,8 @@ func (s *Socket) Serve(ctx context.Context, w http.ResponseWriter, r *http.Reque
 	s.read(ctx)
 }
 
-// Send queues a message of a stream. A client that is too slow for its streams is sent away: it can not be
-// told what it has missed.
+// Send queues a message of a stream. A client that falls too far behind is disconnected, because the protocol cannot
+// signal a gap.
 func (s *Socket) Send(stream string, text []byte) {
 	if s.options.Combined {
 		text = encode(map[string]any{"stream": stream, "data": json.RawMessage(text)})

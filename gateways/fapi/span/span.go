@@ -9,7 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Trades says which trades a call asks for: from a time or an id on, or the last ones.
+// Trades selects trades: from a time or an id on, or the most recent ones.
 type Trades struct {
 	From, To    int64 // Unix nanoseconds, inclusive
 	First       int64 // trade id
@@ -55,7 +55,7 @@ func (p *Trades) Take(e *record.TradeExecuted) {
 	}
 }
 
-// Cut returns as many trades as are asked for.
+// Cut returns the found trades, cut to Limit.
 func (p *Trades) Cut() []record.TradeExecuted {
 	over := int64(len(p.Found)) - p.Limit
 	switch {

@@ -13,7 +13,7 @@ import (
 const (
 	// LevelsMax is how many price levels of each side are followed.
 	LevelsMax = 100
-	// booksMax bounds the books that are followed: each takes a stream of the exchange's.
+	// booksMax bounds the books that are followed. Each costs one stream from the exchange.
 	booksMax = 128
 	// repeatEvery is the pause before a stream that has ended is opened again.
 	repeatEvery = 100 * time.Millisecond
@@ -40,7 +40,7 @@ type Book struct {
 	changed chan struct{}    // closed by the next change; guarded by mu
 }
 
-// Open returns an instrument's book, and what its reader must call in the end.
+// Open returns an instrument's book, and a function that releases it.
 func (s *Set) Open(instrument string) (*Book, func(), error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,7 +97,7 @@ func (b *Book) put(now *pb.BookSnapshot) {
 	b.changed = make(chan struct{})
 }
 
-// Latest returns the book as it is, nil before the exchange has told, and a channel that the next change closes.
+// Latest returns the current book, nil before the first snapshot, and a channel that the next change closes.
 func (b *Book) Latest() (*pb.BookSnapshot, <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

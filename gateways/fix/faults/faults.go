@@ -1,4 +1,4 @@
-// Package faults says what is wrong with a client's message, in the words of FIX.
+// Package faults maps errors to the reject reasons of FIX.
 package faults
 
 import (
@@ -14,12 +14,12 @@ import (
 // Fault is what is wrong with a message.
 type Fault struct {
 	Tag      int    // 0 for none
-	Reason   string // the exchange's, empty if the message did not come there
+	Reason   string // the exchange's reject reason; empty if the message never reached it
 	Text     string
 	Session  int    // SessionRejectReason, 0 for 99, other
 	Business int    // BusinessRejectReason, 0 for other
 	Market   string // MDReqRejReason, empty for none
-	Unsure   bool   // nobody knows whether the message was carried out
+	Unsure   bool   // the outcome is unknown
 }
 
 func (f *Fault) Error() string { return f.Text }
@@ -34,12 +34,12 @@ func Wrong(tag int, name, value, use string) error {
 	return Malformed(tag, fmt.Sprintf("%s (%d): %.40q: use %s", name, tag, value, use))
 }
 
-// Malformed returns the fault of a field that must not be as it is.
+// Malformed returns the fault of an invalid field.
 func Malformed(tag int, text string) error {
 	return &Fault{Tag: tag, Session: 5, Reason: "malformed", Text: text}
 }
 
-// Of returns an error of a call to the exchange as clients are told it.
+// Of converts the error of a call to the exchange to a fault.
 func Of(err error) *Fault {
 	if f, is := errors.AsType[*Fault](err); is {
 		return f
@@ -51,7 +51,7 @@ func Of(err error) *Fault {
 		}
 	}
 	switch st.Code() {
-	case codes.Unknown: // an error of ours
+	case codes.Unknown: // the gateway's own error
 		return &Fault{Text: st.Message()}
 	case codes.PermissionDenied, codes.Unauthenticated:
 		return &Fault{Reason: "not-your-account", Business: 6, Text: st.Message()}

@@ -1,4 +1,4 @@
-// Package had reads which execution reports a FIX client has that begins a new session.
+// Package had works out which execution reports a FIX client already has when it begins a new session.
 package had
 
 import (
@@ -13,21 +13,21 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// lateMax is how much later a shard may have had its records than others. A client that has a report of one may lack older
-// ones of another.
+// lateMax is how far one shard may lag behind the others. A client with a report from one shard may lack older reports
+// from another.
 const lateMax = time.Minute
 
-// Reports are those that a client has. They are zero if it does not say.
+// Reports describes the reports that a client has. The zero value means that it did not say.
 type Reports struct {
-	Until time.Time         // all before, of instruments that are not in Read
-	Read  map[string]uint64 // all up to this record of the instrument's stream
-	sure  time.Time         // zero, or since when the client has no others
+	Until time.Time         // for instruments not in Read: it has all reports before this time
+	Read  map[string]uint64 // by instrument: it has all reports up to this sequence number
+	sure  time.Time         // if not zero: from this time on, it has only the reports in Read
 }
 
 // execID matches the ExecID of a report that a record has made.
 var execID = regexp.MustCompile(`^(.+)-([0-9]+)(-[mt])?$`)
 
-// By reads RawData of a Logon.
+// By parses the RawData of a Logon.
 func By(logon wire.Message) (has Reports, err error) {
 	fields := strings.Fields(logon.Get(tags.RawData))
 	if len(fields) == 0 {
@@ -43,7 +43,8 @@ func By(logon wire.Message) (has Reports, err error) {
 	return has, nil
 }
 
-// Note returns a text for Told. It says that a session reports on an account since a time, and which reports its client had then.
+// Note returns a session note for Told: the session has reported on account from since on, and its client had the
+// reports in has at that time.
 func Note(account uint64, since time.Time, has Reports) string {
 	if has.Until.IsZero() {
 		has.Until = since.Add(-lateMax)
@@ -55,8 +56,8 @@ func Note(account uint64, since time.Time, has Reports) string {
 	return string(note)
 }
 
-// Told returns which reports the client of a session has, by account. cursors has the last record that
-// the session has reported, by names like "1000 IF2501".
+// Told returns the reports that a session's client has, by account. cursors holds the last sequence number that the
+// session has reported, by keys like "1000 IF2501".
 func Told(notes []string, cursors map[string]uint64) map[uint64]Reports {
 	all := map[uint64]Reports{}
 	for _, note := range notes {
@@ -83,15 +84,15 @@ func Told(notes []string, cursors map[string]uint64) map[uint64]Reports {
 // add notes that the client has a report and all before it of the same instrument.
 func (h *Reports) add(id string) {
 	parts := execID.FindStringSubmatch(id)
-	if parts == nil { // it is of an answer that no record has made
+	if parts == nil { // the report was not made from a record
 		return
 	}
-	if seq, err := strconv.ParseUint(parts[2], 10, 64); err == nil { // else no record has such a number
+	if seq, err := strconv.ParseUint(parts[2], 10, 64); err == nil { // otherwise the number is out of range
 		h.Read[parts[1]] = max(h.Read[parts[1]], seq)
 	}
 }
 
-// Doubtful reports whether the client may have the report of a record that it may lack.
+// Doubtful reports whether the client may already have a record's report even though Lack is true.
 func (h *Reports) Doubtful(r *record.Record) bool {
 	_, known := h.Read[r.Instrument.String()]
 	return h.sure.IsZero() || !known && time.Unix(0, r.Time).Before(h.sure)

@@ -1,8 +1,9 @@
-// Package journal keeps FIX sessions in files, so that they outlive the process: their numbers, and the messages that can be sent
-// again.
+// Package journal stores FIX sessions in files, so that they survive a restart: their sequence numbers, and the
+// messages that can be resent.
 //
-// A session has a file with a line of JSON for each change. Files are synced only when the directory is closed. They survive a
-// killed process, but after a reboot or on another machine they count only if the last process closed the directory.
+// Each session has a file with one line of JSON per change. Files are synced only when the directory is closed. They
+// survive a killed process. After a reboot or on another machine, they are valid only if the last process closed the
+// directory.
 package journal
 
 import (
@@ -33,7 +34,7 @@ type Message struct {
 	Number int64
 	At     time.Time
 	Body   wire.Body
-	Resent bool   `json:",omitempty"` // with another number before, perhaps in another session
+	Resent bool   `json:",omitempty"` // sent before under another number, perhaps in another session
 	Stream string `json:",omitempty"` // the application's stream that it reports on, if any
 	Seq    uint64 `json:",omitempty"` // its position in Stream
 }
@@ -50,20 +51,20 @@ func (m *Message) Advance(cursors map[string]uint64) map[string]uint64 {
 	return cursors
 }
 
-// State is a session as it was last.
+// State is the last saved state of a session.
 type State struct {
 	Begun     time.Time
 	In        int64             // number of the next message from the client
-	Out       int64             // all numbers to the client that were used are below
+	Out       int64             // exceeds every outgoing number used so far
 	Forgotten int64             `json:",omitempty"` // highest number of a message that can not be sent again
 	Notes     []string          `json:",omitempty"` // the application's
 	Cursors   map[string]uint64 `json:",omitempty"` // by Stream: Seq of the last message, even if that can not be sent again
 	Sent      []Message         `json:"-"`          // those that can be sent again, ascending
 }
 
-// line is one of a file. One of its fields is set.
+// line is a line of a session's file. One of its fields is set.
 type line struct {
-	Boot string   `json:",omitempty"` // the run of the machine
+	Boot string   `json:",omitempty"` // the kernel's boot id
 	Now  *State   `json:",omitempty"`
 	Sent *Message `json:",omitempty"`
 	In   int64    `json:",omitempty"`
@@ -85,8 +86,8 @@ type Dir struct {
 	closed     atomic.Bool
 }
 
-// Open opens a directory, and makes it if there is none. Only one process can have it. Sessions that were left more than kept ago are
-// forgotten, and of the others all but the newest most.
+// Open opens or creates a directory, and locks it against other processes. It deletes sessions that were last written
+// more than kept ago, and keeps at most the newest most sessions.
 func Open(path string, kept time.Duration, most int, log *slog.Logger) (*Dir, error) {
 	boot, err := kernel.BootID()
 	if err != nil {
@@ -164,7 +165,7 @@ func (d *Dir) each(do func(name string) error) error {
 }
 
 func (d *Dir) clean(kept time.Duration, most int) error {
-	names, err := filepath.Glob(filepath.Join(d.path, "*"+suffix+"*")) // also what was not finished
+	names, err := filepath.Glob(filepath.Join(d.path, "*"+suffix+"*")) // including temporary files
 	if err != nil {
 		return err
 	}
@@ -221,7 +222,7 @@ type File struct {
 	bytes int
 }
 
-// Load returns the session as it was last, nil if it is not known.
+// Load returns the saved session, or nil if there is none.
 func (f *File) Load() *State {
 	if f == nil {
 		return nil
@@ -235,7 +236,7 @@ func (f *File) Load() *State {
 	}
 	var s *State
 	lines := bytes.Split(content, []byte("\n"))
-	for i, text := range lines[:len(lines)-1] { // if the process was killed while it wrote the last one, nobody has seen that message
+	for i, text := range lines[:len(lines)-1] { // a torn last line is safe to drop: its message was never sent
 		var l line
 		if err := json.Unmarshal(text, &l); err != nil {
 			f.dir.log.Warn("a FIX session is not known any more, because its file is damaged", "file", f.path, "line", i+1, "error", err)
@@ -259,7 +260,7 @@ func (f *File) Load() *State {
 	return s
 }
 
-// Replace begins the file with what the session is now.
+// Replace rewrites the file with the session's current state.
 func (f *File) Replace(s *State) {
 	if f == nil {
 		return
@@ -300,7 +301,7 @@ func (f *File) Sent(m *Message) { f.add(line{Sent: m}) }
 // In notes the number of the next message from the client.
 func (f *File) In(number int64) { f.add(line{In: number}) }
 
-// Out notes a number to the client that is above all that will be used before the next call.
+// Out reserves the outgoing numbers below number.
 func (f *File) Out(number int64) { f.add(line{Out: number}) }
 
 // Note adds a note of the application's.

@@ -1,4 +1,4 @@
-// Package outlet keeps the execution reports of a FIX client in order while it gets old ones again.
+// Package outlet keeps a FIX client's execution reports in order while old ones are replayed.
 package outlet
 
 import (
@@ -10,22 +10,22 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 )
 
-// heldMax bounds the reports that wait while a client gets old ones.
+// heldMax bounds the reports that are held back during a replay.
 const heldMax = 10_000
 
-// Outlet sends reports to a client. While the client gets old ones of an instrument, later ones of that are held back.
+// Outlet sends reports to a client. While an instrument's old reports are replayed, its new ones are held back.
 type Outlet struct {
 	session *session.Session
 
-	mu       sync.Mutex // taken last
+	mu       sync.Mutex // last in the lock order
 	holding  bool       // guarded by mu, like what follows
-	accounts []uint64   // whose old reports are sent; reports of other accounts pass
+	accounts []uint64   // the accounts being replayed; reports of others pass
 	held     []Report
-	released map[string]uint64 // by instrument whose reports are not held back any more: the last record that the client has
-	holds    int               // how often reports were held back
+	released map[string]uint64 // by instrument whose replay is done: the last record replayed
+	holds    int               // counts the calls of Hold
 }
 
-// Report is an ExecutionReport that a record has made.
+// Report is an ExecutionReport made from a record.
 type Report struct {
 	Account    uint64
 	Instrument string
@@ -51,7 +51,7 @@ func (o *Outlet) Send(r Report) {
 	case len(o.held) < heldMax:
 		o.held = append(o.held, r)
 	default:
-		o.session.End("too much has happened while old reports were sent: log on again, and say in RawData (96) which you have by now")
+		o.session.End("too many new reports were queued during the replay: log on again, and say in RawData (96) which you have by now")
 	}
 }
 
@@ -60,7 +60,8 @@ func (o *Outlet) send(r *Report) {
 	o.session.Execution(strconv.FormatUint(r.Account, 10)+" "+r.Instrument, r.Seq, r.Body, r.Again)
 }
 
-// Hold holds back the reports of some accounts. It returns what Old, Release and End want. They do nothing if the client has logged on anew since.
+// Hold holds back the reports of some accounts. It returns a token for Old, Release and End, which do nothing if Hold
+// was called again since, after a new logon.
 func (o *Outlet) Hold(accounts ...uint64) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -69,14 +70,14 @@ func (o *Outlet) Hold(accounts ...uint64) int {
 	return o.holds
 }
 
-// Holds reports whether the client has not logged on anew since a Hold.
+// Holds reports whether hold is still the current token.
 func (o *Outlet) Holds(hold int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return hold == o.holds
 }
 
-// Old sends an old report. It returns false if the client has logged on anew.
+// Old sends a replayed report. It returns false if hold is no longer current.
 func (o *Outlet) Old(hold int, r Report) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -86,7 +87,7 @@ func (o *Outlet) Old(hold int, r Report) bool {
 	return hold == o.holds
 }
 
-// Release sends the reports of an instrument that were held back. The client has those of records up to one: they are not sent again.
+// Release sends an instrument's held reports, except those up to sequence number through, which the client has.
 func (o *Outlet) Release(hold int, instrument string, through uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

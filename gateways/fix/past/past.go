@@ -1,4 +1,4 @@
-// Package past reads from the shards what has happened to orders, and what instruments were.
+// Package past reads the history of orders and instruments from the shards.
 package past
 
 import (
@@ -20,25 +20,25 @@ import (
 // Reader reads the shards. It is safe for concurrent use.
 type Reader struct {
 	Storage *client.Client
-	// Live returns an order that is followed, with all that it has traded; nil if it is not.
+	// Live returns a followed order with all its fills, or nil.
 	Live func(account, id uint64) *reports.Order
 }
 
 const (
 	// accountRecordsMax bounds the records of an account in an instrument that are searched.
 	accountRecordsMax = 500_000
-	// lookEvery is the pause between two looks for a record.
+	// lookEvery is the polling interval of Await.
 	lookEvery = 50 * time.Millisecond
 )
 
 // ErrTooMany means that an account has more records than are searched.
 var ErrTooMany = errors.New("too many records")
 
-// historyMax is how long the records of an order may take.
+// historyMax is the timeout for reading an order's records.
 const historyMax = 5 * time.Second
 
-// History returns an order as its stored records before a seq say, 0 for all; nil if there are none. If its first ones may
-// have left the shard, it is cut, and perhaps nothing but trades is known.
+// History rebuilds an order from its records before a sequence number, or from all if that is 0. It returns nil if
+// there are none. If the first records may have been trimmed, the order is Cut, and only its trades may be known.
 func (r *Reader) History(ctx context.Context, in *listed.Instrument, id, before uint64) (*reports.Order, error) {
 	o, texts := &reports.Order{In: in, ID: id, Status: reports.New, Cut: true}, names.Reader{}
 	err := r.recordsOf(ctx, in, id, func(rec *record.Record) {
@@ -47,13 +47,13 @@ func (r *Reader) History(ctx context.Context, in *listed.Instrument, id, before 
 		}
 	})
 	if !o.Cut || errors.Is(err, refusal.ErrTrimmed) {
-		return o, nil // whatever an older record with the same id might say
+		return o, nil // trimmed records with the same id do not matter
 	}
 	return nil, err
 }
 
-// recordsOf calls yield with each record of an order that its shard has. The error is refusal.ErrTrimmed if others may have left
-// it.
+// recordsOf calls yield with each stored record of an order. It returns refusal.ErrTrimmed if others may have been
+// trimmed.
 func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id uint64, yield func(*record.Record)) error {
 	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil {
@@ -97,8 +97,8 @@ func (r *Reader) Await(ctx context.Context, in *listed.Instrument, seq uint64, m
 	}
 }
 
-// EachExecution calls yield with all that has happened to an account's orders in an instrument from a record on, as its shard
-// knows it.
+// EachExecution calls yield with each stored event of an account's orders in an instrument, from sequence number from
+// on.
 func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.Instrument, from uint64, yield func(*record.Record, *reports.Order, *reports.Execution) error) error {
 	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil {
@@ -112,7 +112,7 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 		for i := range rs {
 			name := texts.Read(&rs[i])
 			id := orderOf(&rs[i], account)
-			if id == 0 || rs[i].Seq < from { // the one before may be its name
+			if id == 0 || rs[i].Seq < from { // the record before from is read because it may hold the name
 				continue
 			}
 			o := orders[id]
@@ -141,7 +141,7 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 	return err
 }
 
-// atFirst returns an order as it was before a record, which is the first one that its shard has from another record on.
+// atFirst returns an order's state before first, which is its first stored record at or after from.
 func (r *Reader) atFirst(ctx context.Context, account uint64, in *listed.Instrument, id, from uint64, first *record.Record) (*reports.Order, error) {
 	o, before := &reports.Order{In: in, ID: id, Account: account, Status: reports.New, Cut: true}, &reports.Order{}
 	if first.Type == record.TypeOrderInsert {
@@ -199,7 +199,7 @@ func orderOf(r *record.Record, account uint64) uint64 {
 	return 0
 }
 
-// Since returns an instrument's first record from a time on, or the next one that it will have.
+// Since returns the sequence number of an instrument's first record at or after a time, or of its next record.
 func (r *Reader) Since(ctx context.Context, in *listed.Instrument, from time.Time) (seq uint64, err error) {
 	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil {
@@ -213,8 +213,8 @@ func (r *Reader) Since(ctx context.Context, in *listed.Instrument, from time.Tim
 	return seq, err
 }
 
-// Former returns an instrument that has left the list, as the first records of its stream say: those stay in its shard. It returns nil
-// if there never was one of that name.
+// Former rebuilds a delisted instrument from the first records of its stream, which stay in its shard. It returns nil
+// if the name was never listed.
 func (r *Reader) Former(ctx context.Context, k *listed.Known, name string) (*listed.Instrument, error) {
 	symbol, err := record.MakeSymbol(name)
 	if err != nil || r.Storage.Map().ShardOf(name) == nil {
@@ -236,14 +236,14 @@ func (r *Reader) Former(ctx context.Context, k *listed.Known, name string) (*lis
 	if err := r.Storage.Scan(ctx, symbol, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, take); err != nil || terms.TickSize == 0 {
 		return nil, err
 	}
-	// The second one may have left the shard. It says more of those that exchange assets.
+	// The second record names the assets of a spot instrument. It may have been trimmed.
 	_ = r.Storage.Scan(ctx, symbol, client.Range{FromSeq: 2, ToSeq: 2}, client.Replica{}, take)
 	money := order.Set{Decimals: decimals}
 	in.Tick, in.TickValue, in.TickValueDecimal = terms.FormatPrice(1), terms.TickValue, money.FormatMoney(terms.TickValue)
 	return listed.Read(in, k.Currency)
 }
 
-// decimalsOf returns those of the exchange's currency, as far as an instrument tells them.
+// decimalsOf returns the decimals of the exchange's currency, taken from a listed instrument.
 func decimalsOf(k *listed.Known) int {
 	for _, in := range k.All {
 		if in.Quote == "" {

@@ -1,4 +1,4 @@
-// Package quotes tells a FIX client of books and trades: snapshots, or what has changed since the last message.
+// Package quotes sends a FIX client books and trades, as snapshots or incremental updates.
 package quotes
 
 import (
@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// every is the least time between two messages about an instrument.
+	// every is the minimum time between two messages about an instrument.
 	every = 100 * time.Millisecond
-	// waitingMax is how much may wait for a client before it is told of fewer changes, in bytes.
+	// waitingMax is the client's backlog, in bytes, above which updates are conflated.
 	waitingMax = 64 << 10
 )
 
-// Terms say what a client wants to be told.
+// Terms say what a client has subscribed to.
 type Terms struct {
 	ID      string // MDReqID
 	Once    bool   // only a snapshot is wanted
@@ -33,7 +33,7 @@ type Terms struct {
 	Entries map[string]bool // values of MDEntryType
 }
 
-// View is what a client was told of an instrument.
+// View is what a client has been sent of an instrument.
 type View struct {
 	*Terms
 	Session *session.Session
@@ -42,12 +42,12 @@ type View struct {
 	Tape    *tape.Tape
 
 	begun bool
-	bids  map[int64]int64 // lots by price, as they were told
+	bids  map[int64]int64 // lots by price, as last sent
 	asks  map[int64]int64
-	trade uint64 // seq of the last one
+	trade uint64 // seq of the last trade sent
 }
 
-// Run tells the client what changes until ctx ends.
+// Run sends updates until ctx ends.
 func (v *View) Run(ctx context.Context) {
 	if v.Tape != nil {
 		select {
@@ -66,7 +66,7 @@ func (v *View) Run(ctx context.Context) {
 		if v.Tape != nil {
 			trades, traded = v.Tape.After(v.trade, tradesMax)
 		}
-		if v.Session.Waiting() > waitingMax { // later it is told what holds then
+		if v.Session.Waiting() > waitingMax { // a later message covers the skipped changes
 			sleep.For(ctx, every)
 			continue
 		}
@@ -129,7 +129,7 @@ func (v *View) tell(now *pb.BookSnapshot, trades []record.TradeExecuted) {
 	v.Session.Send(map[bool]string{true: "W", false: "X"}[whole], b)
 }
 
-// levels adds the price levels of one side: all of them, or those that differ from what was told.
+// levels adds the price levels of one side: all of them, or those that differ from told.
 func (v *View) levels(all []entry, kind string, now []*pb.Level, told *map[int64]int64, whole bool) []entry {
 	before, next := *told, make(map[int64]int64, v.Depth)
 	for _, l := range now[:min(len(now), v.Depth)] {

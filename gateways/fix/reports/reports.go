@@ -1,4 +1,4 @@
-// Package reports follows orders by their records, and writes the reports that tell of them: the same records always make the
+// Package reports tracks orders through their records and builds execution reports. The same records always give the
 // same reports.
 package reports
 
@@ -24,7 +24,7 @@ const (
 	PartlyFilled = "1"
 	Filled       = "2"
 	Canceled     = "4"
-	Ending       = "6" // it is done, and its last record is on its way: FIX calls it pending cancel
+	Ending       = "6" // pending cancel: the order is done, and its last record is in flight
 	Rejected     = "8"
 	Expired      = "C" // by its time in force, or because the trading day has ended
 )
@@ -32,9 +32,9 @@ const (
 // Further values of ExecType.
 const (
 	Replaced = "5"
-	Restated = "D" // it has entered the book by itself
+	Restated = "D" // the exchange changed the order unasked
 	Traded   = "F"
-	Asked    = "I" // somebody has asked for the order
+	Asked    = "I" // the response to a status request
 )
 
 // Order is what the records say of an order.
@@ -49,14 +49,14 @@ type Order struct {
 	Force                record.TimeInForce
 	Until                uint32         // the last day of a GTD order, yyyymmdd, else 0
 	Price                int64          // ticks
-	Trigger              record.Trigger // 0 unless the order waits for stop
+	Trigger              record.Trigger // 0 unless the order waits for Stop
 	Stop                 int64          // ticks
-	Display              int64          // lots of an iceberg that others see at a time, 0 for all
-	Volume, Filled, Cost int64          // lots in all, those that have traded, and ticks × lots of them
-	Priced               int64          // lots whose trades are in cost: all that have traded, unless some of the trades have left the shard
-	Owed                 bool           // trades from before it was listed are still to be read
-	Cut                  bool           // the first records have left the shard, so filled may lack lots, too
-	Ahead                bool           // the exchange has told it, and not the records yet
+	Display              int64          // the visible lots of an iceberg, 0 for other orders
+	Volume, Filled, Cost int64          // total lots, filled lots, and ticks × lots of the fills
+	Priced               int64          // lots included in Cost: all of Filled, unless some trades were trimmed
+	Owed                 bool           // its fills from before it was listed are still to be read
+	Cut                  bool           // the first records were trimmed, so Filled may be too low
+	Ahead                bool           // the state comes from the exchange, ahead of the records
 	Status               string
 	Last                 int64 // Unix nanoseconds
 }
@@ -64,7 +64,7 @@ type Order struct {
 // Done reports whether nothing can happen to the order any more.
 func (o *Order) Done() bool { return o.Status != New && o.Status != PartlyFilled }
 
-// Resting returns an order that rests. The list does not tell at which prices it has traded.
+// Resting converts an entry of the list of live orders. The list has no fill prices.
 func Resting(l *pb.LiveOrder, account uint64, in *listed.Instrument) *Order {
 	o := &Order{
 		ID: l.OrderId, Name: names.Name{Number: l.ClientOrderId, Text: l.ClientOrderText}, Account: account, In: in, Seq: l.Seq, Side: record.Side(l.Side), Offset: record.Offset(l.Offset),
@@ -81,24 +81,24 @@ func Resting(l *pb.LiveOrder, account uint64, in *listed.Instrument) *Order {
 type Execution struct {
 	Kind          string     // ExecType
 	ID            string     // ExecID
-	Before        names.Name // the order's before, if the request that changed it had one of its own
+	Before        names.Name // the previous client order id, if the request changed it
 	Trade         uint64
 	Price, Volume int64 // of the trade
 	Fee           int64
 	Maker         bool
-	Restated      string // ExecRestatementReason of what nobody has asked for
+	Restated      string // ExecRestatementReason of an unsolicited change
 	Text          string
 }
 
 // Values of ExecRestatementReason.
 const (
-	byRenewal  = "1" // a GTC or GTD order goes on
-	byExchange = "8" // the rules of the exchange have it cancelled
-	bySize     = "5" // some of its lots are declined
+	byRenewal  = "1" // a GTC or GTD order is renewed
+	byExchange = "8" // the exchange cancelled the order
+	bySize     = "5" // partial decline of OrderQty
 	byOther    = "99"
 )
 
-// Apply changes the order as a record says, which calls it by a name, and returns what to report, nil for nothing.
+// Apply applies a record to the order, and returns what to report, or nil. name is the client order id in the record.
 func (o *Order) Apply(r *record.Record, name names.Name) *Execution {
 	o.Seq, o.Last, o.Ahead = r.Seq, r.Time, false
 	e := &Execution{ID: r.Instrument.String() + "-" + strconv.FormatUint(r.Seq, 10)}
@@ -113,13 +113,13 @@ func (o *Order) Apply(r *record.Record, name names.Name) *Execution {
 		if b.Trigger != 0 {
 			e.Restated, e.Text = byOther, "triggered: the last price has reached StopPx (99)"
 		}
-		// From here on it is like any other order. The list of live orders does not tell either for what one has waited.
+		// From here on it is an ordinary order. The list of live orders also omits its trigger.
 		o.enter(b, name)
 		o.Trigger, o.Stop = 0, 0
 	case record.TypeOrderAmend:
 		b := r.OrderAmend()
 		e.Kind = Replaced
-		if name.Number == 0 || name.Number == o.Name.Number { // no replace has asked for it: those have an id of their own
+		if name.Number == 0 || name.Number == o.Name.Number { // not a client's replace, which has its own ClOrdID
 			e.Kind, e.Restated = Restated, byOther
 			if b.Volume < b.OldVolume && b.Price == b.OldPrice {
 				e.Restated = bySize
@@ -157,7 +157,7 @@ func (o *Order) Apply(r *record.Record, name names.Name) *Execution {
 		o.Filled += b.Volume
 		o.Cost += b.Price * b.Volume
 		o.Priced += b.Volume
-		if o.Side == 0 { // the records that say it have left the shard
+		if o.Side == 0 { // the records with the side were trimmed
 			o.Side, o.Offset = b.TakerSide, b.TakerOffset
 			if e.Maker {
 				o.Side, o.Offset = b.TakerSide.Opposite(), b.MakerOffset
@@ -170,8 +170,8 @@ func (o *Order) Apply(r *record.Record, name names.Name) *Execution {
 	return e
 }
 
-// Precede makes o what the order was before the first of its records that is stored, if nobody knows more of it. It takes them
-// from that one on, until it returns true or there are no more: then the order was filled.
+// Precede infers an order's state before its first stored record, when there is no other source. Call it with each
+// record from that one on, until it returns true. If the records run out first, the order was filled.
 func (o *Order) Precede(r *record.Record) (known bool) {
 	switch r.Type {
 	case record.TypeTradeExecuted:
@@ -190,14 +190,14 @@ func (o *Order) Precede(r *record.Record) (known bool) {
 	return r.Type != record.TypeOrderNamed
 }
 
-// enter takes over what a record says of an order that comes in.
+// enter copies the fields of an order that enters the book.
 func (o *Order) enter(b *record.OrderInsert, name names.Name) {
 	o.rename(name)
 	o.ID, o.Account, o.Side, o.Offset, o.Kind, o.Force = b.OrderID, b.Account, b.Side, b.Offset, b.Kind, b.TimeInForce
 	o.Until, o.Display, o.Price, o.Volume = b.ValidUntil, b.Display(), b.Price, o.Filled+b.Volume
 }
 
-// Lacks says what a report can not tell, empty for nothing.
+// Lacks describes what is missing from a report, or returns "".
 func (o *Order) Lacks() string {
 	switch {
 	case o.Ahead:
@@ -212,7 +212,7 @@ func (o *Order) Lacks() string {
 	return ""
 }
 
-// entry says when an order enters the book that is there already.
+// entry describes the moment at which an existing order entered the book.
 func (o *Order) entry() string {
 	if o.Trigger != 0 {
 		return "the last price reached StopPx (99)"
@@ -220,7 +220,8 @@ func (o *Order) entry() string {
 	return "it was to come back into the book after a settlement or a change of charges"
 }
 
-// rename gives the order the name of a request that has changed it, and returns the one before, zero if it stays.
+// rename gives the order the client order id of a request that changed it. It returns the previous one, or zero if it
+// stays.
 func (o *Order) rename(name names.Name) (before names.Name) {
 	if name.Number == o.Name.Number || name.Number == 0 {
 		return before
@@ -245,7 +246,7 @@ func (o *Order) Report(e *Execution) wire.Body {
 	if o.Display > 0 {
 		b.Int(tags.MaxFloor, min(o.Display, o.Volume)) // a replace may have left fewer lots
 	}
-	if o.Kind != 0 { // else it has left the shard, like the price
+	if o.Kind != 0 { // otherwise it was trimmed, like the price
 		b.Add(tags.OrdType, terms.OrdType(o.Kind, o.Side, o.Trigger))
 	}
 	if o.Kind != 0 && o.Kind != record.Market {
@@ -304,7 +305,7 @@ func (e *Execution) write(b *wire.Body, in *listed.Instrument) {
 	}
 }
 
-// Capture writes a TradeCaptureReport about a trade of the order, but for its first fields.
+// Capture writes a TradeCaptureReport for a trade of the order, without its first fields.
 func (o *Order) Capture(e *Execution) wire.Body {
 	var b wire.Body
 	at := time.Unix(0, o.Last).UTC()

@@ -1,5 +1,5 @@
-// Package sent keeps the requests of an account that have gone to the exchange and whose records have not come. If the machine of an
-// exchange is lost, so can be what it has answered in the last moments. No record ever says so.
+// Package sent tracks an account's requests from when they are sent until their records arrive. If an exchange's
+// machine fails, the requests that it answered last may be lost, and no record says so.
 package sent
 
 import (
@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// Request is one that the exchange has taken, or is asked to take.
+// Request is a request that was sent to the exchange.
 type Request struct {
-	Number     uint64 // its sender's; several sessions may use the same at a time
-	Refuse     func() // tells the sender that it was lost
+	Number     uint64 // the client order id; several sessions may use the same one at once
+	Refuse     func() // tells the client that the request was lost
 	instrument string
-	began      uint64 // up to where the instrument's stream was read when the request was sent
-	seq        uint64 // its last record there, 0 before the exchange has answered
+	began      uint64 // how far the instrument's stream had been read when the request was sent
+	seq        uint64 // the request's last record, 0 until the exchange has answered
 	at         time.Time
 }
 
-// lostAfter is how long a record may be on its way before the exchange is asked whether it still knows the request.
+// lostAfter is how long to wait for a record before asking the exchange whether it still knows the request.
 const lostAfter = 5 * time.Second
 
 // List has requests. The zero value is empty. It may be used by several goroutines.
@@ -27,8 +27,8 @@ type List struct {
 	requests map[uint64][]*Request // by their numbers
 }
 
-// Add notes a request that is about to be sent, when the instrument's stream is read up to the record began. The caller must call
-// Answered with it.
+// Add records a request that is about to be sent. began is how far the instrument's stream has been read. The caller
+// must pass the result to Answered.
 func (l *List) Add(number uint64, instrument string, began uint64, refuse func()) *Request {
 	r := &Request{Number: number, Refuse: refuse, instrument: instrument, began: began}
 	l.mu.Lock()
@@ -40,8 +40,8 @@ func (l *List) Add(number uint64, instrument string, began uint64, refuse func()
 	return r
 }
 
-// Answered notes what the exchange has answered: the number of the request's last record, or 0 if it was not taken. It
-// reports whether that was the answer to an earlier request with the same number, to which no record comes.
+// Answered records the exchange's response: the sequence number of the request's last record, or 0 if it was not
+// accepted. repeated means that the response belongs to an earlier request with the same id, so no record will come.
 func (l *List) Answered(r *Request, seq uint64) (repeated bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,8 +84,8 @@ func (l *List) remove(r *Request) bool {
 	return true
 }
 
-// Lost returns the requests whose records should have come, and takes them off the list if that is certain. read says up
-// to which record each instrument's stream was read.
+// Lost returns the requests whose records are overdue, and removes those that are certainly lost. read says how far
+// each instrument's stream has been read.
 func (l *List) Lost(read map[string]uint64) (certain, doubtful []*Request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,7 +93,7 @@ func (l *List) Lost(read map[string]uint64) (certain, doubtful []*Request) {
 		for _, r := range same {
 			switch {
 			case r.seq == 0:
-			case read[r.instrument] >= r.seq: // others have taken its place
+			case read[r.instrument] >= r.seq: // other records have taken its sequence number
 				certain = append(certain, r)
 			case time.Since(r.at) > lostAfter:
 				doubtful = append(doubtful, r)

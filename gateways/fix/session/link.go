@@ -15,21 +15,20 @@ const (
 	lingerMax = 2 * time.Second
 )
 
-// link is a connection of a session. Messages are written by a goroutine of its own, so that a slow client makes
-// nobody wait.
+// link is a session's connection. It has its own writing goroutine, so that a slow client blocks nobody.
 type link struct {
 	net.Conn
 	heartbeat time.Duration
-	wake      chan struct{} // has one element if there is news for write
-	done      chan struct{} // closed when nothing is read any more
+	wake      chan struct{} // signals write that the queue has messages
+	done      chan struct{} // closed when reading has ended
 
 	mu       sync.Mutex
 	queue    net.Buffers // guarded by mu, like what follows
 	queued   int         // bytes in queue
 	sent     time.Time   // when the last message was queued
-	received time.Time   // when the last one was read, or dealt with
-	busy     bool        // with a message
-	tested   bool        // the client was asked whether it lives
+	received time.Time   // when the last message was read, or its handling ended
+	busy     bool        // a message is being handled
+	tested   bool        // a TestRequest is outstanding
 	ending   bool        // a Logout was queued, or the client reads too slowly
 }
 
@@ -38,8 +37,8 @@ func newLink(c net.Conn) *link {
 	return &link{Conn: c, wake: make(chan struct{}, 1), done: make(chan struct{}), sent: now, received: now}
 }
 
-// put queues a message, unless the connection ends. If the client reads too slowly, put ends the connection and returns
-// false.
+// put queues a message, unless the connection is closing. If the client reads too slowly, put closes the connection and
+// returns false.
 func (l *link) put(message []byte) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,7 +67,7 @@ func (l *link) waiting() int {
 	return l.queued
 }
 
-// end lets the client hang up. Nothing is sent after what is queued.
+// end gives the client lingerMax to hang up. Nothing more is queued.
 func (l *link) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,21 +75,21 @@ func (l *link) end() {
 	_ = l.SetReadDeadline(time.Now().Add(lingerMax)) // an error means that it is gone
 }
 
-// over reports whether the connection ends.
+// over reports whether the connection is closing.
 func (l *link) over() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.ending
 }
 
-// read notes that a message has come, or was dealt with.
+// read records that a message has arrived (busy) or has been handled.
 func (l *link) read(busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.received, l.busy, l.tested = time.Now(), busy, false
 }
 
-// write writes what is queued until the connection ends, and has the session look after it.
+// write sends the queue until the connection ends, and drives the session's timers.
 func (l *link) write(s *Session) {
 	tick := time.NewTicker(min(l.heartbeat/4, time.Second))
 	defer tick.Stop()
@@ -107,7 +106,7 @@ func (l *link) write(s *Session) {
 		next, bytes := l.queue, l.queued
 		l.queue = nil
 		l.mu.Unlock()
-		_ = l.SetWriteDeadline(time.Now().Add(writeMax)) // as below
+		_ = l.SetWriteDeadline(time.Now().Add(writeMax)) // an error shows in the write
 		if _, err := next.WriteTo(l.Conn); err != nil {
 			_ = l.Close() // the reader sees it
 			return
@@ -118,14 +117,14 @@ func (l *link) write(s *Session) {
 	}
 }
 
-// silence is what a connection lacks.
+// silence says what is due on an idle connection.
 type silence int
 
 const (
 	none         silence = iota
 	nothingSent          // a heartbeat is due
-	nothingHeard         // the client must show that it lives
-	dead                 // it has not
+	nothingHeard         // a TestRequest is due
+	dead                 // the client has not answered it
 )
 
 // silent says what is due because nothing was sent or received for a while.

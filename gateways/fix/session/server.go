@@ -1,8 +1,8 @@
-// Package session keeps up the sessions of FIX 4.4 with clients that connect: logons, sequence numbers, heartbeats,
-// gaps and resends. What else clients send it gives to the application.
+// Package session implements the acceptor side of the FIX 4.4 session layer: logons, sequence numbers, heartbeats, gaps
+// and resends. It passes all other messages to the application.
 //
-// A session outlives its connections, and, if it is kept in a file, the process. What the application reports while there is no
-// connection gets numbers, and is sent when the client asks for what it lacks.
+// A session outlives its connections and, if it is stored in a file, the process. Reports made while the client is
+// disconnected get sequence numbers, and are sent when it requests a resend.
 package session
 
 import (
@@ -29,7 +29,7 @@ const (
 	messageBytesMax = 64 << 10
 	// SessionsMax bounds the sessions that are known, with or without a connection.
 	SessionsMax = 64
-	// loginSessionsMax bounds those of one login, so that nobody keeps others out.
+	// loginSessionsMax bounds the sessions of one login, so that it cannot crowd out others.
 	loginSessionsMax = 16
 	// SessionKept is how long a session is known after its connection has ended.
 	SessionKept = 24 * time.Hour
@@ -39,15 +39,15 @@ const (
 	compIDBytesMax = 64
 	// heartbeatMax bounds HeartBtInt, in seconds.
 	heartbeatMax = 600
-	// acceptAgain is the pause after a connection could not be taken.
+	// acceptAgain is the pause after Accept has failed for lack of resources.
 	acceptAgain = 100 * time.Millisecond
 )
 
 // Login says who has logged on.
 type Login struct {
-	// Name is whom the session belongs to: nobody else can go on with it.
+	// Name owns the session: no other login can resume it.
 	Name string
-	// Valid returns an error once the login is not good any more. It is asked every few seconds.
+	// Valid returns an error once the login is revoked. It is called every few seconds.
 	Valid func() error
 	// Holder is the application's.
 	Holder any
@@ -59,13 +59,13 @@ type Config struct {
 	CompID string
 	// TLS is nil for connections without it.
 	TLS *tls.Config
-	// Login checks the sender of a Logon. state is nil without TLS. The client is told an error's text.
+	// Login authenticates a Logon. state is nil without TLS. An error's text is sent to the client.
 	Login func(state *tls.ConnectionState, logon wire.Message) (*Login, error)
-	// Begin returns what takes the messages of a new session.
+	// Begin returns the application for a new session.
 	Begin func(*Session) Application
-	// Sessions keeps them for another process that goes on with them, nil for nobody.
+	// Sessions stores sessions across restarts. It may be nil.
 	Sessions *journal.Dir
-	// Refused counts a client or message that was turned away, by one of Refusals.
+	// Refused counts a rejected client or message. reason is one of Refusals.
 	Refused func(reason string)
 	Log     *slog.Logger
 }
@@ -78,22 +78,21 @@ var Refusals = []string{"malformed", "logon", "sequence", "slow"}
 type Application interface {
 	// LoggedOn is called when the client has connected, before its messages.
 	LoggedOn(l *Login, s Start)
-	// Take is called with each message that is the application's, one after the other. waited is how long it has waited for
-	// the ones before.
+	// Take is called with each application message, in order. waited is how long it was queued behind earlier ones.
 	Take(m wire.Message, waited time.Duration)
 	// Forgotten is called when the session has ended for good.
 	Forgotten()
 }
 
-// Start says how a session goes on with a connection.
+// Start says how a session continues after a logon.
 type Start struct {
-	// Anew is whether both ends count from 1 on, so that the client may have missed what was sent before.
+	// Anew means that sequence numbers were reset, so the client may have missed earlier messages.
 	Anew bool
-	// Before is what another process has sent in the session, if this one goes on with it. It has not sent what has happened since.
+	// Before is set if the session is resumed from an earlier process. Events since then have not been reported.
 	Before *Before
 }
 
-// Before is what another process has sent in a session, and its notes.
+// Before is what an earlier process sent in a session, and its notes.
 type Before struct {
 	Since   time.Time         // when the session began
 	Cursors map[string]uint64 // by stream: the position of the last report; see Session.Execution
@@ -117,7 +116,7 @@ func New(c Config) *Server {
 	return &Server{config: c, sessions: map[string]*Session{}, conns: map[net.Conn]struct{}{}}
 }
 
-// Messages returns how many messages have come, and how many were sent.
+// Messages returns the numbers of messages received and sent.
 func (s *Server) Messages() (received, sent uint64) { return s.received.Load(), s.given.Load() }
 
 // Sessions returns how many sessions are known, and how many of them have a connection.
@@ -214,7 +213,7 @@ func (s *Server) Stop(grace time.Duration) {
 	}
 }
 
-// serve keeps up a connection from its logon to its end.
+// serve runs a connection from its logon to its end.
 func (s *Server) serve(c net.Conn) {
 	_ = c.SetDeadline(time.Now().Add(logonMax)) // an error shows when it is used
 	var state *tls.ConnectionState
@@ -259,8 +258,9 @@ func (s *Server) refuse(reason, what string, about ...any) {
 	s.config.Log.Info(what, about...)
 }
 
-// turnAway tells a client why it may not log on. one is its session, nil if nobody knows who it is. Common libraries count each
-// Logout, whatever its number, and would then miss a report. So a client that has a session elsewhere is told nothing.
+// turnAway tells a client why its logon failed. one is its session, or nil if it is unidentified. Common libraries
+// count every Logout, whatever its sequence number, and would then miss a report. So a client that seems to have a
+// session elsewhere gets no message.
 func (s *Server) turnAway(c net.Conn, one *Session, first wire.Message, why string) {
 	number := int64(1)
 	if one != nil {
@@ -276,7 +276,7 @@ func (s *Server) turnAway(c net.Conn, one *Session, first wire.Message, why stri
 	body.Add(tags.Text, why)
 	_ = c.SetDeadline(time.Now().Add(lingerMax))
 	_, _ = c.Write(wire.Frame(s.header("5", client, number, time.Now()), body))
-	// A connection that is closed while there is something to read may lose what was written last.
+	// Closing a connection with unread data may discard the last write.
 	_, _ = io.CopyN(io.Discard, c, messageBytesMax)
 }
 
@@ -294,7 +294,7 @@ func (s *Server) header(kind, client string, number int64, at time.Time) wire.Bo
 // Time writes a time as FIX does.
 func Time(t time.Time) string { return t.UTC().Format("20060102-15:04:05.000") }
 
-// logon finds the session of a client that connects, and answers its Logon. If only its number is refused, it returns the session
+// logon finds a client's session and answers its Logon. If only the sequence number is wrong, it returns the session
 // with the error.
 func (s *Server) logon(l *link, state *tls.ConnectionState, m wire.Message) (*Session, error) {
 	client, seconds := m.Get(tags.SenderCompID), m.Get(tags.HeartBtInt)
@@ -346,9 +346,9 @@ func (s *Server) open(login *Login, client string) (*Session, error) {
 	return one, nil
 }
 
-// makeRoom forgets a session if there are too many for another one of a login: the login's own that was left first, if it
-// has one without a connection. Only if the login has less than its share, another one's is forgotten, of whoever has the
-// most. REQUIRES: mu held.
+// makeRoom evicts a disconnected session if a limit leaves no room for another one of a login. It prefers the login's
+// own session that has been idle longest. If there is none and the login is below its own limit, it evicts from the
+// login with the most sessions. REQUIRES: mu held.
 func (s *Server) makeRoom(login string) error {
 	of := map[string]int{}
 	for key, one := range s.sessions {
@@ -404,7 +404,7 @@ func numberOf(m wire.Message, tag int, name string, min int64) (int64, error) {
 	return n, nil
 }
 
-// numberMax bounds sequence numbers: many clients have 32 bits for them.
+// numberMax bounds sequence numbers, because many clients store them in 32 bits.
 const numberMax = 1<<31 - 1
 
 // plain makes an error's text fit for one line.

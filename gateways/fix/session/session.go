@@ -17,9 +17,9 @@ import (
 const (
 	// keptBytesMax bounds the reports of a session that can be sent again.
 	keptBytesMax = 4 << 20
-	// fileBytesMax is how long the file of a session gets before it is written anew.
+	// fileBytesMax is the size at which a session's file is rewritten.
 	fileBytesMax = 4 * keptBytesMax
-	// gapMax is how long a client may take to send again what was missing.
+	// gapMax is how long a client may take to fill a gap.
 	gapMax = 30 * time.Second
 	// skewMax is how far a client's clock may be off.
 	skewMax = 2 * time.Minute
@@ -27,31 +27,31 @@ const (
 	validEvery = 2 * time.Second
 )
 
-// Session is one with a client. Its methods are safe for concurrent use.
+// Session is a FIX session with one client. Its methods are safe for concurrent use.
 type Session struct {
 	server *Server
 	owner  string // Name of its Login
 	client string // its SenderCompID
 	app    Application
 
-	taking sync.Mutex // held by the one who logs on
-	clock  clock      // for the one who reads
+	taking sync.Mutex // held during a logon
+	clock  clock      // used by the reading goroutine only
 
 	mu        sync.Mutex
 	login     *Login // guarded by mu, like what follows
 	link      *link  // nil without a connection
 	left      time.Time
-	coming    int       // connections that log on
-	checked   time.Time // when login was valid
+	coming    int       // logons in progress
+	checked   time.Time // when login was last validated
 	in, out   int64     // numbers of the next messages from and to the client; 0 before the first logon
 	kept      []message // reports that can be sent again, ascending
 	keptBytes int
 	forgotten int64 // highest number of a report that is not kept any more
 	gap       gap
-	lost      bool // the client lacks what it can not get any more: its next logon begins anew
+	lost      bool // the client lacks messages that cannot be resent: its next logon resets the session
 	begun     time.Time
-	reserved  int64 // numbers to the client below it are used, as the file says
-	noted     int64 // in, as the file says: without the message that is being carried out
+	reserved  int64 // the file reserves outgoing numbers below this
+	noted     int64 // in as stored in the file; it excludes the message being handled
 	file      *journal.File
 	notes     []string
 	cursors   map[string]uint64 // by stream; see Execution
@@ -63,11 +63,11 @@ type message = journal.Message
 // size is about how many bytes it takes to keep a message, or to send it again.
 func size(m *message) int { return len(m.Body) + 160 }
 
-// gap is what is missing of a client's messages.
+// gap is a gap in a client's sequence numbers.
 type gap struct {
-	to   int64     // they were asked for up to here at least; 0 if nothing is missing
+	to   int64     // the resend request covers at least this number; 0 if there is no gap
 	seen int64     // highest number that came too early
-	at   time.Time // when they were asked for
+	at   time.Time // when the resend was requested
 }
 
 // Client returns the client's SenderCompID.
@@ -80,7 +80,7 @@ func (s *Session) Connected() bool {
 	return s.link != nil
 }
 
-// Left returns since when the client is not connected, zero if it is or logs on.
+// Left returns when the client disconnected, or zero if it is connected or logging on.
 func (s *Session) Left() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,7 +101,7 @@ func (s *Session) Waiting() int {
 	return l.waiting()
 }
 
-// Report sends a message that the client gets for certain: it is sent again if the client has missed it.
+// Report sends a message and keeps it for resending.
 func (s *Session) Report(kind string, body wire.Body) { s.report(message{Kind: kind, Body: body}) }
 
 // Execution is Report for an ExecutionReport that has the position seq in a stream. The session keeps a cursor for each stream.
@@ -136,7 +136,7 @@ func (s *Session) evict() {
 	}
 }
 
-// Send sends a message that is of no use later. Without a connection it is dropped.
+// Send sends a message that is never resent. Without a connection it is dropped.
 func (s *Session) Send(kind string, body wire.Body) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -184,7 +184,7 @@ func (s *Session) again(m *message) {
 	s.write(wire.Frame(h, m.Body))
 }
 
-// skip tells the client that there is nothing to send again from one number to before another. REQUIRES: mu held.
+// skip sends a gap fill for the numbers in [from, to). REQUIRES: mu held.
 func (s *Session) skip(from, to int64) {
 	if from >= to {
 		return
@@ -195,7 +195,7 @@ func (s *Session) skip(from, to int64) {
 	s.again(&message{Kind: "4", Number: from, At: time.Now(), Body: b})
 }
 
-// resend answers a ResendRequest. No other message comes between.
+// resend answers a ResendRequest. No other message is interleaved.
 func (s *Session) resend(m wire.Message) error {
 	from, err := numberOf(m, tags.BeginSeqNo, "BeginSeqNo", 1)
 	if err != nil {
@@ -221,13 +221,14 @@ func (s *Session) resend(m wire.Message) error {
 			from = k.Number + 1
 		}
 	}
-	// QuickFIX does not ask again before a message has come whose number is not below those that it lacked.
+	// QuickFIX requests no further resend until it has seen the last number that it asked for, so fill that one
+	// separately.
 	s.skip(from, to)
 	s.skip(max(from, to), to+1)
 	return nil
 }
 
-// pass returns the number of the next message to the client, for one that is not sent by the session.
+// pass uses up the next outgoing number, for a message that is sent outside the session.
 func (s *Session) pass() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -238,7 +239,7 @@ func (s *Session) pass() int64 {
 	return s.out - 1
 }
 
-// numbersAhead are reserved at a time: a process that goes on with the session leaves out those that were not used.
+// numbersAhead is how many outgoing numbers are reserved at a time. After a restart, the unused ones are skipped.
 const numbersAhead = 1000
 
 // count notes that a number is used. REQUIRES: mu held.
@@ -249,7 +250,7 @@ func (s *Session) count(number int64) {
 	}
 }
 
-// noteIn notes which messages of the client were dealt with. REQUIRES: mu held.
+// noteIn stores which of the client's messages have been handled. REQUIRES: mu held.
 func (s *Session) noteIn() {
 	if s.in != s.noted && !s.lost {
 		s.noted = s.in
@@ -257,7 +258,7 @@ func (s *Session) noteIn() {
 	}
 }
 
-// lose has the next logon begin anew. REQUIRES: mu held.
+// lose makes the next logon reset the session. REQUIRES: mu held.
 func (s *Session) lose() {
 	s.lost = true
 	s.file.Remove()
@@ -303,7 +304,7 @@ func (s *Session) Reject(m wire.Message, reason, tag int, why string) {
 	s.Report("3", b)
 }
 
-// logon answers a Logon, and takes the place of the connection before.
+// logon answers a Logon, and replaces the previous connection.
 func (s *Session) logon(l *link, login *Login, m wire.Message) error {
 	s.taking.Lock()
 	defer s.taking.Unlock()
@@ -316,10 +317,10 @@ func (s *Session) logon(l *link, login *Login, m wire.Message) error {
 	err = s.fits(number, asked)
 	s.mu.Unlock()
 	if err != nil {
-		return err // the connection before goes on
+		return err // the previous connection stays
 	}
 	s.displace()
-	s.clock = clock{} // the client may be another one, or have set its clock
+	s.clock = clock{} // this may be another client, or its clock may have been set
 	s.clock.read(m, time.Now())
 	start, err := s.admit(l, login, number, asked)
 	if err != nil {
@@ -329,7 +330,7 @@ func (s *Session) logon(l *link, login *Login, m wire.Message) error {
 	return nil
 }
 
-// comes notes that a connection logs on. Until arrived is called, the session is not forgotten.
+// comes records a logon in progress. Until arrived is called, the session is not evicted.
 func (s *Session) comes() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -346,7 +347,7 @@ func (s *Session) arrived() {
 	}
 }
 
-// fits refuses the number of a Logon with which the session can not go on. REQUIRES: mu held.
+// fits checks that the session can continue with a Logon's sequence number. REQUIRES: mu held.
 func (s *Session) fits(number int64, asked bool) error {
 	if asked && number != 1 {
 		return errors.New("MsgSeqNum (34): 1 is needed with ResetSeqNumFlag (141)")
@@ -358,11 +359,12 @@ func (s *Session) fits(number int64, asked bool) error {
 	return nil
 }
 
-// admit decides with which numbers the session goes on, and whether it begins anew. asked is whether the client wants that.
+// admit sets the session's sequence numbers for a logon, and decides whether to reset them. asked means that the client
+// requested a reset.
 func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start Start, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.fits(number, asked); err != nil { // more may have come from the connection before
+	if err := s.fits(number, asked); err != nil { // the previous connection may have delivered more messages
 		return start, err
 	}
 	s.login, s.link, s.left, s.checked, s.gap = login, l, time.Time{}, time.Now(), gap{}
@@ -376,7 +378,8 @@ func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start 
 	s.before = nil
 	reset := asked || s.in == 0 && number != 1
 	if start.Anew {
-		// This end does not know the session, or the client wants a new one. If it counts on, it has to begin again too.
+		// The session is unknown here, or the client wants a reset. A client that has kept counting is told to reset
+		// too.
 		s.begun, s.notes, s.cursors = time.Now(), nil, nil
 		s.restart()
 		if number == 1 {
@@ -409,7 +412,7 @@ func (s *Session) state() *journal.State {
 	return &journal.State{Begun: s.begun, In: s.noted, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Cursors: s.cursors, Sent: s.kept}
 }
 
-// resume goes on with what another process had of the session.
+// resume restores the session from its file.
 func (s *Session) resume() {
 	was := s.file.Load()
 	if was == nil || was.In == 0 {
@@ -426,8 +429,8 @@ func (s *Session) resume() {
 	s.file.Replace(s.state())
 }
 
-// Note keeps a text with the session, unless an earlier one has the same first word. Another process that goes on with the
-// session has the text in Before.
+// Note stores a text with the session, unless an earlier note has the same first word. After a restart it is in
+// Before.Notes.
 func (s *Session) Note(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -453,7 +456,7 @@ func (s *Session) welcome(l *link, reset bool) {
 	s.put("A", b)
 }
 
-// displace ends the connection that the session has, and waits until nobody takes its messages any more.
+// displace ends the session's current connection, and waits until its reader has stopped.
 func (s *Session) displace() {
 	s.mu.Lock()
 	before := s.link
@@ -474,7 +477,7 @@ func (s *Session) leave(l *link) {
 	}
 }
 
-// tick sends heartbeats, and ends the connection of a client that is dead or may not go on.
+// tick sends heartbeats, and logs out a client that is dead, does not fill a gap, or whose login was revoked.
 func (s *Session) tick(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

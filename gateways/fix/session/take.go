@@ -9,14 +9,14 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 )
 
-// read takes a client's messages until the connection ends. After a Logout it takes none: they come again, or have no
-// effect.
+// read handles a client's messages until the connection ends. It ignores those after a Logout: they are resent later,
+// or have no effect.
 func (s *Session) read(l *link, from *wire.Reader) {
 	for !l.over() {
 		m, err := from.Read()
 		wrong, is := errors.AsType[*wire.Malformed](err)
 		if is {
-			s.server.refuse("malformed", "a FIX client sent what is no message", "client", s.client, "error", wrong, "ignored", wrong.Garbled)
+			s.server.refuse("malformed", "a FIX client sent a malformed message", "client", s.client, "error", wrong, "ignored", wrong.Garbled)
 			if wrong.Garbled {
 				continue
 			}
@@ -32,23 +32,23 @@ func (s *Session) read(l *link, from *wire.Reader) {
 			s.Logout(err.Error())
 		}
 		s.mu.Lock()
-		s.noteIn() // now: who is killed while it deals with a message gets that again
+		s.noteIn() // only now: after a crash during the handling, the client resends the message
 		s.mu.Unlock()
 		l.read(false)
 	}
 	l.drain()
 }
 
-// clock tells how long a client's messages were on their way, or have waited for those before. The client's clock may be wrong,
-// but all its messages come by it: the one that was fastest in the last minutes says by how much.
+// clock estimates how long a client's messages were in flight or queued. The client's clock may be off, but by the same
+// amount for all messages. The fastest message of the last minutes gives that offset.
 type clock struct {
-	fastest [2]time.Duration // what SendingTime lacks of the time at which a message is read: in the last period, and in this one
-	began   time.Time        // this period
+	fastest [2]time.Duration // minimum of read time minus SendingTime, in the previous period and in this one
+	began   time.Time        // start of this period
 	waited  time.Duration    // of the last message
 }
 
-// clockPeriod is how long a message can be the fastest, at least. If the client's clock is set back, its orders seem old until
-// then. The SendingTime of a message that has waited longer is refused.
+// clockPeriod is the minimum time for which the fastest message counts. If the client's clock is set back, its orders
+// seem old for that long. A message that has waited longer is rejected for its SendingTime.
 const clockPeriod = skewMax
 
 // read notes a message that is read now.
@@ -77,8 +77,8 @@ func (l *link) drain() {
 	}
 }
 
-// resendRest is how much longer a client must rest after a resend than that has taken, so that nobody keeps a processor
-// busy with them.
+// resendRest throttles resends: after each, the session pauses for this multiple of its duration, so that no client can
+// hog a processor.
 const resendRest = 3
 
 // take deals with a message. An error ends the connection.
@@ -100,7 +100,7 @@ func (s *Session) take(m wire.Message) error {
 	s.mu.Lock()
 	expected := s.in
 	s.mu.Unlock()
-	if kind == "2" && number >= expected { // even if something is missing here too: else both ends would wait
+	if kind == "2" && number >= expected { // even if this end has a gap too, or both ends would wait
 		began := time.Now()
 		if err := s.resend(m); err != nil {
 			return err
@@ -124,7 +124,7 @@ func (s *Session) take(m wire.Message) error {
 	return s.carryOut(kind, m)
 }
 
-// addressed checks from whom and when a message is.
+// addressed checks a message's CompIDs and SendingTime.
 func (s *Session) addressed(m wire.Message) error {
 	if from, to := m.Get(tags.SenderCompID), m.Get(tags.TargetCompID); from != s.client || to != s.server.config.CompID {
 		s.Reject(m, 9, 0, "SenderCompID (49), TargetCompID (56): they changed after the logon")
@@ -140,7 +140,8 @@ func (s *Session) addressed(m wire.Message) error {
 	return nil
 }
 
-// advance sets the next number that is expected. If messages that came too early have not come again, it asks for them.
+// advance sets the next expected number. If messages that were dropped as too early are still missing, it requests
+// them.
 func (s *Session) advance(next int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -154,7 +155,7 @@ func (s *Session) advance(next int64) {
 	}
 }
 
-// early drops a message that came too early, and asks for those before, after which it comes again.
+// early drops a message that is ahead of sequence, and requests a resend that includes it.
 func (s *Session) early(number int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -164,7 +165,7 @@ func (s *Session) early(number int64) {
 	}
 }
 
-// ask asks for all messages from the next one on, of which one up to number is missing. REQUIRES: mu held.
+// ask sends a ResendRequest for everything from the expected number on. The gap extends to number. REQUIRES: mu held.
 func (s *Session) ask(number int64) {
 	s.gap = gap{to: number, seen: number, at: time.Now()}
 	var b wire.Body
@@ -190,7 +191,7 @@ func (s *Session) reset(m wire.Message) error {
 	return nil
 }
 
-// logonAgain takes a Logon of a client that is logged on: it begins to count again.
+// logonAgain handles a Logon within a session, which resets the sequence numbers.
 func (s *Session) logonAgain(m wire.Message, number int64) error {
 	if m.Get(tags.ResetSeqNumFlag) != "Y" || number != 1 {
 		return errors.New("MsgType (35): A: the client is logged on already")
@@ -209,7 +210,7 @@ func (s *Session) logonAgain(m wire.Message, number int64) error {
 	return nil
 }
 
-// carryOut does what a message says whose turn it is.
+// carryOut handles a message that is in sequence.
 func (s *Session) carryOut(kind string, m wire.Message) error {
 	switch kind {
 	case "0", "2": // a ResendRequest was answered when it came

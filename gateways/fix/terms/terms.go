@@ -1,4 +1,4 @@
-// Package terms turns what FIX messages say about how an order trades into the exchange's terms, and back.
+// Package terms converts order types, times in force and other order terms between FIX and the exchange.
 package terms
 
 import (
@@ -14,7 +14,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Read sets how an order trades, and until when: all but side and price, which o must have. Its errors are of package faults.
+// Read sets an order's kind, trigger and time in force. Side and price must be set already. Errors are of type
+// *faults.Fault.
 func Read(m wire.Message, o *pb.SubmitRequest) error {
 	if err := ordType(m, o); err != nil {
 		return err
@@ -35,7 +36,7 @@ func Read(m wire.Message, o *pb.SubmitRequest) error {
 	return nil
 }
 
-// ordType reads the kind of an order, and for which price it waits. The price is set already.
+// ordType reads an order's kind and trigger. The price is set already.
 func ordType(m wire.Message, o *pb.SubmitRequest) error {
 	o.Kind, o.TriggerPrice = pb.Kind_KIND_MARKET, m.Get(tags.StopPx)
 	waits := true
@@ -68,7 +69,7 @@ func ordType(m wire.Message, o *pb.SubmitRequest) error {
 	return nil
 }
 
-// timeInForce reads for how long an order is good. Its kind is set already.
+// timeInForce reads an order's time in force. Its kind is set already.
 func timeInForce(m wire.Message, o *pb.SubmitRequest) error {
 	waits, rests := o.TriggerPrice != "", o.TriggerPrice != "" || o.Kind != pb.Kind_KIND_MARKET
 	force, until := m.Get(tags.TimeInForce), m.Get(tags.ExpireDate)
@@ -107,10 +108,10 @@ func timeInForce(m wire.Message, o *pb.SubmitRequest) error {
 	return nil
 }
 
-// OrdType returns the OrdType of an order; trigger is 0 unless it waits for a price. FIX 4.4 has none for a limit order that
-// waits for a better price: it is told as a limit order.
+// OrdType returns the OrdType of an order. trigger is 0 unless the order is conditional. FIX 4.4 has no
+// limit-if-touched order, so that is reported as a limit order.
 func OrdType(k record.Kind, side record.Side, trigger record.Trigger) string {
-	stop := record.Fall // a worse price for the order's sender
+	stop := record.Fall // the direction that is worse for the order
 	if side == record.Buy {
 		stop = record.Rise
 	}
@@ -168,8 +169,8 @@ func Phase(p pb.Phase) string {
 	return "3"
 }
 
-// Age returns how long ago a message was first sent. waited is how long it has waited. Both times of one that comes again are by
-// the client's clock.
+// Age returns how long ago a message was first sent. waited is how long it was queued. For a resend, it compares two
+// times of the client's clock, so skew does not matter.
 func Age(m wire.Message, waited time.Duration) time.Duration {
 	began := m.Get(tags.OrigSendingTime)
 	if m.Get(tags.PossResend) == "Y" {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// InsistFor is how long an order's records are asked for. Others must not wait for ever for one that can not be read.
+// InsistFor is how long reading an order's records is retried. One unreadable order must not block the others forever.
 const InsistFor = time.Minute
 
 // ordersMax bounds the orders that are remembered.
@@ -18,8 +18,8 @@ type Orders struct {
 	at map[uint64]time.Time // guarded by mu
 }
 
-// Until returns until when an order is asked for, and whether it is worth it now. It may have many records, and others
-// wait for each: one that could not be read is asked for once in a while, and only once.
+// Until returns the deadline for reading an order, and whether to try at all. An order may have many records, and each
+// would block the others. So an order that failed gets one attempt per InsistFor.
 func (o *Orders) Until(id uint64) (end time.Time, ask bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

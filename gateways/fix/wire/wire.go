@@ -1,5 +1,4 @@
-// Package wire reads and writes FIX 4.4 messages as bytes. It knows where a message and its fields end, and not what
-// they mean.
+// Package wire encodes and decodes FIX 4.4 messages. It handles framing and fields, not their meaning.
 package wire
 
 import (
@@ -38,7 +37,8 @@ func (m Message) Get(tag int) string {
 // Malformed says what is wrong with the bytes of a message.
 type Malformed struct {
 	text string
-	// Garbled is whether the next message can be read all the same. FIX has such a message ignored: it is missed, and comes again.
+	// Garbled means that the next message can still be read. FIX says to ignore a garbled message: it shows as a gap
+	// and is resent.
 	Garbled bool
 }
 
@@ -53,7 +53,7 @@ type Reader struct {
 	from     *bufio.Reader
 	bytesMax int
 	speaks   bool // a message has come: the client speaks FIX
-	astray   bool // where the next message begins is not known
+	astray   bool // the start of the next message must be searched
 }
 
 // NewReader returns a reader of messages whose bodies have up to bytesMax bytes.
@@ -108,7 +108,8 @@ func (r *Reader) Read() (Message, error) {
 	return parse(string(body))
 }
 
-// stray returns the error of what does not end where it should. A client that speaks FIX may go on, unless that is final.
+// stray returns a framing error. The reader resynchronizes if the client has sent a valid message before, unless final
+// is set.
 func (r *Reader) stray(final bool, format string, args ...any) error {
 	r.astray = r.speaks && !final
 	return &Malformed{fmt.Sprintf(format, args...), r.astray}
@@ -117,7 +118,7 @@ func (r *Reader) stray(final bool, format string, args ...any) error {
 // seek drops all bytes before the next message.
 func (r *Reader) seek() error {
 	const first = "8=" + Begin + string(soh)
-	for lone := true; ; { // the byte before is no digit of a tag
+	for lone := true; ; { // lone: the previous byte is not a digit of a tag
 		next, err := r.from.Peek(len(first))
 		if err != nil {
 			return err
@@ -148,7 +149,7 @@ func (r *Reader) field(tag string, sum *byte) (string, error) {
 	return string(text[len(tag) : len(text)-1]), nil
 }
 
-// lengthOf names the tag that says how long the value of another one is. Such a value may have any bytes.
+// lengthOf maps each data field to its length field. A data field may contain any bytes.
 var lengthOf = map[int]int{
 	89: 93, 91: 90, 96: 95, 213: 212, 349: 348, 351: 350, 353: 352, 355: 354, 357: 356, 359: 358, 361: 360, 363: 362, 365: 364, 446: 445, 619: 618, 622: 621,
 }

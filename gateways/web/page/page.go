@@ -18,7 +18,7 @@ var files embed.FS
 // policy lets the page load and call nothing but its own gateway.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// Handler serves the page. Browsers ask each time whether it has changed.
+// Handler serves the page. Browsers revalidate it on every load.
 func Handler() http.Handler {
 	tags := map[string]string{}
 	_ = fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, _ error) error { // it is in memory
@@ -36,7 +36,7 @@ func Handler() http.Handler {
 			return
 		}
 		name := path.Clean(r.URL.Path)
-		if strings.HasSuffix(r.URL.Path, "/") && r.URL.Path != "/" { // no lists of files
+		if strings.HasSuffix(r.URL.Path, "/") && r.URL.Path != "/" { // no directory listings
 			http.NotFound(w, r)
 			return
 		}

@@ -69,7 +69,7 @@ func (h *Hub) ask(ctx context.Context, x Exchange) exchangeView {
 	return v
 }
 
-// answers are the last ones of exchanges and storage nodes, by name.
+// answers caches the last responses of exchanges and storage nodes, by name.
 type answers struct {
 	mu   sync.Mutex
 	last map[string]answered
@@ -80,8 +80,8 @@ type answered struct {
 	at   time.Time
 }
 
-// lateMax is how long a busy process may be silent before it counts as one that does not answer. One
-// that refuses connections counts at once.
+// lateMax is how long a busy process may be silent before it counts as down. One that refuses connections is down at
+// once.
 const lateMax = 1500 * time.Millisecond
 
 func remember(a *answers, name string, what any) {
@@ -90,7 +90,7 @@ func remember(a *answers, name string, what any) {
 	a.last[name] = answered{what, time.Now()}
 }
 
-// recall returns the last answer of a process that is only late, otherwise the given one.
+// recall returns a process's last response if it is merely late, and otherwise if not.
 func recall[T any](a *answers, name string, err error, otherwise T) T {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -119,7 +119,7 @@ type memberView struct {
 	status  *storagepb.StatusResponse
 }
 
-// asksMax bounds the questions to storage nodes at a time.
+// asksMax bounds the concurrent calls to storage nodes.
 const asksMax = 32
 
 func (h *Hub) lookAtShards(ctx context.Context) {
@@ -211,7 +211,7 @@ type line struct {
 // linesMax is how many entries the journal keeps.
 const linesMax = 50
 
-// past is what was seen last, to tell what has changed. It is safe for concurrent use.
+// past holds the last observed states, to detect changes. It is safe for concurrent use.
 type past struct {
 	mu      sync.Mutex
 	journal []line
@@ -270,7 +270,7 @@ func (p *past) exchanges(views []exchangeView) bool {
 	return changed
 }
 
-// shards is exchanges for shards.
+// shards logs the changes of shards, and reports whether there were any.
 func (p *past) shards(views []shardView) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

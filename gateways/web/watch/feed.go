@@ -17,8 +17,7 @@ const (
 	barsMax    = 1440
 	// bookDepth is how many levels of each side are shown.
 	bookDepth = 60
-	// lingering is how long an instrument is followed after the last page has left it: it may
-	// only have been loaded again.
+	// lingering is how long an instrument is followed after its last page has closed, in case that was a reload.
 	lingering = 20 * time.Second
 	// repeatEvery is the pause after a failure.
 	repeatEvery = time.Second
@@ -96,7 +95,7 @@ func (h *Hub) close(f *feed) {
 	}
 }
 
-// termsOf returns an instrument's terms once the exchange has told them, nil when ctx ends.
+// termsOf waits for an instrument's terms. It returns nil if ctx ends first.
 func (h *Hub) termsOf(ctx context.Context, name string) *terms {
 	for ctx.Err() == nil {
 		h.mu.Lock()
@@ -144,7 +143,7 @@ func (h *Hub) followBook(ctx context.Context, f *feed) {
 	}
 }
 
-// followTrades has the feed's trades and bars, and measures their delays.
+// followTrades opens the feed's tape, and measures the delay of its trades.
 func (h *Hub) followTrades(ctx context.Context, f *feed) {
 	t := h.termsOf(ctx, f.name)
 	if t == nil {
@@ -176,10 +175,10 @@ func (h *Hub) followTrades(ctx context.Context, f *feed) {
 	}
 }
 
-// delaysKept is over how many trades the delay is told.
+// delaysKept is how many trades the delay statistics cover.
 const delaysKept = 200
 
-// measure tells how long the last trades took from the exchange over a quorum to here.
+// measure publishes how long recent trades took from the exchange through a quorum to the gateway.
 func (f *feed) measure() {
 	f.delays = slices.Delete(f.delays, 0, max(0, len(f.delays)-delaysKept))
 	if len(f.delays) == 0 {
@@ -190,7 +189,7 @@ func (f *feed) measure() {
 	f.delay.put(map[string]float64{"p50": ms(sorted[len(sorted)/2]), "max": ms(sorted[len(sorted)-1])})
 }
 
-// after returns the trades behind a seq, and the bars from a time on, in Unix milliseconds.
+// after returns the trades after seq, and the bars from a time on, in Unix milliseconds.
 func (f *feed) after(seq uint64, from int64) (trades []trade, bars []bar) {
 	f.mu.Lock()
 	of, t := f.tape, f.terms

@@ -1,9 +1,8 @@
 // Package watch collects what the page of a gateway shows: exchanges, shards, instruments,
 // books, trades and bars.
 //
-// A Hub asks exchange and storage nodes once, however many pages are open. Each page gets
-// the newest state of everything that has changed since it was last served, so a slow one
-// costs no memory and makes nobody wait.
+// A Hub polls exchanges and storage nodes once, however many pages are open. Each page gets only the latest state of
+// whatever has changed, so a slow page costs no memory and blocks nobody.
 package watch
 
 import (
@@ -24,7 +23,7 @@ import (
 
 // Config says whom a Hub asks.
 type Config struct {
-	// Exchange answers queries: either one of two.
+	// Exchange answers queries. It may be the active exchange or the standby.
 	Exchange grpc.ClientConnInterface
 	// Exchanges are all of them by address, each with a connection of its own.
 	Exchanges []Exchange
@@ -42,18 +41,17 @@ type Exchange struct {
 }
 
 const (
-	// newsEvery is the pause between two looks while somebody watches, idleEvery while nobody does.
+	// newsEvery is the polling interval while a page is open, idleEvery while none is.
 	newsEvery = 100 * time.Millisecond
 	idleEvery = time.Second
 	// instrumentsEvery is newsEvery for the list of instruments, which may be long.
 	instrumentsEvery = 500 * time.Millisecond
-	// Long lists are looked at less often: a pause of instrumentPause for each instrument, and memberPause
-	// for each storage node.
+	// Long lists are polled less often: instrumentPause is added per instrument, memberPause per storage node.
 	instrumentPause = 5 * time.Millisecond
 	memberPause     = 2 * time.Millisecond
-	// answerMax is how long a process may take to say how it is.
+	// answerMax is the timeout of a status call.
 	answerMax = 300 * time.Millisecond
-	// aliveEvery is how often pages are told that the gateway lives.
+	// aliveEvery is the interval between keep-alive events.
 	aliveEvery = time.Second
 )
 
@@ -65,7 +63,7 @@ type Hub struct {
 	exchanges, shards, instruments, journal topic
 
 	answers answers
-	past    past // what was seen before, to tell changes
+	past    past // earlier states, to detect changes
 
 	mu    sync.Mutex
 	terms map[string]*terms // of the instruments; guarded by mu
@@ -117,13 +115,13 @@ type topic struct {
 	mu      sync.Mutex
 	text    []byte
 	version uint64
-	at      time.Time // when it was true
+	at      time.Time // when it was last confirmed
 }
 
 // put replaces the content.
 func (t *topic) put(v any) {
 	text, err := json.Marshal(v)
-	if err != nil { // none of our types fails
+	if err != nil { // cannot happen for the types used here
 		return
 	}
 	t.mu.Lock()
@@ -155,10 +153,10 @@ func (t *topic) age() int64 {
 	return time.Since(t.at).Milliseconds()
 }
 
-// Send brings a page one piece of news.
+// Send sends one update to a page.
 type Send func(kind string, text []byte) error
 
-// Follow sends a page all news, with those of one instrument, until ctx ends or send fails.
+// Follow sends a page all updates, including one instrument's market data, until ctx ends or send fails.
 func (h *Hub) Follow(ctx context.Context, instrument string, send Send) error {
 	h.watchers.Add(1)
 	defer h.watchers.Add(-1)

@@ -62,7 +62,7 @@ func (h *Hub) learn(in *pb.Instrument) {
 	h.terms[in.Name] = &terms{tick: tick, last: in.LastSeq}
 }
 
-// instruments is exchanges for the halts of instruments.
+// instruments logs halts, resumptions and expiries, and reports whether there were any.
 func (p *past) instruments(views []instrumentView) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -21,7 +21,7 @@ type Step struct {
 	More   string `json:"more"`
 }
 
-// stepsMax is how many records of an order are told.
+// stepsMax bounds the records that Life returns.
 const stepsMax = 1000
 
 // Knows reports whether the exchange lists an instrument, as far as it has answered.
@@ -31,8 +31,8 @@ func (h *Hub) Knows(instrument string) bool {
 	return h.terms[instrument] != nil
 }
 
-// Life returns what became of an order, from its arrival on; nil if nothing is stored of it. If its records
-// may have left the shards, the error is a refusal.ErrTrimmed that says where they are.
+// Life returns an order's history, or nil if nothing is stored of it. If its records may have been trimmed, the error
+// is a refusal.ErrTrimmed that says where they are.
 func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, error) {
 	symbol, err := record.MakeSymbol(instrument)
 	if err != nil {
@@ -53,7 +53,7 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 		}
 		return nil
 	})
-	if errors.Is(err, refusal.ErrTrimmed) && steps != nil { // the last part of a long life
+	if errors.Is(err, refusal.ErrTrimmed) && steps != nil { // only the end of the history is left
 		return append([]Step{{Time: steps[0].Time, What: "earlier records have left the shards", More: err.Error()}}, steps...), nil
 	}
 	return steps, err
