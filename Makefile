@@ -4,7 +4,7 @@ GO        ?= go
 TOOL      := $(GO) tool -modfile=tools/generate/go.mod
 LINT      := $(GO) tool -modfile=tools/lint/go.mod golangci-lint
 CHART     := charts/countinghouse
-# Everything on; a helm that is built as a tool assumes an old Kubernetes.
+# Enable everything. A Helm that is built as a Go tool assumes an old Kubernetes.
 CHARTARGS := --namespace system --kube-version v1.30.0 --api-versions countinghouse.io/v1/InstrumentShard --values charts/testdata/values.yaml
 BIN       := bin
 HELM      := $(BIN)/helm
@@ -54,7 +54,7 @@ $(BIN)/fix-trade: gateways/fix/quickfix/trade.cpp | build
 gateways/fix/jspurefix/node_modules/.package-lock.json: gateways/fix/jspurefix/package-lock.json
 	cd gateways/fix/jspurefix && npm ci --ignore-scripts --no-audit --no-fund
 
-test-hard: ## repeat tests for TIME with the race detector, crowded: for who changes concurrent code (PKG=./storagenode/wal)
+test-hard: ## repeat tests for TIME with the race detector, under load: run it after changing concurrent code (PKG=./storagenode/wal)
 	@$(GO) run ./internal/testrun -hard $(TIME) $(TEST_ARGS) $(PKG)
 
 kube: ## the Kubernetes API server and etcd that tests run against, from Go modules (minutes the first time)
@@ -90,7 +90,7 @@ helm: ## Helm 3 and 4 in bin/, built from Go modules (minutes the first time)
 	@$(GO) build -v -modfile=tools/helm/go.mod -o $(HELM) helm.sh/helm/v3/cmd/helm
 	@$(GO) build -v -modfile=tools/helm4/go.mod -o $(HELM4) helm.sh/helm/v4/cmd/helm
 
-chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must agree but for empty lines
+chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must agree except for empty lines
 	@mkdir -p $(BIN)/chart
 	$(HELM) lint --strict $(CHART) --values charts/testdata/values.yaml --kube-version v1.30.0
 	$(HELM4) lint --strict $(CHART) --values charts/testdata/values.yaml --kube-version v1.30.0
@@ -98,10 +98,10 @@ chart: helm ## lint the Helm chart and render it with Helm 3 and 4, which must a
 	@$(HELM4) template x $(CHART) $(CHARTARGS) >$(BIN)/chart/helm4.yaml
 	@diff -bB $(BIN)/chart/helm3.yaml $(BIN)/chart/helm4.yaml
 
-bench: ## measure beside peers and floors: tables, and JSON in bench/out (BENCH_ARGS: see bench -help)
+bench: ## benchmark against other systems and the machine's limits: tables, and JSON in bench/out (BENCH_ARGS: see bench -help)
 	$(GO) -C bench run . $(BENCH_ARGS)
 
-bench-quick: ## three minutes of bench, one run of each case that shows most: bench/out/quick.json
+bench-quick: ## three minutes of bench, one run of the most telling cases: bench/out/quick.json
 	$(GO) -C bench run . -quick $(BENCH_ARGS)
 
 fuzz: ## every fuzz target for FUZZTIME each
@@ -133,7 +133,7 @@ lake-image: ## the container image LAKE_IMAGE, of exporter and SQL server: stati
 	$(GO) -C lake build -trimpath -tags netgo,osusergo -ldflags "-s -w -linkmode external -extldflags -static $(STAMP)" -o ../$(BIN)/lake-image/ ./cmd/...
 	DOCKER_BUILDKIT=0 docker build --quiet --tag $(LAKE_IMAGE) --file lake/Dockerfile $(BIN)/lake-image
 
-release: ## one container image for amd64 and arm64, the same each time, with bills of materials: bin/release/image (PUSH=REFERENCE pushes it)
+release: ## one container image for amd64 and arm64, reproducible, with bills of materials: bin/release/image (PUSH=REFERENCE pushes it)
 	@for arch in amd64 arm64; do \
 	  mkdir -p $(BIN)/release/linux-$$arch; echo "building for $$arch (minutes the first time)"; \
 	  CGO_ENABLED=0 GOOS=linux GOARCH=$$arch $(GO) build -trimpath -ldflags "-s -w $(STAMP)" -o $(BIN)/release/linux-$$arch/ $(PROGRAMS) || exit 1; \
@@ -144,10 +144,10 @@ release: ## one container image for amd64 and arm64, the same each time, with bi
 test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated (qemu-aarch64-static)
 	CGO_ENABLED=0 GOARCH=arm64 TEST_EMULATOR=qemu-aarch64-static $(GO) test -count 1 -exec qemu-aarch64-static -skip 'TestFaultInMapping|TestPagesAhead' ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./exchange/outbox
 
-e2e: ## on a kind cluster that it creates: install, trade, and take away what can be (Docker; KIND_NODE_IMAGE, see e2e/doc.go)
+e2e: ## on a kind cluster that it creates: install, trade, and inject faults (Docker; KIND_NODE_IMAGE, see e2e/doc.go)
 	E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 40m .
 
-e2e-long: ## e2e with as many kills and takeovers as docs/performance.md has figures of (an hour and more)
+e2e-long: ## e2e with as many kills and takeovers as the figures in docs/performance.md need (an hour and more)
 	E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .
 
 kind-up: images ## a kind cluster with the images on it, to try things on

@@ -1,5 +1,4 @@
-// Command bench measures Countinghouse side by side with what could be used in its
-// place, and with the floor that the machine sets.
+// Command bench measures Countinghouse side by side with alternatives, and with the floor that the machine sets.
 //
 //	bench [flags] [suite...]
 //
@@ -165,7 +164,7 @@ func (o *options) runAll(ctx context.Context, chosen []measure.Suite, stdout, st
 	return o.draw(stderr)
 }
 
-// draw makes the picture of the documentation, once all suites that it shows were measured.
+// draw writes the documentation's chart, once all suites in it have been measured.
 func (o *options) draw(stderr io.Writer) error {
 	var reports []measure.Report
 	for _, s := range suites {

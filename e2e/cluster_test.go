@@ -218,7 +218,7 @@ func try(ctx context.Context, dir string, env []string, name string, args ...str
 	return stdout.String(), nil
 }
 
-// await waits until a condition holds, which says what it waits for otherwise.
+// await polls a condition until it holds. Until then, the condition describes what is missing.
 func await(t *testing.T, wait time.Duration, what string, condition func(context.Context) error) {
 	t.Helper()
 	began := time.Now()

@@ -1,9 +1,8 @@
-// Package e2e runs Countinghouse on a Kubernetes cluster and breaks it: while an
-// exchange trades, members, nodes, volumes, certificates and the operator itself
-// are taken away, and after each of them everything that was accepted must be
-// stored once.
+// Package e2e runs Countinghouse on a Kubernetes cluster and breaks it. While an exchange trades, the tests remove
+// members, nodes, volumes, certificates and the operator itself. After each fault, everything that was accepted must be
+// stored exactly once.
 //
-// The tests create a kind cluster, or use the one of E2E_KUBECONFIG. What they may be told:
+// The tests create a kind cluster, or use the one of E2E_KUBECONFIG. Their environment variables:
 //
 //	E2E_KUBECONFIG   a cluster that is there; nodes are then not stopped or paused
 //	E2E_IMAGE        an image that this cluster can pull, in place of one that is built

@@ -34,8 +34,8 @@ const (
 	controlPlane = "node-role.kubernetes.io/control-plane"
 )
 
-// TestEverything runs the steps one after another: each begins with what the one
-// before has left, and the first that fails is the last.
+// TestEverything runs the steps in order. Each starts from the state that the previous one left, and the first failure
+// ends the run.
 func TestEverything(t *testing.T) {
 	s := &suite{cluster: newCluster(t), out: map[string]any{}}
 	s.trader = &trader{c: s.cluster, namespace: namespace, shards: []string{"accounts", "futures", "index"}}
@@ -61,7 +61,7 @@ func TestEverything(t *testing.T) {
 		{"leader-killed", s.killLeaders, false},
 		{"without-dns", s.withoutDNS, false},
 		{"scale", s.scale, false},
-		{"standby", s.takeOver, false}, // from here on every shard outlives a node
+		{"standby", s.takeOver, false}, // from here on every shard survives the loss of a node
 		{"operator-killed", s.killOperator, false},
 		{"image", s.rolloutImage, false},
 		{"upgrade", s.upgrade, false},
@@ -105,7 +105,7 @@ func (s *suite) healthy(t *testing.T) {
 	s.trader.trades(t)
 }
 
-// collect writes what may tell why a step failed.
+// collect writes diagnostics for a failed step.
 func (s *suite) collect() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -180,7 +180,7 @@ func (s *suite) invalid(t *testing.T) {
 			t.Errorf("%s: %v", want, err)
 		}
 	}
-	// One that claims an instrument of an older shard is told so, and gets nothing of it.
+	// A shard that claims an older shard's instrument does not get it, and its status says so.
 	twice := newShard("twice", "IF2501", "X1")
 	twice.Spec.Replicas = 1
 	twice.Spec.Storage.Retention.WhenDeleted = v1.RetentionDelete
@@ -202,9 +202,8 @@ func (s *suite) invalid(t *testing.T) {
 	s.gone(t, twice)
 }
 
-// killLeaders kills the leader of a shard again and again: its process, as kill -9
-// does, and its pod with all that is in it. Each time the trader sees how long a
-// record waits for its commit.
+// killLeaders repeatedly kills a shard's leader: its process, as kill -9 does, and its whole pod. Each time the trader
+// measures how long a record waits for its commit.
 func (s *suite) killLeaders(t *testing.T) {
 	leaderKills, err := strconv.Atoi(cmp.Or(os.Getenv("E2E_KILLS"), "20"))
 	if err != nil || leaderKills < 2 {
@@ -342,8 +341,8 @@ func (s *suite) deleteClaim(t *testing.T) {
 	}
 }
 
-// loseQuorum takes the volumes of two of three members away, and has the shard go on
-// from the third, which led and so has all that was acknowledged.
+// loseQuorum deletes the volumes of two of three members, and recovers the shard from the third. That one was the
+// leader, so it has all acknowledged records.
 func (s *suite) loseQuorum(t *testing.T) {
 	survivor := s.leader(t, namespace, "index").Name
 	var victims []*corev1.Pod
@@ -382,7 +381,7 @@ func (s *suite) loseQuorum(t *testing.T) {
 		t.Fatalf("the record of the recovery: %+v", r)
 	}
 	for _, v := range victims {
-		if !slices.Contains(r.Abandoned, v.Name) { // among them may be one that was to take a place
+		if !slices.Contains(r.Abandoned, v.Name) { // the abandoned members may include a replacement
 			t.Errorf("%s is not among the abandoned members: %v", v.Name, r.Abandoned)
 		}
 	}
@@ -493,8 +492,8 @@ func (s *suite) deleteShards(t *testing.T) {
 	s.figures(t)
 	s.change(t, namespace, "index", func(x *v1.InstrumentShard) { x.Spec.Storage.Retention.WhenDeleted = v1.RetentionDelete })
 	kept := s.claims(t, namespace, "futures")
-	// A recovery keeps the volumes that it abandons, whatever the policy. It finds one if a
-	// member was about to take the place of a lost one.
+	// A recovery keeps abandoned volumes, whatever the policy. There is one if a member was about to replace a lost
+	// one.
 	var abandoned []string
 	if r := s.cluster.shard(t, namespace, "index").Status.Recovery; r != nil {
 		abandoned = r.Abandoned
@@ -516,7 +515,7 @@ func (s *suite) deleteShards(t *testing.T) {
 	if left := s.claims(t, namespace, "futures"); len(left) != 3 || !slices.Equal(left, kept) {
 		t.Errorf("volume claims %v are left of a shard whose policy is Retain, of %v", left, kept)
 	}
-	// What was kept is taken up again by a shard of the same name.
+	// A new shard of the same name adopts the retained volumes.
 	if err := s.Create(t.Context(), newShard("futures", "IF2501")); err != nil {
 		t.Fatal(err)
 	}

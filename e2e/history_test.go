@@ -43,8 +43,8 @@ func (s *suite) withHistory(t *testing.T) func(map[string]any) {
 	}
 }
 
-// exportHistory brings all records to a lake while orders come in, and asks the SQL
-// server for what the exchange has counted.
+// exportHistory exports all records to a lake while orders come in, and compares the SQL server's counts with the
+// exchange's.
 func (s *suite) exportHistory(t *testing.T) {
 	s.helm(t, "upgrade", release, chart, "--values="+s.values(t, s.withHistory(t)), "--wait", "--timeout=3m")
 	pod := s.historyPod(t)
@@ -67,9 +67,8 @@ func (s *suite) exportHistory(t *testing.T) {
 	}
 }
 
-// restoreShard deletes a shard with its volumes and creates it again from the lake, while orders
-// come in. What the lake has not is delivered from the exchange's outbox. Then it takes exporter and
-// lake away.
+// restoreShard deletes a shard with its volumes and restores it from the lake, while orders come in. Records that the
+// lake lacks come from the exchange's outbox. Then it removes the exporter and the lake.
 func (s *suite) restoreShard(t *testing.T) {
 	s.change(t, namespace, "futures", func(x *v1.InstrumentShard) { x.Spec.Storage.Retention.WhenDeleted = v1.RetentionDelete })
 	old := s.settled(t, namespace, "futures")
@@ -110,7 +109,7 @@ func (s *suite) restoreShard(t *testing.T) {
 	}
 }
 
-// askGateway asks the gateway for trades, which it has from the exchange's list and the shards.
+// askGateway asks the gateway for trades, for which it needs both the exchange and the shards.
 func (s *suite) askGateway(t *testing.T) {
 	t.Helper()
 	secret := s.readerCertificate(t)

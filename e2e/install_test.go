@@ -50,7 +50,7 @@ func (s *suite) values(t *testing.T, change func(map[string]any)) string {
 	repository, tag, _ := strings.Cut(s.image, ":")
 	v := map[string]any{
 		"image": map[string]any{"repository": repository, "tag": tag},
-		// The narrow form of the roles: it must be enough.
+		// The namespaced roles must be enough.
 		"watchNamespaces": []string{namespace},
 		"operator":        operatorValues(nil),
 	}
@@ -68,8 +68,8 @@ func (s *suite) values(t *testing.T, change func(map[string]any)) string {
 	return file
 }
 
-// operatorValues are those of the operator, with some more. The kubelets of kind bring
-// changes of a secret within a minute and a half.
+// operatorValues returns the operator's values, plus further ones. The kubelets of kind propagate a changed secret
+// within a minute and a half.
 func operatorValues(more map[string]any) map[string]any {
 	v := map[string]any{"replicas": 2, "extraArgs": []string{"--secret-propagation=90s"}}
 	maps.Copy(v, more)
@@ -106,15 +106,14 @@ func (s *suite) install(t *testing.T) {
 	s.helm(t, "install", release, chart, "--values="+s.values(t, nil), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
 
-	// A second release in another namespace gets by with what belongs to the whole cluster.
+	// A second release in another namespace must not conflict over cluster-scoped objects.
 	second := s.values(t, func(v map[string]any) { v["watchNamespaces"] = []string{"second"} })
 	elsewhere := "--namespace=second"
 	s.helm(t, "install", "second", chart, "--values="+second, "--wait", "--timeout=3m", "--create-namespace", elsewhere)
 	s.helm(t, "uninstall", "second", "--wait", "--timeout=3m", elsewhere)
 }
 
-// rotate has the authority of all certificates replaced, while orders are taken:
-// nothing is restarted.
+// rotate rotates the CA while orders are taken. Nothing may restart.
 func (s *suite) rotate(t *testing.T) {
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "countinghouse-reader-tls"}}
 	read := func(ctx context.Context) error { return s.Get(ctx, client.ObjectKeyFromObject(secret), secret) }
@@ -179,7 +178,7 @@ func (s *suite) podUIDs(t *testing.T) map[string]string {
 	return uids
 }
 
-// restartExchange ends the exchange in good order, and then without notice.
+// restartExchange stops the exchange gracefully, and then kills it.
 func (s *suite) restartExchange(t *testing.T) {
 	for _, grace := range []int64{60, 0} {
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: exchangeName + "-0"}}
@@ -194,8 +193,8 @@ func (s *suite) restartExchange(t *testing.T) {
 	}
 }
 
-// takeOver gives the exchange a standby for a while. Meanwhile the active one of the two is
-// ended in good order, killed without notice, and loses its node, again and again.
+// takeOver gives the exchange a standby for a while. Meanwhile the active exchange is repeatedly stopped gracefully,
+// killed, and cut off with its node.
 func (s *suite) takeOver(t *testing.T) {
 	times, err := strconv.Atoi(cmp.Or(os.Getenv("E2E_TAKEOVERS"), "1"))
 	if err != nil || times < 1 {
@@ -205,7 +204,7 @@ func (s *suite) takeOver(t *testing.T) {
 		s.helm(t, "upgrade", release, chart, "--wait", "--timeout=5m", "--values="+s.values(t, func(v map[string]any) {
 			withExchange(t, "10s")(v)
 			x := v["exchange"].(map[string]any)
-			x["standby"], x["init"] = yes, false // who stood by has no outbox, and is not new
+			x["standby"], x["init"] = yes, false // a former standby has no outbox, but must not start as new
 			x["takeoverAfter"] = "2s"            // all nodes of the cluster share two processors
 			if yes {
 				x["nodeSelector"] = map[string]any{} // the volume keeps the first one where it is
@@ -234,7 +233,7 @@ func (s *suite) takeOver(t *testing.T) {
 	s.trader.durable(t, false)
 }
 
-// planned is repeat for an end in good order, in which the trader must get every answer and no refusal.
+// planned is repeat for a graceful stop, during which every request must be answered and none refused.
 func (s *suite) planned(t *testing.T, how string, times int, end func()) {
 	t.Helper()
 	var waits []int64
@@ -341,8 +340,7 @@ func (s *suite) active(t *testing.T) (active *corev1.Pod) {
 	return active
 }
 
-// uninstall removes the operator: what it made goes on, and is taken up again by
-// the next one.
+// uninstall removes the operator. Its shards keep running, and the next operator adopts them.
 func (s *suite) uninstall(t *testing.T) {
 	before := s.podUIDs(t)
 	s.helm(t, "uninstall", release, "--wait", "--timeout=3m")
@@ -371,8 +369,8 @@ func (s *suite) uninstall(t *testing.T) {
 	}
 }
 
-// deleteNamespace deletes the namespace with the shards and the operator in it. This must
-// need nobody, and leave the volumes.
+// deleteNamespace deletes the namespace with the shards and the operator in it. This must finish without intervention,
+// and leave the volumes.
 func (s *suite) deleteNamespace(t *testing.T) {
 	kept := s.volumes(t)
 	if len(kept) < 6 {

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// toldWithin is how soon a shard has to say that it takes no records.
+	// toldWithin is how soon a shard's status must show that it takes no records.
 	toldWithin = 10 * time.Second
 	// backWithin is how soon members are back after a correction outside the spec.
 	backWithin = 30 * time.Second
@@ -84,8 +84,7 @@ func (s *suite) told(t *testing.T) {
 	s.gone(t, ns)
 }
 
-// says waits until a condition has a status, and logs how long after began this was. What
-// makes a shard unavailable has to be told within toldWithin.
+// says waits until a condition has a status, and logs the time since began. Unavailability must show within toldWithin.
 func (s *suite) says(t *testing.T, began time.Time, what, namespace, name, condition string, status metav1.ConditionStatus) {
 	t.Helper()
 	limit := settleWait

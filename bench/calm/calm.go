@@ -1,4 +1,4 @@
-// Package calm waits for the end of what goes on behind a measurement.
+// Package calm waits for background work to finish before a measurement.
 package calm
 
 import (
@@ -16,8 +16,8 @@ const (
 	still = 20 // pauses in a row without a write
 )
 
-// AwaitWrites returns when this process has written nothing to the disk for 0.4 s:
-// stores do not say when they have nothing left to compact.
+// AwaitWrites returns once this process has written nothing to disk for 0.4 s. Stores do not signal when compaction is
+// finished.
 func AwaitWrites(ctx context.Context) error {
 	tick := time.NewTicker(pause)
 	defer tick.Stop()
@@ -39,7 +39,7 @@ func AwaitWrites(ctx context.Context) error {
 	return nil
 }
 
-// written returns how many bytes this process has sent to the disk, ever.
+// written returns the total bytes that this process has written to disk.
 func written() (int64, error) {
 	f, err := os.Open("/proc/self/io")
 	if err != nil {

@@ -1,5 +1,4 @@
-// Package child runs storage nodes as processes of their own, which are this
-// program again, and writes to them.
+// Package child starts this program again as storage nodes and other child processes, and writes to the nodes.
 package child
 
 import (
@@ -21,8 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/node"
 )
 
-// First arguments of a process that is to be a storage node, the exchange, a gateway, or an exchange
-// of package restart.
+// The first argument of a child process selects its role.
 const (
 	role      = "storage-node"
 	exchange  = "exchange"
@@ -34,8 +32,8 @@ const (
 // Subscriber is the first argument that runs this program as a subscriber.
 const Subscriber = "subscriber"
 
-// Main returns at once unless a command of this package was used to start the process: then
-// the process is a storage node, an exchange or a gateway, and ends as one.
+// Main runs the process in its role and exits, if it was started with a command of this package. Otherwise it returns
+// at once.
 func Main() {
 	var err error
 	switch args := append(os.Args[1:], "", "", ""); args[0] {
@@ -94,8 +92,7 @@ const (
 	ownedTime = 30 * time.Second
 )
 
-// Node is a shard of one replica in a process of its own. Its methods are for one
-// goroutine, but those of Client.
+// Node is a single-replica shard in a child process. Only Client is safe for concurrent use.
 type Node struct {
 	Client  *client.Client
 	Streams []history.Stream
@@ -134,8 +131,7 @@ func Start(ctx context.Context, dir string, streams []history.Stream, args ...st
 	return n, nil
 }
 
-// awaitInstruments waits until the shard owns its instruments, which its first leader
-// sees to once it leads.
+// awaitInstruments waits until the shard's first leader has assigned its instruments.
 func (n *Node) awaitInstruments(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, ownedTime)
 	defer cancel()
@@ -154,7 +150,7 @@ func (n *Node) awaitInstruments(ctx context.Context) error {
 
 // Close kills the node and the learner.
 func (n *Node) Close() {
-	_ = n.Client.Close() // nothing is lost with a connection
+	_ = n.Client.Close() // closing loses nothing
 	n.cluster.Close()
 }
 
@@ -167,14 +163,13 @@ func (n *Node) PID() int { return n.cluster.PID(n.id()) }
 // Restart starts the node after Kill and returns when its port is open.
 func (n *Node) Restart(ctx context.Context) error { return n.cluster.StartNode(ctx, n.id()) }
 
-// Snapshot makes the node take one.
+// Snapshot makes the node take a snapshot.
 func (n *Node) Snapshot(ctx context.Context) error {
 	_, err := n.Client.Snapshot(ctx, shard, n.id())
 	return err
 }
 
-// Join starts a second node with an empty directory, and returns what adds it to the
-// shard as a learner.
+// Join starts a second node with an empty directory. It returns a function that adds the node as a learner.
 func (n *Node) Join(ctx context.Context, id string) (add func(context.Context) error, err error) {
 	m, err := n.cluster.JoinNode(ctx, shard, id)
 	if err != nil {
@@ -218,5 +213,5 @@ func (n *Node) TableRecords(ctx context.Context) (records uint64, err error) {
 	return records, nil
 }
 
-// id of the shard's first member.
+// id returns the id of the shard's first member.
 func (n *Node) id() string { return n.cluster.Members()[0].ID }

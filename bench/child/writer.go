@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// Writer appends to the streams of a node in turns. It is for one goroutine.
+// Writer appends to a node's streams, round-robin. It is not safe for concurrent use.
 type Writer struct {
 	node  *Node
 	epoch uint64
@@ -23,15 +23,15 @@ type Load struct {
 	Batch    int // records
 	Batches  int
 	Endless  bool          // instead of Batches: until the context ends
-	Interval time.Duration // between two batches; 0: as fast as they are taken
-	// Acked, if set, is called after each answer with the stream, the batch's last seq
-	// and how long it took since the batch was due.
+	Interval time.Duration // between two batches; 0 for full speed
+	// Acked, if set, is called after each acknowledgement with the stream, the batch's last seq, and the time since the
+	// batch was due.
 	Acked func(stream int, lastSeq uint64, took time.Duration)
 	// Sending, if set, is called before each batch is sent.
 	Sending func(stream int, lastSeq uint64)
 }
 
-// Open opens all streams with an epoch above every earlier one's.
+// Open opens all streams. epoch must be above all earlier ones.
 func (n *Node) Open(ctx context.Context, epoch uint64) (*Writer, error) {
 	w := &Writer{node: n, epoch: epoch, next: make([]uint64, len(n.Streams))}
 	for i := range n.Streams {
@@ -60,13 +60,12 @@ type sent struct {
 	due    time.Time
 }
 
-// sentMax bounds the batches on their way, so that a client that is ahead of its node
-// does not fill the memory.
+// sentMax bounds the batches in flight, so that a client that outruns its node does not exhaust memory.
 const sentMax = 256
 
 // Write sends a load and returns when all of it is acknowledged.
 func (w *Writer) Write(ctx context.Context, l Load) error {
-	// The stream outlives the load's context: what was sent is waited for.
+	// The stream outlives the load's context, so that batches in flight are acknowledged.
 	streamCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	appender, err := w.node.Client.Append(streamCtx, shard)
@@ -85,7 +84,7 @@ func (w *Writer) Write(ctx context.Context, l Load) error {
 	}()
 	err = receive(appender, l, way)
 	cancel()
-	for range way { // the sender ends
+	for range way { // drain, so that the sender can finish
 	}
 	select {
 	case sendErr := <-failed:
@@ -147,7 +146,7 @@ func receive(appender *client.Appender, l Load, way <-chan sent) error {
 	return nil
 }
 
-// BatchesFor returns how many batches of so many records hold so many bytes of records.
+// BatchesFor returns how many batches, of batch records each, add up to at least bytes.
 func BatchesFor(bytes int64, batch int) int {
 	return int((bytes + int64(batch)*record.Size - 1) / (int64(batch) * record.Size))
 }

@@ -1,6 +1,5 @@
-// Package doors measures how long an order takes from its client to the report that it was taken, through
-// each protocol that an exchange speaks.
+// Package doors measures the time from sending an order to its execution report, for each protocol.
 //
-// Exchange, gateway and storage node are processes of their own. The orders are immediate ones that find
-// nothing to trade with: so all are alike, and the book stays empty.
+// Exchange, gateway and storage node are separate processes. The orders are IOC orders that match nothing, so they are
+// all alike and the book stays empty.
 package doors

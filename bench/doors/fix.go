@@ -28,7 +28,7 @@ func overFIX(ctx context.Context, dir string, reported func(int)) (*door, error)
 	return &door{send: c.order, close: func() error { return errors.Join(c.Close(), w.close()) }}, nil
 }
 
-// client is a FIX client that does what this measurement needs, and nothing else.
+// client is a minimal FIX client.
 type client struct {
 	net.Conn
 	mu   sync.Mutex
@@ -40,7 +40,7 @@ const (
 	bytesMax    = 1 << 16
 )
 
-// logOn connects, and calls reported with each order that is taken.
+// logOn connects, and calls reported for each accepted order.
 func logOn(address, username, password string, reported func(int)) (*client, error) {
 	conn, err := net.Dial("tcp", address)
 	for end := time.Now().Add(startWait); err != nil; conn, err = net.Dial("tcp", address) { // a gateway opens its port for HTTP first
@@ -107,7 +107,7 @@ func (c *client) order(_ context.Context, id int) error {
 	return c.write("D", b)
 }
 
-// overEcho is the floor: a session of quickfixgo's, and no exchange.
+// overEcho is the floor: a quickfixgo session without an exchange.
 func overEcho(_ context.Context, _ string, reported func(int)) (*door, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -142,7 +142,7 @@ func overEcho(_ context.Context, _ string, reported func(int)) (*door, error) {
 	}}, nil
 }
 
-// echo answers each order with a report that has the fields of ours.
+// echo answers each order with a report that has the same fields as the gateway's.
 type echo struct{}
 
 func (echo) OnCreate(quickfix.SessionID)                                                 {}

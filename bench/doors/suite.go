@@ -23,8 +23,8 @@ func Suite() measure.Suite {
 
 const (
 	perSecond  = 1000 // orders, at the fixed rate
-	unreported = 64   // orders of which no report has come, at most, when they are sent as fast as possible
-	senders    = 64   // requests at a time: over HTTP each waits for its answer
+	unreported = 64   // maximum orders without a report, at full speed
+	senders    = 64   // concurrent requests; over HTTP each waits for its response
 	reportMax  = 30 * time.Second
 )
 
@@ -60,14 +60,14 @@ func runFor(ctx context.Context, b *measure.Bench, seconds float64) error {
 	return nil
 }
 
-// door is a client's way to an exchange.
+// door is a client connection over one protocol.
 type door struct {
 	// send sends an order with a number, from any goroutine.
 	send  func(ctx context.Context, id int) error
 	close func() error
 }
 
-// opener opens a door. reported is called with the number of each order of which a report has come.
+// opener opens a door. reported is called with the number of each order whose report has arrived.
 type opener func(ctx context.Context, dir string, reported func(id int)) (*door, error)
 
 // load sends orders. It returns when all reports have come.
@@ -90,7 +90,7 @@ func (l load) run(ctx context.Context, b *measure.Bench, open opener) (measure.S
 
 var errNoReport = errors.New("no report came")
 
-// next returns the number of the next order of which a report has come.
+// next waits for the next report, and returns its order's number.
 func next(ctx context.Context, reports <-chan int) (int, error) {
 	late := time.NewTimer(reportMax)
 	defer late.Stop()
@@ -104,7 +104,7 @@ func next(ctx context.Context, reports <-chan int) (int, error) {
 	}
 }
 
-// first is the number of the first order that counts. Those before warm up what lies between.
+// first is the number of the first measured order. Earlier ones are the warm-up.
 const first = 200
 
 func warmUp(ctx context.Context, send func(context.Context, int) error, reports <-chan int) error {

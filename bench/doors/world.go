@@ -102,7 +102,7 @@ func (w *world) startGateway(ctx context.Context, dir, shards string) error {
 		return err
 	}
 	w.fix = l.Addr().String()
-	if err := l.Close(); err != nil { // the gateway says so if somebody else takes it now
+	if err := l.Close(); err != nil { // if another process takes the port now, the gateway reports it
 		return err
 	}
 	command, err := child.Gateway()

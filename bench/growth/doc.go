@@ -1,3 +1,3 @@
-// Package growth measures what one more of each thing costs: an instrument of a
-// shard, a shard of an exchange, an account, an open order, a record of history.
+// Package growth measures how cost grows with the instruments of a shard, the shards of an exchange, accounts, open
+// orders, and records of history.
 package growth

@@ -72,7 +72,7 @@ func trade(accounts, orders int) (out measure.Sample, err error) {
 		}
 		return nil
 	}
-	for id := range uint64(accounts) { // every account has a position's place then
+	for id := range uint64(accounts) { // so that every account has allocated its position
 		if err := each(id + 1); err != nil {
 			return out, err
 		}
@@ -141,7 +141,7 @@ func shards(ctx context.Context, b *measure.Bench, z size) error {
 		})
 }
 
-// still is storage in which nothing happens.
+// still is a storage stub that never gets a record.
 type still struct{ shards *client.Map }
 
 func (s still) Shards() *client.Map { return s.shards }
@@ -218,7 +218,7 @@ func idle(ctx context.Context, dir string, shards int, d time.Duration) (out mea
 	}, nil
 }
 
-// processorTime returns what this process has used.
+// processorTime returns the processor time that this process has used.
 func processorTime() (time.Duration, error) {
 	var r syscall.Rusage
 	err := syscall.Getrusage(syscall.RUSAGE_SELF, &r)

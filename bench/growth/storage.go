@@ -62,8 +62,7 @@ func (s *shard) write(stream, n int) (time.Duration, error) {
 	return time.Since(begin), err
 }
 
-// reopen flushes and closes the store, and returns how long the flush took, and until
-// the store was open again.
+// reopen flushes, closes and reopens the store. It returns the durations of the flush and of the opening.
 func (s *shard) reopen() (flush, open time.Duration, err error) {
 	begin := time.Now()
 	if err := s.Flush(); err != nil {
@@ -131,11 +130,10 @@ func appendTo(dir string, instruments int) (out measure.Sample, err error) {
 	}}, nil
 }
 
-// tableBytes is the size that a store's tables have where much is written.
+// tableBytes is the typical size of a table in a busy store.
 const tableBytes = 64 << 20
 
-// histories measures reads by id from one instrument with a longer and longer past,
-// and says what is to be expected of two further decades.
+// histories measures reads by id from one instrument as its history grows, and extrapolates to a billion records.
 func histories(ctx context.Context, b *measure.Bench, z size) error {
 	c := measure.Case{Name: "records of an instrument: read by order id", Unit: "ns", LowerIsBetter: true}
 	note := "one instrument, all records in tables of 64 MiB or more, warm; " +
@@ -225,7 +223,7 @@ func (s *shard) warm() error {
 	return it.Err()
 }
 
-// idMax is above every id that is given.
+// idMax is above every id in use.
 const idMax = 1<<64 - 1
 
 func (s *shard) read(ctx context.Context, order uint64, there bool) (time.Duration, error) {

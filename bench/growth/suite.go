@@ -9,7 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/bench/measure"
 )
 
-// Suite returns the suite "growth", which measures each thing in several numbers.
+// Suite returns the suite "growth", which measures each dimension at several sizes.
 func Suite() measure.Suite {
 	return measure.Suite{
 		Name:  "growth",
@@ -18,7 +18,7 @@ func Suite() measure.Suite {
 	}
 }
 
-// size is how many of each thing there are.
+// size lists the sizes of each dimension.
 type size struct {
 	instruments, shards, accounts, orders, records, restarts []int
 	operations                                               int // of a run
@@ -55,14 +55,13 @@ const (
 	exponentNote = exponent + ": of the time of as many operations as there are things, from the row before to this one; 1 is linear, what no cache holds any more makes it up to 1.5, and 2 is an operation that walks through all things"
 )
 
-// row measures one number of things: the time for one operation, and further figures.
+// row measures one size: the time of one operation, and further figures.
 type row func(ctx context.Context, n int) (measure.Sample, error)
 
-// rows makes a table of a case with a row for each number, of which each but the first
-// says how the cost has grown since the one before.
+// rows measures a case at each size. Each row but the first also gives the growth exponent since the previous one.
 func rows(ctx context.Context, b *measure.Bench, c measure.Case, things, note string, numbers []int, measureRow row) error {
 	var who []measure.Contestant
-	last := map[int]float64{} // by number, of the present run
+	last := map[int]float64{} // by size, in the current run
 	for i, n := range numbers {
 		who = append(who, measure.Contestant{
 			System: measure.Number(float64(n)) + " " + things, Ours: true, Note: note,
@@ -82,8 +81,8 @@ func rows(ctx context.Context, b *measure.Bench, c measure.Case, things, note st
 	return b.Compare(ctx, c, who...)
 }
 
-// exponentOf returns x where n operations take as long as n^x says, from the time of
-// one among few things and among many.
+// exponentOf returns the x for which n operations at size n take time proportional to n^x, given the time of one
+// operation at two sizes.
 func exponentOf(few, many int, ofFew, ofMany float64) float64 {
 	return 1 + math.Log(ofMany/ofFew)/math.Log(float64(many)/float64(few))
 }

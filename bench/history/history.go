@@ -1,6 +1,5 @@
-// Package history makes the records of instruments that have traded for a while,
-// each from its instrument and seq alone, so that any part of a stream can be made
-// or checked by itself.
+// Package history generates realistic trading records. Each depends only on its instrument and seq, so any part of a
+// stream can be generated or checked by itself.
 package history
 
 import (
@@ -16,8 +15,8 @@ const (
 
 	ordersOfGroup = 3
 	accounts      = 10_000
-	restMax       = 64    // groups that an order rests for before it trades, at most
-	quoteMax      = 2_000 // groups that an order rests for before it is cancelled, at most
+	restMax       = 64    // maximum number of groups for which an order rests before it trades
+	quoteMax      = 2_000 // maximum number of groups for which an order rests before it is cancelled
 )
 
 // Stream is the history of one instrument among several that share one numbering of
@@ -28,7 +27,7 @@ type Stream struct {
 	of     uint64
 }
 
-// Streams returns n of them.
+// Streams returns n streams.
 func Streams(n int) []Stream {
 	out := make([]Stream, n)
 	for i := range out {
@@ -46,8 +45,8 @@ func Symbols(streams []Stream) []record.Symbol {
 	return out
 }
 
-// Order returns the id of an order that group, from 0, inserts; n is 0 to 2. Order 0
-// trades later on, order 1 is cancelled later on, and order 2 trades at once.
+// Order returns the id of order n, 0 to 2, of a group. Groups count from 0. Order 0 trades later, order 1 is cancelled
+// later, and order 2 trades at once.
 func (s *Stream) Order(group uint64, n int) uint64 {
 	return (group*s.of+s.number)*ordersOfGroup + uint64(n) + 1
 }
@@ -55,7 +54,7 @@ func (s *Stream) Order(group uint64, n int) uint64 {
 // Trade returns the id of the trade in group, from 0.
 func (s *Stream) Trade(group uint64) uint64 { return group*s.of + s.number + 1 }
 
-// Fill makes rs the records from seq first on.
+// Fill fills rs with the records from seq first on.
 func (s *Stream) Fill(rs []record.Record, first uint64) {
 	for i := range rs {
 		s.fill(&rs[i], first+uint64(i))

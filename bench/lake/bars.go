@@ -23,7 +23,7 @@ const barsOf = `SELECT instrument, time_bucket(INTERVAL '1 minute', time) AS min
   sum(volume)::BIGINT AS volume, sum(price_ticks * volume)::DOUBLE / sum(volume) AS vwap, count(*) AS trades
 FROM %s GROUP BY instrument, minute ORDER BY instrument, minute`
 
-// answer sums up bars, to see that all systems return the same ones.
+// answer summarizes bars, to check that all systems return the same ones.
 type answer struct{ bars, volume, trades int64 }
 
 // rows are those of database/sql and of pgx.

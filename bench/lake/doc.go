@@ -1,3 +1,3 @@
-// Package lake measures the way of records from the shards to the lake, and queries
-// over the lake. README.md says what it needs.
+// Package lake measures the export from the shards to the lake, and queries over the lake. README.md lists its
+// requirements.
 package lake

@@ -44,7 +44,7 @@ func compareExport(ctx context.Context, b *measure.Bench, shards *laketest.Shard
 	)
 }
 
-// exportTo measures how write brings n records to an empty directory.
+// exportTo measures writing n records to an empty directory.
 func exportTo(b *measure.Bench, n int, write func(ctx context.Context, dir string) error) func(context.Context) (measure.Sample, error) {
 	return func(ctx context.Context) (measure.Sample, error) {
 		dir, remove, err := b.Dir()
@@ -87,7 +87,7 @@ func bytesIn(dir string) (total int64, err error) {
 	return total, err
 }
 
-// plainRow is a record as it is.
+// plainRow is a record without conversion.
 type plainRow struct {
 	Type       uint8                 `parquet:"type"`
 	Flags      uint16                `parquet:"flags"`

@@ -24,7 +24,7 @@ const exporterVariable = "COUNTINGHOUSE_BENCH_EXPORTER"
 
 const (
 	mapFile = "shards.yaml"
-	// ready is what the exporter's process says when it can be stopped.
+	// ready is what the exporter's process prints once it handles SIGTERM.
 	ready = "ready\n"
 )
 
@@ -75,8 +75,8 @@ func startExporter(ctx context.Context, b *measure.Bench, m *client.Map) (stop f
 	return stop, nil
 }
 
-// ExportElsewhere exports again and again if this process was started for it, and
-// reports whether it was. A main that runs the suite calls it first.
+// ExportElsewhere exports in a loop if this process was started for that, and reports whether it was. A main that runs
+// the suite must call it first.
 func ExportElsewhere() (was bool, err error) {
 	dir := os.Getenv(exporterVariable)
 	if dir == "" {

@@ -26,8 +26,8 @@ const (
   maker_account bigint, taker_account bigint, maker_position_effect text, taker_position_effect text, maker_fee numeric, taker_fee numeric)`
 	pgColumns = `global_seq, instrument, seq, time, trade_id, price, price_ticks, volume, taker_side, maker_order_id, taker_order_id,
   maker_account, taker_account, maker_position_effect, taker_position_effect, maker_fee, taker_fee`
-	// pgBars looks the first and the last trade of a minute up by the primary key: to sort
-	// all trades by seq would take far longer.
+	// pgBars looks up each minute's first and last trade by primary key. Sorting all trades by seq would take far
+	// longer.
 	pgBars = `WITH b AS (
   SELECT instrument, date_bin('1 minute', time, 'epoch') AS minute, min(seq) AS first, max(seq) AS last, max(price_ticks) AS high, min(price_ticks) AS low,
          sum(volume)::bigint AS volume, sum(price_ticks * volume) / sum(volume) AS vwap, count(*) AS trades
@@ -38,8 +38,7 @@ SELECT instrument, minute, (SELECT price_ticks FROM trades t WHERE t.instrument 
 FROM b ORDER BY 1, 2`
 )
 
-// pgTuning makes the planner know how many minutes there are, and leaves the server
-// nothing to do but to answer.
+// pgTuning gives the planner statistics on the minutes, and finishes the server's background work.
 var pgTuning = []string{
 	"ALTER TABLE trades ADD PRIMARY KEY (instrument, seq)",
 	"CREATE STATISTICS minutes ON (date_bin('1 minute', time, 'epoch')) FROM trades",
@@ -47,7 +46,7 @@ var pgTuning = []string{
 	"CHECKPOINT",
 }
 
-// postgres is a PostgreSQL server of this suite's own.
+// postgres is a PostgreSQL server that the suite runs itself.
 type postgres struct {
 	dir          string
 	initdb, path string     // programs
@@ -56,8 +55,8 @@ type postgres struct {
 	conn         *pgx.Conn
 }
 
-// postgresContestant returns PostgreSQL with the trades of files, which it gets when it is
-// measured for the first time, and what stops it.
+// postgresContestant returns the PostgreSQL contestant, and a function that stops it. Its first run loads the trades
+// from files.
 func postgresContestant(b *measure.Bench, duck *sql.DB, files []string, same *agreement) (who measure.Contestant, stop func() error, err error) {
 	initdb, path := findPostgres()
 	if path == "" {
@@ -101,15 +100,15 @@ func findPostgres() (initdb, server string) {
 	if err == nil && serverErr == nil {
 		return initdb, server
 	}
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is a good one
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
 	if len(found) == 0 {
 		return "", ""
 	}
 	return found[len(found)-1], filepath.Join(filepath.Dir(found[len(found)-1]), "postgres")
 }
 
-// unprivileged returns the user that the server runs as when this process is root's, and
-// gives dir to it; nil for this process's own.
+// unprivileged returns the user for the server if this process is root, and makes that user the owner of dir. Otherwise
+// it returns nil.
 func unprivileged(dir string) (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil
@@ -176,7 +175,7 @@ func (p *postgres) connect(ctx context.Context) error {
 			return errors.Join(ctx.Err(), err)
 		case ended := <-p.exited:
 			p.cmd = nil
-			log, _ := os.ReadFile(filepath.Join(p.dir, "log")) // or the error says less
+			log, _ := os.ReadFile(filepath.Join(p.dir, "log")) // best effort
 			return fmt.Errorf("the server has ended: %w: %s", errors.Join(ended, err), log)
 		}
 	}
@@ -213,7 +212,7 @@ func (p *postgres) load(ctx context.Context, duck *sql.DB, files []string) error
 
 func (p *postgres) copy(ctx context.Context, duck *sql.DB, file string) error {
 	csv := filepath.Join(p.dir, "trades.csv")
-	defer func() { _ = os.Remove(csv) }() // with its directory at the latest
+	defer func() { _ = os.Remove(csv) }() // otherwise it is removed with its directory
 	if _, err := duck.ExecContext(ctx, fmt.Sprintf("COPY (SELECT %s FROM read_parquet('%s')) TO '%s' (HEADER false)", pgColumns, file, csv)); err != nil {
 		return err
 	}
@@ -249,8 +248,8 @@ func (p *postgres) measure(ctx context.Context, same *agreement) (s measure.Samp
 	return measure.Sample{Value: (after - before).Seconds(), More: map[string]float64{"elapsed s": elapsed.Seconds()}}, same.check(a)
 }
 
-// familyTime returns the processor time of a process with one thread, and of its children,
-// also of those that have ended.
+// familyTime returns the processor time of a single-threaded process and its children, including those that have
+// exited.
 func familyTime(pid int) (time.Duration, error) {
 	for {
 		own, ended, err := processTime(pid)
@@ -267,7 +266,7 @@ func familyTime(pid int) (time.Duration, error) {
 			if err != nil {
 				return 0, err
 			}
-			if t, _, err := processTime(id); err == nil { // or it ended just now, and all is read again
+			if t, _, err := processTime(id); err == nil { // otherwise it has just exited, and the loop repeats
 				total += t
 			}
 		}
@@ -286,7 +285,7 @@ func processTime(pid int) (own, ended time.Duration, err error) {
 		return 0, 0, err
 	}
 	fields := strings.Fields(string(stat[slices.Index(stat, ')')+1:]))
-	const user = 11 // then system, and both of the children
+	const user = 11 // index of utime; stime, cutime and cstime follow
 	var ticks [4]time.Duration
 	for i := range ticks {
 		n, err := strconv.ParseInt(fields[user+i], 10, 64)

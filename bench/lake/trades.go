@@ -22,9 +22,8 @@ const fileTrades = 1_000_000
 // moneyDecimals are those of the synthetic flow's currency.
 const moneyDecimals = 2
 
-// makeTrades makes a lake with n trades, and the terms of their instruments: the trades of
-// a day again and again, with later times and higher numbers. It returns the paths of the
-// trades' files.
+// makeTrades creates a lake with n trades and their instruments' terms. It repeats a day's trades with later times and
+// higher numbers, and returns the paths of the trade files.
 func makeTrades(ctx context.Context, lake *warehouse.Lake, day []record.Record, n int) (paths []string, err error) {
 	m := &maker{lake: lake}
 	var trades []record.Record
@@ -60,18 +59,18 @@ func makeTrades(ctx context.Context, lake *warehouse.Lake, day []record.Record, 
 		}
 		paths = append(paths, path)
 	}
-	// The engine takes the lake as complete up to where the terms are.
+	// The terms table is committed last: it tells the engine how far the lake is complete.
 	_, err = m.add(ctx, tables.TermsTable, terms)
 	return paths, err
 }
 
-// later is how far the next repetition of a day is away.
+// later is the offset between two repetitions of a day.
 type later struct {
 	numbers uint64
 	time    time.Duration
 }
 
-// shift moves a trade by so many repetitions.
+// shift moves a trade forward by a number of repetitions.
 func (l later) shift(r *record.Record, times int) {
 	by := l.numbers * uint64(times)
 	r.Seq, r.GlobalSeq, r.Time = r.Seq+by, r.GlobalSeq+by, r.Time+int64(l.time)*int64(times)

@@ -6,8 +6,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Latency sums up how long single operations took, in nanoseconds. Percentiles
-// are exact to three digits.
+// Latency summarizes the durations of single operations, in nanoseconds. Percentiles are exact to three digits.
 type Latency struct {
 	Samples int64 `json:"samples"`
 	P50     int64 `json:"p50_ns"`
@@ -25,7 +24,7 @@ func NewHistogram() *Histogram {
 	return &Histogram{h: hdrhistogram.New(1, int64(10*time.Minute), 3)}
 }
 
-// Record adds a duration. One that is out of range counts as the nearest that is in it.
+// Record adds a duration, clamped to the histogram's range.
 func (h *Histogram) Record(d time.Duration) {
 	_ = h.h.RecordValue(min(max(int64(d), 1), int64(10*time.Minute))) // can not fail within the range
 }

@@ -24,8 +24,7 @@ type Machine struct {
 	Commit     string `json:"commit"`
 }
 
-// Describe looks at the machine and at the file system of dir. What it can not find
-// out stays empty.
+// Describe inspects the machine and the file system of dir. Unknown fields stay empty.
 func Describe(dir string) Machine {
 	m := Machine{Cores: runtime.NumCPU(), GoVersion: runtime.Version(), GOMAXPROCS: runtime.GOMAXPROCS(0)}
 	m.CPU = field("/proc/cpuinfo", "model name")
@@ -57,8 +56,7 @@ func field(file, name string) string {
 	return ""
 }
 
-// mountOf returns device and type of the file system that holds dir: that of the
-// longest mount point above it.
+// mountOf returns the type and device of the file system that holds dir.
 func mountOf(dir string) string {
 	abs, err := filepath.Abs(dir)
 	if err != nil {

@@ -22,12 +22,12 @@ type Report struct {
 	Machine     Machine      `json:"machine"`
 	Quick       bool         `json:"quick"`
 	Runs        int          `json:"runs"`
-	Stolen      float64      `json:"stolen_percent"` // of the processor time wanted, by the host
+	Stolen      float64      `json:"stolen_percent"` // share of the demanded processor time that the hypervisor stole
 	Points      []Point      `json:"points"`
 	Comparisons []Comparison `json:"comparisons"`
 }
 
-// Comparison sets one of our figures beside one of another system in the same case.
+// Comparison pairs one of our figures with another system's in the same case.
 type Comparison struct {
 	Name          string  `json:"name"`
 	Ours          float64 `json:"ours"`
@@ -87,7 +87,7 @@ func WriteJSON(name string, v any) error {
 	return os.WriteFile(name, append(b, '\n'), 0o644)
 }
 
-// Print writes the report's tables: one a case, ratios against the first of ours.
+// Print writes one table per case. Ratios are relative to the first of our contestants.
 func (r *Report) Print(w io.Writer) error {
 	if _, err := fmt.Fprintf(w, "\n%s: %s\n", r.Suite, r.About); err != nil {
 		return err
@@ -128,7 +128,7 @@ func printCase(w io.Writer, points []Point) error {
 	return printMore(w, points)
 }
 
-// ratio is marked with ~ where the difference is not decided.
+// ratio formats ours/p, with a ~ if the difference is undecided.
 func ratio(ours, p *Point) string {
 	if ours == nil || ours == p || p.Value == 0 {
 		return ""
@@ -164,7 +164,7 @@ func printMore(w io.Writer, points []Point) error {
 	return nil
 }
 
-// printLegend writes once what is to be known of the contestants.
+// printLegend writes each distinct note on the contestants once.
 func printLegend(w io.Writer, points []Point) error {
 	var texts []string
 	systems := map[string][]string{}
@@ -190,10 +190,10 @@ func printLegend(w io.Writer, points []Point) error {
 	return nil
 }
 
-// lineWidth is what a terminal shows of a line without breaking it.
+// lineWidth is the width at which output is wrapped.
 const lineWidth = 100
 
-// printWrapped writes text behind head, in lines that are broken between words.
+// printWrapped writes head and text, wrapped between words.
 func printWrapped(w io.Writer, head, text string) error {
 	margin := strings.TrimPrefix(head, "\n")
 	indent := strings.Repeat(" ", len(margin)-len(strings.TrimLeft(margin, " "))+2)

@@ -18,8 +18,7 @@ func (s Schedule) Due(i int) time.Duration {
 	return time.Duration(float64(i) * float64(time.Second) / float64(s.PerSecond))
 }
 
-// Await returns when request i is due, at once if that is past, without giving the
-// processor away.
+// Await spins until request i is due.
 func (s Schedule) Await(i int) {
 	due := s.Due(i)
 	for time.Since(s.Start) < due {
@@ -29,12 +28,11 @@ func (s Schedule) Await(i int) {
 // Late returns how long ago request i was due.
 func (s Schedule) Late(i int) time.Duration { return time.Since(s.Start) - s.Due(i) }
 
-// nearby is how long before it is due a request is waited for without sleep.
+// nearby is how long before its due time AwaitKindly starts to spin.
 const nearby = 40 * time.Microsecond
 
-// AwaitKindly is Await that sleeps in the kernel as long as that is precise enough.
-// Go's own timers and runtime.Gosched would hold up what the network brings, which
-// is looked for when there is nothing else to do.
+// AwaitKindly is like Await, but sleeps in the kernel until shortly before. Go's timers and runtime.Gosched would delay
+// network events, which the runtime polls when it is idle.
 func (s Schedule) AwaitKindly(i int) {
 	due := s.Due(i)
 	for left := due - time.Since(s.Start); left > 0; left = due - time.Since(s.Start) {

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// HostTime is how long the machine's processors were wanted since it started, and for how
-// much of that the host of a virtual machine ran something else on them, in clock ticks.
+// HostTime is the processor time that the machine has demanded since boot, and the part that the hypervisor stole, in
+// clock ticks.
 type HostTime struct{ Wanted, Stolen uint64 }
 
-// ReadHostTime returns zeroes where the kernel does not tell.
+// ReadHostTime reads /proc/stat. It returns zeroes if that fails.
 func ReadHostTime() HostTime {
 	b, err := os.ReadFile("/proc/stat")
 	if err != nil {
@@ -37,7 +37,7 @@ func parseHostTime(stat string) HostTime {
 	return t
 }
 
-// StolenSince returns the part of the time wanted since before that was stolen, in percent.
+// StolenSince returns the percentage of the demanded time that was stolen since before.
 func (t HostTime) StolenSince(before HostTime) float64 {
 	if t.Wanted <= before.Wanted {
 		return 0

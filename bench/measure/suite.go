@@ -22,7 +22,7 @@ type Suite struct {
 // Bench runs the cases of one suite and keeps what they measure. It is not safe for
 // concurrent use.
 type Bench struct {
-	// Quick asks for the few cases that show most, each about two seconds long.
+	// Quick selects the most telling cases, each about two seconds long.
 	Quick bool
 	// Runs is how often each contestant is measured, at least once.
 	Runs int
@@ -30,17 +30,17 @@ type Bench struct {
 	Root string
 	// Only, if set, leaves out each contestant whose "case: system" it does not match.
 	Only *regexp.Regexp
-	// Progress receives a line for each thing that is begun.
+	// Progress receives a line as each step begins.
 	Progress io.Writer
 
 	points []Point
 }
 
-// Case is what all contestants are asked for.
+// Case is the task that all contestants get.
 type Case struct {
 	Name string // "batch 1000, 8 in flight"
 	Unit string // of the figure: "records/s", "ns"
-	// LowerIsBetter says so of the figure.
+	// LowerIsBetter gives the figure's direction.
 	LowerIsBetter bool
 }
 
@@ -65,7 +65,7 @@ type Sample struct {
 	More map[string]float64
 }
 
-// Point is what came out for one contestant in one case.
+// Point is the result of one contestant in one case.
 type Point struct {
 	Case          string             `json:"case"`
 	System        string             `json:"system"`
@@ -80,7 +80,7 @@ type Point struct {
 	More          map[string]float64 `json:"more,omitempty"` // of the run with the median
 }
 
-// Min returns the lowest run, Max the highest.
+// Min returns the lowest run.
 func (p *Point) Min() float64 { return slices.Min(p.Values) }
 
 // Max returns the highest run.
@@ -109,7 +109,7 @@ func (b *Bench) Compare(ctx context.Context, c Case, contestants ...Contestant) 
 	return nil
 }
 
-// wanted returns the contestants that Only leaves.
+// wanted returns the contestants that match Only.
 func (b *Bench) wanted(c Case, all []Contestant) []Contestant {
 	if b.Only == nil {
 		return all
@@ -147,7 +147,7 @@ func pointOf(c Case, who Contestant, samples []Sample) Point {
 	return p
 }
 
-// Dir returns an empty directory on the disk that is measured, and what removes it.
+// Dir returns an empty directory on the measured disk, and a function that removes it.
 func (b *Bench) Dir() (dir string, remove func(), err error) {
 	dir, err = os.MkdirTemp(b.Root, "bench-")
 	return dir, func() { _ = os.RemoveAll(dir) }, err

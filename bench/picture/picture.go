@@ -1,5 +1,4 @@
-// Package picture draws the figures that matter most as a picture for the documentation: bars, each of ours beside
-// those of what else could be used.
+// Package picture draws the key figures as a bar chart for the documentation, each of ours next to the alternatives.
 package picture
 
 import (
@@ -21,7 +20,7 @@ type panel struct {
 	write       func(float64) string
 }
 
-// panels are in the order in which an exchange's records come by.
+// panels follow the path of a record through the system.
 var panels = []panel{
 	{"another process sees a record after", "handoff", "to another process, one each 20µs: time until seen, p50", []string{"outbox, polled", "Unix socket, polled", "pipe"}, nanos},
 	{

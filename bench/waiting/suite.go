@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	settleTime = 20 * time.Second // in which new members fill their next log segment with zeros
+	settleTime = 20 * time.Second // for new members to zero-fill their next log segment
 	idleTime   = 15 * time.Second
 	rounds     = 10  // of a second each
 	rate       = 500 // orders a second
@@ -100,8 +100,8 @@ func (w *world) longestWaits(ctx context.Context, handover, durable bool) (measu
 	return measure.Sample{Value: float64(longest.Latency().P50), Latency: longest}, nil
 }
 
-// round sends orders to both exchanges for a second, and returns the longest time from when one was due to its answer. A refusal
-// is an error.
+// round sends orders to both exchanges for a second. It returns the longest time from an order's due time to its
+// response. A rejection is an error.
 func (w *world) round(ctx context.Context, handover, durable bool) (longest time.Duration, err error) {
 	active, err := w.active(ctx)
 	if err != nil {

@@ -26,8 +26,7 @@ func ownCommand(name string) ([]string, error) {
 	return []string{self, name}, nil
 }
 
-// spread deals the instruments out to n shards; the account stream goes to the
-// first one.
+// spread distributes the instruments over n shards. The account stream goes to the first one.
 func spread(instruments []string, n, replicas int) []localcluster.Shard {
 	shards := make([]localcluster.Shard, n)
 	for i := range shards {
@@ -127,23 +126,23 @@ func (s *settings) clusterUp(cmd *cobra.Command, dir, name string, layout []loca
 	return err
 }
 
-// nodeEnd is the end of a node's process.
+// nodeEnd reports that a node's process has exited.
 type nodeEnd struct {
 	member localcluster.Member
 	err    error // nil for exit code 0
 }
 
-// upkeep is the time while a cluster runs.
+// upkeep supervises a running cluster.
 type upkeep struct {
 	p       *output.Printer
 	cluster *localcluster.Cluster
-	leaders chan error   // whether every shard has found a leader
-	ends    chan nodeEnd // with room for all
-	ended   []string     // ids of nodes that have ended by themselves
+	leaders chan error   // receives nil once every shard has a leader
+	ends    chan nodeEnd // buffered for all nodes
+	ended   []string     // ids of nodes that exited unexpectedly
 }
 
-// run calls ready when every shard has a leader, reports nodes that end by
-// themselves, and returns when ctx ends or no node is left.
+// run calls ready when every shard has a leader, and reports nodes that exit. It returns when ctx ends or no node is
+// left.
 func (u *upkeep) run(ctx context.Context, ready func() error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -183,7 +182,7 @@ func (u *upkeep) report(end nodeEnd) {
 		u.p.Bad("node"), end.member.ID, how, end.member.LogFile, u.cluster.LogTail(end.member.ID))
 }
 
-// verdict returns an error that names the nodes that have ended by themselves.
+// verdict returns an error that names the nodes that exited unexpectedly, if any.
 func (u *upkeep) verdict() error {
 	if len(u.ended) == 0 {
 		return nil

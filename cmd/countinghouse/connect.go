@@ -53,8 +53,8 @@ func (t *target) connect() (*client.Client, error) {
 	return c, program.Exit(program.ExitUsage, err)
 }
 
-// certificate returns the one of --tls-dir, nil without that. The files are looked at with
-// each connection, which is enough for a command.
+// certificate opens --tls-dir, or returns nil if it is empty. The files are checked for each connection, which is
+// enough for a short-lived command.
 func certificate(tlsDir string) (*identity.Source, error) {
 	if tlsDir == "" {
 		return nil, nil

@@ -19,8 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/trial"
 )
 
-// trialNodeArgs suit storage nodes that share a small machine: elections begin
-// sooner than between machines, and log files are small.
+// trialNodeArgs suit storage nodes that share a small machine: a short heartbeat timeout, and small log segments.
 var trialNodeArgs = []string{"--heartbeat-timeout", "500ms", "--segment-bytes", "16777216"}
 
 // demoFlags are the flags of demo.
@@ -59,8 +58,8 @@ func newDemo(s *settings) *cobra.Command {
 		},
 	}
 	cmd.Flags().Uint64Var(&f.seed, "seed", 0, "`number` from which the order flow is drawn (default: a random one, which is printed)")
-	cmd.Flags().Float64Var(&f.seconds, "seconds", 20, "how long trading goes on")
-	cmd.Flags().Float64Var(&f.rate, "rate", 10_000, "requests a second, on average: they come in clusters")
+	cmd.Flags().Float64Var(&f.seconds, "seconds", 20, "duration of trading")
+	cmd.Flags().Float64Var(&f.rate, "rate", 10_000, "average requests per second; they come in bursts")
 	cmd.Flags().IntVar(&f.accounts, "accounts", 300, "`number` of accounts that trade")
 	cmd.Flags().IntVar(&f.shards, "shards-count", 2, "`number` of shards")
 	cmd.Flags().IntVar(&f.replicas, "replicas", 3, "storage nodes in each shard: 1, 3, 5 or 7")
@@ -88,7 +87,7 @@ func (f *demoFlags) check() error {
 	return nil
 }
 
-// trialDir returns an empty directory for a trial's data, and what removes it.
+// trialDir returns an empty directory for a trial's data, and a function that removes it if it is temporary.
 func trialDir(keep string) (dir string, remove func(), err error) {
 	if keep == "" {
 		dir, err = os.MkdirTemp("", "countinghouse-")
@@ -180,7 +179,7 @@ func runTrial(ctx context.Context, p *output.Printer, c trial.Config, keep strin
 	return report, err
 }
 
-// verdictOf returns the error that a report's verdict makes.
+// verdictOf returns err, or an error if the report is not OK.
 func verdictOf(err error, r *trial.Report) error {
 	if err == nil && !r.OK {
 		return program.Exit(program.ExitFailed, fmt.Errorf("seed %d: the stored records are not what was published", r.Seed))

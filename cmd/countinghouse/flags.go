@@ -23,7 +23,7 @@ func (d *durationFlag) String() string { return d.orDefault().String() }
 // Type names the flag's type in help texts.
 func (d *durationFlag) Type() string { return "duration" }
 
-// Set takes the flag's value.
+// Set parses the flag's value.
 func (d *durationFlag) Set(s string) error {
 	v, err := time.ParseDuration(s)
 	if err != nil || v <= 0 {
@@ -47,7 +47,7 @@ func (i *instant) String() string {
 // Type names the flag's type in help texts.
 func (i *instant) Type() string { return "time" }
 
-// Set takes the flag's value.
+// Set parses the flag's value.
 func (i *instant) Set(s string) error {
 	if t, err := time.Parse(time.RFC3339Nano, s); err == nil {
 		*i = instant(t.UnixNano())

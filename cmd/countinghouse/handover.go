@@ -14,9 +14,9 @@ func newHandover(s *settings) *cobra.Command {
 	var timeout durationFlag
 	cmd := &cobra.Command{
 		Use:   "handover ADDRESS",
-		Short: "Have the exchange at this host:port stand by, and the other one of the two take requests",
-		Long: "Have the exchange at this host:port stand by, and the other one of the two take requests.\n\n" +
-			"Requests that come meanwhile wait. None is refused, and nothing is lost.",
+		Short: "Hand over from the active exchange at this host:port to its standby",
+		Long: "Hand over from the active exchange at this host:port to its standby.\n\n" +
+			"Requests that arrive meanwhile wait. None is refused, and nothing is lost.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			transport, err := exchangeTransport(tlsDir)

@@ -23,8 +23,7 @@ const (
 	probeTimeout  = 30 * time.Second
 )
 
-// newProbe returns the command that asks HTTP endpoints whether they are well. An
-// image without a shell and curl has nothing else to ask with.
+// newProbe returns the command that polls HTTP health endpoints. The image has no shell and no curl.
 func newProbe(s *settings) *cobra.Command {
 	timeout := probeTimeout
 	cmd := &cobra.Command{
@@ -57,7 +56,7 @@ func newProbe(s *settings) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "how long to ask, all of them together")
+	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "total time to wait for all URLs")
 	return cmd
 }
 

@@ -22,9 +22,9 @@ type recordWriter struct {
 	out    io.Writer
 	format output.Format
 	only   map[record.Type]bool // nil: all
-	width  int                  // of the terminal, to which lines are cut; 0: none
+	width  int                  // terminal width, to which lines are truncated; 0 for none
 	header bool
-	cut    bool // some line was
+	cut    bool // a line was truncated
 	some   bool // a record was written
 }
 
@@ -51,8 +51,8 @@ func (w *recordWriter) yield(rs []record.Record) error {
 	return err
 }
 
-// line writes a record for people. On a terminal it leaves the global sequence number
-// and the date out, so that there is room for the first fields.
+// line formats a record for people. On a terminal it omits the global sequence number and the date, to leave room for
+// the fields.
 func (w *recordWriter) line(b *strings.Builder, r *record.Record) {
 	head := fmt.Sprintf("%10s  %12s  %-30s  %-16s %s", "seq", "global_seq", "time", "type", "fields")
 	line := fmt.Sprintf("%10d  %12d  %-30s  %-16s", r.Seq, r.GlobalSeq, clock(r.Time), r.Type)
@@ -139,7 +139,7 @@ func newScan(s *settings) *cobra.Command {
 	return cmd
 }
 
-// checkRange refuses a range in which no record can be.
+// checkRange rejects an empty range.
 func checkRange(r client.Range) error {
 	switch {
 	case r.ToSeq != 0 && r.FromSeq > r.ToSeq:
@@ -231,8 +231,8 @@ func newGet(s *settings) *cobra.Command {
 	return cmd
 }
 
-// printRecords runs a read and prints what it yields. The timeout bounds the
-// time until the first records only: a long scan may take its time.
+// printRecords runs a read and prints its records. The timeout only bounds the wait for the first records, so that a
+// long scan can finish.
 func (s *settings) printRecords(cmd *cobra.Command, t *target, types *typesFlag, instrument string,
 	read func(context.Context, *client.Client, record.Symbol, client.Yield) error,
 ) error {

@@ -34,9 +34,9 @@ func newRecover(s *settings) *cobra.Command {
 			"voters have lost their disks. The shard then goes on with what this member holds, in a timeline of its own:\n" +
 			"the other members are refused for ever, should they come back with their data. Start the node afterwards with\n" +
 			"the flags that it always has, and add members to it.\n\n" +
-			"What is lost is what a quorum acknowledged without this member. It can not be known from here; an exchange\n" +
-			"that was told of it notices, and does not go on. So take the member whose log reaches furthest: run this\n" +
-			"command without an answer for each, and compare.\n\n" +
+			"Records that a quorum acknowledged without this member are lost. This command cannot tell which; an exchange\n" +
+			"that got their acknowledgements notices, and does not continue. So choose the member with the longest log: run this\n" +
+			"command for each without confirming, and compare.\n\n" +
 			"Nothing is done before the member's id is typed, or given with --yes-i-accept-loss, and nothing if other\n" +
 			"members answer and could elect a leader. A shard on Kubernetes is recovered through its operator:\n" +
 			"kubectl countinghouse recover.",
@@ -49,7 +49,7 @@ func newRecover(s *settings) *cobra.Command {
 	cmd.Flags().StringVar(&r.dir, "data-dir", "", "data directory of the stopped member (required)")
 	cmd.Flags().StringVar(&r.member, "member", "", "id of the member whose directory it is (required)")
 	cmd.Flags().StringVar(&r.accept, "yes-i-accept-loss", "", "the member's id once more, instead of typing it")
-	cmd.Flags().StringVar(&r.token, "token", "", "name of this decision, carried out once (default: made of the time)")
+	cmd.Flags().StringVar(&r.token, "token", "", "name of this recovery, so that it is carried out only once (default: derived from the time)")
 	return cmd
 }
 
@@ -115,7 +115,7 @@ func (r *recovery) explain(p *output.Printer, s *replica.Survey) {
 	p.Line("member reaches further, that one should be recovered instead.")
 }
 
-// confirm wants the member's id.
+// confirm asks the user to type the member's id.
 func (r *recovery) confirm(p *output.Printer, in io.Reader) error {
 	given := r.accept
 	if given == "" {

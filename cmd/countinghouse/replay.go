@@ -32,7 +32,7 @@ type replayReport struct {
 	Expected   int               `json:"expected_trades"`
 	Made       int               `json:"made_trades"`
 	Reproduced int               `json:"reproduced_trades"`
-	Unknown    int               `json:"unknown_orders"` // rows about orders that the files do not enter
+	Unknown    int               `json:"unknown_orders"` // rows about orders that the files never enter
 	Gone       uint64            `json:"gone_orders"`    // events about orders that the exchange filled, and the recorded market did not
 	Skipped    int               `json:"skipped_rows"`
 	Refused    map[string]uint64 `json:"refused"`
@@ -119,7 +119,7 @@ func (s *settings) replay(cmd *cobra.Command, f replayFlags, files []string) err
 	return verdictOf(err, &r.Report)
 }
 
-// compare reads the trades that are stored and holds them against the recorded.
+// compare compares the stored trades with the recorded ones.
 func (r *replayReport) compare(ctx context.Context, c *client.Client, recording *recorded.Recording, window time.Duration) error {
 	for _, in := range recording.Instruments {
 		var made []orderflow.Trade

@@ -13,13 +13,13 @@ import (
 // accountsPerSide is how many accounts a replay spreads recorded orders over, for each side.
 const accountsPerSide = 64
 
-// replayFlow puts a recording into the exchange of a trial.
+// replayFlow feeds a recording to the exchange of a trial.
 type replayFlow struct {
 	*recorded.Flow
 	steps uint64
 }
 
-// replayEntry is an exchange in this process, as a recording needs it.
+// replayEntry adapts an in-process exchange to the interface that a recording needs.
 type replayEntry struct{ *trial.Entry }
 
 func (e replayEntry) Order(instrument record.Symbol, _, id uint64) (order.Stop, bool) {

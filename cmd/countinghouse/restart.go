@@ -20,7 +20,7 @@ func newRestartCheck(s *settings) *cobra.Command {
 	records, keep := uint64(1_000_000), ""
 	cmd := &cobra.Command{
 		Use:   "restart-check",
-		Short: "Measure how soon an exchange takes orders again, with a history behind it",
+		Short: "Measure how long an exchange with a given history takes to restart",
 		Long: "Starts a storage node for each of 2 shards as a process on loopback, makes records with an exchange in a\n" +
 			"process of its own, kills that, and starts another. It measures the time from the start of that process to\n" +
 			"the answer to its first order, and compares books, accounts and positions with those before the kill.\n" +

@@ -13,12 +13,12 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// newRestore returns the command that the exporter carries out. What reads a lake needs a C
-// compiler and large libraries, which this program does without.
+// newRestore returns a command that execs the exporter's restore. Reading a lake needs a C compiler and large
+// libraries, which this program avoids.
 func newRestore() *cobra.Command {
 	return &cobra.Command{
 		Use:                "restore --from LAKE",
-		Short:              "Bring the records of a lake back into empty shards",
+		Short:              "Restore the records of a lake into empty shards",
 		DisableFlagParsing: true, // the exporter knows the flags
 		RunE: func(_ *cobra.Command, args []string) error {
 			path, err := beside("exporter")
@@ -30,8 +30,7 @@ func newRestore() *cobra.Command {
 	}
 }
 
-// beside returns the path of another program of the project: in this one's directory, else
-// in PATH.
+// beside returns the path of another of the project's programs. It searches this program's directory, then PATH.
 func beside(name string) (string, error) {
 	self, err := os.Executable()
 	if err != nil {

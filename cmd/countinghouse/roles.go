@@ -14,15 +14,14 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// exchangeRole is what an exchange does, or why it does not say so.
+// exchangeRole is an exchange's role, or the error of asking for it.
 type exchangeRole struct {
 	Address string           `json:"exchange"`
 	Error   string           `json:"error,omitempty"`
 	Role    *pb.RoleResponse `json:"role,omitempty"`
 }
 
-// exchangeTransport returns the credentials for calls to exchanges, with the certificate in a
-// directory, or without one if that is empty.
+// exchangeTransport returns the credentials for calls to exchanges: the certificate in tlsDir, or none if it is empty.
 func exchangeTransport(tlsDir string) (credentials.TransportCredentials, error) {
 	source, err := certificate(tlsDir)
 	if source == nil {
@@ -31,7 +30,7 @@ func exchangeTransport(tlsDir string) (credentials.TransportCredentials, error) 
 	return source.Client(identity.Identity{Cluster: source.Self().Cluster, Role: identity.Exchange}), nil
 }
 
-// roles asks exchanges what they do.
+// roles asks exchanges for their roles.
 func (t *target) roles(ctx context.Context, addresses []string) ([]exchangeRole, error) {
 	transport, err := exchangeTransport(t.tlsDir)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// memberStats is what one member says of itself, or why it says nothing.
+// memberStats is a member's status, or the error of asking for it.
 type memberStats struct {
 	Shard       string                       `json:"shard"`
 	Member      string                       `json:"member"`
@@ -30,7 +30,7 @@ func newStats(s *settings) *cobra.Command {
 	var exchanges []string
 	cmd := &cobra.Command{
 		Use:   "stats",
-		Short: "Show every shard: who leads, how far each member is, what it holds; and what exchanges do",
+		Short: "Show each shard's leader, members and streams, and the roles of exchanges",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := t.connect()

@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/trial"
 )
 
-// syntheticFlow is a flow that a generator draws.
+// syntheticFlow is a generated order flow.
 type syntheticFlow struct {
 	config  synthetic.Config
 	player  *player.Player

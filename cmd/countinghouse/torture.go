@@ -17,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/torture"
 )
 
-// tortureFlags are the words of the command.
+// tortureFlags are the flags of torture.
 type tortureFlags struct {
 	seconds          int
 	seed             uint64
@@ -148,8 +148,7 @@ func tortureDir(dir string) (string, error) {
 	return filepath.Abs(dir)
 }
 
-// untilSecondSignal returns a context that outlives the end of parent, which a
-// first signal brings about, and ends with a second one.
+// untilSecondSignal returns a context that survives the first signal, which cancels parent, and ends with the second.
 func untilSecondSignal(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	go func() {

@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/verify"
 )
 
-// verdict is what verify says of one directory or one member.
+// verdict is the result of verifying one directory or one member.
 type verdict struct {
 	Target   string    `json:"target"`
 	Cluster  string    `json:"cluster,omitempty"`
@@ -51,7 +51,7 @@ func newVerify(s *settings) *cobra.Command {
 			"and records in memory, their checksums, sequence numbers and chained hashes. It then compares epoch, last\n" +
 			"number and chained hash of every stream between the replicas of each shard. Log, vote, identity and snapshots\n" +
 			"of a running node are not looked at. With --records, too, it reads every record of every replica, compares\n" +
-			"them byte by byte, and counts the numbers that run through all streams, from 1 on: each must be there once.\n" +
+			"them byte by byte, and checks that each global sequence number from 1 on occurs exactly once.\n" +
 			"That is for a cluster that nobody writes to.\n\n" +
 			"It changes nothing, and exits with 1 when anything is damaged.",
 		Example: "  countinghouse verify data/s1-0 data/s1-1\n  countinghouse verify data/outbox\n  countinghouse verify --shards shards.yaml --records",
@@ -74,7 +74,7 @@ func newVerify(s *settings) *cobra.Command {
 		},
 	}
 	t.bindOptional(cmd)
-	cmd.Flags().BoolVar(&records, "records", false, "also compare every record of all replicas, and count the numbers through all streams")
+	cmd.Flags().BoolVar(&records, "records", false, "also compare every record of all replicas, and check the global sequence numbers")
 	return cmd
 }
 

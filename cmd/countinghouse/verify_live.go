@@ -88,19 +88,19 @@ func compareRecords(ctx context.Context, p *output.Printer, c *client.Client) ve
 		found("%s", d)
 	}
 	if result.Lost > 0 {
-		found("%d of the numbers that run through all streams are on no record", result.Lost)
+		found("%d global sequence numbers are on no record", result.Lost)
 	}
 	if result.Trimmed > 0 {
-		p.Note("%s records have left the shards and were not compared", output.Count(result.Trimmed))
+		p.Note("%s records were trimmed and not compared", output.Count(result.Trimmed))
 	}
 	if result.Voided > 0 {
-		p.Note("%s records were lost with an outbox and given up, as a HistoryCut says", output.Count(result.Voided))
+		p.Note("%s records were lost with an outbox, as a HistoryCut records", output.Count(result.Voided))
 	}
 	if result.Duplicated > 0 {
-		found("%d of the numbers that run through all streams are on more than one record", result.Duplicated)
+		found("%d global sequence numbers are on more than one record", result.Duplicated)
 	}
 	if result.Beyond > 0 {
-		found("%d records have a number that no stream ends with, or none: is the cluster being written to?", result.Beyond)
+		found("%d records have a global sequence number beyond the end of all streams, or none: is the cluster being written to?", result.Beyond)
 	}
 	v.Records, v.Bytes, v.OK = result.Persisted, result.BytesCompared, len(v.Findings) == 0
 	return v

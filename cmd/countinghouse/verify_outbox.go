@@ -14,10 +14,10 @@ type outboxState struct {
 	Published   uint64            `json:"published"`
 	Incarnation uint64            `json:"incarnation"`
 	Cursors     map[string]uint64 `json:"cursors"` // those that can be read
-	Good        []globals         `json:"good"`    // records that are whole, ascending
+	Good        []globals         `json:"good"`    // intact records, ascending
 }
 
-// globals is a run of record numbers, both ends included.
+// globals is an inclusive range of global sequence numbers.
 type globals struct {
 	First uint64 `json:"first"`
 	Last  uint64 `json:"last"`
@@ -55,7 +55,7 @@ func verifyOutbox(dir string) verdict {
 // outboxRunsShown bounds how many runs of good records a line names.
 const outboxRunsShown = 8
 
-// line says in words what is good.
+// line describes which records are intact.
 func (o *outboxState) line() string {
 	good := "no record is kept"
 	if len(o.Good) > 0 {

@@ -23,10 +23,10 @@ func newYear(s *settings) *cobra.Command {
 	c, keep := year.Config{Days: 250, RecordsPerDay: 20_000, KeepHot: yearKeepHot}, ""
 	cmd := &cobra.Command{
 		Use:   "year",
-		Short: "Live through a year on this machine, and check that nothing grows but the lake",
+		Short: "Simulate a year of trading, and check that nothing grows but the lake",
 		Long: "Each trading day lists the contracts of a new month and ends those of an old one, starts an exchange,\n" +
-			"trades and settles, while an exporter brings the records to a lake and lets old ones leave the shards.\n" +
-			"At the end it compares what accounts have with what SQL makes of the lake's trades, and restores new\n" +
+			"trades and settles, while an exporter copies the records to a lake and trims old ones from the shards.\n" +
+			"At the end it compares the accounts with what SQL computes from the lake's trades, and restores new\n" +
 			"shards from the lake. It exits with 1 if something differs, or if the last of three or more months takes\n" +
 			"1.5 times the disk, memory or start time of the second. It needs the programs of \"make lake\".",
 		Args: cobra.NoArgs,
@@ -41,8 +41,8 @@ func newYear(s *settings) *cobra.Command {
 		},
 	}
 	cmd.Flags().IntVar(&c.Days, "days", c.Days, "`number` of trading days")
-	cmd.Flags().Uint64Var(&c.RecordsPerDay, "records-per-day", c.RecordsPerDay, "`number` of records that a day has at the least")
-	cmd.Flags().DurationVar(&c.KeepHot, "keep-hot", c.KeepHot, "`time` after which records may leave the shards; a day takes some seconds")
+	cmd.Flags().Uint64Var(&c.RecordsPerDay, "records-per-day", c.RecordsPerDay, "minimum `number` of records per day")
+	cmd.Flags().DurationVar(&c.KeepHot, "keep-hot", c.KeepHot, "`time` after which records may be trimmed; a day takes some seconds")
 	cmd.Flags().StringVar(&keep, "data-dir", "", "keep all data in this `directory`, which must be empty (default: a temporary one that is removed)")
 	cmd.AddCommand(&cobra.Command{Use: "day DIR YYYYMMDD RECORDS", Hidden: true, Args: cobra.ExactArgs(3), RunE: func(cmd *cobra.Command, args []string) error {
 		day, err := strconv.ParseUint(args[1], 10, 32)

@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// Verdict says whether the shards hold what the exchange has answered, once.
+// Verdict says whether the shards hold every accepted request exactly once.
 type Verdict struct {
 	OK       bool     `json:"ok"`
 	Records  uint64   `json:"records"`
@@ -25,7 +25,7 @@ type Verdict struct {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checkWait bounds the wait for members to have what the trader was told.
+// checkWait bounds the wait for members to store what the exchange has acknowledged.
 const (
 	checkWait  = 60 * time.Second
 	checkPause = 50 * time.Millisecond
@@ -59,7 +59,7 @@ func (t *trader) check(ctx context.Context, m *client.Map) (*Verdict, error) {
 	return v, nil
 }
 
-// told is what the exchange has said, at one instant.
+// told is a snapshot of the exchange's responses.
 type told struct {
 	first    uint64
 	placed   map[uint64]placed
@@ -85,7 +85,7 @@ func (t *trader) told() told {
 	return k
 }
 
-// span is a range of global sequence numbers that were given up in a takeover, without from.
+// span is a range of global sequence numbers that were lost in a takeover. It excludes from.
 type span struct{ from, to uint64 }
 
 type checker struct {
@@ -131,8 +131,7 @@ func (k *checker) stream(ctx context.Context, shard client.Shard, name string) e
 	return nil
 }
 
-// await waits until a member has applied what the leader has, and the leader what the
-// trader was told.
+// await waits until a member has applied all of the leader's records, and the leader all acknowledged ones.
 func (k *checker) await(ctx context.Context, shard client.Shard, m client.Member, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, checkWait)
 	defer cancel()
@@ -225,7 +224,7 @@ func (k *checker) voided(global uint64) bool {
 	return false
 }
 
-// compare holds what was stored against what was said.
+// compare checks the stored records against the exchange's responses.
 func (k *checker) compare() {
 	last := slices.Max(append(slices.Collect(maps.Keys(k.globals)), 0))
 	for n := uint64(1); n <= last; n++ {

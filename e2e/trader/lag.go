@@ -24,7 +24,7 @@ func (t *trader) watchLag(ctx context.Context, url string) {
 	for {
 		select {
 		case <-tick.C:
-			// While nobody is there, the next answer tells.
+			// A failed scrape is skipped: the next one shows the wait.
 			_ = lagOf(ctx, h, url, t.steps.waited)
 		case <-ctx.Done():
 			return

@@ -1,6 +1,5 @@
-// Command trader trades on an exchange at a steady rate, keeps account of every
-// answer, and holds what the shards store against it. It runs in a pod beside the
-// exchange and is steered over HTTP:
+// Command trader trades on an exchange at a steady rate, records every response, and checks the shards against them. It
+// runs in a pod next to the exchange and is controlled over HTTP:
 //
 //	GET  /state          what it has done since it began
 //	POST /step?name=N    begin a step: figures are kept for each
@@ -132,7 +131,7 @@ func routes(ctx context.Context, t *trader) http.Handler {
 
 func readBody(r io.Reader) ([]byte, error) { return io.ReadAll(io.LimitReader(r, 1<<20)) }
 
-// words makes a sentence of problems, the first few of them.
+// words joins the first few problems into a sentence.
 func words(problems []string) string {
 	const shown = 5
 	if len(problems) > shown {

@@ -22,14 +22,14 @@ import (
 )
 
 const (
-	// workers is the number of requests that are made at a time: one that waits for
-	// an exchange that is away does not hold up those behind it for long.
+	// workers is the number of concurrent requests, so that one that waits for an absent exchange does not hold up the
+	// rest.
 	workers = 8
 	// restingMax is the number of orders that rest before the oldest is cancelled.
 	restingMax = 200
 	// accountCash is what an account starts with, in minor units.
 	accountCash = 1_000_000_000_000_000
-	// reference of a deposit: the exchange takes one of a number once.
+	// reference identifies the deposit: the exchange books each reference once.
 	reference = 1
 	retryWait = 200 * time.Millisecond
 	// uncertain is the reason of an answer that does not say what became of the request.
@@ -92,7 +92,7 @@ func newTrader(ctx context.Context, c config) (*trader, error) {
 	}
 	t.entry = pb.NewOrderEntryClient(t.conn)
 	t.idle = sync.NewCond(&t.mu)
-	// Client order ids of another life of this program are other ones.
+	// Each run of this program uses its own range of client order ids.
 	t.first = uint64(time.Now().Unix()) << 24
 	t.client.Store(t.first)
 	return t, nil
@@ -134,7 +134,7 @@ func (t *trader) close() {
 	}
 }
 
-// pause stops trading and waits for the answers that are due, or lets it go on.
+// pause stops trading and waits for outstanding responses, or resumes it.
 func (t *trader) pause(p bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -144,8 +144,7 @@ func (t *trader) pause(p bool) {
 	}
 }
 
-// begin counts a request as one that pause waits for, from before a worker has it,
-// unless trading is paused.
+// begin counts a request as outstanding before a worker takes it, unless trading is paused.
 func (t *trader) begin() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -202,7 +201,7 @@ func (t *trader) pace(ctx context.Context, due chan<- time.Time) {
 			return
 		}
 		next = next.Add(every)
-		// After the exchange was away, what was due meanwhile is not made up for.
+		// Requests that were due during an outage are skipped.
 		if behind := time.Since(next); behind > t.c.timeout {
 			t.steps.skipped(uint64(behind / every))
 			next = time.Now()
@@ -263,7 +262,7 @@ func (t *trader) submit(ctx context.Context, random *rand.Rand, due time.Time) {
 		Durable: t.durable.Load(),
 	}
 	if random.IntN(2) == 0 {
-		r.Side, r.Account = pb.Side_SIDE_SELL, r.Account-1 // nobody trades with himself
+		r.Side, r.Account = pb.Side_SIDE_SELL, r.Account-1 // avoid self-trades
 	}
 	if random.IntN(2) == 0 { // away from the middle: it rests
 		r.Price = map[pb.Side]string{pb.Side_SIDE_BUY: "3800.0", pb.Side_SIDE_SELL: "4000.0"}[r.Side]

@@ -84,7 +84,7 @@ func (s *steps) gap(shard string, d time.Duration) {
 	s.note(func(s *step) { s.gaps[shard] = max(s.gaps[shard], d) })
 }
 
-// waited notes that a shard's oldest record has waited for so long.
+// waited records how long a shard's oldest record has waited.
 func (s *steps) waited(shard string, d time.Duration) {
 	s.note(func(s *step) { s.waits[shard] = max(s.waits[shard], d) })
 }

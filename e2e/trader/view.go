@@ -36,7 +36,7 @@ func (v *view) stop() {
 	v.done.Wait()
 }
 
-// follow takes a shard map in the place of the one before.
+// follow switches to a new shard map.
 func (t *trader) follow(ctx context.Context, m *client.Map) error {
 	c, err := client.New(m, client.Options{TLS: t.reader})
 	if err != nil {

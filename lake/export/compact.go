@@ -27,8 +27,8 @@ const (
 	compactionFiles = 16
 	// compactedBytesMax bounds a compacted file, and the memory that a compaction takes.
 	compactedBytesMax = 128 << 20
-	// statesKept is how long snapshots of the tables stay readable. Each takes up to a
-	// kilobyte of the metadata, which every commit rewrites.
+	// statesKept is how long snapshots of the tables stay readable. Each adds up to a kilobyte to the metadata, which
+	// every commit rewrites.
 	statesKept = 5 * time.Minute
 	// orphanAge is the minimum age of an unreferenced file before it counts as an orphan.
 	// It is longer than any commit takes.

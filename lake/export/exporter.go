@@ -65,16 +65,16 @@ type Config struct {
 type Exporter struct {
 	Config
 	metrics  *meters
-	follower *history.Follower // nil: to be created at the end of the lake
+	follower *history.Follower // nil until place creates one at the end of the lake
 	tables   map[*tables.Table]*table.Table
 	batch    tables.Batch
-	mine     uint64      // how far the lake was complete when this exporter last looked, or completed it itself
+	mine     uint64      // the lake's end when this exporter last checked or committed
 	looked   bool        // mine is set
 	standby  atomic.Bool // another exporter is active
 	madeAll  bool        // every table exists, with or without rows
 	orphans  orphans
-	// committing is locked from the loading of a table to the end of the commit. Rare compactions would lose against
-	// frequent exports otherwise.
+	// committing is held from loading a table to the end of the commit. Otherwise the rare compactions would always
+	// lose against the frequent exports.
 	committing sync.Mutex
 	// attemptTimeout bounds one attempt to commit a table, or to read how far the lake is
 	// complete. It matters when storage hangs.
@@ -123,7 +123,7 @@ func (x *Exporter) Run(ctx context.Context) {
 	}
 }
 
-// StandsBy reports whether another exporter is at work. It may be called at any time.
+// StandsBy reports whether another exporter is active. It is safe for concurrent use.
 func (x *Exporter) StandsBy() bool { return x.standby.Load() }
 
 // turn exports all new records, unless another exporter is active. It reports whether one
@@ -266,7 +266,7 @@ func (x *Exporter) commit(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("records %d to %d: table %s: %w", b.After+1, b.Through, t.Name, err)
 		}
-		if last && own { // else another exporter was faster, which the next turn notices
+		if last && own { // otherwise another exporter was faster, which the next turn notices
 			x.mine = b.Through
 		}
 	}
@@ -334,18 +334,18 @@ func (x *Exporter) repeat(ctx context.Context, t *tables.Table, change func(cont
 	}
 }
 
-// load is make for a table that gets rows of the batch. It refuses a lake that was set back since
-// place looked: the rows between its end and the batch would be missing forever.
+// load is make for a table that gets rows of the batch. It fails if the lake was rolled back since place checked it,
+// because the rows between its end and the batch would be missing forever.
 func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, error) {
 	loaded, err := x.make(ctx, t)
 	if err != nil {
 		return nil, err
 	}
 	var through uint64
-	if t == tables.All[len(tables.All)-1] { // which says what is complete
+	if t == tables.All[len(tables.All)-1] { // this table holds the lake's completeness mark
 		through, err = warehouse.Through(loaded)
 	} else {
-		through, err = x.Lake.Complete(ctx) // after make: a commit to what was loaded before a change fails
+		through, err = x.Lake.Complete(ctx) // after make, so that a later rollback fails the commit
 	}
 	if err == nil && through < x.batch.After {
 		err = fmt.Errorf("the lake was emptied or replaced by an old copy: the export begins again after record %d instead of %d", through, x.batch.After)
@@ -359,7 +359,7 @@ type written struct {
 	warehouse.File
 	made  bool
 	after uint64 // the file has the rows of the batch after this global sequence number
-	sent  bool   // a commit may have succeeded, also if it returned an error
+	sent  bool   // a commit may have succeeded, even if it returned an error
 }
 
 // attempt tries once to commit a table and reports whether the table is complete.
@@ -367,7 +367,7 @@ func (x *Exporter) attempt(ctx context.Context, t *tables.Table, file *written) 
 	x.committing.Lock()
 	defer x.committing.Unlock()
 	loaded, last := x.tables[t], t == tables.All[len(tables.All)-1]
-	if loaded == nil || last { // the last one often gets no rows, and such a commit would succeed in an old copy, too
+	if loaded == nil || last { // reload the last table: it often gets no rows, and an empty commit would also succeed in an old copy
 		if loaded, err = x.load(ctx, t); err != nil {
 			return false, err
 		}

@@ -86,7 +86,7 @@ type statement struct {
 }
 
 func (s statement) handle() []byte {
-	b, _ := json.Marshal(s) // texts never fail
+	b, _ := json.Marshal(s) // strings always marshal
 	return b
 }
 

@@ -16,7 +16,7 @@ type meters struct {
 func newMeters() *meters {
 	s := metrics.New("sql")
 	m := &meters{Set: s}
-	m.running = s.Gauge("flight_statements_running", "Statements of Flight SQL clients that run.")
+	m.running = s.Gauge("flight_statements_running", "Running statements of Flight SQL clients.")
 	m.statements = s.Counter("flight_statements_total", "Statements that Flight SQL clients ran.")
 	m.failed = s.Counter("flight_statements_failed_total", "Statements of Flight SQL clients that ended with an error.")
 	m.refused = s.Counter("flight_statements_refused_total", "Statements of Flight SQL clients refused because too many ran.")

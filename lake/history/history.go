@@ -32,8 +32,7 @@ func Follow(c *client.Client, through uint64) *Follower {
 	return &Follower{Follower: streams.Follow(c, through), client: c, scales: make(map[record.Symbol]tables.Scale), money: -1}
 }
 
-// Scale returns how the ticks of an instrument become prices. The first record of the
-// instrument's stream says so.
+// Scale returns how to convert an instrument's ticks to prices. It comes from the first record of its stream.
 func (f *Follower) Scale(ctx context.Context, sym record.Symbol) (tables.Scale, error) {
 	if s, ok := f.scales[sym]; ok || sym.String() == record.AccountStream {
 		return s, nil

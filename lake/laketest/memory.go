@@ -8,12 +8,11 @@ import (
 	"testing"
 )
 
-// BoundMemory fails the test if the process takes more than a number of bytes beyond what
-// it has, while f runs.
+// BoundMemory fails the test if the process's peak memory grows by more than bytes while f runs.
 func BoundMemory(t testing.TB, bytes int64, f func()) {
 	t.Helper()
 	debug.FreeOSMemory()
-	// This sets the peak back to what the process takes now.
+	// This resets the peak to the current usage.
 	if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil {
 		t.Fatal(err)
 	}

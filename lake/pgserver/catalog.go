@@ -19,7 +19,7 @@ const catalogSchema = "postgres"
 //go:embed catalog.sql
 var catalogSQL string
 
-// emptyCatalogs are the catalogs of what this server does not have, with their columns.
+// emptyCatalogs lists the system catalogs that are always empty here, with their columns.
 //
 //go:embed empty.txt
 var emptyCatalogs string

@@ -14,7 +14,7 @@ import (
 // command is a statement about the session. The engine does not see it.
 type command struct {
 	tag     string
-	ends    bool // a transaction, also one that has failed
+	ends    bool // it ends a transaction, even a failed one
 	columns []query.Column
 	formats []int16 // of the columns
 	run     func() error

@@ -167,7 +167,7 @@ func appendFloat(b []byte, f float64, bits int) []byte {
 	case math.IsInf(f, -1):
 		return append(b, "-Infinity"...)
 	}
-	// PostgreSQL writes an exponent from as many digits on as the type is good for.
+	// PostgreSQL switches to an exponent once a number has more digits than the type's precision.
 	format, abs, digits := byte('f'), math.Abs(f), 1e15
 	if bits == 32 {
 		digits = 1e6

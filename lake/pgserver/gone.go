@@ -15,8 +15,8 @@ const gonePoll = time.Second
 
 var errGone = errors.New("the client has closed its connection")
 
-// watchClients ends statements whose client has disconnected. While a statement runs,
-// nobody reads from its connection and would notice.
+// watchClients cancels statements whose client has disconnected. While a statement runs, nothing reads from its
+// connection, so nothing else would notice.
 func (s *Server) watchClients() {
 	ticker := time.NewTicker(gonePoll)
 	defer ticker.Stop()

@@ -58,7 +58,7 @@ func (s *statement) columns() []query.Column {
 	return nil
 }
 
-// formats returns the formats of the columns that a command has; it is nil for others.
+// formats returns the column formats of a command, and nil for other statements.
 func (s *statement) formats() []int16 {
 	if s.command != nil {
 		return s.command.formats

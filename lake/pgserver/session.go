@@ -287,7 +287,7 @@ func (c *session) simpleQuery(text string) error {
 	return nil
 }
 
-// describe sends the columns of a result. Without columns it sends NoData if none is set.
+// describe sends the columns of a result. If there are none, it sends NoData, but only if the argument none is true.
 func (c *session) describe(columns []query.Column, formats []int16, none bool) {
 	switch {
 	case columns != nil:
@@ -396,7 +396,7 @@ func (c *session) bind(m *pgproto3.Bind) error {
 	return nil
 }
 
-// open names a portal.
+// open registers a portal under a name.
 func (c *session) open(name string, p *portal) error {
 	if len(c.portals) >= portalsMax {
 		p.close()

@@ -88,7 +88,7 @@ func (s *settings) set(name, value string) error {
 	return nil
 }
 
-// reset gives a setting its default, or all of them.
+// reset restores the default of one setting, or of all.
 func (s *settings) reset(name string) {
 	name = strings.ToLower(name)
 	switch value, ok := defaultSettings[name]; {

@@ -137,7 +137,7 @@ func (t *translator) name() bool {
 		return false
 	case t.peek(1).Is("("):
 		return t.function(name)
-	case t.catalog.views[name] && strings.HasPrefix(name, "pg_"): // the others are our own
+	case t.catalog.views[name] && strings.HasPrefix(name, "pg_"): // views without this prefix are internal
 		t.put(1, t.catalog.names[name])
 		return true
 	}
@@ -163,7 +163,7 @@ func literal(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + 
 func (t *translator) function(name string) bool {
 	argument := t.peek(2)
 	switch {
-	case name == "lateral": // and a query in brackets
+	case name == "lateral": // followed by a subquery
 		return false
 	case name == "current_setting" && argument.Kind == sqltext.String:
 		value, known := t.settings.values[strings.ToLower(plain(argument))]

@@ -44,7 +44,7 @@ type cut struct {
 	lake     map[*tables.Table][]string // paths
 	live     []*ownFile
 	copies   []*ownFile
-	decimals int // the most that any instrument's prices have
+	decimals int // the most decimals that any instrument's prices have
 	users    int // sessions; guarded by the engine's mutex
 }
 
@@ -52,7 +52,7 @@ type cut struct {
 type lakeState struct {
 	metadata string // metadata of the table that is committed last; changes with every export
 	loaded   time.Time
-	checked  time.Time // when metadata was still the newest
+	checked  time.Time // when metadata was last confirmed as the newest
 	complete uint64
 	last     string // identifies the record with the number complete
 	files    map[*tables.Table][]string
@@ -61,7 +61,7 @@ type lakeState struct {
 // live holds what was read from the shards.
 type live struct {
 	follower *history.Follower
-	after    uint64 // files have all records after this one, up to which the lake was complete
+	after    uint64 // the lake's end at the last refresh; files hold all later records
 	batch    tables.Batch
 	files    []*ownFile
 	made     int
@@ -179,7 +179,7 @@ func (e *Engine) refreshLake(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t == nil { // or not any more
+	if t == nil { // the lake does not exist yet, or no longer
 		e.lake = lakeState{}
 		return nil
 	}
@@ -252,7 +252,7 @@ func (e *Engine) fetch(ctx context.Context, files map[string]warehouse.File) err
 		}
 	}
 	if total > e.CopyBytes {
-		return fmt.Errorf("%w: its files have %.2f GB, and copies of them may take %.2f GB: allow more with --copies, or ask an engine that reads S3 itself", ErrTooLarge, float64(total)/1e9, float64(e.CopyBytes)/1e9)
+		return fmt.Errorf("%w: its files have %.2f GB, and copies of them may take %.2f GB: allow more with --copies, or use an engine that reads S3 directly", ErrTooLarge, float64(total)/1e9, float64(e.CopyBytes)/1e9)
 	}
 	e.mu.Lock()
 	for path, f := range e.copies {
@@ -289,7 +289,7 @@ func (e *Engine) refreshLive(ctx context.Context) error {
 		return nil
 	}
 	l := &e.live
-	// A lake that was set back lacks records whose copies were retired.
+	// After a rollback, the lake lacks records whose local copies were retired.
 	if l.follower == nil || l.follower.Through() < e.lake.complete || e.lake.complete < l.after {
 		follower := history.Follow(e.Client, e.lake.complete)
 		if err := follower.Check(ctx, e.lake.last); err != nil {
@@ -329,7 +329,7 @@ const (
 	// Each query may add a small file to a table. Once a table has liveFilesMax of them,
 	// they are compacted.
 	liveFilesMax  = 32
-	liveBytesMany = 16 << 20 // from this size on a file is not small
+	liveBytesMany = 16 << 20 // files of this size are no longer compacted
 )
 
 // compactLive compacts the small files of tables that have many.

@@ -20,7 +20,7 @@ const (
 	// rowCopies is how many copies of a row exist while it is sent: as text or columns, in
 	// a message, and in buffers that have grown.
 	rowCopies = 4
-	// collectedBytes is how much memory makes it worth while to collect garbage at once.
+	// collectedBytes is the amount of released memory that triggers an immediate garbage collection.
 	collectedBytes = 64 << 20
 )
 
@@ -38,7 +38,7 @@ func (e *Engine) boundMemory() error {
 	return nil
 }
 
-// boundDatabase does the same for what the new database allocates itself.
+// boundDatabase is boundMemory for the database's own allocator.
 func (e *Engine) boundDatabase() error {
 	var c bindings.Connection
 	if bindings.Connect(e.native, &c) == bindings.StateError {
@@ -59,7 +59,7 @@ func (e *Engine) unboundMemory() {
 	}
 }
 
-// translated returns an error of DuckDB, or what it means for the user.
+// translated maps DuckDB's out-of-memory and out-of-disk errors to ErrMemory and ErrSpill.
 func translated(err error) error {
 	var database *duckdb.Error
 	if !errors.As(err, &database) {
@@ -77,7 +77,7 @@ func translated(err error) error {
 // ErrSpill means that a query needs more disk space than Config.SpillBytes.
 var ErrSpill = errors.New("the query needs more room for temporary files than it may take: ask for less, or allow more memory with --memory")
 
-// reserve counts the copies that are made of one row after the other, until the next call.
+// reserve charges the copies of a chunk's longest row against the memory bound, until release.
 func (r *Result) reserve(vectors []Vector, rows int) error {
 	longest := int64(0)
 	for i := range vectors {
@@ -102,14 +102,14 @@ func (r *Result) release() {
 // portionBytes bounds the rows that are copied at a time, unless one row is longer.
 const portionBytes = 1 << 20
 
-// Portion returns the end of the next rows after Next that a caller may copy at a time.
+// Portion returns the end of the range of rows, starting at from, that a caller may copy at once.
 func (r *Result) Portion(from int) (to int) {
 	return min(r.rows, from+int(max(1, portionBytes/max(1, r.rowBytesMax))))
 }
 
 const usualBytes = 16 // of a number or a time
 
-// longest returns about how many bytes the longest value of some rows has.
+// longest estimates the size in bytes of the longest value in a range of rows.
 func (v *Vector) longest(from, to int) (n int64) {
 	switch v.Type.ID {
 	case bindings.TypeVarchar, bindings.TypeBlob:
@@ -135,7 +135,7 @@ func (v *Vector) longest(from, to int) (n int64) {
 	return usualBytes
 }
 
-// elementsBytes returns about how many bytes a list or map has.
+// elementsBytes estimates the size of a list or map in bytes.
 func (v *Vector) elementsBytes(row int) (n int64) {
 	children, span := v.Elements(row)
 	for i := range children {

@@ -43,7 +43,7 @@ func parseMacro(statement string) *macro {
 	return m
 }
 
-// ownTables has a view read the exchange's tables, also in a query that defines others with their names.
+// ownTables qualifies the table names in a view, so that a query's own tables of the same names do not shadow them.
 func ownTables(body []sqltext.Token) []sqltext.Token {
 	for i := 1; i < len(body); i++ {
 		named := slices.ContainsFunc(tables.All, func(t *tables.Table) bool { return body[i].Is(t.Name) })
@@ -54,7 +54,7 @@ func ownTables(body []sqltext.Token) []sqltext.Token {
 	return body
 }
 
-// scoped returns the definition of the view that reads its arguments where no table has columns.
+// scoped returns the definition of the view that evaluates its arguments in a scope without columns.
 func (m *macro) scoped() string {
 	given := make([]string, len(m.parameters))
 	for i, p := range m.parameters {
@@ -69,7 +69,7 @@ func (m *macro) scoped() string {
 	return sqltext.Join(m.begin) + " WITH given AS (SELECT " + strings.Join(given, ", ") + ")," + sqltext.Join(body)
 }
 
-// constant returns the definition of the view for arguments without columns.
+// constant returns the definition of the view for constant arguments.
 func (m *macro) constant() string {
 	begin := slices.Clone(m.begin)
 	for i := range begin {
@@ -95,7 +95,7 @@ func definitions(script []string) (statements []string, views map[string]int) {
 	return statements, views
 }
 
-// chooseViews has a query use the views for arguments without columns where it has such.
+// chooseViews rewrites calls of views whose arguments are all constant to use the constant variant.
 func chooseViews(tokens []sqltext.Token) {
 	for i, t := range tokens {
 		n, known := viewParameters[t.Name()]
@@ -105,7 +105,7 @@ func chooseViews(tokens []sqltext.Token) {
 	}
 }
 
-// constants returns how many arguments come before the closing bracket, or -1 if one of them may have a column.
+// constants returns the number of arguments before the closing bracket, or -1 if one may refer to a column.
 func constants(tokens []sqltext.Token) int {
 	n, depth := 0, 0
 	for i, t := range tokens {
@@ -128,8 +128,8 @@ func constants(tokens []sqltext.Token) int {
 	return -1
 }
 
-// constantWord reports whether the word at i is surely no column: a function, a type before or behind its value, or a unit such
-// as that of interval 1 day.
+// constantWord reports whether the word at i is certainly not a column: it is a function, a type name next to its
+// value, or a unit as in interval 1 day.
 func constantWord(tokens []sqltext.Token, i int) bool {
 	if i+1 < len(tokens) && (tokens[i+1].Is("(") || literal(tokens[i+1])) || tokens[i].Is("as") || tokens[i].Is("null") {
 		return true

@@ -101,7 +101,7 @@ type Result struct {
 	chunk   bindings.DataChunk
 
 	rows        int   // in chunk
-	rowBytesMax int64 // about how long the longest of them is
+	rowBytesMax int64 // estimated size of the longest row
 }
 
 func (r *Result) describe() error {

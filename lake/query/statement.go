@@ -223,8 +223,7 @@ func explained(text string) (inner string, ok bool) {
 	return sqltext.Join(tokens), true
 }
 
-// behindOptions returns the tokens after a leading pair of parentheses, or all tokens if
-// there is none.
+// behindOptions returns the tokens after a leading pair of parentheses, or all tokens if there is none.
 func behindOptions(tokens []sqltext.Token) []sqltext.Token {
 	depth := 0
 	for i, t := range tokens {

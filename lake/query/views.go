@@ -139,7 +139,7 @@ func (e *Engine) rowsOf(t *tables.Table, c *cut) string {
 	columns := "*"
 	if prices := t.Prices(); len(prices) > 0 {
 		decimals := c.decimals
-		if t == tables.Settlements { // some are final
+		if t == tables.Settlements { // final settlement prices have more decimals
 			decimals = min(decimals+order.FinalDecimalsMore, tables.PriceDecimals)
 		}
 		for i, name := range prices {

@@ -131,7 +131,7 @@ type nextMap func(ctx context.Context, last *client.Map) (*client.Map, error)
 func (s *Shards) maps(ctx context.Context, log *slog.Logger) (nextMap, func(), error) {
 	switch {
 	case s.dataDir != "" && s.File != "":
-		return nil, nil, fmt.Errorf("%w: --data-dir: goes without --shards", program.ErrUsage)
+		return nil, nil, fmt.Errorf("%w: --data-dir: cannot be combined with --shards", program.ErrUsage)
 	case s.dataDir != "":
 		return s.startNodes(ctx)
 	case s.File == "":

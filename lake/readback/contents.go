@@ -16,7 +16,7 @@ import (
 var (
 	// ErrEmpty means that the lake holds no records.
 	ErrEmpty = errors.New("the lake holds no records")
-	// ErrOutside means that the lake does not reach to a point.
+	// ErrOutside means that a point in the history is outside the lake.
 	ErrOutside = errors.New("the lake does not reach there")
 	// ErrLacks means that records are missing although no file is.
 	ErrLacks = errors.New("the lake lacks records")
@@ -125,8 +125,8 @@ type Point struct {
 type Cut struct {
 	GlobalSeq uint64        // global sequence number of the transaction's last record
 	Time      int64         // when it was written, in Unix nanoseconds
-	Stream    record.Symbol // that has this record
-	Records   uint64        // up to there
+	Stream    record.Symbol // the stream of that record
+	Records   uint64        // the number of records up to the cut
 }
 
 // Cut returns the last whole transaction up to a point.
@@ -171,8 +171,8 @@ func (c *Contents) Cut(ctx context.Context, at Point) (Cut, error) {
 	return cut, err
 }
 
-// cutIn returns the last transaction in a group that ends by a number and, unless that is 0,
-// by a time. Cut.GlobalSeq is 0 if there is none.
+// cutIn returns the last transaction in a group that ends at or before through and, if by is not 0, at or before that
+// time. Cut.GlobalSeq is 0 if there is none.
 func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by int64) (cut Cut, err error) {
 	stream := ""
 	take := func(global uint64, instrument string, time int64) {
@@ -185,7 +185,7 @@ func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by i
 			continue
 		}
 		err := c.open(ctx, f, func(in *warehouse.Opened) error {
-			if f.table == tables.Voids { // where only history cuts end a transaction
+			if f.table == tables.Voids { // in this table, only history cuts end a transaction
 				return f.table.Read(in, in.Bytes, func(r *record.Record) error {
 					if r.Type == record.TypeHistoryCut && r.Flags&record.FlagLast != 0 {
 						take(r.GlobalSeq, r.Instrument.String(), r.Time)
@@ -294,13 +294,13 @@ func (c *Contents) Streams(ctx context.Context, through uint64) ([]record.Symbol
 	return streams, nil
 }
 
-// begins reports whether streams can begin in a table: with an instrument's terms, with an
-// account, or with a record that does not count any more.
+// begins reports whether a stream's first record can be in a table. It is an instrument's terms, an account's opening,
+// or a voided record.
 func begins(t *tables.Table) bool {
 	return t == tables.TermsTable || t == tables.CashMovements || t == tables.Voids
 }
 
-// LastOrderID returns the highest id of an order in the whole lake, also after a cut.
+// LastOrderID returns the highest order id in the whole lake, including records after any cut.
 func (c *Contents) LastOrderID() (id uint64) {
 	for _, group := range c.groups {
 		for _, f := range group {
@@ -340,8 +340,7 @@ func (c *Contents) First(ctx context.Context, sym record.Symbol) (first *record.
 
 var errEnough = errors.New("enough was read")
 
-// open calls do with an open file. Errors name the file and, if it is damaged, how far the
-// history before it goes.
+// open calls do with an open file. Errors name the file and, if it is damaged, how far the history is intact.
 func (c *Contents) open(ctx context.Context, f file, do func(*warehouse.Opened) error) error {
 	in, err := c.lake.OpenFile(ctx, f.File)
 	if err != nil {
@@ -362,7 +361,7 @@ func (c *Contents) damaged(f file, err error) error {
 	return &DamagedError{Damage: d, Before: max(f.First, 1) - 1}
 }
 
-// DamagedError is a data file that is missing or has other bytes than were written.
+// DamagedError reports a data file that is missing or corrupt.
 type DamagedError struct {
 	warehouse.Damage
 	Before uint64 // the history up to this global sequence number does not need the file

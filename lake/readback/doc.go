@@ -1,10 +1,9 @@
 // Package readback reads the records of a lake as the streams that they came from, and
 // checks them on the way.
 //
-// # In which order
+// # Order
 //
-// Data files are sorted by instrument and seq, so files that are open at the same time can
-// be merged without holding more than a chunk of each. To bound how many are open, the
-// files are read in groups: all records of a group come after those of the groups before.
-// A group is a batch of the exporter, or a day once that is compacted.
+// Data files are sorted by instrument and seq, so open files can be merged with one chunk of each in memory. To bound
+// the open files, they are read in groups: all records of a group come after those of earlier groups. A group is one
+// batch of the exporter, or one day after compaction.
 package readback

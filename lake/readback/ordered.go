@@ -17,8 +17,8 @@ type Ordered struct {
 	runs []*cursor
 }
 
-// Ordered reads what Read yields and sorts it, in a file in the directory for temporary
-// files, of 128 bytes a record. On the way it calls check with each run of a stream.
+// Ordered sorts what Read yields by global sequence number, using temporary files of 128 bytes per record. It calls
+// check with each run of a stream as it reads.
 func (c *Contents) Ordered(ctx context.Context, after, through uint64, check func([]record.Record) error) (*Ordered, error) {
 	o := new(Ordered)
 	var records []record.Record

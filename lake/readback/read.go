@@ -25,7 +25,7 @@ const (
 type Stream struct {
 	Seq       uint64 // of the last record
 	GlobalSeq uint64 // its global sequence number
-	Chain     uint32 // CRC32C over the bytes of all records, as storage nodes state it
+	Chain     uint32 // CRC32C over the bytes of all records, as storage nodes report it
 }
 
 // Add continues a stream with its next record. The error wraps ErrLacks or

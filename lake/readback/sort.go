@@ -14,8 +14,7 @@ import (
 // sortRecords is how many records are sorted at once: 128 MiB.
 const sortRecords = 1 << 20
 
-// sortFile returns the records of a file that is not sorted, in sorted runs. These are in a
-// file in the directory for temporary files, of 128 bytes a record.
+// sortFile splits an unsorted file into sorted runs, stored in temporary files of 128 bytes per record.
 func sortFile(ctx context.Context, f file, in *warehouse.Opened, only record.Symbol) (runs []*cursor, err error) {
 	defer func() {
 		if err != nil {
@@ -55,7 +54,7 @@ func sortFile(ctx context.Context, f file, in *warehouse.Opened, only record.Sym
 	return runs, err
 }
 
-// spill writes records to a temporary file that goes when the cursor is closed.
+// spill writes records to a temporary file, which disappears when the cursor is closed.
 func spill(f file, records []record.Record) (*cursor, error) {
 	to, err := os.CreateTemp("", "countinghouse-*.sorted")
 	if err != nil {

@@ -42,7 +42,7 @@ func (h *Handler) commit(w http.ResponseWriter, r *http.Request) error {
 	}
 	for _, u := range request.Updates {
 		if !allowedUpdates[u.Action()] {
-			return refuse("%s: others than the exporter may compact tables, expire snapshots and set statistics, no more", u.Action())
+			return refuse("%s: clients may only compact tables, expire snapshots and set statistics", u.Action())
 		}
 	}
 	metadata, location, err := h.lake.CommitChecked(r.Context(), t, request.Requirements, request.Updates, func(before, after *table.Table) error {

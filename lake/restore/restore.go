@@ -1,15 +1,15 @@
-// Package restore brings the records of a lake back into shards.
+// Package restore writes the records of a lake back into shards.
 //
 // # Why it can be stopped at any instant
 //
-// The shards themselves say how far a restore came: each stream has its last seq and the
-// chain hash up to there. The next run reads the lake from the beginning, compares the
-// hash, and stores only what follows. It keeps no notes that could be wrong.
+// The shards themselves record the progress: each stream has its last seq and the chain hash up to there. The next run
+// reads the lake from the beginning, compares the hash, and stores only what follows. There is no separate progress
+// file that could be wrong.
 //
-// # Why an unfinished restore is not taken for a whole one
+// # Why a partial restore is never mistaken for a complete one
 //
-// The stream with the last record of all is restored first. Until the others are whole,
-// global sequence numbers before that record are missing, and no exchange starts.
+// The stream with the very last record is restored first. Until the other streams are complete, there are gaps in the
+// global sequence numbers before that record, so no exchange starts.
 package restore
 
 import (
@@ -31,9 +31,9 @@ import (
 
 // Errors about the shards; test with errors.Is.
 var (
-	// ErrNotEmpty means that the shards hold records that the lake does not have there.
+	// ErrNotEmpty means that the shards hold records that differ from the lake's.
 	ErrNotEmpty = errors.New("the shards hold other records than the lake")
-	// ErrOwner means that no shard takes a stream.
+	// ErrOwner means that no shard owns a stream.
 	ErrOwner = errors.New("no shard owns it")
 	// ErrInUse means that a shard does not wait for a restore.
 	ErrInUse = errors.New("the shard is in use")
@@ -47,28 +47,26 @@ type Config struct {
 	// Shard, if set, restricts the restore to one shard. It must own record.RestoreStream, which
 	// locks out other writers. The exchange may keep running.
 	Shard string
-	// Fence keeps an exchange that ran before from going on. It is always kept from that if all
-	// shards are restored.
+	// Fence locks out exchanges that ran before the restore. A restore of all shards always does that.
 	Fence bool
-	// Progress, if set, is told how many of the cut's records are in the shards.
+	// Progress, if set, is called with the number of the cut's records that are in the shards.
 	Progress func(done uint64)
 }
 
-// Stream is what a restored stream ends with.
+// Stream is the final state of a restored stream.
 type Stream struct {
 	Instrument string `json:"instrument"`
 	Shard      string `json:"shard"`
 	Records    uint64 `json:"records"`
 	GlobalSeq  uint64 `json:"last_global_seq"`
-	Chain      string `json:"chain"` // CRC32C over all its bytes, as the shard states it
+	Chain      string `json:"chain"` // CRC32C over all its bytes, as the shard reports it
 }
 
 // incarnationsFenced is how many incarnations after the lake's last order are locked out of
 // the restored shards. The old exchange may have restarted since that order.
 const incarnationsFenced = 100
 
-// answerTimeout bounds how long shards may take to state what they hold. It is longer than
-// an election.
+// answerTimeout bounds the wait for the shards to report their streams. It is longer than an election.
 const answerTimeout = 15 * time.Second
 
 // run is one restore.
@@ -84,13 +82,13 @@ type run struct {
 type stream struct {
 	readback.Stream
 	shard string
-	stays bool                       // it is of a shard that is not restored
+	stays bool                       // its shard is not being restored
 	had   *storagepb.InstrumentStats // what the shard held when this run began
 	epoch uint64
 }
 
-// Run restores. After an error, also of ctx, it can be called again. It returns what each
-// stream ends with, by name.
+// Run restores the cut. After any error, including a cancelled ctx, it can be called again. It returns the final state
+// of each stream, sorted by name.
 func Run(ctx context.Context, c Config) ([]Stream, error) {
 	if c.Progress == nil {
 		c.Progress = func(uint64) {}
@@ -127,8 +125,7 @@ func (r *run) all(ctx context.Context) ([]Stream, error) {
 	return r.compare(ctx)
 }
 
-// prepare compares the shards with the lake as far as that is possible without reading all,
-// and makes this run the only writer.
+// prepare runs the cheap comparisons of shards and lake, and makes this run the only writer.
 func (r *run) prepare(ctx context.Context) error {
 	if err := r.contents.Check(ctx, r.Cut.GlobalSeq); err != nil {
 		return err
@@ -166,12 +163,12 @@ func (r *run) prepare(ctx context.Context) error {
 		}
 	}
 	if r.Shard == "" && total >= r.Cut.Records {
-		return nil // an earlier run has stored all, and an exchange may go on from there
+		return nil // an earlier run has stored everything, and an exchange may be running
 	}
 	return r.open(ctx)
 }
 
-// shards returns those that are restored.
+// shards returns the shards to restore.
 func (r *run) shards() []client.Shard {
 	if s := r.Client.Map().Shard(r.Shard); s != nil {
 		return []client.Shard{*s}
@@ -196,8 +193,8 @@ func (r *run) held(ctx context.Context) (map[string]*storagepb.InstrumentStats, 
 	return held, nil
 }
 
-// checkFirst compares the first record of a stream that the shards hold, which has the time
-// in nanoseconds when it was written.
+// checkFirst compares a stream's first record in the shard with the lake's. Its nanosecond timestamp identifies the
+// exchange.
 func (r *run) checkFirst(ctx context.Context, sym record.Symbol, had *storagepb.InstrumentStats) error {
 	if had.LastSeq == 0 {
 		return nil
@@ -241,7 +238,7 @@ func (r *run) store(ctx context.Context, only record.Symbol) error {
 	return err
 }
 
-// take brings a run of a stream's records to its shard, unless that has them.
+// take sends a run of a stream's records to its shard, skipping those that the shard has.
 func (r *run) take(ctx context.Context, rs []record.Record) error {
 	s := r.streams[rs[0].Instrument]
 	if s == nil {
@@ -269,9 +266,9 @@ func (r *run) take(ctx context.Context, rs []record.Record) error {
 	return nil
 }
 
-// open opens all streams. After that, no earlier writer can add records, unless one shard alone is
-// restored: then the exchange continues there later. An exchange that starts on the shards finds the
-// epoch's incarnation and numbers its orders after it.
+// open opens all streams with a new epoch, which fences earlier writers. If only one shard is restored, the running
+// exchange can still take it over later. An exchange that starts on the shards reads the incarnation from the epoch,
+// and numbers its orders after it.
 func (r *run) open(ctx context.Context) error {
 	incarnation := order.IncarnationOf(r.contents.LastOrderID())
 	if r.Shard == "" || r.Fence {
@@ -291,7 +288,7 @@ func (r *run) open(ctx context.Context) error {
 			if by == 0 {
 				return err
 			}
-			s.epoch = by + 1 // an attempt of ours has lost its answer, or another run was faster
+			s.epoch = by + 1 // the response to our last attempt was lost, or another run was faster
 		}
 	}
 	held, err := r.held(ctx)

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// windowBatches is how many batches of a shard may be without an answer: 8 MiB.
+	// windowBatches bounds a shard's unacknowledged batches: 8 MiB.
 	windowBatches = 16
-	// stallTimeout is how long a shard may take nothing before the restore ends.
+	// stallTimeout is how long a shard may make no progress before the restore fails.
 	stallTimeout = time.Minute
 	retryPause   = 100 * time.Millisecond
 )
@@ -26,7 +26,7 @@ type batch struct {
 	last  uint64 // seq
 }
 
-// sender brings batches to one shard, in their order. send and end are not goroutine-safe.
+// sender sends batches to one shard, in order. send and end are not goroutine-safe.
 type sender struct {
 	client *client.Client
 	shard  string
@@ -35,8 +35,8 @@ type sender struct {
 	err    error // set before ended is closed
 
 	// For the sender's own goroutine.
-	sent   []batch // without an answer, the oldest first
-	closed bool    // nothing comes any more
+	sent   []batch // unacknowledged batches, oldest first
+	closed bool    // no more batches will come
 	moved  time.Time
 }
 
@@ -52,7 +52,7 @@ func newSender(ctx context.Context, c *client.Client, shard string, failed conte
 	return sd
 }
 
-// send takes a run of a stream's records, which may change after the call.
+// send queues a run of a stream's records. It copies them.
 func (sd *sender) send(ctx context.Context, epoch uint64, rs []record.Record) error {
 	bytes, err := record.AppendBatch(nil, epoch, rs)
 	if err != nil {
@@ -91,8 +91,8 @@ func (sd *sender) run(ctx context.Context) error {
 	}
 }
 
-// lasting reports whether an error stays when the batch is sent again. A gap can be the
-// trace of an earlier batch that a leader did not take before it lost its office.
+// lasting reports whether an error is permanent. A gap is not: a leader may have dropped an earlier batch as it lost
+// its leadership.
 func lasting(err error) bool {
 	r := refusal.FromError(err)
 	return r != nil && !refusal.Retryable(r.Code) && r.Code != storagepb.Code_CODE_GAP
@@ -116,7 +116,7 @@ func (sd *sender) session(ctx context.Context) error {
 		return err
 	}
 	defer to.Close()
-	answers := make(chan answer, windowBatches+1) // all that can come, and an error
+	answers := make(chan answer, windowBatches+1) // room for all acknowledgements and an error
 	go func() {
 		for a := (answer{}); a.err == nil; {
 			a.Ack, a.err = to.Recv()
@@ -159,7 +159,7 @@ func (sd *sender) session(ctx context.Context) error {
 	}
 }
 
-// answered takes the answer to the oldest batch.
+// answered handles the response to the oldest batch.
 func (sd *sender) answered(a answer) error {
 	switch {
 	case a.err != nil:
@@ -173,7 +173,7 @@ func (sd *sender) answered(a answer) error {
 	return nil
 }
 
-// fence returns the epoch with which a stream is open already, 0 if err says something else.
+// fence returns the epoch by which a stream is fenced, or 0 if err is another error.
 func fence(err error) uint64 {
 	if r := refusal.FromError(err); r != nil && r.Code == storagepb.Code_CODE_FENCED {
 		return r.Epoch

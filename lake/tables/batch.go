@@ -57,7 +57,7 @@ func (b *Batch) Reset(after uint64) {
 	b.recent = [len(byType)]recent{}
 }
 
-// Add adds whole transactions. The first voids of their records do not count.
+// Add adds whole transactions. The first voids records are void, and go to the table Voids.
 func (b *Batch) Add(records []*record.Record, voids int) {
 	if b.Records == 0 {
 		b.Day = DayOf(records[0].Time)

@@ -10,8 +10,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// names are the words for the numbers of an enumeration of package record. A number
-// without a word is written in digits, so that every record can be stored unchanged.
+// names maps the values of an enumeration of package record to words. A value without a word is written in digits, so
+// that every record can be stored unchanged.
 type names []string
 
 var (

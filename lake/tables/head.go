@@ -11,7 +11,7 @@ import (
 // instrumentColumn is the position of the column instrument.
 const instrumentColumn = 1
 
-// rowBefore returns a row of a sorted file before which there is no row of an instrument.
+// rowBefore uses the page index of a sorted file to return a row at or before an instrument's first row.
 func rowBefore(f *parquet.File, instrument string) (row int64, err error) {
 	for _, g := range f.RowGroups() {
 		chunk := g.ColumnChunks()[instrumentColumn]

@@ -9,15 +9,14 @@ import (
 	"github.com/parquet-go/parquet-go"
 )
 
-// reader reads the rows of a file. Other engines, which may compact the lake, have their
-// own ways to store a column.
+// reader reads the rows of a file. It also handles the column encodings of other engines, which may compact the lake.
 type reader[R any] struct {
 	*parquet.GenericReader[R]
 	bigEndian []bigEndian
 }
 
-// bigEndian is a column with sums of money that are stored as big-endian bytes. Package
-// parquet takes them for the low bytes of a little-endian number.
+// bigEndian is a money column that is stored as big-endian bytes. Package parquet misreads them as the low bytes of a
+// little-endian number.
 type bigEndian struct {
 	field []int // index in the row's type
 	shift int   // bits of an int64 that the column lacks
@@ -44,7 +43,7 @@ func newReader[R any](f *parquet.File) (*reader[R], error) {
 	return r, nil
 }
 
-// Read does the same as the method of parquet.GenericReader.
+// Read is parquet.GenericReader.Read, with big-endian columns corrected.
 func (r *reader[R]) Read(rows []R) (int, error) {
 	n, err := r.GenericReader.Read(rows)
 	for _, column := range r.bigEndian {

@@ -64,13 +64,13 @@ type OrderEvent struct {
 	KeptPriority   bool   `parquet:"kept_priority,optional"`
 	FrozenMargin   int64  `parquet:"frozen_margin,dict" money:"yes"`
 	FrozenFee      int64  `parquet:"frozen_fee,dict" money:"yes"`
-	// Of an order that waits, or waited: rise or fall, and to which price.
+	// For conditional orders: the trigger's direction, rise or fall, and its price.
 	Trigger      string `parquet:"trigger,dict,optional"`
 	TriggerPrice Price  `parquet:"trigger_price,dict,decimal(12:38),optional"`
 	TriggerTicks int64  `parquet:"trigger_price_ticks,dict,optional"`
 	CancelOwn    bool   `parquet:"cancel_own,optional"`
 	ValidUntil   int32  `parquet:"valid_until,date,optional"` // 0 for none
-	Display      int64  `parquet:"display,dict,optional"`     // lots of an iceberg that others see at a time, 0 for all
+	Display      int64  `parquet:"display,dict,optional"`     // the visible lots of an iceberg, 0 for other orders
 }
 
 // OrderName is a row of the table order_names: the text that a client_order_id stands for.
@@ -109,10 +109,10 @@ type CashMovement struct {
 	Volume    int64  `parquet:"volume,dict"` // lots, or minor units of asset; 0 for money
 	// For a named asset. The cash balance does not change.
 	Asset        string `parquet:"asset,dict,optional"`
-	AssetBalance int64  `parquet:"asset_balance_units,delta"` // minor units, after
+	AssetBalance int64  `parquet:"asset_balance_units,delta"` // minor units, after the movement
 	Currency     string `parquet:"currency,dict,optional"`
 	Decimals     int32  `parquet:"currency_decimals,dict,optional"`
-	Participant  string `parquet:"participant,dict,optional"` // whom an account that is opened belongs to
+	Participant  string `parquet:"participant,dict,optional"` // the owner of a newly opened account
 }
 
 // Terms is a row of the table terms: an instrument is listed, or its terms change.
@@ -121,7 +121,7 @@ type Terms struct {
 	TickSize  Price  `parquet:"tick_size,decimal(12:38)"`
 	TickUnits int64  `parquet:"tick_units"`
 	Decimals  int32  `parquet:"decimals"`
-	TickValue int64  `parquet:"tick_value_units"`      // minor units: this table may be created before any account tells the decimals of money
+	TickValue int64  `parquet:"tick_value_units"`      // minor units, because this table may be created before the currency's decimals are known
 	Closing   string `parquet:"closing,dict,optional"` // empty for as-asked
 	// Parts per billion of the turnover, and minor units for each lot.
 	FeeOpenPPB       int64 `parquet:"fee_open_ppb"`
@@ -158,7 +158,7 @@ type Settlement struct {
 	PreviousTicks int64 `parquet:"previous_ticks"`
 	UpperTicks    int64 `parquet:"upper_limit_ticks"`
 	LowerTicks    int64 `parquet:"lower_limit_ticks"`
-	// Of the settlement with which the instrument has expired; price is the final price then.
+	// Final marks the settlement at which the instrument expires. price is then the final price.
 	Final         bool  `parquet:"final"`
 	FinalUnits    int64 `parquet:"final_price_units"` // of 10^-final_price_decimals
 	FinalDecimals int32 `parquet:"final_price_decimals"`
@@ -173,15 +173,17 @@ type TradingState struct {
 	// Terms of the instrument, empty for inwards and for none.
 	LimitRounding string `parquet:"limit_rounding,dict,optional"`
 	MarginGroup   string `parquet:"margin_group,dict,optional"`
-	// Width of the daily limits on the last trading day, in the units of instruments_listed.price_limit, 0 if it is that of other days.
+	// Width of the daily limits on the last trading day, in the units of terms.price_limit; 0 if it is the same as on
+	// other days.
 	LastDayLimit int32 `parquet:"last_day_limit,optional"`
-	// What the instrument exchanges, empty if its lots are positions; quote also if that is the accounts' currency.
+	// The assets that the instrument exchanges; empty if its lots are positions. quote is also empty if it is the
+	// accounts' currency.
 	Base          string `parquet:"base,dict,optional"`
 	BaseDecimals  int32  `parquet:"base_decimals,optional"`
 	BaseLot       int64  `parquet:"base_lot_units,optional"` // minor units of base in a lot
 	Quote         string `parquet:"quote,dict,optional"`
 	QuoteDecimals int32  `parquet:"quote_decimals,optional"`
-	// Of the trading day. If phase_ends is 0, the phase has no end, and next_phase means nothing.
+	// The trading phase. If phase_ends is 0, the phase has no end, and next_phase means nothing.
 	Phase     string `parquet:"phase,dict"`
 	NextPhase string `parquet:"next_phase,dict"`
 	PhaseEnds int64  `parquet:"phase_ends"`             // Unix nanoseconds
@@ -189,15 +191,15 @@ type TradingState struct {
 	Floating  string `parquet:"floating,dict,optional"` // which floating results count: empty for losses
 }
 
-// ParticipantState is a row of the table participant_states: which orders are taken from a participant, or
-// from an account, changes. own and operator are null while all are.
+// ParticipantState is a row of the table participant_states: the restrictions of a participant or an account change.
+// own and operator are null while trading is unrestricted.
 type ParticipantState struct {
 	Head
 	Account     int64  `parquet:"account,dict"` // 0 for a participant
 	Participant string `parquet:"participant,dict,optional"`
-	Own         string `parquet:"own,dict,optional"`      // as the participant has set it
-	Operator    string `parquet:"operator,dict,optional"` // as an operator has
-	Requests    int64  `parquet:"requests"`               // limits of a participant, 0 for none: orders a second
+	Own         string `parquet:"own,dict,optional"`      // the restriction set by the participant
+	Operator    string `parquet:"operator,dict,optional"` // the restriction set by an operator
+	Requests    int64  `parquet:"requests"`               // orders per second; this and the next are a participant's limits, 0 for none
 	OrderLots   int64  `parquet:"order_lots"`
 	OrderValue  int64  `parquet:"order_value" money:"yes"`
 	Margin      int64  `parquet:"margin" money:"yes"`
@@ -226,12 +228,12 @@ var powers = func() (p [PriceDecimals + 1]uint64) {
 	return p
 }()
 
-// ScaleOf returns the scale that the terms state. Later terms have the same.
+// ScaleOf returns the scale of an instrument's terms. It never changes.
 func ScaleOf(t *record.InstrumentListed) Scale {
 	return Scale{tick: uint64(t.TickSize), power: powers[PriceDecimals-min(t.Decimals, PriceDecimals)]}
 }
 
-// finalPrice returns units of 10^-decimals as a price. What is finer than a Price, it cuts off.
+// finalPrice converts units of 10^-decimals to a price. It truncates digits beyond PriceDecimals.
 func finalPrice(units int64, decimals int) Price {
 	for ; decimals > PriceDecimals; decimals-- {
 		units /= 10
@@ -239,8 +241,7 @@ func finalPrice(units int64, decimals int) Price {
 	return Scale{tick: 1, power: powers[PriceDecimals-decimals]}.price(units)
 }
 
-// price converts ticks to a quoted price. In units of its own, a price fits into 60 bits;
-// see order.Instrument.
+// price converts ticks to a quoted price. ticks × tick size fits into 60 bits; see order.Instrument.
 func (s Scale) price(ticks int64) (p Price) {
 	high, low := bits.Mul64(uint64(max(ticks, -ticks))*s.tick, s.power)
 	if ticks < 0 {

@@ -35,8 +35,8 @@ type Group struct {
 	Records    []*record.Record
 }
 
-// The tables. All has them in the order of their commits. The last one tells how far the
-// lake is complete. It changes so rarely that this costs little.
+// The tables. All lists them in commit order. The last one records how far the lake is complete. It rarely gets rows,
+// so committing it every time costs little.
 var (
 	Trades            = newTable[Trade]("trades")
 	OrderEvents       = newTable[OrderEvent]("order_events")

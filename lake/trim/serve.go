@@ -21,7 +21,7 @@ import (
 // partBytes is the size of a part of a checkpoint.
 const partBytes = 256 << 10
 
-// checkpoints answers exchanges that ask for a checkpoint, like another exchange.
+// checkpoints serves the lake's checkpoints through the service that exchanges offer each other.
 type checkpoints struct {
 	pb.UnimplementedPairServer
 	lake *warehouse.Lake
@@ -40,7 +40,7 @@ func NewServer(l *warehouse.Lake, tls *identity.Source) *grpc.Server {
 	return s
 }
 
-// Checkpoint sends the newest whole checkpoint, if it is newer than the caller's.
+// Checkpoint sends the newest intact checkpoint, if it is newer than the caller's.
 func (c *checkpoints) Checkpoint(r *pb.CheckpointRequest, to grpc.ServerStreamingServer[pb.CheckpointPart]) error {
 	globals, err := c.lake.Checkpoints(to.Context())
 	if err != nil {

@@ -8,8 +8,8 @@
 //
 // # Why it can be stopped at any instant
 //
-// A round continues from the newest checkpoint after which no shard has lost a record that
-// the round needs. The one before stays until the shards have trimmed.
+// A round starts from the newest checkpoint up to which all shards have been trimmed. That checkpoint is kept until the
+// shards have been trimmed up to the next one.
 package trim
 
 import (
@@ -36,9 +36,9 @@ import (
 )
 
 const (
-	// A round follows the one before after every, or after KeepHot/shares if that is less.
-	every  = 10 * time.Minute
-	shares = 10
+	// The interval between rounds is roundIntervalMax, or KeepHot/roundsPerKeepHot if that is less.
+	roundIntervalMax = 10 * time.Minute
+	roundsPerKeepHot = 10
 	// stepRecords bounds the records of a round, and so the temporary files: 2 GiB.
 	stepRecords = 1 << 24
 	// trimStreamsMax is how many streams a shard trims in one call.
@@ -46,16 +46,16 @@ const (
 	answerTimeout  = 15 * time.Second
 )
 
-// Config says what leaves which shards.
+// Config says which shards are trimmed, and when.
 type Config struct {
 	Client *client.Client
 	Lake   *warehouse.Lake
-	// KeepHot is how long records stay in the shards at least.
+	// KeepHot is the minimum time for which records stay in the shards.
 	KeepHot time.Duration
-	// Grace is how long records stay after the lake has a checkpoint that reflects them. An
-	// exchange may be starting from the checkpoint before, and reads them first.
+	// Grace is the delay between writing a checkpoint and trimming the records that it covers. An exchange that is
+	// starting from the previous checkpoint still needs them.
 	Grace time.Duration
-	// Idle, if set, reports that another exporter is at work, which also trims.
+	// Idle, if set, reports whether another exporter is active. That one then does the trimming.
 	Idle func() bool
 	Log  *slog.Logger
 }
@@ -69,9 +69,9 @@ type Trimmer struct {
 // New returns a trimmer. It does nothing yet.
 func New(c Config) *Trimmer { return &Trimmer{Config: c, metrics: newMeters()} }
 
-// Run trims from time to time until ctx ends. It logs errors and tries again.
+// Run trims periodically until ctx ends. It logs errors and retries.
 func (t *Trimmer) Run(ctx context.Context) {
-	tick := time.NewTicker(min(every, t.KeepHot/shares))
+	tick := time.NewTicker(min(roundIntervalMax, t.KeepHot/roundsPerKeepHot))
 	defer tick.Stop()
 	t.round(ctx)
 	for {
@@ -84,14 +84,14 @@ func (t *Trimmer) Run(ctx context.Context) {
 	}
 }
 
-// round trims until no records are left that may leave, unless another exporter does that.
+// round trims until no records are due, unless another exporter is active.
 func (t *Trimmer) round(ctx context.Context) {
 	for now := time.Now(); t.Idle == nil || !t.Idle(); {
 		through, err := t.Once(ctx, now)
 		if err != nil {
 			if ctx.Err() == nil {
 				t.metrics.failures.Inc()
-				t.Log.Error("nothing leaves the shards", "error", err)
+				t.Log.Error("trimming failed", "error", err)
 			}
 			return
 		}
@@ -100,11 +100,11 @@ func (t *Trimmer) round(ctx context.Context) {
 			return
 		}
 	}
-	t.metrics.lastTime.Set(float64(time.Now().Unix())) // the other exporter has the word
+	t.metrics.lastTime.Set(float64(time.Now().Unix())) // the other exporter trims
 }
 
-// Once lets records leave the shards that are older than KeepHot. It returns the global
-// sequence number of the last one, 0 if none has left. There may be more.
+// Once trims up to stepRecords records that are older than KeepHot. It returns the global sequence number of the last
+// one, or 0 if none was due. More may be due.
 func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err error) {
 	contents, err := readback.Load(ctx, t.Lake)
 	if errors.Is(err, readback.ErrEmpty) || err == nil && contents.Through == 1 {
@@ -125,7 +125,7 @@ func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err 
 		return 0, err
 	}
 	after := b.GlobalSeq()
-	// The lake's last record stays, by which exporters know that the lake belongs to the shards.
+	// Keep the lake's last record in the shards: exporters use it to check that the lake belongs to them.
 	cut, err := contents.Cut(ctx, readback.Point{GlobalSeq: min(after+stepRecords, contents.Through-1), Time: now.Add(-t.KeepHot).UnixNano()})
 	if errors.Is(err, readback.ErrOutside) || err == nil && cut.GlobalSeq <= after {
 		return 0, nil
@@ -154,7 +154,7 @@ func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err 
 		return 0, err
 	}
 	t.metrics.through.Set(float64(cut.GlobalSeq))
-	t.Log.Info("records have left the shards", "through", cut.GlobalSeq, "lake", t.Lake.Root())
+	t.Log.Info("trimmed the shards", "through", cut.GlobalSeq, "lake", t.Lake.Root())
 	return cut.GlobalSeq, nil
 }
 
@@ -162,7 +162,7 @@ func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err 
 type stream struct {
 	readback.Stream
 	shard string
-	left  uint64 // seq up to which records have left already
+	left  uint64 // seq up to which the shard is already trimmed
 }
 
 func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
@@ -188,8 +188,8 @@ func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
 	return held, nil
 }
 
-// base returns a rebuilder after the newest checkpoint that no shard has been trimmed less
-// than, or one for the beginning.
+// base returns a rebuilder that starts from the newest checkpoint up to which all shards are trimmed, or from the
+// beginning.
 func (t *Trimmer) base(ctx context.Context, held map[record.Symbol]*stream) (*rebuild.Rebuilder, error) {
 	globals, err := t.Lake.Checkpoints(ctx)
 	if err != nil {
@@ -198,7 +198,7 @@ func (t *Trimmer) base(ctx context.Context, held map[record.Symbol]*stream) (*re
 	for _, global := range globals {
 		s, err := t.load(ctx, global)
 		if errors.Is(err, record.ErrCorrupt) {
-			t.Log.Warn("a checkpoint is passed over", "error", err)
+			t.Log.Warn("skipping a damaged checkpoint", "error", err)
 			continue
 		}
 		if err != nil {
@@ -231,7 +231,7 @@ func (t *Trimmer) load(ctx context.Context, global uint64) (*core.Snapshot, erro
 	return s, nil
 }
 
-// replay reads records back and applies them. It leaves in held how far each stream came.
+// replay reads records back from the lake and applies them. It updates each stream's position in held.
 func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuild.Rebuilder, through uint64, held map[record.Symbol]*stream) error {
 	in, err := from.Ordered(ctx, b.GlobalSeq(), through, func(rs []record.Record) error {
 		s := held[rs[0].Instrument]
@@ -288,12 +288,12 @@ func (t *Trimmer) save(ctx context.Context, s *core.Snapshot) error {
 		return fmt.Errorf("read back %s: %w", path, err)
 	}
 	if !bytes.Equal(got, content.Bytes()) {
-		return fmt.Errorf("%s is not what the records say: remove it, and check the lake's storage", path)
+		return fmt.Errorf("%s does not match the replayed records: remove it, and check the lake's storage", path)
 	}
 	return nil
 }
 
-// trim asks the shards to forget what was read back.
+// trim asks the shards to drop the records that were read back.
 func (t *Trimmer) trim(ctx context.Context, held map[record.Symbol]*stream) error {
 	byShard := make(map[string][]*storagepb.StreamTrim)
 	for _, sym := range slices.SortedFunc(maps.Keys(held), record.Symbol.Compare) {

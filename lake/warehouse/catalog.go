@@ -176,8 +176,7 @@ func (c *ownCatalog) checkStorage(ctx context.Context) error {
 	return fmt.Errorf("lake %s: the storage ignores If-None-Match, and two exporters could lose records; use storage with conditional writes", c.root)
 }
 
-// Check judges a commit before it is made. It gets the table before and after the commit.
-// An error rejects the commit.
+// Check validates a commit. It gets the table before and after the commit. An error rejects the commit.
 type Check func(before, after *table.Table) error
 
 // ErrInvalidCommit means that the updates of a commit cannot be applied to the table.

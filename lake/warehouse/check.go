@@ -21,10 +21,10 @@ var ErrDamaged = errors.New("files of the lake are damaged: put them back from a
 // Damage describes a damaged data file.
 type Damage struct {
 	Path    string
-	Bytes   int64 // that it should have
+	Bytes   int64 // the expected size
 	Missing bool
-	Found   int64 // bytes that it has
-	Changed bool  // it has all bytes, and others than were written
+	Found   int64 // the actual size
+	Changed bool  // the size is right, but the checksum is not
 }
 
 // Error implements error.
@@ -38,9 +38,8 @@ func (d Damage) Error() string {
 	return fmt.Sprintf("%s has %d bytes instead of %d", d.Path, d.Found, d.Bytes)
 }
 
-// Damaged returns the data files of a table that are missing or have another size than
-// when they were written. It reads no file. In a bucket it lists the table's files, which
-// takes one request for a thousand.
+// Damaged returns the data files of a table that are missing or have the wrong size. It reads no file. In a bucket it
+// lists the table's files, which takes one request per thousand.
 func (l *Lake) Damaged(ctx context.Context, t *tables.Table) ([]Damage, error) {
 	loaded, err := l.Table(ctx, t)
 	if loaded == nil || err != nil {

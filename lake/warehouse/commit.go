@@ -35,7 +35,7 @@ type File struct {
 	fields      *iceberg.Schema
 }
 
-// Highest returns the highest value of a column with whole numbers, 0 if it is not known.
+// Highest returns the maximum of an integer column, or 0 if it is not known.
 func (f *File) Highest(column string) uint64 {
 	field, ok := f.fields.FindFieldByName(column)
 	if b := f.data.UpperBoundValues()[field.ID]; ok && len(b) == 8 {
@@ -63,9 +63,8 @@ func fileOf(fields *iceberg.Schema, d iceberg.DataFile) File {
 	return f
 }
 
-// Write writes a data file of a table. The file's path is name, which must never have been
-// used, the content's CRC32C and ".parquet". The file is durable when Write returns nil. It
-// belongs to the table once it is committed.
+// Write writes a data file of a table. Its path is name, which must be unique, followed by the content's CRC32C and
+// ".parquet". The file is durable when Write returns nil. It belongs to the table once it is committed.
 func (l *Lake) Write(ctx context.Context, t *table.Table, name string, content []byte) (File, error) {
 	name = withSum(name, crc32.Checksum(content, record.Castagnoli))
 	reader, err := file.NewParquetReader(bytes.NewReader(content))

@@ -70,9 +70,8 @@ type shortened struct {
 func (s shortened) Error() string { return s.text }
 func (s shortened) Unwrap() error { return s.error }
 
-// without301 is an AWS middleware that leaves out of an error's text what contains "301".
-// Package s3blob takes each error with these digits for a missing file, also a refused or
-// a conditional write whose random request ID has them.
+// without301 is an AWS middleware that removes "301" from error texts. Package s3blob treats every error with these
+// digits as a missing file, even a denied or conditional write whose random request ID happens to contain them.
 func without301(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
 	out, metadata, err := next.HandleInitialize(ctx, in)
 	var answer smithy.APIError
@@ -135,8 +134,7 @@ func checkDir(root string) error {
 	return nil
 }
 
-// MakeRoot makes the directory of the lake, if it is in one, and returns an error if files
-// cannot be created there.
+// MakeRoot creates a local lake's directory, and checks that files can be created there.
 func (l *Lake) MakeRoot() error {
 	u, err := url.Parse(l.root)
 	if err != nil || u.Scheme != "file" {

@@ -28,9 +28,8 @@ type Opened struct {
 	Bytes int64
 }
 
-// OpenFile opens a data file, after it has read all of it and compared its size and its
-// checksum. From a bucket it makes a copy in the directory for temporary files, which goes
-// when the file is closed. If the file is missing or damaged, the error is a Damage.
+// OpenFile reads a data file completely, verifies its size and checksum, and returns it open. A file from a bucket is
+// copied to a temporary file, which disappears on Close. If the file is missing or damaged, the error is a Damage.
 func (l *Lake) OpenFile(ctx context.Context, f File) (*Opened, error) {
 	from, err := l.open(ctx)
 	if err != nil {

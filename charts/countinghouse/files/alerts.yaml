@@ -8,7 +8,7 @@ groups:
         annotations:
           summary: Shard {{ $labels.countinghouse_io_shard }} has no leader, and takes no records.
           runbook: docs/alerts.md#countinghouseshardwithoutleader
-      # The operator reports shards of which no member is left.
+      # The operator also reports shards that have no running member.
       - alert: CountinghouseShardUnavailable
         expr: >-
           countinghouse_shard_condition{condition="Available"} == 0
@@ -159,7 +159,7 @@ groups:
           runbook: docs/alerts.md#countinghouseinstrumentsignored
   - name: countinghouse-history
     rules:
-      # An exporter that is gone counts for an hour with what it said last.
+      # If the exporter is gone, its last value counts for an hour.
       - alert: CountinghouseHistoryLags
         expr: >-
           max by (namespace) (last_over_time(countinghouse_exporter_through[1h]))

@@ -18,7 +18,7 @@
 {{- printf "%s-gateway" (include "countinghouse.fullname" .) -}}
 {{- end }}
 
-{{/* Labels by which pods are selected. Storage nodes let in what has the first two. */}}
+{{/* Selector labels. Storage nodes admit pods that have the first two. */}}
 {{- define "countinghouse.operatorSelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: operator
@@ -81,7 +81,7 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 {{- printf "%s:%s" .Values.history.image.repository (default .Chart.AppVersion .Values.history.image.tag) -}}
 {{- end }}
 
-{{/* Where the exchanges are, each by its own name: a gateway shows both. */}}
+{{/* The address of each exchange, so that a gateway can show both. */}}
 {{- define "countinghouse.exchangeAddresses" -}}
 {{- $name := include "countinghouse.exchange" . -}}
 {{- printf "%s-0:7070" $name -}}
@@ -106,7 +106,7 @@ fsGroupChangePolicy: OnRootMismatch
 seccompProfile: {type: RuntimeDefault}
 {{- end }}
 
-{{/* And of a container. */}}
+{{/* What the restricted Pod Security standard asks of a container. */}}
 {{- define "countinghouse.containerSecurity" -}}
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
@@ -125,8 +125,8 @@ namespace only, or the others. */}}
 {{- toYaml $rules -}}
 {{- end }}
 
-{{/* The memory limit, which the Go runtime tries to stay within, in bytes. Mapped files count towards it as well, and are
-the kernel's to take back. */}}
+{{/* The memory limit, which the Go runtime tries to stay within, in bytes. Mapped files also count towards it, but
+the kernel can reclaim them. */}}
 {{- define "countinghouse.goMemoryLimit" -}}
 - name: GOMEMLIMIT
   valueFrom:

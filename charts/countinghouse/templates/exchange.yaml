@@ -97,8 +97,8 @@ spec:
   ports:
     - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
 ---
-# A StatefulSet starts no pod before the one of its name is known to be gone. Where
-# somebody makes it do so, the outbox's lock and the streams' epochs keep one writer.
+# A StatefulSet starts a pod only once its predecessor is known to be gone. Even if
+# somebody forces it, the outbox's lock and the streams' epochs allow only one writer.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -135,7 +135,7 @@ spec:
       securityContext:
         {{- include "countinghouse.podSecurity" . | nindent 8 }}
       {{- if eq $subscriber "external" }}
-      # A sidecar outlives the exchange, which waits for the delivery of what it has.
+      # A sidecar stops after the exchange, which waits for its outbox to be delivered.
       initContainers:
         - name: subscriber
           restartPolicy: Always
@@ -197,7 +197,7 @@ spec:
             - --instruments=/instruments/instruments.yaml
             {{- end }}
             {{- if $x.standby }}
-            # Each takes the other one's.
+            # Each exchange picks the address that is not its own.
             - --partner={{ include "countinghouse.exchangeAddresses" . }}
             - --takeover-after={{ $x.takeoverAfter }}
             {{- end }}
@@ -222,12 +222,12 @@ spec:
             - {name: metrics, containerPort: 7071, protocol: TCP}
             - {name: readers, containerPort: 7073, protocol: TCP}
           {{- if $x.standby }}
-          # Until every node has heard that the pod goes, the Service still sends clients here.
+          # Until every node knows that the pod is terminating, the Service still sends clients here.
           lifecycle:
             preStop:
               sleep: {seconds: 5}
           {{- end }}
-          # A recovery may take long, and says so; it is not to be interrupted.
+          # Recovery may take long, and must not be interrupted.
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10

@@ -171,7 +171,7 @@ spec:
             - {name: fix-sessions, mountPath: /fix-sessions}
             {{- end }}
       volumes:
-        # The operator writes it when the shards are formed: before, the pod does not start.
+        # The operator writes it when the shards are formed. The pod waits for it.
         - name: shards
           configMap: {name: {{ $cluster }}-shards}
         - name: tls

@@ -22,7 +22,7 @@ metadata:
   {{- end }}
 {{- if and (not $h.lake) (not $h.storage.existingClaim) }}
 ---
-# The lake is kept when the chart is uninstalled: to export everything anew takes long.
+# The lake is kept when the chart is uninstalled: exporting everything again takes long.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -232,7 +232,7 @@ spec:
             - {name: flight-sql, containerPort: 5433, protocol: TCP}
             {{- end }}
             - {name: sql-metrics, containerPort: 7201, protocol: TCP}
-          # The server answers nobody before there are shards. It may wait an hour for them.
+          # The server does not listen until there are shards. Allow it an hour.
           startupProbe:
             httpGet: {path: /healthz, port: sql-metrics}
             periodSeconds: 2
@@ -259,7 +259,7 @@ spec:
             {{- end }}
         {{- end }}
       volumes:
-        # The operator writes it when the shards are formed: before, the pod does not start.
+        # The operator writes it when the shards are formed. The pod waits for it.
         - name: shards
           configMap: {name: {{ .Values.exchange.cluster }}-shards}
         {{- if not $h.lake }}
@@ -289,7 +289,7 @@ spec:
           emptyDir: {}
         {{- end }}
         {{- if $h.sql.enabled }}
-        # Queries write here what exceeds their memory: 10 GiB at most.
+        # Queries spill here: 10 GiB at most.
         - name: tmp
           emptyDir: {}
         {{- with $h.sql.passwordSecretName }}

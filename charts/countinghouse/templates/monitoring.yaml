@@ -15,7 +15,7 @@ spec:
     matchLabels:
       {{- include "countinghouse.operatorSelector" . | nindent 6 }}
   endpoints:
-    # The operator's metrics say in which namespace a shard is, which is not the operator's own.
+    # Keep the metrics' namespace label: it is the shard's namespace, not the operator's.
     - {port: metrics, path: /metrics, honorLabels: true, interval: {{ .Values.metrics.serviceMonitor.interval }}}
 {{- end }}
 {{- if .Values.metrics.podMonitor.enabled }}

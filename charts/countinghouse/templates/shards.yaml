@@ -8,7 +8,7 @@ metadata:
   labels:
     {{- include "countinghouse.labels" $ | nindent 4 }}
   annotations:
-    # The records are not the chart's to delete.
+    # Uninstalling the chart must not delete the records.
     helm.sh/resource-policy: keep
 spec:
   {{- toYaml .spec | nindent 2 }}

@@ -31,13 +31,13 @@ func Command() *cobra.Command {
 	var f carrier
 	cmd := &cobra.Command{
 		Use:   "subscriber --outbox DIR --shards FILE",
-		Short: "Carry the records of an exchange to the shards, in a process of its own",
-		Long: "Carry the records of an exchange to the shards, in a process of its own.\n\n" +
+		Short: "Deliver an exchange's records to the shards, in a separate process",
+		Long: "Deliver an exchange's records to the shards, in a separate process.\n\n" +
 			"The exchange runs beside it with --subscriber=external and shares the outbox's directory. Either may be\n" +
-			"started first, and ended or killed at any time. The records are carried once the exchange has fenced all\n" +
-			"writers before it, also while it does not run; until then this command waits, and logs for what. The shard\n" +
+			"started first, and ended or killed at any time. Records are delivered once the exchange has fenced all\n" +
+			"earlier writers, even while it is not running; until then this command waits, and logs why. The shard\n" +
 			"map's file is waited for as well, and followed: a shard's members may change, its instruments may not.\n\n" +
-			"One such process of an outbox may run. It ends with code 1 when there is another one.",
+			"Only one such process may run per outbox. A second one exits with code 1.",
 		Args: program.FlagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}

@@ -130,7 +130,7 @@ func (c *command) limit() *cobra.Command {
 	var value, margin string
 	cmd := &cobra.Command{
 		Use: "limit ADDRESS PARTICIPANT", Short: "Limit what a participant may send", Args: cobra.ExactArgs(2),
-		Long: "Limit what a participant may send, in all its accounts.\n\nLimits that are not named stay as they are; 0 ends one.",
+		Long: "Limit what a participant may send, in all its accounts.\n\nLimits that are not named stay as they are; 0 removes a limit.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r := &pb.SetLimitsRequest{Participant: strings.TrimPrefix(args[1], "participant:")}
 			if cmd.Flags().Changed("requests") {
@@ -156,7 +156,7 @@ func (c *command) limit() *cobra.Command {
 	}
 	cmd.Flags().Uint32Var(&requests, "requests", 0, "orders and amends a `second`, as many cancels, and ten times as many queries")
 	cmd.Flags().Int64Var(&lots, "order-lots", 0, "`lots` of one order")
-	cmd.Flags().StringVar(&value, "order-value", "0", "worth of one order, as an `amount` such as 1000000.00")
+	cmd.Flags().StringVar(&value, "order-value", "0", "notional value of one order, as an `amount` such as 1000000.00")
 	cmd.Flags().StringVar(&margin, "margin", "0", "margin of all accounts together, as an `amount`")
 	return cmd
 }
@@ -209,7 +209,7 @@ func name(r *pb.Restriction) string {
 	return r.Participant
 }
 
-// words says which orders are taken.
+// words describes a restriction.
 func words(r *pb.Restriction) string {
 	by := "the operator"
 	if r.Own > r.Operator {

@@ -17,7 +17,7 @@ import (
 // Finding is a difference between replicas.
 type Finding struct {
 	What string // where, and what to do
-	// Harmless marks what may be a replica that is behind, or a stream that is written.
+	// Harmless means that a lagging replica or ongoing writes may explain it.
 	Harmless bool
 }
 
@@ -37,9 +37,8 @@ func (r *Result) OK() bool {
 // comparePause is the delay before replicas at different positions are compared again.
 const comparePause = 100 * time.Millisecond
 
-// Compare compares the replicas of a shard that answer, until they are at the same
-// place or the time is up: while there are writers they rarely are. The error says
-// that there is nothing to compare.
+// Compare compares the replicas of a shard that answer. It retries until they are at the same position or wait has
+// passed, since they rarely are while there are writers. It returns an error if there is nothing to compare.
 func Compare(ctx context.Context, c *client.Client, shard client.Shard, wait time.Duration) (Result, error) {
 	var cmp comparison
 	var out Result
@@ -65,14 +64,13 @@ func Compare(ctx context.Context, c *client.Client, shard client.Shard, wait tim
 	return out, nil
 }
 
-// comparison is what replicas have said of the streams that they hold.
+// comparison collects what replicas report about their streams.
 type comparison struct {
 	latest      map[string]map[string]*storagepb.InstrumentStats // by member and instrument
 	chains      map[position]claim
 	differences []string
 
-	// steady says that all members have applied the same entries, and did so a round
-	// ago: what differs now differs for good.
+	// steady means that all members have applied the same entries for two rounds, so any difference is permanent.
 	steady        bool
 	applied, last map[string]uint64 // Raft index by member, in this round and the one before
 }
@@ -88,7 +86,7 @@ type claim struct {
 	chain  uint32
 }
 
-// note takes what a member holds.
+// note records a member's streams.
 func (c *comparison) note(member string, held *storagepb.InstrumentsResponse) {
 	if c.latest == nil {
 		c.latest, c.chains = map[string]map[string]*storagepb.InstrumentStats{}, map[position]claim{}
@@ -130,7 +128,7 @@ func (c *comparison) settled(instruments []string) bool {
 	return !slices.ContainsFunc(instruments, func(name string) bool { return c.apart(name) != "" })
 }
 
-// apart says how members differ in a stream for the present, "" if they do not.
+// apart describes how the members currently differ in a stream, or returns "".
 func (c *comparison) apart(name string) string {
 	var first *storagepb.InstrumentStats
 	var holder string

@@ -24,7 +24,7 @@ type Reports struct {
 	sure  time.Time         // if not zero: from this time on, it has only the reports in Read
 }
 
-// execID matches the ExecID of a report that a record has made.
+// execID matches the ExecID of a report made from a record.
 var execID = regexp.MustCompile(`^(.+)-([0-9]+)(-[mt])?$`)
 
 // By parses the RawData of a Logon.

@@ -189,7 +189,7 @@ func writeJSON(w *bufio.Writer, r *query.Result) error {
 	return err
 }
 
-// writeQuoted writes a JSON string piece by piece, since its copies can take much memory.
+// writeQuoted writes a JSON string in pieces, to avoid copies of a large value.
 func writeQuoted(w *bufio.Writer, s string) {
 	const pieceBytes = 64 << 10
 	_ = w.WriteByte('"') // Flush returns the first error
@@ -206,8 +206,7 @@ func writeQuoted(w *bufio.Writer, s string) {
 }
 
 const (
-	// tableRows is how many rows determine the initial widths of a table's columns, unless
-	// they have tableBytes before. Later rows can widen them.
+	// The first tableRows rows or tableBytes bytes determine the initial column widths. Later rows can widen them.
 	tableRows  = 1000
 	tableBytes = 1 << 20
 	// Values that are longer than widthMax do not widen their column.

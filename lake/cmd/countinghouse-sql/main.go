@@ -46,7 +46,7 @@ func main() {
 
 // contents lists the tables and views for the help.
 const contents = "Tables: trades, order_events, order_names, account_updates, cash_movements, terms, settlements, trading_states, participant_states, voids;\n" +
-	"\"describe trades;\" tells the columns of one.\n" +
+	"\"describe trades;\" shows the columns of one.\n" +
 	"Views: bars('1m'), book_at(INSTRUMENT, TIME), positions_at(TIME), balances_at(TIME), assets_at(TIME), order_life(ID),\n" +
 	"statement(ACCOUNT), as in \"from bars('1m') where instrument = 'IF2501';\". The dialect is DuckDB's."
 
@@ -76,9 +76,9 @@ func newCommand() *cobra.Command {
 	f := flags{format: "table"}
 	cmd := &cobra.Command{
 		Use:   "countinghouse-sql --lake DIR|URL [--shards FILE]",
-		Short: "Ask an exchange's whole history by SQL",
-		Long: "Answers SQL over what a lake holds and what the shards hold after it, each row once. Without a query it\n" +
-			"reads them from standard input, or asks for them on a terminal.\n\n" +
+		Short: "Query an exchange's whole history with SQL",
+		Long: "Runs SQL over a lake and the newer records in the shards, each row once. Without --command or --file it\n" +
+			"reads queries from standard input, or prompts for them on a terminal.\n\n" +
 			contents,
 		Example: "  countinghouse-sql --lake /data/lake -c \"from bars('1m') where instrument = 'IF2501'\"\n" +
 			"  countinghouse-sql --lake /data/lake -c \"from bars('1m')\" -o svg --out bars.svg\n" +
@@ -94,13 +94,13 @@ func newCommand() *cobra.Command {
 	fs := cmd.Flags()
 	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake")
 	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of the Iceberg REST catalog that manages the tables, if the lake does not itself")
-	fs.StringArrayVarP(&f.commands, "command", "c", nil, "`query` to answer; several are separated by semicolons, or have a flag each")
-	fs.StringVarP(&f.file, "file", "f", "", "`file` with queries to answer")
+	fs.StringArrayVarP(&f.commands, "command", "c", nil, "`query` to run; for several, separate them by semicolons or repeat the flag")
+	fs.StringVarP(&f.file, "file", "f", "", "`file` with queries to run")
 	fs.VarP(&f.format, "output", "o", "table, csv, json, parquet, or svg for a picture of prices over time")
-	fs.StringVar(&f.out, "out", "", "`file` to write the answer to (default: standard output; parquet needs a file)")
-	fs.StringVar(&f.memory, "memory", "1GiB", "what queries may hold in memory, in bytes or with KiB, MiB or GiB; more goes to disk")
-	fs.StringVar(&f.copies, "copies", "10GiB", "what copies of a lake in S3 may take on disk: a lake with more is not queried")
-	fs.IntVar(&f.threads, "threads", 0, "`threads` that compute (default: one for each processor)")
+	fs.StringVar(&f.out, "out", "", "`file` to write the result to (default: standard output; parquet needs a file)")
+	fs.StringVar(&f.memory, "memory", "1GiB", "memory limit for queries, in bytes or with KiB, MiB or GiB; the rest spills to disk")
+	fs.StringVar(&f.copies, "copies", "10GiB", "disk limit for local copies of a lake in S3; a larger lake is not queried")
+	fs.IntVar(&f.threads, "threads", 0, "number of `threads` for queries (default: one for each processor)")
 	fs.DurationVar(&f.timeout, "timeout", 0, "give up a query after this `time` (default: never)")
 	return cmd
 }
@@ -121,11 +121,11 @@ func (f *flags) run(cmd *cobra.Command) error {
 	case slices.ContainsFunc(f.commands, func(c string) bool { return strings.TrimSpace(c) == "" }):
 		return fmt.Errorf("%w: --command: there is no query in it", program.ErrUsage)
 	case f.commands != nil && f.file != "":
-		return fmt.Errorf("%w: --command: goes without --file", program.ErrUsage)
+		return fmt.Errorf("%w: --command: cannot be combined with --file", program.ErrUsage)
 	case f.serve.wanted() && (f.commands != nil || f.file != ""):
-		return fmt.Errorf("%w: --command, --file: go without --pg-listen and --flight-listen", program.ErrUsage)
+		return fmt.Errorf("%w: --command, --file: cannot be combined with --pg-listen or --flight-listen", program.ErrUsage)
 	case f.serve.wanted() && (given("output") || given("out") || given("timeout")):
-		return fmt.Errorf("%w: --output, --out, --timeout: go without --pg-listen and --flight-listen; there, --statement-timeout ends queries", program.ErrUsage)
+		return fmt.Errorf("%w: --output, --out, --timeout: cannot be combined with --pg-listen or --flight-listen; servers use --statement-timeout", program.ErrUsage)
 	case !f.serve.wanted() && (given("password-file") || given("metrics-listen") || given("connections-max") || given("statement-timeout")):
 		return fmt.Errorf("%w: --password-file, --metrics-listen, --connections-max, --statement-timeout: need --pg-listen or --flight-listen", program.ErrUsage)
 	case f.threads < 0 || f.threads > threadsMax:
@@ -231,7 +231,7 @@ func (f *flags) answer(ctx context.Context, cmd *cobra.Command, a *asker) error 
 	return a.all(ctx, string(text))
 }
 
-// lateFile keeps what a file has until there is something to write, so that a query that fails takes nothing away.
+// lateFile truncates a file at the first write, so that a query that fails leaves the old content intact.
 type lateFile struct {
 	file  *os.File
 	begun bool
@@ -240,7 +240,7 @@ type lateFile struct {
 func (f *lateFile) Write(b []byte) (int, error) {
 	if !f.begun {
 		f.begun = true
-		_ = f.file.Truncate(0) // a device can not be
+		_ = f.file.Truncate(0) // fails on devices
 	}
 	return f.file.Write(b)
 }
@@ -307,10 +307,10 @@ func (a *asker) ask(ctx context.Context, q string) error {
 		return plainly(err)
 	}
 	defer r.Close()
-	return plainly(a.format.write(&answerWriter{a.out, done}, r)) // most of it is computed here
+	return plainly(a.format.write(&answerWriter{a.out, done}, r)) // most of the query runs here
 }
 
-// answerWriter ends the progress before the first rows are printed.
+// answerWriter clears the progress line before the first rows are printed.
 type answerWriter struct {
 	io.Writer
 	done func()
@@ -321,7 +321,7 @@ func (a *answerWriter) Write(b []byte) (int, error) {
 	return a.Writer.Write(b)
 }
 
-// plainly takes DuckDB's words off an error that a view reports.
+// plainly strips DuckDB's prefix from an error that a view has raised.
 func plainly(err error) error {
 	var database *duckdb.Error
 	if errors.As(err, &database) {

@@ -18,8 +18,8 @@ func newPasswordCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "password NAME <FILE",
 		Short: "Make a line for --password-file",
-		Long: "Reads a password from standard input and prints the line with which --password-file lets its owner in.\n" +
-			"The password can not be told from the line.",
+		Long: "Reads a password from standard input and prints its line for --password-file.\n" +
+			"The password cannot be derived from the line.",
 		Example: "  countinghouse-sql password grafana <password.txt >>passwords",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

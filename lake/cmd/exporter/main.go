@@ -52,10 +52,10 @@ func newCommand() *cobra.Command {
 	f := flags{format: output.Human}
 	cmd := &cobra.Command{
 		Use:   "exporter --shards FILE --lake DIR|URL",
-		Short: "Bring an exchange's records from the shards to an Iceberg lake",
-		Long: "Brings every record of the shards to Apache Iceberg tables, once, as long as it runs; with --once only\n" +
-			"what is there now. It can be killed at any time, and several may run: one works, the others stand by.\n\n" +
-			"The lake is a directory or s3://BUCKET/PREFIX. Of S3 it takes the usual variables: AWS_ACCESS_KEY_ID,\n" +
+		Short: "Export an exchange's records from the shards to an Iceberg lake",
+		Long: "Continuously copies every record of the shards to Apache Iceberg tables, exactly once; with --once, only\n" +
+			"the current records. It can be killed at any time, and several may run: one is active, the others stand by.\n\n" +
+			"The lake is a directory or s3://BUCKET/PREFIX. For S3 it reads the usual variables: AWS_ACCESS_KEY_ID,\n" +
 			"AWS_SECRET_ACCESS_KEY, AWS_REGION, and AWS_ENDPOINT_URL for storage that is not Amazon's.",
 		Example: "  exporter --shards shards.yaml --lake /data/lake --once\n" +
 			"  exporter --shards shards.yaml --lake s3://history/exchange",
@@ -70,7 +70,7 @@ func newCommand() *cobra.Command {
 	fs := cmd.Flags()
 	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake, which is created if missing")
 	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of an Iceberg REST catalog that is to manage the tables (default: the lake is its own catalog)")
-	fs.StringVar(&f.tokenFile, "catalog-token-file", "", "`file` with the token that this catalog wants")
+	fs.StringVar(&f.tokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
 	fs.BoolVar(&f.once, "once", false, "export what the shards hold now, and end")
 	fs.VarP(&f.format, "output", "o", "with --once: \"table\" for people, \"json\" for machines")
 	fs.DurationVar(&f.interval, "interval", 3*time.Second, "`time` between two commits while records come")
@@ -93,7 +93,7 @@ func (f *flags) check() error {
 	case f.keepHot != 0 && f.checkpoints == "":
 		return fmt.Errorf("%w: --keep-hot: needs --checkpoint-listen: without a checkpoint no exchange starts on shards that lack old records", program.ErrUsage)
 	case f.keepHot != 0 && f.once:
-		return fmt.Errorf("%w: --keep-hot: goes without --once", program.ErrUsage)
+		return fmt.Errorf("%w: --keep-hot: cannot be combined with --once", program.ErrUsage)
 	case f.catalogToken != "" && f.catalogListen == "":
 		return fmt.Errorf("%w: --catalog-listen-token-file: needs --catalog-listen", program.ErrUsage)
 	case f.tokenFile != "" && f.catalog.CatalogURL == "":
@@ -139,7 +139,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return err
 	}
 	defer stopCheckpoints()
-	stop, err := f.metrics.Serve(log) // not before: they say that the exporter is ready
+	stop, err := f.metrics.Serve(log) // only now, because the probes report the exporter as ready
 	if err != nil {
 		return err
 	}

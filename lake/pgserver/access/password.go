@@ -114,8 +114,8 @@ func CheckPasswords(file string) error {
 
 var errUnreadable = errors.New("the server can not read its passwords at the moment")
 
-// lookup returns the verifier of a user. For an unknown user, or one with a line that cannot be used, it returns one that
-// matches no password. Its errors are for clients, and tell them nothing.
+// lookup returns the verifier of a user. For an unknown user or an invalid line, it returns one that matches no
+// password. Its errors go to clients, so they reveal nothing.
 func (r *Rules) lookup(user string) (verifier, error) {
 	b, err := os.ReadFile(r.Passwords)
 	if err != nil {

@@ -37,10 +37,10 @@ func New() *cobra.Command {
 	f := flags{format: output.Human}
 	cmd := &cobra.Command{
 		Use:   "restore --from DIR|URL (--shards FILE | --data-dir DIR) [--at TIME|NUMBER]",
-		Short: "Bring the records of a lake back into empty shards",
-		Long: "Brings the records of a lake back into empty shards: the same bytes, and the same chain hashes. An\n" +
+		Short: "Restore the records of a lake into empty shards",
+		Long: "Restores the records of a lake into empty shards, with the same bytes and the same chain hashes. An\n" +
 			"exchange that starts on these shards with an empty outbox has the state as it was.\n\n" +
-			"It can be interrupted at any time. Started again, it goes on where it was. Until it has ended well, no\n" +
+			"It can be interrupted at any time. The next run resumes it. Until it has succeeded, no\n" +
 			"exchange starts on the shards. It does not touch shards that hold anything else.",
 		Example: "  countinghouse restore --from /data/lake --data-dir /data/restored\n" +
 			"  countinghouse restore --from s3://history/exchange --shards shards.yaml --at 2026-12-14T10:30:00Z",
@@ -53,9 +53,9 @@ func New() *cobra.Command {
 	fs.Lookup("data-dir").Usage = "`directory` for a new cluster on this machine, or with one from an earlier restore"
 	fs.StringVar(&f.lake, "from", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake")
 	fs.Var(&f.at, "at", "restore the state at this `time`, such as 2026-12-14T10:30:00Z, or after this global sequence number (default: all)")
-	fs.StringVar(&f.shard, "shard", "", "restore only the shard with this `name`, which the Kubernetes operator has made for it, while the exchange goes on with the others")
+	fs.StringVar(&f.shard, "shard", "", "restore only the shard with this `name`, which the Kubernetes operator has prepared for a restore; the exchange keeps using the others")
 	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of the Iceberg REST catalog that manages the tables (default: the lake is its own catalog)")
-	fs.StringVar(&f.tokenFile, "catalog-token-file", "", "`file` with the token that this catalog wants")
+	fs.StringVar(&f.tokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
 	fs.VarP(&f.format, "output", "o", `"table" for people, "json" for machines`)
 	return cmd
 }
@@ -130,7 +130,7 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 // mapWait is how long a new shard may take to get into the shard map.
 const mapWait = 2 * time.Minute
 
-// awaitMap waits for another shard map, which ends ctx.
+// awaitMap waits for a new shard map, which cancels ctx.
 func (f *flags) awaitMap(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
@@ -183,7 +183,7 @@ func (p *point) String() string {
 // Type names the flag's type in help texts.
 func (p *point) Type() string { return "point" }
 
-// Set takes the flag's value.
+// Set parses the flag's value.
 func (p *point) Set(s string) error {
 	if global, err := strconv.ParseUint(s, 10, 64); err == nil && global > 0 {
 		p.Point = readback.Point{GlobalSeq: global}

@@ -25,7 +25,7 @@ const (
 
 func (f Fault) String() string { return [...]string{"none", "lost", "late", "hanging", "last"}[f] }
 
-// Plan says which request to a bucket meets a fault.
+// Plan says which request to a bucket gets which fault.
 type Plan struct {
 	Fault Fault
 	At    int // number of the request, counted from 1
