@@ -14,11 +14,11 @@ type outboxState struct {
 	Published   uint64            `json:"published"`
 	Incarnation uint64            `json:"incarnation"`
 	Cursors     map[string]uint64 `json:"cursors"` // those that can be read
-	Good        []globals         `json:"good"`    // intact records, ascending
+	Good        []seqRange        `json:"good"`    // intact records, ascending
 }
 
-// globals is an inclusive range of global sequence numbers.
-type globals struct {
+// seqRange is an inclusive range of global sequence numbers.
+type seqRange struct {
 	First uint64 `json:"first"`
 	Last  uint64 `json:"last"`
 }
@@ -42,12 +42,12 @@ func verifyOutbox(dir string) verdict {
 		v.Findings = append(v.Findings, finding{p.File, p.Offset, p.What, p.Harmless})
 		v.OK = v.OK && p.Harmless
 	}
-	v.Outbox = &outboxState{Published: info.Published, Incarnation: info.Incarnation, Cursors: map[string]uint64{}, Good: []globals{}}
+	v.Outbox = &outboxState{Published: info.Published, Incarnation: info.Incarnation, Cursors: map[string]uint64{}, Good: []seqRange{}}
 	for _, c := range info.Cursors {
 		v.Outbox.Cursors[c.Name] = c.GlobalSeq
 	}
 	for _, run := range info.Whole {
-		v.Outbox.Good = append(v.Outbox.Good, globals(run))
+		v.Outbox.Good = append(v.Outbox.Good, seqRange(run))
 	}
 	return v
 }

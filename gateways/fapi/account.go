@@ -144,7 +144,7 @@ func leverageOf(in *instrument) (times int, margin *big.Rat) {
 		margin = short
 	}
 	if in.Costs.GetMarginPerLot() {
-		margin = ofWorth(in, margin)
+		margin = perNotional(in, margin)
 	}
 	if margin.Sign() <= 0 {
 		return 0, margin
@@ -156,9 +156,9 @@ func leverageOf(in *instrument) (times int, margin *big.Rat) {
 // notionalMax exceeds any position's notional value. Brackets must have a cap.
 const notionalMax = 1 << 60
 
-// ofWorth converts an amount per lot to a fraction of a lot's notional value. It uses the last price or, before the
+// perNotional converts an amount per lot to a fraction of a lot's notional value. It uses the last price or, before the
 // first trade, the middle of the daily limits. It returns 0 if the notional value is not positive.
-func ofWorth(in *instrument, lot *big.Rat) *big.Rat {
+func perNotional(in *instrument, lot *big.Rat) *big.Rat {
 	price := decimal.Read(in.LastPrice)
 	if in.LastPrice == "" {
 		price.Add(decimal.Read(in.LowerLimitPrice), decimal.Read(in.UpperLimitPrice))
@@ -181,7 +181,7 @@ func (s *Server) commissionRate(r *request) (any, error) {
 		if f == nil {
 			f = in.Costs.GetOpen()
 		}
-		return decimal.Write(new(big.Rat).Add(decimal.Read(f.GetShare()), ofWorth(in, decimal.Read(f.GetLot()))))
+		return decimal.Write(new(big.Rat).Add(decimal.Read(f.GetShare()), perNotional(in, decimal.Read(f.GetLot()))))
 	}
 	return object{"symbol": in.Name, "makerCommissionRate": rate(in.Costs.GetMaker()), "takerCommissionRate": rate(in.Costs.GetTaker())}, nil
 }
@@ -189,7 +189,7 @@ func (s *Server) commissionRate(r *request) (any, error) {
 func (s *Server) positionMode(*request) (any, error) { return object{"dualSidePosition": false}, nil }
 
 func (s *Server) setPositionMode(r *request) (any, error) {
-	if dual, err := r.Truth("dualSidePosition"); err != nil {
+	if dual, err := r.Bool("dualSidePosition"); err != nil {
 		return nil, err
 	} else if dual {
 		return nil, errcode.Fail(errcode.NotSupported, "dualSidePosition: positions are reported net; orders may still set positionSide LONG or SHORT")
@@ -220,7 +220,7 @@ func (s *Server) setLeverage(r *request) (any, error) {
 func (s *Server) assetsMode(*request) (any, error) { return object{"multiAssetsMargin": false}, nil }
 
 func (s *Server) setAssetsMode(r *request) (any, error) {
-	if several, err := r.Truth("multiAssetsMargin"); err != nil {
+	if several, err := r.Bool("multiAssetsMargin"); err != nil {
 		return nil, err
 	} else if several {
 		return nil, errcode.Fail(errcode.NotSupported, "multiAssetsMargin: only the exchange's currency is margin")

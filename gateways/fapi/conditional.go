@@ -62,8 +62,8 @@ func (o *state) writeConditional() object {
 	if !o.waits() {
 		out["actualOrderId"] = o.id
 	}
-	if o.came != 0 {
-		out["createTime"], out["updateTime"] = o.came/1e6, o.last/1e6
+	if o.created != 0 {
+		out["createTime"], out["updateTime"] = o.created/1e6, o.last/1e6
 	}
 	return out
 }

@@ -100,7 +100,7 @@ func (s *Server) submit(r *request) (any, error) {
 	}
 	err = oneway.Offset(o, r.Values, func() (oneway.Held, error) {
 		var a *pb.AccountResponse
-		err := r.insist(func() (err error) {
+		err := r.retry(func() (err error) {
 			a, err = s.accounts.Account(r, &pb.AccountRequest{Account: r.holder.Account, Current: true})
 			return err
 		})
@@ -125,7 +125,7 @@ func (s *Server) send(r *request, o *pb.SubmitRequest) (got *pb.OrderResponse, e
 	if !o.Resend && !time.Now().Before(r.until) { // earlier calls to the exchange have used up the window
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the exchange does not answer, and the recvWindow has ended: the order was not placed")
 	}
-	err = r.insist(func() error {
+	err = r.retry(func() error {
 		got, err = s.entry.Submit(r, o)
 		o.Resend = true
 		if reason := got.GetRejectReason(); reason == "unavailable" || reason == "uncertain" {
@@ -139,14 +139,14 @@ func (s *Server) send(r *request, o *pb.SubmitRequest) (got *pb.OrderResponse, e
 	return got, err
 }
 
-// insistEvery is the pause between retries. A standby needs a few hundred milliseconds to take over.
-const insistEvery = 50 * time.Millisecond
+// retryPause is the pause between retries. A standby needs a few hundred milliseconds to take over.
+const retryPause = 50 * time.Millisecond
 
-// insist retries do while the exchange is unavailable and the request's window lasts.
-func (r *request) insist(do func() error) error {
+// retry retries do while the exchange is unavailable and the request's window lasts.
+func (r *request) retry(do func() error) error {
 	for {
 		err := do()
-		if status.Code(err) != codes.Unavailable || time.Until(r.until) < insistEvery || !sleep.For(r, insistEvery) {
+		if status.Code(err) != codes.Unavailable || time.Until(r.until) < retryPause || !sleep.For(r, retryPause) {
 			return err
 		}
 	}
@@ -263,7 +263,7 @@ func (s *Server) cancel(r *request) (any, error) {
 		return nil, err
 	}
 	var got *pb.OrderResponse
-	err = r.insist(func() error {
+	err = r.retry(func() error {
 		got, err = s.entry.Cancel(r, &pb.CancelRequest{Instrument: o.instrument, Account: r.holder.Account, OrderId: o.id})
 		return err
 	})
@@ -392,7 +392,7 @@ func (s *Server) openOrders(r *request) (any, error) {
 		}
 		if known, _ := t.find(o.id, 0); known != nil { // it has the times and the fill prices
 			known = t.recall(ctx, t.account, known)
-			o.came, o.last = known.came, known.last
+			o.created, o.last = known.created, known.last
 			if known.priced == o.filled {
 				o.cost, o.priced = known.cost, known.priced
 			}

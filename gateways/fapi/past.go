@@ -72,7 +72,7 @@ func (s *Server) recall(ctx context.Context, account uint64, o *state) *state {
 		if was != nil && was.filled == o.filled-o.priced {
 			return s.traders.learn(account, o, was)
 		}
-		if !sleep.For(ctx, insistEvery) {
+		if !sleep.For(ctx, retryPause) {
 			return o
 		}
 	}
@@ -133,7 +133,7 @@ func (s *Server) allOrders(r *request) (any, error) {
 	for _, id := range slices.Sorted(maps.Keys(found)) {
 		o := found[id]
 		switch {
-		case o.came < p.From || o.came > p.To || id < uint64(p.Order):
+		case o.created < p.From || o.created > p.To || id < uint64(p.Order):
 		case r.conditional && o.trigger != 0:
 			out = append(out, o.writeConditional())
 		case !r.conditional && !o.waits():

@@ -190,7 +190,7 @@ func (s *Server) Streams(add func(pattern string, h http.Handler)) {
 }
 
 func (s *Server) serve(c *call, w http.ResponseWriter, r *http.Request) {
-	content, err := s.carryOut(c, r)
+	content, err := s.execute(c, r)
 	if err != nil {
 		f := errcode.Of(err)
 		answer(w, f.Status, f)
@@ -199,7 +199,7 @@ func (s *Server) serve(c *call, w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, content)
 }
 
-func (s *Server) carryOut(c *call, r *http.Request) (any, error) {
+func (s *Server) execute(c *call, r *http.Request) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), s.options.CallMax)
 	defer cancel()
 	values, text, err := signature.Read(r)

@@ -14,23 +14,23 @@ func decimalInt(n int64) string { return strconv.FormatInt(n, 10) }
 
 // state is what is known of an order.
 type state struct {
-	id         uint64
-	client     names.Name
-	instrument string
-	tick       order.Instrument // TickSize and Decimals only
-	seq        uint64           // last record of the instrument's stream that it reflects
-	changed    uint64           // the record that last changed price or volume, 0 if none was seen
-	side       pb.Side
-	offset     pb.Offset
-	kind       pb.Kind
-	force      pb.TimeInForce
-	price      int64 // ticks
-	volume     int64 // total lots
-	filled     int64
-	cost       int64 // ticks × lots, of the lots in priced
-	priced     int64 // lots with known prices: all of filled, unless some traded before the order was first seen
-	status     string
-	came, last int64 // Unix nanoseconds, 0 if not known
+	id            uint64
+	client        names.Name
+	instrument    string
+	tick          order.Instrument // TickSize and Decimals only
+	seq           uint64           // last record of the instrument's stream that it reflects
+	changed       uint64           // the record that last changed price or volume, 0 if none was seen
+	side          pb.Side
+	offset        pb.Offset
+	kind          pb.Kind
+	force         pb.TimeInForce
+	price         int64 // ticks
+	volume        int64 // total lots
+	filled        int64
+	cost          int64 // ticks × lots, of the lots in priced
+	priced        int64 // lots with known prices: all of filled, unless some traded before the order was first seen
+	status        string
+	created, last int64 // Unix nanoseconds, 0 if not known
 	// listed is the order's seq when it was first seen in the list of live orders. It is reset to 0 once the records up
 	// to there have been read.
 	listed uint64
@@ -73,7 +73,7 @@ func resting(l *pb.LiveOrder, in *instrument) *state {
 
 // began merges in the order's history from before it was listed.
 func (o *state) began(was *state) {
-	o.cost, o.priced, o.came, o.last, o.listed = o.cost+was.cost, o.priced+was.priced, was.came, max(o.last, was.last), 0
+	o.cost, o.priced, o.created, o.last, o.listed = o.cost+was.cost, o.priced+was.priced, was.created, max(o.last, was.last), 0
 	if was.trigger != 0 { // the list omits the trigger once the order rests
 		o.trigger, o.triggerPrice, o.triggered = was.trigger, was.triggerPrice, was.triggered
 	}
@@ -117,7 +117,7 @@ func (o *state) apply(r *record.Record, name names.Name) {
 	case record.TypeOrderInsert:
 		b := r.OrderInsert()
 		o.id, o.client, o.side, o.offset, o.kind, o.force = b.OrderID, name, pb.Side(b.Side), pb.Offset(b.Offset), pb.Kind(b.Kind), pb.TimeInForce(b.TimeInForce)
-		o.price, o.volume, o.came, o.last, o.status = b.Price, b.Volume, r.Time, r.Time, statusNew
+		o.price, o.volume, o.created, o.last, o.status = b.Price, b.Volume, r.Time, r.Time, statusNew
 		o.trigger, o.triggerPrice = pb.Trigger(b.Trigger), b.TriggerPrice
 	case record.TypeOrderTriggered:
 		if b := r.OrderInsert(); b.Trigger != 0 { // otherwise the order is re-entered after a settlement
@@ -164,8 +164,8 @@ func (o *state) write(in *instrument) object {
 		out["avgPrice"] = average
 		out["cumQuote"] = in.Worth(o.tick.FormatPrice(1), o.cost)
 	}
-	if o.came != 0 {
-		out["time"] = o.came / 1e6
+	if o.created != 0 {
+		out["time"] = o.created / 1e6
 	}
 	if o.last != 0 {
 		out["updateTime"] = o.last / 1e6

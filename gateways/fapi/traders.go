@@ -108,7 +108,7 @@ func (a *traders) get(account uint64) (*trader, error) {
 func (a *traders) run(t *trader) {
 	ctx, cancel := context.WithCancel(t.running)
 	defer cancel()
-	go t.tellAccount(ctx)
+	go t.publishAccount(ctx)
 	go func() {
 		for sleep.For(ctx, tradersKept/10) {
 			if a.forget(t) {
@@ -271,8 +271,8 @@ func (t *trader) await(ctx context.Context, in *instrument, id uint64, holds fun
 	return t.awaitEvent(ctx, id, awaitMax-lagMax, holds)
 }
 
-func (t *trader) awaitEvent(ctx context.Context, id uint64, most time.Duration, holds func(*state) bool) *state {
-	late := time.After(most)
+func (t *trader) awaitEvent(ctx context.Context, id uint64, timeout time.Duration, holds func(*state) bool) *state {
+	late := time.After(timeout)
 	for {
 		o, changed := t.find(id, 0)
 		if o != nil && holds(o) {
@@ -320,7 +320,7 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 	case pb.ExecutionKind_EXECUTION_KIND_ACCEPTED:
 		what, o = "NEW", &state{
 			id: b.OrderId, client: name, instrument: e.Instrument, tick: in.Ticks, side: b.Side, offset: b.Offset, kind: b.Kind, force: b.TimeInForce,
-			price: b.Price, volume: b.Volume, status: statusNew, came: e.Time, last: e.Time,
+			price: b.Price, volume: b.Volume, status: statusNew, created: e.Time, last: e.Time,
 			trigger: b.Trigger, triggerPrice: b.TriggerPrice,
 		}
 		t.keep(o)
@@ -403,8 +403,8 @@ func (t *trader) send(message object) {
 	}
 }
 
-// tellAccount sends balance and positions after trades.
-func (t *trader) tellAccount(ctx context.Context) {
+// publishAccount sends balance and positions after trades.
+func (t *trader) publishAccount(ctx context.Context) {
 	for {
 		select {
 		case <-t.traded:

@@ -105,7 +105,7 @@ func (s *Server) userTrades(r *request) (any, error) {
 		return nil, err
 	}
 	var now *listed.Known
-	if err = r.insist(func() error {
+	if err = r.retry(func() error {
 		now, err = s.listed.Current(r)
 		return err
 	}); err != nil {

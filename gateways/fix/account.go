@@ -188,20 +188,20 @@ func (a *account) resting(ctx context.Context) (all []*state, err error) {
 // recallMax bounds how long a response waits for an order's fill prices.
 const recallMax = 300 * time.Millisecond
 
-// recall reads the prices of an order's fills from before it was listed. o must be the caller's own copy. With insist
+// recall reads the prices of an order's fills from before it was listed. o must be the caller's own copy. With retry
 // it retries, because a report made from a record must be the same every time. It returns false if the shard does not
 // answer.
-func (a *account) recall(o *state, insist bool) bool {
+func (a *account) recall(o *state, retry bool) bool {
 	if !o.Owed {
 		return true
 	}
 	end, ask := a.unread.Until(o.ID)
 	for ask {
-		stored, err := a.traded(o, insist)
+		stored, err := a.traded(o, retry)
 		switch {
 		case stored:
 			return true
-		case !insist:
+		case !retry:
 			return false
 		case !time.Now().Before(end):
 			a.unread.Add(o.ID)
@@ -214,9 +214,9 @@ func (a *account) recall(o *state, insist bool) bool {
 }
 
 // traded is one attempt of recall.
-func (a *account) traded(o *state, insist bool) (stored bool, err error) {
+func (a *account) traded(o *state, retry bool) (stored bool, err error) {
 	ctx := a.server.running
-	if !insist {
+	if !retry {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, recallMax)
 		defer cancel()

@@ -19,8 +19,8 @@ func (a *account) expect(number uint64, instrument string, refuse func(*faults.F
 	})
 }
 
-// tellLost rejects the requests that were lost in a failover.
-func (s *Server) tellLost(ctx context.Context) {
+// rejectLost rejects the requests that were lost in a failover.
+func (s *Server) rejectLost(ctx context.Context) {
 	s.records.mu.RLock()
 	read := maps.Clone(s.records.read)
 	all := make([]*account, 0, len(s.records.accounts))

@@ -132,7 +132,7 @@ func (r *request) offset(o *pb.SubmitRequest) (err error) {
 		return faults.Wrong(tags.PositionEffect, "PositionEffect", effect, "O (open) or C (close), or leave it out")
 	}
 	var a *pb.AccountResponse
-	err = r.insist(func() (err error) {
+	err = r.retry(func() (err error) {
 		a, err = r.trader.server.accounts.Account(r, &pb.AccountRequest{Account: o.Account, Current: true})
 		return err
 	})
@@ -200,7 +200,7 @@ func (r *request) stale() error {
 // send submits an order and retries until it is answered. The exchange deduplicates the retries.
 func (r *request) send(o *pb.SubmitRequest) (got *pb.OrderResponse, err error) {
 	r.sent = true
-	err = r.insist(func() error {
+	err = r.retry(func() error {
 		got, err = r.trader.server.entry.Submit(r, o)
 		o.Resend = true
 		return unanswered(got, err)
@@ -234,7 +234,7 @@ func refused(got *pb.OrderResponse) error {
 // taken sends the order's status, because the exchange writes no second record and so no report would follow. The
 // exchange only remembers recent requests: older ones are looked up in the shard and never executed.
 func (r *request) taken(a *account, number uint64) (told bool, err error) {
-	if !r.comesAgain() {
+	if !r.isResend() {
 		r.first = true
 		return false, nil
 	}
@@ -253,7 +253,7 @@ func (r *request) taken(a *account, number uint64) (told bool, err error) {
 			return err
 		}
 		if known {
-			return errUntold
+			return errNotStored
 		}
 		return r.stale()
 	})
@@ -306,8 +306,8 @@ func (r *request) named(a *account, in *instrument, number uint64) (id, seq uint
 	return id, 0, err
 }
 
-// soughtMax bounds the clients with a concurrent search of the shards.
-const soughtMax = 8
+// searchersMax bounds the clients with a concurrent search of the shards.
+const searchersMax = 8
 
 var errFound = errors.New("found")
 
@@ -334,7 +334,7 @@ func (r *request) search(a *account, in *instrument, number uint64) (id uint64, 
 	return 0, unsure("the order's shard does not answer: ask for its status later")
 }
 
-var errUntold = unsure("ClOrdID (11): the exchange has taken this, and the shard of Symbol (55) does not have it yet: ask for its status later")
+var errNotStored = unsure("ClOrdID (11): the exchange has taken this, and the shard of Symbol (55) does not have it yet: ask for its status later")
 
 func unsure(text string) error { return &faults.Fault{Business: 4, Unsure: true, Text: text} }
 
@@ -400,7 +400,7 @@ func (r *request) written(a *account, in *instrument, id, number uint64) (uint64
 // live returns an order from the exchange, or nil if it is not live.
 func (r *request) live(a *account, in *instrument, id uint64) (*state, error) {
 	var got *pb.LiveOrdersResponse
-	err := r.insist(func() (err error) {
+	err := r.retry(func() (err error) {
 		got, err = r.trader.server.entry.LiveOrders(r, &pb.LiveOrdersRequest{Account: a.id, Instrument: in.Name, AfterOrderId: id - 1, Limit: 1, Current: true})
 		return err
 	})
@@ -425,7 +425,7 @@ func (r *request) answer(a *account, number uint64) (*pb.OrderResponse, error) {
 		return nil, nil
 	}
 	var got *pb.OrderStatusResponse
-	err := r.insist(func() (err error) {
+	err := r.retry(func() (err error) {
 		got, err = r.trader.server.entry.OrderStatus(r, &pb.OrderStatusRequest{Account: a.id, ClientOrderId: number})
 		return err
 	})
@@ -585,7 +585,7 @@ func (r *request) ask(c *change, do func() (*pb.OrderResponse, error)) error {
 	var got *pb.OrderResponse
 	r.sent = true
 	noted := c.account.expect(c.number, c.instrument, r.refuseChange)
-	err := r.insist(func() (err error) {
+	err := r.retry(func() (err error) {
 		got, err = do()
 		return unanswered(got, err)
 	})
@@ -603,21 +603,21 @@ func (r *request) ask(c *change, do func() (*pb.OrderResponse, error)) error {
 
 // repeated answers a request whose ClOrdID was used before.
 func (r *request) repeated(a *account, number uint64) error {
-	if !r.comesAgain() {
+	if !r.isResend() {
 		return refused(&pb.OrderResponse{RejectReason: "duplicate-id"})
 	}
 	r.later(func(r *request) error {
 		told, err := r.tell(a, 0, number)
 		if !told && err == nil {
-			err = errUntold
+			err = errNotStored
 		}
 		return err
 	})
 	return nil
 }
 
-// comesAgain reports whether the message is marked as a possible resend.
-func (r *request) comesAgain() bool {
+// isResend reports whether the message is marked as a possible resend.
+func (r *request) isResend() bool {
 	return r.Get(tags.PossResend) == "Y" || r.Get(tags.PossDupFlag) == "Y"
 }
 
@@ -694,7 +694,7 @@ func (r *request) which(tag int, name, value string) (string, error) {
 
 // massCancel refuses a resent request. The exchange does not remember mass cancels, so it would cancel newer orders too.
 func (r *request) massCancel() error {
-	if r.comesAgain() {
+	if r.isResend() {
 		return &faults.Fault{Unsure: true, Text: "PossDupFlag (43), PossResend (97): a resent mass cancel is not executed, because it could cancel newer orders: send a new one"}
 	}
 	if _, err := r.number(tags.ClOrdID, "ClOrdID"); err != nil {
@@ -710,7 +710,7 @@ func (r *request) massCancel() error {
 	}
 	var got *pb.CancelAllResponse
 	r.sent = true
-	err = r.insist(func() error {
+	err = r.retry(func() error {
 		got, err = r.trader.server.entry.CancelAll(r, &pb.CancelAllRequest{Account: a.id, Instrument: only})
 		return err
 	})
@@ -805,7 +805,7 @@ func (r *request) refuseOrder(f *faults.Fault) {
 	case errSide != nil:
 		f = faults.Of(errSide)
 		r.trader.session.Reject(r.Message, f.Session, f.Tag, f.Text)
-	case f.Unsure, asks && f.Reason != "unknown-order", !asks && r.comesAgain() && !r.first:
+	case f.Unsure, asks && f.Reason != "unknown-order", !asks && r.isResend() && !r.first:
 		r.refuseBusiness(f)
 	case asks:
 		b := r.noOrder(reports.Asked, f)

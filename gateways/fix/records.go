@@ -33,8 +33,8 @@ const (
 	instrumentPause = time.Millisecond
 	// endsMax is how long clients wait for shards that do not answer.
 	endsMax = time.Second
-	// clocksMax bounds the clock skew between gateway and exchange.
-	clocksMax = 2 * time.Second
+	// clockSkewMax bounds the clock skew between gateway and exchange.
+	clockSkewMax = 2 * time.Second
 	// repeatEvery is the pause after a failure.
 	repeatEvery = time.Second
 )
@@ -68,7 +68,7 @@ func (s *Server) followRecords(ctx context.Context) error {
 				s.followNew(known.All)
 				every = listEvery + time.Duration(len(known.All))*instrumentPause
 			}
-			s.tellLost(s.running)
+			s.rejectLost(s.running)
 		}
 	})
 	return nil
@@ -104,7 +104,7 @@ func (s *Server) begins(symbol record.Symbol) (seq uint64, err error) {
 		return 0, err
 	}
 	seq = last + 1
-	err = s.options.Storage.Scan(s.running, symbol, client.Range{FromTime: s.records.started.Load() - int64(clocksMax), Limit: 1}, client.Replica{}, func(rs []record.Record) error {
+	err = s.options.Storage.Scan(s.running, symbol, client.Range{FromTime: s.records.started.Load() - int64(clockSkewMax), Limit: 1}, client.Replica{}, func(rs []record.Record) error {
 		seq = rs[0].Seq
 		return nil
 	})

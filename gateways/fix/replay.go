@@ -78,7 +78,7 @@ func (t *trader) catchUp(has map[uint64]had.Reports, hold int) {
 		all.Go(func() error { return t.server.eachFormer(ctx, shard.Name, known, has, replay) })
 	}
 	switch err := all.Wait(); {
-	case errors.Is(err, errAnew):
+	case errors.Is(err, errNewLogon):
 	case ctx.Err() != nil: // the gateway stops, and the next process sends the rest
 	case err != nil:
 		t.server.options.Log.Warn("a FIX client does not get its old reports", "client", t.session.Client(), "error", err)
@@ -118,7 +118,7 @@ func (s *Server) eachFormer(ctx context.Context, shard string, known *listed.Kno
 	return nil
 }
 
-var errAnew = errors.New("the client has logged on anew")
+var errNewLogon = errors.New("the client has logged on anew")
 
 // repeat replays an instrument's missing reports at the client's pace, and then sends those that were held back.
 func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]had.Reports, hold int) error {
@@ -137,11 +137,11 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]had.
 				return nil
 			}
 			if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Body: o.Report(e), Again: h.Doubtful(r)}) {
-				return errAnew
+				return errNewLogon
 			}
 			through = r.Seq
 			for t.session.Waiting() > unreadMax {
-				if !sleep.For(ctx, insistEvery) {
+				if !sleep.For(ctx, retryPause) {
 					return ctx.Err()
 				}
 			}

@@ -111,7 +111,7 @@ func TestTheReplayWaitsForAnExchange(t *testing.T) {
 		t.Fatal(err)
 	}
 	x.calls.Store(1_000_000)
-	for err := error(nil); err == nil; time.Sleep(insistEvery) {
+	for err := error(nil); err == nil; time.Sleep(retryPause) {
 		_, err = g.listed.Known(t.Context(), listed.Kept)
 	}
 	x.calls.Store(3)

@@ -113,7 +113,7 @@ func New(o Options) (*Server, error) {
 	s.records.read, s.records.starts = map[string]uint64{}, map[string]chan struct{}{}
 	s.past = past.Reader{Storage: o.Storage, Live: func(account, id uint64) *state { return s.follower(account).exact(id) }}
 	s.books = books.New(s.market)
-	s.searches = make(chan struct{}, soughtMax)
+	s.searches = make(chan struct{}, searchersMax)
 	s.sessions = session.New(session.Config{
 		CompID: CompID, TLS: o.Access.TLS(), Login: s.login, Begin: s.begin, Sessions: s.kept,
 		Refused: func(reason string) { s.metrics.refused.WithLabelValues(reason).Inc() }, Log: o.Log,

@@ -29,14 +29,14 @@ import (
 const (
 	// answerMax is how long a call to the exchange is retried. A failover takes less.
 	answerMax = 5 * time.Second
-	// insistEvery is the pause between retries.
-	insistEvery = 50 * time.Millisecond
-	// tradedMax bounds the accounts of one client.
-	tradedMax = 64
+	// retryPause is the pause between retries.
+	retryPause = 50 * time.Millisecond
+	// clientAccountsMax bounds the accounts of one client.
+	clientAccountsMax = 64
 	// attendEvery is the pause before the exchange is asked again for an account that is not open yet.
 	attendEvery = 250 * time.Millisecond
-	// askedMax bounds a client's pending queries. A client may query all its orders after connecting.
-	askedMax = 1024
+	// queriesMax bounds a client's pending queries. A client may query all its orders after connecting.
+	queriesMax = 1024
 )
 
 // trader is the application of one session.
@@ -58,7 +58,7 @@ type trader struct {
 // begin returns the application for a new session.
 func (s *Server) begin(of *session.Session) session.Application {
 	return &trader{
-		server: s, session: of, out: outlet.New(of), pace: rate.NewLimiter(rate.Limit(s.options.Rate), 2*s.options.Rate), asked: make(chan struct{}, askedMax), search: make(chan struct{}, 1),
+		server: s, session: of, out: outlet.New(of), pace: rate.NewLimiter(rate.Limit(s.options.Rate), 2*s.options.Rate), asked: make(chan struct{}, queriesMax), search: make(chan struct{}, 1),
 		accounts: map[uint64]*account{}, books: map[string]*subscription{},
 	}
 }
@@ -190,8 +190,8 @@ func (t *trader) follow(id uint64) (*account, error) {
 	if t.ended {
 		return nil, errors.New("the session has ended")
 	}
-	if len(t.accounts) >= tradedMax {
-		return nil, fmt.Errorf("Account (1): the session has %d accounts already: log on with another SenderCompID (49)", tradedMax)
+	if len(t.accounts) >= clientAccountsMax {
+		return nil, fmt.Errorf("Account (1): the session has %d accounts already: log on with another SenderCompID (49)", clientAccountsMax)
 	}
 	a, err := t.server.join(id, t)
 	if err == nil {
@@ -229,7 +229,7 @@ func (r *request) later(do func(*request) error) {
 	select {
 	case t.asked <- struct{}{}:
 	default:
-		r.refuseBusiness(&faults.Fault{Reason: "overloaded", Business: 4, Text: fmt.Sprintf("%d requests wait for the shards already: ask again later", askedMax)})
+		r.refuseBusiness(&faults.Fault{Reason: "overloaded", Business: 4, Text: fmt.Sprintf("%d requests wait for the shards already: ask again later", queriesMax)})
 		return
 	}
 	t.server.working.Go(func() {
@@ -283,11 +283,11 @@ func (r *request) account() (*account, error) {
 	}
 }
 
-// insist retries do while its outcome is unknown, so do must be idempotent.
-func (r *request) insist(do func() error) error {
+// retry retries do while its outcome is unknown, so do must be idempotent.
+func (r *request) retry(do func() error) error {
 	for {
 		err := do()
-		if err == nil || !faults.Of(err).Unsure || !sleep.For(r, insistEvery) {
+		if err == nil || !faults.Of(err).Unsure || !sleep.For(r, retryPause) {
 			return err
 		}
 	}
@@ -295,7 +295,7 @@ func (r *request) insist(do func() error) error {
 
 // instrument returns the one that the message names.
 func (r *request) instrument() (in *instrument, err error) {
-	err = r.insist(func() error {
+	err = r.retry(func() error {
 		in, err = r.trader.server.instrument(r, r.Get(tags.Symbol))
 		return err
 	})
@@ -397,7 +397,7 @@ func (r *request) fault(err error) *faults.Fault {
 	}
 	if r.kind.asks {
 		f.Text = "the exchange does not answer: ask again later: " + status.Convert(err).Message()
-	} else if !r.sent && !r.comesAgain() {
+	} else if !r.sent && !r.isResend() {
 		f.Text = "the exchange does not answer, and this had no effect: send it again later: " + status.Convert(err).Message()
 	}
 	return f

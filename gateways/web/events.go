@@ -46,7 +46,7 @@ func (s *subscription) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		case err = <-ended:
 			if !errors.Is(err, io.EOF) {
-				_ = e.send("error", []byte(statusText(brokenOff(err)))) // the stream ends either way
+				_ = e.send("error", []byte(statusText(withRemedy(err)))) // the stream ends either way
 			}
 		case <-alive.C:
 			err = e.alive()

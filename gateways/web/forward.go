@@ -64,11 +64,11 @@ func (s *Server) forward(_ any, caller grpc.ServerStream) error {
 	if err != nil && s.stopping.Err() != nil && caller.Context().Err() == nil {
 		return status.Error(codes.Unavailable, "the gateway stops: connect again")
 	}
-	return brokenOff(err)
+	return withRemedy(err)
 }
 
-// brokenOff adds a remedy to the error of a broken connection to the exchange. It returns other errors unchanged.
-func brokenOff(err error) error {
+// withRemedy adds a remedy to the error of a broken connection to the exchange. It returns other errors unchanged.
+func withRemedy(err error) error {
 	if st, is := status.FromError(err); !is || st.Code() != codes.Unavailable || len(st.Details()) > 0 {
 		return err
 	}

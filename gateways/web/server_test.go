@@ -494,7 +494,7 @@ func TestWithoutCertificatesOnlyLoopback(t *testing.T) {
 
 // Who hears that the exchange has broken off is told what to do. Its own refusals stay as they are.
 func TestABrokenConnectionIsExplained(t *testing.T) {
-	if got := status.Convert(brokenOff(status.Error(codes.Unavailable, "EOF"))); got.Code() != codes.Unavailable || !strings.Contains(got.Message(), "resend") {
+	if got := status.Convert(withRemedy(status.Error(codes.Unavailable, "EOF"))); got.Code() != codes.Unavailable || !strings.Contains(got.Message(), "resend") {
 		t.Errorf("%v", got)
 	}
 	refused, err := status.New(codes.Unavailable, "stands by").WithDetails(&pb.Refusal{Reason: "unavailable"})
@@ -502,7 +502,7 @@ func TestABrokenConnectionIsExplained(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, err := range []error{nil, refused.Err(), status.Error(codes.NotFound, "no such order")} {
-		if got := brokenOff(err); !errors.Is(got, err) {
+		if got := withRemedy(err); !errors.Is(got, err) {
 			t.Errorf("%v became %v", err, got)
 		}
 	}

@@ -192,7 +192,7 @@ func (x *Exporter) Once(ctx context.Context) (uint64, error) {
 		if err == nil {
 			return x.follower.Through(), nil
 		}
-		if x.follower = nil; attempt == attemptsMax || ctx.Err() != nil || lasting(err) {
+		if x.follower = nil; attempt == attemptsMax || ctx.Err() != nil || permanent(err) {
 			return 0, err
 		}
 		if !sleep.For(ctx, retryMin<<attempt) {
@@ -201,8 +201,8 @@ func (x *Exporter) Once(ctx context.Context) (uint64, error) {
 	}
 }
 
-// lasting reports whether an error is permanent, so that retrying does not help.
-func lasting(err error) bool {
+// permanent reports whether an error is permanent, so that retrying does not help.
+func permanent(err error) bool {
 	for _, target := range []error{streams.ErrNoAnswer, history.ErrOtherExchange, warehouse.ErrIncomplete, warehouse.ErrMoved} {
 		if errors.Is(err, target) {
 			return true

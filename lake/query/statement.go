@@ -217,14 +217,14 @@ func explained(text string) (inner string, ok bool) {
 	if len(tokens) > 0 && tokens[0].Is("analyze") {
 		tokens = tokens[1:]
 	}
-	if rest := behindOptions(tokens); len(rest) > 0 {
+	if rest := afterOptions(tokens); len(rest) > 0 {
 		tokens = rest
 	}
 	return sqltext.Join(tokens), true
 }
 
-// behindOptions returns the tokens after a leading pair of parentheses, or all tokens if there is none.
-func behindOptions(tokens []sqltext.Token) []sqltext.Token {
+// afterOptions returns the tokens after a leading pair of parentheses, or all tokens if there is none.
+func afterOptions(tokens []sqltext.Token) []sqltext.Token {
 	depth := 0
 	for i, t := range tokens {
 		switch {

@@ -81,7 +81,7 @@ func (sd *sender) run(ctx context.Context) error {
 			return nil
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case lasting(err) || time.Since(sd.moved) > stallTimeout:
+		case permanent(err) || time.Since(sd.moved) > stallTimeout:
 			return fmt.Errorf("shard %s takes no records: %w", sd.shard, err)
 		}
 		select {
@@ -91,9 +91,9 @@ func (sd *sender) run(ctx context.Context) error {
 	}
 }
 
-// lasting reports whether an error is permanent. A gap is not: a leader may have dropped an earlier batch as it lost
+// permanent reports whether an error is permanent. A gap is not: a leader may have dropped an earlier batch as it lost
 // its leadership.
-func lasting(err error) bool {
+func permanent(err error) bool {
 	r := refusal.FromError(err)
 	return r != nil && !refusal.Retryable(r.Code) && r.Code != storagepb.Code_CODE_GAP
 }

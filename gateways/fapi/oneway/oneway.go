@@ -83,7 +83,7 @@ func (h Held) Reducible(side pb.Side, free int64) int64 {
 // Offset sets whether the order opens or closes. It calls held only if the account's position matters. An urgent closing order,
 // such as a stop loss, takes its lots from the account's resting closing orders.
 func Offset(o *pb.SubmitRequest, v params.Values, held func() (Held, error)) error {
-	reduceOnly, err := v.Truth("reduceOnly")
+	reduceOnly, err := v.Bool("reduceOnly")
 	if err != nil {
 		return err
 	}

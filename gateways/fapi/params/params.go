@@ -25,14 +25,14 @@ func (v Values) Text(name string) (string, error) {
 }
 
 // Integer returns a parameter between two bounds, or its default.
-func (v Values) Integer(name string, least, most, without int64) (int64, error) {
+func (v Values) Integer(name string, lo, hi, fallback int64) (int64, error) {
 	text := v[name]
 	if text == "" {
-		return without, nil
+		return fallback, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n < least || n > most {
-		return 0, errcode.Fail(errcode.Invalid, "%s: %q: use %d to %d", name, text, least, most)
+	if err != nil || n < lo || n > hi {
+		return 0, errcode.Fail(errcode.Invalid, "%s: %q: use %d to %d", name, text, lo, hi)
 	}
 	return n, nil
 }
@@ -50,8 +50,8 @@ func (v Values) Lots(name string) (int64, error) {
 	return Values{name: whole}.Integer(name, 1, math.MaxInt64, 0)
 }
 
-// Truth returns a boolean parameter, false if it is absent.
-func (v Values) Truth(name string) (bool, error) {
+// Bool returns a boolean parameter, false if it is absent.
+func (v Values) Bool(name string) (bool, error) {
 	switch strings.ToLower(v[name]) {
 	case "true":
 		return true, nil
@@ -62,10 +62,10 @@ func (v Values) Truth(name string) (bool, error) {
 }
 
 // Millis returns a time parameter in Unix nanoseconds, or its default.
-func (v Values) Millis(name string, without int64) (int64, error) {
+func (v Values) Millis(name string, fallback int64) (int64, error) {
 	ms, err := v.Integer(name, 0, 1<<43, -1)
 	if err != nil || ms < 0 {
-		return without, err
+		return fallback, err
 	}
 	return ms * int64(time.Millisecond), nil
 }

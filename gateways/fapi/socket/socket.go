@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	// askBytesMax bounds a client's message. asksRate bounds its messages per second, with bursts of twice as many.
-	askBytesMax = 32 << 10
-	asksRate    = 20
+	// requestBytesMax bounds a client's message. requestRate bounds its messages per second, with bursts of twice as many.
+	requestBytesMax = 32 << 10
+	requestRate     = 20
 	// streamsMax bounds the streams of one client, backlogBytesMax what it has not read yet.
 	streamsMax      = 200
 	backlogBytesMax = 4 << 20
-	// aliveEvery is the interval between pings.
-	aliveEvery = 30 * time.Second
-	// whyBytesMax bounds the reason in a close frame.
-	whyBytesMax = 120
+	// pingEvery is the interval between pings.
+	pingEvery = 30 * time.Second
+	// reasonBytesMax bounds the reason in a close frame.
+	reasonBytesMax = 120
 )
 
 // Options configure a Socket.
@@ -76,7 +76,7 @@ func (s *Socket) Serve(ctx context.Context, w http.ResponseWriter, r *http.Reque
 		return // Accept has told the client why
 	}
 	defer conn.CloseNow()
-	conn.SetReadLimit(askBytesMax)
+	conn.SetReadLimit(requestBytesMax)
 	s.conn = conn
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -134,7 +134,7 @@ func encode(v any) []byte {
 
 // write sends what is queued until the connection ends.
 func (s *Socket) write(ctx context.Context) {
-	alive := time.NewTicker(aliveEvery)
+	alive := time.NewTicker(pingEvery)
 	defer alive.Stop()
 	for {
 		s.mu.Lock()
@@ -147,7 +147,7 @@ func (s *Socket) write(ctx context.Context) {
 			}
 		}
 		if why != "" {
-			_ = s.conn.Close(websocket.StatusTryAgainLater, why[:min(len(why), whyBytesMax)]) // the client may have left
+			_ = s.conn.Close(websocket.StatusTryAgainLater, why[:min(len(why), reasonBytesMax)]) // the client may have left
 			return
 		}
 		select {
@@ -178,14 +178,14 @@ type ask struct {
 
 // read answers the client's messages until the connection ends.
 func (s *Socket) read(ctx context.Context) {
-	pace := rate.NewLimiter(asksRate, 2*asksRate)
+	pace := rate.NewLimiter(requestRate, 2*requestRate)
 	for {
 		_, text, err := s.conn.Read(ctx)
 		if err != nil {
 			return
 		}
 		if !pace.Allow() {
-			s.End(fmt.Sprintf("more than %d messages a second", asksRate))
+			s.End(fmt.Sprintf("more than %d messages a second", requestRate))
 			continue
 		}
 		var a ask
@@ -193,7 +193,7 @@ func (s *Socket) read(ctx context.Context) {
 		if err = json.Unmarshal(text, &a); err != nil {
 			err = fmt.Errorf("not JSON like {\"method\": \"SUBSCRIBE\", \"params\": [\"if2501@depth\"], \"id\": 1}: %w", err)
 		} else {
-			result, err = s.carryOut(ctx, &a)
+			result, err = s.execute(ctx, &a)
 		}
 		answer := map[string]any{"id": a.ID, "result": result}
 		if err != nil {
@@ -203,7 +203,7 @@ func (s *Socket) read(ctx context.Context) {
 	}
 }
 
-func (s *Socket) carryOut(ctx context.Context, a *ask) (any, error) {
+func (s *Socket) execute(ctx context.Context, a *ask) (any, error) {
 	var names []string
 	if a.Method == "SUBSCRIBE" || a.Method == "UNSUBSCRIBE" {
 		if err := json.Unmarshal(a.Params, &names); err != nil {

@@ -72,7 +72,7 @@ func FuzzAsk(f *testing.F) {
 			if json.Unmarshal([]byte(line), &a) != nil {
 				continue
 			}
-			if _, err := s.carryOut(t.Context(), &a); joined != len(s.streams) || joined > streamsMax {
+			if _, err := s.execute(t.Context(), &a); joined != len(s.streams) || joined > streamsMax {
 				t.Fatalf("%d streams are joined and %d tracked: %v", joined, len(s.streams), err)
 			}
 		}

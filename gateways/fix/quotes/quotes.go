@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// every is the minimum time between two messages about an instrument.
-	every = 100 * time.Millisecond
+	// updatePause is the minimum time between two messages about an instrument.
+	updatePause = 100 * time.Millisecond
 	// waitingMax is the client's backlog, in bytes, above which updates are conflated.
 	waitingMax = 64 << 10
 )
@@ -67,12 +67,12 @@ func (v *View) Run(ctx context.Context) {
 			trades, traded = v.Tape.After(v.trade, tradesMax)
 		}
 		if v.Session.Waiting() > waitingMax { // a later message covers the skipped changes
-			sleep.For(ctx, every)
+			sleep.For(ctx, updatePause)
 			continue
 		}
 		if now != nil || v.Book == nil {
-			v.tell(now, trades)
-			if v.Once || !sleep.For(ctx, every) {
+			v.sendUpdate(now, trades)
+			if v.Once || !sleep.For(ctx, updatePause) {
 				return
 			}
 		}
@@ -95,8 +95,8 @@ type entry struct {
 	at               int64 // of a trade
 }
 
-// tell sends a snapshot, or what has changed since the last message.
-func (v *View) tell(now *pb.BookSnapshot, trades []record.TradeExecuted) {
+// sendUpdate sends a snapshot, or what has changed since the last message.
+func (v *View) sendUpdate(now *pb.BookSnapshot, trades []record.TradeExecuted) {
 	whole := v.Whole || !v.begun
 	if !v.begun {
 		trades = trades[max(0, len(trades)-1):] // the last one

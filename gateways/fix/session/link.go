@@ -121,10 +121,10 @@ func (l *link) write(s *Session) {
 type silence int
 
 const (
-	none         silence = iota
-	nothingSent          // a heartbeat is due
-	nothingHeard         // a TestRequest is due
-	dead                 // the client has not answered it
+	none           silence = iota
+	heartbeatDue           // a heartbeat is due
+	testRequestDue         // a TestRequest is due
+	dead                   // the client has not answered it
 )
 
 // silent says what is due because nothing was sent or received for a while.
@@ -139,9 +139,9 @@ func (l *link) silent() silence {
 		return dead
 	case !l.busy && heard > l.heartbeat*6/5 && !l.tested:
 		l.tested = true
-		return nothingHeard
+		return testRequestDue
 	case time.Since(l.sent) >= l.heartbeat:
-		return nothingSent
+		return heartbeatDue
 	}
 	return none
 }

@@ -245,7 +245,7 @@ func (s *Server) serve(c net.Conn) {
 	}
 	if err != nil {
 		s.refuse("logon", "a FIX client was not let in", "address", c.RemoteAddr(), "client", first.Get(tags.SenderCompID), "error", err)
-		s.turnAway(c, one, first, err.Error())
+		s.rejectLogon(c, one, first, err.Error())
 		return
 	}
 	defer one.leave(l)
@@ -258,10 +258,10 @@ func (s *Server) refuse(reason, what string, about ...any) {
 	s.config.Log.Info(what, about...)
 }
 
-// turnAway tells a client why its logon failed. one is its session, or nil if it is unidentified. Common libraries
+// rejectLogon tells a client why its logon failed. one is its session, or nil if it is unidentified. Common libraries
 // count every Logout, whatever its sequence number, and would then miss a report. So a client that seems to have a
 // session elsewhere gets no message.
-func (s *Server) turnAway(c net.Conn, one *Session, first wire.Message, why string) {
+func (s *Server) rejectLogon(c net.Conn, one *Session, first wire.Message, why string) {
 	number := int64(1)
 	if one != nil {
 		number = one.pass()

@@ -485,9 +485,9 @@ func (s *Session) tick(l *link) {
 		return
 	}
 	switch l.silent() {
-	case nothingSent:
+	case heartbeatDue:
 		s.put("0", nil)
-	case nothingHeard:
+	case testRequestDue:
 		var b wire.Body
 		b.Add(tags.TestReqID, "alive")
 		s.put("1", b)

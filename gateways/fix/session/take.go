@@ -121,7 +121,7 @@ func (s *Session) take(m wire.Message) error {
 		return nil
 	}
 	s.advance(number + 1)
-	return s.carryOut(kind, m)
+	return s.handle(kind, m)
 }
 
 // addressed checks a message's CompIDs and SendingTime.
@@ -210,8 +210,8 @@ func (s *Session) logonAgain(m wire.Message, number int64) error {
 	return nil
 }
 
-// carryOut handles a message that is in sequence.
-func (s *Session) carryOut(kind string, m wire.Message) error {
+// handle handles a message that is in sequence.
+func (s *Session) handle(kind string, m wire.Message) error {
 	switch kind {
 	case "0", "2": // a ResendRequest was answered when it came
 	case "3":
