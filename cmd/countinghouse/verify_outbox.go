@@ -67,7 +67,7 @@ func (o *outboxState) line() string {
 			}
 			runs = append(runs, fmt.Sprintf("%d to %d", run.First, run.Last))
 		}
-		good = "global sequence numbers " + strings.Join(runs, ", ") + " are good"
+		good = "records " + strings.Join(runs, ", ") + " are good"
 	}
 	return fmt.Sprintf("%s; %s published", good, output.Count(o.Published))
 }
