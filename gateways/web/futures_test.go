@@ -300,7 +300,7 @@ func TestFuturesRefuse(t *testing.T) {
 		{"DELETE", "order", "symbol=IF2501&orderId=77", -2011, "Unknown"},
 		{"DELETE", "allOpenOrders", "", -1102, "symbol"},
 		{"POST", "multiAssetsMargin", "multiAssetsMargin=true", -1020, "currency"},
-		{"POST", "positionSide/dual", "dualSidePosition=true", -1020, "one number"},
+		{"POST", "positionSide/dual", "dualSidePosition=true", -1020, "reported net"},
 		{"GET", "userTrades", "symbol=IF2501", -1020, "--shards"},
 		{"GET", "allOrders", "symbol=IF2501", -1020, "--shards"},
 		{"GET", "income", "", -5000, "docs/web.md"},
