@@ -28,7 +28,7 @@ import (
 const followPause = 20 * time.Millisecond
 
 // longPollWait is the long-poll timeout: how long the shards may delay their answer while there are no new records.
-const longPollWait = time.Second
+const longPollWait = 2 * time.Second
 
 // Standby mirrors the state of an exchange that runs elsewhere. It follows the shards, answers queries, and can take
 // over. Until then it writes nothing to the shards. It is safe for concurrent use.
