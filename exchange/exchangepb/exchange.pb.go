@@ -6003,9 +6003,10 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x06Settle\x12(.countinghouse.exchange.v1.SettleRequest\x1a).countinghouse.exchange.v1.SettleResponse\"\x1a\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/v1/settlements\x12m\n" +
 	"\x05State\x12'.countinghouse.exchange.v1.StateRequest\x1a(.countinghouse.exchange.v1.StateResponse\"\x11\x82\xd3\xe4\x93\x02\v\x12\t/v1/state\x12i\n" +
 	"\x04Role\x12&.countinghouse.exchange.v1.RoleRequest\x1a'.countinghouse.exchange.v1.RoleResponse\"\x10\x82\xd3\xe4\x93\x02\n" +
-	"\x12\b/v1/role2\xb6\x02\n" +
+	"\x12\b/v1/role2\xa3\x03\n" +
 	"\x04Pair\x12`\n" +
-	"\aConfirm\x12).countinghouse.exchange.v1.ConfirmRequest\x1a*.countinghouse.exchange.v1.ConfirmResponse\x12c\n" +
+	"\aConfirm\x12).countinghouse.exchange.v1.ConfirmRequest\x1a*.countinghouse.exchange.v1.ConfirmResponse\x12k\n" +
+	"\x0eKeepConfirming\x12).countinghouse.exchange.v1.ConfirmRequest\x1a*.countinghouse.exchange.v1.ConfirmResponse(\x010\x01\x12c\n" +
 	"\bHandover\x12*.countinghouse.exchange.v1.HandoverRequest\x1a+.countinghouse.exchange.v1.HandoverResponse\x12g\n" +
 	"\n" +
 	"Checkpoint\x12,.countinghouse.exchange.v1.CheckpointRequest\x1a).countinghouse.exchange.v1.CheckpointPart0\x01B<Z:github.com/countinghouse/countinghouse/exchange/exchangepbb\x06proto3"
@@ -6175,36 +6176,38 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	60, // 76: countinghouse.exchange.v1.Control.State:input_type -> countinghouse.exchange.v1.StateRequest
 	54, // 77: countinghouse.exchange.v1.Control.Role:input_type -> countinghouse.exchange.v1.RoleRequest
 	66, // 78: countinghouse.exchange.v1.Pair.Confirm:input_type -> countinghouse.exchange.v1.ConfirmRequest
-	64, // 79: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
-	62, // 80: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
-	14, // 81: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
-	14, // 82: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
-	14, // 83: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
-	24, // 84: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
-	16, // 85: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
-	21, // 86: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
-	18, // 87: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
-	29, // 88: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
-	33, // 89: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
-	34, // 90: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
-	36, // 91: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
-	42, // 92: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
-	42, // 93: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
-	42, // 94: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
-	42, // 95: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
-	53, // 96: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
-	45, // 97: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
-	47, // 98: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
-	50, // 99: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
-	57, // 100: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
-	59, // 101: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
-	61, // 102: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
-	55, // 103: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
-	67, // 104: countinghouse.exchange.v1.Pair.Confirm:output_type -> countinghouse.exchange.v1.ConfirmResponse
-	65, // 105: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
-	63, // 106: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
-	81, // [81:107] is the sub-list for method output_type
-	55, // [55:81] is the sub-list for method input_type
+	66, // 79: countinghouse.exchange.v1.Pair.KeepConfirming:input_type -> countinghouse.exchange.v1.ConfirmRequest
+	64, // 80: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
+	62, // 81: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
+	14, // 82: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
+	14, // 83: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
+	14, // 84: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
+	24, // 85: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
+	16, // 86: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
+	21, // 87: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
+	18, // 88: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
+	29, // 89: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
+	33, // 90: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
+	34, // 91: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
+	36, // 92: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
+	42, // 93: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
+	42, // 94: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
+	42, // 95: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
+	42, // 96: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
+	53, // 97: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
+	45, // 98: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
+	47, // 99: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
+	50, // 100: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
+	57, // 101: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
+	59, // 102: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
+	61, // 103: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
+	55, // 104: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
+	67, // 105: countinghouse.exchange.v1.Pair.Confirm:output_type -> countinghouse.exchange.v1.ConfirmResponse
+	67, // 106: countinghouse.exchange.v1.Pair.KeepConfirming:output_type -> countinghouse.exchange.v1.ConfirmResponse
+	65, // 107: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
+	63, // 108: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
+	82, // [82:109] is the sub-list for method output_type
+	55, // [55:82] is the sub-list for method input_type
 	55, // [55:55] is the sub-list for extension type_name
 	55, // [55:55] is the sub-list for extension extendee
 	0,  // [0:55] is the sub-list for field type_name

@@ -1277,9 +1277,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Pair_Confirm_FullMethodName    = "/countinghouse.exchange.v1.Pair/Confirm"
-	Pair_Handover_FullMethodName   = "/countinghouse.exchange.v1.Pair/Handover"
-	Pair_Checkpoint_FullMethodName = "/countinghouse.exchange.v1.Pair/Checkpoint"
+	Pair_Confirm_FullMethodName        = "/countinghouse.exchange.v1.Pair/Confirm"
+	Pair_KeepConfirming_FullMethodName = "/countinghouse.exchange.v1.Pair/KeepConfirming"
+	Pair_Handover_FullMethodName       = "/countinghouse.exchange.v1.Pair/Handover"
+	Pair_Checkpoint_FullMethodName     = "/countinghouse.exchange.v1.Pair/Checkpoint"
 )
 
 // PairClient is the client API for Pair service.
@@ -1291,6 +1292,8 @@ type PairClient interface {
 	// Confirm is the heartbeat, and returns the callee's role. A standby that answers an active exchange promises not to
 	// take over for takeover_after, counted from the call.
 	Confirm(ctx context.Context, in *ConfirmRequest, opts ...grpc.CallOption) (*ConfirmResponse, error)
+	// KeepConfirming answers each request as Confirm does. The active exchange calls it.
+	KeepConfirming(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConfirmRequest, ConfirmResponse], error)
 	// Handover swaps the roles of the active exchange and the standby. It returns when the new active exchange accepts
 	// requests.
 	Handover(ctx context.Context, in *HandoverRequest, opts ...grpc.CallOption) (*HandoverResponse, error)
@@ -1316,6 +1319,19 @@ func (c *pairClient) Confirm(ctx context.Context, in *ConfirmRequest, opts ...gr
 	return out, nil
 }
 
+func (c *pairClient) KeepConfirming(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConfirmRequest, ConfirmResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Pair_ServiceDesc.Streams[0], Pair_KeepConfirming_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ConfirmRequest, ConfirmResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Pair_KeepConfirmingClient = grpc.BidiStreamingClient[ConfirmRequest, ConfirmResponse]
+
 func (c *pairClient) Handover(ctx context.Context, in *HandoverRequest, opts ...grpc.CallOption) (*HandoverResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(HandoverResponse)
@@ -1328,7 +1344,7 @@ func (c *pairClient) Handover(ctx context.Context, in *HandoverRequest, opts ...
 
 func (c *pairClient) Checkpoint(ctx context.Context, in *CheckpointRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CheckpointPart], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Pair_ServiceDesc.Streams[0], Pair_Checkpoint_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Pair_ServiceDesc.Streams[1], Pair_Checkpoint_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1354,6 +1370,8 @@ type PairServer interface {
 	// Confirm is the heartbeat, and returns the callee's role. A standby that answers an active exchange promises not to
 	// take over for takeover_after, counted from the call.
 	Confirm(context.Context, *ConfirmRequest) (*ConfirmResponse, error)
+	// KeepConfirming answers each request as Confirm does. The active exchange calls it.
+	KeepConfirming(grpc.BidiStreamingServer[ConfirmRequest, ConfirmResponse]) error
 	// Handover swaps the roles of the active exchange and the standby. It returns when the new active exchange accepts
 	// requests.
 	Handover(context.Context, *HandoverRequest) (*HandoverResponse, error)
@@ -1371,6 +1389,9 @@ type UnimplementedPairServer struct{}
 
 func (UnimplementedPairServer) Confirm(context.Context, *ConfirmRequest) (*ConfirmResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Confirm not implemented")
+}
+func (UnimplementedPairServer) KeepConfirming(grpc.BidiStreamingServer[ConfirmRequest, ConfirmResponse]) error {
+	return status.Error(codes.Unimplemented, "method KeepConfirming not implemented")
 }
 func (UnimplementedPairServer) Handover(context.Context, *HandoverRequest) (*HandoverResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Handover not implemented")
@@ -1416,6 +1437,13 @@ func _Pair_Confirm_Handler(srv interface{}, ctx context.Context, dec func(interf
 	}
 	return interceptor(ctx, in, info, handler)
 }
+
+func _Pair_KeepConfirming_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(PairServer).KeepConfirming(&grpc.GenericServerStream[ConfirmRequest, ConfirmResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Pair_KeepConfirmingServer = grpc.BidiStreamingServer[ConfirmRequest, ConfirmResponse]
 
 func _Pair_Handover_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(HandoverRequest)
@@ -1463,6 +1491,12 @@ var Pair_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "KeepConfirming",
+			Handler:       _Pair_KeepConfirming_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
 		{
 			StreamName:    "Checkpoint",
 			Handler:       _Pair_Checkpoint_Handler,

@@ -109,6 +109,7 @@ type Node struct {
 	lost        atomic.Uint64                  // records
 	hurry       chan struct{}                  // signalled when the active exchange is away
 	acts        chan struct{}                  // signalled when this exchange becomes active
+	ended       chan struct{}                  // closed when Run returns
 	unsure      *time.Timer                    // see doubtLater
 	failed      atomic.Bool                    // the active exchange stopped with an error
 	handover    chan chan<- time.Time          // requests a handover; gets back the time at which it began
@@ -130,7 +131,7 @@ func New(c Config) (*Node, error) {
 	}
 	n := &Node{
 		config: c, log: c.Log, names: hosts.New(nil, nil), role: pb.PairRole_PAIR_ROLE_STARTING, handover: make(chan chan<- time.Time),
-		hurry: make(chan struct{}, 1), acts: make(chan struct{}, 1), unsure: time.NewTimer(0),
+		hurry: make(chan struct{}, 1), acts: make(chan struct{}, 1), ended: make(chan struct{}), unsure: time.NewTimer(0),
 	}
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
@@ -282,16 +283,22 @@ func signal(c chan<- struct{}) {
 func (n *Node) ask(ctx context.Context, role pb.PairRole) (*pb.ConfirmResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/3)
 	defer cancel()
+	answer, err := n.partner.Confirm(ctx, n.request(role))
+	n.noteRefusal(err)
+	return answer, err
+}
+
+func (n *Node) request(role pb.PairRole) *pb.ConfirmRequest {
 	n.mu.Lock()
-	draw, backlog := n.draw, n.backlog
-	n.mu.Unlock()
-	answer, err := n.partner.Confirm(ctx, &pb.ConfirmRequest{
-		Cluster: n.config.Cluster, Role: role, Draw: draw, TakeoverAfter: int64(n.config.TakeoverAfter), BacklogThrough: backlog,
-	})
+	defer n.mu.Unlock()
+	return &pb.ConfirmRequest{Cluster: n.config.Cluster, Role: role, Draw: n.draw, TakeoverAfter: int64(n.config.TakeoverAfter), BacklogThrough: n.backlog}
+}
+
+// noteRefusal logs once that the partner refuses this exchange, if the error of a confirmation says so.
+func (n *Node) noteRefusal(err error) {
 	if refused := status.Code(err) == codes.FailedPrecondition; refused != n.refused.Swap(refused) && refused {
 		n.log.Error("the other exchange rejects this one as its partner", "because", status.Convert(err).Message())
 	}
-	return answer, err
 }
 
 func (n *Node) become(role pb.PairRole, s *exchange.Standby) {
@@ -312,6 +319,7 @@ func (n *Node) take(role pb.PairRole) {
 
 // Run runs the exchange until ctx ends or a fatal error occurs. host serves its calls. Run sets c.Lease and c.Yield.
 func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
+	defer close(n.ended)
 	if err := checkMovable(c.OutboxDir); err != nil {
 		return err
 	}
@@ -727,9 +735,10 @@ func (n *Node) awaitSuccessor(x *exchange.Exchange) error {
 	}
 }
 
-// doubtLater schedules renewLease for a third of TakeoverAfter after the last heartbeat that the standby answered.
+// doubtLater schedules renewLease for when half of the lease is left. The shards extend it for a third of TakeoverAfter, so
+// asking them earlier gains nothing.
 func (n *Node) doubtLater() {
-	n.unsure.Reset(max(n.lease.Left()-n.config.TakeoverAfter*2/3, n.config.TakeoverAfter/12))
+	n.unsure.Reset(max(n.lease.Left()-n.config.TakeoverAfter/2, n.config.TakeoverAfter/12))
 }
 
 // renewLease extends the lease through the shards, unless the standby has done so lately. It fails if another exchange has
@@ -778,11 +787,16 @@ const behindMax = 1_000_000
 // tell sends heartbeats to the standby while this exchange is active or starting as active. The answers extend the
 // lease.
 func (n *Node) tell(ctx context.Context) {
+	// All timers here are multiples of every. The runtime wakes up for a timer even if it was stopped.
+	every := n.config.TakeoverAfter / 4
+	standby := confirmations{partner: n.partner}
+	defer standby.close()
 	for due := uint64(0); ctx.Err() == nil; {
 		n.mu.Lock()
 		active := n.role == pb.PairRole_PAIR_ROLE_ACTIVE
 		n.mu.Unlock()
 		if !active {
+			standby.close()
 			select {
 			case <-n.acts:
 			case <-ctx.Done():
@@ -791,13 +805,14 @@ func (n *Node) tell(ctx context.Context) {
 		}
 		due = n.noteBacklog(due)
 		asked := time.Now()
-		answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_ACTIVE)
+		answer, err := standby.confirm(ctx, n.request(pb.PairRole_PAIR_ROLE_ACTIVE), 2*every)
+		n.noteRefusal(err)
 		standsBy := err == nil && answer.Role == pb.PairRole_PAIR_ROLE_STANDBY
 		if standsBy {
 			n.lease.Extend(asked.Add(n.config.TakeoverAfter))
 			n.doubtLater()
 		}
 		n.covered.Store(standsBy && n.published() < answer.GlobalSeq+behindMax)
-		sleep.Together(ctx, n.config.TakeoverAfter/4)
+		sleep.Together(ctx, every)
 	}
 }
