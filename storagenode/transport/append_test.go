@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
@@ -56,5 +58,28 @@ func TestIdleFollowerIsLeftAlone(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// A follower that has restarted has forgotten what is committed, and only the pipeline tells it.
+func TestAFailedHeartbeatWakesIdlePipelines(t *testing.T) {
+	leader, _ := serve(t, Options{})
+	follower, server := serve(t, Options{})
+	answer(t, follower, func(any) any { return &raft.AppendEntriesResponse{Term: 4, Success: true} })
+	resting := leader.restEnds()
+	for _, alive := range []bool{true, false} {
+		if !alive {
+			server.Stop()
+		}
+		err := leader.AppendEntries("m1", follower.LocalAddr(), &raft.AppendEntriesRequest{RPCHeader: header(leader), Term: 4}, new(raft.AppendEntriesResponse))
+		woken := false
+		select {
+		case <-resting:
+			woken = true
+		default:
+		}
+		if (err == nil) != alive || woken == alive {
+			t.Errorf("follower alive: %t; heartbeat: %v; pipelines woken: %t", alive, err, woken)
+		}
 	}
 }
