@@ -63,6 +63,7 @@ func TestEverything(t *testing.T) {
 		{"scale", s.scale, false},
 		{"standby", s.takeOver, false}, // from here on every shard survives the loss of a node
 		{"operator-killed", s.killOperator, false},
+		{"operator-stopped", s.stopOperator, false},
 		{"image", s.rolloutImage, false},
 		{"upgrade", s.upgrade, false},
 		{"told", s.told, false},

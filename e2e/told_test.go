@@ -84,6 +84,27 @@ func (s *suite) told(t *testing.T) {
 	s.gone(t, ns)
 }
 
+// stopOperator scales the operator to zero. The shards must not go on claiming to be available.
+func (s *suite) stopOperator(t *testing.T) {
+	var all appsv1.DeploymentList
+	if err := s.List(t.Context(), &all, client.InNamespace(namespace), client.MatchingLabels{"app.kubernetes.io/component": "operator"}); err != nil || len(all.Items) != 1 {
+		t.Fatalf("%d deployments of the operator, %v", len(all.Items), err)
+	}
+	operator := &all.Items[0]
+	scale := func(replicas int32) {
+		if err := s.Patch(t.Context(), operator, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	replicas := *operator.Spec.Replicas
+	scale(0)
+	s.says(t, time.Now(), "the operator is scaled to zero", namespace, "futures", v1.ConditionReady, metav1.ConditionUnknown)
+	scale(replicas)
+	for _, name := range s.trader.shards {
+		s.settled(t, namespace, name)
+	}
+}
+
 // says waits until a condition has a status, and logs the time since began. Unavailability must show within toldWithin.
 func (s *suite) says(t *testing.T, began time.Time, what, namespace, name, condition string, status metav1.ConditionStatus) {
 	t.Helper()

@@ -3,7 +3,9 @@ package v1
 import (
 	"slices"
 	"strings"
+	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -241,3 +243,24 @@ const (
 // ReasonHibernated is the reason of ConditionAvailable while the shard is out of service
 // because its spec says so.
 const ReasonHibernated = "Hibernated"
+
+// ReasonOperatorStopped is the reason of the conditions that are Unknown because the operator
+// has stopped and none has taken over.
+const ReasonOperatorStopped = "OperatorStopped"
+
+// StatusLifetime is how long a status counts. The operator renews it before then.
+const StatusLifetime = 5 * time.Minute
+
+// LastChecked returns when the operator last stored the status, or else when the shard was created.
+func (s *InstrumentShard) LastChecked() time.Time {
+	if s.Status.Checked == nil {
+		return s.CreationTimestamp.Time
+	}
+	return s.Status.Checked.Time
+}
+
+// Outdated reports whether no operator keeps the status up to date.
+func (s *InstrumentShard) Outdated(now time.Time) bool {
+	c := meta.FindStatusCondition(s.Status.Conditions, ConditionAvailable)
+	return c != nil && c.Reason == ReasonOperatorStopped || now.Sub(s.LastChecked()) > StatusLifetime
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,7 +42,13 @@ var examples = map[string]struct{ bad, good, says string }{
 		`countinghouse_shard_condition{shard="s1",condition="Stalled"} 1`, `countinghouse_shard_condition{shard="s1",condition="Stalled"} 0`, "Shard s1 in trading",
 	},
 	"CountinghouseOperatorSilent": {
-		`countinghouse_shard_condition{shard="s1",condition="Available"} 1x500 _x220`, `countinghouse_shard_condition{shard="s1",condition="Available"} 0`, "No operator",
+		// Of two releases, one has lost its operator.
+		`countinghouse_shard_condition{namespace="a",operator="x",condition="Available"} 1x500 _x220; countinghouse_operator_working{operator="x"} 1x500 _x220; ` +
+			`countinghouse_shard_condition{namespace="b",operator="y",condition="Available"} 1; countinghouse_operator_working{operator="y"} 1`,
+		// Another operator has taken over namespace a, and the last shard of b was deleted.
+		`countinghouse_shard_condition{namespace="a",operator="x",condition="Available"} 1x500 _x220; countinghouse_shard_condition{namespace="a",operator="y",condition="Available"} 0; ` +
+			`countinghouse_shard_condition{namespace="b",operator="y",condition="Available"} 1x500 _x220; countinghouse_operator_working{operator="y"} 1`,
+		"No operator manages the shards in a,",
 	},
 	"CountinghouseMemberDamaged": {`countinghouse_store_poisoned{pod="s1-0"} 1`, `storagenode_raft_damaged 0; countinghouse_store_poisoned 0; countinghouse_wal_out_of_service 0`, "Member s1-0"},
 	"CountinghouseCorruptReads":  {`countinghouse_store_corrupt_reads_total{pod="s1-0"} 0x700 1x20`, `countinghouse_store_corrupt_reads_total 3`, "Member s1-0"},
@@ -85,7 +92,8 @@ type rule struct {
 	Labels, Annotations map[string]string
 }
 
-func TestAlerts(t *testing.T) {
+func chartRules(t *testing.T) (all []rule) {
+	t.Helper()
 	text, err := os.ReadFile("../countinghouse/files/alerts.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -94,24 +102,40 @@ func TestAlerts(t *testing.T) {
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
-	seen := 0
 	for _, g := range file.Groups {
-		for _, r := range g.Rules {
-			example, ok := examples[r.Alert]
-			if !ok {
-				t.Errorf("%s has no example", r.Alert)
-				continue
-			}
-			seen++
-			t.Run(r.Alert, func(t *testing.T) {
-				if said := raised(t, &r, example.bad); len(said) != 1 || !strings.Contains(said[0], example.says) || strings.Contains(said[0], "<no value>") {
-					t.Errorf("raised %q, want one with %q", said, example.says)
-				}
-				if said := raised(t, &r, example.good); len(said) != 0 {
-					t.Errorf("raised without a reason: %q", said)
-				}
-			})
+		all = append(all, g.Rules...)
+	}
+	return all
+}
+
+// An operator that runs but can not store a status is as bad as none.
+func TestAnOutdatedStatusRaisesAnAlert(t *testing.T) {
+	all := chartRules(t)
+	silent := all[slices.IndexFunc(all, func(r rule) bool { return r.Alert == "CountinghouseOperatorSilent" })]
+	said := raised(t, &silent, `countinghouse_shard_condition{operator="x",shard="s1",condition="Outdated"} 1; `+
+		`countinghouse_shard_condition{operator="x",shard="s2",condition="Outdated"} 1; countinghouse_operator_working{operator="x"} 1`)
+	if len(said) != 1 {
+		t.Errorf("raised %q, want one for the namespace", said)
+	}
+}
+
+func TestAlerts(t *testing.T) {
+	seen := 0
+	for _, r := range chartRules(t) {
+		example, ok := examples[r.Alert]
+		if !ok {
+			t.Errorf("%s has no example", r.Alert)
+			continue
 		}
+		seen++
+		t.Run(r.Alert, func(t *testing.T) {
+			if said := raised(t, &r, example.bad); len(said) != 1 || !strings.Contains(said[0], example.says) || strings.Contains(said[0], "<no value>") {
+				t.Errorf("raised %q, want one with %q", said, example.says)
+			}
+			if said := raised(t, &r, example.good); len(said) != 0 {
+				t.Errorf("raised without a reason: %q", said)
+			}
+		})
 	}
 	if seen != len(examples) {
 		t.Errorf("%d examples, %d alerts", len(examples), seen)

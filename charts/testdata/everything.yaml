@@ -2891,12 +2891,18 @@ spec:
           annotations:
             summary: Shard {{ $labels.shard }} in {{ $labels.namespace }} waits for somebody to correct something.
             runbook: docs/alerts.md#countinghouseshardstalled
+        # A namespace is silent if no operator reports it and the one that did is gone, or if a status is outdated.
         - alert: CountinghouseOperatorSilent
-          expr: absent(countinghouse_shard_condition) and max(last_over_time(countinghouse_shard_condition[1d]))
+          expr: >-
+            group by (namespace) (
+            (group by (namespace, operator) (last_over_time(countinghouse_shard_condition{condition="Available"}[1d]))
+            unless on (operator) countinghouse_operator_working
+            unless on (namespace) countinghouse_shard_condition)
+            or countinghouse_shard_condition{condition="Outdated"})
           for: 2m
           labels: {severity: critical}
           annotations:
-            summary: No operator reports on shards any more, so none is managed.
+            summary: No operator manages the shards in {{ $labels.namespace }}, and their status is outdated.
             runbook: docs/alerts.md#countinghouseoperatorsilent
         - alert: CountinghouseMemberDamaged
           expr: storagenode_raft_damaged == 1 or countinghouse_store_poisoned == 1 or countinghouse_wal_out_of_service == 1

@@ -253,6 +253,7 @@ func (w *world) healthy() *v1.InstrumentShard {
 	st := &s.Status
 	st.ObservedGeneration, st.Leader, st.Replicas, st.ReadyReplicas, st.NextMember, st.Bootstrapped = 3, "futures-1", 3, 3, 3, true
 	st.Instruments, st.Operator = []string{"IC2501", "IF2501"}, "system/operator"
+	st.Checked = new(metav1.NewTime(noon.Add(-4 * time.Minute)))
 	for n := range int32(3) {
 		id := built.MemberName("futures", n)
 		m := v1.MemberStatus{ID: id, Pod: id, Role: v1.RoleFollower, Ready: true, ClaimUID: types.UID("claim-" + id), First: true}

@@ -194,7 +194,7 @@ func (s *session) await(ctx context.Context, p *output.Printer, shard *v1.Instru
 			p.Line("%s: %s", shard.Name, r.done)
 			return nil
 		}
-		if text := left + "; the operator: " + next(shard); text != said {
+		if text := left + "; the operator: " + s.next(v); text != said {
 			said = text
 			p.Note("%s", text)
 		}

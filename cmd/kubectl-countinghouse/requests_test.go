@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -151,5 +152,32 @@ func unpack(t *testing.T, path string) map[string]string {
 			t.Fatal(err)
 		}
 		files[h.Name] = string(text)
+	}
+}
+
+func TestAHibernatedShardIsNotRestarted(t *testing.T) {
+	w := newWorld(t)
+	w.change(func(s *v1.InstrumentShard) { s.Spec.Hibernated = true })
+	if got, err := w.execute("", "restart", "futures", "--wait=0"); err == nil || !strings.Contains(got, "hibernate --off") {
+		t.Errorf("%v: %s", err, got)
+	}
+	w.change(func(s *v1.InstrumentShard) {
+		if len(s.Annotations) > 0 {
+			t.Errorf("the operator was asked: %v", s.Annotations)
+		}
+	})
+}
+
+// A lease may be current, or unknown, while nobody stores the shard's status.
+func TestAnOutdatedStatusIsNotBelieved(t *testing.T) {
+	for _, lease := range []string{"system/operator", ""} {
+		w := newWorld(t)
+		w.change(func(s *v1.InstrumentShard) { s.Status.Operator, s.Status.Checked.Time = lease, noon.Add(-time.Hour) })
+		if got, err := w.execute("", "status", "futures"); program.ExitCode(err) != program.ExitFailed || !strings.Contains(got, "no operator has worked for") {
+			t.Errorf("status with lease %q: %v: %s", lease, err, got)
+		}
+		if got, _ := w.execute("", "restart", "futures", "--wait=-1s"); !strings.Contains(got, "no operator has worked for") {
+			t.Errorf("restart with lease %q: %s", lease, got)
+		}
 	}
 }

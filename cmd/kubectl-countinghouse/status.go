@@ -120,7 +120,7 @@ func (s *session) report(v *view) report {
 		Replicas:    v.shard.Spec.Replicas,
 		Instruments: append([]string{}, st.Instruments...), Refused: append([]v1.RefusedInstrument{}, st.RefusedInstruments...),
 		Members: []memberReport{}, Conditions: []conditionReport{},
-		Next: next(v.shard), Recovery: st.Recovery,
+		Next: s.next(v), Recovery: st.Recovery,
 	}
 	if v.leader != nil {
 		r.Leader, r.Term, r.Timeline = v.leader.Id, v.leader.Term, v.leader.Timeline
@@ -133,7 +133,6 @@ func (s *session) report(v *view) report {
 	}
 	if !v.silent.IsZero() {
 		r.OperatorSilent = &metav1.Time{Time: v.silent}
-		r.Next = fmt.Sprintf("nothing: no operator has worked for %s, and the conditions are that old; is it running?", s.since(*r.OperatorSilent))
 	}
 	for _, c := range st.Conditions {
 		r.Conditions = append(r.Conditions, conditionReport{c.Type, string(c.Status), c.Reason, c.Message, s.since(c.LastTransitionTime)})
@@ -143,6 +142,14 @@ func (s *session) report(v *view) report {
 	works := available != nil && available.Status == metav1.ConditionTrue && r.Leader != "" && !slices.ContainsFunc(r.Members, memberReport.impaired)
 	r.Healthy = r.OperatorSilent == nil && (works || r.Hibernated) && !meta.IsStatusConditionTrue(st.Conditions, v1.ConditionDegraded)
 	return r
+}
+
+// next says what the operator does next, or that there is none.
+func (s *session) next(v *view) string {
+	if v.silent.IsZero() {
+		return next(v.shard)
+	}
+	return fmt.Sprintf("nothing: no operator has worked for %s, and the conditions are that old; is it running?", s.since(metav1.NewTime(v.silent)))
 }
 
 // next says what the operator does next, and why.

@@ -114,38 +114,25 @@ func (s *session) look(ctx context.Context, shard *v1.InstrumentShard) (*view, e
 	return v, nil
 }
 
-// operatorSilent returns since when a shard's operator has failed to renew its lease. It
-// returns zero if the lease is current or may not be read.
+// operatorSilent returns since when no operator has looked after a shard, or zero. The lease
+// tells that within seconds. The age of the status also tells it to users who may not read
+// the lease, and of an operator that runs but does not store this status.
 func (s *session) operatorSilent(ctx context.Context, shard *v1.InstrumentShard) time.Time {
-	namespace, name, _ := strings.Cut(shard.Status.Operator, "/")
-	if name == "" {
-		return time.Time{}
-	}
-	lease := new(coordinationv1.Lease)
-	err := s.kube.Get(ctx, kube.ObjectKey{Namespace: namespace, Name: name}, lease)
-	if apierrors.IsNotFound(err) { // the operator's namespace was deleted
-		return lastChange(shard)
-	}
-	if err != nil || lease.Spec.RenewTime == nil {
-		return time.Time{}
-	}
-	// The lease was released, or has expired.
-	renewed := lease.Spec.RenewTime.Time
-	if holder := lease.Spec.HolderIdentity; s.now().Sub(renewed) > silentAfter || holder == nil || *holder == "" {
-		return renewed
-	}
-	return time.Time{}
-}
-
-// lastChange returns the last time at which the operator is known to have run.
-func lastChange(shard *v1.InstrumentShard) time.Time {
-	last := shard.CreationTimestamp.Time
-	for _, c := range shard.Status.Conditions {
-		if c.LastTransitionTime.After(last) {
-			last = c.LastTransitionTime.Time
+	if namespace, name, _ := strings.Cut(shard.Status.Operator, "/"); name != "" {
+		lease := new(coordinationv1.Lease)
+		err := s.kube.Get(ctx, kube.ObjectKey{Namespace: namespace, Name: name}, lease)
+		if apierrors.IsNotFound(err) { // the operator's namespace was deleted
+			return shard.LastChecked()
+		}
+		if renewed, holder := lease.Spec.RenewTime, lease.Spec.HolderIdentity; err == nil && renewed != nil &&
+			(s.now().Sub(renewed.Time) > silentAfter || holder == nil || *holder == "") {
+			return renewed.Time
 		}
 	}
-	return last
+	if shard.Outdated(s.now()) {
+		return shard.LastChecked()
+	}
+	return time.Time{}
 }
 
 // silentAfter is well above the time between two renewals of the operator's lease.

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -27,6 +28,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/config/crd"
 	"github.com/countinghouse/countinghouse/controllers"
+	"github.com/countinghouse/countinghouse/controllers/departure"
 	"github.com/countinghouse/countinghouse/controllers/readers"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/shardmap"
@@ -79,7 +81,41 @@ func (f *flags) run(ctx context.Context, log *slog.Logger) error {
 	if err := updateDefinition(ctx, m, log); err != nil {
 		return err
 	}
-	return m.Start(ctx)
+	if err := m.Start(ctx); err != nil {
+		return err
+	}
+	select {
+	case <-m.Elected():
+		if err := f.depart(context.WithoutCancel(ctx), m); err != nil {
+			log.Warn("some shards do not say that the operator has stopped", "error", err)
+		}
+	default:
+	}
+	return nil
+}
+
+// departMax bounds depart. The pod's grace period is 20 s.
+const departMax = 18 * time.Second
+
+// depart notes in the shards that the operator has stopped, unless another one takes over.
+func (f *flags) depart(ctx context.Context, m ctrl.Manager) error {
+	ctx, cancel := context.WithTimeout(ctx, departMax)
+	defer cancel()
+	rc := rest.CopyConfig(m.GetConfig())
+	rc.QPS = -1 // Announce limits its concurrent writes instead
+	direct, err := client.New(rc, client.Options{Scheme: m.GetScheme(), HTTPClient: m.GetHTTPClient(), Mapper: m.GetRESTMapper()})
+	if err != nil {
+		return err
+	}
+	return departure.Announce(ctx, direct, f.lease(), f.namespaces)
+}
+
+// lease returns the operator's lease as namespace/name, "" for none.
+func (f *flags) lease() string {
+	if !f.leaderElect {
+		return ""
+	}
+	return f.namespace + "/" + leaseName(f.namespaces)
 }
 
 // updateDefinition updates the CustomResourceDefinition. With an old one, the API server would drop unknown fields, and
@@ -120,9 +156,7 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	r := &controllers.Reconciler{
 		Client: m.GetClient(), Defaults: resource.Defaults{Image: f.image}, Namespace: f.namespace,
 		Dial: controllers.DialMembers, Events: m.GetEventRecorder("countinghouse-operator"), Workers: f.workers, Propagation: f.propagation,
-	}
-	if f.leaderElect {
-		r.Lease = f.namespace + "/" + leaseName(f.namespaces)
+		Lease: f.lease(),
 	}
 	if err := r.SetupWithManager(m); err != nil {
 		return nil, err
@@ -133,7 +167,7 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	if err := (&readers.Reconciler{Client: m.GetClient()}).SetupWithManager(m); err != nil {
 		return nil, err
 	}
-	if err := metrics.Registry.Register(&shardmetrics.Collector{Shards: m.GetClient(), Works: m.Elected()}); err != nil {
+	if err := metrics.Registry.Register(&shardmetrics.Collector{Shards: m.GetClient(), Works: m.Elected(), Operator: f.lease()}); err != nil {
 		return nil, err
 	}
 	if err := m.AddHealthzCheck("alive", healthz.Ping); err != nil {

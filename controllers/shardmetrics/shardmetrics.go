@@ -13,9 +13,12 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 )
 
-var condition = prometheus.NewDesc("countinghouse_shard_condition",
-	"1 while the condition of the InstrumentShard is true, else 0. The working operator reports all shards that it looks after.",
-	[]string{"namespace", "shard", "condition"}, nil)
+var (
+	condition = prometheus.NewDesc("countinghouse_shard_condition",
+		"1 while the condition of the InstrumentShard is true, else 0. A shard with an outdated status has only the condition Outdated.",
+		[]string{"operator", "namespace", "shard", "condition"}, nil)
+	working = prometheus.NewDesc("countinghouse_operator_working", "1 on the operator that holds the lease.", []string{"operator"}, nil)
+)
 
 // exported are the conditions that alerts need.
 var exported = []string{v1.ConditionReady, v1.ConditionAvailable, v1.ConditionDegraded, v1.ConditionStalled}
@@ -27,10 +30,15 @@ const listTimeout = 5 * time.Second
 type Collector struct {
 	Shards client.Reader   // the operator's cache
 	Works  <-chan struct{} // closed once this operator is elected; nil if it always is
+	// Operator is the lease, which tells the operators of several releases apart.
+	Operator string
 }
 
 // Describe implements prometheus.Collector.
-func (c *Collector) Describe(ch chan<- *prometheus.Desc) { ch <- condition }
+func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
+	ch <- condition
+	ch <- working
+}
 
 // Collect implements prometheus.Collector.
 func (c *Collector) Collect(ch chan<- prometheus.Metric) {
@@ -48,19 +56,24 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.NewInvalidMetric(condition, err)
 		return
 	}
+	ch <- prometheus.MustNewConstMetric(working, prometheus.GaugeValue, 1, c.Operator)
 	for i := range shards.Items {
 		s := &shards.Items[i]
-		for _, kind := range exported {
+		report := func(kind string, is bool) {
 			value := 0.0
-			if meta.IsStatusConditionTrue(s.Status.Conditions, kind) {
+			if is {
 				value = 1
 			}
-			ch <- prometheus.MustNewConstMetric(condition, prometheus.GaugeValue, value, s.Namespace, s.Name, kind)
+			ch <- prometheus.MustNewConstMetric(condition, prometheus.GaugeValue, value, c.Operator, s.Namespace, s.Name, kind)
 		}
-		hibernated := 0.0
-		if c := meta.FindStatusCondition(s.Status.Conditions, v1.ConditionAvailable); c != nil && c.Reason == v1.ReasonHibernated {
-			hibernated = 1
+		if s.Outdated(time.Now()) { // for example because the API server refuses the status
+			report("Outdated", true)
+			continue
 		}
-		ch <- prometheus.MustNewConstMetric(condition, prometheus.GaugeValue, hibernated, s.Namespace, s.Name, "Hibernated")
+		for _, kind := range exported {
+			report(kind, meta.IsStatusConditionTrue(s.Status.Conditions, kind))
+		}
+		available := meta.FindStatusCondition(s.Status.Conditions, v1.ConditionAvailable)
+		report("Hibernated", available != nil && available.Reason == v1.ReasonHibernated)
 	}
 }

@@ -4,8 +4,11 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	lua "github.com/yuin/gopher-lua"
+
+	v1 "github.com/countinghouse/countinghouse/api/v1"
 )
 
 // healthCheck returns the script for Argo CD, as docs/kubernetes.md has it.
@@ -22,6 +25,16 @@ func healthCheck(t *testing.T) string {
 	return script
 }
 
+// argoState returns an interpreter that has no more than Argo CD's: no string library, and os only through require.
+func argoState(t *testing.T) *lua.LState {
+	t.Helper()
+	l := lua.NewState()
+	if err := l.DoString(`package.loaded.os = {time = os.time, date = os.date}; os, string, math, io = nil`); err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
 // Argo CD runs the script with the same interpreter, and takes what it returns.
 func TestArgoCDUnderstandsShards(t *testing.T) {
 	script := healthCheck(t)
@@ -29,15 +42,20 @@ func TestArgoCDUnderstandsShards(t *testing.T) {
 	condition := func(kind, status string) string {
 		return `{type = "` + kind + `", status = "` + status + `", message = "` + kind + ` says why"}`
 	}
+	checked := func(ago time.Duration) string {
+		return metadata + `status = {checked = "` + time.Now().Add(-ago).UTC().Format(time.RFC3339) + `", `
+	}
+	recent := checked(v1.StatusLifetime - 30*time.Second)
 	for _, c := range []struct{ object, status, message string }{
 		{metadata, "Progressing", "the operator has not seen the latest change"},
 		{metadata + "status = {}", "Progressing", "the operator has not seen the latest change"},
-		{metadata + "status = {observedGeneration = 2, conditions = {" + condition("Ready", "True") + "}}", "Progressing", "the operator has not seen the latest change"},
-		{metadata + "status = {observedGeneration = 3, conditions = {" + condition("Ready", "True") + "}}", "Healthy", "Ready says why"},
-		{metadata + "status = {observedGeneration = 3, conditions = {" + condition("Ready", "False") + ", " + condition("Stalled", "False") + "}}", "Progressing", "Ready says why"},
-		{metadata + "status = {observedGeneration = 3, conditions = {" + condition("Ready", "False") + ", " + condition("Stalled", "True") + "}}", "Degraded", "Stalled says why"},
+		{recent + "observedGeneration = 2, conditions = {" + condition("Ready", "True") + "}}", "Progressing", "the operator has not seen the latest change"},
+		{recent + "observedGeneration = 3, conditions = {" + condition("Ready", "True") + "}}", "Healthy", "Ready says why"},
+		{recent + "observedGeneration = 3, conditions = {" + condition("Ready", "False") + ", " + condition("Stalled", "False") + "}}", "Progressing", "Ready says why"},
+		{recent + "observedGeneration = 3, conditions = {" + condition("Ready", "False") + ", " + condition("Stalled", "True") + "}}", "Degraded", "Stalled says why"},
+		{checked(v1.StatusLifetime+2*time.Second) + "observedGeneration = 3, conditions = {" + condition("Ready", "True") + "}}", "Unknown", "no operator has looked for 5 minutes"},
 	} {
-		l := lua.NewState()
+		l := argoState(t)
 		if err := l.DoString("obj = {" + c.object + "}"); err != nil {
 			t.Fatal(err)
 		}

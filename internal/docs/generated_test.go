@@ -56,7 +56,7 @@ var metricSections = []struct {
 	{"Exchange and its shard map", "", []string{"countinghouse_shards_"}},
 	{"Two exchanges", "An exchange with `--partner` has the first ones, and one that stands by the others.", []string{"countinghouse_pair_", "countinghouse_standby_"}},
 	{"Gateway", "", []string{"countinghouse_gateway_"}},
-	{"Operator", "Beside those of controller-runtime.", []string{"countinghouse_shard_"}},
+	{"Operator", "Beside those of controller-runtime.", []string{"countinghouse_shard_", "countinghouse_operator_"}},
 	{"Storage node", "", []string{"storagenode_"}},
 	{"Storage node: log on disk", "", []string{"countinghouse_wal_"}},
 	{"Storage node: store", "", []string{"countinghouse_store_"}},

@@ -174,6 +174,7 @@ var allowed = map[string][]string{
 	"controllers/certificates": {"identity"},
 	"controllers/resource":     {"api/v1"},
 	"controllers/decide":       {"api/v1", "controllers/podstate", "controllers/resource", "storagenode/client", "storagenode/storagepb"},
+	"controllers/departure":    {"api/v1", "internal/sleep"},
 	"controllers/podstate":     {"controllers/resource"},
 	"controllers/readers":      {"controllers/podstate", "controllers/resource"},
 	"controllers/reclaim":      {},
@@ -197,7 +198,7 @@ var allowed = map[string][]string{
 	"cmd/storagenode":   {"storagenode/node", "version"},
 	"cmd/exchange":      {"internal/program", "exchange/command"},
 	"cmd/gateway":       {"gateways/command", "internal/program"},
-	"cmd/operator":      {"internal/program", "api/v1", "config/crd", "controllers", "controllers/readers", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
+	"cmd/operator":      {"internal/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/readers", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
 	"cmd/countinghouse": {"cmd/countinghouse/", "internal/output", "internal/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
 		"internal/output", "internal/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
