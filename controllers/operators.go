@@ -61,8 +61,10 @@ func (r *Reconciler) renew(ctx context.Context, namespace string, now time.Time)
 	if apierrors.IsNotFound(err) {
 		return r.noted(ctx, r.Create(ctx, want))
 	}
-	if err != nil {
+	if apierrors.IsForbidden(err) {
 		return r.noted(ctx, err)
+	} else if err != nil {
+		return false, err
 	}
 	operator, renewed := resource.Tenure(have)
 	switch silence := now.Sub(renewed); {
@@ -85,7 +87,7 @@ func (r *Reconciler) noted(ctx context.Context, err error) (own bool, _ error) {
 	switch {
 	case apierrors.IsAlreadyExists(err) || apierrors.IsConflict(err):
 		return false, nil // another operator was faster
-	case apierrors.IsForbidden(err) || apierrors.IsInvalid(err):
+	case err != nil && ctx.Err() == nil:
 		log.FromContext(ctx).Info("other operators do not know that this one manages the namespace", "because", err.Error())
 		return true, nil
 	}

@@ -371,11 +371,11 @@ func (p *pass) forget(ctx context.Context) error {
 		if p.raft.Members[m.ID] != nil || m.Role == v1.RoleJoining {
 			continue
 		}
-		gone, err := p.clear(ctx, m)
-		if err != nil {
+		gone, failed := p.clear(ctx, m)
+		if err := p.tolerate(ctx, "former member "+m.ID, failed); err != nil {
 			return err
 		}
-		if gone {
+		if gone && failed == nil {
 			p.status().Members = slices.Delete(p.status().Members, i, i+1)
 			i--
 			if err := p.remember(ctx); err != nil {

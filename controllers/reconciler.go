@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -19,7 +18,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
-	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -32,6 +30,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/retry"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -45,10 +44,6 @@ const (
 	// againLater is the delay for a shard that needs nothing. No watch reports that its
 	// leader refuses records, for example because disks are full.
 	againLater = 10 * time.Second
-	// failedFirst and failedMax bound the retry delay after an error. Retries must continue,
-	// because no watch reports that the cause, such as a quota, has been fixed.
-	failedFirst = 100 * time.Millisecond
-	failedMax   = 15 * time.Second
 	// A shard that has been waiting for t is reconciled again after t/againShare.
 	againShare = 16
 	// growAgain is the delay before the operator asks again for a volume that could not
@@ -111,17 +106,8 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 		Owns(&corev1.Pod{}).Owns(&corev1.Service{}).Owns(&policyv1.PodDisruptionBudget{}).Owns(&networkingv1.NetworkPolicy{}).
 		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(ofShard)).
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(ofCluster)).
-		WithOptions(controller.Options{MaxConcurrentReconciles: r.Workers, RateLimiter: retries()}).
+		WithOptions(controller.Options{MaxConcurrentReconciles: r.Workers, RateLimiter: retry.Delays()}).
 		Complete(r)
-}
-
-// retries returns the delays after errors: growing for each shard, and at most 10 retries
-// a second for all of them.
-func retries() workqueue.TypedRateLimiter[ctrl.Request] {
-	return workqueue.NewTypedMaxOfRateLimiter(
-		workqueue.NewTypedItemExponentialFailureRateLimiter[ctrl.Request](failedFirst, failedMax),
-		&workqueue.TypedBucketRateLimiter[ctrl.Request]{Limiter: rate.NewLimiter(10, 100)},
-	)
 }
 
 // indexShard indexes cached objects by the name of their shard. Without it each
@@ -252,7 +238,11 @@ func (p *pass) run(ctx context.Context) error {
 func (p *pass) reconcile(ctx context.Context) error {
 	if !p.shard.DeletionTimestamp.IsZero() {
 		// Another controller's finalizer may delay the deletion. The objects that the shard owns are deleted with it.
-		return p.retain(ctx)
+		if err := p.retain(ctx); err != nil {
+			return err
+		}
+		p.later("the shard is being deleted")
+		return client.IgnoreNotFound(p.report(ctx))
 	}
 	if p.shard.Spec.Paused {
 		if err := errors.Join(p.retain(ctx), p.certificates(ctx)); err != nil {

@@ -12,6 +12,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
@@ -26,13 +27,18 @@ const refusalText = "the policy of this test"
 // refuse has the API server refuse a kind of write to a kind of object while on is set. It
 // returns how often it did.
 func (w *world) refuse(verb, kind string, on *bool) (times *int) {
+	return w.fail(verb, kind, on, apierrors.NewForbidden(corev1.Resource(kind), "", errors.New(refusalText)))
+}
+
+// fail is refuse with any error.
+func (w *world) fail(verb, kind string, on *bool, with error) (times *int) {
 	times = new(int)
 	refused := func(v string, o client.Object) error {
 		if !*on || v != verb || fmt.Sprintf("%T", o) != kind {
 			return nil
 		}
 		*times++
-		return apierrors.NewForbidden(corev1.Resource(kind), o.GetName(), errors.New(refusalText))
+		return with
 	}
 	w.operator = interceptor.NewClient(w.client, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
@@ -83,7 +89,7 @@ func TestEveryRefusedWrite(t *testing.T) {
 				on := true
 				times := w.refuse(verb, kind, &on)
 				w.disturb(verb, around)
-				said := kind == "*v1.PersistentVolume" // an operator of single namespaces has no right to them
+				said := false
 				for range 60 {
 					_ = w.reconcile()
 					for _, c := range w.shard().Status.Conditions {
@@ -148,4 +154,61 @@ func (w *world) disturb(verb string, around []client.Object) {
 	w.spec(func(s *v1.InstrumentShardSpec) {
 		s.Replicas, s.Image, s.Storage.Size, s.Storage.Retention.WhenDeleted = replicas, fixedImage, resource.MustParse("20Gi"), v1.RetentionDelete
 	})
+}
+
+// A write that fails, whatever the error, keeps no member from getting a pod with the new spec.
+func TestAFailedWriteHoldsUpNothingElse(t *testing.T) {
+	denied := apierrors.NewBadRequest(refusalText)                   // by a webhook that names no code
+	unanswered := apierrors.NewInternalError(errors.New("no reply")) // the webhook is down
+	for name, c := range map[string]struct {
+		verb, kind string
+		with       error
+		change     func(*v1.InstrumentShardSpec)
+		stalled    bool
+	}{
+		"the claim of a former member": {"delete", "*v1.PersistentVolumeClaim", denied, func(s *v1.InstrumentShardSpec) { s.Replicas = 3 }, true},
+		"a larger claim":               {"patch", "*v1.PersistentVolumeClaim", unanswered, func(s *v1.InstrumentShardSpec) { s.Storage.Size = resource.MustParse("20Gi") }, false},
+		"the operator's note":          {"update", "*v1.ConfigMap", unanswered, func(*v1.InstrumentShardSpec) {}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			w.lease = "system/operator"
+			w.runs(5)
+			times := w.fail(c.verb, c.kind, new(true), c.with)
+			for _, change := range []func(*v1.InstrumentShardSpec){c.change, func(s *v1.InstrumentShardSpec) { s.Image = fixedImage }} {
+				w.spec(change)
+				for range 25 {
+					w.certs.clock = w.certs.clock.Add(tenureRenew)
+					_ = w.reconcile()
+					w.kubelet()
+					w.everyoneTalks()
+				}
+			}
+			s := w.shard()
+			for _, m := range s.Status.Members {
+				if pod := w.pod(m.ID); m.Role != v1.RoleLeaving && (pod == nil || pod.Spec.Containers[0].Image != fixedImage) {
+					t.Errorf("member %s has no pod with the new image", m.ID)
+				}
+			}
+			if *times == 0 || s.Status.ReadyReplicas != s.Spec.Replicas || meta.IsStatusConditionTrue(s.Status.Conditions, v1.ConditionStalled) != c.stalled {
+				t.Errorf("%d failures, %d ready, want stalled %t: %+v", *times, s.Status.ReadyReplicas, c.stalled, s.Status.Conditions)
+			}
+		})
+	}
+}
+
+// Somebody else's finalizer may hold a deleted shard for days.
+func TestADeletedShardKeepsItsStatusTrue(t *testing.T) {
+	w := newWorld(t)
+	w.runs(3)
+	s := w.shard()
+	s.Finalizers = []string{"example.com/backup"}
+	if err := errors.Join(w.client.Update(t.Context(), s), w.client.Delete(t.Context(), s), w.client.Delete(t.Context(), w.pod("futures-2"))); err != nil {
+		t.Fatal(err)
+	}
+	w.converge()
+	if st := w.shard().Status; st.ReadyReplicas != 2 || meta.IsStatusConditionTrue(st.Conditions, v1.ConditionReady) {
+		t.Errorf("%d ready: %+v", st.ReadyReplicas, st.Conditions)
+	}
 }

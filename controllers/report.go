@@ -19,10 +19,11 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/retry"
 )
 
 // checkedEvery is how often Checked is refreshed if nothing else changes. Each refresh is a write to the API server.
-const checkedEvery = 4 * time.Minute
+const checkedEvery = v1.StatusLifetime - time.Minute
 
 // report stores the status if it has changed, or if Checked is due for a refresh.
 func (p *pass) report(ctx context.Context) error {
@@ -61,7 +62,7 @@ func (p *pass) reportFailure(ctx context.Context, err error) error {
 	}
 	p.shard.Status = *p.before.DeepCopy()
 	p.waits = nil
-	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) {
+	if retry.Refused(err) {
 		p.stall("blocked: %v", err)
 	} else {
 		p.later("blocked: %v", err)

@@ -33,7 +33,7 @@ func (p *pass) restore(ctx context.Context) error {
 	case pod == nil || p.ends(pod):
 		return nil
 	}
-	return p.delete(ctx, pod)
+	return p.tolerate(ctx, "pod of the restore", p.delete(ctx, pod))
 }
 
 // fill takes the next step of a restore. pod is the one that restores, nil for none.

@@ -19,6 +19,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/retry"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -296,12 +297,12 @@ func TestRefusedPodsAreStated(t *testing.T) {
 }
 
 func TestDelayAfterErrorsIsBounded(t *testing.T) {
-	r := retries()
+	r := retry.Delays()
 	var last time.Duration
 	for range 50 {
 		last = r.When(ctrl.Request{})
 	}
-	if last != failedMax {
+	if last != retry.DelayMax {
 		t.Errorf("after 50 errors in a row: %v", last)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/retry"
 )
 
 // storage creates the volume claim of each member, once, and lets claims grow. It marks
@@ -76,7 +77,7 @@ func (p *pass) storage(ctx context.Context) error {
 			small = append(small, claim)
 		}
 	}
-	if err := p.growAll(ctx, small); err != nil {
+	if err := p.tolerate(ctx, "growth of volumes", p.growAll(ctx, small)); err != nil {
 		return err
 	}
 	if !changed {
@@ -93,7 +94,7 @@ func (p *pass) tolerate(ctx context.Context, what string, err error) error {
 		return nil
 	case ctx.Err() != nil || apierrors.IsConflict(err):
 		return err
-	case apierrors.IsForbidden(err) || apierrors.IsInvalid(err):
+	case retry.Refused(err):
 		p.stall("%s: %v", what, err)
 	default:
 		p.later("%s: %v", what, err)
@@ -175,7 +176,7 @@ func (p *pass) grow(ctx context.Context, claim *corev1.PersistentVolumeClaim) (r
 	before := claim.DeepCopy()
 	claim.Spec.Resources.Requests[corev1.ResourceStorage] = p.shard.Spec.Storage.Size
 	err = p.r.Patch(ctx, claim, client.MergeFrom(before))
-	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) {
+	if retry.Refused(err) {
 		refusal = fmt.Sprintf("volume claim %s can not grow: %v", claim.Name, err)
 		p.event(corev1.EventTypeWarning, "VolumeStays", "%s", refusal)
 		return refusal, nil

@@ -161,7 +161,7 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	if err := r.SetupWithManager(m); err != nil {
 		return nil, err
 	}
-	if err := (&shardmap.Reconciler{Client: m.GetClient()}).SetupWithManager(m); err != nil {
+	if err := (&shardmap.Reconciler{Client: m.GetClient(), Events: r.Events}).SetupWithManager(m); err != nil {
 		return nil, err
 	}
 	if err := (&readers.Reconciler{Client: m.GetClient()}).SetupWithManager(m); err != nil {

@@ -18,10 +18,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/retry"
 )
 
 const (
@@ -47,7 +49,7 @@ type Reconciler struct {
 func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 	r.ask.Timeout = askTimeout
 	return ctrl.NewControllerManagedBy(m).Named("readers").
-		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(ofRelease)).Complete(r)
+		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(ofRelease)).WithOptions(controller.Options{RateLimiter: retry.Delays()}).Complete(r)
 }
 
 func ofRelease(_ context.Context, o client.Object) []ctrl.Request {

@@ -28,7 +28,7 @@ type Volumes struct {
 }
 
 // Keep makes a volume outlast its claim. It returns false if it could not, because the
-// volume is gone or may not be read or changed.
+// volume is gone or may not be read. A change that is refused is an error.
 func (v *Volumes) Keep(ctx context.Context, c client.Client, uncached client.Reader, name string) (bool, error) {
 	volume, err := v.get(ctx, uncached, name)
 	if err != nil || volume == nil {
@@ -40,7 +40,8 @@ func (v *Volumes) Keep(ctx context.Context, c client.Client, uncached client.Rea
 	before := volume.DeepCopy()
 	volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimRetain
 	metav1.SetMetaDataAnnotation(&volume.ObjectMeta, Annotation, string(corev1.PersistentVolumeReclaimDelete))
-	return v.may(c.Patch(ctx, volume, client.MergeFrom(before)))
+	err = c.Patch(ctx, volume, client.MergeFrom(before))
+	return err == nil, client.IgnoreNotFound(err)
 }
 
 // Release undoes Keep. A volume whose claim is gone already is deleted then, if that was
@@ -53,8 +54,7 @@ func (v *Volumes) Release(ctx context.Context, c client.Client, uncached client.
 	before := volume.DeepCopy()
 	volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimPolicy(volume.Annotations[Annotation])
 	delete(volume.Annotations, Annotation)
-	_, err = v.may(c.Patch(ctx, volume, client.MergeFrom(before)))
-	return err
+	return client.IgnoreNotFound(c.Patch(ctx, volume, client.MergeFrom(before)))
 }
 
 func (v *Volumes) get(ctx context.Context, uncached client.Reader, name string) (*corev1.PersistentVolume, error) {
@@ -62,17 +62,12 @@ func (v *Volumes) get(ctx context.Context, uncached client.Reader, name string) 
 		return nil, nil
 	}
 	volume := new(corev1.PersistentVolume)
-	if ok, err := v.may(uncached.Get(ctx, client.ObjectKey{Name: name}, volume)); !ok {
-		return nil, err
+	switch err := uncached.Get(ctx, client.ObjectKey{Name: name}, volume); {
+	case apierrors.IsForbidden(err):
+		v.refused.Store(time.Now().Unix())
+		return nil, nil
+	case err != nil:
+		return nil, client.IgnoreNotFound(err)
 	}
 	return volume, nil
-}
-
-// may returns false and no error if there is no such volume, or no access to it.
-func (v *Volumes) may(err error) (bool, error) {
-	if apierrors.IsForbidden(err) {
-		v.refused.Store(time.Now().Unix())
-		return false, nil
-	}
-	return err == nil, client.IgnoreNotFound(err)
 }

@@ -14,15 +14,18 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/events"
 	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/retry"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -73,6 +76,8 @@ type Reconciler struct {
 	client.Client
 	// Uncached reads what the cache does not hold.
 	Uncached client.Reader
+	// Events receives a warning on one of the cluster's shards if the map cannot be written.
+	Events events.EventRecorder
 }
 
 // SetupWithManager registers the reconciler for all shards.
@@ -95,7 +100,7 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 			}
 		},
 		DeleteFunc: func(_ context.Context, e event.DeleteEvent, q queue) { enqueue(e.Object, q) },
-	}).Complete(r)
+	}).WithOptions(controller.Options{RateLimiter: retry.Delays()}).Complete(r)
 }
 
 // Reconcile writes the map of a cluster if it has changed, and deletes it with the last shard.
@@ -113,7 +118,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if exists && have.Labels[resource.LabelCluster] != req.Name {
 		return ctrl.Result{}, fmt.Errorf("ConfigMap %s already exists and is not the operator's: rename it, or the cluster", have.Name)
 	}
-	if !slices.ContainsFunc(shards.Items, func(s v1.InstrumentShard) bool { return s.Spec.Cluster == req.Name }) {
+	first := slices.IndexFunc(shards.Items, func(s v1.InstrumentShard) bool { return s.Spec.Cluster == req.Name })
+	if first < 0 {
 		if !exists {
 			return ctrl.Result{}, nil
 		}
@@ -142,6 +148,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{RequeueAfter: settle}, nil
 	}
 	if err != nil {
+		r.Events.Eventf(shards.Items[first].DeepCopy(), nil, corev1.EventTypeWarning, "ShardMapOutdated", "Publish", "ConfigMap %s: %v", want.Name, err)
 		return ctrl.Result{}, fmt.Errorf("shard map of cluster %s: %w", req.Name, err)
 	}
 	return ctrl.Result{RequeueAfter: again}, r.hasten(ctx, want)

@@ -1,6 +1,7 @@
 package shardmap
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -9,9 +10,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/tools/events"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
@@ -166,5 +169,19 @@ func TestForeignConfigMap(t *testing.T) {
 	var c corev1.ConfigMap
 	if err := f.Get(t.Context(), types.NamespacedName{Namespace: "trading", Name: "demo-shards"}, &c); err != nil || c.Data["mine"] != "yes" {
 		t.Errorf("it has become %v, %v", c.Data, err)
+	}
+}
+
+func TestARefusedMapIsReported(t *testing.T) {
+	f, told := newFixture(t, shard("s1", []string{"IF2501"}, v1.RoleLeader)), events.NewFakeRecorder(1)
+	full := interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{
+		Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
+			return apierrors.NewBadRequest("exceeded quota")
+		},
+	})
+	r := &Reconciler{Client: full, Uncached: f, Events: told}
+	_, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: types.NamespacedName{Namespace: "trading", Name: "demo"}})
+	if err == nil || len(told.Events) != 1 || !strings.Contains(<-told.Events, "demo-shards: exceeded quota") {
+		t.Errorf("no event names the ConfigMap and the reason; error: %v", err)
 	}
 }
