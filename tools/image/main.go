@@ -150,7 +150,8 @@ func layer(version, dir string) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return out.Bytes(), w.Close()
+	err = w.Close() // writes the end of the archive
+	return out.Bytes(), err
 }
 
 // materials returns the modules that a program is built of, as Go has recorded them in it.
@@ -168,6 +169,7 @@ func materials(version, path string) ([]byte, error) {
 	}
 	if metadata, ok := bill["metadata"].(map[string]any); ok {
 		delete(metadata, "timestamp")
+		delete(metadata, "tools") // has hashes of the generator, which differ from machine to machine
 	}
 	return json.MarshalIndent(bill, "", " ")
 }
