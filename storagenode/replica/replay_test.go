@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"io"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -120,6 +122,34 @@ func TestTheReplayEnds(t *testing.T) {
 	}
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// The log keeps entries behind a snapshot for followers that lag. A start spends no memory on them.
+func TestAStartCachesOnlyWhatItReplays(t *testing.T) {
+	r, cfg, _ := single(t, func(c *Config) { c.TrailingEntries = 100 })
+	awaitOwner(t, r)
+	fill(t, r, 1, 5)
+	if _, err := r.Snapshot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	end := r.logs.SnapshotEntry().Index
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	r = newReplica(cfg.withDefaults())
+	if err := r.openFiles(); err != nil {
+		t.Fatal(err)
+	}
+	defer r.closeFiles()
+	log := r.closers[slices.IndexFunc(r.closers, func(c io.Closer) bool { _, ok := c.(*wal.WAL); return ok })].(*wal.WAL)
+	for misses, index := range []uint64{end, end - 1} {
+		if err := log.GetLog(index, new(raft.Log)); err != nil {
+			t.Fatal(err)
+		}
+		if got := metric(t, log.Metrics(), "countinghouse_wal_cache_misses_total"); got != float64(misses) {
+			t.Errorf("%v reads from disk after entry %d, want %d", got, index, misses)
+		}
 	}
 }
 

@@ -145,10 +145,14 @@ func (r *Replica) openFiles() error {
 		return err
 	}
 	r.disk.Check()
-	if err := r.openLogs(); err != nil {
+	newest, err := r.openSnapshots()
+	if err != nil {
 		return err
 	}
-	if err := r.openStore(); err != nil {
+	if err := r.openLogs(newest); err != nil {
+		return err
+	}
+	if err := r.openStore(newest); err != nil {
 		return err
 	}
 	r.cfg.Transport.Log = r.logs
@@ -174,14 +178,14 @@ func (r *Replica) fatal(err error) {
 
 func (r *Replica) path(name string) string { return r.cfg.FS.PathJoin(r.cfg.DataDir, name) }
 
-func (r *Replica) openLogs() error {
+func (r *Replica) openLogs(newest *snapshots.Meta) error {
 	stable, err := r.cfg.OpenStable(r.cfg.FS, filepath.Clean(r.path(datadir.StableFile)))
 	if err != nil {
 		return err
 	}
 	r.closers = append(r.closers, stable)
 	r.stable = raftlog.NewStable(stable, r.disk)
-	logs, err := r.openWAL()
+	logs, err := r.openWAL(newest)
 	if err != nil {
 		return err
 	}
@@ -213,11 +217,14 @@ func (r *Replica) checkTerm() error {
 	return nil
 }
 
-func (r *Replica) openWAL() (*wal.WAL, error) {
+func (r *Replica) openWAL(newest *snapshots.Meta) (*wal.WAL, error) {
 	o := r.cfg.WAL
 	o.OnFatal = r.fatal
 	if o.ReplayBytes == 0 {
 		o.ReplayBytes = replayBytes(r.cfg.Store.MemtablesMax(), debug.SetMemoryLimit(-1))
+	}
+	if newest != nil {
+		o.ReplayFrom = newest.Raft.Index
 	}
 	w, err := wal.Open(r.fs, r.path(datadir.WalDir), o)
 	if err == nil {
@@ -226,25 +233,24 @@ func (r *Replica) openWAL() (*wal.WAL, error) {
 	return w, err
 }
 
-// openStore opens the snapshots and the live store.
-func (r *Replica) openStore() error {
-	var err error
-	fs := r.fs
+// openSnapshots opens the snapshots and returns the newest, nil for none.
+func (r *Replica) openSnapshots() (newest *snapshots.Meta, err error) {
 	r.snapshots, err = snapshots.Open(snapshots.Options{
-		FS: fs, Dir: r.path(datadir.SnapshotsDir), Cluster: r.cfg.Cluster, Shard: r.cfg.Shard, ReserveBytes: r.cfg.DiskReserveBytes,
+		FS: r.fs, Dir: r.path(datadir.SnapshotsDir), Cluster: r.cfg.Cluster, Shard: r.cfg.Shard, ReserveBytes: r.cfg.DiskReserveBytes,
 		Now: r.cfg.WallClock, Damaged: func() bool { return r.damage() != nil }, OnNewest: r.noteNewest, Logger: r.cfg.Logger,
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
+	return r.snapshots.Newest()
+}
+
+// openStore opens the live store and brings it up to the newest snapshot.
+func (r *Replica) openStore(newest *snapshots.Meta) (err error) {
 	r.machine, err = statemachine.Open(statemachine.Options{
-		FS: fs, DataDir: r.cfg.DataDir, Store: r.storeOptions(), Snapshots: r.snapshots, SnapshotBytes: r.cfg.SnapshotBytes,
+		FS: r.fs, DataDir: r.cfg.DataDir, Store: r.storeOptions(), Snapshots: r.snapshots, SnapshotBytes: r.cfg.SnapshotBytes,
 		AwaitDurable: r.logs.AwaitDurable, WantSnapshot: r.wantSnapshot, OnMembers: r.setMembers, OnFatal: r.fatal, Logger: r.cfg.Logger,
 	})
-	if err != nil {
-		return err
-	}
-	newest, err := r.snapshots.Newest()
 	if err != nil {
 		return err
 	}

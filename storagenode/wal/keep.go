@@ -18,6 +18,7 @@ const (
 // scanned. It has its own goroutine.
 type keeper struct {
 	cache cache
+	from  uint64 // entries before this index are skipped
 	ext   []byte // the last entry's extensions; most entries have the same
 
 	found []foundFrame // the chunk that the scanner is filling
@@ -34,12 +35,12 @@ type foundFrame struct {
 }
 
 // newKeeper returns nil if there is no room for any entry.
-func newKeeper(bytesMax int64) *keeper {
+func newKeeper(bytesMax int64, from uint64) *keeper {
 	if bytesMax <= 0 {
 		return nil
 	}
 	k := &keeper{
-		cache:  cache{bytesMax: bytesMax},
+		cache: cache{bytesMax: bytesMax}, from: from,
 		frames: make(chan []foundFrame, keepBacklog), done: make(chan struct{}),
 	}
 	go k.run()
@@ -48,7 +49,7 @@ func newKeeper(bytesMax int64) *keeper {
 
 // take adds the entry whose frame, already checked, is at the start of b.
 func (k *keeper) take(b []byte, h *frameHeader) {
-	if k == nil {
+	if k == nil || h.index < k.from {
 		return
 	}
 	k.found = append(k.found, foundFrame{*h, b})

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"syscall"
@@ -231,6 +232,24 @@ func TestACutEndsTheReplay(t *testing.T) {
 		mustDelete(t, w, first, last)
 		if w.cache.bytesMax != 1 || w.cache.count != 0 {
 			t.Errorf("from %d on: %d entries are kept, of %d bytes", first, w.cache.count, w.cache.bytesMax)
+		}
+	}
+}
+
+func TestEntriesBeforeTheReplayAreNotKept(t *testing.T) {
+	im, want := longLog(t, 60)
+	for skipped := range len(want) + 1 {
+		opts := smallOptions
+		opts.ReplayBytes, opts.ReplayFrom = 1<<20, want[0].Index+uint64(skipped)
+		w := mustOpen(t, im.put(t), opts)
+		if n := int(w.cache.count); n != len(want)-skipped || n > 0 && w.cache.first != opts.ReplayFrom {
+			t.Errorf("from %d on: %d entries of %d are kept, from %d on", opts.ReplayFrom, n, len(want), w.cache.first)
+		}
+		for i := range want {
+			var got raft.Log
+			if err := w.GetLog(want[i].Index, &got); err != nil || !bytes.Equal(got.Data, want[i].Data) {
+				t.Fatalf("from %d on: entry %d: %v", opts.ReplayFrom, want[i].Index, err)
+			}
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // recover restores the log from the directory, cleans up after a crash, and makes the
 // result durable.
 func (w *WAL) recover() error {
-	v, err := surveyDir(w.fs, w.dir, w.cache.bytesMax)
+	v, err := surveyDir(w.fs, w.dir, w.cache.bytesMax, w.opts.ReplayFrom)
 	if err != nil {
 		return err
 	}

@@ -343,7 +343,7 @@ func outcomeOfFlip(t *testing.T, im image, want []*raft.Log, what string) string
 	t.Helper()
 	fs := im.put(t)
 	sum, verr := Verify(fs, testDir, func(Finding) {})
-	s, err := surveyDir(fs, testDir, 0)
+	s, err := surveyDir(fs, testDir, 0, 0)
 	switch {
 	case errors.Is(err, record.ErrCorrupt):
 		if verr != nil || sum.Damaged == 0 {

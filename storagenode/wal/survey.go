@@ -25,6 +25,7 @@ type survey struct {
 	page, group []byte
 
 	keepBytes int64   // how many bytes of entries may still be kept
+	keepFrom  uint64  // entries before this index are not kept
 	kept      []cache // one for each segment in chain; together they hold consecutive entries
 
 	buf []byte
@@ -38,9 +39,9 @@ type surveyed struct {
 }
 
 // surveyDir surveys dir. The result has no chain if the log was never written to. It
-// keeps the newest entries, up to keepBytes.
-func surveyDir(fs vfs.FS, dir string, keepBytes int64) (*survey, error) {
-	v := &survey{fs: fs, dir: dir, keepBytes: keepBytes}
+// keeps the newest entries, up to keepBytes, from index keepFrom on.
+func surveyDir(fs vfs.FS, dir string, keepBytes int64, keepFrom uint64) (*survey, error) {
+	v := &survey{fs: fs, dir: dir, keepBytes: keepBytes, keepFrom: keepFrom}
 	if err := v.list(); err != nil {
 		return nil, err
 	}
@@ -148,7 +149,7 @@ func (v *survey) load(path string, bytesMax int64, look func(*load)) error {
 // scan scans a segment and keeps its entries while there is room. It must be called for
 // the segments from the newest to the oldest.
 func (v *survey) scan(l *load, s *surveyed) {
-	k := newKeeper(v.keepBytes)
+	k := newKeeper(v.keepBytes, v.keepFrom)
 	s.scan = scanFrames(l, &s.header, k)
 	c := k.finish()
 	v.kept = slices.Insert(v.kept, 0, c)

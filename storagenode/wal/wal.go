@@ -35,6 +35,9 @@ type Options struct {
 	// newest entries that it reads up to this limit, because Raft reads all entries
 	// after a start.
 	ReplayBytes int64
+	// ReplayFrom is the first entry that Raft will read after the start. Open checks the entries before it, but does
+	// not keep them: the first use of memory is most of what a start costs.
+	ReplayFrom uint64
 	// RecycleFiles limits how many files of deleted segments are kept for reuse; 0
 	// means DefaultRecycleFiles, a negative number none.
 	RecycleFiles int
