@@ -23,7 +23,7 @@ const batchMagic = "CHB1"
 var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Batch is a checked batch. It shares the memory of the bytes it was parsed from, which must not change while it is in
-// use. A batch from CheckPacked is still packed: it has a Reader instead of Records.
+// use. A batch from CheckPacked is still packed: it has no Records, see ReadPart.
 type Batch struct {
 	Instrument Symbol
 	Epoch      uint64
@@ -32,7 +32,10 @@ type Batch struct {
 	Records    []Record // 1 … MaxBatchRecords, seq ascending from FirstSeq; nil if the batch is packed
 	Bytes      []byte   // header and records, packed or not
 
-	ends *[2]Record // the first and the last record of a packed batch; otherwise nil
+	// Of a packed batch only:
+
+	ends  *[2]Record // the first and the last record
+	parts []unpacker // the state at the start of each part but the first
 }
 
 // Packed reports whether b comes from CheckPacked.

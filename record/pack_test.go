@@ -34,7 +34,7 @@ func mustPack(tb testing.TB, rs []Record) (packed []byte, b *Batch) {
 	return packed, b
 }
 
-// unpackBothWays is UnpackBatch. It fails the test unless CheckPacked and Reader give the same records, or the same kind
+// unpackBothWays is UnpackBatch. It fails the test unless CheckPacked and ReadPart give the same records, or the same kind
 // of error.
 func unpackBothWays(t *testing.T, packed []byte) (Batch, error) {
 	t.Helper()
@@ -46,18 +46,20 @@ func unpackBothWays(t *testing.T, packed []byte) (Batch, error) {
 	if err != nil {
 		return want, wantErr
 	}
-	r := got.Reader()
-	defer r.Close()
 	var all []Record
-	for {
-		rs, err := r.Next()
-		if err != nil {
-			t.Fatal(err)
+	for part := 0; part*PartRecords < got.Len(); part++ {
+		r := got.ReadPart(part)
+		for {
+			rs, err := r.Next()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(rs) == 0 {
+				break
+			}
+			all = append(all, rs...)
 		}
-		if len(rs) == 0 {
-			break
-		}
-		all = append(all, rs...)
+		r.Close()
 	}
 	first, last := got.Ends()
 	if !slices.Equal(all, want.Records) || *first != all[0] || *last != all[len(all)-1] || got.Len() != len(all) || got.Size() != len(want.Bytes) ||
@@ -125,7 +127,7 @@ func TestPackedBatchReadsBack(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
-	for _, n := range []int{1, 2, 3, 10, 99, pieceRecords, pieceRecords + 1, 1000, MaxBatchRecords} {
+	for _, n := range []int{1, 2, 3, 10, 99, pieceRecords, pieceRecords + 1, 1000, PartRecords, PartRecords + 1, MaxBatchRecords} {
 		packed, b := mustPack(t, scrambled(rnd, n))
 		got, err := unpackBothWays(t, packed)
 		if err != nil {

@@ -64,12 +64,15 @@ func CheckPacked(packed []byte) (Batch, error) {
 	if err != nil {
 		return Batch{}, err
 	}
-	b.ends = new([2]Record)
-	r := b.reader(count)
+	b.ends, b.parts = new([2]Record), make([]unpacker, 0, (count-1)/PartRecords)
+	r := b.reader(0, count)
 	defer r.Close()
 	crc := b.HeaderCRC()
 	var invalid error // damage that the checksum explains is reported as such
 	for seq := b.FirstSeq; r.left > 0; {
+		if seq != b.FirstSeq && (seq-b.FirstSeq)%PartRecords == 0 {
+			b.parts = append(b.parts, r.u)
+		}
 		rs, err := r.Next()
 		if err != nil {
 			return Batch{}, err
@@ -113,7 +116,10 @@ func unclearedBatch(header []byte, size int) []byte {
 // pieceRecords is how many records a PackedReader unpacks at once. Their 16 KiB stay in the nearest CPU cache.
 const pieceRecords = 128
 
-// PackedReader reads the records of a packed batch, piece by piece. Only one goroutine may use it.
+// PartRecords is the distance between the records at which a reader of a packed batch can start.
+const PartRecords = 8 * pieceRecords
+
+// PackedReader reads records of a packed batch, piece by piece. Only one goroutine may use it.
 type PackedReader struct {
 	piece [pieceRecords]Record
 	u     unpacker
@@ -122,12 +128,19 @@ type PackedReader struct {
 
 var packedReaders = sync.Pool{New: func() any { return new(PackedReader) }}
 
-// Reader returns a reader of a batch from CheckPacked. The caller must close it.
-func (b *Batch) Reader() *PackedReader { return b.reader(b.Len()) }
+// ReadPart returns a reader of part i of a batch from CheckPacked: up to PartRecords records, from record
+// i × PartRecords on, which must exist. The caller must close it.
+func (b *Batch) ReadPart(i int) *PackedReader {
+	return b.reader(i, min(PartRecords, b.Len()-i*PartRecords))
+}
 
-func (b *Batch) reader(count int) *PackedReader {
+func (b *Batch) reader(part, count int) *PackedReader {
 	r := packedReaders.Get().(*PackedReader)
-	r.u.begin(b.Instrument, b.FirstSeq, slices.Clip(b.Bytes[BatchHeaderSize:]))
+	if part == 0 {
+		r.u.begin(b.Instrument, b.FirstSeq, slices.Clip(b.Bytes[BatchHeaderSize:]))
+	} else {
+		r.u = b.parts[part-1]
+	}
 	r.left = count
 	return r
 }

@@ -1,5 +1,5 @@
 // Package memtable holds an instrument's records that are in no sorted table yet. Batches collect in an open part,
-// which is then closed into a run with a Bloom filter. A large batch is a run by itself, and stays packed.
+// which is then closed into a run with a Bloom filter. A large batch stays packed, and each of its parts is a run.
 //
 // Errors of reads wrap record.ErrCorrupt and mean that a packed batch has changed in memory.
 package memtable
@@ -46,7 +46,10 @@ func (m Memtable) With(b *record.Batch) Memtable {
 	if b.Packed() {
 		m = m.Sealed()
 		packed := *b
-		m.runs = append(m.runs, &Run{first: b.FirstSeq, last: b.LastSeq(), packed: &packed})
+		for at := uint64(0); at < uint64(b.Len()); at += record.PartRecords {
+			first := b.FirstSeq + at
+			m.runs = append(m.runs, &Run{first: first, last: min(first+record.PartRecords-1, b.LastSeq()), packed: &packed})
+		}
 		return m
 	}
 	m.open = append(m.open, b.Records) // the spare capacity is invisible to earlier versions

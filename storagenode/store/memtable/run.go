@@ -9,7 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/sstable"
 )
 
-// Run is a closed part of a memtable: either unpacked batches, or one packed batch. Any goroutine may use it.
+// Run is a closed part of a memtable: either unpacked batches, or one part of a packed batch. Any goroutine may use it.
 type Run struct {
 	first, last uint64
 	batches     [][]record.Record
@@ -19,7 +19,11 @@ type Run struct {
 
 // bytes returns the run's share of Memtable.Bytes.
 func (r *Run) bytes() int64 {
-	return int64(r.last-r.first+1)*record.Size + int64(max(len(r.batches), 1))*(record.BatchHeaderSize+batchOverhead)
+	batches := len(r.batches)
+	if r.packed != nil && r.first == r.packed.FirstSeq {
+		batches = 1
+	}
+	return int64(r.last-r.first+1)*record.Size + int64(batches)*(record.BatchHeaderSize+batchOverhead)
 }
 
 // Last returns the sequence number of the run's last record.
@@ -64,7 +68,7 @@ func (r *Run) Cursor() Cursor {
 	if r.packed == nil {
 		return Cursor{run: r}
 	}
-	return Cursor{run: r, reader: r.packed.Reader()}
+	return Cursor{run: r, reader: r.packed.ReadPart(int(r.first-r.packed.FirstSeq) / record.PartRecords)}
 }
 
 // Reaches reports whether the cursor has a run that ends at seq or later.
