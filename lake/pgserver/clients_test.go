@@ -335,6 +335,7 @@ func testCursorsOfSQL(t *testing.T, e *query.Engine) {
 		{"FETCH c", "25P02 the transaction has failed"},
 		{"COMMIT", "ROLLBACK"},
 		{"DECLARE c CURSOR WITH HOLD FOR SELECT 1", "0A000 a cursor ends with its transaction"},
+		{"DECLARE hold CURSOR FOR SELECT 1", "25P01 a cursor needs a transaction"},
 		{"PREPARE p AS SELECT 1", "0A000 PREPARE is not supported"},
 	} {
 		results, got := conn.Exec(t.Context(), step.text), ""

@@ -13,7 +13,7 @@ import (
 func (c *session) declare(tokens []sqltext.Token) (*command, error) {
 	query := 0
 	for i, t := range tokens {
-		if t.Is("hold") && !tokens[i-1].Is("without") {
+		if i > 0 && t.Is("hold") && !tokens[i-1].Is("without") {
 			return nil, &failure{code: featureNotSupported, message: "a cursor ends with its transaction", hint: "Leave out WITH HOLD."}
 		}
 		if t.Is("for") {
