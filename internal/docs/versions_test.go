@@ -61,7 +61,15 @@ func patch(t *testing.T, path string, at, crcAt int) {
 	if crcAt > 0 {
 		binary.LittleEndian.PutUint32(b[crcAt:], crc32.Checksum(b[:crcAt], record.Castagnoli))
 	}
-	write(t, path, b)
+	// Do not truncate: a goroutine of a closed outbox may still read its mapping.
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if _, err := f.Write(b); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func write(t *testing.T, path string, b []byte) {
