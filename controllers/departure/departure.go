@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// successorWait is twice the time in which an operator that waits takes a free lease.
-	successorWait = 5 * time.Second
+	// successorWait leaves a margin: an operator that waits tries to take the lease every 2 to 4.4 s.
+	successorWait = 7 * time.Second
 	leasePoll     = 250 * time.Millisecond
 	// writersMax bounds the concurrent writes. A thousand must fit into the pod's grace period.
 	writersMax = 16

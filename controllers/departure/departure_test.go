@@ -53,7 +53,7 @@ func TestAnnounce(t *testing.T) {
 					shard("c", "foreign", "other/operator", "Fine"), shard("d", "plain", "", "Fine"),
 				).Build()
 				if c.later != nil {
-					time.AfterFunc(2400*time.Millisecond, func() {
+					time.AfterFunc(4400*time.Millisecond, func() {
 						lease.Spec.HolderIdentity, lease.Spec.RenewTime = c.later, new(metav1.NowMicro())
 						if err := kube.Update(t.Context(), lease); err != nil {
 							t.Error(err)
