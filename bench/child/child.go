@@ -157,9 +157,6 @@ func (n *Node) Close() {
 // Kill ends the node with SIGKILL.
 func (n *Node) Kill() error { return n.cluster.KillNode(n.id()) }
 
-// PID returns the number of the node's process.
-func (n *Node) PID() int { return n.cluster.PID(n.id()) }
-
 // Restart starts the node after Kill and returns when its port is open.
 func (n *Node) Restart(ctx context.Context) error { return n.cluster.StartNode(ctx, n.id()) }
 

@@ -1,13 +1,10 @@
 package recovery
 
 import (
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -64,28 +61,5 @@ func TestLostRecordsAreNoticed(t *testing.T) {
 	m.acked[1]++
 	if _, err := m.crash(t.Context()); err == nil {
 		t.Error("a missing record was not noticed")
-	}
-}
-
-// What a node holds in memory is in huge pages, where the kernel has them: otherwise page faults are most of what a start costs.
-func TestHugePages(t *testing.T) {
-	if b, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled"); err != nil || strings.Contains(string(b), "[never]") {
-		t.Skipf("this kernel has no huge pages: %s, %v", b, err)
-	}
-	m, err := start(t.Context(), filepath.Join(t.TempDir(), "node"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer m.Close()
-	if err := m.fill(t.Context(), 250e6); err != nil { // packed, that is about 50 MB
-		t.Fatal(err)
-	}
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", m.PID()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, _ := strings.Cut(string(b), "AnonHugePages:")
-	if kb, err := strconv.Atoi(strings.Fields(rest)[0]); err != nil || kb < 30_000 {
-		t.Errorf("%d kB in huge pages, %v:\n%s", kb, err, b)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// heapBytes is the part of the heap that gets huge pages: room for what a storage node or an exchange holds in memory.
+// heapBytes is the part of the heap that gets huge pages: room for what an exchange holds in memory.
 const heapBytes = 1 << 30
 
 // ForHeap asks the kernel, once per process, to use huge pages for the next gigabyte of Go heap. They take no memory

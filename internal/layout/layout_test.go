@@ -57,7 +57,7 @@ var allowed = map[string][]string{
 	"storagenode/snapshots":      {"record", "storagenode/disk", "storagenode/durable", "storagenode/refusal", "storagenode/storagepb", "storagenode/store", "storagenode/store/sharddir"},
 	"storagenode/statemachine":   {"record", "storagenode/datadir", "storagenode/refusal", "storagenode/snapshots", "storagenode/store", "storagenode/store/memtable"},
 	"storagenode/transport":      {"storagenode/hosts", "storagenode/codec", "storagenode/refusal", "storagenode/snapshots", "storagenode/storagepb"},
-	"storagenode/replica":        {"internal/hugepages", "storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/refusal", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/wal"},
+	"storagenode/replica":        {"storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/refusal", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/wal"},
 	"storagenode/sharedcall":     {},
 	"storagenode/verify":         {"storagenode/datadir", "storagenode/raftlog", "storagenode/snapshots", "storagenode/stablestore", "storagenode/store/sharddir", "storagenode/wal"},
 	"storagenode":                {"identity", "record", "storagenode/codec", "storagenode/refusal", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},

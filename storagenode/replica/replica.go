@@ -15,7 +15,6 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/countinghouse/countinghouse/internal/hugepages"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/disk"
@@ -87,7 +86,6 @@ func Open(cfg Config) (*Replica, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	hugepages.ForHeap()
 	r := newReplica(cfg.withDefaults())
 	if err := r.open(); err != nil {
 		r.closeFiles()
