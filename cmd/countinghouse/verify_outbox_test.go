@@ -45,7 +45,7 @@ func TestVerifyOutbox(t *testing.T) {
 			t.Errorf("no %s in %s", want, out)
 		}
 	}
-	if out, _, err := execute(t, "verify", dir); err != nil || !strings.Contains(out, "global sequence numbers 1 to 80 are good") {
+	if out, _, err := execute(t, "verify", dir); err != nil || !strings.Contains(out, "records 1 to 80 are good") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	if err := w.Close(); err != nil {
@@ -60,7 +60,7 @@ func TestVerifyOutbox(t *testing.T) {
 		}
 	}
 	out, _, err := execute(t, "verify", dir)
-	if program.ExitCode(err) != program.ExitFailed || !strings.Contains(out, "DAMAGED") || !strings.Contains(out, "global sequence numbers 1 to 9, 11 to 64 are good") {
+	if program.ExitCode(err) != program.ExitFailed || !strings.Contains(out, "DAMAGED") || !strings.Contains(out, "records 1 to 9, 11 to 64 are good") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
