@@ -2,6 +2,7 @@ package localcluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // process is a child process, such as a storage node. It can be restarted after it has exited.
@@ -89,7 +92,14 @@ func (p *process) reap(cmd *exec.Cmd, exited chan struct{}) {
 func (p *process) signal(sig syscall.Signal) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.cmd != nil && p.cmd.Process.Signal(sig) == nil
+	if p.cmd == nil || p.cmd.Process.Signal(sig) != nil {
+		return false
+	}
+	// The threads of a process stop one by one. On a busy machine, some go on answering for a while.
+	for err := error(unix.EINTR); sig == syscall.SIGSTOP && errors.Is(err, unix.EINTR); {
+		err = unix.Waitid(unix.P_PID, p.cmd.Process.Pid, new(unix.Siginfo), unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil)
+	}
+	return true
 }
 
 // running returns the channel that is closed when the current process ends, or nil if
