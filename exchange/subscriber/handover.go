@@ -133,7 +133,7 @@ func replace(dir, name string, v any) error {
 	if err != nil {
 		return fmt.Errorf("subscriber: %s: %w", name, err)
 	}
-	if err := atomicfile.WriteUnsynced(filepath.Join(dir, name), append(b, '\n')); err != nil {
+	if err := atomicfile.WriteUnsynced(filepath.Join(dir, name), append(b, '\n'), 0o644); err != nil {
 		return fmt.Errorf("subscriber: %s: %w", name, err)
 	}
 	return nil

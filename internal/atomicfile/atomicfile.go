@@ -39,8 +39,8 @@ func WriteFrom(path string, write func(io.Writer) error) error {
 }
 
 // WriteUnsynced is Write without syncs, for a file that is irrelevant after a machine crash.
-func WriteUnsynced(path string, content []byte) error {
-	if err := os.WriteFile(path+".tmp", content, 0o644); err != nil {
+func WriteUnsynced(path string, content []byte, mode os.FileMode) error {
+	if err := os.WriteFile(path+".tmp", content, mode); err != nil {
 		return err
 	}
 	return os.Rename(path+".tmp", path)

@@ -272,12 +272,8 @@ func (f *File) Replace(s *State) {
 	for i := range s.Sent {
 		err = errors.Join(err, out.Encode(line{Sent: &s.Sent[i]}))
 	}
-	temporary := f.path + ".new"
 	if err == nil {
-		err = os.WriteFile(temporary, b.Bytes(), 0o600)
-	}
-	if err == nil {
-		err = os.Rename(temporary, f.path)
+		err = atomicfile.WriteUnsynced(f.path, b.Bytes(), 0o600)
 	}
 	if err == nil {
 		f.to, err = os.OpenFile(f.path, os.O_WRONLY|os.O_APPEND, 0o600)

@@ -120,7 +120,7 @@ func TestADiskThatTakesNothing(t *testing.T) {
 	if f.Replace(&State{In: 7}); f.Load().In != 7 {
 		t.Error("it is not kept once there is room")
 	}
-	if left, _ := filepath.Glob(filepath.Join(d.path, "*.new")); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(d.path, "*.tmp")); len(left) > 0 {
 		t.Errorf("%v is left", left)
 	}
 	var none *Dir
