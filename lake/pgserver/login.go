@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -21,6 +22,11 @@ const (
 
 func (s *Server) serve(conn net.Conn) {
 	defer conn.Close()
+	defer func() { // a bug that one client's statement runs into must not end the others' sessions
+		if p := recover(); p != nil {
+			s.config.Log.Error("a session panicked and was closed; please report this", "client", conn.RemoteAddr().String(), "panic", p, "stack", string(debug.Stack()))
+		}
+	}()
 	leave := context.AfterFunc(s.ctx, func() { conn.Close() })
 	defer leave()
 	c := &session{server: s, conn: conn, socket: conn, backend: pgproto3.NewBackend(conn, conn)}

@@ -3,6 +3,7 @@ package pgserver
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -66,6 +67,21 @@ func serve(t testing.TB, e *query.Engine, c Config) (*Server, string) {
 	return s, l.Addr().String()
 }
 
+// buggyConn stands for any bug in a session.
+type buggyConn struct{ net.Conn }
+
+func (buggyConn) Read([]byte) (int, error) { panic("a bug") }
+
+// A session that panics is closed, and the process lives on.
+func testPanic(t *testing.T, e *query.Engine) {
+	s, _ := serve(t, e, Config{})
+	ours, theirs := net.Pipe()
+	s.serve(buggyConn{theirs})
+	if _, err := ours.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("the client reads %v, want the end of the connection", err)
+	}
+}
+
 // psql returns a command that runs SQL statements or psql's own commands.
 func psql(t testing.TB, ctx context.Context, url string, commands ...string) *exec.Cmd {
 	t.Helper()
@@ -91,6 +107,7 @@ func TestServer(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *query.Engine){
 		"sessions": testSessions, "recordings": testRecordings, "psql": testPsql, "types": testTypes, "parameters": testParameters, "errors": testErrors,
 		"bounds": testBounds, "idle": testIdle, "cursors": testCursors, "cursors of SQL": testCursorsOfSQL, "access": testAccess, "prepared statements": testPreparedStatements,
+		"panic": testPanic,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, e) })
 	}
