@@ -55,7 +55,7 @@ func (e *Exchange) remove(gone ...*market.Market) {
 			e.markets[i].Index = i
 		}
 	}
-	e.unstated = slices.DeleteFunc(e.unstated, func(h holding) bool { return slices.Contains(gone, h.market) })
+	e.lateUpdates = slices.DeleteFunc(e.lateUpdates, func(h holding) bool { return slices.Contains(gone, h.market) })
 	e.bySymbol = market.NewIndex()
 	for _, m := range e.markets {
 		e.bySymbol.Put(m)

@@ -48,9 +48,9 @@ type Exchange struct {
 	participants participant.List
 	// sweeping is set while stopped accounts may still have orders to cancel.
 	sweeping bool
-	// unstated lists the positions that the last settlement changed and whose AccountUpdate is not written yet.
-	unstated []holding
-	matched  *market.Market // the market whose auction is being uncrossed, or nil; see finish
+	// lateUpdates lists the positions that the last settlement changed and whose AccountUpdate is not written yet.
+	lateUpdates []holding
+	matched     *market.Market // the market whose auction is being uncrossed, or nil; see finish
 }
 
 var accountSymbol = record.MustSymbol(record.AccountStream)

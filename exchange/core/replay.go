@@ -29,10 +29,10 @@ type Replayer struct {
 	e      *Exchange
 	global uint64
 
-	// hand is the order that the current transaction inserted or moved. It enters the
+	// incoming is the order that the current transaction inserted or moved. It enters the
 	// book only when the transaction ends.
-	hand       *order.Order
-	handMarket *market.Market
+	incoming       *order.Order
+	incomingMarket *market.Market
 
 	named   record.OrderNamed // the latest OrderNamed, which applies to that order's next record
 	auction matching.Auction  // the auction being uncrossed; zero before the transaction's first trade
@@ -69,7 +69,7 @@ func (p *Replayer) Apply(r *record.Record) error {
 	if r.Flags&record.FlagLast == 0 {
 		return nil
 	}
-	if err := p.settleHand(); err != nil {
+	if err := p.placeIncoming(); err != nil {
 		return fmt.Errorf("%w: %w", ErrReplay, err)
 	}
 	p.remember(r)
@@ -95,8 +95,8 @@ func (p *Replayer) Watch(gw *gateway.Gateway) *Exchange {
 // Finish returns the exchange, which continues to write through gw. The sink of gw must
 // have published exactly the applied records.
 func (p *Replayer) Finish(gw *gateway.Gateway) (*Exchange, error) {
-	if p.hand != nil {
-		return nil, fmt.Errorf("%w: the transaction of order %d has no end", ErrReplay, p.hand.ID)
+	if p.incoming != nil {
+		return nil, fmt.Errorf("%w: the transaction of order %d has no end", ErrReplay, p.incoming.ID)
 	}
 	if at := gw.Published(); at != p.global {
 		return nil, fmt.Errorf("%w: the outbox continues after record %d, the replay ends with %d", ErrReplay, at, p.global)
@@ -269,7 +269,7 @@ func (p *Replayer) applyState(m *market.Market, b *record.TradingState) error {
 }
 
 func (p *Replayer) applySettlement(m *market.Market, b *record.Settlement) error {
-	if live := m.Book.Len() + int(b.Final)*m.Stops.Len(); live > 0 || p.hand != nil {
+	if live := m.Book.Len() + int(b.Final)*m.Stops.Len(); live > 0 || p.incoming != nil {
 		return fmt.Errorf("%d orders are live at the settlement", live)
 	}
 	if err := recorded.Same("previous settlement price", m.Settlement, b.Previous); err != nil {
@@ -279,7 +279,7 @@ func (p *Replayer) applySettlement(m *market.Market, b *record.Settlement) error
 		return fmt.Errorf("a settlement of day %d follows the final one", b.Day)
 	}
 	if b.Day > p.e.day {
-		p.e.unstated = nil // it may point to markets that are removed now
+		p.e.lateUpdates = nil // it may point to markets that are removed now
 		p.e.remove(p.e.expired()...)
 	}
 	if b.Final != 0 {
@@ -326,8 +326,8 @@ func (p *Replayer) compare(m *market.Market, r *record.Record) error {
 	}
 	have := record.Record{Header: r.Header}
 	p.e.ledger.Update(m.Index, i, have.AccountUpdate())
-	if late := p.e.unstated; len(late) > 0 && late[0] == (holding{m, i}) {
-		p.e.unstated = late[1:]
+	if late := p.e.lateUpdates; len(late) > 0 && late[0] == (holding{m, i}) {
+		p.e.lateUpdates = late[1:]
 	}
 	return recorded.Update(r, &have)
 }

@@ -15,8 +15,8 @@ import (
 func (p *Replayer) applyInsert(m *market.Market, b *record.OrderInsert) error {
 	i, known := p.e.ledger.Find(b.Account)
 	switch {
-	case p.hand != nil:
-		return fmt.Errorf("order %d comes within the transaction of order %d", b.OrderID, p.hand.ID)
+	case p.incoming != nil:
+		return fmt.Errorf("order %d comes within the transaction of order %d", b.OrderID, p.incoming.ID)
 	case !known:
 		return fmt.Errorf("account %d is not open", b.Account)
 	case b.OrderID <= p.e.lastOrderID:
@@ -77,11 +77,11 @@ func (p *Replayer) applyStop(m *market.Market, b *record.OrderInsert, d order.Or
 	return nil
 }
 
-// applyTriggered makes a stop order the order in hand.
+// applyTriggered makes a stop order the incoming order.
 func (p *Replayer) applyTriggered(m *market.Market, b *record.OrderInsert) error {
 	s := m.Stops.Get(b.OrderID)
-	if p.hand != nil {
-		return fmt.Errorf("order %d becomes active within the transaction of order %d", b.OrderID, p.hand.ID)
+	if p.incoming != nil {
+		return fmt.Errorf("order %d becomes active within the transaction of order %d", b.OrderID, p.incoming.ID)
 	}
 	if err := recorded.Triggered(b, s); err != nil {
 		return err
@@ -112,16 +112,16 @@ func (p *Replayer) checkEntry(m *market.Market, d *order.Order, more int64) erro
 	return nil
 }
 
-// take freezes o and keeps it in hand until its transaction ends.
+// take freezes o and holds it as the incoming order until its transaction ends.
 func (p *Replayer) take(m *market.Market, o *order.Order) {
 	p.e.ledger.Freeze(m.Index, o)
-	p.hand, p.handMarket = o, m
+	p.incoming, p.incomingMarket = o, m
 }
 
-// settleHand rests or releases the order in hand when its transaction ends.
-func (p *Replayer) settleHand() error {
-	o, m := p.hand, p.handMarket
-	p.hand, p.handMarket = nil, nil
+// placeIncoming rests or releases the incoming order when its transaction ends.
+func (p *Replayer) placeIncoming() error {
+	o, m := p.incoming, p.incomingMarket
+	p.incoming, p.incomingMarket = nil, nil
 	switch {
 	case o == nil:
 	case o.Remaining == 0:
@@ -136,10 +136,10 @@ func (p *Replayer) settleHand() error {
 	return nil
 }
 
-// live returns an order that is in hand or in the book.
+// live returns an order that is the incoming one or in the book.
 func (p *Replayer) live(m *market.Market, id, account uint64) (*order.Order, error) {
-	o := p.hand
-	if o == nil || o.ID != id || p.handMarket != m {
+	o := p.incoming
+	if o == nil || o.ID != id || p.incomingMarket != m {
 		o = m.Book.Find(id)
 	}
 	if s := m.Stops.Get(id); s != nil {
@@ -169,9 +169,9 @@ func (p *Replayer) applyCancel(m *market.Market, b *record.OrderCancel) error {
 	if !waits {
 		p.e.ledger.Release(m.Index, o, o.Remaining)
 	}
-	if o == p.hand {
+	if o == p.incoming {
 		p.answer.Status = uint8(Canceled)
-		p.hand, p.handMarket = nil, nil
+		p.incoming, p.incomingMarket = nil, nil
 		m.Release(o)
 		return nil
 	}
@@ -194,8 +194,8 @@ func (p *Replayer) applyCancel(m *market.Market, b *record.OrderCancel) error {
 }
 
 func (p *Replayer) applyAmend(m *market.Market, b *record.OrderAmend) error {
-	if p.hand != nil {
-		return fmt.Errorf("an amend comes within the transaction of order %d", p.hand.ID)
+	if p.incoming != nil {
+		return fmt.Errorf("an amend comes within the transaction of order %d", p.incoming.ID)
 	}
 	o, err := p.live(m, b.OrderID, b.Account)
 	if err != nil {
@@ -255,7 +255,7 @@ func (p *Replayer) applyTrade(m *market.Market, b *record.TradeExecuted) error {
 	p.e.marks[m.Index] = b.Price
 	m.Traffic.Add(b.Volume, b.Price, closed)
 	p.reduce(m, maker, b.Volume)
-	if taker != p.hand {
+	if taker != p.incoming {
 		p.reduce(m, taker, b.Volume)
 		return nil
 	}
@@ -288,16 +288,16 @@ func (p *Replayer) resting(m *market.Market, id, account uint64) (*order.Order, 
 func (p *Replayer) parties(m *market.Market, b *record.TradeExecuted) (taker, maker *order.Order, err error) {
 	auction := m.Phase == calendar.Begun
 	maker, err = p.resting(m, b.MakerOrderID, b.MakerAccount)
-	if taker = p.hand; auction && err == nil {
+	if taker = p.incoming; auction && err == nil {
 		taker, err = p.resting(m, b.TakerOrderID, b.TakerAccount)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("trade %d: %w", b.TradeID, err)
 	}
 	switch {
-	case auction && p.hand != nil:
-		return nil, nil, fmt.Errorf("trade %d: order %d comes in while an auction is matched", b.TradeID, p.hand.ID)
-	case taker == nil || taker.ID != b.TakerOrderID || !auction && p.handMarket != m || taker.Account != b.TakerAccount:
+	case auction && p.incoming != nil:
+		return nil, nil, fmt.Errorf("trade %d: order %d comes in while an auction is matched", b.TradeID, p.incoming.ID)
+	case taker == nil || taker.ID != b.TakerOrderID || !auction && p.incomingMarket != m || taker.Account != b.TakerAccount:
 		return nil, nil, fmt.Errorf("trade %d: taker order %d is not the one that came in", b.TradeID, b.TakerOrderID)
 	case b.TradeID <= p.e.lastTradeID:
 		return nil, nil, fmt.Errorf("trade id %d comes after %d", b.TradeID, p.e.lastTradeID)

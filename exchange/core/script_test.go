@@ -448,7 +448,7 @@ func (s *script) checkReplay() {
 	if diff := s.e.State().Diff(rebuilt.State()); diff != nil {
 		s.t.Errorf("the replayed exchange differs:\n%s", strings.Join(diff, "\n"))
 	}
-	if have, want := len(rebuilt.unstated), len(s.e.unstated); have != want {
+	if have, want := len(rebuilt.lateUpdates), len(s.e.lateUpdates); have != want {
 		s.t.Errorf("after a replay %d positions are still to be stated, want %d", have, want)
 	}
 	for _, e := range []*Exchange{s.e, rebuilt} {

@@ -58,7 +58,7 @@ func (e *Exchange) Settle(now int64, day uint32, prices []SettlementPrice) Settl
 		res.CloseOut = append(res.CloseOut, c.ID)
 	}
 	e.stateSettled(now)
-	res.UpdatesLate = len(e.unstated)
+	res.UpdatesLate = len(e.lateUpdates)
 	e.ActivateElected(now)
 	res.GlobalSeq = e.gw.Published()
 	for _, m := range e.markets {
@@ -124,7 +124,7 @@ func (e *Exchange) portion(want int) int {
 
 func (e *Exchange) settle(m *market.Market, s *gateway.Settlement) {
 	for _, i := range e.ledger.Holders(m.Index) {
-		e.unstated = append(e.unstated, holding{m, i})
+		e.lateUpdates = append(e.lateUpdates, holding{m, i})
 	}
 	m.Settle(s)
 	if s.Final == (order.FinalPrice{}) {
@@ -146,21 +146,21 @@ type holding struct {
 // stateSettled writes an AccountUpdate for every position that the settlement changed, in chunks. It returns false if
 // the outbox fills up; ActivateElected writes the rest later.
 func (e *Exchange) stateSettled(now int64) bool {
-	for len(e.unstated) > 0 {
-		m, n := e.unstated[0].market, 1
-		for n < min(len(e.unstated), settleChunk) && e.unstated[n].market == m {
+	for len(e.lateUpdates) > 0 {
+		m, n := e.lateUpdates[0].market, 1
+		for n < min(len(e.lateUpdates), settleChunk) && e.lateUpdates[n].market == m {
 			n++
 		}
 		n = e.portion(n)
 		if !e.gw.Begin(n, gateway.Urgent) {
 			return false
 		}
-		for _, h := range e.unstated[:n] {
+		for _, h := range e.lateUpdates[:n] {
 			e.ledger.Update(m.Index, h.account, e.gw.Account(&m.Stream, now))
 		}
 		e.gw.End()
-		e.unstated = e.unstated[n:]
+		e.lateUpdates = e.lateUpdates[n:]
 	}
-	e.unstated = nil
+	e.lateUpdates = nil
 	return true
 }

@@ -92,7 +92,7 @@ func (e *Exchange) ActivateElected(now int64) {
 
 // Unfinished reports whether ActivateElected may have work to do.
 func (e *Exchange) Unfinished() bool {
-	return e.sweeping || e.matched != nil || len(e.unstated) > 0 || e.Totals().Waiting > 0
+	return e.sweeping || e.matched != nil || len(e.lateUpdates) > 0 || e.Totals().Waiting > 0
 }
 
 // activate matches a triggered order, or cancels it if the exchange would reject it as a new order. It returns false if
