@@ -217,12 +217,12 @@ func TestOneOperatorForAShard(t *testing.T) {
 		})
 		quiet("second/operator")
 		w.lease = "first/operator"
-		w.pass(tenureMax * 2 / 3)
+		w.pass(managerMax * 2 / 3)
 		w.expectSpec()
 	}
 	w.spec(func(s *v1.InstrumentShardSpec) { s.Image = fixedImage })
 	quiet("second/operator")
-	w.pass(tenureMax)
+	w.pass(managerMax)
 	w.expect()
 	w.expectSpec()
 	if got := w.shard().Status.Operator; got != w.lease {
@@ -243,7 +243,7 @@ func TestOneOperatorForAShard(t *testing.T) {
 func TestAConfigMapOfSomebodyElse(t *testing.T) {
 	w := newWorld(t)
 	w.lease = "first/operator"
-	theirs := built.TenureObject(w.name.Namespace, "", time.Time{})
+	theirs := built.ManagerObject(w.name.Namespace, "", time.Time{})
 	theirs.Data = map[string]string{"theirs": "data"}
 	if err := w.client.Create(t.Context(), theirs); err != nil {
 		t.Fatal(err)

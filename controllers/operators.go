@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// tenureRenew is how often an operator renews its claim to a namespace.
-	tenureRenew = 10 * time.Second
-	// tenureMax is how long a claim lasts without renewal. Then another operator may take over.
-	tenureMax = 30 * time.Second
+	// managerRenew is how often an operator renews its claim to a namespace.
+	managerRenew = 10 * time.Second
+	// managerMax is how long a claim lasts without renewal. Then another operator may take over.
+	managerMax = 30 * time.Second
 )
 
-// tenure caches, until a deadline, which operator manages a namespace.
-type tenure struct {
+// namespaceManager caches, until a deadline, which operator manages a namespace.
+type namespaceManager struct {
 	own   bool
 	until time.Time
 }
@@ -38,24 +38,24 @@ func (r *Reconciler) worksIn(ctx context.Context, namespace string) (bool, error
 	r.tenuresMu.Lock()
 	defer r.tenuresMu.Unlock()
 	now := r.now()
-	if t := r.tenures[namespace]; now.Before(t.until) {
+	if t := r.managers[namespace]; now.Before(t.until) {
 		return t.own, nil
 	}
-	maps.DeleteFunc(r.tenures, func(_ string, t tenure) bool { return !now.Before(t.until) })
+	maps.DeleteFunc(r.managers, func(_ string, t namespaceManager) bool { return !now.Before(t.until) })
 	own, err := r.renew(ctx, namespace, now)
 	if err != nil {
 		return false, err
 	}
-	if r.tenures == nil {
-		r.tenures = make(map[string]tenure)
+	if r.managers == nil {
+		r.managers = make(map[string]namespaceManager)
 	}
-	r.tenures[namespace] = tenure{own: own, until: now.Add(tenureRenew)}
+	r.managers[namespace] = namespaceManager{own: own, until: now.Add(managerRenew)}
 	return own, nil
 }
 
 // renew notes that this operator manages a namespace, unless another one does.
 func (r *Reconciler) renew(ctx context.Context, namespace string, now time.Time) (own bool, err error) {
-	want := resource.TenureObject(namespace, r.Lease, now)
+	want := resource.ManagerObject(namespace, r.Lease, now)
 	have := new(corev1.ConfigMap)
 	err = r.Uncached.Get(ctx, client.ObjectKeyFromObject(want), have)
 	if apierrors.IsNotFound(err) {
@@ -66,14 +66,14 @@ func (r *Reconciler) renew(ctx context.Context, namespace string, now time.Time)
 	} else if err != nil {
 		return false, err
 	}
-	operator, renewed := resource.Tenure(have)
+	operator, renewed := resource.NamespaceManager(have)
 	switch silence := now.Sub(renewed); {
 	case operator == "":
 		log.FromContext(ctx).Info("a ConfigMap is somebody else's: other operators do not know that this one manages the namespace", "name", have.Name)
 		return true, nil
-	case operator == r.Lease && silence < tenureRenew:
+	case operator == r.Lease && silence < managerRenew:
 		return true, nil // the operator was restarted
-	case operator != r.Lease && silence < tenureMax:
+	case operator != r.Lease && silence < managerMax:
 		log.FromContext(ctx).V(1).Info("another operator manages the namespace", "lease", operator)
 		return false, nil
 	}
@@ -105,10 +105,10 @@ func (r *Reconciler) leaveNamespace(ctx context.Context, namespace string) error
 	}
 	r.tenuresMu.Lock()
 	defer r.tenuresMu.Unlock()
-	delete(r.tenures, namespace)
-	note := resource.TenureObject(namespace, "", time.Time{})
+	delete(r.managers, namespace)
+	note := resource.ManagerObject(namespace, "", time.Time{})
 	err := r.Uncached.Get(ctx, client.ObjectKeyFromObject(note), note)
-	if operator, _ := resource.Tenure(note); err == nil && operator != "" {
+	if operator, _ := resource.NamespaceManager(note); err == nil && operator != "" {
 		err = r.Delete(ctx, note)
 	}
 	return client.IgnoreNotFound(err)

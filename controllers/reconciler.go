@@ -44,8 +44,8 @@ const (
 	// againLater is the delay for a shard that needs nothing. No watch reports that its
 	// leader refuses records, for example because disks are full.
 	againLater = 10 * time.Second
-	// A shard that has been waiting for t is reconciled again after t/againShare.
-	againShare = 16
+	// A shard that has been waiting for t is reconciled again after t/requeueDivisor.
+	requeueDivisor = 16
 	// growAgain is the delay before the operator asks again for a volume that could not
 	// grow.
 	growAgain = 10 * time.Minute
@@ -79,7 +79,7 @@ type Reconciler struct {
 	volumes reclaim.Volumes
 
 	tenuresMu sync.Mutex
-	tenures   map[string]tenure // by namespace
+	managers  map[string]namespaceManager // by namespace
 }
 
 func (r *Reconciler) now() time.Time {
@@ -185,7 +185,7 @@ func (p *pass) again() time.Duration {
 	if c == nil || c.Reason == reasonDone || c.ObservedGeneration != p.shard.Generation {
 		return againSoon
 	}
-	return min(max(time.Since(c.LastTransitionTime.Time)/againShare, againSoon), againLater)
+	return min(max(time.Since(c.LastTransitionTime.Time)/requeueDivisor, againSoon), againLater)
 }
 
 // reasonDone is the reason of ConditionReconciling while the shard waits for nothing.

@@ -179,7 +179,7 @@ func TestAFailedWriteHoldsUpNothingElse(t *testing.T) {
 			for _, change := range []func(*v1.InstrumentShardSpec){c.change, func(s *v1.InstrumentShardSpec) { s.Image = fixedImage }} {
 				w.spec(change)
 				for range 25 {
-					w.certs.clock = w.certs.clock.Add(tenureRenew)
+					w.certs.clock = w.certs.clock.Add(managerRenew)
 					_ = w.reconcile()
 					w.kubelet()
 					w.everyoneTalks()

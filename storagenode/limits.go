@@ -77,15 +77,15 @@ func (c *limitedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// impatient ends a stream if its client reads nothing for too long. Such a stream holds a query slot, memory and a
+// slowReaders ends a stream if its client reads nothing for too long. Such a stream holds a query slot, memory and a
 // pinned store. Raft's streams have their own timeouts.
-type impatient struct {
+type slowReaders struct {
 	timeout time.Duration
 	metrics *metrics
 	ended   func(context.Context) // called with the context of each stream that was ended
 }
 
-func (i impatient) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+func (i slowReaders) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 	if info.FullMethod == storagepb.RaftTransport_AppendEntries_FullMethodName ||
 		info.FullMethod == storagepb.RaftTransport_InstallSnapshot_FullMethodName {
 		return handler(srv, ss)

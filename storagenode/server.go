@@ -131,7 +131,7 @@ func New(r *replica.Replica, o Options) *Server {
 func (s *Server) serverOptions() []grpc.ServerOption {
 	guard := identityGuard{cluster: s.replica.Cluster(), shard: s.replica.Shard(), id: s.replica.ID(), timeline: s.replica.Timeline}
 	unary := []grpc.UnaryServerInterceptor{guard.unary}
-	stream := []grpc.StreamServerInterceptor{guard.stream, impatient{s.opts.ReaderTimeout, s.metrics, s.listens.undrained}.stream}
+	stream := []grpc.StreamServerInterceptor{guard.stream, slowReaders{s.opts.ReaderTimeout, s.metrics, s.listens.undrained}.stream}
 	options := []grpc.ServerOption{
 		grpc.ForceServerCodecV2(codec.New()),
 		grpc.WriteBufferSize(bufferBytes),

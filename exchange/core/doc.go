@@ -1,4 +1,4 @@
-// Package core is the exchange's order router and single writer: request → risk
+// Package core is the exchange's single writer: request → risk
 // → matching → accounts → records. It owns all numbering: order ids, trade ids,
 // and the sequence numbers of every stream.
 //

@@ -6,7 +6,7 @@ import (
 )
 
 // Touches reports whether o reaches the best price of the other side, or the book collects orders for an auction.
-// Most orders do neither, and need none of the other questions in this file.
+// Most orders do neither, and need none of the other checks in this file.
 func (b *Book) Touches(o *order.Order) bool {
 	h := b.half(o.Side.Opposite())
 	return b.collects || h.best != nil && h.best.rank <= h.rankOf(o.Price)

@@ -110,7 +110,7 @@ func TestCancelOnDisconnect(t *testing.T) {
 	if _, err := s.Recv(); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.server.Start(f.x); err != nil { // the next tenure ends all sessions
+	if err := f.server.Start(f.x); err != nil { // a new backend ends all sessions
 		t.Fatal(err)
 	}
 	if _, err := s.Recv(); err == nil {

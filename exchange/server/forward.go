@@ -137,7 +137,7 @@ func (s *Server) forwardUnary(ctx context.Context, in any, info *grpc.UnaryServe
 	return out, failed
 }
 
-// forwardStream forwards a subscription to the other exchange. It ends with the current tenure.
+// forwardStream forwards a subscription to the other exchange. It ends when the backend is replaced.
 func (s *Server) forwardStream(stream grpc.ServerStream, method string) error {
 	d := methodOf(method)
 	in := emptyOf(d.Input())

@@ -55,7 +55,7 @@ func (s *Server) owns(c caller, account uint64) bool {
 }
 
 // participantOf returns an account's owner, zero for none; open is false if the account is not open.
-func (t *tenure) participantOf(account uint64) (of record.Symbol, open bool) {
+func (t *backendState) participantOf(account uint64) (of record.Symbol, open bool) {
 	if known, ok := t.participants.Load(account); ok {
 		return known.(record.Symbol), true
 	}

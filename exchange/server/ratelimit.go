@@ -24,7 +24,7 @@ type rateLimit struct {
 const queriesPerOrder = 10
 
 // loadRateLimits reloads the rate limits from the exchange.
-func (t *tenure) loadRateLimits() {
+func (t *backendState) loadRateLimits() {
 	t.loading.Lock()
 	defer t.loading.Unlock()
 	all, before := make(map[record.Symbol]*rateLimit), t.rateLimits.Load()

@@ -124,7 +124,7 @@ func (o *Options) complete() error {
 // with Unavailable. Call Serve, ServeReaders and Stop only once, and Start and StandBy from one
 // goroutine.
 type Server struct {
-	x current // unused before the first tenure
+	x current // unused before the first backend
 
 	options  Options
 	grpc     *grpc.Server
@@ -215,7 +215,7 @@ func (s *Server) tell(status grpc_health_v1.HealthCheckResponse_ServingStatus) {
 	}
 }
 
-// admit rejects calls to the exchange's own services that the current tenure cannot answer.
+// admit rejects calls to the exchange's own services that the current backend cannot answer.
 func (s *Server) admit(method string) error {
 	service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/")
 	if !slices.Contains(services, service) {
@@ -295,7 +295,7 @@ func (s *Server) Stop(grace time.Duration) {
 	})
 }
 
-// streaming returns a context that ends with ctx, with the current tenure, or when the server stops.
+// streaming returns a context that ends with ctx, when the backend is replaced, or when the server stops.
 func (s *Server) streaming(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	over := s.x.Load().over

@@ -32,7 +32,7 @@ type Grant struct {
 	// Opening is the outbox's incarnation for which the grant holds: it is void as
 	// soon as a writer has opened the outbox again.
 	Opening uint64 `json:"opening"`
-	// Incarnation is that of the epochs with which the streams were opened.
+	// Incarnation is the exchange's incarnation when it opened the streams.
 	Incarnation uint64 `json:"incarnation"`
 	// Shards are the streams of each shard, by name.
 	Shards map[string][]string `json:"shards"`

@@ -18,9 +18,9 @@ import (
 // records follows the streams of all instruments, and gives each account its records.
 type records struct {
 	mu       sync.RWMutex
-	accounts map[uint64]*account      // that are followed; guarded by mu, like what follows
+	accounts map[uint64]*account      // followed accounts; mu guards this and the fields below
 	tailed   map[string]bool          // instruments whose streams are read
-	read     map[string]uint64        // up to which record
+	read     map[string]uint64        // last sequence number read, by instrument
 	starts   map[string]chan struct{} // closed once the stream's starting point is fixed
 	begun    bool
 	started  atomic.Int64 // when it began, in Unix nanoseconds

@@ -103,6 +103,20 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	t.Logf("%d links", followed)
 }
 
+var codeLink = regexp.MustCompile("\\[`(?:\\w+\\.)?(\\w+)`\\]\\(([^)]+\\.go)\\)")
+
+// A link such as [`Book.Match`](match.go) leads to the file that declares the name.
+func TestLinkedNamesAreDeclaredThere(t *testing.T) {
+	for _, l := range readPage(t, "ARCHITECTURE.md") {
+		for _, m := range codeLink.FindAllStringSubmatch(l.text, -1) {
+			source, err := os.ReadFile(filepath.Join(root, filepath.Dir(l.page), m[2]))
+			if err != nil || !regexp.MustCompile(`(?m)^(func (\(.*?\) )?|type |var |const )`+m[1]+`\b`).Match(source) {
+				t.Errorf("%s:%d: %s does not declare %s", l.page, l.number, m[2], m[1])
+			}
+		}
+	}
+}
+
 // anchors returns those of a page's headings.
 func anchors(t *testing.T, page string) map[string]bool {
 	t.Helper()

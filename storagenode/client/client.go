@@ -276,7 +276,7 @@ func (c *Client) shardOf(sym record.Symbol) (*shard, error) {
 func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Context, *grpc.ClientConn) error) error {
 	pauses := pauser{min: c.o.RetryPauseMin, max: c.o.RetryPauseMax}
 	asked := map[string]bool{} // since the last pause
-	misled := false
+	redialed := false
 	var last answers
 	for {
 		address := s.candidate(asked)
@@ -296,13 +296,13 @@ func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Conte
 		if ctx.Err() != nil && cutShort(err) {
 			return last.failed(s.def.Name, ctx.Err())
 		}
-		again := s.misled(address, err) && !misled
-		misled = misled || again
+		again := s.wrongNode(address, err) && !redialed
+		redialed = redialed || again
 		if !canRetry(err) && !again {
 			return fmt.Errorf("shard %s: %w", s.def.Name, typed(err))
 		}
 		last.note(address, err)
-		s.doubt(address, err)
+		s.notLeader(address, err)
 		c.meetAgain(ctx, s, address, err)
 	}
 }
@@ -347,7 +347,7 @@ func (c *Client) onMember(ctx context.Context, shardName, id string, call func(c
 		return fmt.Errorf("no member %q in shard %s; it has %v", id, shardName, memberIDs(&present))
 	}
 	if err := s.on(ctx, member.Address, call); err != nil {
-		s.misled(member.Address, err)
+		s.wrongNode(member.Address, err)
 		return fmt.Errorf("shard %s, member %s: %w", shardName, id, typed(err))
 	}
 	return nil

@@ -154,7 +154,7 @@ func (a *Appender) Recv() (Ack, error) {
 	answer, err := a.stream.Recv()
 	if err != nil {
 		a.cancel()
-		a.shard.doubt(a.address, err)
+		a.shard.notLeader(a.address, err)
 		return Ack{}, typed(err)
 	}
 	sym, err := record.MakeSymbol(answer.Instrument)
@@ -166,7 +166,7 @@ func (a *Appender) Recv() (Ack, error) {
 		Refusal: refusal.FromProto(answer.Refusal),
 	}
 	if ack.Refusal != nil && errors.Is(ack.Refusal, refusal.ErrNotLeader) {
-		a.shard.doubt(a.address, ack.Refusal)
+		a.shard.notLeader(a.address, ack.Refusal)
 	}
 	return ack, nil
 }

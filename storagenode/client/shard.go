@@ -67,10 +67,10 @@ func (s *shard) dial(ctx context.Context, address string) (net.Conn, error) {
 	return socket, nil
 }
 
-// misled reports whether err shows that the connection to address reaches the wrong node. DNS may return a member's old
-// address, which another node has taken since. misled then closes the socket, so that the next call resolves the name
+// wrongNode reports whether err shows that the connection to address reaches the wrong node. DNS may return a member's old
+// address, which another node has taken since. wrongNode then closes the socket, so that the next call resolves the name
 // again.
-func (s *shard) misled(address string, err error) bool {
+func (s *shard) wrongNode(address string, err error) bool {
 	r := refusal.FromError(err)
 	// A member that does not lead never names itself as the leader.
 	if r == nil || !errors.Is(r, refusal.ErrWrongCluster) && (!errors.Is(r, refusal.ErrNotLeader) || r.LeaderAddress != address) {
@@ -260,9 +260,9 @@ func (s *shard) confirm(address string) {
 	s.lead(address)
 }
 
-// doubt records that address did not answer as the leader, and follows its leader hint. It ignores a hint that points
+// notLeader records that address did not answer as the leader, and follows its leader hint. It ignores a hint that points
 // to the same address.
-func (s *shard) doubt(address string, err error) {
+func (s *shard) notLeader(address string, err error) {
 	hint := ""
 	if r := refusal.FromError(err); r != nil && errors.Is(r, refusal.ErrNotLeader) && r.LeaderAddress != address {
 		hint = r.LeaderAddress

@@ -104,7 +104,7 @@ func awaitTrimmed(s *Shard) error {
 		due := false
 		for _, in := range s.owned.Load().sorted {
 			in.diskMu.Lock()
-			due = due || in.leaves()
+			due = due || in.hasTrimmedTables()
 			in.diskMu.Unlock()
 		}
 		if err := s.writable(); err != nil || !due {

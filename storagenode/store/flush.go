@@ -88,7 +88,7 @@ func (s *Shard) flushLocked(in *instrument, v *view) error {
 		s.metrics.flushBytes.Add(uint64(t.meta.Size))
 		s.installFlushed(in, t)
 	}
-	if from, to := compactionRange(in.view.Load().tables, s.opts.TableBytesMax); to > from || in.leaves() {
+	if from, to := compactionRange(in.view.Load().tables, s.opts.TableBytesMax); to > from || in.hasTrimmedTables() {
 		s.work.compact(in)
 	}
 	return nil

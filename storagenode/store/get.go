@@ -103,7 +103,7 @@ func (g *search) instrument(in *instrument) error {
 // begin returns the first sequence number to search. It sets g.left if a trimmed record may carry the id.
 func (g *search) begin(in *instrument, v *view) uint64 {
 	if v.trim != nil && g.from <= v.trimmed() && v.trim.IDs.Has(g.id) && g.left == nil {
-		g.left = in.left(v)
+		g.left = in.trimmedError(v)
 	}
 	return max(v.trimmed()+1, g.from)
 }

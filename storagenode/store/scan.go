@@ -50,7 +50,7 @@ func (s *Shard) Scan(sym record.Symbol, o ScanOptions) (*Iterator, error) {
 			return it, nil
 		}
 		if o.FromTime == 0 || o.FromTime <= v.trim.MaxTime {
-			err := in.left(v)
+			err := in.trimmedError(v)
 			s.metrics.refusedErr(err)
 			return nil, err
 		}
@@ -142,7 +142,7 @@ func (it *Iterator) load() error {
 	it.release()
 	v := it.in.view.Load()
 	if it.next <= v.trimmed() {
-		return it.in.left(v)
+		return it.in.trimmedError(v)
 	}
 	if it.next <= v.flushedSeq {
 		return it.enterTable(v.tables[v.tableOf(it.next)])

@@ -191,15 +191,15 @@ func (in *instrument) applyTrim(index uint64, t *sharddir.Trim) error {
 	return nil
 }
 
-// left returns the CODE_TRIMMED error for a read of trimmed records.
-func (in *instrument) left(v *view) error {
+// trimmedError returns the CODE_TRIMMED error for a read of trimmed records.
+func (in *instrument) trimmedError(v *view) error {
 	e := refusal.New(storagepb.Code_CODE_TRIMMED, "instrument %s: the records up to seq %d have left the shard and are in %s; the shard has those from seq %d on", in.sym, v.trim.Seq, v.trim.Where, v.trim.Seq+1)
 	e.Instrument, e.FirstSeq, e.LastSeq, e.Where = in.sym.String(), v.trim.Seq+1, v.lastSeq, v.trim.Where
 	return e
 }
 
-// leaving returns how many of m's tables hold only records up to seq.
-func leaving(m *sharddir.Manifest, seq uint64) int {
+// trimmedTables returns how many of m's tables hold only records up to seq.
+func trimmedTables(m *sharddir.Manifest, seq uint64) int {
 	n := 0
 	for n < len(m.Tables) && m.Tables[n].Last <= seq {
 		n++
@@ -207,9 +207,9 @@ func leaving(m *sharddir.Manifest, seq uint64) int {
 	return n
 }
 
-// leaves reports whether tables can be deleted. The caller holds diskMu.
-func (in *instrument) leaves() bool {
-	return in.disk.Trim != nil && leaving(in.disk, in.disk.Trim.Seq) > 0
+// hasTrimmedTables reports whether tables can be deleted. The caller holds diskMu.
+func (in *instrument) hasTrimmedTables() bool {
+	return in.disk.Trim != nil && trimmedTables(in.disk, in.disk.Trim.Seq) > 0
 }
 
 // trimInstrument deletes the tables that hold only trimmed records. If the disk is full, it tries again later. Only the
@@ -233,7 +233,7 @@ func (s *Shard) trimInstrument(in *instrument) {
 
 func (s *Shard) deleteTrimmed(in *instrument) error {
 	in.diskMu.Lock()
-	trim, due := in.disk.Trim, in.leaves()
+	trim, due := in.disk.Trim, in.hasTrimmedTables()
 	in.diskMu.Unlock()
 	if !due {
 		return nil
@@ -249,7 +249,7 @@ func (s *Shard) deleteTrimmed(in *instrument) error {
 	in.diskMu.Lock()
 	defer in.diskMu.Unlock()
 	m := *in.disk
-	n := leaving(&m, trim.Seq)
+	n := trimmedTables(&m, trim.Seq)
 	m.Tables = m.Tables[n:]
 	if err := s.writeManifest(in, &m); err != nil {
 		return err

@@ -31,7 +31,7 @@ func (w *work) init() {
 
 func (w *work) start(s *Shard) {
 	for _, in := range s.owned.Load().sorted {
-		if from, to := compactionRange(in.view.Load().tables, s.opts.TableBytesMax); to > from || in.leaves() {
+		if from, to := compactionRange(in.view.Load().tables, s.opts.TableBytesMax); to > from || in.hasTrimmedTables() {
 			w.compactions[in] = true
 		}
 	}

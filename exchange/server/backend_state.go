@@ -33,11 +33,11 @@ var queries = map[string]bool{
 	pb.Control_Role_FullMethodName:              true,
 }
 
-// tenure is the server's state while it has one backend.
-type tenure struct {
+// backendState is the server's state while it has one backend.
+type backendState struct {
 	backend Backend
 	active  bool          // it accepts requests, not only queries
-	over    chan struct{} // closed when the next tenure begins
+	over    chan struct{} // closed when the backend is replaced
 	money   order.Set     // only the currency is used
 
 	// Caches, valid for one backend. The next may have different accounts and listings, if this one's records were
@@ -49,8 +49,8 @@ type tenure struct {
 	loading    sync.Mutex                                   // held while rateLimits change
 }
 
-// current is the Backend of the current tenure.
-type current struct{ atomic.Pointer[tenure] }
+// current forwards to the current Backend.
+type current struct{ atomic.Pointer[backendState] }
 
 func (c *current) Router() *router.Router               { return c.Load().backend.Router() }
 func (c *current) Fanout() *gateway.Fanout              { return c.Load().backend.Fanout() }
@@ -63,7 +63,7 @@ func (c *current) Collector() prometheus.Collector      { return c.Load().backen
 // Start makes the server accept calls for the active exchange x, and adds its metrics. All streams of the previous
 // backend end.
 func (s *Server) Start(x Backend) error {
-	t := &tenure{backend: x, active: true, over: make(chan struct{})}
+	t := &backendState{backend: x, active: true, over: make(chan struct{})}
 	t.loadRateLimits()
 	if err := s.begin(t); err != nil {
 		return err
@@ -76,7 +76,7 @@ func (s *Server) Start(x Backend) error {
 
 // StandBy makes the server answer queries from the standby x.
 func (s *Server) StandBy(x Backend) error {
-	if err := s.begin(&tenure{backend: x, over: make(chan struct{})}); err != nil {
+	if err := s.begin(&backendState{backend: x, over: make(chan struct{})}); err != nil {
 		return err
 	}
 	s.metrics.Started.Set(1)
@@ -88,7 +88,7 @@ func (s *Server) StandBy(x Backend) error {
 // ActiveService is the health service name that only the active exchange serves.
 const ActiveService = "active"
 
-func (s *Server) begin(next *tenure) error {
+func (s *Server) begin(next *backendState) error {
 	before := s.x.Load()
 	if before == nil {
 		if err := s.registry.Register(metrics.Exchange{Stats: s.x.Stats, Waits: s.durableWaits.Load, Subscribers: s.subscribers.Load}); err != nil {
