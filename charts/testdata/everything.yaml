@@ -2269,7 +2269,7 @@ spec:
             - {name: postgresql, containerPort: 5432, protocol: TCP}
             - {name: flight-sql, containerPort: 5433, protocol: TCP}
             - {name: sql-metrics, containerPort: 7201, protocol: TCP}
-          # The server answers nobody before there are shards. It may wait an hour for them.
+          # The server does not listen until there are shards. Allow it an hour.
           startupProbe:
             httpGet: {path: /healthz, port: sql-metrics}
             periodSeconds: 2
@@ -2298,7 +2298,7 @@ spec:
             - {name: tmp, mountPath: /tmp}
             - {name: passwords, mountPath: /passwords, readOnly: true}
       volumes:
-        # The operator writes it when the shards are formed: before, the pod does not start.
+        # The operator writes it when the shards are formed. The pod waits for it.
         - name: shards
           configMap: {name: demo-shards}
         - name: tls
@@ -2314,7 +2314,7 @@ spec:
         # Records that are read back from the lake, 2 GiB at most, and copies of its files.
         - name: exporter-tmp
           emptyDir: {}
-        # Queries write here what exceeds their memory: 10 GiB at most.
+        # Queries spill here: 10 GiB at most.
         - name: tmp
           emptyDir: {}
         - name: passwords
@@ -2412,8 +2412,8 @@ spec:
         disk: ssd
 ---
 # Source: countinghouse/templates/exchange.yaml
-# A StatefulSet starts no pod before the one of its name is known to be gone. Where
-# somebody makes it do so, the outbox's lock and the streams' epochs keep one writer.
+# A StatefulSet starts a pod only once its predecessor is known to be gone. Even if
+# somebody forces it, the outbox's lock and the streams' epochs allow only one writer.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -2458,7 +2458,7 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      # A sidecar outlives the exchange, which waits for the delivery of what it has.
+      # A sidecar stops after the exchange, which waits for its outbox to be delivered.
       initContainers:
         - name: subscriber
           restartPolicy: Always
@@ -2518,7 +2518,7 @@ spec:
             - --log-level=info
             - --log-format=json
             - --instruments=/instruments/instruments.yaml
-            # Each takes the other one's.
+            # Each exchange picks the address that is not its own.
             - --partner=x-exchange-0:7070,x-exchange-1:7070
             - --takeover-after=600ms
             - --checkpoints-from=x-history-checkpoints:7300
@@ -2532,11 +2532,11 @@ spec:
             - {name: grpc, containerPort: 7070, protocol: TCP}
             - {name: metrics, containerPort: 7071, protocol: TCP}
             - {name: readers, containerPort: 7073, protocol: TCP}
-          # Until every node has heard that the pod goes, the Service still sends clients here.
+          # Until every node knows that the pod is terminating, the Service still sends clients here.
           lifecycle:
             preStop:
               sleep: {seconds: 5}
-          # A recovery may take long, and says so; it is not to be interrupted.
+          # Recovery may take long, and must not be interrupted.
           livenessProbe:
             httpGet: {path: /healthz, port: metrics}
             periodSeconds: 10
@@ -2703,7 +2703,7 @@ spec:
             - {name: keys, mountPath: /keys, readOnly: true}
             - {name: fix-sessions, mountPath: /fix-sessions}
       volumes:
-        # The operator writes it when the shards are formed: before, the pod does not start.
+        # The operator writes it when the shards are formed. The pod waits for it.
         - name: shards
           configMap: {name: demo-shards}
         - name: tls
@@ -2742,7 +2742,7 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
     team: records
   annotations:
-    # The records are not the chart's to delete.
+    # Uninstalling the chart must not delete the records.
     helm.sh/resource-policy: keep
 spec:
   cluster: demo
@@ -2874,7 +2874,7 @@ spec:
           annotations:
             summary: Shard {{ $labels.countinghouse_io_shard }} has no leader, and takes no records.
             runbook: docs/alerts.md#countinghouseshardwithoutleader
-        # The operator reports shards of which no member is left.
+        # The operator also reports shards that have no running member.
         - alert: CountinghouseShardUnavailable
           expr: >-
             countinghouse_shard_condition{condition="Available"} == 0
@@ -3031,7 +3031,7 @@ spec:
             runbook: docs/alerts.md#countinghouseinstrumentsignored
     - name: countinghouse-history
       rules:
-        # An exporter that is gone counts for an hour with what it said last.
+        # If the exporter is gone, its last value counts for an hour.
         - alert: CountinghouseHistoryLags
           expr: >-
             max by (namespace) (last_over_time(countinghouse_exporter_through[1h]))
@@ -3096,7 +3096,7 @@ spec:
       app.kubernetes.io/component: operator
       app.kubernetes.io/instance: x
   endpoints:
-    # The operator's metrics say in which namespace a shard is, which is not the operator's own.
+    # Keep the metrics' namespace label: it is the shard's namespace, not the operator's.
     - {port: metrics, path: /metrics, honorLabels: true, interval: 30s}
 ---
 # Source: countinghouse/templates/tests/test.yaml
