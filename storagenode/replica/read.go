@@ -110,11 +110,8 @@ func (r *Replica) awaitApplied(ctx context.Context, index uint64) error {
 	}
 }
 
-// confirmLead asks a quorum whether this node leads. All calls that arrive during one
-// check share the next.
-func (r *Replica) confirmLead(ctx context.Context) error {
-	return r.check.Do(ctx, r.verifyLead)
-}
+// confirmLead asks a quorum whether this node leads. All calls that arrive during one check share the next.
+func (r *Replica) confirmLead(ctx context.Context) error { return r.check.Do(ctx, r.verifyLead) }
 
 // verifyLead begins each term with a barrier: until an entry of its own term is
 // committed, a leader does not know how far earlier leaders have committed.
@@ -141,10 +138,16 @@ func (r *Replica) verifyLead() error {
 		r.check.term.Store(term)
 	}
 	defer r.transport.Hurry()()
-	if err := i.await(ra.VerifyLeader()); err != nil {
-		return r.refusalOf(err)
+	// VerifyLeader alone proves too little: it counts learners, and answers to requests that were sent before the read.
+	for began := time.Now(); r.raft().CurrentTerm() == term; {
+		if err := i.await(ra.VerifyLeader()); err != nil {
+			return r.refusalOf(err)
+		}
+		if r.followedSince(began) {
+			return nil
+		}
 	}
-	return nil
+	return r.notLeader()
 }
 
 // leaderCheck is the state of confirmLead.

@@ -447,3 +447,28 @@ func TestAReadAfterAWaitNeedsAQuorum(t *testing.T) {
 		t.Error("a leader without a quorum has served a linearizable read")
 	}
 }
+
+// The library's VerifyLeader counts a learner's answer like a voter's. A leader that reaches only a learner may have been
+// replaced, and must not serve a linearizable read.
+func TestALearnerConfirmsNoRead(t *testing.T) {
+	voter, learner := new(yesMan), new(yesMan)
+	r := leaderOf(t, nil, voter)
+	tr, _ := servePeer(t, transport.Options{})
+	answerPeer(t, tr, learner.respond)
+	if err := r.raft().AddNonvoter("learner", tr.LocalAddr(), 0, 0).Error(); err != nil {
+		t.Fatal(err)
+	}
+	v, err := r.Read(t.Context(), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v.Release()
+	await(t, "the learner follows", func() bool { return learner.seen().heartbeats > 0 })
+	voter.mu.Lock()
+	voter.silent, voter.hang = true, true
+	voter.mu.Unlock()
+	if v, err := r.Read(t.Context(), false); err == nil {
+		v.Release()
+		t.Error("a leader that reaches only a learner has served a linearizable read")
+	}
+}
