@@ -4,6 +4,8 @@ import "golang.org/x/sys/cpu"
 
 // Each of a head's bytes 1 to 6 holds the lengths of two neighbouring differences. So one byte shuffle, looked up by
 // that byte, moves both between their packed form and two words. An index with its top bit set gives a zero byte.
+//
+//nolint:unused // the assembly code reads them
 var toWords, fromWords = func() (to, from [256][16]byte) {
 	for lengths := range to {
 		for i := range 16 {

@@ -62,8 +62,9 @@ func (o Origin) Record(sym record.Symbol) record.Record {
 func (o Origin) Batch(sym record.Symbol, n int) ([]byte, error) {
 	rs := make([]record.Record, n)
 	for i := range rs {
-		rs[i] = o.Record(sym)
-		o.Seq++
+		at := o
+		at.Seq += uint64(i)
+		rs[i] = at.Record(sym)
 	}
 	return record.AppendBatch(make([]byte, 0, record.BatchHeaderSize+n*record.Size), o.Epoch, rs)
 }
