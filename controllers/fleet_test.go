@@ -468,12 +468,16 @@ func (a tally) since(b tally) string {
 	return strings.Join(parts, ", ")
 }
 
+// heapMiB returns the lowest of several samples, because the operator goes on allocating during each.
 func heapMiB() float64 {
-	runtime.GC()
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc) / (1 << 20)
+	lowest := ^uint64(0)
+	for range 6 {
+		runtime.GC()
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		lowest = min(lowest, m.HeapAlloc)
+	}
+	return float64(lowest) / (1 << 20)
 }
 
 // A real manager brings shards to their specs, and then writes nothing.

@@ -46,9 +46,6 @@ const (
 	againLater = 10 * time.Second
 	// A shard that has been waiting for t is reconciled again after t/requeueDivisor.
 	requeueDivisor = 16
-	// growAgain is the delay before the operator asks again for a volume that could not
-	// grow.
-	growAgain = 10 * time.Minute
 )
 
 // Reconciler reconciles InstrumentShards. Its fields must be set before use.

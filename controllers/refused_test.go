@@ -112,7 +112,7 @@ func TestEveryRefusedWrite(t *testing.T) {
 					w.broken = nil // drains go by an old budget, and the scheduler by old labels
 				}
 				on = false
-				w.pass(growAgain)
+				w.pass(managerMax)
 				w.waits(3)
 				w.expect()
 				w.expectSpec()

@@ -172,7 +172,12 @@ func (p *pass) warn(ctx context.Context) error {
 	}
 	p.tooFewReady(v1.ConditionAvailable, ready, voters)
 	p.tooFewReady(v1.ConditionReady, ready, voters)
-	return p.remember(ctx)
+	err := p.remember(ctx)
+	if err == nil || apierrors.IsConflict(err) || ctx.Err() != nil {
+		return err
+	}
+	p.event(corev1.EventTypeWarning, "Blocked", "the shard is unavailable, and its status cannot say so: %v", err)
+	return nil // the pods must come back all the same
 }
 
 // hibernates reports whether the shard is deliberately out of service. A shard that was paused

@@ -214,15 +214,17 @@ func TestOneVolumeIsNotLeft(t *testing.T) {
 	}
 }
 
-// A larger volume is requested once, and again after a while if this is rejected. The
-// shard continues, and its status says why.
+// If a larger volume is refused, the shard continues and its status says why. The volume grows as soon as that is
+// allowed; until then the operator only makes dry runs.
 func TestVolumesThatCanNotGrow(t *testing.T) {
 	w := newWorld(t)
 	refuse := true
 	w.operator = interceptor.NewClient(w.client, interceptor.Funcs{
 		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch, opts ...client.PatchOption) error {
 			if claim, ok := o.(*corev1.PersistentVolumeClaim); ok && refuse && claim.Spec.Resources.Requests.Storage().Value() > 10<<30 {
-				w.writes++
+				if !isDryPatch(opts) {
+					w.writes++
+				}
 				return apierrors.NewForbidden(corev1.Resource("persistentvolumeclaims"), o.GetName(), errors.New("the class does not allow it"))
 			}
 			return c.Patch(ctx, o, p, opts...)
@@ -237,11 +239,41 @@ func TestVolumesThatCanNotGrow(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 	refuse = false
-	w.pass(growAgain)
 	w.converge()
 	w.expect()
 	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionVolumesGrown); c != nil || !strings.Contains(w.place(), "claim futures-2 20Gi") {
 		t.Errorf("%+v\n%s", c, w.place())
+	}
+}
+
+// Pods are made anew even while the API server refuses the status, and an event says that the status is outdated.
+func TestARefusedStatusStopsNoRepair(t *testing.T) {
+	w := newWorld(t)
+	w.runs(3)
+	w.operator = interceptor.NewClient(w.client, interceptor.Funcs{
+		SubResourceUpdate: func(context.Context, client.Client, string, client.Object, ...client.SubResourceUpdateOption) error {
+			return apierrors.NewForbidden(corev1.Resource("instrumentshards/status"), "futures", errors.New(refusalText))
+		},
+	})
+	recorder := events.NewFakeRecorder(100)
+	w.events = recorder
+	for _, id := range []string{"futures-0", "futures-1"} {
+		if err := w.client.Delete(t.Context(), w.pod(id)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.reconcile(); err == nil {
+		t.Error("the refusal is not returned, so nothing is retried")
+	}
+	if w.pod("futures-0") == nil || w.pod("futures-1") == nil {
+		t.Errorf("pods are missing:\n%s", w.place())
+	}
+	said := false
+	for len(recorder.Events) > 0 {
+		said = strings.Contains(<-recorder.Events, refusalText) || said
+	}
+	if !said {
+		t.Error("no event names the refusal")
 	}
 }
 

@@ -142,12 +142,14 @@ func (p *pass) lost(ctx context.Context, m *v1.MemberStatus) (bool, error) {
 	return err == nil && !keeps(claim, m), err
 }
 
-// growAll enlarges the claims that are smaller than the spec demands. It retries rejected
-// ones after growAgain, because the storage class may allow it by then, or when the spec
-// changes.
+// growAll enlarges the claims that are smaller than the spec demands. After a refusal it makes only dry runs, until a
+// quota or the storage class allows more, or the spec changes.
 func (p *pass) growAll(ctx context.Context, small []*corev1.PersistentVolumeClaim) error {
 	was := meta.FindStatusCondition(p.status().Conditions, v1.ConditionVolumesGrown)
-	if len(small) > 0 && was != nil && was.ObservedGeneration == p.shard.Generation && p.now().Before(was.LastTransitionTime.Add(growAgain)) {
+	allowed := func(claim *corev1.PersistentVolumeClaim) bool {
+		return !retry.Refused(p.resize(ctx, claim.DeepCopy(), client.DryRunAll))
+	}
+	if len(small) > 0 && was != nil && was.ObservedGeneration == p.shard.Generation && !slices.ContainsFunc(small, allowed) {
 		return nil
 	}
 	why := ""
@@ -173,15 +175,18 @@ func (p *pass) growAll(ctx context.Context, small []*corev1.PersistentVolumeClai
 
 // grow requests a larger volume. If the API server rejects this, grow returns the reason.
 func (p *pass) grow(ctx context.Context, claim *corev1.PersistentVolumeClaim) (refusal string, err error) {
-	before := claim.DeepCopy()
-	claim.Spec.Resources.Requests[corev1.ResourceStorage] = p.shard.Spec.Storage.Size
-	err = p.r.Patch(ctx, claim, client.MergeFrom(before))
-	if retry.Refused(err) {
+	if err = p.resize(ctx, claim); retry.Refused(err) {
 		refusal = fmt.Sprintf("volume claim %s can not grow: %v", claim.Name, err)
 		p.event(corev1.EventTypeWarning, "VolumeStays", "%s", refusal)
 		return refusal, nil
 	}
 	return "", err
+}
+
+func (p *pass) resize(ctx context.Context, claim *corev1.PersistentVolumeClaim, opts ...client.PatchOption) error {
+	before := claim.DeepCopy()
+	claim.Spec.Resources.Requests[corev1.ResourceStorage] = p.shard.Spec.Storage.Size
+	return p.r.Patch(ctx, claim, client.MergeFrom(before), opts...)
 }
 
 // retain detaches the objects that must outlive the shard, so that deletion needs no running

@@ -174,6 +174,9 @@ func (w *world) watched(c client.WithWatch) client.WithWatch {
 			return w.write(c.Update(ctx, o, opts...))
 		},
 		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch, opts ...client.PatchOption) error {
+			if isDryPatch(opts) {
+				return c.Patch(ctx, o, p, opts...)
+			}
 			if claim, ok := o.(*corev1.PersistentVolumeClaim); ok && w.operates {
 				w.did(decide.StepGrow, claim.Name)
 			}
@@ -797,4 +800,8 @@ func (w *world) place() string {
 		fmt.Fprintf(&b, "pod %s %s %s\n", p.Name, p.Status.Phase, p.Annotations[built.AnnotationSpecHash])
 	}
 	return b.String() + w.secrets()
+}
+
+func isDryPatch(opts []client.PatchOption) bool {
+	return len(new(client.PatchOptions).ApplyOptions(opts).DryRun) > 0
 }
