@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/internal/testlog"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
@@ -90,7 +91,7 @@ func newClusterWith(t testing.TB, n int, o storagenode.Options, dial credentials
 	var peers []datadir.Peer
 	listeners := make([]net.Listener, n)
 	for i := range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", ports.For(t))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -137,7 +138,7 @@ func (c *cluster) add(p datadir.Peer, l net.Listener, change func(*replica.Confi
 // join starts an empty member that the shard does not know yet.
 func (c *cluster) join(id string) *member {
 	c.t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", ports.For(c.t))
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 func overFIX(ctx context.Context, dir string, reported func(int)) (*door, error) {
@@ -109,14 +110,13 @@ func (c *client) order(_ context.Context, id int) error {
 
 // overEcho is the floor: a quickfixgo session without an exchange.
 func overEcho(_ context.Context, _ string, reported func(int)) (*door, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	var reserved ports.Set
+	defer reserved.Release() // the acceptor listens by then
+	free, err := reserved.Free(1)
 	if err != nil {
 		return nil, err
 	}
-	address := l.Addr().String()
-	if err := l.Close(); err != nil { // the acceptor opens the port itself
-		return nil, err
-	}
+	address := free[0]
 	_, port, _ := net.SplitHostPort(address)
 	settings, err := quickfix.ParseSettings(strings.NewReader("[DEFAULT]\nSocketAcceptHost=127.0.0.1\nSocketAcceptPort=" + port +
 		"\n[SESSION]\nBeginString=FIX.4.4\nSenderCompID=COUNTINGHOUSE\nTargetCompID=BENCH\n"))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -97,12 +96,7 @@ func (w *world) startGateway(ctx context.Context, dir, shards string) error {
 	if err := os.WriteFile(keys, []byte(line), 0o600); err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return err
-	}
-	w.fix = l.Addr().String()
-	if err := l.Close(); err != nil { // if another process takes the port now, the gateway reports it
+	if w.fix, err = w.cluster.FreeAddress(); err != nil {
 		return err
 	}
 	command, err := child.Gateway()

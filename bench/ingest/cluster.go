@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"time"
 )
@@ -60,21 +59,6 @@ func await(ctx context.Context, what string, condition func() bool) error {
 		}
 	}
 	return nil
-}
-
-// freeAddresses returns n addresses of the loopback interface that nothing listens
-// on, for systems that must know their members' before they listen.
-func freeAddresses(n int) ([]string, error) {
-	var out []string
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close()
-		out = append(out, l.Addr().String())
-	}
-	return out, nil
 }
 
 func splitPort(address string) (host string, port int, err error) {

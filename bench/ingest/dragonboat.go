@@ -15,6 +15,8 @@ import (
 	"github.com/lni/dragonboat/v4/logger"
 	"github.com/lni/dragonboat/v4/plugin/tan"
 	"github.com/lni/dragonboat/v4/statemachine"
+
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 const (
@@ -36,6 +38,7 @@ var boatOnTan = system{
 
 // boats are the hosts, which all shards share.
 type boats struct {
+	ports    ports.Set
 	hosts    []*dragonboat.NodeHost
 	leaders  []*dragonboat.NodeHost // by shard
 	sessions []*client.Session
@@ -60,7 +63,7 @@ func openBoats(ctx context.Context, dir string, shards int) (cluster, error) {
 }
 
 func (c *boats) open(ctx context.Context, dir string, shards int) error {
-	addresses, err := freeAddresses(replicas)
+	addresses, err := c.ports.Free(replicas)
 	if err != nil {
 		return err
 	}
@@ -142,6 +145,7 @@ func (c *boats) Stored(shard int) (int, error) {
 }
 
 func (c *boats) Close() error {
+	defer c.ports.Release()
 	for _, host := range c.hosts {
 		host.Close()
 	}

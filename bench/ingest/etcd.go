@@ -13,6 +13,8 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 	"go.uber.org/zap"
+
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 // etcdKV has one Raft group, whatever the number of shards.
@@ -30,6 +32,7 @@ const (
 )
 
 type etcdCluster struct {
+	ports   ports.Set
 	members []*embed.Etcd
 	leader  *clientv3.Client
 	shards  []etcdShard
@@ -50,7 +53,7 @@ func openEtcd(ctx context.Context, dir string, shards int) (cluster, error) {
 }
 
 func (c *etcdCluster) open(ctx context.Context, dir string) error {
-	addresses, err := freeAddresses(2 * replicas)
+	addresses, err := c.ports.Free(2 * replicas)
 	if err != nil {
 		return err
 	}
@@ -134,6 +137,7 @@ func (c *etcdCluster) Stored(shard int) (int, error) {
 }
 
 func (c *etcdCluster) Close() error {
+	defer c.ports.Release()
 	if c.leader != nil {
 		_ = c.leader.Close() // says only that its context has ended
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 // jetStream is the only one whose members are not given other timeouts: there is
@@ -27,6 +29,7 @@ var jetStream = system{
 const natsReady = 10 * time.Second
 
 type natsCluster struct {
+	ports   ports.Set
 	servers []*server.Server
 	streams []*natsStream
 }
@@ -73,7 +76,7 @@ func (c *natsCluster) open(ctx context.Context, dir string, shards int) error {
 }
 
 func (c *natsCluster) startServers(dir string) error {
-	addresses, err := freeAddresses(replicas)
+	addresses, err := c.ports.Free(replicas)
 	if err != nil {
 		return err
 	}
@@ -189,6 +192,7 @@ func (c *natsCluster) Stored(shard int) (int, error) {
 }
 
 func (c *natsCluster) Close() error {
+	defer c.ports.Release()
 	for _, s := range c.streams {
 		s.conn.Close()
 	}

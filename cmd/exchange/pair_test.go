@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -42,19 +42,9 @@ func (s *said) get() string {
 	return s.last
 }
 
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 func twoMembers(t *testing.T, shards string, external bool) (both [2]*member) {
 	t.Helper()
-	addresses := [2]string{freeAddress(t), freeAddress(t)}
+	addresses := [2]string{ports.For(t), ports.For(t)}
 	for i := range both {
 		outbox := filepath.Join(t.TempDir(), "outbox")
 		both[i] = &member{address: addresses[i], outbox: outbox, args: []string{
@@ -287,7 +277,7 @@ func TestFollowersAnswerQueries(t *testing.T) {
 func TestSecondExchangeComesLater(t *testing.T) {
 	_, shards := storage(t)
 	both := [2]*member{}
-	addresses := [2]string{freeAddress(t), freeAddress(t)}
+	addresses := [2]string{ports.For(t), ports.For(t)}
 	for i := range both {
 		both[i] = &member{address: addresses[i], args: []string{
 			"--shards", shards, "--outbox", filepath.Join(t.TempDir(), "outbox"), "--segment-records", "4096", "--quota", "64MiB", "--init", "--listen", addresses[i],

@@ -2,7 +2,6 @@ package main
 
 import (
 	"io"
-	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -60,17 +60,13 @@ func TestTradingWithCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
+	metrics := ports.For(t)
 	outbox := filepath.Join(t.TempDir(), "outbox")
 	wrong := start(t, "--shards", shards, "--outbox", outbox, "--init", "--tls-dir", dirOf(role(identity.Reader)))
 	if <-wrong.exited; wrong.cmd.ProcessState.ExitCode() != program.ExitUsage || !strings.Contains(wrong.log.String(), "--tls-dir") {
 		t.Errorf("with a reader's certificate it ended with %v: %s", wrong.cmd.ProcessState, wrong.log)
 	}
-	p := mustStart(t, "--shards", shards, "--outbox", outbox, "--init", "--tls-dir", dirOf(role(identity.Exchange)), "--metrics-listen", l.Addr().String())
+	p := mustStart(t, "--shards", shards, "--outbox", outbox, "--init", "--tls-dir", dirOf(role(identity.Exchange)), "--metrics-listen", metrics)
 	of := func(r identity.Role) *grpc.ClientConn {
 		return connect(t, p.address, identitytest.Source(t, ca, role(r)).Client(role(identity.Exchange)))
 	}
@@ -95,7 +91,7 @@ func TestTradingWithCertificates(t *testing.T) {
 		t.Errorf("a trader halts: %v", err)
 	}
 	for _, path := range []string{"/healthz", "/readyz"} {
-		resp, err := http.Get("http://" + l.Addr().String() + path)
+		resp, err := http.Get("http://" + metrics + path)
 		if err != nil {
 			t.Fatal(err)
 		}

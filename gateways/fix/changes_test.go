@@ -17,12 +17,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 // Whatever is wrong with a cancel or a replace, its sender is told how the order is, and which field to look at.
 func TestARefusedChangeTellsOfItsOrder(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send(limit + "11=first|38=2|44=3900|")
 	id := field(b.next("35=8|150=0|11=first|"), "37")
@@ -56,7 +57,7 @@ func TestARefusedChangeTellsOfItsOrder(t *testing.T) {
 // Nobody waits for an order that can not exist.
 func TestUnknownOrdersHoldNothingUp(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send(limit + "11=mine|38=1|44=3900|")
 	b.next("35=8|150=0|11=mine|")
@@ -84,7 +85,7 @@ func TestUnknownOrdersHoldNothingUp(t *testing.T) {
 // A client that has just connected may ask for all its orders at once.
 func TestManyQuestionsAtOnce(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	const orders = 200
 	for i := range orders {
@@ -104,7 +105,7 @@ func TestManyQuestionsAtOnce(t *testing.T) {
 // Clients understand that a mass cancel is refused, for whatever reason.
 func TestARefusedMassCancel(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send("35=q|11=all|530=1|")
 	b.next("35=r|531=0|532=|11=all|")
@@ -115,7 +116,7 @@ func TestARefusedMassCancel(t *testing.T) {
 // While a shard hangs, questions about its orders hold nothing up.
 func TestQuestionsHoldNoCancelUp(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send(limit + "11=mine|38=1|44=3900|")
 	b.next("35=8|150=0|11=mine|")
@@ -157,7 +158,7 @@ func TestQuestionsHoldNoCancelUp(t *testing.T) {
 func TestSessionsOutliveTheGateway(t *testing.T) {
 	f := start(t)
 	f.options.Sessions = t.TempDir()
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	address := g.Addr().String()
 	b := f.connect("desk", address)
 	for _, account := range []string{"1", "2"} {
@@ -203,7 +204,7 @@ func (x forgetful) Invoke(ctx context.Context, method string, in, out any, optio
 // An exchange remembers the last requests only. One that is older is not carried out again, whatever its client believes.
 func TestAForgottenOrderIsNotSentAgain(t *testing.T) {
 	f := start(t)
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b, address := f.connect("one", g.Addr().String()), g.Addr().String()
 	b.send(limit + "11=long ago|38=1|")
 	b.next("35=8|150=0|11=long ago|")
@@ -249,7 +250,7 @@ func (x early) Invoke(ctx context.Context, method string, in, out any, options .
 func TestALateShardIsToldOf(t *testing.T) {
 	f := start(t)
 	f.options.Exchange = early{f.options.Exchange}
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send("35=D|97=Y|" + limit[5:] + "11=taken|38=1|")
 	if got := b.next("35=j|379=taken|380=4|"); !strings.Contains(got, "ask for its status later") {
@@ -279,7 +280,7 @@ func TestAnOrderWaitsForAnExchange(t *testing.T) {
 	f := start(t)
 	x := &away{ClientConnInterface: f.options.Exchange, method: pb.Accounts_Account_FullMethodName}
 	f.options.Exchange = x
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	x.calls.Store(5)
 	const stop = "35=D|55=IF2501|54=1|40=3|99=3950|38=1|"
@@ -299,7 +300,7 @@ func TestAnOrderWaitsForAnExchange(t *testing.T) {
 func TestAnAccountIsOpenedLater(t *testing.T) {
 	f := start(t)
 	f.options.Access = passwords{later: 77}
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	copy, b := f.connect("later", g.Addr().String()), f.connect("several", g.Addr().String())
 	b.send(limit + "11=early|38=1|44=3900|1=77|")
 	b.next("35=8|150=8|103=15|11=early|")
@@ -332,7 +333,7 @@ func TestAnAccountIsOpenedLater(t *testing.T) {
 // A client that begins anew also gets the reports of a contract that has left the list since, and can ask for its trades.
 func TestReportsOfAFormerContract(t *testing.T) {
 	f := start(t)
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b, address := f.connect("one", g.Addr().String()), g.Addr().String()
 	b.send(limit + "11=first|38=1|44=3900|")
 	first := b.next("35=8|150=0|11=first|")
@@ -378,7 +379,7 @@ func TestReportsOfAFormerContract(t *testing.T) {
 // A replace can not add a field that its order lacks, and the refusal says to leave it out.
 func TestAReplaceOfANetOrder(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send("35=D|55=IF2501|54=1|40=2|44=3900|11=net|38=1|")
 	b.next("35=8|150=0|77=|")
@@ -390,7 +391,7 @@ func TestAReplaceOfANetOrder(t *testing.T) {
 
 func TestAResentMassCancelSparesNewerOrders(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send("35=q|11=all|530=7|")
 	b.next("35=r|533=0|")

@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 // order is a limit order to buy.
@@ -21,7 +22,7 @@ const limit = "35=D|55=IF2501|54=1|40=2|44=3921.4|77=O|"
 
 func TestAClientTrades(t *testing.T) {
 	f := start(t)
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 
 	b.send(limit + "11=the first of my orders|38=5|")
@@ -105,7 +106,7 @@ func TestAClientTrades(t *testing.T) {
 
 func TestAClientFollowsTheMarket(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("several", g.Addr().String())
 
 	b.send("35=x|320=all|559=4|")

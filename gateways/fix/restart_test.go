@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/clientid"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -33,7 +34,7 @@ func interrupted(t *testing.T, username string) (f *fixture, b *bot, address str
 	t.Helper()
 	f = start(t)
 	f.options.Sessions = t.TempDir()
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b = f.connect(username, g.Addr().String())
 	b.send(limit + "1=1|11=first|38=1|44=3900|")
 	b.next("35=8|150=0|11=first|")
@@ -138,7 +139,7 @@ func TestAnotherAccountTradesDuringTheReplay(t *testing.T) {
 func TestAnAccountIsOpenedAfterARestart(t *testing.T) {
 	f := start(t)
 	f.options.Sessions, f.options.Access = t.TempDir(), passwords{later: 77}
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b := f.connect("later", g.Addr().String())
 	stop()
 	f.serve(g.Addr().String())
@@ -177,7 +178,7 @@ func (n noReports) Login(state *tls.ConnectionState, username, password string) 
 func TestARestartGrantsNoReports(t *testing.T) {
 	f := start(t)
 	f.options.Sessions, f.options.Access = t.TempDir(), noReports{}
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	stop()
 	g, _ = f.serve(g.Addr().String())
@@ -192,7 +193,7 @@ func TestARestartGrantsNoReports(t *testing.T) {
 // A restart does not change which reports a client has asked for with RawData.
 func TestRawDataOutlivesTheGateway(t *testing.T) {
 	f := start(t)
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b, address := f.connect("one", g.Addr().String()), g.Addr().String()
 	b.send(limit + "11=first|38=1|44=3900|")
 	first := b.next("35=8|150=0|11=first|")
@@ -214,7 +215,7 @@ func TestRawDataOutlivesTheGateway(t *testing.T) {
 func TestEvictedReportsAreNotReplayed(t *testing.T) {
 	f := start(t)
 	f.options.Sessions = t.TempDir()
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send(limit + "11=first|38=1|44=3900|")
 	b.next("35=8|150=0|11=first|")

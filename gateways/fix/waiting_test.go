@@ -17,13 +17,14 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
 	"github.com/countinghouse/countinghouse/gateways/fix/unread"
 	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // Orders wait for a price, and outlive the trading day.
 func TestOrdersWait(t *testing.T) {
 	f := start(t)
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 
 	const sell = "35=D|55=IF2501|54=2|77=O|"
@@ -108,7 +109,7 @@ func TestOrdersWait(t *testing.T) {
 // sell again.
 func TestALossIsStoppedBesideAProfit(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	f.trade(pb.Side_SIDE_SELL, 3)
 	b.send(limit + "11=buy|38=3|")
@@ -137,7 +138,7 @@ func TestALossIsStoppedBesideAProfit(t *testing.T) {
 // Others see a part of an iceberg. Its own reports have all of it.
 func TestIcebergs(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	const sell = "35=D|55=IF2501|54=2|77=O|40=2|44=3900|"
 	b.send(sell + "11=berg|38=9|111=2.0|")
@@ -186,7 +187,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	f.trade(pb.Side_SIDE_BUY, 1)
 	f.forget(record.TypeOrderTriggered)
 
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	const lacks = "58=AvgPx (6) lacks the trades of the first 1 lots, which have left the shard|"
 	b.next("35=8|150=I|39=1|11=" + name + "|54=2|38=4|14=2|151=2|6=3900.0|59=1|" + lacks)
@@ -243,7 +244,7 @@ func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 		t.Fatal(o, err)
 	}
 	f.forget(record.TypeTradeExecuted)
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b, address := f.connect("one", g.Addr().String()), g.Addr().String()
 	stop()
 	b.since.Store(began)
@@ -260,7 +261,7 @@ func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 // Wherever the gateway begins to read, reports are the same. A client can say exactly which it has.
 func TestOldReportsAreTheSameFromAnywhere(t *testing.T) {
 	f := start(t)
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b, address := f.connect("one", g.Addr().String()), g.Addr().String()
 	for i := range 6 {
 		b.send(fmt.Sprintf("35=D|55=IF2501|54=2|77=O|40=2|44=3900|38=3|11=order no. %d|", i))
@@ -320,7 +321,7 @@ func TestOldReportsAreTheSameFromAnywhere(t *testing.T) {
 // meanwhile.
 func TestReportsOfAShardThatIsAwayComeLater(t *testing.T) {
 	f := start(t)
-	g, stop := f.serve("127.0.0.1:0")
+	g, stop := f.serve(ports.For(t))
 	b, address := f.connect("one", g.Addr().String()), g.Addr().String()
 	b.send(limit + "11=first|38=1|44=3900|")
 	first := b.next("35=8|150=0|11=first|")
@@ -352,7 +353,7 @@ func TestReportsOfAShardThatIsAwayComeLater(t *testing.T) {
 // The list of live orders can tell more of an order than has come from its shard. What comes later is reported all the same.
 func TestRecordsThatAreLateAreReported(t *testing.T) {
 	f := start(t)
-	g, _ := f.serve("127.0.0.1:0")
+	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send("35=D|55=IF2501|54=2|77=O|40=2|44=3900|38=3|11=listed|")
 	b.next("35=8|150=0|11=listed|")

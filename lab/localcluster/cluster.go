@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -57,7 +58,7 @@ type Member struct {
 // Cluster is a set of storage node processes. It is safe for concurrent use.
 type Cluster struct {
 	options Options
-	ports   ports
+	ports   ports.Set
 	lock    *os.File // lock on the directory; closed by Close
 	again   bool     // the directory holds an earlier run's cluster
 
@@ -123,7 +124,7 @@ func (c *Cluster) layOut() error {
 	if err := c.keepLayout(); err != nil {
 		return err
 	}
-	addresses, err := c.ports.assign(c.options)
+	addresses, err := assignAddresses(&c.ports, c.options)
 	if err != nil {
 		return err
 	}
@@ -136,7 +137,7 @@ func (c *Cluster) layOut() error {
 }
 
 func (c *Cluster) release() {
-	c.ports.release()
+	c.ports.Release()
 	_ = c.lock.Close() // this releases the lock
 }
 
@@ -219,7 +220,7 @@ func (c *Cluster) awaitListening(ctx context.Context, m Member) error {
 
 // FreeAddress returns a free loopback address and reserves it until the cluster is closed.
 func (c *Cluster) FreeAddress() (string, error) {
-	free, err := c.ports.free(1)
+	free, err := c.ports.Free(1)
 	if err != nil {
 		return "", err
 	}
@@ -303,7 +304,7 @@ func (c *Cluster) JoinNode(ctx context.Context, shard, id string) (Member, error
 	if _, _, err := c.find(id); err == nil {
 		return Member{}, fmt.Errorf("node %s is in cluster %s already", id, c.options.Cluster)
 	}
-	listen, err := c.ports.free(1)
+	listen, err := c.ports.Free(1)
 	if err != nil {
 		return Member{}, err
 	}

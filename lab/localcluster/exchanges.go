@@ -5,13 +5,15 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 // Exchanges is an active/standby pair of exchange processes, or a single exchange.
 type Exchanges struct {
 	Addresses [2]string // for clients; the second one is empty for a single exchange
 	processes []*process
-	ports     ports
+	ports     ports.Set
 }
 
 // exchangeStopGrace is how long an exchange may take to hand over or to deliver its records.
@@ -27,7 +29,7 @@ func (c *Cluster) StartExchanges(command []string, shardMap string, outboxes [2]
 	if outboxes[1] == "" {
 		e.processes = e.processes[:1]
 	}
-	listen, err := e.ports.free(len(e.processes))
+	listen, err := e.ports.Free(len(e.processes))
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +40,7 @@ func (c *Cluster) StartExchanges(command []string, shardMap string, outboxes [2]
 			continue
 		}
 		if e.Addresses[i], own[i], err = c.options.Front(ExchangeID(i), address); err != nil {
-			e.ports.release()
+			e.ports.Release()
 			return nil, err
 		}
 	}
@@ -90,5 +92,5 @@ func (e *Exchanges) Stop() {
 	for _, p := range e.processes {
 		_ = p.stop(exchangeStopGrace)
 	}
-	e.ports.release()
+	e.ports.Release()
 }

@@ -3,6 +3,8 @@ package localcluster
 import (
 	"context"
 	"net"
+
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 // PagePreferred is the gateway's preferred address, used if it is free.
@@ -22,7 +24,7 @@ func IfFree(address string) string {
 // Program is a process that uses the cluster, such as a gateway.
 type Program struct {
 	process *process
-	ports   ports
+	ports   ports.Set
 }
 
 // StartProgram runs command with "--listen address" appended, and waits until it listens there. An empty address means
@@ -30,7 +32,7 @@ type Program struct {
 func (c *Cluster) StartProgram(ctx context.Context, id, address string, command ...string) (*Program, error) {
 	p := &Program{}
 	if address == "" {
-		free, err := p.ports.free(1)
+		free, err := p.ports.Free(1)
 		if err != nil {
 			return nil, err
 		}
@@ -70,5 +72,5 @@ func (p *Program) Restart() error { return p.process.start() }
 // Stop ends the program.
 func (p *Program) Stop() {
 	_ = p.process.stop(stopGrace) // it is killed if need be
-	p.ports.release()
+	p.ports.Release()
 }

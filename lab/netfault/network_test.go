@@ -10,6 +10,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 const (
@@ -295,12 +297,7 @@ func firstError(t *testing.T, n *Network) error {
 }
 
 func TestTargetThatIsDown(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
-	n, _ := between(t, 1, l.Addr().String())
+	n, _ := between(t, 1, ports.For(t))
 	if err := firstError(t, n); err == nil {
 		t.Error("a connection to a host that is down must break")
 	}

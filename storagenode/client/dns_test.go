@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
+
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 // nameServer answers for one name, with the address that it has at the time.
@@ -97,7 +99,7 @@ func (s *nameServer) set(address [4]byte) {
 func TestNamesAreLookedUpAtEachConnection(t *testing.T) {
 	names := startNameServer(t, "s1-0.s1-peers.trading.svc")
 	g := &group{grown: make(chan struct{})}
-	first := g.start(t, "a", "127.0.0.1:0")
+	first := g.start(t, "a", ports.For(t))
 	_, port, err := net.SplitHostPort(first.address)
 	if err != nil {
 		t.Fatal(err)
@@ -144,7 +146,7 @@ func TestAConnectionToTheWrongNodeEnds(t *testing.T) {
 			names := startNameServer(t, name)
 			names.set([4]byte{127, 0, 0, 1})
 			g := &group{grown: make(chan struct{})}
-			wrong := g.start(t, "b", "127.0.0.1:0")
+			wrong := g.start(t, "b", ports.For(t))
 			_, port, err := net.SplitHostPort(wrong.address)
 			if err != nil {
 				t.Fatal(err)
@@ -169,7 +171,7 @@ func TestAConnectionToTheWrongNodeEnds(t *testing.T) {
 // A member that restarts at another address is found before anybody needs it: DNS may be down by then.
 func TestAMemberThatMovesIsFoundWithoutACall(t *testing.T) {
 	g := &group{grown: make(chan struct{})}
-	first := g.start(t, "a", "127.0.0.1:0")
+	first := g.start(t, "a", ports.For(t))
 	_, port, _ := net.SplitHostPort(first.address)
 	address := net.JoinHostPort("a.test", port)
 	var ip atomic.Value

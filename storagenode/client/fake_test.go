@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -57,7 +58,7 @@ func startGroup(t *testing.T, n int) (*group, []*fake, *Client) {
 	g := &group{grown: make(chan struct{})}
 	fakes := make([]*fake, n)
 	for i := range fakes {
-		fakes[i] = g.start(t, string(rune('a'+i)), "127.0.0.1:0")
+		fakes[i] = g.start(t, string(rune('a'+i)), ports.For(t))
 	}
 	g.leader = fakes[0]
 	return g, fakes, dialGroup(t, members(fakes...), 1)

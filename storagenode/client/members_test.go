@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -71,7 +72,7 @@ func TestMembersChangeUnderAStream(t *testing.T) {
 	}
 	appendOne(t, a, 1)
 	old := c.shards["s1"].linkTo(fakes[0].address)
-	d := g.start(t, "d", "127.0.0.1:0")
+	d := g.start(t, "d", ports.For(t))
 	setMembers(t, c, d)
 	appendOne(t, a, 2)
 	if old.GetState() != connectivity.Ready {
@@ -100,7 +101,7 @@ func TestFailedStreamLetsGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	old := c.shards["s1"].linkTo(fakes[0].address)
-	setMembers(t, c, g.start(t, "d", "127.0.0.1:0"))
+	setMembers(t, c, g.start(t, "d", ports.For(t)))
 	fakes[0].server.Stop()
 	if ack, err := a.Recv(); err == nil {
 		t.Fatalf("got %+v of a member that has stopped", ack)
@@ -112,7 +113,7 @@ func TestFailedStreamLetsGo(t *testing.T) {
 func TestTailMovesToMembersThatCameSince(t *testing.T) {
 	g, fakes, c := startGroup(t, 1)
 	g.add(3)
-	d := g.start(t, "d", "127.0.0.1:0")
+	d := g.start(t, "d", ports.For(t))
 	ctx, stop := context.WithCancel(bounded(t))
 	defer stop()
 	var seen []uint64
@@ -140,7 +141,7 @@ func TestTailMovesToMembersThatCameSince(t *testing.T) {
 // it leads no longer.
 func TestHintedLeaderIsLetGo(t *testing.T) {
 	g, fakes, c := startGroup(t, 1)
-	d := g.start(t, "d", "127.0.0.1:0")
+	d := g.start(t, "d", ports.For(t))
 	g.lead(d)
 	if _, err := c.OpenStream(bounded(t), testSymbol, 1); err != nil {
 		t.Fatal(err)

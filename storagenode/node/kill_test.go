@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +20,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -74,21 +74,16 @@ func startProcesses(t *testing.T, args ...string) []*process {
 	var nodes []*process
 	var peers []string
 	for i := range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		p := &process{id: fmt.Sprintf("s1-%d", i), address: l.Addr().String()}
+		p := &process{id: fmt.Sprintf("s1-%d", i), address: ports.For(t)}
 		p.log = filepath.Join(dir, p.id+".log")
 		nodes, peers = append(nodes, p), append(peers, p.id+"="+p.address)
+		var err error
 		p.conn, err = grpc.NewClient("passthrough:///"+p.address, grpc.WithTransportCredentials(insecure.NewCredentials()),
 			grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 10 * time.Millisecond, Multiplier: 1, MaxDelay: 50 * time.Millisecond}}))
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { p.conn.Close() })
-		l.Close()
 	}
 	for _, p := range nodes {
 		p.argv = []string{

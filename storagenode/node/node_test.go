@@ -7,17 +7,16 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -93,13 +92,14 @@ func start(t *testing.T, c Config) (line string, stop func() error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	lines := make(chan string, 1)
 	c.ready = writerFunc(func(p []byte) (int, error) { lines <- string(p); return len(p), nil })
-	result := make(chan error, 1)
-	go func() { result <- Run(ctx, c) }()
-	stop = sync.OnceValue(func() error { cancel(); return <-result })
+	var err error
+	ended := make(chan struct{})
+	go func() { defer close(ended); err = Run(ctx, c) }()
+	stop = func() error { cancel(); <-ended; return err }
 	t.Cleanup(func() { _ = stop() })
 	select {
 	case line = <-lines:
-	case err := <-result:
+	case <-ended:
 		t.Fatal(err)
 	}
 	return line, stop
@@ -176,13 +176,8 @@ func TestForeignDataAndPortsAreRefused(t *testing.T) {
 }
 
 func TestMetricsAreServed(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
 	c := config(t)
-	c.MetricsListen = l.Addr().String()
-	l.Close()
+	c.MetricsListen = ports.For(t)
 	start(t, c)
 	resp, err := http.Get("http://" + c.MetricsListen + "/metrics")
 	if err != nil {

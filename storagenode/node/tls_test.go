@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -22,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/internal/testlog"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -49,15 +49,9 @@ func startSecured(t *testing.T, ca *certificates.Authority) *secured {
 	s.m = &client.Map{Cluster: "test", Shards: []client.Shard{{Name: "s1", Instruments: []string{instrument}}}}
 	var peers []string
 	for i := range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		member := client.Member{ID: fmt.Sprintf("s1-%d", i), Address: l.Addr().String()}
+		member := client.Member{ID: fmt.Sprintf("s1-%d", i), Address: ports.For(t)}
 		s.m.Shards[0].Members = append(s.m.Shards[0].Members, member)
 		peers = append(peers, member.ID+"="+member.Address)
-		l.Close()
 	}
 	for _, member := range s.m.Shards[0].Members {
 		d := identitytest.NewDir(t)
@@ -400,13 +394,8 @@ func TestProbesNeedNoCertificate(t *testing.T) {
 	ca := identitytest.Authority(t, "test")
 	d := identitytest.NewDir(t)
 	d.Put(identitytest.Pair(t, ca, ofShard), identitytest.Bundle(ca))
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
 	c := config(t)
-	c.TLSDir, c.MetricsListen = d.Path, l.Addr().String()
-	l.Close()
+	c.TLSDir, c.MetricsListen = d.Path, ports.For(t)
 	start(t, c)
 	for path, want := range map[string]struct {
 		code int

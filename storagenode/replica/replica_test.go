@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
@@ -717,12 +718,7 @@ func TestAFullDiskRefusesAppendsAndServesReads(t *testing.T) {
 func TestPromotionOfAnUnreachableLearnerSaysWhy(t *testing.T) {
 	r, _, _ := single(t, nil)
 	awaitOwner(t, r)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	l.Close()
+	address := ports.For(t)
 	if _, err := r.AddLearner(t.Context(), "m9", address, 0); err != nil {
 		t.Fatal(err)
 	}

@@ -12,13 +12,14 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // serve runs a transport's server and returns the transport.
 func serve(t *testing.T, o Options) (*Transport, *grpc.Server) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", ports.For(t))
 	if err != nil {
 		t.Fatal(err)
 	}

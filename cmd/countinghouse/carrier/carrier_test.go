@@ -3,13 +3,13 @@ package carrier
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/internal/testlog"
 )
@@ -65,12 +65,7 @@ func TestBadWords(t *testing.T) {
 // The command waits for the shard map and then for the outbox, and ends without an error
 // when interrupted.
 func TestWaitsForWhatIsNotThereYet(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	l.Close()
+	address := ports.For(t)
 	dir := t.TempDir()
 	shards := filepath.Join(dir, "shards.yaml")
 	ctx, cancel := context.WithCancel(t.Context())

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -23,6 +22,8 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
 const (
@@ -57,7 +58,7 @@ func Versity(t testing.TB) *Server {
 	t.Helper()
 	program := versityProgram(t)
 	dir, metadata := t.TempDir(), t.TempDir() // without a metadata directory versitygw ignores the conditions of writes
-	address := freeAddress(t)
+	address := ports.For(t)
 	c := exec.Command(program, "--access", accessKey, "--secret", secretKey, "--port", address, "--quiet", "posix", "--sidecar", metadata, dir)
 	var output strings.Builder
 	c.Stdout, c.Stderr = &output, &output
@@ -94,16 +95,6 @@ func versityProgram(t testing.TB) string {
 		t.Fatalf("build versitygw: %v", err)
 	}
 	return strings.TrimSpace(string(program))
-}
-
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // await waits until the server answers.

@@ -1,17 +1,18 @@
-package localcluster
+package ports
 
 import (
+	"errors"
 	"net"
+	"syscall"
 	"testing"
 )
 
-// A port stays reserved for its cluster whether or not the node runs, and is free after
-// the cluster has ended.
+// A port stays reserved whether or not its server runs, until it is released.
 func TestPortsStayReserved(t *testing.T) {
-	var ours, others ports
-	t.Cleanup(ours.release)
-	t.Cleanup(others.release)
-	addresses, err := ours.free(2)
+	var ours, others Set
+	t.Cleanup(ours.Release)
+	t.Cleanup(others.Release)
+	addresses, err := ours.Free(2)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,30 +23,29 @@ func TestPortsStayReserved(t *testing.T) {
 				t.Errorf("%s was reserved twice, %s", address, when)
 			}
 		}
-		refused("before its node runs")
+		refused("before its server runs")
 		for range 2 {
 			l, err := net.Listen("tcp", address)
 			if err != nil {
 				t.Fatal(err)
 			}
-			refused("while its node runs")
+			refused("while its server runs")
 			l.Close()
-			refused("while its node is down")
+			refused("while its server is down")
 		}
 	}
-	ours.release()
+	ours.Release()
 	if err := others.hold(addresses[0], false); err != nil {
 		t.Errorf("after the end: %v", err)
 	}
 }
 
-// A restarted cluster gets its ports again, even if closed connections still linger on
-// them.
+// A restarted server gets its port again, even if closed connections still linger on it.
 func TestPortsAreKeptAfterConnections(t *testing.T) {
-	var first, again ports
-	t.Cleanup(first.release)
-	t.Cleanup(again.release)
-	addresses, err := first.free(1)
+	var first, again Set
+	t.Cleanup(first.Release)
+	t.Cleanup(again.Release)
+	addresses, err := first.Free(1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,8 +66,8 @@ func TestPortsAreKeptAfterConnections(t *testing.T) {
 	server.Close() // the side that closes first keeps the connection in TIME_WAIT
 	conn.Close()
 	l.Close()
-	first.release()
-	if err := again.keep(addresses[0]); err != nil || len(again.held) != 1 {
+	first.Release()
+	if err := again.Keep(addresses[0]); err != nil || len(again.held) != 1 {
 		t.Errorf("held %v, %v", again.held, err)
 	}
 	if l, err = net.Listen("tcp", addresses[0]); err != nil {
@@ -77,10 +77,28 @@ func TestPortsAreKeptAfterConnections(t *testing.T) {
 }
 
 func TestReserveBadAddress(t *testing.T) {
-	var p ports
+	var p Set
 	for _, address := range []string{"", "localhost:80", "[::1]:80", "127.0.0.1"} {
-		if err := p.keep(address); err == nil {
+		if err := p.Keep(address); err == nil {
 			t.Errorf("%q was taken", address)
 		}
+	}
+}
+
+// Of 1,000 ports that the kernel hands out one after the other, dozens are the same.
+func TestNoAddressIsGivenTwice(t *testing.T) {
+	seen := map[string]bool{}
+	for range 1000 {
+		address := For(t)
+		if seen[address] {
+			t.Fatalf("%s again", address)
+		}
+		seen[address] = true
+	}
+}
+
+func TestReservedPortRefusesConnections(t *testing.T) {
+	if _, err := net.Dial("tcp", For(t)); !errors.Is(err, syscall.ECONNREFUSED) {
+		t.Errorf("got %v", err)
 	}
 }
