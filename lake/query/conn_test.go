@@ -3,7 +3,11 @@ package query
 import (
 	"context"
 	"errors"
+	"runtime"
 	"testing"
+	"time"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
 
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
@@ -95,6 +99,30 @@ func TestAStatementEndsWithItsContext(t *testing.T) {
 	defer r.Close()
 	if _, n, err := r.Next(); n != 1 || err != nil {
 		t.Errorf("after an interrupt: %d rows, %v", n, err)
+	}
+}
+
+// A client may leave before the first row. DuckDB's own threads may be at work by then, for as long as they like.
+func TestClosingAResultEndsItsStatement(t *testing.T) {
+	c := connect(t)
+	for range 50 {
+		r := run(t, t.Context(), c, "SELECT count(*) FROM range(1000000000000000)")
+		runtime.Gosched()
+		closed := make(chan struct{})
+		go func() { defer close(closed); r.Close() }()
+		select {
+		case <-closed:
+		case <-time.After(20 * time.Second):
+			t.Error("Close waits for the statement")
+			bindings.Interrupt(c.conn)
+			<-closed
+			return
+		}
+	}
+	r := run(t, t.Context(), c, "SELECT 1")
+	defer r.Close()
+	if _, n, err := r.Next(); n != 1 || err != nil {
+		t.Errorf("the next statement: %d rows, %v", n, err)
 	}
 }
 

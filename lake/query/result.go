@@ -143,6 +143,11 @@ func (r *Result) Next() (vectors []Vector, rows int, err error) {
 
 // Close ends the statement.
 func (r *Result) Close() {
+	// DestroyResult waits for the tasks that DuckDB's threads have begun, and a task may be a whole scan. The next
+	// statement clears the interrupt.
+	if r.pending.Ptr != nil {
+		bindings.Interrupt(r.conn.conn)
+	}
 	r.release()
 	bindings.DestroyDataChunk(&r.chunk)
 	bindings.DestroyResult(&r.result)
