@@ -154,7 +154,7 @@ func TestStartWithoutStorageAfterACheckpoint(t *testing.T) {
 	if err := os.RemoveAll(config.OutboxDir + ".checkpoints"); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, config, ErrStores, "the outbox holds no records before")
+	mustRefuse(t, config, ErrShards, "the outbox holds no records before")
 }
 
 // An exchange does not start if a shard has lost records that the checkpoint includes.

@@ -122,7 +122,7 @@ type Phase string
 
 // The phases.
 const (
-	PhaseStores  Phase = "asking the shards"
+	PhaseShards  Phase = "asking the shards"
 	PhaseCompare Phase = "comparing outbox and shards"
 	PhaseDrain   Phase = "delivering what the outbox holds"
 	PhaseReplay  Phase = "replaying"

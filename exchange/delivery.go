@@ -22,7 +22,7 @@ func (r *recovery) startDelivery() error {
 	last := r.lastIncarnation()
 	r.known.Incarnation = max(last, r.incarnation)
 	if r.isTakeover() { // its outbox begins where the fenced streams end
-		r.known.NeedsStores = false
+		r.known.NeedsShards = false
 	}
 	if err := r.known.Store(); err != nil {
 		return err

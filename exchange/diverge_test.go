@@ -169,7 +169,7 @@ func TestOutboxThatLostItsEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 			last := traded(t, config, 2)
-			known := needsStores(behind)
+			known := needsShards(behind)
 			if err := known.Store(); err != nil {
 				t.Fatal(err)
 			}
@@ -181,7 +181,7 @@ func TestOutboxThatLostItsEnd(t *testing.T) {
 			mustRebuild(t, storage.Map(), last.State)
 			x = open(t, config)
 			mustEqual(t, "the state after another start", last.State, state(t, x))
-			if after, err := statefile.Load(behind, "test"); err != nil || after.NeedsStores {
+			if after, err := statefile.Load(behind, "test"); err != nil || after.NeedsShards {
 				t.Errorf("state file %+v, %v", after, err)
 			}
 		})
@@ -248,7 +248,7 @@ func TestStoresThatAreNeededAreWaitedFor(t *testing.T) {
 	config := testConfig(t, noStorage())
 	config.StorageWait = 200 * time.Millisecond
 	config.OfflineAfter = 100 * time.Millisecond
-	mustRefuse(t, config, ErrStores, "first start", "--init", "shard s")
+	mustRefuse(t, config, ErrShards, "first start", "--init", "shard s")
 
 	// An outbox that was in use when the machine went down needs them, too.
 	traded(t, storageless(config), 1)
@@ -256,11 +256,11 @@ func TestStoresThatAreNeededAreWaitedFor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	known.NeedsStores = true
+	known.NeedsShards = true
 	if err := known.Store(); err != nil {
 		t.Fatal(err)
 	}
-	mustRefuse(t, storageless(config), ErrStores, "machine went down")
+	mustRefuse(t, storageless(config), ErrShards, "machine went down")
 }
 
 // If a start dies before it has handled a machine crash, the next start must still know of the crash.
@@ -286,7 +286,7 @@ func TestMachineThatWentDownIsNotForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		mustRefuse(t, config, ErrStores, "machine went down")
+		mustRefuse(t, config, ErrShards, "machine went down")
 	}
 }
 

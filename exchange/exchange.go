@@ -29,8 +29,8 @@ var (
 	// ErrDiverged means that outbox, shards and state file disagree about the history. Nothing was written to the
 	// shards beyond the point where they agree.
 	ErrDiverged = subscriber.ErrDiverged
-	// ErrStores means that shards which the start needs did not answer.
-	ErrStores = errors.New("the shards cannot be read")
+	// ErrShards means that shards which the start needs did not answer.
+	ErrShards = errors.New("the shards cannot be read")
 	// ErrTerms means that an instrument's tick or tick value differs from its listing.
 	ErrTerms = listing.ErrTerms
 	// ErrDropped means that records were dropped under the policy Drop, so that

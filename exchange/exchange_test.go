@@ -359,7 +359,7 @@ func TestProgress(t *testing.T) {
 	if _, err := open(t, config).Close(); err != nil {
 		t.Fatal(err)
 	}
-	if told[PhaseStores] < 2 || told[PhaseDrain] < 1 {
+	if told[PhaseShards] < 2 || told[PhaseDrain] < 1 {
 		t.Errorf("told: %v", told)
 	}
 }

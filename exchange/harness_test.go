@@ -243,9 +243,9 @@ func awaitReplica(t *testing.T, c *client.Client, i int, want core.State) {
 	}
 }
 
-// needsStores returns the state file of an outbox after the machine went down.
-func needsStores(outboxDir string) *statefile.State {
+// needsShards returns the state file of an outbox after the machine went down.
+func needsShards(outboxDir string) *statefile.State {
 	s := statefile.New(outboxDir, "test")
-	s.NeedsStores = true
+	s.NeedsShards = true
 	return s
 }

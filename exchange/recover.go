@@ -74,7 +74,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 			err = errors.Join(err, r.history.Close())
 		}
 	}()
-	if err := r.askStores(ctx); err != nil {
+	if err := r.askShards(ctx); err != nil {
 		return err
 	}
 	if err := r.reach(ctx); err != nil {
@@ -131,9 +131,9 @@ func (r *recovery) loadCheckpoint() error {
 func (r *recovery) takeoverStart(ctx context.Context) (uint64, error) {
 	stored, err := within(ctx, r.config.StorageWait, func(ctx context.Context) (streams.Ends, error) { return streams.ReadEnds(ctx, r.client, nil) })
 	if err != nil {
-		return 0, fmt.Errorf("%w: %w", ErrStores, err)
+		return 0, fmt.Errorf("%w: %w", ErrShards, err)
 	}
-	r.stored, r.known.NeedsStores = stored, true // the old exchange may write until it is fenced
+	r.stored, r.known.NeedsShards = stored, true // the old exchange may write until it is fenced
 	return stored.GlobalSeq(), nil
 }
 
@@ -193,17 +193,17 @@ func (r *recovery) holdDelivery() (err error) {
 // noteBoot persists that the machine went down, before the outbox stores the new boot id. Otherwise a crash in between
 // would let the next start skip the shards.
 func (r *recovery) noteBoot() error {
-	r.known.NeedsStores = true
+	r.known.NeedsShards = true
 	return r.known.Store()
 }
 
 // empty reports whether the outbox never held a record.
 func (r *recovery) empty() bool { return r.outbox.Published() == 0 }
 
-// storesNeeded returns why the start needs the shards, or "" if it does not.
-func (r *recovery) storesNeeded() string {
+// shardsNeeded returns why the start needs the shards, or "" if it does not.
+func (r *recovery) shardsNeeded() string {
 	switch {
-	case r.known.NeedsStores:
+	case r.known.NeedsShards:
 		return "the machine went down since the outbox was last checked, and only the shards know what it lost"
 	case r.empty() && !r.config.Init:
 		return "the outbox is empty; if this is the cluster's first start and nothing is stored, declare it with Init (--init)"
@@ -215,19 +215,19 @@ func (r *recovery) storesNeeded() string {
 	return ""
 }
 
-// askStores reads the ends of the streams, unless they are known.
-func (r *recovery) askStores(ctx context.Context) error {
+// askShards reads the ends of the streams, unless they are known.
+func (r *recovery) askShards(ctx context.Context) error {
 	if r.stored != nil {
 		return nil
 	}
-	needed := r.storesNeeded()
+	needed := r.shardsNeeded()
 	wait := r.config.StorageWait
 	if needed == "" {
 		wait = r.config.OfflineAfter
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	stop := r.report(asking, func() Progress { return Progress{Phase: PhaseStores} })
+	stop := r.report(asking, func() Progress { return Progress{Phase: PhaseShards} })
 	stored, err := streams.ReadEnds(asking, r.client, nil)
 	stop()
 	switch {
@@ -236,9 +236,9 @@ func (r *recovery) askStores(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return err
 	case asking.Err() == nil && !errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%w: %w", ErrStores, err)
+		return fmt.Errorf("%w: %w", ErrShards, err)
 	case needed != "":
-		return fmt.Errorf("%w, and this start needs them: %s; waited %v: %w", ErrStores, needed, wait, err)
+		return fmt.Errorf("%w, and this start needs them: %s; waited %v: %w", ErrShards, needed, wait, err)
 	default:
 		r.config.Log.Warn("starting without the shards", "waited", wait, "error", err)
 	}
@@ -250,13 +250,13 @@ func (r *recovery) takeOver(ctx context.Context) error {
 	if err := r.agree(ctx); err != nil {
 		return err
 	}
-	needed := r.storesNeeded()
+	needed := r.shardsNeeded()
 	wait := r.config.StorageWait
 	if needed == "" {
 		wait = r.config.OfflineAfter
 	}
 	err := r.fence(ctx, wait)
-	if errors.Is(err, ErrStores) && !errors.Is(err, ErrDiverged) && needed == "" && ctx.Err() == nil {
+	if errors.Is(err, ErrShards) && !errors.Is(err, ErrDiverged) && needed == "" && ctx.Err() == nil {
 		r.config.Log.Warn("starting without the shards, which accept no writes", "waited", wait, "error", err)
 		r.stored = nil
 		return nil
@@ -284,7 +284,7 @@ func (r *recovery) checkAhead() error {
 	case r.empty() && r.config.Init:
 		return fmt.Errorf("%w: Init declares a first start, but the shards hold records up to global sequence number %d: start without Init (--init) to continue from there",
 			ErrDiverged, stored)
-	case !r.empty() && !r.known.NeedsStores:
+	case !r.empty() && !r.known.NeedsShards:
 		return r.behind(stored, own, " although the machine did not go down")
 	}
 	return nil
@@ -314,7 +314,7 @@ func (r *recovery) compare(ctx context.Context) error {
 	defer stop()
 	err := r.history.Compare(ctx, r.client, r.stored, r.checkpointed)
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%w: %w", ErrStores, err)
+		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
 	return err
 }
@@ -341,7 +341,7 @@ func (r *recovery) awaitRedelivery(ctx context.Context) error {
 		r.stored, err = streams.ReadEnds(ctx, r.client, nil)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: they lack records that they had acknowledged, which are delivered again: %w", ErrStores, err)
+		return fmt.Errorf("%w: they lack records that they had acknowledged, which are delivered again: %w", ErrShards, err)
 	}
 	return nil
 }
@@ -361,7 +361,7 @@ func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 	defer cancel(nil)
 	// Reads are retried while a shard elects a leader, but not for ever.
 	watchdog := time.AfterFunc(r.config.StorageWait, func() {
-		cancel(fmt.Errorf("%w: no record came for %v", ErrStores, r.config.StorageWait))
+		cancel(fmt.Errorf("%w: no record came for %v", ErrShards, r.config.StorageWait))
 	})
 	defer watchdog.Stop()
 	began := time.Now()
@@ -418,7 +418,7 @@ func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 	if !r.recovery.Drained { // a subscriber is delivering meanwhile
 		// Read the ends after the cursors, so that they include everything the cursors have passed.
 		if r.stored, err = streams.ReadEnds(ctx, r.client, nil); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrStores, err)
+			return nil, fmt.Errorf("%w: %w", ErrShards, err)
 		}
 	}
 	parts := r.stored.All()
@@ -480,8 +480,8 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 	}
 	r.phases.Begin(ex, clock(), r.config.Log)
 	r.recovery.GlobalSeq = r.outbox.Published()
-	if r.stored != nil && r.known.NeedsStores {
-		r.known.NeedsStores = false
+	if r.stored != nil && r.known.NeedsShards {
+		r.known.NeedsShards = false
 		if err := r.known.Store(); err != nil {
 			return err
 		}

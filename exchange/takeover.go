@@ -47,7 +47,7 @@ func (x *Exchange) fence(
 	for try := 1; ; try++ {
 		if stored == nil {
 			if stored, err = within(ctx, wait, read); err != nil {
-				return 0, fmt.Errorf("%w: %w", ErrStores, err)
+				return 0, fmt.Errorf("%w: %w", ErrShards, err)
 			}
 		}
 		if err := agree(ctx, stored); err != nil {
@@ -67,7 +67,7 @@ func (x *Exchange) fence(
 		case err == nil:
 			return incarnation, nil
 		case other == 0 || try == fenceTriesMax:
-			return 0, fmt.Errorf("%w: fence earlier exchanges: %w", ErrStores, err)
+			return 0, fmt.Errorf("%w: fence earlier exchanges: %w", ErrShards, err)
 		}
 		last, stored = max(last, other), nil
 	}
@@ -106,12 +106,12 @@ func (r *recovery) fence(ctx context.Context, wait time.Duration) error {
 func (x *Exchange) Writes(ctx context.Context) error {
 	own := x.incarnation.Load()
 	if own == 0 {
-		return fmt.Errorf("%w: they were not asked yet", ErrStores)
+		return fmt.Errorf("%w: they were not asked yet", ErrShards)
 	}
 	shard := x.client.Map().ShardOf(record.AccountStream)
 	has, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrStores, err)
+		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
 	return writes(has.Instruments, own)
 }
@@ -119,7 +119,7 @@ func (x *Exchange) Writes(ctx context.Context) error {
 // writes checks the epochs of the account shard's streams against the incarnation own. A restored shard has forgotten
 // its last writer, so it proves nothing until that writer has reopened it.
 func writes(streams []*storagepb.InstrumentStats, own uint64) error {
-	err := fmt.Errorf("%w: the shard of the accounts was restored, and this exchange has not written there since", ErrStores)
+	err := fmt.Errorf("%w: the shard of the accounts was restored, and this exchange has not written there since", ErrShards)
 	for _, st := range streams {
 		switch other := subscriber.IncarnationOf(st.Epoch); {
 		case other > own:
@@ -235,10 +235,10 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	case errors.Is(err, ErrDiverged):
 		return err
 	case err != nil:
-		return fmt.Errorf("%w: the outbox must be drained before it can continue after the stored records: %w", ErrStores, err)
+		return fmt.Errorf("%w: the outbox must be drained before it can continue after the stored records: %w", ErrShards, err)
 	}
 	if r.stored, err = streams.ReadEnds(ctx, r.client, nil); err != nil {
-		return fmt.Errorf("%w: %w", ErrStores, err)
+		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
 	return nil
 }

@@ -241,7 +241,7 @@ func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
 	x.config.CloseWait = time.Millisecond
 	x.Close()
 	up()
-	known := needsStores(behind)
+	known := needsShards(behind)
 	if err := known.Store(); err != nil {
 		t.Fatal(err)
 	}
@@ -276,7 +276,7 @@ func TestStartInFrontOfFullDisks(t *testing.T) {
 	}
 	mustEqual(t, "the state after another start", closed.State, state(t, open(t, config)))
 	config.OutboxDir, config.Init, config.StorageWait = filepath.Join(t.TempDir(), "lost"), false, time.Second
-	mustRefuse(t, config, ErrStores, "fence", "below the reserve")
+	mustRefuse(t, config, ErrShards, "fence", "below the reserve")
 }
 
 // A shard that has not been told all of its instruments, as one that is being
@@ -290,7 +290,7 @@ func TestShardLearnsItsInstrumentsDuringAStart(t *testing.T) {
 	m.Shards[1].Instruments = whole
 	config := testConfig(t, m)
 	config.StorageWait = 300 * time.Millisecond
-	mustRefuse(t, config, ErrStores, "fence", whole[1], "not on this shard's list")
+	mustRefuse(t, config, ErrShards, "fence", whole[1], "not on this shard's list")
 	c, err := client.New(m, client.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -491,7 +491,7 @@ func TestMachineThatComesBackLate(t *testing.T) {
 			if !c.running {
 				want = closeDrained(t, second)
 			}
-			known := needsStores(config.OutboxDir)
+			known := needsShards(config.OutboxDir)
 			if err := known.Store(); err != nil {
 				t.Fatal(err)
 			}
@@ -617,12 +617,12 @@ func TestComparisonIsNoted(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	config.CheckpointEvery = -1
-	known := needsStores(config.OutboxDir)
+	known := needsShards(config.OutboxDir)
 	if err := known.Store(); err != nil {
 		t.Fatal(err)
 	}
 	open(t, config)
-	if noted, err := statefile.Load(config.OutboxDir, "test"); err != nil || noted.NeedsStores {
+	if noted, err := statefile.Load(config.OutboxDir, "test"); err != nil || noted.NeedsShards {
 		t.Errorf("%+v, %v", noted, err)
 	}
 }
@@ -637,9 +637,9 @@ func TestARestoredShardDoesNotSayWhoWrites(t *testing.T) {
 		{subscriber.Epoch(7, 0), nil}, // fenced by its start
 		{subscriber.Epoch(7, 1<<16), nil},
 		{subscriber.Epoch(8, 0), subscriber.ErrFenced},
-		{subscriber.RestoreEpoch(7), ErrStores},
-		{subscriber.RestoreEpoch(5), ErrStores},
-		{0, ErrStores},
+		{subscriber.RestoreEpoch(7), ErrShards},
+		{subscriber.RestoreEpoch(5), ErrShards},
+		{0, ErrShards},
 	} {
 		err := writes([]*storagepb.InstrumentStats{{Instrument: "X"}, {Instrument: record.AccountStream, Epoch: c.epoch}}, 7)
 		if !errors.Is(err, c.want) {

@@ -358,14 +358,14 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 		case ctx.Err() != nil && err == nil:
 			return nil
 		case errors.Is(err, errHandover):
-		case opening && x == nil && errors.Is(err, exchange.ErrStores):
+		case opening && x == nil && errors.Is(err, exchange.ErrShards):
 			// The partner takes over if it reaches the shards. Otherwise nobody has, and this exchange's outbox is
 			// still valid.
 			n.log.Warn("this exchange can not start yet", "because", err)
 			n.become(pb.PairRole_PAIR_ROLE_STARTING, nil)
 			sleep.For(ctx, 2*n.config.TakeoverAfter)
 			first = n.goesFirst(ctx, n.draw)
-		case errors.Is(err, errSucceeded) || errors.Is(err, subscriber.ErrFenced) || errors.Is(err, exchange.ErrStores):
+		case errors.Is(err, errSucceeded) || errors.Is(err, subscriber.ErrFenced) || errors.Is(err, exchange.ErrShards):
 			if errors.Is(err, subscriber.ErrFenced) {
 				n.noteFenced()
 			}
@@ -497,7 +497,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		if err == nil {
 			break
 		}
-		if !errors.Is(err, exchange.ErrStores) && ctx.Err() == nil && err.Error() != said {
+		if !errors.Is(err, exchange.ErrShards) && ctx.Err() == nil && err.Error() != said {
 			said = err.Error()
 			n.log.Warn("the old outbox cannot be set aside yet", "error", err)
 		}
@@ -552,7 +552,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 			n.takeover.Store(int64(time.Since(confirmed)))
 			n.log.Warn("taken over", "took", time.Since(began), "global_seq", x.Recovery().GlobalSeq)
 		} else if !errors.Is(err, exchange.ErrDiverged) && !errors.Is(err, exchange.ErrConfig) && !errors.Is(err, exchange.ErrTerms) {
-			err = fmt.Errorf("%w: %w", exchange.ErrStores, err) // such as a connection that broke: try again
+			err = fmt.Errorf("%w: %w", exchange.ErrShards, err) // such as a connection that broke: try again
 		}
 		return x, err
 	}

@@ -29,9 +29,9 @@ type State struct {
 	Time      time.Time `json:"time"`
 	// Incarnation is the one that the subscriber used last.
 	Incarnation uint64 `json:"incarnation"`
-	// NeedsStores is set from the first start after a machine crash until a start has compared outbox and shards. Only
+	// NeedsShards is set from the first start after a machine crash until a start has compared outbox and shards. Only
 	// the shards know what the outbox lost.
-	NeedsStores bool `json:"needs_stores,omitempty"`
+	NeedsShards bool `json:"needs_stores,omitempty"`
 	// Dropped is the last known number of records lost to the policy Drop. If it is not zero, the
 	// history is incomplete.
 	Dropped uint64 `json:"dropped,omitempty"`

@@ -51,7 +51,7 @@ func FuzzStateFile(f *testing.F) {
 func TestEveryFlipOfTheStateFileIsNoticed(t *testing.T) {
 	outbox := filepath.Join(t.TempDir(), "outbox")
 	known := State{
-		Format: stateFormat, Cluster: "c", GlobalSeq: 7, Hash: strings.Repeat("ab", 32), Incarnation: 3, NeedsStores: true, Dropped: 5,
+		Format: stateFormat, Cluster: "c", GlobalSeq: 7, Hash: strings.Repeat("ab", 32), Incarnation: 3, NeedsShards: true, Dropped: 5,
 		Time: time.Now().In(time.FixedZone("", 3600)), path: Path(outbox),
 	}
 	if err := known.Store(); err != nil {
@@ -78,7 +78,7 @@ func TestEveryFlipOfTheStateFileIsNoticed(t *testing.T) {
 			t.Errorf("bit %d: the error does not name the file: %v", i, err)
 		case err != nil:
 			refused++
-		case got.CRC32C != want.CRC32C || got.GlobalSeq != want.GlobalSeq || got.NeedsStores != want.NeedsStores:
+		case got.CRC32C != want.CRC32C || got.GlobalSeq != want.GlobalSeq || got.NeedsShards != want.NeedsShards:
 			t.Errorf("bit %d: %+v, want %+v", i, got, want)
 		}
 	}
