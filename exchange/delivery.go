@@ -55,7 +55,7 @@ func (x *Exchange) startSubscriber() error {
 	p, err := subscriber.NewProcess(subscriber.ProcessConfig{
 		OutboxDir: x.config.OutboxDir, Shards: x.config.Shards, Storage: subscriber.FromClient(x.client),
 		Options: x.config.Delivery,
-		Hold:    x.hold, OnMoved: x.delivery.Look, Grown: x.outbox.Grown, OnStop: x.delivery.Stopped, Lost: x.lost,
+		Hold:    x.hold, OnMoved: x.delivery.Poll, Grown: x.outbox.Grown, OnStop: x.delivery.Stopped, Lost: x.lost,
 		Waiting: x.delivery.Collector(), Log: x.config.Log,
 	})
 	if err != nil {
@@ -80,7 +80,7 @@ func (x *Exchange) grant(incarnation uint64) error {
 // fenceLater fences all earlier exchanges after a start without the shards, and then lets a subscriber deliver. If
 // outbox and shards diverge, the exchange stops.
 func (x *Exchange) fenceLater(last uint64) {
-	told := time.Time{}
+	loggedAt := time.Time{}
 	for pause := fencePauseMin; x.alive.Err() == nil; pause = min(2*pause, fencePauseMax) {
 		incarnation, oldest, err := x.claim(x.alive, last)
 		if err == nil {
@@ -94,8 +94,8 @@ func (x *Exchange) fenceLater(last uint64) {
 		case errors.Is(err, ErrDiverged):
 			x.delivery.Stopped("", err)
 			return
-		case x.alive.Err() == nil && time.Since(told) >= x.config.StorageWait:
-			told = time.Now()
+		case x.alive.Err() == nil && time.Since(loggedAt) >= x.config.StorageWait:
+			loggedAt = time.Now()
 			x.config.Log.Warn("nothing is delivered until the shards are back", "error", err)
 		}
 		sleep.For(x.alive, pause/2+rand.N(pause/2+1))

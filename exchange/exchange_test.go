@@ -350,17 +350,17 @@ func TestProgress(t *testing.T) {
 	config := storageless(testConfig(t, noStorage()))
 	config.OfflineAfter = 250 * time.Millisecond
 	var mu sync.Mutex
-	told := map[Phase]int{}
+	reported := map[Phase]int{}
 	config.Progress = func(p Progress) {
 		mu.Lock()
 		defer mu.Unlock()
-		told[p.Phase]++
+		reported[p.Phase]++
 	}
 	if _, err := open(t, config).Close(); err != nil {
 		t.Fatal(err)
 	}
-	if told[PhaseShards] < 2 || told[PhaseDrain] < 1 {
-		t.Errorf("told: %v", told)
+	if reported[PhaseShards] < 2 || reported[PhaseDrain] < 1 {
+		t.Errorf("reported: %v", reported)
 	}
 }
 

@@ -108,10 +108,10 @@ func TestExternalDurability(t *testing.T) {
 	if s := x.Stats().Subscriber; s.State != subscriber.StateExternal || s.LagRecords != global {
 		t.Errorf("statistics %+v", s)
 	}
-	told := make(chan error, 1)
-	x.OnDurable(global, func(err error) { told <- err })
+	reported := make(chan error, 1)
+	x.OnDurable(global, func(err error) { reported <- err })
 	carry(t, config)
-	if err := <-told; err != nil {
+	if err := <-reported; err != nil {
 		t.Error(err)
 	}
 	if err := x.WaitDurable(t.Context(), global); err != nil {

@@ -82,10 +82,10 @@ func (x *Exchange) keepInstruments() {
 			continue
 		}
 		day, tried = x.router.Day(), time.Now()
-		said := fmt.Sprint(why)
+		logged := fmt.Sprint(why)
 		why = x.follow(wanted)
 		x.phases.Follow(x.router) // the calendars may have changed
-		if why != nil && why.Error() != said {
+		if why != nil && why.Error() != logged {
 			x.config.Log.Warn("some instruments stay as they are for now", "because", why)
 		}
 	}

@@ -22,7 +22,7 @@ const (
 	// dropCheckEvery is how often keepState checks for dropped records under the policy Drop. A process that is killed
 	// within that time after its first drop leaves no note of it.
 	dropCheckEvery = 10 * time.Millisecond
-	lookEvery      = time.Second
+	pollEvery      = time.Second
 )
 
 // CheckpointDir returns the directory of an exchange's checkpoints, beside its outbox.
@@ -33,7 +33,7 @@ func CheckpointDir(config Config) checkpoint.Dir {
 // keepState periodically writes the state file and checkpoints. It also notes at once if records are dropped.
 func (x *Exchange) keepState() {
 	every := x.config.CheckpointEvery
-	pause := lookEvery
+	pause := pollEvery
 	if x.config.Policy == gateway.Drop {
 		pause = dropCheckEvery
 	}

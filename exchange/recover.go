@@ -365,15 +365,15 @@ func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 	})
 	defer watchdog.Stop()
 	began := time.Now()
-	told := began
+	reportedAt := began
 	known := r.known
 	if r.config.AcceptLoss {
 		known = nil // its state may include lost records
 	}
 	run := replay.Replay{After: r.base, Total: max(r.outbox.Published(), r.after()) - r.after(), Known: known, Progress: func(done, total uint64) {
 		watchdog.Reset(r.config.StorageWait)
-		if time.Since(told) >= progressEvery {
-			told = time.Now()
+		if time.Since(reportedAt) >= progressEvery {
+			reportedAt = time.Now()
 			r.config.Progress(Progress{Phase: PhaseReplay, Done: done, Total: total})
 		}
 	}}
@@ -432,7 +432,7 @@ func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 
 // diverged wraps replay errors that mean an inconsistent history in ErrDiverged.
 func diverged(err error) error {
-	for _, target := range []error{rebuild.ErrGap, rebuild.ErrDoubled, rebuild.ErrTorn, core.ErrReplay, record.ErrCorrupt, statefile.ErrDiffers} {
+	for _, target := range []error{rebuild.ErrGap, rebuild.ErrDuplicate, rebuild.ErrTorn, core.ErrReplay, record.ErrCorrupt, statefile.ErrDiffers} {
 		if errors.Is(err, target) && !errors.Is(err, ErrDiverged) {
 			return fmt.Errorf("%w: %w", ErrDiverged, err)
 		}
@@ -495,7 +495,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 // revalue all money. A takeover instead keeps the instruments that are listed.
 func (r *recovery) checkMoney(has order.Asset) error {
 	set := &r.config.Instruments
-	err := listing.KeepsMoney(has, set)
+	err := listing.CheckCurrency(has, set)
 	if err == nil || !r.isTakeover() {
 		return err
 	}

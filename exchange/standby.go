@@ -138,8 +138,8 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 
 // begin loads the newest checkpoint, if there is one, and applies what the shards hold. If they
 // do not answer in time, that is no error.
-func (s *Standby) begin(ctx context.Context, elsewhere fetcher) (*streams.Follower, error) {
-	f, err := s.load(ctx, elsewhere)
+func (s *Standby) begin(ctx context.Context, fetchNewer fetcher) (*streams.Follower, error) {
+	f, err := s.load(ctx, fetchNewer)
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ func permanent(err error) bool {
 }
 
 // load starts from the newest checkpoint, local or fetched, or from an empty exchange.
-func (s *Standby) load(ctx context.Context, elsewhere fetcher) (*streams.Follower, error) {
+func (s *Standby) load(ctx context.Context, fetchNewer fetcher) (*streams.Follower, error) {
 	from, damaged, err := s.checkpoints.Newest()
 	for _, err := range damaged {
 		s.config.Log.Warn("skipping a damaged checkpoint", "error", err)
@@ -169,7 +169,7 @@ func (s *Standby) load(ctx context.Context, elsewhere fetcher) (*streams.Followe
 	if from != nil {
 		after = from.GlobalSeq
 	}
-	if newer := elsewhere(ctx, after); newer != nil {
+	if newer := fetchNewer(ctx, after); newer != nil {
 		if err := s.checkpoints.Save(newer); err != nil {
 			s.config.Log.Warn("saving the fetched checkpoint failed", "error", err)
 		}
@@ -216,7 +216,7 @@ func (s *Standby) read(ctx context.Context, f *streams.Follower) error {
 // run follows until ctx ends, or until the records can not be applied.
 func (s *Standby) run(ctx context.Context, f *streams.Follower) {
 	saved, at := s.lag.Published(), time.Now()
-	said := time.Time{}
+	loggedAt := time.Time{}
 	for ctx.Err() == nil {
 		err := s.read(ctx, f)
 		switch {
@@ -225,8 +225,8 @@ func (s *Standby) run(ctx context.Context, f *streams.Follower) {
 			s.failure = err
 			close(s.failed)
 			return
-		case err != nil && ctx.Err() == nil && time.Since(said) > s.config.StorageWait:
-			said = time.Now()
+		case err != nil && ctx.Err() == nil && time.Since(loggedAt) > s.config.StorageWait:
+			loggedAt = time.Now()
 			s.config.Log.Warn("the standby cannot read from the shards", "error", err)
 		}
 		if now := s.lag.Published(); s.config.CheckpointEvery > 0 && now > saved && (now-saved >= checkpointRecords || time.Since(at) >= s.config.CheckpointEvery) {

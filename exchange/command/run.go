@@ -83,7 +83,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	}
 	if both != nil {
 		defer both.Close()
-		options.Pair, options.Elsewhere, options.Describe = both, both.Partner(), both.DescribeRole
+		options.Pair, options.Partner, options.Describe = both, both.Partner(), both.DescribeRole
 		options.Metrics = append(options.Metrics, both)
 	}
 	s, err := server.New(options)

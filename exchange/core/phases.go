@@ -62,7 +62,7 @@ func (e *Exchange) enter(m *market.Market, p calendar.Phase) {
 		e.matched = nil
 	}
 	if m.Book.Collect(p.Now.Collects()) {
-		frozen.Again(e.ledger, m.Index, m.Book, &m.Terms, func(_, _ *order.Order) bool { return true })
+		frozen.Recompute(e.ledger, m.Index, m.Book, &m.Terms, func(_, _ *order.Order) bool { return true })
 	}
 }
 
@@ -70,7 +70,7 @@ func (e *Exchange) enter(m *market.Market, p calendar.Phase) {
 // for sellers of a future, the day's upper limit. It returns false if the outbox fills up.
 func (e *Exchange) cover(now int64, m *market.Market) bool {
 	m.Book.Collect(true)
-	short, undo := frozen.Again(e.ledger, m.Index, m.Book, &m.Terms, func(d, o *order.Order) bool {
+	short, undo := frozen.Recompute(e.ledger, m.Index, m.Book, &m.Terms, func(d, o *order.Order) bool {
 		limit, _, _ := e.overLimit(m, d, o)
 		return limit != risk.CreditLimit && m.CheckFunds(e.ledger, e.marks, d, o) != risk.InsufficientFunds
 	})

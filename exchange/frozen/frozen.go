@@ -17,10 +17,10 @@ func At(d *order.Order, t *order.Instrument, worst int64) {
 	d.FrozenFee = t.LotFee(d.Offset, worst) * d.Remaining
 }
 
-// Again recomputes the frozen funds of a book's orders when an auction starts or ends. covered
+// Recompute recomputes the frozen funds of a book's orders when an auction starts or ends. covered
 // gets each order o, and d, which is o with the new amounts. Orders that it rejects stay
 // unchanged and are returned in short. undo reverts all changes.
-func Again(l *account.Ledger, instrument int, b *matching.Book, t *order.Instrument, covered func(d, o *order.Order) bool) (short []*order.Order, undo func()) {
+func Recompute(l *account.Ledger, instrument int, b *matching.Book, t *order.Instrument, covered func(d, o *order.Order) bool) (short []*order.Order, undo func()) {
 	type amounts struct {
 		of          *order.Order
 		margin, fee int64

@@ -109,8 +109,8 @@ func (h *History) Undelivered(after uint64, cursors map[string]uint64) (rebuild.
 	return h.Records(max(after, lowest), cursors)
 }
 
-// portionRecords is how many records are read at once.
-const portionRecords = 1 << 14
+// chunkRecords is how many records are read at once.
+const chunkRecords = 1 << 14
 
 type outboxSource struct {
 	h       *History
@@ -124,7 +124,7 @@ func (s *outboxSource) Next() (*record.Record, error) {
 	for {
 		if s.at == len(s.records) {
 			s.h.Reader.Advance(s.at)
-			s.records, s.at = s.h.Reader.PeekWhole(portionRecords), 0
+			s.records, s.at = s.h.Reader.PeekWhole(chunkRecords), 0
 			if len(s.records) == 0 {
 				if err := s.h.Reader.Err(); err != nil {
 					return nil, err

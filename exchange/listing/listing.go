@@ -98,8 +98,8 @@ func reconcile(have *core.InstrumentView, want order.Instrument) (order.Instrume
 	return want, nil
 }
 
-// KeepsMoney returns an error if the currency of set differs from has, that of the existing accounts.
-func KeepsMoney(has order.Asset, set *order.Set) error {
+// CheckCurrency returns an error if the currency of set differs from has, that of the existing accounts.
+func CheckCurrency(has order.Asset, set *order.Set) error {
 	wants := set.Money()
 	if has == (order.Asset{}) || has == wants {
 		return nil
@@ -141,10 +141,10 @@ func (c *Changes) Apply(l List) (done int, postponed []error, err error) {
 // File is an instrument file that is reloaded when it changes. Path may be empty. Its currency
 // must match the accounts'.
 type File struct {
-	Path  string
-	Money order.Asset
-	seen  os.FileInfo
-	said  string
+	Path   string
+	Money  order.Asset
+	seen   os.FileInfo
+	logged string
 }
 
 // writtenFor is how long a file must be unchanged before it is used. A half-written file can
@@ -165,12 +165,12 @@ func (f *File) Next() (set order.Set, changed bool, err error) {
 		set, err = order.LoadSet(f.Path)
 	}
 	if err == nil {
-		err = KeepsMoney(f.Money, &set)
+		err = CheckCurrency(f.Money, &set)
 	}
-	if err != nil && err.Error() == f.said {
+	if err != nil && err.Error() == f.logged {
 		return set, false, nil
 	}
-	f.said = fmt.Sprint(err)
+	f.logged = fmt.Sprint(err)
 	if err == nil {
 		f.seen = info
 	}

@@ -2,9 +2,9 @@ package pair
 
 import "time"
 
-// backlogPatience is how long a standby waits for the next record of a backlog. After an outage of the shards, a subscriber
-// takes up to half as long to reconnect and retry.
-const backlogPatience = 3 * time.Second
+// backlogTimeout is how long a standby waits for the next record of a backlog. After an outage of the shards, a
+// subscriber takes up to half as long to reconnect and retry.
+const backlogTimeout = 3 * time.Second
 
 // noteBacklog records whether the active exchange's external subscriber is late, that is, has not yet delivered due.
 // due is the result of the previous call.
@@ -35,9 +35,9 @@ func (n *Node) awaitsBacklog(applied uint64) bool {
 	if applied = min(applied, n.backlog); applied > n.wait.applied {
 		n.wait = backlogWait{applied: applied}
 	}
-	n.wait.waited += n.restMin()
+	n.wait.waited += n.sleepMin()
 	if applied == n.backlog {
 		return n.wait.waited < n.config.TakeoverAfter/4 // for records published after the last Confirm
 	}
-	return n.wait.waited < backlogPatience
+	return n.wait.waited < backlogTimeout
 }

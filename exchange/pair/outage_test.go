@@ -177,11 +177,11 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 	defer x.Close()
 	n := newNode(t, "127.0.0.1:1")
 	n.use(x)
-	told := make(chan uint64, 1)
+	reported := make(chan uint64, 1)
 	x.Router().Exclusive(func() {
-		go func() { told <- n.published() }()
+		go func() { reported <- n.published() }()
 		select {
-		case got := <-told:
+		case got := <-reported:
 			if got != 6 {
 				t.Errorf("%d records are published, want two of each of the 3 instruments", got)
 			}

@@ -110,7 +110,7 @@ type Node struct {
 	hurry       chan struct{}                  // signalled when the active exchange is away
 	acts        chan struct{}                  // signalled when this exchange becomes active
 	ended       chan struct{}                  // closed when Run returns
-	unsure      *time.Timer                    // see doubtLater
+	unsure      *time.Timer                    // see scheduleRenewal
 	failed      atomic.Bool                    // the active exchange stopped with an error
 	handover    chan chan<- time.Time          // requests a handover; gets back the time at which it began
 }
@@ -118,8 +118,8 @@ type Node struct {
 // errHandover ends the exchange that is active so that the other one takes over.
 var errHandover = errors.New("handed over")
 
-// errSucceeded means that another exchange has written records since this one stopped.
-var errSucceeded = errors.New("another exchange has taken over since")
+// errSuperseded means that another exchange has written records since this one stopped.
+var errSuperseded = errors.New("another exchange has taken over since")
 
 // New returns a node, which answers Confirm at once. Call Run once, and Close after it.
 func New(c Config) (*Node, error) {
@@ -328,11 +328,11 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 	dir := exchange.CheckpointDir(c)
 	n.checkpoints.Store(&dir)
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // outlives ctx; see awaitSuccessor
-	var telling sync.WaitGroup
-	defer telling.Wait()
+	var background sync.WaitGroup
+	defer background.Wait()
 	defer cancel()
-	telling.Go(func() { n.tell(running) })
-	telling.Go(func() { n.names.Run(running) })
+	background.Go(func() { n.sendHeartbeats(running) })
+	background.Go(func() { n.names.Run(running) })
 	last, err := exchange.LastIncarnation(c)
 	if err != nil {
 		return err
@@ -340,7 +340,7 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 	n.mu.Lock()
 	n.draw = last<<drawBits | uint64(rand.Uint32())
 	n.mu.Unlock()
-	first := n.goesFirst(ctx, n.draw)
+	first := n.startsActive(ctx, n.draw)
 	for ctx.Err() == nil {
 		var x *exchange.Exchange
 		var err error
@@ -364,8 +364,8 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 			n.log.Warn("this exchange can not start yet", "because", err)
 			n.become(pb.PairRole_PAIR_ROLE_STARTING, nil)
 			sleep.For(ctx, 2*n.config.TakeoverAfter)
-			first = n.goesFirst(ctx, n.draw)
-		case errors.Is(err, errSucceeded) || errors.Is(err, subscriber.ErrFenced) || errors.Is(err, exchange.ErrShards):
+			first = n.startsActive(ctx, n.draw)
+		case errors.Is(err, errSuperseded) || errors.Is(err, subscriber.ErrFenced) || errors.Is(err, exchange.ErrShards):
 			if errors.Is(err, subscriber.ErrFenced) {
 				n.noteFenced()
 			}
@@ -385,13 +385,13 @@ const (
 	patience = 8
 )
 
-// goesFirst reports whether this exchange should start as the active one. It does if the partner does not answer, if it
-// was active before and the partner has not taken over, or if both are starting and it has the higher draw.
-func (n *Node) goesFirst(ctx context.Context, draw uint64) bool {
+// startsActive reports whether this exchange should start as the active one. It does if the partner does not answer, if
+// it was active before and the partner has not taken over, or if both are starting and it has the higher draw.
+func (n *Node) startsActive(ctx context.Context, draw uint64) bool {
 	for end := time.Now().Add(patience * n.config.TakeoverAfter); time.Now().Before(end) && ctx.Err() == nil; n.pause(ctx) {
 		answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_STARTING)
 		switch {
-		case n.goesOn(ctx, err):
+		case n.partnerIsActive(ctx, err):
 			return false
 		case err != nil || answer.Draw == 0: // the partner is not up yet
 		case answer.Role == pb.PairRole_PAIR_ROLE_STANDBY:
@@ -403,9 +403,9 @@ func (n *Node) goesFirst(ctx context.Context, draw uint64) bool {
 	return true
 }
 
-// goesOn reports whether a partner that answered with err is active and must not be interrupted. Such a partner runs
-// alone, or with different settings. This exchange takes over when it stops.
-func (n *Node) goesOn(ctx context.Context, err error) bool {
+// partnerIsActive reports whether a partner that answered with err is active and must not be interrupted. Such a
+// partner runs alone, or with different settings. This exchange takes over when it stops.
+func (n *Node) partnerIsActive(ctx context.Context, err error) bool {
 	switch status.Code(err) {
 	case codes.Unimplemented:
 		return true
@@ -436,7 +436,7 @@ func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 		ctx, cancel := context.WithTimeout(context.Background(), n.config.TakeoverAfter/2)
 		defer cancel()
 		if _, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_LEAVING); err != nil {
-			n.log.Warn("the other exchange was not told to take over", "error", err)
+			n.log.Warn("asking the other exchange to take over failed", "error", err)
 			return
 		}
 		// Let waiting requests be forwarded before this exchange writes its checkpoint and disconnects its clients.
@@ -467,13 +467,13 @@ func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 }
 
 // open starts the exchange from its own outbox and checkpoints. If another exchange has written since, the error wraps
-// errSucceeded. It never discards its own records because the shards have lost some.
+// errSuperseded. It never discards its own records because the shards have lost some.
 func (n *Node) open(ctx context.Context) (*exchange.Exchange, error) {
 	n.become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
 	x, err := exchange.Open(ctx, n.settings(time.Time{}, false))
 	if errors.Is(err, exchange.ErrDiverged) {
 		if other, askErr := exchange.Succeeded(ctx, n.base); other && askErr == nil {
-			return nil, fmt.Errorf("%w: %w", errSucceeded, err)
+			return nil, fmt.Errorf("%w: %w", errSuperseded, err)
 		}
 	}
 	return x, err
@@ -492,13 +492,13 @@ func (n *Node) retire(ctx context.Context) error {
 // standBy follows the active exchange until it falls silent, and then takes over.
 func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 	n.become(pb.PairRole_PAIR_ROLE_STARTING, nil)
-	for said := ""; ; {
+	for logged := ""; ; {
 		err := n.retire(ctx)
 		if err == nil {
 			break
 		}
-		if !errors.Is(err, exchange.ErrShards) && ctx.Err() == nil && err.Error() != said {
-			said = err.Error()
+		if !errors.Is(err, exchange.ErrShards) && ctx.Err() == nil && err.Error() != logged {
+			logged = err.Error()
 			n.log.Warn("the old outbox cannot be set aside yet", "error", err)
 		}
 		if n.pause(ctx); ctx.Err() != nil {
@@ -523,12 +523,12 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		case <-s.Failed():
 			return nil, errors.Join(s.Err(), s.Close())
 		case <-n.hurry:
-		case <-time.After(n.restFor()):
+		case <-time.After(n.sleepFor()):
 		}
 		if !n.heard() {
 			// The partner may run alone, or not know this exchange's address yet.
 			answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_STANDBY)
-			if n.goesOn(ctx, err) || err == nil && answer.Role == pb.PairRole_PAIR_ROLE_ACTIVE {
+			if n.partnerIsActive(ctx, err) || err == nil && answer.Role == pb.PairRole_PAIR_ROLE_ACTIVE {
 				n.postpone()
 				sleep.For(ctx, n.config.TakeoverAfter/6)
 				continue
@@ -631,19 +631,19 @@ func (n *Node) silenceMax() time.Duration {
 	return after << n.fenced
 }
 
-// restFor returns how long a standby can sleep unless it is called. It polls while the active exchange is away, overdue
-// or not yet heard from.
-func (n *Node) restFor() time.Duration {
+// sleepFor returns how long a standby can sleep unless it is called. It polls while the active exchange is away,
+// overdue or not yet heard from.
+func (n *Node) sleepFor() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	often := n.restMin()
+	often := n.sleepMin()
 	if !n.known || n.away {
 		return often
 	}
 	return min(max(n.untilDue(), often), n.config.TakeoverAfter)
 }
 
-func (n *Node) restMin() time.Duration { return n.config.TakeoverAfter / 20 }
+func (n *Node) sleepMin() time.Duration { return n.config.TakeoverAfter / 20 }
 
 // claimIfSilent makes this exchange the active one if the partner is silent. From then on it extends no lease of the
 // partner. confirmed is when it last did, and left means that the partner has given up its lease.
@@ -676,7 +676,7 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	if err == nil && n.config.OnActive != nil {
 		n.config.OnActive(x)
 	}
-	n.doubtLater()
+	n.scheduleRenewal()
 	for err == nil && ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -687,7 +687,7 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 			err = errHandover
 		case <-n.unsure.C:
 			err = n.renewLease(ctx, x)
-			n.doubtLater()
+			n.scheduleRenewal()
 		}
 	}
 	if err == nil {
@@ -735,9 +735,9 @@ func (n *Node) awaitSuccessor(x *exchange.Exchange) error {
 	}
 }
 
-// doubtLater schedules renewLease for when half of the lease is left. The shards extend it for a third of TakeoverAfter, so
+// scheduleRenewal runs renewLease when half of the lease is left. The shards extend it for a third of TakeoverAfter, so
 // asking them earlier gains nothing.
-func (n *Node) doubtLater() {
+func (n *Node) scheduleRenewal() {
 	n.unsure.Reset(max(n.lease.Left()-n.config.TakeoverAfter/2, n.config.TakeoverAfter/12))
 }
 
@@ -784,9 +784,9 @@ func (n *Node) published() uint64 {
 // behindMax is how many records a standby may lag behind and still take over in about a second.
 const behindMax = 1_000_000
 
-// tell sends heartbeats to the standby while this exchange is active or starting as active. The answers extend the
-// lease.
-func (n *Node) tell(ctx context.Context) {
+// sendHeartbeats sends heartbeats to the standby while this exchange is active or starting as active. The answers
+// extend the lease.
+func (n *Node) sendHeartbeats(ctx context.Context) {
 	// All timers here are multiples of every. The runtime wakes up for a timer even if it was stopped.
 	every := n.config.TakeoverAfter / 4
 	standby := confirmations{partner: n.partner}
@@ -810,7 +810,7 @@ func (n *Node) tell(ctx context.Context) {
 		standsBy := err == nil && answer.Role == pb.PairRole_PAIR_ROLE_STANDBY
 		if standsBy {
 			n.lease.Extend(asked.Add(n.config.TakeoverAfter))
-			n.doubtLater()
+			n.scheduleRenewal()
 		}
 		n.covered.Store(standsBy && n.published() < answer.GlobalSeq+behindMax)
 		sleep.Together(ctx, every)

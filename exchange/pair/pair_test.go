@@ -132,7 +132,7 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := server.New(server.Options{Pair: n, Elsewhere: n.Partner(), Describe: n.DescribeRole})
+		s, err := server.New(server.Options{Pair: n, Partner: n.Partner(), Describe: n.DescribeRole})
 		if err != nil {
 			t.Fatal(err)
 		}

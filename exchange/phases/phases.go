@@ -25,9 +25,9 @@ type Keeper struct {
 	log       *slog.Logger
 }
 
-// lookEvery is how often blocked phase changes are retried, such as the end of a halted
+// retryEvery is how often blocked phase changes are retried, such as the end of a halted
 // auction.
-const lookEvery = time.Second
+const retryEvery = time.Second
 
 // pauseMin prevents spinning. If the system clock is set back, the exchange's clock stands
 // still, possibly just before a phase ends.
@@ -57,12 +57,12 @@ func (k *Keeper) DayAfter(instrument record.Symbol, day uint32) uint32 {
 
 // Follow moves all instruments to their current phase. It returns the delay until the next call.
 func (k *Keeper) Follow(r *router.Router) (next time.Duration) {
-	next = lookEvery
+	next = retryEvery
 	for _, v := range r.Instruments() {
 		if v.Expired || v.Phase == (calendar.Phase{}) && (*k.calendars.Load())[v.Terms.Symbol] == nil {
 			continue
 		}
-		left := lookEvery
+		left := retryEvery
 		res := r.Control(func(now int64, e *core.Exchange) (res core.Receipt) {
 			res, left = k.follow(e, now, v.Terms.Symbol)
 			return res
@@ -84,7 +84,7 @@ func (k *Keeper) follow(e *core.Exchange, now int64, instrument record.Symbol) (
 		res = e.SetPhase(now, instrument, to)
 		switch {
 		case res.Reason != risk.OK || to.Ends == 0:
-			return res, lookEvery
+			return res, retryEvery
 		case to.Ends > now:
 			return res, time.Duration(to.Ends - now)
 		}

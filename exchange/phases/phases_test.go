@@ -97,7 +97,7 @@ func TestNoAuctionIsMissed(t *testing.T) {
 		}
 	}
 	k.now = at(3, 9, 5)
-	if left := k.keeper.Follow(k.router); left != lookEvery {
+	if left := k.keeper.Follow(k.router); left != retryEvery {
 		t.Errorf("the keeper looks again after %s", left)
 	}
 	view, _ := k.router.Instrument(k.terms.Symbol)

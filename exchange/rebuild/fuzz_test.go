@@ -31,7 +31,7 @@ func FuzzDamagedRecord(f *testing.F) {
 		if err == nil {
 			return
 		}
-		for _, known := range []error{core.ErrReplay, ErrGap, ErrDoubled, ErrTorn, record.ErrCorrupt, record.ErrVersion} {
+		for _, known := range []error{core.ErrReplay, ErrGap, ErrDuplicate, ErrTorn, record.ErrCorrupt, record.ErrVersion} {
 			if errors.Is(err, known) {
 				return
 			}

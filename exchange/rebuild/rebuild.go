@@ -24,8 +24,8 @@ import (
 var (
 	// ErrGap means that a seq or a global sequence number is missing.
 	ErrGap = errors.New("records are missing")
-	// ErrDoubled means that a sequence number comes twice or out of order.
-	ErrDoubled = errors.New("records are duplicated or out of order")
+	// ErrDuplicate means that a sequence number comes twice or out of order.
+	ErrDuplicate = errors.New("records are duplicated or out of order")
 	// ErrTorn means that the last transaction is incomplete.
 	ErrTorn = errors.New("the last transaction is incomplete")
 )
@@ -104,7 +104,7 @@ func Run(ctx context.Context, src Source) (*Rebuilder, error) {
 	}
 }
 
-// Add adds the next record. Errors wrap ErrGap, ErrDoubled, record.ErrVersion,
+// Add adds the next record. Errors wrap ErrGap, ErrDuplicate, record.ErrVersion,
 // record.ErrCorrupt or core.ErrReplay, and name the record. A missing global sequence
 // number is not an error yet, because a HistoryCut may follow. End reports it.
 func (b *Rebuilder) Add(r *record.Record) error {
@@ -151,7 +151,7 @@ func (b *Rebuilder) check(r *record.Record, last uint64) error {
 	}
 	global, seq := follows(r.GlobalSeq, b.global), follows(r.Seq, last)
 	switch {
-	case global != nil && (seq != nil || errors.Is(global, ErrDoubled)):
+	case global != nil && (seq != nil || errors.Is(global, ErrDuplicate)):
 		return fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.global, global)
 	case seq != nil:
 		return fmt.Errorf("%s: seq %d after %d (global_seq %d): %w", r.Instrument, r.Seq, last, r.GlobalSeq, seq)
@@ -164,7 +164,7 @@ func follows(n, last uint64) error {
 	case n > last+1:
 		return ErrGap
 	case n <= last:
-		return ErrDoubled
+		return ErrDuplicate
 	}
 	return nil
 }

@@ -229,7 +229,7 @@ func TestDamageIsFound(t *testing.T) {
 		"doubled": {func(rs []record.Record) []record.Record {
 			rs[600].GlobalSeq--
 			return rs
-		}, ErrDoubled, ""},
+		}, ErrDuplicate, ""},
 		"torn": {func(rs []record.Record) []record.Record {
 			i := find(record.TypeTradeExecuted, 30)
 			return rs[:i+1]

@@ -19,8 +19,8 @@ type Replay struct {
 	Known    *statefile.State         // checked when the replay passes it; nil for none
 }
 
-// portionRecords is how many records are applied between context checks and progress reports.
-const portionRecords = 1 << 14
+// chunkRecords is how many records are applied between context checks and progress reports.
+const chunkRecords = 1 << 14
 
 // Run replays src to its end. If records are missing, the error wraps rebuild.ErrGap or
 // rebuild.ErrTorn, and the rebuilder stays at the last complete transaction.
@@ -30,7 +30,7 @@ func (p *Replay) Run(ctx context.Context, src rebuild.Source) (*rebuild.Rebuilde
 		return nil, err
 	}
 	for n := uint64(0); ; n++ {
-		if n%portionRecords == 0 {
+		if n%chunkRecords == 0 {
 			if err := p.pause(ctx, n); err != nil {
 				return nil, err
 			}

@@ -141,7 +141,7 @@ func TestHealthOverHTTP(t *testing.T) {
 	expect(s.Alive(), http.StatusOK)
 	expect(s.Ready(), http.StatusOK)
 	ask(s.Ready(), "/?service="+ActiveService, http.StatusOK)
-	standby, err := New(Options{Elsewhere: f.conn})
+	standby, err := New(Options{Partner: f.conn})
 	if err != nil {
 		t.Fatal(err)
 	}

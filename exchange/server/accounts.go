@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/server/metrics"
-	"github.com/countinghouse/countinghouse/exchange/server/slips"
+	"github.com/countinghouse/countinghouse/exchange/server/typos"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -283,8 +283,8 @@ func (c *control) Settle(_ context.Context, r *pb.SettleRequest) (*pb.SettleResp
 		prices = append(prices, price)
 	}
 	if !r.Unusual {
-		if slip := slips.Find(r.Day, c.x.Router().Day(), c.x.Config().Instruments.Calendars, c.x.Router().Instruments(), prices); slip != nil {
-			return nil, refusal(risk.BadPrices, slip.Error()+"; if it is right, set unusual")
+		if typo := typos.Find(r.Day, c.x.Router().Day(), c.x.Config().Instruments.Calendars, c.x.Router().Instruments(), prices); typo != nil {
+			return nil, refusal(risk.BadPrices, typo.Error()+"; if it is right, set unusual")
 		}
 	}
 	res := c.x.Router().Settle(r.Day, prices)

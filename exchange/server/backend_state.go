@@ -69,7 +69,7 @@ func (s *Server) Start(x Backend) error {
 		return err
 	}
 	s.metrics.Started.Set(1)
-	s.tell(grpc_health_v1.HealthCheckResponse_SERVING)
+	s.setHealth(grpc_health_v1.HealthCheckResponse_SERVING)
 	s.health.SetServingStatus(ActiveService, grpc_health_v1.HealthCheckResponse_SERVING)
 	return nil
 }
@@ -80,7 +80,7 @@ func (s *Server) StandBy(x Backend) error {
 		return err
 	}
 	s.metrics.Started.Set(1)
-	s.tell(grpc_health_v1.HealthCheckResponse_SERVING)
+	s.setHealth(grpc_health_v1.HealthCheckResponse_SERVING)
 	s.health.SetServingStatus(ActiveService, grpc_health_v1.HealthCheckResponse_NOT_SERVING)
 	return nil
 }

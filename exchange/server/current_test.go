@@ -32,7 +32,7 @@ func TestTheActiveExchangeAnswersWhatMustBeCurrent(t *testing.T) {
 	f := start(t, Options{})
 	other := &counting{ClientConnInterface: f.conn}
 
-	standby, err := New(Options{Elsewhere: other})
+	standby, err := New(Options{Partner: other})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestTheActiveExchangeAnswersWhatMustBeCurrent(t *testing.T) {
 
 	var lease router.Lease
 	lease.Extend(time.Now().Add(time.Hour))
-	cutOff := startWith(t, Options{Elsewhere: other}, func(c *exchange.Config) { c.Lease = &lease })
+	cutOff := startWith(t, Options{Partner: other}, func(c *exchange.Config) { c.Lease = &lease })
 	lease.End()
 
 	order := &pb.SubmitRequest{

@@ -31,7 +31,7 @@ func aroundZero(c *exchange.Config) {
 // standby returns a connection to an exchange that stands by, and passes calls on to f.
 func (f *fixture) standby(t *testing.T) *grpc.ClientConn {
 	t.Helper()
-	s, err := New(Options{Elsewhere: f.conn})
+	s, err := New(Options{Partner: f.conn})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +95,7 @@ func copyOf(t *testing.T, conn *grpc.ClientConn, r *pb.ExecutionsRequest) pb.Mar
 func TestDecimals(t *testing.T) {
 	f := startWith(t, Options{}, aroundZero)
 	ctx, standby := t.Context(), f.standby(t)
-	told, numbers := copyOf(t, standby, &pb.ExecutionsRequest{}), copyOf(t, standby, &pb.ExecutionsRequest{NumbersOnly: true})
+	full, numbers := copyOf(t, standby, &pb.ExecutionsRequest{}), copyOf(t, standby, &pb.ExecutionsRequest{NumbersOnly: true})
 	check := func(what string, m proto.Message, err error, want string) {
 		t.Helper()
 		if err != nil {
@@ -131,7 +131,7 @@ func TestDecimals(t *testing.T) {
 	refusedOrder.Price = "21.0"
 	f.submit(t, refusedOrder)
 	for _, want := range []string{"price 0.0", "price -0.2", "price 0.0, maker_fee 0.00, taker_fee 0.00", "price -0.4, old_price 0.0", "price 0.4", ""} {
-		e, err := told.Recv()
+		e, err := full.Recv()
 		check("execution", e, err, want)
 		e, err = numbers.Recv()
 		check("execution in numbers", e, err, "")

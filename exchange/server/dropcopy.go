@@ -43,15 +43,15 @@ func (m *marketData) Executions(r *pb.ExecutionsRequest, stream grpc.ServerStrea
 func (m *marketData) copyExecutions(ctx context.Context, sub *gateway.Subscription, stream grpc.ServerStreamingServer[pb.Execution], r *pb.ExecutionsRequest) error {
 	who, money := callerOf(stream.Context()), m.money()
 	var e gateway.Event
-	var seen, told uint64  // lost events: those before e, and those reported to the client
-	var name record.Record // the last OrderNamed; its order's record comes next
+	var seen, reported uint64 // lost events: those before e, and those reported to the client
+	var name record.Record    // the last OrderNamed; its order's record comes next
 	for {
 		if !sub.TryNext(&e) {
-			if lost := sub.Lost(); lost > told {
-				if err := stream.Send(&pb.Execution{Missed: lost - told}); err != nil {
+			if lost := sub.Lost(); lost > reported {
+				if err := stream.Send(&pb.Execution{Missed: lost - reported}); err != nil {
 					return err
 				}
-				told = lost
+				reported = lost
 			}
 			if sub.Next(ctx, &e) != nil {
 				return streamEnd(stream.Context())
@@ -72,8 +72,8 @@ func (m *marketData) copyExecutions(ctx context.Context, sub *gateway.Subscripti
 		if !r.NumbersOnly && out.Kind != pb.ExecutionKind_EXECUTION_KIND_REFUSED {
 			inDecimals(out, m.tickOf(e.Record.Instrument), money)
 		}
-		if seen > told {
-			out.Missed, told = seen-told, seen
+		if seen > reported {
+			out.Missed, reported = seen-reported, seen
 		}
 		if err := stream.Send(out); err != nil {
 			return err

@@ -24,8 +24,8 @@ func (f *fixture) dropCopy(t *testing.T, r *pb.ExecutionsRequest) pb.MarketData_
 	return x
 }
 
-// told receives n events and returns a line for each.
-func told(t *testing.T, x pb.MarketData_ExecutionsClient, n int) string {
+// receiveLines receives n events and returns a line for each.
+func receiveLines(t *testing.T, x pb.MarketData_ExecutionsClient, n int) string {
 	t.Helper()
 	var lines []string
 	for range n {
@@ -117,8 +117,8 @@ canceled IF2501 1 of 1 (client 0) 4 user
 accepted IF2501 4 of 1 (client 0) buy open 2 @19607 unspecified gfd
 canceled IF2501 4 of 1 (client 0) 2 day
 `
-	if got := told(t, x, strings.Count(want, "\n")); got != want {
-		t.Errorf("told:\n%s", got)
+	if got := receiveLines(t, x, strings.Count(want, "\n")); got != want {
+		t.Errorf("received:\n%s", got)
 	}
 }
 
@@ -140,8 +140,8 @@ func TestDropCopyOfOneAccount(t *testing.T) {
 trade IC2501 2: 1 @29000, 3 of 1 (client 0, open, fee 2668) with sell 4 of 2 (client 0, open, fee 2668)
 refused IC2501 0 of 2 (client 0) bad-volume
 `
-	if got := told(t, mine, 3); got != want {
-		t.Errorf("told:\n%s", got)
+	if got := receiveLines(t, mine, 3); got != want {
+		t.Errorf("received:\n%s", got)
 	}
 	for _, r := range []*pb.ExecutionsRequest{{Instrument: "nope"}, {Account: 999}} {
 		x, err := f.data.Executions(bounded(t), r)

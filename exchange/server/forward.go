@@ -38,13 +38,13 @@ var idempotent = map[string]bool{
 
 // mayForward reports whether a request may be forwarded to the other exchange.
 func (s *Server) mayForward(ctx context.Context) bool {
-	return s.options.Elsewhere != nil && len(metadata.ValueFromIncomingContext(ctx, forwardedKey)) == 0
+	return s.options.Partner != nil && len(metadata.ValueFromIncomingContext(ctx, forwardedKey)) == 0
 }
 
 // forward sends a request to the other exchange, retrying until one of the two accepts it. here
 // tries this exchange, which may have taken over meanwhile, and reports whether it accepted.
 func (s *Server) forward(ctx context.Context, method string, in, out proto.Message, here func() bool) error {
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(callerOf(ctx).tell(ctx), forwardedKey, "1"), forwardWaitMax)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(callerOf(ctx).attach(ctx), forwardedKey, "1"), forwardWaitMax)
 	defer cancel()
 	pause, leave := s.waiting.Join(forwardPause, forwardPauseMax)
 	defer leave()
@@ -52,12 +52,12 @@ func (s *Server) forward(ctx context.Context, method string, in, out proto.Messa
 		var reached peer.Peer
 		call, giveUp := context.WithCancel(ctx)
 		go s.cancelOnTakeover(call, giveUp)
-		err := s.options.Elsewhere.Invoke(call, method, in, out, grpc.Peer(&reached))
+		err := s.options.Partner.Invoke(call, method, in, out, grpc.Peer(&reached))
 		giveUp()
 		switch {
 		case err == nil && !refusedBy(out):
 			return nil
-		case err != nil && reached.Addr != nil && !isUnavailable(err) && !brokeOff(err):
+		case err != nil && reached.Addr != nil && !isUnavailable(err) && !interrupted(err):
 			return err
 		case err != nil && reached.Addr != nil && !isUnavailable(err) && !idempotent[method] && !queries[method]:
 			return refusal(risk.Uncertain, "") // it may have been executed
@@ -91,8 +91,8 @@ func (s *Server) cancelOnTakeover(ctx context.Context, giveUp func()) {
 	}
 }
 
-// brokeOff reports whether a call ended without the other exchange's answer.
-func brokeOff(err error) bool {
+// interrupted reports whether a call ended without the other exchange's answer.
+func interrupted(err error) bool {
 	code := status.Code(err)
 	return code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.Canceled
 }
@@ -144,9 +144,9 @@ func (s *Server) forwardStream(stream grpc.ServerStream, method string) error {
 	if err := stream.RecvMsg(in); err != nil {
 		return err
 	}
-	ctx, cancel := s.streaming(metadata.AppendToOutgoingContext(callerOf(stream.Context()).tell(stream.Context()), forwardedKey, "1"))
+	ctx, cancel := s.streaming(metadata.AppendToOutgoingContext(callerOf(stream.Context()).attach(stream.Context()), forwardedKey, "1"))
 	defer cancel()
-	from, err := s.options.Elsewhere.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, method)
+	from, err := s.options.Partner.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, method)
 	if err != nil {
 		return err
 	}

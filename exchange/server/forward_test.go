@@ -44,13 +44,13 @@ func (a address) String() string  { return string(a) }
 
 // An exchange that has handed over waits for the other one's answer, for example to a durable order. It gives up once
 // it is active again itself.
-func TestAnswersFromElsewhereAreWaitedFor(t *testing.T) {
+func TestAnswersFromThePartnerAreWaitedFor(t *testing.T) {
 	lease := new(router.Lease)
-	f := startEmpty(t, Options{Elsewhere: slow{takes: 3 * answerMax}}, func(c *exchange.Config) { c.Lease = lease })
+	f := startEmpty(t, Options{Partner: slow{takes: 3 * answerMax}}, func(c *exchange.Config) { c.Lease = lease })
 	if out := f.submit(t, buy()); out.State != pb.OrderState_ORDER_STATE_RESTING {
 		t.Errorf("%v", out)
 	}
-	f = startEmpty(t, Options{Elsewhere: slow{takes: time.Hour}}, func(c *exchange.Config) { c.Lease = lease })
+	f = startEmpty(t, Options{Partner: slow{takes: time.Hour}}, func(c *exchange.Config) { c.Lease = lease })
 	time.AfterFunc(answerMax, func() { lease.Extend(time.Now().Add(time.Hour)) })
 	if out := f.submit(t, buy()); out.RejectReason != "uncertain" && out.RejectReason != "unknown-account" {
 		t.Errorf("%v", out)
@@ -77,9 +77,9 @@ func (d *dying) Invoke(_ context.Context, _ string, _, _ any, options ...grpc.Ca
 }
 
 // A query whose answer is lost with an exchange is asked again. Money must not be moved twice.
-func TestQueriesAreRepeatedElsewhere(t *testing.T) {
+func TestQueriesAreRepeatedOnThePartner(t *testing.T) {
 	other := new(dying)
-	f := startEmpty(t, Options{Elsewhere: other}, func(c *exchange.Config) { c.Lease = new(router.Lease) })
+	f := startEmpty(t, Options{Partner: other}, func(c *exchange.Config) { c.Lease = new(router.Lease) })
 	for what, call := range map[string]func() error{
 		"account": func() error {
 			_, err := f.money.Account(t.Context(), &pb.AccountRequest{Account: 1, Current: true})
@@ -111,9 +111,9 @@ func TestQueriesAreRepeatedElsewhere(t *testing.T) {
 
 // A forwarded subscription that is rejected has no header, so a client that waits for the header learns of the failure
 // at once.
-func TestRefusedStreamsFromElsewhereHaveNoHeader(t *testing.T) {
+func TestRefusedStreamsFromThePartnerHaveNoHeader(t *testing.T) {
 	active := start(t, Options{})
-	standby := startEmpty(t, Options{Elsewhere: active.conn}, nil)
+	standby := startEmpty(t, Options{Partner: active.conn}, nil)
 	if err := standby.server.StandBy(standby.x); err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func TestRefusedStreamsFromElsewhereHaveNoHeader(t *testing.T) {
 }
 
 func TestAStartingExchangeDoesNotClaimTheOthersRole(t *testing.T) {
-	starting, err := New(Options{Elsewhere: startEmpty(t, Options{}, nil).conn})
+	starting, err := New(Options{Partner: startEmpty(t, Options{}, nil).conn})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -184,18 +184,18 @@ func (m *marketData) Books(r *pb.BookRequest, stream grpc.ServerStreamingServer[
 
 // bookWatch follows the changes of one book.
 type bookWatch struct {
-	sub     *gateway.Subscription
-	sym     record.Symbol
-	event   gateway.Event
-	changes uint64 // changes of the book since the last snapshot
-	told    uint64 // lost events, of any book, that were already reported
+	sub      *gateway.Subscription
+	sym      record.Symbol
+	event    gateway.Event
+	changes  uint64 // changes of the book since the last snapshot
+	reported uint64 // lost events, of any book, that were already reported
 }
 
 // next waits for a change of the book after the change numbered after, and then for pauseMin. It returns how many
 // further changes the next snapshot includes.
 func (w *bookWatch) next(ctx context.Context, after uint64, pauseMin time.Duration) (missed uint64, err error) {
 	w.changes = 0
-	for w.drain(after); w.changes == 0 && w.sub.Lost() == w.told; w.drain(after) {
+	for w.drain(after); w.changes == 0 && w.sub.Lost() == w.reported; w.drain(after) {
 		if err := w.sub.Next(ctx, &w.event); err != nil {
 			return 0, err
 		}
@@ -206,8 +206,8 @@ func (w *bookWatch) next(ctx context.Context, after uint64, pauseMin time.Durati
 	}
 	w.drain(after)
 	lost := w.sub.Lost()
-	missed = lost - w.told + max(w.changes, 1) - 1
-	w.told = lost
+	missed = lost - w.reported + max(w.changes, 1) - 1
+	w.reported = lost
 	return missed, nil
 }
 

@@ -36,8 +36,8 @@ func callerOf(ctx context.Context) caller {
 	return caller{}
 }
 
-// tell adds the caller to a forwarded call.
-func (c caller) tell(ctx context.Context) context.Context {
+// attach adds the caller to a forwarded call.
+func (c caller) attach(ctx context.Context) context.Context {
 	if !c.trader {
 		return ctx
 	}

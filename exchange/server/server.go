@@ -70,9 +70,9 @@ type Options struct {
 	Pair pb.PairServer
 	// Describe, if set, adds the pair's state to the answer of Control.Role.
 	Describe func(*pb.RoleResponse)
-	// Elsewhere, if set, is the connection to the other exchange. Requests that this one cannot accept are forwarded
+	// Partner, if set, is the connection to the other exchange. Requests that this one cannot accept are forwarded
 	// there.
-	Elsewhere grpc.ClientConnInterface
+	Partner grpc.ClientConnInterface
 	// Metrics are served together with the server's own, even before Start.
 	Metrics []prometheus.Collector
 	// TLS, if set, holds the exchange's certificate and the authorities that it trusts.
@@ -164,7 +164,7 @@ func New(o Options) (*Server, error) {
 		s.registry.MustRegister(o.TLS)
 	}
 	s.grpc, s.readers = s.serving(0), s.serving(o.ReaderAge)
-	s.tell(grpc_health_v1.HealthCheckResponse_NOT_SERVING)
+	s.setHealth(grpc_health_v1.HealthCheckResponse_NOT_SERVING)
 	return s, nil
 }
 
@@ -208,8 +208,8 @@ func (s *Server) protection() []grpc.ServerOption {
 	}
 }
 
-// tell sets the health status of all services.
-func (s *Server) tell(status grpc_health_v1.HealthCheckResponse_ServingStatus) {
+// setHealth sets the health status of all services.
+func (s *Server) setHealth(status grpc_health_v1.HealthCheckResponse_ServingStatus) {
 	for _, name := range services {
 		s.health.SetServingStatus(name, status)
 	}
@@ -224,7 +224,7 @@ func (s *Server) admit(method string) error {
 	switch t := s.x.Load(); {
 	case t == nil:
 		return refusal(risk.Unavailable, "")
-	case t.active || queries[method] || service == pb.OrderEntry_ServiceDesc.ServiceName && s.options.Elsewhere != nil:
+	case t.active || queries[method] || service == pb.OrderEntry_ServiceDesc.ServiceName && s.options.Partner != nil:
 		return nil
 	}
 	return refusal(risk.Unavailable, "this exchange stands by")

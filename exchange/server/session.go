@@ -118,7 +118,7 @@ func (s *session) cancelAll(account uint64) bool {
 		_, err = s.e.cancelAll(ctx, r)
 		return !isUnavailable(err)
 	}
-	if !here() && s.e.options.Elsewhere != nil {
+	if !here() && s.e.options.Partner != nil {
 		there := s.e.forward(ctx, pb.OrderEntry_CancelAll_FullMethodName, r, new(pb.CancelAllResponse), here)
 		if isUnavailable(err) {
 			err = there

@@ -91,9 +91,9 @@ func (f *Follower) Add(shard string) error {
 	return nil
 }
 
-// Look wakes the waiters whose records have become durable. Run polls it while there are
+// Poll wakes the waiters whose records have become durable. Run polls it while there are
 // waiters; an in-process subscriber calls it whenever a cursor moves.
-func (f *Follower) Look() {
+func (f *Follower) Poll() {
 	senders := *f.senders.Load()
 	lowest := senders[0].cursor.GlobalSeq()
 	for _, sd := range senders[1:] {
@@ -139,7 +139,7 @@ func (f *Follower) follow(ctx context.Context, until <-chan struct{}) {
 			return
 		case <-timer.C:
 		}
-		f.Look()
+		f.Poll()
 		if now := f.whole.load(); now > last {
 			pause, last = pollMin, now
 		} else {
@@ -187,7 +187,7 @@ func (f *Follower) Delayed(err error, oldest map[string]int64) {
 // Stopped fails all waits because a sender has stopped for good, and calls OnStop. Waits for records that are already
 // durable succeed.
 func (f *Follower) Stopped(shard string, err error) {
-	f.Look()
+	f.Poll()
 	f.whole.fail(err)
 	if f.config.OnStop != nil {
 		f.config.OnStop(shard, err)
@@ -197,21 +197,21 @@ func (f *Follower) Stopped(shard string, err error) {
 // Durable returns the global sequence number up to which every record of every shard is
 // durable on a quorum.
 func (f *Follower) Durable() uint64 {
-	f.Look()
+	f.Poll()
 	return f.whole.load()
 }
 
 // OnDurable calls done once Durable reaches global, or with an error if it will not while
 // this exchange runs. The call may come up to a millisecond after the cursors have moved.
 func (f *Follower) OnDurable(global uint64, done func(error)) {
-	f.Look()
+	f.Poll()
 	f.whole.notify(global, done)
 	f.wake()
 }
 
 // WaitDurable returns when OnDurable would call, or with an error when ctx ends.
 func (f *Follower) WaitDurable(ctx context.Context, global uint64) error {
-	f.Look()
+	f.Poll()
 	if err := f.whole.waitAnd(ctx, global, f.wake); err != nil {
 		return fmt.Errorf("subscriber: record %d: %w", global, err)
 	}

@@ -38,9 +38,9 @@ func (b *batcher) takeBuffer() []byte {
 	return make([]byte, b.bufferBytes())
 }
 
-// giveBack recycles the buffer of an acknowledged batch. After an error, buffers are left to
+// recycle recycles the buffer of an acknowledged batch. After an error, buffers are left to
 // the garbage collector: a transport may still be reading them.
-func (b *batcher) giveBack(buf []byte) { b.free = append(b.free, buf[:b.bufferBytes()]) }
+func (b *batcher) recycle(buf []byte) { b.free = append(b.free, buf[:b.bufferBytes()]) }
 
 func (b *batcher) full(s *stream) bool { return s.group.count == b.size }
 
@@ -96,7 +96,7 @@ func (b *batcher) remove(s *stream) group {
 // clear forgets every group. Their buffers were never sent, so they are kept.
 func (b *batcher) clear() {
 	for _, s := range b.order {
-		b.giveBack(s.group.buffer)
+		b.recycle(s.group.buffer)
 		s.group = group{}
 	}
 	b.order = b.order[:0]

@@ -57,7 +57,7 @@ func TestWhenGroupsAreDue(t *testing.T) {
 	if err != nil || batch.Epoch != 5 || len(batch.Records) != 3 || batch.Records[2] != *testRecord("Y", 3) {
 		t.Fatalf("%v %+v", err, batch)
 	}
-	b.giveBack(bytes)
+	b.recycle(bytes)
 	b.clear()
 	if len(b.free) != 2 || len(b.order) != 0 || x.group.count != 0 {
 		t.Errorf("%d buffers", len(b.free))
@@ -79,7 +79,7 @@ func BenchmarkGather(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			bt.giveBack(bytes)
+			bt.recycle(bytes)
 		}
 	}
 }

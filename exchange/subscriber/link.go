@@ -202,7 +202,7 @@ func (sd *sender) takeAnswer(a answer) error {
 	k.flight = append(k.flight[:0], k.flight[1:]...)
 	sd.stats.inFlight.Store(int64(len(k.flight)))
 	sd.stats.batches.Add(1)
-	sd.batcher.giveBack(head.batch)
+	sd.batcher.recycle(head.batch)
 	head.stream.durable = max(head.stream.durable, head.lastSeq)
 	sd.countDurable(head.stream)
 	if len(k.flight) > 0 {

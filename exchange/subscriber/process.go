@@ -103,7 +103,7 @@ func (p *Process) Run(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
-			p.say(err.Error())
+			p.noteWaiting(err.Error())
 			return err
 		}
 	}
@@ -124,7 +124,7 @@ func (p *Process) await(ctx context.Context) (*Grant, error) {
 		if err != nil || grant != nil {
 			return grant, err
 		}
-		p.say(waits)
+		p.noteWaiting(waits)
 		if !sleep.Until(ctx, changed) {
 			return nil, ctx.Err()
 		}
@@ -178,8 +178,8 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 	return g, "", nil
 }
 
-// say records the reason for waiting, and logs it periodically and when it changes.
-func (p *Process) say(reason string) {
+// noteWaiting records the reason for waiting, and logs it periodically and when it changes.
+func (p *Process) noteWaiting(reason string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if reason == p.reason && time.Since(p.reasonAt) < waitLogEvery {
@@ -215,12 +215,12 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	case err != nil && p.inside() && !errors.Is(err, outbox.ErrCursorInUse):
 		return err
 	case err != nil: // for example, a starting or just killed exchange still holds a cursor
-		p.say(err.Error())
+		p.noteWaiting(err.Error())
 		sleep.For(ctx, cursorRetry)
 		return nil
 	}
 	p.current.Store(s)
-	p.say("")
+	p.noteWaiting("")
 	p.config.Log.Info("delivering", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.senders[0].reader.Published())
 	var watching sync.WaitGroup
 	watching.Go(func() { p.watch(ctx, grant, len(c.Shards.Shards), cancel) })

@@ -259,8 +259,8 @@ func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 	r := newRig(t)
 	r.fence(1)
 	r.grant(1)
-	told := make(chan error, 1)
-	f := r.follow(func(_ string, err error) { told <- err })
+	reported := make(chan error, 1)
+	f := r.follow(func(_ string, err error) { reported <- err })
 	run := r.carry()
 	r.publish("A")
 	r.mustDrain(f)
@@ -270,7 +270,7 @@ func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 	if !errors.Is(err, ErrFenced) {
 		t.Fatalf("waiting for a fenced record ended with %v", err)
 	}
-	if err := <-told; !errors.Is(err, ErrFenced) || !strings.Contains(err.Error(), "the subscriber process reports") {
+	if err := <-reported; !errors.Is(err, ErrFenced) || !strings.Contains(err.Error(), "the subscriber process reports") {
 		t.Errorf("the exchange was told %v", err)
 	}
 	if s := f.Stats(); s.State != StateFenced || s.LagRecords != 2 {
@@ -448,8 +448,8 @@ func TestSendersReportAtOnce(t *testing.T) {
 		})
 	}
 	senders.Wait()
-	if told, err := readReport(r.dir); err != nil || !errors.Is(told.cause(), ErrFenced) || strings.Contains(log.String(), "was not told") {
-		t.Errorf("the report is %.80v, %v; the log has %d failures", told, err, strings.Count(log.String(), "was not told"))
+	if reported, err := readReport(r.dir); err != nil || !errors.Is(reported.cause(), ErrFenced) || strings.Contains(log.String(), "was not told") {
+		t.Errorf("the report is %.80v, %v; the log has %d failures", reported, err, strings.Count(log.String(), "was not told"))
 	}
 }
 
@@ -568,7 +568,7 @@ func TestNoReportToTheNextOutbox(t *testing.T) {
 	}
 	r.openWriter(0)
 	p.senderStopped(g, "s1", ErrFenced, func(error) {})
-	if told, err := readReport(r.dir); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("there is a report: %v, %v", told, err)
+	if reported, err := readReport(r.dir); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("there is a report: %v, %v", reported, err)
 	}
 }

@@ -45,7 +45,7 @@ type sender struct {
 	storage     Storage
 	reader      *outbox.Reader
 	streams     map[record.Symbol]*stream
-	elsewhere   map[record.Symbol]bool // instruments that are known to be another shard's
+	foreign     map[record.Symbol]bool // instruments that are known to be another shard's
 	unowned     bool                   // the next record's instrument has no shard yet
 
 	session uint32
@@ -296,7 +296,7 @@ func (sd *sender) countDurable(s *stream) {
 // another shard owns the instrument, or if none does yet, in which case the sender waits. The
 // exchange can list an instrument before this process has learned of its shard.
 func (sd *sender) meet(r *record.Record) *stream {
-	if sd.elsewhere[r.Instrument] || outbox.Void(r) {
+	if sd.foreign[r.Instrument] || outbox.Void(r) {
 		return nil
 	}
 	owner := ""
@@ -314,7 +314,7 @@ func (sd *sender) meet(r *record.Record) *stream {
 		return nil
 	}
 	if owner != sd.shard {
-		sd.elsewhere[r.Instrument] = true
+		sd.foreign[r.Instrument] = true
 		return nil
 	}
 	s := &stream{sym: r.Instrument}

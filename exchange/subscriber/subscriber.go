@@ -46,7 +46,7 @@ func (s *Subscriber) addSender(i int) error {
 	}
 	sd := &sender{
 		shard: shard.Name, incarnation: s.config.Incarnation, options: o, storage: s.config.Storage,
-		ahead: s.config.Ahead, moved: moved, grown: s.config.Grown, reader: reader, streams: map[record.Symbol]*stream{}, elsewhere: map[record.Symbol]bool{},
+		ahead: s.config.Ahead, moved: moved, grown: s.config.Grown, reader: reader, streams: map[record.Symbol]*stream{}, foreign: map[record.Symbol]bool{},
 		batcher: batcher{size: o.BatchRecords, linger: o.Linger},
 		last:    math.MaxUint32,
 		known:   s.config.Known,

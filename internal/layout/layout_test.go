@@ -119,7 +119,7 @@ var allowed = map[string][]string{
 	},
 	"exchange/server":         {"identity", "record", "exchange", "exchange/", "version"},
 	"exchange/clientid":       {},
-	"exchange/server/slips":   {"exchange/calendar", "exchange/core", "exchange/order", "record"},
+	"exchange/server/typos":   {"exchange/calendar", "exchange/core", "exchange/order", "record"},
 	"exchange/server/costs":   {"exchange/exchangepb", "exchange/order", "record"},
 	"exchange/server/metrics": {"identity", "exchange", "exchange/exchangepb"},
 

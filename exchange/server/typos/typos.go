@@ -1,5 +1,5 @@
-// Package slips detects likely typos in settlements, which cannot be undone.
-package slips
+// Package typos detects likely typos in settlements, which cannot be undone.
+package typos
 
 import (
 	"fmt"
