@@ -17,10 +17,10 @@ const bookPause = 100 * time.Millisecond
 type book struct {
 	in *instrument
 
-	mu    sync.Mutex
-	now   *pb.BookSnapshot // the newest snapshot; guarded by mu
-	told  *pb.BookSnapshot // the state after the last message; guarded by mu
-	ready chan struct{}    // closed when the first snapshot has arrived
+	mu        sync.Mutex
+	now       *pb.BookSnapshot // the newest snapshot; guarded by mu
+	published *pb.BookSnapshot // the state after the last message; guarded by mu
+	ready     chan struct{}    // closed when the first snapshot has arrived
 }
 
 func newBook(in *instrument) *book { return &book{in: in, ready: make(chan struct{})} }
@@ -40,10 +40,10 @@ func (a *topics) book(ctx context.Context, name string) *pb.BookSnapshot {
 	case <-ctx.Done():
 		return nil
 	}
-	t.book.tell(t.publish)
+	t.book.publishChanges(t.publish)
 	t.book.mu.Lock()
 	defer t.book.mu.Unlock()
-	return t.book.told
+	return t.book.published
 }
 
 // followBook publishes the changes of a book.
@@ -68,7 +68,7 @@ func (s *Server) followBook(ctx context.Context, b *book, publish func(any)) err
 	for {
 		select {
 		case <-tick.C:
-			b.tell(publish)
+			b.publishChanges(publish)
 		case err := <-failed:
 			return err
 		}
@@ -78,27 +78,27 @@ func (s *Server) followBook(ctx context.Context, b *book, publish func(any)) err
 func (b *book) take(now *pb.BookSnapshot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.now = now; b.told == nil {
-		b.told = now
+	if b.now = now; b.published == nil {
+		b.published = now
 		close(b.ready)
 	}
 }
 
-// tell publishes the changes since the last message. A client starts with a message whose first update id is at most
-// its snapshot's id. So each message's first id is the previous message's last.
-func (b *book) tell(publish func(any)) {
+// publishChanges publishes the changes since the last message. A client starts with a message whose first update id is
+// at most its snapshot's id. So each message's first id is the previous message's last.
+func (b *book) publishChanges(publish func(any)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.told == nil || b.now.Seq == b.told.Seq {
+	if b.published == nil || b.now.Seq == b.published.Seq {
 		return
 	}
-	bids, asks := prices.Changes(b.in, b.told.Bids, b.now.Bids), prices.Changes(b.in, b.told.Asks, b.now.Asks)
+	bids, asks := prices.Changes(b.in, b.published.Bids, b.now.Bids), prices.Changes(b.in, b.published.Asks, b.now.Asks)
 	if len(bids)+len(asks) == 0 {
 		return
 	}
 	at := time.Now().UnixMilli()
-	publish(object{"e": "depthUpdate", "E": at, "T": at, "s": b.in.Name, "U": b.told.Seq, "u": b.now.Seq, "pu": b.told.Seq, "b": bids, "a": asks})
-	b.told = b.now
+	publish(object{"e": "depthUpdate", "E": at, "T": at, "s": b.in.Name, "U": b.published.Seq, "u": b.now.Seq, "pu": b.published.Seq, "b": bids, "a": asks})
+	b.published = b.now
 }
 
 // tops maps each top-of-book stream to its number of levels.

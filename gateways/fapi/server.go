@@ -242,7 +242,7 @@ func (s *Server) time(*request) (any, error) {
 
 // status reports whether the exchange is up.
 func (s *Server) status(r *request) (any, error) {
-	_, err := s.listed.Known(r, listed.AskAgain)
+	_, err := s.listed.Known(r, listed.UnknownAgeMax)
 	return object{"status": 0, "msg": "normal"}, err
 }
 

@@ -209,7 +209,7 @@ const barPause = 250 * time.Millisecond
 
 // followBars publishes the current bar as it changes, and a last time when the next one begins.
 func followBars(ctx context.Context, in *instrument, interval string, length time.Duration, from *tape.Tape, publish func(any)) {
-	tell := func(b *tape.Bar, closed bool) {
+	publishBar := func(b *tape.Bar, closed bool) {
 		price := in.Ticks.FormatPrice
 		publish(object{"e": "kline", "E": time.Now().UnixMilli(), "s": in.Name, "k": object{
 			"t": b.Time / 1e6, "T": (b.Time+int64(length))/1e6 - 1, "s": in.Name, "i": interval, "o": price(b.Open), "h": price(b.High), "l": price(b.Low), "c": price(b.Close),
@@ -222,7 +222,7 @@ func followBars(ctx context.Context, in *instrument, interval string, length tim
 		bars := from.Bars(int64(length), last)
 		for i := range bars {
 			if last != 0 || i == len(bars)-1 {
-				tell(&bars[i], i < len(bars)-1)
+				publishBar(&bars[i], i < len(bars)-1)
 			}
 		}
 		if len(bars) > 0 {

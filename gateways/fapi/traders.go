@@ -341,7 +341,7 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 		}
 	}
 	if o != nil {
-		t.tell(in, e, o, what, nil)
+		t.publishOrder(in, e, o, what, nil)
 	}
 	return nil
 }
@@ -358,13 +358,13 @@ func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, ma
 		return
 	}
 	o.traded(e.Price, e.Volume, e.Time)
-	t.tell(in, e, o, "TRADE", object{
+	t.publishOrder(in, e, o, "TRADE", object{
 		"l": decimalInt(e.Volume), "L": e.PriceDecimal, "Y": in.Worth(e.PriceDecimal, e.Volume), "t": e.TradeId, "m": maker, "n": fee, "N": in.Currency,
 	})
 }
 
-// tell publishes an order update. REQUIRES: mu held.
-func (t *trader) tell(in *instrument, e *pb.Execution, o *state, what string, more object) {
+// publishOrder publishes an order update. REQUIRES: mu held.
+func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what string, more object) {
 	o.seq = e.Seq
 	if o.done() {
 		if t.done = append(t.done, o.id); len(t.done) > doneMax {

@@ -53,7 +53,7 @@ type account struct {
 	byClient map[uint64]uint64      // order ids by latest client order id
 	done     []uint64               // ids of finished orders, oldest first
 
-	telling sync.Mutex       // taken with mu or records.mu held, and only for a moment
+	sendMu  sync.Mutex       // taken with mu or records.mu held, and only for a moment
 	clients map[*trader]bool // guarded by telling
 }
 
@@ -91,8 +91,8 @@ func (s *Server) join(id uint64, c *trader) (*account, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.telling.Lock()
-	defer a.telling.Unlock()
+	a.sendMu.Lock()
+	defer a.sendMu.Unlock()
 	a.clients[c] = true
 	return a, nil
 }
@@ -101,8 +101,8 @@ func (s *Server) join(id uint64, c *trader) (*account, error) {
 func (s *Server) leave(a *account, c *trader) {
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
-	a.telling.Lock()
-	defer a.telling.Unlock()
+	a.sendMu.Lock()
+	defer a.sendMu.Unlock()
 	delete(a.clients, c)
 	if len(a.clients) == 0 && s.records.accounts[a.id] == a {
 		delete(s.records.accounts, a.id)
@@ -309,7 +309,7 @@ func (a *account) take(in *instrument, id uint64, r *record.Record, name names.N
 			a.done = a.done[1:]
 		}
 	}
-	a.tell(in, r, o.Report(e))
+	a.sendReport(in, r, o.Report(e))
 }
 
 // late reports a record that an order reflects already.
@@ -328,15 +328,15 @@ func (a *account) late(in *instrument, id uint64, r *record.Record, name names.N
 		a.sent.Recorded(name.Number)
 	}
 	if e != nil {
-		a.tell(in, r, was.Report(e))
+		a.sendReport(in, r, was.Report(e))
 	}
 }
 
-// tell sends a record's report to the account's clients.
-func (a *account) tell(in *instrument, r *record.Record, body wire.Body) {
+// sendReport sends a record's report to the account's clients.
+func (a *account) sendReport(in *instrument, r *record.Record, body wire.Body) {
 	again := r.Time < a.server.records.started.Load() // another gateway may have sent it
-	a.telling.Lock()
-	defer a.telling.Unlock()
+	a.sendMu.Lock()
+	defer a.sendMu.Unlock()
 	for c := range a.clients {
 		c.out.Send(outlet.Report{Account: a.id, Instrument: in.Name, Seq: r.Seq, Body: body, Again: again})
 	}
@@ -426,9 +426,9 @@ func (a *account) learn(number, id uint64) {
 // statusMax bounds the orders in one mass status response.
 const statusMax = 10_000
 
-// eachLive calls tell for each resting order of an instrument, or of all if it is empty, in id order. n is their
+// eachLive calls visit for each resting order of an instrument, or of all if it is empty, in id order. n is their
 // number. No other report of the account is interleaved.
-func (a *account) eachLive(ctx context.Context, instrument string, tell func(i, n int, o *state)) error {
+func (a *account) eachLive(ctx context.Context, instrument string, visit func(i, n int, o *state)) error {
 	ctx, cancel := context.WithTimeout(ctx, recordMax)
 	defer cancel()
 	a.mu.Lock()
@@ -451,7 +451,7 @@ func (a *account) eachLive(ctx context.Context, instrument string, tell func(i, 
 		return fmt.Errorf("%d orders rest: ask for one Symbol (55), with MassStatusReqType (585) 1", len(all))
 	}
 	for i, o := range all {
-		tell(i, len(all), o)
+		visit(i, len(all), o)
 	}
 	return nil
 }
@@ -467,9 +467,9 @@ func (a *account) live(instrument string) (all []*state) {
 	return all
 }
 
-// show calls tell with an order. It returns false if the id is unknown here. No other report of the account is
+// show calls visit with an order. It returns false if the id is unknown here. No other report of the account is
 // interleaved.
-func (a *account) show(ctx context.Context, id uint64, tell func(*state)) bool {
+func (a *account) show(ctx context.Context, id uint64, visit func(*state)) bool {
 	o := a.find(id, 0)
 	if o == nil {
 		return false
@@ -480,7 +480,7 @@ func (a *account) show(ctx context.Context, id uint64, tell func(*state)) bool {
 	if now := a.orders[id]; now != nil { // else it is done, and forgotten since
 		o = now
 	}
-	tell(o)
+	visit(o)
 	return true
 }
 
@@ -488,12 +488,12 @@ func (a *account) show(ctx context.Context, id uint64, tell func(*state)) bool {
 // false if the shard does not answer in time.
 func (a *account) refresh(ctx context.Context, o state) bool {
 	ahead := o.Ahead && !a.server.reach(ctx, o.In.Name, o.Seq)
-	told := !ahead && a.recall(&o, false)
+	complete := !ahead && a.recall(&o, false)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if now := a.orders[o.ID]; now != nil && now.Seq == o.Seq {
 		now.Ahead = ahead
 		now.Cost, now.Priced, now.Last, now.Owed = o.Cost, o.Priced, o.Last, o.Owed
 	}
-	return told
+	return complete
 }

@@ -310,7 +310,7 @@ func TestAnAccountIsOpenedLater(t *testing.T) {
 		b.awaitLogon(false)
 	}
 	stacks := make([]byte, 1<<20)
-	for began := time.Now(); bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("(*trader).attend(")) != 1; time.Sleep(time.Millisecond) {
+	for began := time.Now(); bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("(*trader).awaitAccount(")) != 1; time.Sleep(time.Millisecond) {
 		if time.Since(began) > answerMax {
 			t.Fatal("the account is not waited for once")
 		}

@@ -165,8 +165,8 @@ func TestAClientFollowsTheMarket(t *testing.T) {
 }
 
 func firstOf(a *account) *trader {
-	a.telling.Lock()
-	defer a.telling.Unlock()
+	a.sendMu.Lock()
+	defer a.sendMu.Unlock()
 	for c := range a.clients {
 		return c
 	}

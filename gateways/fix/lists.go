@@ -22,7 +22,7 @@ func (r *request) securityList() error {
 	if sub := r.Get(tags.SubscriptionRequest); sub != "" && sub != "0" {
 		return faults.Wrong(tags.SubscriptionRequest, "SubscriptionRequestType", sub, "0 (once)")
 	}
-	known, err := r.trader.server.listed.Known(r, listed.AskAgain)
+	known, err := r.trader.server.listed.Known(r, listed.UnknownAgeMax)
 	if err != nil {
 		return err
 	}

@@ -153,7 +153,7 @@ func (r *request) submit() error {
 		return err
 	}
 	o.Account = a.id
-	if told, err := r.taken(a, o.ClientOrderId); told || err != nil {
+	if handled, err := r.taken(a, o.ClientOrderId); handled || err != nil {
 		return err
 	}
 	if a.find(0, o.ClientOrderId) != nil { // the exchange only remembers recent requests
@@ -233,7 +233,7 @@ func refused(got *pb.OrderResponse) error {
 // taken handles a request that is marked as resent, and reports whether it has dealt with it. If the original arrived,
 // taken sends the order's status, because the exchange writes no second record and so no report would follow. The
 // exchange only remembers recent requests: older ones are looked up in the shard and never executed.
-func (r *request) taken(a *account, number uint64) (told bool, err error) {
+func (r *request) taken(a *account, number uint64) (handled bool, err error) {
 	if !r.isResend() {
 		r.first = true
 		return false, nil
@@ -248,8 +248,8 @@ func (r *request) taken(a *account, number uint64) (told bool, err error) {
 		return false, nil
 	}
 	r.later(func(r *request) error {
-		told, err := r.tell(a, 0, number)
-		if r.first = err == nil && !known; told || err != nil {
+		handled, err := r.reportStatus(a, 0, number)
+		if r.first = err == nil && !known; handled || err != nil {
 			return err
 		}
 		if known {
@@ -260,9 +260,9 @@ func (r *request) taken(a *account, number uint64) (told bool, err error) {
 	return true, nil
 }
 
-// tell reports the status of an order, found by its id or by the client order id of any of its requests. Reports of the
-// events that led to this status are sent first.
-func (r *request) tell(a *account, id, number uint64) (told bool, err error) {
+// reportStatus reports the status of an order, found by its id or by the client order id of any of its requests.
+// Reports of the events that led to this status are sent first.
+func (r *request) reportStatus(a *account, id, number uint64) (handled bool, err error) {
 	in, err := r.instrument()
 	if err != nil {
 		return false, err
@@ -273,7 +273,7 @@ func (r *request) tell(a *account, id, number uint64) (told bool, err error) {
 			return false, err
 		}
 	}
-	tell := func(o *state) {
+	sendStatus := func(o *state) {
 		b := o.Report(&execution{Kind: reports.Asked, ID: "0"})
 		b.Add(tags.OrdStatusReqID, r.Get(tags.OrdStatusReqID))
 		r.trader.session.Report("8", b)
@@ -286,8 +286,8 @@ func (r *request) tell(a *account, id, number uint64) (told bool, err error) {
 		seq = o.Seq
 	}
 	o.Ahead = !r.trader.server.reach(r, o.In.Name, seq)
-	if !a.show(r, id, tell) {
-		tell(o) // the order is done, and only the shard knows it
+	if !a.show(r, id, sendStatus) {
+		sendStatus(o) // the order is done, and only the shard knows it
 	}
 	return true, nil
 }
@@ -450,9 +450,9 @@ type change struct {
 	number     uint64 // the client order id of the cancel or replace itself
 }
 
-// change finds the order that a cancel or replace refers to. told means that the message was a resend and is dealt
+// change finds the order that a cancel or replace refers to. handled means that the message was a resend and is dealt
 // with.
-func (r *request) change() (c *change, told bool, err error) {
+func (r *request) change() (c *change, handled bool, err error) {
 	c = &change{}
 	if c.number, err = r.number(tags.ClOrdID, "ClOrdID"); err != nil {
 		return nil, false, err
@@ -465,8 +465,8 @@ func (r *request) change() (c *change, told bool, err error) {
 	if c.account, err = r.account(); err != nil {
 		return nil, false, err
 	}
-	if told, err := r.taken(c.account, c.number); told || err != nil {
-		return nil, told, err
+	if handled, err := r.taken(c.account, c.number); handled || err != nil {
+		return nil, handled, err
 	}
 	before, err := r.number(tags.OrigClOrdID, "OrigClOrdID")
 	if err == nil {
@@ -512,8 +512,8 @@ func (r *request) fits(o *state) error {
 }
 
 func (r *request) cancel() error {
-	c, told, err := r.change()
-	if told || err != nil {
+	c, handled, err := r.change()
+	if handled || err != nil {
 		return err
 	}
 	return r.ask(c, func() (*pb.OrderResponse, error) {
@@ -522,8 +522,8 @@ func (r *request) cancel() error {
 }
 
 func (r *request) replace() error {
-	c, told, err := r.change()
-	if told || err != nil {
+	c, handled, err := r.change()
+	if handled || err != nil {
 		return err
 	}
 	if err := r.stale(); err != nil {
@@ -607,8 +607,8 @@ func (r *request) repeated(a *account, number uint64) error {
 		return refused(&pb.OrderResponse{RejectReason: "duplicate-id"})
 	}
 	r.later(func(r *request) error {
-		told, err := r.tell(a, 0, number)
-		if !told && err == nil {
+		handled, err := r.reportStatus(a, 0, number)
+		if !handled && err == nil {
 			err = errNotStored
 		}
 		return err
@@ -632,9 +632,9 @@ func (r *request) status() error {
 		return err
 	}
 	id := r.orderID()
-	told, err := r.tell(a, id, number)
+	handled, err := r.reportStatus(a, id, number)
 	switch {
-	case told || err != nil:
+	case handled || err != nil:
 		return err
 	case id != 0:
 		return unknownOrder(tags.OrderID, "OrderID", r.Get(tags.OrderID))

@@ -6,9 +6,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/countinghouse/countinghouse/gateways/fix/had"
 	"github.com/countinghouse/countinghouse/gateways/fix/outlet"
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
+	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
@@ -26,7 +26,7 @@ const (
 )
 
 // first returns the first record whose report the client may lack.
-func (s *Server) first(ctx context.Context, h *had.Reports, in *instrument) (seq uint64, err error) {
+func (s *Server) first(ctx context.Context, h *received.Reports, in *instrument) (seq uint64, err error) {
 	if last, known := h.Read[in.Name]; known {
 		return last + 1, nil
 	}
@@ -51,7 +51,7 @@ func (s *Server) awaitStart(ctx context.Context, in *instrument) error {
 }
 
 // catchUp replays the reports that a client lacks.
-func (t *trader) catchUp(has map[uint64]had.Reports, hold int) {
+func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 	ctx := t.server.running
 	known, err := t.server.listed.Known(ctx, listed.Kept)
 	for ; err != nil; known, err = t.server.listed.Known(ctx, listed.Kept) {
@@ -93,7 +93,7 @@ func (t *trader) catchUp(has map[uint64]had.Reports, hold int) {
 }
 
 // eachFormer calls yield with each delisted instrument of a shard whose reports a client may lack.
-func (s *Server) eachFormer(ctx context.Context, shard string, known *listed.Known, has map[uint64]had.Reports, yield func(*instrument)) error {
+func (s *Server) eachFormer(ctx context.Context, shard string, known *listed.Known, has map[uint64]received.Reports, yield func(*instrument)) error {
 	held, err := s.options.Storage.Instruments(ctx, shard, client.Replica{})
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (s *Server) eachFormer(ctx context.Context, shard string, known *listed.Kno
 var errNewLogon = errors.New("the client has logged on anew")
 
 // repeat replays an instrument's missing reports at the client's pace, and then sends those that were held back.
-func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]had.Reports, hold int) error {
+func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]received.Reports, hold int) error {
 	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil {
 		return err
@@ -133,10 +133,10 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]had.
 	for account, h := range has {
 		through := uint64(0)
 		send := func(r *record.Record, o *state, e *execution) error {
-			if !h.Lack(r) || r.Seq <= through || r.Seq > last {
+			if !h.Lacks(r) || r.Seq <= through || r.Seq > last {
 				return nil
 			}
-			if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Body: o.Report(e), Again: h.Doubtful(r)}) {
+			if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Body: o.Report(e), Again: h.MayHave(r)}) {
 				return errNewLogon
 			}
 			through = r.Seq

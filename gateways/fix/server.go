@@ -17,9 +17,9 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/books"
-	"github.com/countinghouse/countinghouse/gateways/fix/had"
 	"github.com/countinghouse/countinghouse/gateways/fix/journal"
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
+	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
@@ -139,7 +139,7 @@ func (s *Server) Stop(grace time.Duration) {
 // login is what a client has logged on with.
 type login struct {
 	*Holder
-	had had.Reports // the reports that the client already has
+	received received.Reports // the reports that the client already has
 }
 
 // login checks the sender of a Logon.
@@ -152,7 +152,7 @@ func (s *Server) login(state *tls.ConnectionState, m wire.Message) (*session.Log
 	if err != nil {
 		return nil, err
 	}
-	has, err := had.By(m)
+	has, err := received.FromLogon(m)
 	if err == nil && !has.Until.IsZero() && h.Account == 0 {
 		err = errors.New("RawData (96): only a login for one account can ask for its reports")
 	}

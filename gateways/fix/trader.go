@@ -15,8 +15,8 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
-	"github.com/countinghouse/countinghouse/gateways/fix/had"
 	"github.com/countinghouse/countinghouse/gateways/fix/outlet"
+	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
@@ -33,8 +33,8 @@ const (
 	retryPause = 50 * time.Millisecond
 	// clientAccountsMax bounds the accounts of one client.
 	clientAccountsMax = 64
-	// attendEvery is the pause before the exchange is asked again for an account that is not open yet.
-	attendEvery = 250 * time.Millisecond
+	// awaitAccountEvery is the pause before the exchange is asked again for an account that is not open yet.
+	awaitAccountEvery = 250 * time.Millisecond
 	// queriesMax bounds a client's pending queries. A client may query all its orders after connecting.
 	queriesMax = 1024
 )
@@ -78,13 +78,13 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 		t.resume(s.Before, h.Account)
 		return
 	}
-	if s.Anew {
+	if s.SeqReset {
 		t.note(in)
 	}
 	if h.Account == 0 {
 		return
 	}
-	if !s.Anew { // the session resends what the client has missed, and attend is already waiting for an unopened account
+	if !s.SeqReset { // the session resends what the client has missed, and awaitAccount is already waiting for an unopened account
 		_, _ = t.follow(h.Account) // the next order gets the error
 		return
 	}
@@ -95,17 +95,17 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 		return
 	}
 	t.server.working.Go(func() {
-		switch a := t.attend(a, hold); {
+		switch a := t.awaitAccount(a, hold); {
 		case t.server.running.Err() != nil: // a held report would move the cursor past those that the next process must replay
 		case a == nil:
 			t.out.End(hold)
-		case in.had.Until.IsZero():
+		case in.received.Until.IsZero():
 			t.out.End(hold)
 			_ = a.eachLive(t.server.running, "", func(_, _ int, o *state) { // fails only if there are too many orders
 				t.session.Report("8", o.Report(&execution{Kind: reports.Asked, ID: "0"}))
 			})
 		default:
-			t.catchUp(map[uint64]had.Reports{a.id: in.had}, hold)
+			t.catchUp(map[uint64]received.Reports{a.id: in.received}, hold)
 		}
 	})
 }
@@ -115,10 +115,10 @@ func (t *trader) note(in *login) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if in.Account != 0 {
-		t.session.Note(had.Note(in.Account, time.Now(), in.had))
+		t.session.Note(received.Note(in.Account, time.Now(), in.received))
 	}
 	for id := range t.accounts {
-		t.session.Note(had.Note(id, time.Now(), had.Reports{}))
+		t.session.Note(received.Note(id, time.Now(), received.Reports{}))
 	}
 }
 
@@ -126,10 +126,10 @@ func (t *trader) note(in *login) {
 func (t *trader) resume(before *session.Before, own uint64) {
 	notes := before.Notes
 	if own != 0 && len(notes) == 0 { // the process was killed during the first logon
-		notes = []string{had.Note(own, before.Since, had.Reports{})}
+		notes = []string{received.Note(own, before.Since, received.Reports{})}
 		t.session.Note(notes[0])
 	}
-	has, all := had.Told(notes, before.Cursors), []*account{}
+	has, all := received.FromSession(notes, before.Cursors), []*account{}
 	hold := t.out.Hold(slices.Collect(maps.Keys(has))...)
 	for id := range has {
 		if a, err := t.follow(id); err == nil {
@@ -139,12 +139,12 @@ func (t *trader) resume(before *session.Before, own uint64) {
 	t.server.working.Go(func() {
 		for _, a := range all {
 			if a.id == own { // it may not be open yet
-				if t.attend(a, hold) == nil {
+				if t.awaitAccount(a, hold) == nil {
 					delete(has, own)
 				}
 			} else if refused, err := a.await(t.server.running); err != nil {
 				if delete(has, a.id); refused {
-					t.forgo(a)
+					t.unfollowRefused(a)
 				}
 			}
 		}
@@ -152,15 +152,15 @@ func (t *trader) resume(before *session.Before, own uint64) {
 	})
 }
 
-// attend waits until an account has been opened. It returns nil if the session ends or the client logs on again first.
-func (t *trader) attend(a *account, hold int) *account {
+// awaitAccount waits until an account is open. It returns nil if the session ends or the client logs on again first.
+func (t *trader) awaitAccount(a *account, hold int) *account {
 	for {
 		refused, err := a.await(t.server.running)
 		if err == nil {
 			return a
 		}
-		t.forgo(a)
-		if !refused || !sleep.For(t.server.running, attendEvery) || !t.out.Holds(hold) {
+		t.unfollowRefused(a)
+		if !refused || !sleep.For(t.server.running, awaitAccountEvery) || !t.out.Holds(hold) {
 			return nil
 		}
 		if a, err = t.follow(a.id); err != nil {
@@ -200,8 +200,8 @@ func (t *trader) follow(id uint64) (*account, error) {
 	return a, err
 }
 
-// forgo undoes follow for an account that the exchange refuses.
-func (t *trader) forgo(a *account) {
+// unfollowRefused undoes follow for an account that the exchange refuses.
+func (t *trader) unfollowRefused(a *account) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.server.leave(a, t)
@@ -272,10 +272,10 @@ func (r *request) account() (*account, error) {
 		}
 		refused, err := a.await(r)
 		if refused {
-			r.trader.forgo(a)
+			r.trader.unfollowRefused(a)
 		}
 		if err == nil {
-			r.trader.session.Note(had.Note(id, r.began, had.Reports{}))
+			r.trader.session.Note(received.Note(id, r.began, received.Reports{}))
 		}
 		if !refused || a.began.After(r.began) {
 			return a, err
@@ -423,8 +423,8 @@ func (k *kind) check(m wire.Message) error {
 	}
 	for _, tag := range k.groups {
 		count := groupCounts[tag]
-		if told := m.Get(count); told != "" && told != strconv.Itoa(seen[tag]) {
-			return &faults.Fault{Tag: count, Session: 16, Text: fmt.Sprintf("tag %d: %.20q, but tag %d comes %d times", count, told, tag, seen[tag])}
+		if declared := m.Get(count); declared != "" && declared != strconv.Itoa(seen[tag]) {
+			return &faults.Fault{Tag: count, Session: 16, Text: fmt.Sprintf("tag %d: %.20q, but tag %d comes %d times", count, declared, tag, seen[tag])}
 		}
 	}
 	return nil

@@ -280,14 +280,14 @@ func TestOldReportsAreTheSameFromAnywhere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	type told struct {
+	type sentReport struct {
 		seq  uint64
 		body string
 	}
-	from := func(seq uint64) (all []told) {
+	from := func(seq uint64) (all []sentReport) {
 		t.Helper()
 		if err := g.past.EachExecution(t.Context(), 1, in, seq, func(r *record.Record, o *state, e *execution) error {
-			all = append(all, told{r.Seq, string(o.Report(e))})
+			all = append(all, sentReport{r.Seq, string(o.Report(e))})
 			return nil
 		}); err != nil {
 			t.Fatal(err)
@@ -380,7 +380,7 @@ func TestAnUnreadableOrderIsWaitedForOnce(t *testing.T) {
 				t.Fatal("the order was read")
 			}
 		}
-		if took := time.Since(began); took > 2*unread.InsistFor {
+		if took := time.Since(began); took > 2*unread.RetryFor {
 			t.Errorf("100 records of an order that can not be read took %v", took)
 		}
 	})

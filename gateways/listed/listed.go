@@ -42,8 +42,8 @@ const (
 	Fresh = 100 * time.Millisecond
 	// Kept is how old the list may be for names and ticks.
 	Kept = 10 * time.Second
-	// AskAgain is how old the list may be when a name is not in it.
-	AskAgain = time.Second
+	// UnknownAgeMax is how old the list may be when a name is not in it.
+	UnknownAgeMax = time.Second
 	// askMax is the timeout for fetching the list.
 	askMax = 2 * time.Second
 )
@@ -146,7 +146,7 @@ func Read(in *pb.Instrument, currency string) (*Instrument, error) {
 
 // Find returns the instrument of a name, nil if it is not listed.
 func (l *List) Find(ctx context.Context, name string) (*Instrument, error) {
-	for _, age := range []time.Duration{Kept, AskAgain} {
+	for _, age := range []time.Duration{Kept, UnknownAgeMax} {
 		k, err := l.Known(ctx, age)
 		if err != nil {
 			return nil, err

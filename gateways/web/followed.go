@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// lookEvery is the minimum time between two checks of a followed file.
-const lookEvery = time.Second
+// pollEvery is the minimum time between two checks of a followed file.
+const pollEvery = time.Second
 
 // followed reloads files that may change at any time. While they are invalid, the last good content stays in force.
 type followed struct {
@@ -17,22 +17,22 @@ type followed struct {
 
 	mu     sync.Mutex
 	looked time.Time // guarded by mu, like what follows
-	said   string    // the last error that was logged
+	logged string    // the last error that was logged
 }
 
-// refresh reloads the files if lookEvery has passed. REQUIRES: mu held.
+// refresh reloads the files if pollEvery has passed. REQUIRES: mu held.
 func (f *followed) refresh() {
 	now := time.Now()
-	if now.Sub(f.looked) <= lookEvery {
+	if now.Sub(f.looked) <= pollEvery {
 		return
 	}
 	f.looked = now
-	said := ""
+	text := ""
 	if err := f.load(); err != nil {
-		said = err.Error()
+		text = err.Error()
 	}
-	if said != f.said && said != "" {
-		f.log.Error(f.what+" can not be used, the last good one stays in force", "error", said)
+	if text != f.logged && text != "" {
+		f.log.Error(f.what+" can not be used, the last good one stays in force", "error", text)
 	}
-	f.said = said
+	f.logged = text
 }

@@ -391,7 +391,7 @@ func TestFuturesOverTLS(t *testing.T) {
 	}
 	until(t, c, "ORDER_TRADE_UPDATE", `"x":"NEW"`)
 	write(t, file, "")
-	if got := lastWords(t, c); !strings.Contains(got, "not valid any more") {
+	if got := closeReason(t, c); !strings.Contains(got, "not valid any more") {
 		t.Errorf("without its key the stream ends with %s", got)
 	}
 	if got, text := b.ask("GET", "/fapi/v1/openOrders", ""); got["code"] != -2015.0 {
@@ -552,19 +552,19 @@ func TestFuturesSocketsAreBounded(t *testing.T) {
 			break
 		}
 	}
-	if got := lastWords(t, c); !strings.Contains(got, "messages a second") {
+	if got := closeReason(t, c); !strings.Contains(got, "messages a second") {
 		t.Errorf("a flood ends with %s", got)
 	}
 	c = b.listen("/ws")
 	say(t, c, strings.Repeat(" ", 33<<10))
-	if got := lastWords(t, c); !strings.Contains(got, "StatusMessageTooBig") {
+	if got := closeReason(t, c); !strings.Contains(got, "StatusMessageTooBig") {
 		t.Errorf("a huge message ends with %s", got)
 	}
 	eventually(t.Context(), t, "all connections have gone", func() bool { return b.futures.Sockets() == 0 })
 }
 
-// lastWords returns with what a connection ends.
-func lastWords(t *testing.T, c *websocket.Conn) string {
+// closeReason returns with what a connection ends.
+func closeReason(t *testing.T, c *websocket.Conn) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()

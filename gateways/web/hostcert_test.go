@@ -49,7 +49,7 @@ func TestBrowsersSeeTheCertificateForTheirHostName(t *testing.T) {
 		t.Errorf("a client of the cluster: %d %s", code, text)
 	}
 	dir.PutFiles(map[string][]byte{"tls.crt": []byte("half"), "tls.key": nil})
-	time.AfterFunc(2*lookEvery, func() { put(next) })
+	time.AfterFunc(2*pollEvery, func() { put(next) })
 	eventually(t.Context(), t, "the next certificate is shown", func() bool {
 		before, now := trusts(public), trusts(next)
 		if now != nil && before != nil {

@@ -136,9 +136,9 @@ func TestABadFileOfKeysIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, file, "nonsense")
-	k.looked = k.looked.Add(-lookEvery)
-	if k.find("x"); len(k.byHash) != 1 || k.said == "" {
-		t.Errorf("a file that was broken later: %d keys, %q", len(k.byHash), k.said)
+	k.looked = k.looked.Add(-pollEvery)
+	if k.find("x"); len(k.byHash) != 1 || k.logged == "" {
+		t.Errorf("a file that was broken later: %d keys, %q", len(k.byHash), k.logged)
 	}
 }
 

@@ -149,7 +149,7 @@ var allowed = map[string][]string{
 	"gateways/listed":         {"exchange/exchangepb", "exchange/order"},
 	"gateways/fix/outlet":     {"gateways/fix/session", "gateways/fix/wire"},
 	"gateways/fix/terms":      {"exchange/exchangepb", "gateways/fix/faults", "gateways/fix/tags", "gateways/fix/wire", "record"},
-	"gateways/fix/had":        {"gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire", "record"},
+	"gateways/fix/received":   {"gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire", "record"},
 	"gateways/fix/reports":    {"exchange/exchangepb", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/wire", "gateways/listed", "gateways/names", "record"},
 	"gateways/fix/quotes": {
 		"exchange/exchangepb", "gateways/fix/books", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/wire", "gateways/listed", "gateways/tape", "internal/sleep", "record",
@@ -158,7 +158,7 @@ var allowed = map[string][]string{
 		"exchange/exchangepb", "exchange/order", "gateways/fix/reports", "gateways/listed", "gateways/names", "internal/sleep", "record", "storagenode/client", "storagenode/refusal",
 	},
 	"gateways/fix": {
-		"exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/had", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
+		"exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
 		"storagenode/refusal",
 	},
 	"gateways/gatewaytest": {"exchange", "exchange/order", "exchange/server", "gateways/tape", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},

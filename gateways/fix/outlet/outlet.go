@@ -55,7 +55,7 @@ func (o *Outlet) Send(r Report) {
 	}
 }
 
-// send names the stream of a report by its account and instrument. had.Told reads that name.
+// send names the stream of a report by its account and instrument. received.FromSession reads that name.
 func (o *Outlet) send(r *Report) {
 	o.session.Execution(strconv.FormatUint(r.Account, 10)+" "+r.Instrument, r.Seq, r.Body, r.Again)
 }

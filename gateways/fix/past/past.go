@@ -27,8 +27,8 @@ type Reader struct {
 const (
 	// accountRecordsMax bounds the records of an account in an instrument that are searched.
 	accountRecordsMax = 500_000
-	// lookEvery is the polling interval of Await.
-	lookEvery = 50 * time.Millisecond
+	// pollEvery is the polling interval of Await.
+	pollEvery = 50 * time.Millisecond
 )
 
 // ErrTooMany means that an account has more records than are searched.
@@ -91,7 +91,7 @@ func (r *Reader) Await(ctx context.Context, in *listed.Instrument, seq uint64, m
 	defer cancel()
 	for {
 		stored, err := r.Has(ctx, in, seq)
-		if stored || err != nil || !sleep.For(ctx, lookEvery) {
+		if stored || err != nil || !sleep.For(ctx, pollEvery) {
 			return stored
 		}
 	}

@@ -129,9 +129,9 @@ func (v *View) sendUpdate(now *pb.BookSnapshot, trades []record.TradeExecuted) {
 	v.Session.Send(map[bool]string{true: "W", false: "X"}[whole], b)
 }
 
-// levels adds the price levels of one side: all of them, or those that differ from told.
-func (v *View) levels(all []entry, kind string, now []*pb.Level, told *map[int64]int64, whole bool) []entry {
-	before, next := *told, make(map[int64]int64, v.Depth)
+// levels adds the price levels of one side: all of them, or those that differ from published.
+func (v *View) levels(all []entry, kind string, now []*pb.Level, published *map[int64]int64, whole bool) []entry {
+	before, next := *published, make(map[int64]int64, v.Depth)
 	for _, l := range now[:min(len(now), v.Depth)] {
 		next[l.Price] = l.Volume
 		had, known := before[l.Price]
@@ -150,7 +150,7 @@ func (v *View) levels(all []entry, kind string, now []*pb.Level, told *map[int64
 			all = append(all, entry{"2", kind, "", price, 0, 0, 0})
 		}
 	}
-	*told = next
+	*published = next
 	return all
 }
 

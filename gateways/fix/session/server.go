@@ -86,8 +86,8 @@ type Application interface {
 
 // Start says how a session continues after a logon.
 type Start struct {
-	// Anew means that sequence numbers were reset, so the client may have missed earlier messages.
-	Anew bool
+	// SeqReset means that sequence numbers were reset, so the client may have missed earlier messages.
+	SeqReset bool
 	// Before is set if the session is resumed from an earlier process. Events since then have not been reported.
 	Before *Before
 }

@@ -371,13 +371,13 @@ func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start 
 	if s.lost {
 		s.in, s.lost = 0, false
 	}
-	start.Anew = asked || s.in == 0
-	if !start.Anew {
+	start.SeqReset = asked || s.in == 0
+	if !start.SeqReset {
 		start.Before = s.before
 	}
 	s.before = nil
 	reset := asked || s.in == 0 && number != 1
-	if start.Anew {
+	if start.SeqReset {
 		// The session is unknown here, or the client wants a reset. A client that has kept counting is told to reset
 		// too.
 		s.begun, s.notes, s.cursors = time.Now(), nil, nil

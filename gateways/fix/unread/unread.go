@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// InsistFor is how long reading an order's records is retried. One unreadable order must not block the others forever.
-const InsistFor = time.Minute
+// RetryFor is how long reading an order's records is retried. One unreadable order must not block the others forever.
+const RetryFor = time.Minute
 
 // ordersMax bounds the orders that are remembered.
 const ordersMax = 10_000
@@ -19,15 +19,15 @@ type Orders struct {
 }
 
 // Until returns the deadline for reading an order, and whether to try at all. An order may have many records, and each
-// would block the others. So an order that failed gets one attempt per InsistFor.
+// would block the others. So an order that failed gets one attempt per RetryFor.
 func (o *Orders) Until(id uint64) (end time.Time, ask bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
 	if last, was := o.at[id]; was {
-		return now, now.Sub(last) >= InsistFor
+		return now, now.Sub(last) >= RetryFor
 	}
-	return now.Add(InsistFor), true
+	return now.Add(RetryFor), true
 }
 
 // Add notes that an order could not be read.

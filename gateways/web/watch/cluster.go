@@ -189,12 +189,12 @@ func (v *shardView) conclude() {
 		return
 	}
 	v.Leader = leader.ID
-	for _, said := range leader.status.Members {
+	for _, reported := range leader.status.Members {
 		for i := range v.Members {
-			if m := &v.Members[i]; m.ID == said.Id {
-				m.Lag = said.Lag
+			if m := &v.Members[i]; m.ID == reported.Id {
+				m.Lag = reported.Lag
 				if m.Problem == "" {
-					m.Problem = said.Problem
+					m.Problem = reported.Problem
 				}
 			}
 		}

@@ -166,7 +166,7 @@ func (h *Hub) Follow(ctx context.Context, instrument string, send Send) error {
 	tick := time.NewTicker(newsEvery)
 	defer tick.Stop()
 	for {
-		if err := v.tell(); err != nil {
+		if err := v.sendUpdates(); err != nil {
 			return err
 		}
 		select {
@@ -188,8 +188,8 @@ type view struct {
 	alive time.Time
 }
 
-// tell sends what the page has not seen.
-func (v *view) tell() error {
+// sendUpdates sends what the page has not seen.
+func (v *view) sendUpdates() error {
 	h, f := v.hub, v.feed
 	for _, of := range []struct {
 		kind string

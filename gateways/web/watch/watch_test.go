@@ -116,7 +116,7 @@ func TestAPageSeesWhatHappens(t *testing.T) {
 		t.Fatal(err)
 	}
 	page.sees("journal", "IF2501 is halted")
-	f.tellsLives(maker, taker)
+	f.checkLives(maker, taker)
 
 	leader, err := f.hub.config.Storage.Leader(t.Context(), "s1")
 	if err != nil {
@@ -134,7 +134,7 @@ func TestAPageSeesWhatHappens(t *testing.T) {
 	page.sees("journal", leader.Id+" is back")
 }
 
-func (f *fixture) tellsLives(maker, taker *pb.OrderResponse) {
+func (f *fixture) checkLives(maker, taker *pb.OrderResponse) {
 	f.t.Helper()
 	for id, want := range map[uint64][]string{maker.OrderId: {"came in", "traded"}, taker.OrderId: {"came in", "traded"}, 999: nil} {
 		steps, err := f.hub.Life(f.t.Context(), "IF2501", id)

@@ -1,5 +1,5 @@
-// Package had works out which execution reports a FIX client already has when it begins a new session.
-package had
+// Package received works out which execution reports a FIX client already has when it begins a new session.
+package received
 
 import (
 	"fmt"
@@ -27,8 +27,8 @@ type Reports struct {
 // execID matches the ExecID of a report made from a record.
 var execID = regexp.MustCompile(`^(.+)-([0-9]+)(-[mt])?$`)
 
-// By parses the RawData of a Logon.
-func By(logon wire.Message) (has Reports, err error) {
+// FromLogon parses the RawData of a Logon.
+func FromLogon(logon wire.Message) (has Reports, err error) {
 	fields := strings.Fields(logon.Get(tags.RawData))
 	if len(fields) == 0 {
 		return has, nil
@@ -43,8 +43,8 @@ func By(logon wire.Message) (has Reports, err error) {
 	return has, nil
 }
 
-// Note returns a session note for Told: the session has reported on account from since on, and its client had the
-// reports in has at that time.
+// Note returns a session note for FromSession: the session has reported on account from since on, and its client had
+// the reports in has at that time.
 func Note(account uint64, since time.Time, has Reports) string {
 	if has.Until.IsZero() {
 		has.Until = since.Add(-lateMax)
@@ -56,9 +56,9 @@ func Note(account uint64, since time.Time, has Reports) string {
 	return string(note)
 }
 
-// Told returns the reports that a session's client has, by account. cursors holds the last sequence number that the
-// session has reported, by keys like "1000 IF2501".
-func Told(notes []string, cursors map[string]uint64) map[uint64]Reports {
+// FromSession returns the reports that a session's client has, by account. cursors holds the last sequence number that
+// the session has reported, by keys like "1000 IF2501".
+func FromSession(notes []string, cursors map[string]uint64) map[uint64]Reports {
 	all := map[uint64]Reports{}
 	for _, note := range notes {
 		var account uint64
@@ -92,14 +92,14 @@ func (h *Reports) add(id string) {
 	}
 }
 
-// Doubtful reports whether the client may already have a record's report even though Lack is true.
-func (h *Reports) Doubtful(r *record.Record) bool {
+// MayHave reports whether the client may already have a record's report even though Lacks is true.
+func (h *Reports) MayHave(r *record.Record) bool {
 	_, known := h.Read[r.Instrument.String()]
 	return h.sure.IsZero() || !known && time.Unix(0, r.Time).Before(h.sure)
 }
 
-// Lack reports whether the client may lack the report of a record.
-func (h *Reports) Lack(r *record.Record) bool {
+// Lacks reports whether the client may lack the report of a record.
+func (h *Reports) Lacks(r *record.Record) bool {
 	if last, known := h.Read[r.Instrument.String()]; known {
 		return r.Seq > last
 	}

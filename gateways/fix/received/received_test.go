@@ -1,4 +1,4 @@
-package had
+package received
 
 import (
 	"maps"
@@ -27,7 +27,7 @@ func TestWhatAClientLacks(t *testing.T) {
 		{"20261222-09:30:00.000 IF2501-99999999999999999999", "IF2501", 1, at, true}, // no record has such a number
 		{"20261222-09:30:00.000 refused", "IF2501", 1, at, true},
 	} {
-		has, err := By(wire.Message{{Tag: tags.RawData, Value: c.has}})
+		has, err := FromLogon(wire.Message{{Tag: tags.RawData, Value: c.has}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -36,17 +36,17 @@ func TestWhatAClientLacks(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := record.Record{}
-		if r.Instrument, r.Seq, r.Time = symbol, c.seq, c.made.UnixNano(); has.Lack(&r) != c.lacks {
+		if r.Instrument, r.Seq, r.Time = symbol, c.seq, c.made.UnixNano(); has.Lacks(&r) != c.lacks {
 			t.Errorf("%s: lacks %s-%d of %s: %v", c.has, c.instrument, c.seq, c.made, !c.lacks)
 		}
 	}
 }
 
 // Each account of a session has its own start, and a cursor counts more than what the client has said.
-func TestWhatASessionHasTold(t *testing.T) {
+func TestWhatASessionHasReported(t *testing.T) {
 	at := time.Date(2026, 12, 22, 9, 30, 0, 0, time.UTC)
 	said := Reports{Until: at.Add(-time.Hour), Read: map[string]uint64{"IF2501": 5, "BTC-USD": 6}}
-	all := Told([]string{Note(1, at, said), Note(11, at.Add(time.Hour), Reports{})}, map[string]uint64{"1 IF2501": 9, "11 IC2501": 3})
+	all := FromSession([]string{Note(1, at, said), Note(11, at.Add(time.Hour), Reports{})}, map[string]uint64{"1 IF2501": 9, "11 IC2501": 3})
 	if h := all[1]; !h.Until.Equal(said.Until) || !maps.Equal(h.Read, map[string]uint64{"IF2501": 9, "BTC-USD": 6}) {
 		t.Errorf("account 1: %+v", h)
 	}
@@ -59,11 +59,11 @@ func TestWhatASessionHasTold(t *testing.T) {
 func FuzzRawData(f *testing.F) {
 	f.Add("20261222-09:30:00.000 IF2501-4711 IC2501-38-m BTC-USD-1-t 0")
 	f.Fuzz(func(t *testing.T, text string) {
-		has, err := By(wire.Message{{Tag: tags.RawData, Value: text}})
+		has, err := FromLogon(wire.Message{{Tag: tags.RawData, Value: text}})
 		if err != nil || has.Until.IsZero() {
 			return
 		}
-		got := Told([]string{Note(1, time.Unix(1, 0), has)}, nil)[1]
+		got := FromSession([]string{Note(1, time.Unix(1, 0), has)}, nil)[1]
 		if !maps.Equal(got.Read, has.Read) || got.Until.UnixMicro() != has.Until.UnixMicro() {
 			t.Errorf("%+v became %+v", has, got)
 		}
@@ -74,7 +74,7 @@ func FuzzRawData(f *testing.F) {
 func FuzzNote(f *testing.F) {
 	f.Add("2 1800000000 1700000000 IF2501-4711")
 	f.Fuzz(func(t *testing.T, note string) {
-		if got := Told([]string{note, "1 2 3"}, map[string]uint64{"1 IF2501": 7})[1]; !maps.Equal(got.Read, map[string]uint64{"IF2501": 7}) {
+		if got := FromSession([]string{note, "1 2 3"}, map[string]uint64{"1 IF2501": 7})[1]; !maps.Equal(got.Read, map[string]uint64{"IF2501": 7}) {
 			t.Errorf("account 1 has %+v", got)
 		}
 	})
