@@ -118,7 +118,7 @@ func TestReadingAndVerifying(t *testing.T) {
 	t.Run("stats", func(t *testing.T) { checkStats(t, shards) })
 	t.Run("verify live", func(t *testing.T) { checkVerifyLive(t, shards) })
 	t.Run("wrong", func(t *testing.T) { checkWrong(t, shards) })
-	t.Run("after records have left", func(t *testing.T) { checkTrimmed(t, c.Map(), shards) })
+	t.Run("after a trim", func(t *testing.T) { checkTrimmed(t, c.Map(), shards) })
 	c.Stop()
 	t.Run("verify stopped", func(t *testing.T) {
 		for _, m := range c.Members() {

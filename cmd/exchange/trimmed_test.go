@@ -26,7 +26,7 @@ func (a *archive) Checkpoint(_ *pb.CheckpointRequest, to grpc.ServerStreamingSer
 	return to.Send(&pb.CheckpointPart{Content: a.content})
 }
 
-// After all records have left the shards, and the exchange's machine is gone, another one goes on
+// After all records were trimmed from the shards, and the exchange's machine is gone, another one goes on
 // with a checkpoint from an exporter.
 func TestStartsFromAnArchive(t *testing.T) {
 	storage, shards := storage(t)

@@ -36,7 +36,7 @@ type End struct {
 
 // left returns the error for trimmed records.
 func (e *End) left() error {
-	return refusal.New(storagepb.Code_CODE_TRIMMED, "the records of %s up to seq %d have left the shards and are in %s", e.Symbol, e.Trimmed, e.Where)
+	return refusal.New(storagepb.Code_CODE_TRIMMED, "the records of %s up to seq %d were trimmed from the shards and are in %s", e.Symbol, e.Trimmed, e.Where)
 }
 
 // Ends holds the ends of all streams, by stream.

@@ -171,7 +171,7 @@ func TestIcebergs(t *testing.T) {
 	}
 }
 
-// The first records of an order that is good for long can have left the shard.
+// The first records of an order that is good for long may have been trimmed.
 func TestOldOrdersAreKnown(t *testing.T) {
 	f := start(t)
 	const name = "the order that stays for long"
@@ -189,7 +189,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 
 	g, stop := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
-	const lacks = "58=AvgPx (6) lacks the trades of the first 1 lots, which have left the shard|"
+	const lacks = "58=AvgPx (6) lacks the trades of the first 1 lots, which were trimmed from the shard|"
 	b.next("35=8|150=I|39=1|11=" + name + "|54=2|38=4|14=2|151=2|6=3900.0|59=1|" + lacks)
 	f.trade(pb.Side_SIDE_BUY, 1)
 	last := b.next("35=8|150=F|39=1|14=3|151=1|6=3900.0|" + lacks)
@@ -227,7 +227,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	}
 }
 
-// Of an order that is done, and whose first records have left the shard, the others still make reports.
+// Of an order that is done, and whose first records were trimmed, the others still make reports.
 func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 	f, began := start(t), session.Time(time.Now())
 	sell := func(volume int64) *pb.OrderResponse {

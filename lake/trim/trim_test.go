@@ -51,7 +51,7 @@ func trimmer(t *testing.T, s *laketest.Shards, l *warehouse.Lake) *Trimmer {
 	return New(Config{Client: s.Client, Lake: l, KeepHot: time.Hour, Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
 }
 
-// left returns how many records have left the shards.
+// left returns how many records were trimmed from the shards.
 func left(t *testing.T, x *Trimmer) (n uint64) {
 	t.Helper()
 	held, err := x.held(t.Context())
@@ -82,7 +82,7 @@ func TestOldRecordsLeave(t *testing.T) {
 	bring(t, s, l, first)
 	x := trimmer(t, s, l)
 	if through, err := x.Once(t.Context(), time.Unix(0, first[0].Time)); through != 0 || err != nil || left(t, x) != 0 {
-		t.Fatalf("records have left up to %d, %v, although all are new", through, err)
+		t.Fatalf("records were trimmed up to %d, %v, although all are new", through, err)
 	}
 	bring(t, s, l, second)
 	for _, until := range [][]record.Record{records[:len(records)/3], first, records} {
@@ -92,7 +92,7 @@ func TestOldRecordsLeave(t *testing.T) {
 			t.Fatal(err)
 		}
 		if through < end.GlobalSeq-100 || left(t, x) != through {
-			t.Errorf("%d records have left up to %d, want %d", left(t, x), through, end.GlobalSeq)
+			t.Errorf("%d records were trimmed up to %d, want %d", left(t, x), through, end.GlobalSeq)
 		}
 		got, err := x.load(t.Context(), through)
 		if err != nil {
@@ -183,7 +183,7 @@ func TestNothingLeavesWithoutAWholeLake(t *testing.T) {
 			}
 		}
 		if _, err := x.Once(t.Context(), later); err == nil || !strings.Contains(err.Error(), filepath.Base(path)) || left(t, x) != 0 {
-			t.Errorf("%s: %d records have left: %v", name, left(t, x), err)
+			t.Errorf("%s: %d records were trimmed: %v", name, left(t, x), err)
 		}
 		if err := os.WriteFile(path, whole, 0o600); err != nil {
 			t.Fatal(err)
@@ -194,7 +194,7 @@ func TestNothingLeavesWithoutAWholeLake(t *testing.T) {
 	bring(t, laketest.StartShards(t, 1), foreign, others)
 	x.Lake = foreign
 	if _, err := x.Once(t.Context(), later); err == nil || !errors.Is(err, history.ErrOtherExchange) || left(t, x) != 0 {
-		t.Errorf("%d records have left: %v", left(t, x), err)
+		t.Errorf("%d records were trimmed: %v", left(t, x), err)
 	}
 	x.Lake = l
 	if through, err := x.Once(t.Context(), later); err != nil || through < uint64(len(records)-100) {
@@ -233,7 +233,7 @@ func TestRoundsAreRepeated(t *testing.T) {
 	}
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) || left(t, x) != before {
-		t.Errorf("%d records have left, and %d before: %v", left(t, x), before, err)
+		t.Errorf("%d records were trimmed, and %d before: %v", left(t, x), before, err)
 	}
 	held, err := x.held(t.Context())
 	if err != nil {
@@ -260,7 +260,7 @@ func TestRoundsAreRepeated(t *testing.T) {
 	}
 	through, err := x.Once(t.Context(), at(3*len(records)/4))
 	if err != nil || left(t, x) != through {
-		t.Fatalf("%d of %d records have left: %v", left(t, x), through, err)
+		t.Fatalf("%d of %d records were trimmed: %v", left(t, x), through, err)
 	}
 	globals, err := l.Checkpoints(t.Context())
 	if err != nil {
@@ -273,7 +273,7 @@ func TestRoundsAreRepeated(t *testing.T) {
 	}
 	through, err = x.Once(t.Context(), at(len(records)-1))
 	if err != nil || through < uint64(len(records)-100) || left(t, x) != through {
-		t.Errorf("without checkpoints, %d of %d records have left: %v", left(t, x), through, err)
+		t.Errorf("without checkpoints, %d of %d records were trimmed: %v", left(t, x), through, err)
 	}
 }
 
@@ -299,6 +299,6 @@ func TestCheckpointStaysWhenAShardIsRestored(t *testing.T) {
 		t.Fatal(through, err)
 	}
 	if globals, err := l.Checkpoints(t.Context()); err != nil || len(globals) == 0 || globals[0] != needed {
-		t.Errorf("checkpoints %v, %v: records up to %d have left a shard", globals, err, needed)
+		t.Errorf("checkpoints %v, %v: records up to %d were trimmed from a shard", globals, err, needed)
 	}
 }

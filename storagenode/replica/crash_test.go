@@ -107,7 +107,7 @@ type powerFailures struct {
 
 	mu     sync.Mutex
 	acked  uint64 // last acknowledged sequence number
-	left   uint64 // last one that is known to have left the shard
+	left   uint64 // last one that is known to be trimmed
 	points []powerFailure
 }
 
@@ -329,7 +329,7 @@ func (f powerFailure) checkRecords(t *testing.T, r *Replica) {
 		t.Fatal(err)
 	}
 	if st.TrimmedSeq < f.left {
-		t.Errorf("records up to %d have left, and before the power failed up to %d", st.TrimmedSeq, f.left)
+		t.Errorf("records up to %d were trimmed, and before the power failed up to %d", st.TrimmedSeq, f.left)
 	}
 	it, err := v.Shard.Scan(record.MustSymbol("A"), store.ScanOptions{FromSeq: st.TrimmedSeq + 1})
 	if err != nil {

@@ -191,7 +191,7 @@ groups:
         expr: time() - max by (namespace) (countinghouse_exporter_last_trim_time_seconds) > 7200
         labels: {severity: warning}
         annotations:
-          summary: Old records in {{ $labels.namespace }} have not left the shards for {{ $value | humanizeDuration }}, and the disks fill up.
+          summary: Old records in {{ $labels.namespace }} have not been trimmed from the shards for {{ $value | humanizeDuration }}, and the disks fill up.
           runbook: docs/alerts.md#countinghouserecordsstay
       - alert: CountinghouseRecordMissing
         expr: countinghouse_exporter_missing_seconds > 300

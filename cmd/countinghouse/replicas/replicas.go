@@ -143,7 +143,7 @@ func (c *comparison) apart(name string) string {
 			return fmt.Sprintf("%s: %s is at seq %d of epoch %s, %s at seq %d of epoch %s", name,
 				holder, first.LastSeq, EpochName(first.Epoch), member, st.LastSeq, EpochName(st.Epoch))
 		case st.TrimmedSeq != first.TrimmedSeq || st.TrimmedChain != first.TrimmedChain:
-			return fmt.Sprintf("%s: the records up to seq %d, with the hash %08x, have left %s; on %s it is seq %d, with %08x", name,
+			return fmt.Sprintf("%s: the records up to seq %d, with the hash %08x, were trimmed on %s; on %s it is seq %d, with %08x", name,
 				first.TrimmedSeq, first.TrimmedChain, holder, member, st.TrimmedSeq, st.TrimmedChain)
 		}
 	}

@@ -207,7 +207,7 @@ func (o *Order) Lacks() string {
 	case o.Cut:
 		return "CumQty (14) and AvgPx (6) lack what has traded before the oldest records that the shard has"
 	case o.Priced != o.Filled:
-		return fmt.Sprintf("AvgPx (6) lacks the trades of the first %d lots, which have left the shard", o.Filled-o.Priced)
+		return fmt.Sprintf("AvgPx (6) lacks the trades of the first %d lots, which were trimmed from the shard", o.Filled-o.Priced)
 	}
 	return ""
 }

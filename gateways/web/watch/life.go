@@ -54,7 +54,7 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 		return nil
 	})
 	if errors.Is(err, refusal.ErrTrimmed) && steps != nil { // only the end of the history is left
-		return append([]Step{{Time: steps[0].Time, What: "earlier records have left the shards", More: err.Error()}}, steps...), nil
+		return append([]Step{{Time: steps[0].Time, What: "earlier records were trimmed from the shards", More: err.Error()}}, steps...), nil
 	}
 	return steps, err
 }

@@ -204,7 +204,7 @@ func TestTradesComeOnceAndBarsAddUp(t *testing.T) {
 	}
 }
 
-// When the first records of an instrument have left the shard, a page begins behind them.
+// When the first records of an instrument were trimmed, a page begins behind them.
 func TestAPageBeginsBehindWhatHasLeft(t *testing.T) {
 	f := start(t)
 	early := f.submit(1, pb.Side_SIDE_BUY, "3921.4", 1)
