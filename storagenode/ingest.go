@@ -62,7 +62,7 @@ func (i *ingest) admit(ctx context.Context) error {
 	owned := view.Shard.Owned()
 	switch {
 	case len(owned) == 0:
-		if err := i.server.replica.TakesRecords(); err != nil { // report the cause, such as full disks
+		if err := i.server.replica.CheckWritable(); err != nil { // report the cause, such as full disks
 			return err
 		}
 		return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been told its instruments yet")

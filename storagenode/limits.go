@@ -91,7 +91,7 @@ func (i slowReaders) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServ
 		return handler(srv, ss)
 	}
 	overdue := make(chan struct{})
-	s := &impatientStream{ServerStream: ss, timeout: i.timeout, overdue: sync.OnceFunc(func() { close(overdue) })}
+	s := &sendTimeoutStream{ServerStream: ss, timeout: i.timeout, overdue: sync.OnceFunc(func() { close(overdue) })}
 	done := make(chan error, 1)
 	go func() { done <- handler(srv, s) }()
 	select {
@@ -105,8 +105,8 @@ func (i slowReaders) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServ
 	}
 }
 
-// impatientStream calls overdue if sending a message takes too long.
-type impatientStream struct {
+// sendTimeoutStream calls overdue if sending a message takes too long.
+type sendTimeoutStream struct {
 	grpc.ServerStream
 	timeout time.Duration
 	overdue func()
@@ -114,7 +114,7 @@ type impatientStream struct {
 }
 
 // SendMsg implements grpc.ServerStream.
-func (s *impatientStream) SendMsg(m any) error {
+func (s *sendTimeoutStream) SendMsg(m any) error {
 	if s.timer == nil {
 		s.timer = time.AfterFunc(s.timeout, s.overdue)
 	} else {

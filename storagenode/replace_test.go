@@ -139,7 +139,7 @@ func (w *writtenTo) delivered() {
 	}
 }
 
-func (w *writtenTo) tell() {
+func (w *writtenTo) setMembers() {
 	w.t.Helper()
 	if err := w.client.SetMembers(shardName, w.members); err != nil {
 		w.t.Fatal(err)
@@ -152,7 +152,7 @@ func (w *writtenTo) replace(old *member, id string) {
 	ctx := testContext(w.t)
 	fresh := w.join(id)
 	w.members = append(w.members, client.Member{ID: id, Address: fresh.address})
-	w.tell()
+	w.setMembers()
 	eventually(w.t, id+" is a learner", func() bool {
 		_, err := w.client.AddLearner(ctx, shardName, id, fresh.address, 0)
 		return err == nil
@@ -173,7 +173,7 @@ func (w *writtenTo) replace(old *member, id string) {
 	})
 	old.stop()
 	w.members = slices.DeleteFunc(w.members, func(m client.Member) bool { return m.ID == old.id })
-	w.tell()
+	w.setMembers()
 	w.delivered()
 }
 

@@ -36,7 +36,7 @@ func (n *news) ends(ctx context.Context, c *client.Client) (Ends, error) {
 	leader := func(string) client.Replica { return client.Replica{} }
 	return readEnds(ctx, c.Map().Shards, leader, func(ctx context.Context, shard string, from client.Replica) (*storagepb.InstrumentsResponse, error) {
 		known := n.known(shard)
-		answer, err := c.News(quiet, shard, from, known, n.wait)
+		answer, err := c.AwaitInstruments(quiet, shard, from, known, n.wait)
 		if err != nil && quiet.Err() != nil && ctx.Err() == nil {
 			answer, err = c.Instruments(ctx, shard, from)
 		}

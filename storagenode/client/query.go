@@ -142,9 +142,9 @@ func (c *Client) Instruments(ctx context.Context, shardName string, from Replica
 	return c.instruments(ctx, shardName, from, &storagepb.InstrumentsRequest{Stale: from.stale()})
 }
 
-// News is a long-polling Instruments: it waits for a change after the given applied_index.
+// AwaitInstruments is a long-polling Instruments: it waits for a change after the given applied_index.
 // wait is in whole milliseconds, and is cut to 10 s and to half of Options.AttemptTimeout.
-func (c *Client) News(ctx context.Context, shardName string, from Replica, applied uint64, wait time.Duration) (*storagepb.InstrumentsResponse, error) {
+func (c *Client) AwaitInstruments(ctx context.Context, shardName string, from Replica, applied uint64, wait time.Duration) (*storagepb.InstrumentsResponse, error) {
 	return c.instruments(ctx, shardName, from, &storagepb.InstrumentsRequest{
 		Stale: from.stale(), AfterIndex: applied, WaitMillis: uint32(min(wait, c.o.AttemptTimeout/2).Milliseconds()),
 	})

@@ -25,15 +25,15 @@ func (r *Replica) damage() error {
 // get errors for the lost records, and it could not send a snapshot to followers that
 // lag. The node stays a voter, because its log may be intact.
 func (r *Replica) watchDamage() {
-	said, stuck := false, false
+	logged, stuck := false, false
 	for sleep.Together(r.ctx, damageCheckInterval) {
 		err := r.damage()
 		if err == nil {
-			said, stuck = false, false
+			logged, stuck = false, false
 			continue
 		}
-		if !said {
-			said = true
+		if !logged {
+			logged = true
 			r.cfg.Logger.Error("data is damaged: replace the member", "error", err)
 		}
 		if !r.IsLeader() {

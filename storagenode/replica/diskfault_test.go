@@ -179,15 +179,15 @@ func runWithFault(t *testing.T, n int, picks func(diskfault.Op) bool, fault disk
 	out := faultRun{m: newMachine()}
 	s := &script{n: n, picks: picks, fault: fault}
 	cfg, fatal := loneMember(out.m, diskfault.Wrap(out.m, s.hook))
-	told := make(chan error, 1)
-	cfg.OnFatal = func(err error) { told <- err; fatal <- err }
+	reported := make(chan error, 1)
+	cfg.OnFatal = func(err error) { reported <- err; fatal <- err }
 	if change != nil {
 		change(&cfg)
 	}
 	out.acked, out.err = drive(t, cfg, fatal)
 	out.op = s.struck()
 	select {
-	case err := <-told:
+	case err := <-reported:
 		out.err, out.ended = err, true
 	default:
 	}
@@ -293,8 +293,8 @@ func TestAHangOfAnyFileEndsTheNode(t *testing.T) {
 				}
 				return diskfault.Fault{}
 			}))
-			told := make(chan error, 1)
-			cfg.OnFatal = func(err error) { told <- err; fatal <- err }
+			reported := make(chan error, 1)
+			cfg.OnFatal = func(err error) { reported <- err; fatal <- err }
 			cfg.HungDiskTimeout = 300 * time.Millisecond
 			done := make(chan struct{})
 			go func() {
@@ -302,7 +302,7 @@ func TestAHangOfAnyFileEndsTheNode(t *testing.T) {
 				drive(t, cfg, fatal)
 			}()
 			select {
-			case err := <-told:
+			case err := <-reported:
 				if !strings.Contains(err.Error(), what.file) || !strings.Contains(err.Error(), "hangs") {
 					// Appends to the log are timed as a whole, without the file's name.
 					if !strings.Contains(err.Error(), "append to the log") || what.file != ".wal" {

@@ -36,17 +36,17 @@ func (f failover) watch() {
 		case <-r.ctx.Done():
 			return
 		}
-		if l, follows := f.follows(); follows && !r.transport.Hears(l.id) {
-			if err := f.succeed(l); err != nil {
+		if l, follows := f.follows(); follows && !r.transport.HasStreamFrom(l.id) {
+			if err := f.tryFailover(l); err != nil {
 				r.cfg.Logger.Info("the leader has stopped sending; its heartbeat timeout decides", "leader", l.id, "reason", err)
 			}
 		}
 	}
 }
 
-// succeed calls an election if the leader is gone, and the other voters agree and yield to this member. It tries once.
+// tryFailover calls an election once, if the leader is gone and the other voters agree and yield to this member.
 // After that, and whenever anything is in doubt, the heartbeat timeouts decide.
-func (f failover) succeed(l leadership) error {
+func (f failover) tryFailover(l leadership) error {
 	r := f.r
 	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.HeartbeatTimeout/2)
 	defer cancel()
@@ -87,7 +87,7 @@ func (f failover) hasLost(l leadership) error {
 	switch {
 	case !follows || now != l:
 		return errFollowsOther
-	case f.r.transport.Hears(l.id):
+	case f.r.transport.HasStreamFrom(l.id):
 		return errStillSends
 	case time.Since(f.r.raft().LastContact()) >= f.r.cfg.HeartbeatTimeout/2:
 		return errLongSilent

@@ -115,7 +115,7 @@ func TestNobodyStandsAgainstAnObjection(t *testing.T) {
 	b := newBereaved(t)
 	l := b.follow()
 	b.die()
-	if err := (failover{b.r}).succeed(l); !errors.Is(err, transport.ErrObjection) {
+	if err := (failover{b.r}).tryFailover(l); !errors.Is(err, transport.ErrObjection) {
 		t.Errorf("got %v", err)
 	}
 	if now, follows := (failover{b.r}).follows(); !follows || now != l {
@@ -131,7 +131,7 @@ func TestNobodyStandsAlone(t *testing.T) {
 	b.third.server.Stop()
 	l := b.follow()
 	b.die()
-	if err := (failover{b.r}).succeed(l); err == nil || errors.Is(err, transport.ErrObjection) {
+	if err := (failover{b.r}).tryFailover(l); err == nil || errors.Is(err, transport.ErrObjection) {
 		t.Errorf("got %v", err)
 	}
 	if now, follows := (failover{b.r}).follows(); !follows || now != l {
@@ -160,8 +160,8 @@ func TestALeaderThatMayLiveIsNotSucceeded(t *testing.T) {
 		befalls func(*bereaved)
 		want    error
 	}{
-		"lost its connections":     {func(b *bereaved) { b.leader.tr.Stop() }, transport.ErrServes},
-		"paused":                   {dies(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, paused.Addr().String()) }), transport.ErrServes},
+		"lost its connections":     {func(b *bereaved) { b.leader.tr.Stop() }, transport.ErrListening},
+		"paused":                   {dies(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, paused.Addr().String()) }), transport.ErrListening},
 		"port closed, still sends": {func(b *bereaved) { b.server.Stop() }, errStillSends},
 		"name leads nowhere":       {failing(&net.DNSError{Err: "no such host", IsNotFound: true}), nil},
 		"unreachable":              {failing(context.DeadlineExceeded), nil},

@@ -266,7 +266,7 @@ func (r *Replica) LeadEnds() <-chan struct{} {
 }
 
 func (r *Replica) leadEnded() {
-	r.transport.EndRests()
+	r.transport.EndIdleWaits()
 	r.leadMu.Lock()
 	defer r.leadMu.Unlock()
 	close(r.leadEnds)

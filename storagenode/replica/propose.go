@@ -150,8 +150,8 @@ func (r *Replica) answered(bytes int64) {
 	r.metrics.inFlightBytes.Sub(float64(bytes))
 }
 
-// TakesRecords returns the error that an append would get now, or nil.
-func (r *Replica) TakesRecords() error { return r.mayPropose(new(raft.Log)) }
+// CheckWritable returns the error that an append would get now, or nil.
+func (r *Replica) CheckWritable() error { return r.mayPropose(new(raft.Log)) }
 
 // mayPropose refuses a proposal that cannot succeed, before it costs anything.
 func (r *Replica) mayPropose(entry *raft.Log) error {

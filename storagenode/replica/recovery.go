@@ -43,7 +43,7 @@ func (r *Replica) recover() error {
 		return err
 	}
 	if n := len(all); n > 0 {
-		if all, err = r.carryOut(all); err != nil {
+		if all, err = r.finishRecovery(all); err != nil {
 			return fmt.Errorf("recovery %s: %w", all[n-1].Token, err)
 		}
 	}
@@ -69,7 +69,7 @@ func (r *Replica) decide(all []datadir.Recovery, token string) ([]datadir.Recove
 	if err := datadir.WriteRecoveries(r.fs, r.cfg.DataDir, all); err != nil {
 		return all, err
 	}
-	return r.carryOut(all)
+	return r.finishRecovery(all)
 }
 
 // planRecovery returns the plan, or an error if the member cannot or must not be
@@ -105,7 +105,7 @@ func (r *Replica) planRecovery(token string) (*datadir.Recovery, error) {
 		plan.Abandoned = nil
 		return plan, nil // it can elect itself
 	}
-	if err := r.quorumElsewhere(servers); err != nil {
+	if err := r.checkQuorumLost(servers); err != nil {
 		return nil, err
 	}
 	plan.Timeline++
@@ -149,10 +149,10 @@ func (r *Replica) logState() (last raftlog.EntryID, servers []raft.Server, err e
 	return last, servers, nil
 }
 
-// quorumElsewhere returns an error if another member leads, or if enough members answer
+// checkQuorumLost returns an error if another member leads, or if enough members answer
 // to elect a leader. Then the quorum is not lost, and a recovery would stop those
 // members.
-func (r *Replica) quorumElsewhere(servers []raft.Server) error {
+func (r *Replica) checkQuorumLost(servers []raft.Server) error {
 	var mu sync.Mutex
 	var answer []string
 	leader := ""
@@ -186,8 +186,8 @@ func (r *Replica) quorumElsewhere(servers []raft.Server) error {
 	return nil
 }
 
-// carryOut completes the last recovery if it is unfinished. Every step may be repeated.
-func (r *Replica) carryOut(all []datadir.Recovery) ([]datadir.Recovery, error) {
+// finishRecovery completes the last recovery if it is unfinished. Every step may be repeated.
+func (r *Replica) finishRecovery(all []datadir.Recovery) ([]datadir.Recovery, error) {
 	p := &all[len(all)-1]
 	if p.Done {
 		return all, nil

@@ -476,7 +476,7 @@ func (k *Sink) Close() error {
 // a sink that it has closed.
 func (k *Sink) discard() error {
 	if k.staged {
-		return k.s.staging.takeBack(k.name)
+		return k.s.staging.undoAdopt(k.name)
 	}
 	return k.s.o.FS.RemoveAll(k.s.path(k.name))
 }

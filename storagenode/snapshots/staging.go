@@ -155,9 +155,9 @@ func (g *staging) adopt(token []byte, name string) error {
 	return g.s.o.FS.Rename(g.path(), g.s.path(name))
 }
 
-// takeBack undoes adopt after a later step has failed, so that the next transfer can use
+// undoAdopt undoes adopt after a later step has failed, so that the next transfer can use
 // the files.
-func (g *staging) takeBack(name string) error {
+func (g *staging) undoAdopt(name string) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if _, err := g.s.o.FS.Stat(g.path()); errors.Is(err, os.ErrNotExist) {

@@ -140,7 +140,7 @@ type pipeline struct {
 	// informed is the index of the last entry if the follower has it and knows that it is
 	// committed, else 0.
 	informed atomic.Uint64
-	rested   uint64 // the log's last index when the previous rest began
+	idleAt   uint64 // the log's last index when the previous idle wait began
 
 	unanswered chan *appendFuture // in the order sent
 	answered   chan raft.AppendFuture
@@ -171,7 +171,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 // requests are unanswered.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	if len(args.Entries) == 0 && args.PrevLogEntry > 0 && args.PrevLogEntry == p.informed.Load() {
-		p.rest(args.PrevLogEntry)
+		p.waitIdle(args.PrevLogEntry)
 	}
 	messages := p.t.messages(args)
 	f := &appendFuture{start: time.Now(), args: args, resp: resp, parts: len(messages), done: make(chan struct{})}
@@ -190,28 +190,28 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	return f, nil
 }
 
-// rest delays an empty request until the log grows, for a limited time. The library keeps sending empty requests to
+// waitIdle delays an empty request until the log grows, for a limited time. The library keeps sending empty requests to
 // announce the commit index, even to a follower that knows it. They would be most of an idle shard's work. Heartbeats
 // continue meanwhile.
-func (p *pipeline) rest(last uint64) {
-	rest := p.t.opts.HeartbeatTimeout / restShare
-	if last == p.rested {
-		rest *= idleRests
+func (p *pipeline) waitIdle(last uint64) {
+	wait := p.t.opts.HeartbeatTimeout / idleWaitDivisor
+	if last == p.idleAt {
+		wait *= idleWaitFactor
 	}
-	p.rested = last
-	timer := time.NewTimer(sleep.Left(rest))
+	p.idleAt = last
+	timer := time.NewTimer(sleep.Left(wait))
 	defer timer.Stop()
 	select {
 	case <-p.t.opts.Log.Grown(last):
-	case <-p.t.restEnds():
+	case <-p.t.idleEnded():
 	case <-timer.C:
 	case <-p.ctx.Done():
 	}
 }
 
-// EndRests wakes idle pipelines and delayed heartbeats. A member calls it when it stops leading. The library sends
+// EndIdleWaits wakes idle pipelines and delayed heartbeats. A member calls it when it stops leading. The library sends
 // heartbeats to a follower until its pipeline has ended, and they would keep the others from electing a leader.
-func (t *Transport) EndRests() {
+func (t *Transport) EndIdleWaits() {
 	t.Hurry()()
 	t.wakePipelines()
 }
@@ -219,27 +219,27 @@ func (t *Transport) EndRests() {
 func (t *Transport) wakePipelines() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.restsEnd != nil {
-		close(t.restsEnd)
-		t.restsEnd = nil
+	if t.idleEnd != nil {
+		close(t.idleEnd)
+		t.idleEnd = nil
 	}
 }
 
-func (t *Transport) restEnds() <-chan struct{} {
+func (t *Transport) idleEnded() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.restsEnd == nil {
-		t.restsEnd = make(chan struct{})
+	if t.idleEnd == nil {
+		t.idleEnd = make(chan struct{})
 	}
-	return t.restsEnd
+	return t.idleEnd
 }
 
-// restShare limits a rest to HeartbeatTimeout/restShare. Stepping down and shutting Raft down both wait for a rest to
-// end.
-const restShare = 2
+// idleWaitDivisor limits an idle wait to HeartbeatTimeout/idleWaitDivisor. Stepping down and shutting Raft down both
+// block until it ends.
+const idleWaitDivisor = 2
 
-// idleRests is the factor by which rests after the first are longer, while the log does not grow.
-const idleRests = 6
+// idleWaitFactor is the factor by which idle waits after the first are longer, while the log does not grow.
+const idleWaitFactor = 6
 
 // Consumer implements raft.AppendPipeline.
 func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answered }

@@ -29,13 +29,13 @@ func TestIdleFollowerIsLeftAlone(t *testing.T) {
 		want  time.Duration
 	}{
 		"a new entry":               {time.Millisecond, func(_ *pipeline, grown chan struct{}, _ func()) { close(grown) }, time.Millisecond},
-		"nothing":                   {time.Hour, nil, timeout / restShare},
+		"nothing":                   {time.Hour, nil, timeout / idleWaitDivisor},
 		"the end of the pipeline":   {5 * time.Millisecond, func(_ *pipeline, _ chan struct{}, cancel func()) { cancel() }, 5 * time.Millisecond},
-		"the end of the leadership": {5 * time.Millisecond, func(p *pipeline, _ chan struct{}, _ func()) { p.t.EndRests() }, 5 * time.Millisecond},
+		"the end of the leadership": {5 * time.Millisecond, func(p *pipeline, _ chan struct{}, _ func()) { p.t.EndIdleWaits() }, 5 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				time.Sleep(sleep.Left(timeout / restShare))
+				time.Sleep(sleep.Left(timeout / idleWaitDivisor))
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				grown := make(chan struct{})
@@ -44,17 +44,17 @@ func TestIdleFollowerIsLeftAlone(t *testing.T) {
 					time.AfterFunc(c.after, func() { c.end(p, grown, cancel) })
 				}
 				start := time.Now()
-				p.rest(7)
+				p.waitIdle(7)
 				if got := time.Since(start); got != c.want {
 					t.Errorf("after %s, want %s", got, c.want)
 				}
 				if c.end != nil {
 					return
 				}
-				p.rest(7) // up to the next multiple
+				p.waitIdle(7) // up to the next multiple
 				start = time.Now()
-				if p.rest(7); time.Since(start) != idleRests*c.want {
-					t.Errorf("a further rest takes %s", time.Since(start))
+				if p.waitIdle(7); time.Since(start) != idleWaitFactor*c.want {
+					t.Errorf("a further wait takes %s", time.Since(start))
 				}
 			})
 		})
@@ -66,7 +66,7 @@ func TestAFailedHeartbeatWakesIdlePipelines(t *testing.T) {
 	leader, _ := serve(t, Options{})
 	follower, server := serve(t, Options{})
 	answer(t, follower, func(any) any { return &raft.AppendEntriesResponse{Term: 4, Success: true} })
-	resting := leader.restEnds()
+	resting := leader.idleEnded()
 	for _, alive := range []bool{true, false} {
 		if !alive {
 			server.Stop()

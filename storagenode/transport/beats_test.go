@@ -24,7 +24,7 @@ func TestHeartbeatsGoTogether(t *testing.T) {
 			}
 		}, most},
 		"a read begins":     {func(tr *Transport, _ context.CancelFunc) { tr.Hurry() }, other},
-		"leadership ends":   {func(tr *Transport, _ context.CancelFunc) { tr.EndRests() }, other},
+		"leadership ends":   {func(tr *Transport, _ context.CancelFunc) { tr.EndIdleWaits() }, other},
 		"calls are aborted": {func(_ *Transport, cancel context.CancelFunc) { cancel() }, other},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,8 +14,8 @@ var (
 	// ErrHungUp means that the address accepted a connection and then broke it, as a
 	// process does while it ends. The next connection may be refused.
 	ErrHungUp = errors.New("the leader's address breaks connections")
-	// ErrServes means that the address accepts connections.
-	ErrServes = errors.New("the leader's address takes connections")
+	// ErrListening means that the address accepts connections.
+	ErrListening = errors.New("the leader's address takes connections")
 )
 
 // Probe returns nil if the address refuses connections: then the host is up, and no process listens on the port. It
@@ -35,7 +35,7 @@ func (t *Transport) Probe(ctx context.Context, a raft.ServerAddress) error {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.SetReadDeadline(time.Now()) })() // ends the read when ctx is done
 	if _, err = conn.Read(make([]byte, 1)); err == nil || ctx.Err() != nil {
-		return ErrServes
+		return ErrListening
 	}
 	return ErrHungUp
 }

@@ -55,6 +55,6 @@ func (t *senderTable) has(id raft.ServerID) bool {
 // Silent receives after some member's last stream has ended.
 func (t *Transport) Silent() <-chan struct{} { return t.senders.silent }
 
-// Hears reports whether the member has an open stream for entries or heartbeats to this
+// HasStreamFrom reports whether the member has an open stream for entries or heartbeats to this
 // one.
-func (t *Transport) Hears(id raft.ServerID) bool { return t.senders.has(id) }
+func (t *Transport) HasStreamFrom(id raft.ServerID) bool { return t.senders.has(id) }

@@ -168,7 +168,7 @@ type Transport struct {
 	peers      map[raft.ServerAddress]*peer // guarded by mu
 	calls      context.Context              // for outgoing calls; guarded by mu
 	cancelCall context.CancelFunc           // guarded by mu
-	restsEnd   chan struct{}                // closed by EndRests; nil while nobody rests; guarded by mu
+	idleEnd    chan struct{}                // closed by EndIdleWaits; nil while nobody waits; guarded by mu
 }
 
 var (
