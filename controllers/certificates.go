@@ -362,7 +362,7 @@ func (p *pass) unconfirmed(ctx context.Context, state *certificates.State) strin
 	want := state.Fingerprints()
 	for _, m := range p.status().Members {
 		pod := p.pods[m.ID]
-		if m.Role == v1.RoleLost || m.Role == v1.RoleLeaving || pod == nil || !podstate.Runs(pod) || pod.Annotations[resource.AnnotationFenced] != "" {
+		if m.Role == v1.RoleLost || m.Role == v1.RoleLeaving || pod == nil || !podstate.Running(pod) || pod.Annotations[resource.AnnotationFenced] != "" {
 			continue // it reads the certificates when it starts
 		}
 		if p.admin == nil {

@@ -37,13 +37,13 @@ import (
 const (
 	// askTimeout bounds the total time that a reconciliation waits for a shard's members, and so the status's age.
 	askTimeout = 5 * time.Second
-	// againAtOnce is the delay after a conflict, which means that the cache was outdated.
-	againAtOnce = 50 * time.Millisecond
-	// againSoon is the delay while a shard is not ready.
-	againSoon = 2 * time.Second
-	// againLater is the delay for a shard that needs nothing. No watch reports that its
+	// requeueAtOnce is the delay after a conflict, which means that the cache was outdated.
+	requeueAtOnce = 50 * time.Millisecond
+	// requeueSoon is the delay while a shard is not ready.
+	requeueSoon = 2 * time.Second
+	// requeueLater is the delay for a shard that needs nothing. No watch reports that its
 	// leader refuses records, for example because disks are full.
-	againLater = 10 * time.Second
+	requeueLater = 10 * time.Second
 	// A shard that has been waiting for t is reconciled again after t/requeueDivisor.
 	requeueDivisor = 16
 )
@@ -146,12 +146,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, err
 	}
 	if works, err := r.worksIn(ctx, req.Namespace); err != nil || !works {
-		return ctrl.Result{RequeueAfter: againLater}, err
+		return ctrl.Result{RequeueAfter: requeueLater}, err
 	}
 	p := &pass{r: r, shard: shard, before: shard.Status.DeepCopy()}
 	err := p.run(ctx)
 	if apierrors.IsConflict(err) { // the cache was older than the last write
-		return ctrl.Result{RequeueAfter: againAtOnce}, nil
+		return ctrl.Result{RequeueAfter: requeueAtOnce}, nil
 	}
 	if err != nil {
 		return ctrl.Result{}, fmt.Errorf("shard %s: %w", req.NamespacedName, err)
@@ -163,7 +163,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 func (r *Reconciler) leave(ctx context.Context, shard types.NamespacedName) (ctrl.Result, error) {
 	err := errors.Join(r.dropClaims(ctx, shard), r.dropCertificates(ctx, shard.Namespace), r.leaveNamespace(ctx, shard.Namespace))
 	if apierrors.IsConflict(err) {
-		return ctrl.Result{RequeueAfter: againAtOnce}, nil
+		return ctrl.Result{RequeueAfter: requeueAtOnce}, nil
 	}
 	return ctrl.Result{}, err
 }
@@ -174,15 +174,15 @@ func (p *pass) again() time.Duration {
 	kind := v1.ConditionReconciling
 	switch {
 	case p.settled() && !p.upkeep || p.shard.Spec.Paused && p.shard.DeletionTimestamp.IsZero():
-		return againLater
+		return requeueLater
 	case p.settled():
 		kind = v1.ConditionCertificatesReady
 	}
 	c := meta.FindStatusCondition(p.before.Conditions, kind)
 	if c == nil || c.Reason == reasonDone || c.ObservedGeneration != p.shard.Generation {
-		return againSoon
+		return requeueSoon
 	}
-	return min(max(time.Since(c.LastTransitionTime.Time)/requeueDivisor, againSoon), againLater)
+	return min(max(time.Since(c.LastTransitionTime.Time)/requeueDivisor, requeueSoon), requeueLater)
 }
 
 // reasonDone is the reason of ConditionReconciling while the shard waits for nothing.

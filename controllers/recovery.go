@@ -30,7 +30,7 @@ import (
 func (p *pass) recover(ctx context.Context) error {
 	if name := p.shard.Annotations[v1.AnnotationRecoverFrom]; name != "" && !p.recovering() {
 		if p.refusal = p.mayNotRecover(name); p.refusal != "" {
-			p.tellRefusal(name)
+			p.reportRefusal(name)
 			return nil
 		}
 		if err := p.decide(ctx, name); err != nil {
@@ -118,8 +118,8 @@ func (p *pass) survivors() (ids []string) {
 	return ids
 }
 
-// tellRefusal emits an event, once for each reason.
-func (p *pass) tellRefusal(name string) {
+// reportRefusal emits an event, once for each reason.
+func (p *pass) reportRefusal(name string) {
 	if c := meta.FindStatusCondition(p.before.Conditions, v1.ConditionRecovery); c != nil && c.Reason == reasonRefused && c.Message == p.refusal {
 		return
 	}

@@ -25,7 +25,7 @@ const replaceUntested = 3 * time.Minute
 // never run otherwise, for example because its image does not exist. One that runs counts
 // towards the quorum and is left to rollout.
 func (p *pass) correct(ctx context.Context, pod *corev1.Pod) error {
-	if podstate.Runs(pod) {
+	if podstate.Running(pod) {
 		return nil
 	}
 	must, err := p.mustReplace(ctx, pod)
@@ -62,7 +62,7 @@ func (p *pass) differs(ctx context.Context, pod *corev1.Pod) (bool, error) {
 	if (pod.Annotations[resource.AnnotationFenced] != "") != fenced || !p.isOwned(pod) {
 		return true, nil // the pods of a shard that was deleted with --cascade=orphan have no owner
 	}
-	trouble := !fenced && !podstate.Ready(pod) && !podstate.Starts(pod) || p.raft != nil && p.raft.Members[pod.Name].GetProblem() != ""
+	trouble := !fenced && !podstate.Ready(pod) && !podstate.Starting(pod) || p.raft != nil && p.raft.Members[pod.Name].GetProblem() != ""
 	switch {
 	case pod.Annotations[resource.AnnotationSpecHash] != want.Annotations[resource.AnnotationSpecHash]:
 		return true, nil

@@ -59,15 +59,15 @@ func TestUnavailableIsToldBeforeMembersAreAsked(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			var told *metav1.Condition
+			var reported *metav1.Condition
 			w.admin = &leaving{Admin: w, asked: func() {
-				told = meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionAvailable)
+				reported = meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionAvailable)
 			}}
 			if err := w.reconcile(); err != nil {
 				t.Fatal(err)
 			}
-			if told == nil || told.Status != metav1.ConditionFalse || told.Message != "1 of 3 members that vote are ready, a quorum is 2" {
-				t.Errorf("when the members are asked, the status says %+v", told)
+			if reported == nil || reported.Status != metav1.ConditionFalse || reported.Message != "1 of 3 members that vote are ready, a quorum is 2" {
+				t.Errorf("when the members are asked, the status says %+v", reported)
 			}
 		})
 	}

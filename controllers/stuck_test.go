@@ -426,18 +426,18 @@ func TestWhoWaitsLongIsLookedAtLessOften(t *testing.T) {
 		return p.again()
 	}
 	for name, c := range map[string]struct{ got, least, most time.Duration }{
-		"settled":     {at(0, false), againLater, againLater},
-		"paused":      {at(0, true, "the shard is paused"), againLater, againLater},
-		"just begun":  {at(0, false, "something"), againSoon, againSoon},
+		"settled":     {at(0, false), requeueLater, requeueLater},
+		"paused":      {at(0, true, "the shard is paused"), requeueLater, requeueLater},
+		"just begun":  {at(0, false, "something"), requeueSoon, requeueSoon},
 		"for a while": {at(2*time.Minute, false, "something"), 7 * time.Second, 9 * time.Second},
-		"for days":    {at(100*time.Hour, false, "something"), againLater, againLater},
+		"for days":    {at(100*time.Hour, false, "something"), requeueLater, requeueLater},
 	} {
 		if c.got < c.least || c.got > c.most {
 			t.Errorf("%s: %v", name, c.got)
 		}
 	}
 	p := &pass{shard: new(v1.InstrumentShard), waits: []string{"something"}, before: new(v1.InstrumentShardStatus)}
-	if got := p.again(); got != againSoon {
+	if got := p.again(); got != requeueSoon {
 		t.Errorf("seen first: %v", got)
 	}
 }

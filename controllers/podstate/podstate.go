@@ -53,8 +53,8 @@ func HasNode(pod *corev1.Pod) bool {
 	return pod.Spec.NodeName != "" || pod.Status.Phase == corev1.PodRunning
 }
 
-// Runs reports whether a container of a pod runs, or may run.
-func Runs(pod *corev1.Pod) bool {
+// Running reports whether a container of a pod runs, or may run.
+func Running(pod *corev1.Pod) bool {
 	if pod.Status.Phase != corev1.PodRunning {
 		return pod.Status.Phase != corev1.PodPending && pod.Status.Phase != ""
 	}
@@ -63,9 +63,9 @@ func Runs(pod *corev1.Pod) bool {
 	})
 }
 
-// Starts reports whether a pod's container runs and has not finished its start. This may
+// Starting reports whether a pod's container runs and has not finished its start. This may
 // take minutes, while the storage node reads its log.
-func Starts(pod *corev1.Pod) bool {
+func Starting(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 		return c.State.Running != nil && c.Started != nil && !*c.Started
 	})

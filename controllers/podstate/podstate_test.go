@@ -30,7 +30,7 @@ func TestRuns(t *testing.T) {
 		"nobody has said":    {state(corev1.PodRunning), true},
 		"seen by no kubelet": {state(corev1.PodUnknown), true},
 	} {
-		if got := Runs(c.pod); got != c.runs {
+		if got := Running(c.pod); got != c.runs {
 			t.Errorf("%s: %t", what, got)
 		}
 	}

@@ -27,8 +27,8 @@ import (
 )
 
 const (
-	// again is how often exchanges are polled. No event signals a takeover.
-	again = 2 * time.Second
+	// pollEvery is how often exchanges are polled. No event signals a takeover.
+	pollEvery = 2 * time.Second
 	// askTimeout bounds one health check.
 	askTimeout = time.Second
 	// metricsPort is the name of the port with the health checks of an exchange.
@@ -84,7 +84,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if len(pods.Items) == 0 || all != nil {
 		return ctrl.Result{}, all
 	}
-	return ctrl.Result{RequeueAfter: again}, nil
+	return ctrl.Result{RequeueAfter: pollEvery}, nil
 }
 
 // role reports whether an exchange is active or a standby. An unreachable one is neither.

@@ -84,7 +84,7 @@ func TestReadersGoToTheStandby(t *testing.T) {
 	} {
 		exchanges[0].set(step.first)
 		exchanges[1].set(step.second)
-		if result, err := r.Reconcile(t.Context(), want); err != nil || result.RequeueAfter != again {
+		if result, err := r.Reconcile(t.Context(), want); err != nil || result.RequeueAfter != pollEvery {
 			t.Fatalf("%+v, %v", result, err)
 		}
 		var pods corev1.PodList

@@ -16,8 +16,8 @@ import (
 // outlast its claim.
 const Annotation = "countinghouse.io/reclaim-policy"
 
-// askAgain is how long to wait before retrying after the API server has denied access to volumes.
-const askAgain = 10 * time.Minute
+// retryAfter is how long to wait before retrying after the API server has denied access to volumes.
+const retryAfter = 10 * time.Minute
 
 // Volumes changes the reclaim policies of persistent volumes. The zero value is ready for
 // use. All methods may be called from any goroutine.
@@ -58,7 +58,7 @@ func (v *Volumes) Release(ctx context.Context, c client.Client, uncached client.
 }
 
 func (v *Volumes) get(ctx context.Context, uncached client.Reader, name string) (*corev1.PersistentVolume, error) {
-	if time.Since(time.Unix(v.refused.Load(), 0)) < askAgain {
+	if time.Since(time.Unix(v.refused.Load(), 0)) < retryAfter {
 		return nil, nil
 	}
 	volume := new(corev1.PersistentVolume)

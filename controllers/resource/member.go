@@ -263,9 +263,9 @@ func args(s *v1.InstrumentShard, member string, f Formation) []string {
 	return append(out, "--peers="+strings.Join(peers, ","))
 }
 
-// memoryShare is the percentage of the memory limit that the Go runtime tries to stay
+// memoryPercent is the percentage of the memory limit that the Go runtime tries to stay
 // within. Mapped tables and gRPC's buffers need the rest.
-const memoryShare = 85
+const memoryPercent = 85
 
 // environment passes the memory limit to the Go runtime. The runtime derives GOMAXPROCS from the CPU limit, and the
 // storage node raises it.
@@ -274,7 +274,7 @@ func environment(s *v1.InstrumentShard) []corev1.EnvVar {
 	if !ok || limit.Value() <= 0 {
 		return nil
 	}
-	return []corev1.EnvVar{{Name: "GOMEMLIMIT", Value: fmt.Sprintf("%dB", limit.Value()/100*memoryShare)}}
+	return []corev1.EnvVar{{Name: "GOMEMLIMIT", Value: fmt.Sprintf("%dB", limit.Value()/100*memoryPercent)}}
 }
 
 // ClaimGrows reports whether a claim requests less storage than the shard's spec.

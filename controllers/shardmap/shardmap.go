@@ -33,8 +33,8 @@ import (
 // minutes.
 const settle = 500 * time.Millisecond
 
-// again is how often an unchanged map is checked, in case it was deleted.
-const again = time.Minute
+// recheckEvery is how often an unchanged map is checked, in case it was deleted.
+const recheckEvery = time.Minute
 
 // Of returns the map of the shards of a cluster that are formed and have instruments. Members
 // without a vote are left out, except if a shard has no others.
@@ -128,14 +128,14 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	m := Of(req.Name, shards.Items)
 	if err := m.Check(); err != nil { // no shard is formed yet, or an instrument is moving
 		log.FromContext(ctx).V(1).Info("the shard map stays as it is", "because", err.Error())
-		return ctrl.Result{RequeueAfter: again}, nil
+		return ctrl.Result{RequeueAfter: recheckEvery}, nil
 	}
 	text, err := m.YAML()
 	if err != nil {
 		return ctrl.Result{}, err
 	}
 	if exists && have.Data[resource.ShardMapKey] == string(text) {
-		return ctrl.Result{RequeueAfter: again}, nil
+		return ctrl.Result{RequeueAfter: recheckEvery}, nil
 	}
 	want := resource.ShardMapObject(req.Namespace, req.Name, string(text))
 	if exists {
@@ -151,12 +151,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		r.Events.Eventf(shards.Items[first].DeepCopy(), nil, corev1.EventTypeWarning, "ShardMapOutdated", "Publish", "ConfigMap %s: %v", want.Name, err)
 		return ctrl.Result{}, fmt.Errorf("shard map of cluster %s: %w", req.Name, err)
 	}
-	return ctrl.Result{RequeueAfter: again}, r.hasten(ctx, want)
+	return ctrl.Result{RequeueAfter: recheckEvery}, r.touchPods(ctx, want)
 }
 
-// hasten touches the pods that mount the map, so that their kubelets refresh it immediately
+// touchPods touches the pods that mount the map, so that their kubelets refresh it immediately
 // instead of after a minute or more.
-func (r *Reconciler) hasten(ctx context.Context, m *corev1.ConfigMap) error {
+func (r *Reconciler) touchPods(ctx context.Context, m *corev1.ConfigMap) error {
 	var pods corev1.PodList
 	if err := r.Uncached.List(ctx, &pods, client.InNamespace(m.Namespace), client.MatchingLabels{resource.LabelAccess: resource.AccessAllowed}); err != nil {
 		return err

@@ -173,15 +173,15 @@ func TestForeignConfigMap(t *testing.T) {
 }
 
 func TestARefusedMapIsReported(t *testing.T) {
-	f, told := newFixture(t, shard("s1", []string{"IF2501"}, v1.RoleLeader)), events.NewFakeRecorder(1)
+	f, recorder := newFixture(t, shard("s1", []string{"IF2501"}, v1.RoleLeader)), events.NewFakeRecorder(1)
 	full := interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{
 		Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
 			return apierrors.NewBadRequest("exceeded quota")
 		},
 	})
-	r := &Reconciler{Client: full, Uncached: f, Events: told}
+	r := &Reconciler{Client: full, Uncached: f, Events: recorder}
 	_, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: types.NamespacedName{Namespace: "trading", Name: "demo"}})
-	if err == nil || len(told.Events) != 1 || !strings.Contains(<-told.Events, "demo-shards: exceeded quota") {
+	if err == nil || len(recorder.Events) != 1 || !strings.Contains(<-recorder.Events, "demo-shards: exceeded quota") {
 		t.Errorf("no event names the ConfigMap and the reason; error: %v", err)
 	}
 }
