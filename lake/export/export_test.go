@@ -308,7 +308,7 @@ func TestExportAfterAForeignCompaction(t *testing.T) {
 			t.Fatalf("complete up to %d, %v", through, err)
 		}
 		if i == 1 {
-			compactElsewhere(t, l, tables.OrderEvents)
+			compactExternally(t, l, tables.OrderEvents)
 		}
 	}
 	checkContent(t, l, records)
@@ -318,9 +318,9 @@ func TestExportAfterAForeignCompaction(t *testing.T) {
 	checkContent(t, l, records)
 }
 
-// compactElsewhere compacts all files of a table as other engines do, with Iceberg's own
+// compactExternally compacts all files of a table as other engines do, with Iceberg's own
 // writer.
-func compactElsewhere(t *testing.T, l *warehouse.Lake, of *tables.Table) {
+func compactExternally(t *testing.T, l *warehouse.Lake, of *tables.Table) {
 	t.Helper()
 	loaded, err := l.Table(t.Context(), of)
 	if err != nil {
@@ -389,20 +389,20 @@ func TestTwoExportersAtOnce(t *testing.T) {
 	// they must come all the time.
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	for ; !active.StandsBy() && !other.StandsBy(); <-tick.C {
+	for ; !active.IsStandby() && !other.IsStandby(); <-tick.C {
 		if len(parts) == 1 {
 			t.Fatal("two exporters are at work, and neither stands by")
 		}
 		store(parts[0])
 		parts = parts[1:]
 	}
-	if active.StandsBy() {
+	if active.IsStandby() {
 		other, stop = active, stopOther
 	}
 	stop()
 	store(slices.Concat(parts...))
 	await(t, l, records)
-	if other.StandsBy() {
+	if other.IsStandby() {
 		t.Error("the exporter that is left stands by")
 	}
 	checkContent(t, l, records)

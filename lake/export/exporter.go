@@ -123,8 +123,8 @@ func (x *Exporter) Run(ctx context.Context) {
 	}
 }
 
-// StandsBy reports whether another exporter is active. It is safe for concurrent use.
-func (x *Exporter) StandsBy() bool { return x.standby.Load() }
+// IsStandby reports whether another exporter is active. It is safe for concurrent use.
+func (x *Exporter) IsStandby() bool { return x.standby.Load() }
 
 // turn exports all new records, unless another exporter is active. It reports whether one
 // is.

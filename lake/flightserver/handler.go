@@ -198,7 +198,7 @@ func (h *handler) send(ctx context.Context, to chan<- flight.StreamChunk, schema
 			return err
 		}
 		for begin := 0; begin < rows; {
-			end := from.Portion(begin)
+			end := from.BatchEnd(begin)
 			batch := batchOf(schema, vectors, begin, end-begin)
 			select {
 			case to <- flight.StreamChunk{Data: batch}:

@@ -142,7 +142,7 @@ func (p *portal) send(rowsMax int) (sent int, err error) {
 				return sent, nil
 			}
 		}
-		to := p.result.Portion(p.next)
+		to := p.result.BatchEnd(p.next)
 		if rowsMax > 0 {
 			to = min(to, p.next+rowsMax-sent)
 		}

@@ -99,12 +99,12 @@ func (r *Result) release() {
 	C.heap_give(C.int64_t(held))
 }
 
-// portionBytes bounds the rows that are copied at a time, unless one row is longer.
-const portionBytes = 1 << 20
+// copyBatchBytes bounds the rows that are copied at a time, unless one row is longer.
+const copyBatchBytes = 1 << 20
 
-// Portion returns the end of the range of rows, starting at from, that a caller may copy at once.
-func (r *Result) Portion(from int) (to int) {
-	return min(r.rows, from+int(max(1, portionBytes/max(1, r.rowBytesMax))))
+// BatchEnd returns the end of the range of rows, starting at from, that a caller may copy at once.
+func (r *Result) BatchEnd(from int) (to int) {
+	return min(r.rows, from+int(max(1, copyBatchBytes/max(1, r.rowBytesMax))))
 }
 
 const usualBytes = 16 // of a number or a time

@@ -197,10 +197,10 @@ func At[T any](v *Vector, row int) T {
 func Slice[T any](v *Vector, rows int) []T { return unsafe.Slice((*T)(v.data), rows) }
 
 const (
-	stringBytes       = 16 // size of a string in a vector: its length, and its bytes or a pointer to them
-	stringInlineMax   = 12
-	stringInlineAt    = 4
-	stringElsewhereAt = 8
+	stringBytes     = 16 // size of a string in a vector: its length, and its bytes or a pointer to them
+	stringInlineMax = 12
+	stringInlineAt  = 4
+	stringPointerAt = 8
 )
 
 // Bytes returns a string or blob. It is valid as long as the vector.
@@ -210,7 +210,7 @@ func (v *Vector) Bytes(row int) []byte {
 	if n <= stringInlineMax {
 		return unsafe.Slice((*byte)(unsafe.Add(at, stringInlineAt)), n)
 	}
-	return unsafe.Slice(*(**byte)(unsafe.Add(at, stringElsewhereAt)), n)
+	return unsafe.Slice(*(**byte)(unsafe.Add(at, stringPointerAt)), n)
 }
 
 // Enum returns the value of an enumeration.

@@ -18,8 +18,8 @@ var (
 	ErrEmpty = errors.New("the lake holds no records")
 	// ErrOutside means that a point in the history is outside the lake.
 	ErrOutside = errors.New("the lake does not reach there")
-	// ErrLacks means that records are missing although no file is.
-	ErrLacks = errors.New("the lake lacks records")
+	// ErrMissingRecords means that records are missing although no file is.
+	ErrMissingRecords = errors.New("the lake lacks records")
 )
 
 // file is a data file and the table that it belongs to.
@@ -166,7 +166,7 @@ func (c *Contents) Cut(ctx context.Context, at Point) (Cut, error) {
 	lost, err := c.lost(ctx, cut.GlobalSeq)
 	if err == nil && cut.Records+lost != cut.GlobalSeq {
 		err = fmt.Errorf("%w: it should have %d up to record %d, and has %d; somebody has changed its tables: go back to an earlier snapshot of them, or use a copy",
-			ErrLacks, cut.GlobalSeq-lost, cut.GlobalSeq, cut.Records)
+			ErrMissingRecords, cut.GlobalSeq-lost, cut.GlobalSeq, cut.Records)
 	}
 	return cut, err
 }

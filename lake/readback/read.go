@@ -28,12 +28,12 @@ type Stream struct {
 	Chain     uint32 // CRC32C over the bytes of all records, as storage nodes report it
 }
 
-// Add continues a stream with its next record. The error wraps ErrLacks or
+// Add continues a stream with its next record. The error wraps ErrMissingRecords or
 // record.ErrCorrupt.
 func (s *Stream) Add(r *record.Record) error {
 	switch {
 	case r.Seq > s.Seq+1:
-		return fmt.Errorf("%w: %s seq %d to %d", ErrLacks, r.Instrument, s.Seq+1, r.Seq-1)
+		return fmt.Errorf("%w: %s seq %d to %d", ErrMissingRecords, r.Instrument, s.Seq+1, r.Seq-1)
 	case r.Seq != s.Seq+1 || r.GlobalSeq <= s.GlobalSeq:
 		return fmt.Errorf("%s seq %d with global sequence number %d follows seq %d with %d: %w",
 			r.Instrument, r.Seq, r.GlobalSeq, s.Seq, s.GlobalSeq, record.ErrCorrupt)

@@ -325,7 +325,7 @@ func (r *run) compare(ctx context.Context) ([]Stream, error) {
 		out = append(out, Stream{Instrument: sym.String(), Shard: s.shard, Records: s.Seq, GlobalSeq: s.GlobalSeq, Chain: fmt.Sprintf("%08x", s.Chain)})
 	}
 	if total != r.Cut.Records {
-		return nil, fmt.Errorf("%w: %d of %d records were read back", readback.ErrLacks, total, r.Cut.Records)
+		return nil, fmt.Errorf("%w: %d of %d records were read back", readback.ErrMissingRecords, total, r.Cut.Records)
 	}
 	slices.SortFunc(out, func(a, b Stream) int { return strings.Compare(a.Instrument, b.Instrument) })
 	return out, nil

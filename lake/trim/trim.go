@@ -268,7 +268,7 @@ func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuil
 		return err
 	}
 	if b.GlobalSeq() != through {
-		return fmt.Errorf("%w: they end with record %d", readback.ErrLacks, b.GlobalSeq())
+		return fmt.Errorf("%w: they end with record %d", readback.ErrMissingRecords, b.GlobalSeq())
 	}
 	return nil
 }

@@ -304,10 +304,10 @@ func (a *asker) ask(ctx context.Context, q string) error {
 		r, err = a.conn.Run(ctx, statement, nil)
 	}
 	if err != nil {
-		return plainly(err)
+		return stripPrefix(err)
 	}
 	defer r.Close()
-	return plainly(a.format.write(&answerWriter{a.out, done}, r)) // most of the query runs here
+	return stripPrefix(a.format.write(&answerWriter{a.out, done}, r)) // most of the query runs here
 }
 
 // answerWriter clears the progress line before the first rows are printed.
@@ -321,8 +321,8 @@ func (a *answerWriter) Write(b []byte) (int, error) {
 	return a.Writer.Write(b)
 }
 
-// plainly strips DuckDB's prefix from an error that a view has raised.
-func plainly(err error) error {
+// stripPrefix strips DuckDB's prefix from an error that a view has raised.
+func stripPrefix(err error) error {
 	var database *duckdb.Error
 	if errors.As(err, &database) {
 		if text, ok := strings.CutPrefix(database.Msg, "Invalid Input Error: "); ok {

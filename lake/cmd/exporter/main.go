@@ -153,7 +153,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		defer f.metrics.Unregister(x.Collector())
 		log.Info("exporting", "lake", lake.Root())
 		if f.keepHot != 0 {
-			t := trim.New(trim.Config{Client: c, Lake: lake, KeepHot: f.keepHot, Grace: min(trimGrace, f.keepHot/10), Idle: x.StandsBy, Log: log})
+			t := trim.New(trim.Config{Client: c, Lake: lake, KeepHot: f.keepHot, Grace: min(trimGrace, f.keepHot/10), Idle: x.IsStandby, Log: log})
 			f.metrics.MustRegister(t.Collector())
 			defer f.metrics.Unregister(t.Collector())
 			var beside sync.WaitGroup
