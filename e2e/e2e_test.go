@@ -66,7 +66,7 @@ func TestEverything(t *testing.T) {
 		{"operator-stopped", s.stopOperator, false},
 		{"image", s.rolloutImage, false},
 		{"upgrade", s.upgrade, false},
-		{"told", s.told, false},
+		{"outage status", s.outageStatus, false},
 		{"claim-deleted", s.deleteClaim, false},
 		{"rotate", s.rotate, false},
 		{"quorum-lost", s.loseQuorum, false},

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/bench/history"
-	"github.com/countinghouse/countinghouse/cmd/countinghouse/carrier"
+	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
 	"github.com/countinghouse/countinghouse/exchange/command"
 	gateways "github.com/countinghouse/countinghouse/gateways/command"
 	"github.com/countinghouse/countinghouse/internal/program"
@@ -44,7 +44,7 @@ func Main() {
 	case gateway:
 		os.Exit(program.Run(context.Background(), gateways.New(), os.Args[2:], os.Stdout, os.Stderr))
 	case Subscriber:
-		os.Exit(program.Run(context.Background(), carrier.Command(), os.Args[2:], os.Stdout, os.Stderr))
+		os.Exit(program.Run(context.Background(), subscribercmd.Command(), os.Args[2:], os.Stdout, os.Stderr))
 	case fillRole:
 		var n uint64
 		if n, err = strconv.ParseUint(args[2], 10, 64); err == nil {

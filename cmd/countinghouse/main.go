@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/countinghouse/countinghouse/cmd/countinghouse/carrier"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/instruments"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/participants"
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/processes"
+	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/version"
@@ -44,7 +44,7 @@ func newRoot() *cobra.Command {
 	}
 	root.PersistentFlags().VarP(&s.format, "output", "o", `"table" for people, "json" for machines`)
 	root.AddCommand(newTorture(s))
-	root.AddCommand(newScan(s), newGet(s), newTail(s), newStats(s), newVerify(s), newRecover(s), newCluster(s), newDemo(s), newReplay(s), newRestore(), newHandover(s), newRestartCheck(s), newYear(s), newProbe(s), carrier.Command(), newPlayground(s), instruments.Command(&s.format), participants.Command(&s.format))
+	root.AddCommand(newScan(s), newGet(s), newTail(s), newStats(s), newVerify(s), newRecover(s), newCluster(s), newDemo(s), newReplay(s), newRestore(), newHandover(s), newRestartCheck(s), newYear(s), newProbe(s), subscribercmd.Command(), newPlayground(s), instruments.Command(&s.format), participants.Command(&s.format))
 	root.AddCommand(processes.Commands()...)
 	return root
 }

@@ -20,10 +20,10 @@ import (
 
 // twoProcesses are an exchange and a subscriber that share an outbox.
 type twoProcesses struct {
-	cluster  *localcluster.Cluster
-	client   *client.Client
-	exchange []string // arguments
-	carrier  []string
+	cluster        *localcluster.Cluster
+	client         *client.Client
+	exchange       []string // arguments
+	subscriberArgs []string
 }
 
 func newTwoProcesses(t *testing.T, exchangeArgs ...string) *twoProcesses {
@@ -41,14 +41,14 @@ func newTwoProcesses(t *testing.T, exchangeArgs ...string) *twoProcesses {
 		exchange: append(append([]string{
 			"--subscriber", "external", "--segment-records", "4096", "--quota", "64MiB", "--checkpoint-every", "20ms", "--log-level", "warn", "--close-wait", "20s",
 		}, common...), exchangeArgs...),
-		carrier: common,
+		subscriberArgs: common,
 	}
 }
 
 // carry starts a subscriber.
 func (w *twoProcesses) carry(t *testing.T, more ...string) *process {
 	t.Helper()
-	p, _ := spawn(t, "subscriber", append(append([]string{}, w.carrier...), more...)...)
+	p, _ := spawn(t, "subscriber", append(append([]string{}, w.subscriberArgs...), more...)...)
 	return p
 }
 
@@ -108,11 +108,11 @@ func TestEitherProcessIsKilled(t *testing.T) {
 		}
 		// Meanwhile the subscriber is killed as well, once or more often.
 		var beside sync.WaitGroup
-		carriers := rand.New(rand.NewPCG(rng.Uint64(), 2))
+		subscriberRNG := rand.New(rand.NewPCG(rng.Uint64(), 2))
 		if rng.IntN(4) > 0 {
 			beside.Go(func() {
-				for range 1 + carriers.IntN(3) {
-					time.Sleep(time.Duration(carriers.Int64N(int64(80 * time.Millisecond))))
+				for range 1 + subscriberRNG.IntN(3) {
+					time.Sleep(time.Duration(subscriberRNG.Int64N(int64(80 * time.Millisecond))))
 					s.kill()
 					s = w.carry(t)
 					killed["subscriber"]++
@@ -290,7 +290,7 @@ func TestAnotherExchangeTakesOver(t *testing.T) {
 		t.Fatalf("the old exchange ended with code %d: %s", code, old.log)
 	}
 	s.await(t, "waiting for the exchange to restart")
-	w.carrier = newArgs(w.carrier, "--outbox", other[len(other)-1])
+	w.subscriberArgs = newArgs(w.subscriberArgs, "--outbox", other[len(other)-1])
 	w.carry(t)
 	fund2 := pb.NewAccountsClient(fresh.dial(t))
 	if _, err := fund2.Deposit(t.Context(), &pb.CashRequest{Account: 1, Amount: 1}); err != nil {

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/countinghouse/countinghouse/cmd/countinghouse/carrier"
+	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
 	"github.com/countinghouse/countinghouse/exchange/command"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/internal/testlog"
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 func carry(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	cmd := carrier.Command()
+	cmd := subscribercmd.Command()
 	cmd.SetArgs(args)
 	cmd.SilenceUsage = true
 	return program.ExitCode(cmd.ExecuteContext(ctx))

@@ -99,11 +99,11 @@ func newArchive(w io.Writer, at time.Time) *archive {
 	return &archive{zip: zip, tar: tar.NewWriter(zip), at: at}
 }
 
-// secretive matches the values of flags and variables whose names suggest a secret.
-var secretive = regexp.MustCompile(`(?i)([\w-]*(?:password|passwd|secret|token|credential|access[-_]?key)[\w-]*["']?[ \t]*[=:][ \t]*["']?)[^\s"',}]+`)
+// secretPattern matches the values of flags and variables whose names suggest a secret.
+var secretPattern = regexp.MustCompile(`(?i)([\w-]*(?:password|passwd|secret|token|credential|access[-_]?key)[\w-]*["']?[ \t]*[=:][ \t]*["']?)[^\s"',}]+`)
 
 func (a *archive) add(name string, text []byte) error {
-	text = secretive.ReplaceAll(text, []byte("${1}(left out)"))
+	text = secretPattern.ReplaceAll(text, []byte("${1}(left out)"))
 	a.files++
 	if err := a.tar.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(text)), ModTime: a.at}); err != nil {
 		return err

@@ -181,7 +181,7 @@ func (s *settings) request(cmd *cobra.Command, name string, prepare func(*sessio
 // await waits until the request is done, and prints its progress.
 func (s *session) await(ctx context.Context, p *output.Printer, shard *v1.InstrumentShard, r *request) error {
 	deadline := s.now().Add(r.wait)
-	for said := ""; ; {
+	for printed := ""; ; {
 		v, err := s.look(ctx, shard)
 		if err != nil {
 			return err
@@ -194,12 +194,12 @@ func (s *session) await(ctx context.Context, p *output.Printer, shard *v1.Instru
 			p.Line("%s: %s", shard.Name, r.done)
 			return nil
 		}
-		if text := left + "; the operator: " + s.next(v); text != said {
-			said = text
+		if text := left + "; the operator: " + s.next(v); text != printed {
+			printed = text
 			p.Note("%s", text)
 		}
 		if s.now().After(deadline) {
-			return program.Exit(program.ExitFailed, fmt.Errorf("shard %s: not done after %s: %s; the operator is still working on it", shard.Name, r.wait, said))
+			return program.Exit(program.ExitFailed, fmt.Errorf("shard %s: not done after %s: %s; the operator is still working on it", shard.Name, r.wait, printed))
 		}
 		select {
 		case <-time.After(s.poll):

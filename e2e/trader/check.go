@@ -41,7 +41,7 @@ func (t *trader) check(ctx context.Context, m *client.Map) (*Verdict, error) {
 		return nil, err
 	}
 	defer c.Close()
-	k := &checker{c: c, told: t.told(), globals: map[uint64]string{}, found: map[uint64]int{}, orders: map[uint64]int{}, cancels: map[uint64]int{}, cuts: map[span]bool{}}
+	k := &checker{c: c, responses: t.responses(), globals: map[uint64]string{}, found: map[uint64]int{}, orders: map[uint64]int{}, cancels: map[uint64]int{}, cuts: map[span]bool{}}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 	for _, shard := range m.Shards {
@@ -52,15 +52,15 @@ func (t *trader) check(ctx context.Context, m *client.Map) (*Verdict, error) {
 		}
 	}
 	k.compare()
-	v := &Verdict{OK: len(k.problems) == 0, Records: uint64(len(k.globals)), Orders: len(k.told.placed), Unknown: k.unknown, Members: k.members, Problems: k.problems}
+	v := &Verdict{OK: len(k.problems) == 0, Records: uint64(len(k.globals)), Orders: len(k.responses.placed), Unknown: k.unknown, Members: k.members, Problems: k.problems}
 	if len(v.Problems) > 20 {
 		v.Problems = append(v.Problems[:20:20], words(v.Problems[20:]))
 	}
 	return v, nil
 }
 
-// told is a snapshot of the exchange's responses.
-type told struct {
+// responses is a snapshot of the exchange's responses.
+type responses struct {
 	first    uint64
 	placed   map[uint64]placed
 	unknown  map[uint64]bool
@@ -68,10 +68,10 @@ type told struct {
 	last     map[string]uint64 // seq by instrument
 }
 
-func (t *trader) told() told {
+func (t *trader) responses() responses {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	k := told{first: t.first, placed: map[uint64]placed{}, unknown: map[uint64]bool{}, rejected: map[uint64]string{}, last: map[string]uint64{}}
+	k := responses{first: t.first, placed: map[uint64]placed{}, unknown: map[uint64]bool{}, rejected: map[uint64]string{}, last: map[string]uint64{}}
 	for id, p := range t.placed {
 		k.placed[id] = p
 		k.last[p.instrument] = max(k.last[p.instrument], p.seq)
@@ -89,16 +89,16 @@ func (t *trader) told() told {
 type span struct{ from, to uint64 }
 
 type checker struct {
-	c        *client.Client
-	told     told
-	globals  map[uint64]string // where a global sequence number was found
-	found    map[uint64]int    // inserts, by client order id
-	orders   map[uint64]int    // inserts, by order id
-	cancels  map[uint64]int    // by order id
-	cuts     map[span]bool
-	unknown  int
-	members  int
-	problems []string
+	c         *client.Client
+	responses responses
+	globals   map[uint64]string // where a global sequence number was found
+	found     map[uint64]int    // inserts, by client order id
+	orders    map[uint64]int    // inserts, by order id
+	cancels   map[uint64]int    // by order id
+	cuts      map[span]bool
+	unknown   int
+	members   int
+	problems  []string
 }
 
 func (k *checker) problem(format string, args ...any) {
@@ -162,8 +162,8 @@ func (k *checker) has(ctx context.Context, shard client.Shard, m client.Member, 
 	if i := slices.IndexFunc(leads.Instruments, func(s *storagepb.InstrumentStats) bool { return s.Instrument == name }); i >= 0 {
 		stored = leads.Instruments[i].LastSeq
 	}
-	if told := k.told.last[name]; stored < told {
-		return fmt.Errorf("shard %s has %s up to %d, and %d was answered", shard.Name, name, stored, told)
+	if acked := k.responses.last[name]; stored < acked {
+		return fmt.Errorf("shard %s has %s up to %d, and %d was answered", shard.Name, name, stored, acked)
 	}
 	if own.AppliedIndex < leads.AppliedIndex {
 		return fmt.Errorf("%s has applied %d, the leader %d", memberOf(shard, m), own.AppliedIndex, leads.AppliedIndex)
@@ -210,7 +210,7 @@ func (k *checker) count(r *record.Record) {
 	o := r.OrderInsert()
 	k.found[o.ClientOrderID]++
 	k.orders[o.OrderID]++
-	if p, ok := k.told.placed[o.ClientOrderID]; ok && p.order != o.OrderID {
+	if p, ok := k.responses.placed[o.ClientOrderID]; ok && p.order != o.OrderID {
 		k.problem("order %d is stored as %d at %s", p.order, o.OrderID, at)
 	}
 }
@@ -234,7 +234,7 @@ func (k *checker) compare() {
 		}
 	}
 	lost := 0
-	for id, p := range k.told.placed {
+	for id, p := range k.responses.placed {
 		if n := k.cancels[p.order]; n > 1 || p.canceled && n == 0 {
 			k.problem("order %d was cancelled %d times; the answer to its cancel says %t", p.order, n, p.canceled)
 		}
@@ -248,15 +248,15 @@ func (k *checker) compare() {
 		k.problem("%d accepted orders are not stored", lost)
 	}
 	for id, n := range k.found {
-		_, accepted := k.told.placed[id]
+		_, accepted := k.responses.placed[id]
 		switch {
 		case n > 1:
 			k.problem("client order %d is stored %d times", id, n)
-		case k.told.unknown[id]:
+		case k.responses.unknown[id]:
 			k.unknown++
-		case k.told.rejected[id] != "":
-			k.problem("client order %d was refused (%s) and is stored", id, k.told.rejected[id])
-		case !accepted && id > k.told.first:
+		case k.responses.rejected[id] != "":
+			k.problem("client order %d was refused (%s) and is stored", id, k.responses.rejected[id])
+		case !accepted && id > k.responses.first:
 			k.problem("client order %d is stored and was never sent", id)
 		}
 	}

@@ -93,8 +93,8 @@ func start() (*envtest.Environment, error) {
 	if err != nil {
 		return nil, err
 	}
-	said := new(lastWords)
-	server := &envtest.APIServer{Path: filepath.Join(dir, binaries.APIServer), Err: said}
+	stderr := new(outputTail)
+	server := &envtest.APIServer{Path: filepath.Join(dir, binaries.APIServer), Err: stderr}
 	// Room for a thousand shards' Services.
 	server.Configure().Set("service-cluster-ip-range", "10.0.0.0/16")
 	env := &envtest.Environment{
@@ -107,7 +107,7 @@ func start() (*envtest.Environment, error) {
 	}
 	if _, err := env.Start(); err != nil {
 		return nil, fmt.Errorf("the API server of %s does not start (`make kube` builds the one that is tested with): %w\n%s",
-			dir, errors.Join(err, env.Stop()), said)
+			dir, errors.Join(err, env.Stop()), stderr)
 	}
 	return env, nil
 }
@@ -117,15 +117,15 @@ func crdDirectory() (string, error) {
 	return filepath.Join(root, "config", "crd"), err
 }
 
-// lastWords keeps the tail of a process's output.
-type lastWords struct {
+// outputTail keeps the tail of a process's output.
+type outputTail struct {
 	mu   sync.Mutex
 	text []byte
 }
 
-var _ io.Writer = (*lastWords)(nil)
+var _ io.Writer = (*outputTail)(nil)
 
-func (l *lastWords) Write(b []byte) (int, error) {
+func (l *outputTail) Write(b []byte) (int, error) {
 	const bytesMax = 4 << 10
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -134,7 +134,7 @@ func (l *lastWords) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (l *lastWords) String() string {
+func (l *outputTail) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return string(l.text)

@@ -177,7 +177,7 @@ func (c *code) flags(path string) map[string]constant.Value {
 // is a process of its own.
 func (c *code) serverFlags() map[string][]constant.Value {
 	all := map[string][]constant.Value{}
-	for _, path := range []string{module + "/storagenode/node", module + "/exchange/command", module + "/exchange/launch", module + "/internal/program", module + "/cmd/countinghouse/carrier", module + "/gateways/command"} {
+	for _, path := range []string{module + "/storagenode/node", module + "/exchange/command", module + "/exchange/launch", module + "/internal/program", module + "/cmd/countinghouse/subscribercmd", module + "/gateways/command"} {
 		for name, value := range c.flags(path) {
 			all[name] = append(all[name], value)
 		}

@@ -101,7 +101,7 @@ var programs = []struct {
 }{
 	{"exchange", []string{"/exchange/command", "/exchange/launch", "/internal/program"}},
 	{"storagenode", []string{"/storagenode/node", "/internal/program"}},
-	{"countinghouse subscriber", []string{"/cmd/countinghouse/carrier", "/exchange/launch", "/internal/program"}},
+	{"countinghouse subscriber", []string{"/cmd/countinghouse/subscribercmd", "/exchange/launch", "/internal/program"}},
 	{"gateway", []string{"/gateways/command", "/internal/program"}},
 	{"operator", []string{"/cmd/operator", "/internal/program"}},
 	{"exporter", []string{"/lake/cmd/exporter", "/lake/reach", "/internal/program"}},

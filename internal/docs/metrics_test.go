@@ -90,7 +90,7 @@ func allMetrics(t *testing.T) map[string]metric {
 	describe(t, &pair.Node{}, all)
 	describe(t, new(exchange.Standby).Collector(), all)
 	describe(t, &shardmetrics.Collector{Shards: fake.NewClientBuilder().Build(), Works: make(chan struct{})}, all)
-	carrierMetrics(t, all)
+	subscriberProcessMetrics(t, all)
 	gatewayMetrics(t, all)
 	lakeMetrics(t, all)
 	if len(all) < 80 {
@@ -233,8 +233,8 @@ func exchangeMetrics(t *testing.T, into map[string]metric) {
 	read(t, s.Metrics(), into)
 }
 
-// carrierMetrics describes those of a subscriber in a process of its own.
-func carrierMetrics(t *testing.T, into map[string]metric) {
+// subscriberProcessMetrics describes those of a subscriber in a process of its own.
+func subscriberProcessMetrics(t *testing.T, into map[string]metric) {
 	t.Helper()
 	m := exchangeConfig(t, "").Shards
 	c, err := client.New(m, client.Options{})

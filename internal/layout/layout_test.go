@@ -206,12 +206,12 @@ var allowed = map[string][]string{
 		"internal/output", "internal/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",
 	},
-	"cmd/countinghouse/instruments":  {"exchange/order", "exchange/venues", "internal/output", "internal/program"},
-	"cmd/countinghouse/processes":    {"exchange/command", "gateways/command", "storagenode/node"},
-	"cmd/countinghouse/carrier":      {"exchange/launch", "exchange/subscriber", "internal/program", "storagenode/client", "storagenode/client/mapfile"},
-	"cmd/countinghouse/roles":        {"exchange/exchangepb", "internal/output"},
-	"cmd/countinghouse/":             {"record", "storagenode/client", "storagenode/storagepb"},
-	"cmd/countinghouse/participants": {"exchange/connect", "exchange/exchangepb", "identity", "internal/output", "internal/program"},
+	"cmd/countinghouse/instruments":   {"exchange/order", "exchange/venues", "internal/output", "internal/program"},
+	"cmd/countinghouse/processes":     {"exchange/command", "gateways/command", "storagenode/node"},
+	"cmd/countinghouse/subscribercmd": {"exchange/launch", "exchange/subscriber", "internal/program", "storagenode/client", "storagenode/client/mapfile"},
+	"cmd/countinghouse/roles":         {"exchange/exchangepb", "internal/output"},
+	"cmd/countinghouse/":              {"record", "storagenode/client", "storagenode/storagepb"},
+	"cmd/countinghouse/participants":  {"exchange/connect", "exchange/exchangepb", "identity", "internal/output", "internal/program"},
 }
 
 func TestImportsRunDownward(t *testing.T) {

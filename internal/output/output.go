@@ -52,8 +52,8 @@ type Printer struct {
 	live  io.Writer // progress; nil when nobody watches
 	drawn bool      // a progress line is on the screen
 
-	told   string // format of the last progress line printed to a non-terminal
-	toldAt time.Time
+	lastFormat string // format of the last progress line printed to a non-terminal
+	printedAt  time.Time
 }
 
 const (
@@ -104,8 +104,8 @@ func (p *Printer) Line(format string, args ...any) {
 	fmt.Fprintf(p.out, format+"\n", args...)
 }
 
-// tellEvery is the minimum interval between progress lines of the same format on a non-terminal.
-const tellEvery = 400 * time.Millisecond
+// progressEvery is the minimum interval between progress lines of the same format on a non-terminal.
+const progressEvery = 400 * time.Millisecond
 
 // Progress shows the state of long-running work: in place on a terminal, otherwise as an
 // occasional new line.
@@ -118,8 +118,8 @@ func (p *Printer) Progress(format string, args ...any) {
 	line := fmt.Sprintf(format, args...)
 	f, ok := p.live.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
-		if format != p.told || time.Since(p.toldAt) >= tellEvery {
-			p.told, p.toldAt = format, time.Now()
+		if format != p.lastFormat || time.Since(p.printedAt) >= progressEvery {
+			p.lastFormat, p.printedAt = format, time.Now()
 			fmt.Fprintln(p.live, line)
 		}
 		return

@@ -27,10 +27,10 @@ const (
 	// requests.
 	fullLevels = 5
 	fillStep   = 20
-	// To fill the books, the first openingMax recorded events are sent without pauses, but at most 1/openingShare of
+	// To fill the books, the first openingMax recorded events are sent without pauses, but at most 1/openingDivisor of
 	// the recording.
-	openingMax   = 1000
-	openingShare = 10
+	openingMax     = 1000
+	openingDivisor = 10
 	// endPause is the pause before a finished recording starts over.
 	endPause = time.Second
 )
@@ -117,7 +117,7 @@ func (t *recordedTraders) begin(ctx context.Context) (err error) {
 		return err
 	}
 	t.Speed, t.Follow = t.speed, true
-	for range min(t.recording.Events/openingShare, openingMax) {
+	for range min(t.recording.Events/openingDivisor, openingMax) {
 		if _, err := t.Step(t.to); err != nil || ctx.Err() != nil {
 			return err
 		}

@@ -210,14 +210,14 @@ func TestForgedReplicasAreFound(t *testing.T) {
 }
 
 func TestFindingsAreBounded(t *testing.T) {
-	told := 0
-	f := newFindings(func(string) { told++ })
+	reported := 0
+	f := newFindings(func(string) { reported++ })
 	for i := range findingsMax + 7 {
 		f.add(lost, 2, "finding %d", i)
 	}
 	f.add(broken, 0, "none")
-	if got := f.list(); len(got) != findingsMax+1 || got[findingsMax] != "and 7 findings more" || told != findingsMax {
-		t.Errorf("%d texts, the last %q; told %d", len(got), got[len(got)-1], told)
+	if got := f.list(); len(got) != findingsMax+1 || got[findingsMax] != "and 7 findings more" || reported != findingsMax {
+		t.Errorf("%d texts, the last %q; reported %d", len(got), got[len(got)-1], reported)
 	}
 	if f.count(lost) != 2*(findingsMax+7) || f.count(broken) != 0 {
 		t.Errorf("%d lost, %d broken", f.count(lost), f.count(broken))

@@ -157,11 +157,11 @@ func layer(version, dir string) ([]byte, error) {
 // materials returns the modules that a program is built of, as Go has recorded them in it.
 func materials(version, path string) ([]byte, error) {
 	cmd := exec.Command("go", "tool", "cyclonedx-gomod", "bin", "-json", "-noserial", "-version", version, path)
-	var said bytes.Buffer
-	cmd.Stderr = &said
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	text, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("materials of %s: %w: %s", path, err, &said)
+		return nil, fmt.Errorf("materials of %s: %w: %s", path, err, &stderr)
 	}
 	var bill map[string]any
 	if err := json.Unmarshal(text, &bill); err != nil {

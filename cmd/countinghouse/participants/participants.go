@@ -107,12 +107,12 @@ func (c *command) set(cmd *cobra.Command, args []string, trading pb.Trading) err
 		if err != nil {
 			return err
 		}
-		return c.tell(cmd, out, out.Restriction, out.Durable, fmt.Sprintf("; orders cancelled: %s", output.Count(out.Canceled)))
+		return c.printRestriction(cmd, out, out.Restriction, out.Durable, fmt.Sprintf("; orders cancelled: %s", output.Count(out.Canceled)))
 	})
 }
 
-// tell prints the restrictions in force after a command.
-func (c *command) tell(cmd *cobra.Command, answer any, now *pb.Restriction, durable bool, more string) error {
+// printRestriction prints the restrictions in force after a command.
+func (c *command) printRestriction(cmd *cobra.Command, answer any, now *pb.Restriction, durable bool, more string) error {
 	p := c.printer(cmd)
 	if *c.format == output.JSON {
 		return p.JSON(answer)
@@ -150,7 +150,7 @@ func (c *command) limit() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return c.tell(cmd, out, out.Restriction, out.Durable, "")
+				return c.printRestriction(cmd, out, out.Restriction, out.Durable, "")
 			})
 		},
 	}

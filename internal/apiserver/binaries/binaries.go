@@ -120,10 +120,10 @@ func build(ctx context.Context, root string, pin pinned, name string, progress i
 		"-o", path, packages[name])
 	// A static binary, which has the same parts in the build cache wherever it is built.
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
-	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = progress, io.MultiWriter(progress, &said)
+	var output bytes.Buffer
+	cmd.Stdout, cmd.Stderr = progress, io.MultiWriter(progress, &output)
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("build %s: %w\n%s", name, err, tail(said.String()))
+		return fmt.Errorf("build %s: %w\n%s", name, err, tail(output.String()))
 	}
 	return nil
 }

@@ -38,14 +38,14 @@ func TestDirectoryFollowsThePin(t *testing.T) {
 
 // A build that fails says why, and leaves nothing that passes for a binary.
 func TestFailedBuildSaysWhy(t *testing.T) {
-	var said strings.Builder
+	var output strings.Builder
 	pin := pinned{version: "1.34.4", major: "1", minor: "34", dir: filepath.Join(t.TempDir(), "out")}
-	err := build(t.Context(), t.TempDir(), pin, Etcd, &said)
+	err := build(t.Context(), t.TempDir(), pin, Etcd, &output)
 	if err == nil || !strings.Contains(err.Error(), "build etcd") || !strings.Contains(err.Error(), "go: ") {
 		t.Errorf("got %v", err)
 	}
-	if !strings.Contains(said.String(), "building etcd") {
-		t.Errorf("said %q", said.String())
+	if !strings.Contains(output.String(), "building etcd") {
+		t.Errorf("said %q", output.String())
 	}
 	if _, err := os.Stat(filepath.Join(pin.dir, Etcd)); !os.IsNotExist(err) {
 		t.Errorf("got %v", err)

@@ -1,6 +1,6 @@
-// Package carrier implements the command that delivers an exchange's records to the
+// Package subscribercmd implements the command that delivers an exchange's records to the
 // shards in a separate process.
-package carrier
+package subscribercmd
 
 import (
 	"context"
@@ -18,8 +18,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 )
 
-// carrier holds the flags of the command subscriber.
-type carrier struct {
+// options holds the flags of the command subscriber.
+type options struct {
 	outbox, shards, cluster string
 	tlsDir, metricsListen   string
 	delivery                launch.Delivery
@@ -28,7 +28,7 @@ type carrier struct {
 
 // Command returns the command. Its errors contain their exit codes.
 func Command() *cobra.Command {
-	var f carrier
+	var f options
 	cmd := &cobra.Command{
 		Use:   "subscriber --outbox DIR --shards FILE",
 		Short: "Deliver an exchange's records to the shards, in a separate process",
@@ -56,7 +56,7 @@ func Command() *cobra.Command {
 }
 
 // run delivers records until the command is interrupted. This is its normal end.
-func (f *carrier) run(cmd *cobra.Command) error {
+func (f *options) run(cmd *cobra.Command) error {
 	log, err := f.log.Logger(cmd.ErrOrStderr())
 	if err != nil {
 		return err

@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	// toldWithin is how soon a shard's status must show that it takes no records.
-	toldWithin = 10 * time.Second
+	// reportedWithin is how soon a shard's status must show that it takes no records.
+	reportedWithin = 10 * time.Second
 	// backWithin is how soon members are back after a correction outside the spec.
 	backWithin = 30 * time.Second
 )
 
-// told stops a shard in several ways, and checks how soon its status says so, and how soon
+// outageStatus stops a shard in several ways, and checks how soon its status says so, and how soon
 // the shard is back after a correction. The shard has a namespace of its own.
-func (s *suite) told(t *testing.T) {
+func (s *suite) outageStatus(t *testing.T) {
 	const aside = "aside"
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: aside}}
 	if err := s.Create(t.Context(), ns); err != nil {
@@ -105,12 +105,12 @@ func (s *suite) stopOperator(t *testing.T) {
 	}
 }
 
-// says waits until a condition has a status, and logs the time since began. Unavailability must show within toldWithin.
+// says waits until a condition has a status, and logs the time since began. Outages must show within reportedWithin.
 func (s *suite) says(t *testing.T, began time.Time, what, namespace, name, condition string, status metav1.ConditionStatus) {
 	t.Helper()
 	limit := settleWait
 	if condition == v1.ConditionAvailable {
-		limit = toldWithin
+		limit = reportedWithin
 	}
 	var c *metav1.Condition
 	await(t, limit, fmt.Sprintf("%s: %s is %s", what, condition, status), func(context.Context) error {
