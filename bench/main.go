@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/bench/child"
-	"github.com/countinghouse/countinghouse/bench/doors"
 	"github.com/countinghouse/countinghouse/bench/growth"
 	"github.com/countinghouse/countinghouse/bench/handoff"
 	"github.com/countinghouse/countinghouse/bench/ingest"
@@ -32,13 +31,14 @@ import (
 	"github.com/countinghouse/countinghouse/bench/measure"
 	"github.com/countinghouse/countinghouse/bench/orders"
 	"github.com/countinghouse/countinghouse/bench/picture"
+	"github.com/countinghouse/countinghouse/bench/protocols"
 	"github.com/countinghouse/countinghouse/bench/reads"
 	"github.com/countinghouse/countinghouse/bench/recovery"
 	"github.com/countinghouse/countinghouse/bench/waiting"
 )
 
 // suites in the order in which they run.
-var suites = []measure.Suite{handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), doors.Suite(), waiting.Suite()}
+var suites = []measure.Suite{handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), protocols.Suite(), waiting.Suite()}
 
 const (
 	exitFailed = 1
@@ -47,8 +47,8 @@ const (
 
 func main() {
 	child.Main()
-	for _, elsewhere := range []func() (was bool, err error){handoff.ReadElsewhere, lake.ExportElsewhere} {
-		if was, err := elsewhere(); was {
+	for _, runChild := range []func() (was bool, err error){handoff.ReadElsewhere, lake.RunExporterChild} {
+		if was, err := runChild(); was {
 			if err != nil {
 				fmt.Fprintln(os.Stderr, "bench:", err)
 				os.Exit(exitFailed)

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) {
 	child.Main()
-	if was, err := ExportElsewhere(); was {
+	if was, err := RunExporterChild(); was {
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)

@@ -75,9 +75,9 @@ func startExporter(ctx context.Context, b *measure.Bench, m *client.Map) (stop f
 	return stop, nil
 }
 
-// ExportElsewhere exports in a loop if this process was started for that, and reports whether it was. A main that runs
+// RunExporterChild exports in a loop if this process was started for that, and reports whether it was. A main that runs
 // the suite must call it first.
-func ExportElsewhere() (was bool, err error) {
+func RunExporterChild() (was bool, err error) {
 	dir := os.Getenv(exporterVariable)
 	if dir == "" {
 		return false, nil

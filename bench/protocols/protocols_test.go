@@ -1,4 +1,4 @@
-package doors
+package protocols
 
 import (
 	"io"
@@ -16,7 +16,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Through every door a report comes of each order.
+// Every order gets a report, over every protocol.
 func TestSuite(t *testing.T) {
 	b := &measure.Bench{Runs: 1, Root: t.TempDir(), Progress: io.Discard}
 	if err := runFor(t.Context(), b, 0.2); err != nil {

@@ -1,4 +1,4 @@
-package doors
+package protocols
 
 import (
 	"context"
@@ -12,10 +12,10 @@ import (
 	"github.com/countinghouse/countinghouse/bench/measure"
 )
 
-// Suite returns the suite "doors".
+// Suite returns the suite "protocols".
 func Suite() measure.Suite {
 	return measure.Suite{
-		Name:  "doors",
+		Name:  "protocols",
 		About: "the time from an order to the report that it was taken, over FIX, WebSocket and gRPC, through a gateway",
 		Run:   run,
 	}
@@ -60,15 +60,15 @@ func runFor(ctx context.Context, b *measure.Bench, seconds float64) error {
 	return nil
 }
 
-// door is a client connection over one protocol.
-type door struct {
+// connection is a client connection over one protocol.
+type connection struct {
 	// send sends an order with a number, from any goroutine.
 	send  func(ctx context.Context, id int) error
 	close func() error
 }
 
-// opener opens a door. reported is called with the number of each order whose report has arrived.
-type opener func(ctx context.Context, dir string, reported func(id int)) (*door, error)
+// opener opens a connection. reported is called with the number of each order whose report has arrived.
+type opener func(ctx context.Context, dir string, reported func(id int)) (*connection, error)
 
 // load sends orders. It returns when all reports have come.
 type load func(ctx context.Context, send func(ctx context.Context, id int) error, reports <-chan int) (measure.Sample, error)

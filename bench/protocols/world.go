@@ -1,4 +1,4 @@
-package doors
+package protocols
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package doors
+package protocols
 
 import (
 	"context"
@@ -25,7 +25,7 @@ type bot struct {
 	client *http.Client
 }
 
-func overFutures(ctx context.Context, dir string, reported func(int)) (*door, error) {
+func overFutures(ctx context.Context, dir string, reported func(int)) (*connection, error) {
 	w, err := start(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func overFutures(ctx context.Context, dir string, reported func(int)) (*door, er
 			}
 		}
 	}()
-	return &door{send: b.order, close: func() error {
+	return &connection{send: b.order, close: func() error {
 		_ = reports.CloseNow()
 		b.client.CloseIdleConnections()
 		return w.close()
@@ -106,7 +106,7 @@ func (b *bot) post(ctx context.Context, path, params string) ([]byte, error) {
 	return text, err
 }
 
-func overGRPC(ctx context.Context, dir string, reported func(int)) (*door, error) {
+func overGRPC(ctx context.Context, dir string, reported func(int)) (*connection, error) {
 	w, err := start(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func overGRPC(ctx context.Context, dir string, reported func(int)) (*door, error
 			return ctx.Err()
 		}
 	}
-	return &door{send: send, close: func() error {
+	return &connection{send: send, close: func() error {
 		cancel()
 		return w.close()
 	}}, nil

@@ -1,4 +1,4 @@
-package doors
+package protocols
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
-func overFIX(ctx context.Context, dir string, reported func(int)) (*door, error) {
+func overFIX(ctx context.Context, dir string, reported func(int)) (*connection, error) {
 	w, err := start(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -26,7 +26,7 @@ func overFIX(ctx context.Context, dir string, reported func(int)) (*door, error)
 	if err != nil {
 		return nil, errors.Join(err, w.close())
 	}
-	return &door{send: c.order, close: func() error { return errors.Join(c.Close(), w.close()) }}, nil
+	return &connection{send: c.order, close: func() error { return errors.Join(c.Close(), w.close()) }}, nil
 }
 
 // client is a minimal FIX client.
@@ -109,7 +109,7 @@ func (c *client) order(_ context.Context, id int) error {
 }
 
 // overEcho is the floor: a quickfixgo session without an exchange.
-func overEcho(_ context.Context, _ string, reported func(int)) (*door, error) {
+func overEcho(_ context.Context, _ string, reported func(int)) (*connection, error) {
 	var reserved ports.Set
 	defer reserved.Release() // the acceptor listens by then
 	free, err := reserved.Free(1)
@@ -135,7 +135,7 @@ func overEcho(_ context.Context, _ string, reported func(int)) (*door, error) {
 		acceptor.Stop()
 		return nil, err
 	}
-	return &door{send: c.order, close: func() error {
+	return &connection{send: c.order, close: func() error {
 		err := c.Close()
 		acceptor.Stop()
 		return err
