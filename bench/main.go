@@ -47,7 +47,7 @@ const (
 
 func main() {
 	child.Main()
-	for _, runChild := range []func() (was bool, err error){handoff.ReadElsewhere, lake.RunExporterChild} {
+	for _, runChild := range []func() (was bool, err error){handoff.RunReaderChild, lake.RunExporterChild} {
 		if was, err := runChild(); was {
 			if err != nil {
 				fmt.Fprintln(os.Stderr, "bench:", err)

@@ -65,7 +65,7 @@ func (i *ingest) admit(ctx context.Context) error {
 		if err := i.server.replica.CheckWritable(); err != nil { // report the cause, such as full disks
 			return err
 		}
-		return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been told its instruments yet")
+		return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet")
 	case slices.Contains(owned, restoreStream):
 		return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard is being restored from a backup: only the restore may write")
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if was, err := ReadElsewhere(); was {
+	if was, err := RunReaderChild(); was {
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)

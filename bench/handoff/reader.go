@@ -46,9 +46,9 @@ type seen struct {
 	Last  int64   // CLOCK_MONOTONIC when the last one was seen
 }
 
-// ReadElsewhere does the reader's work if this process was started for it, and
+// RunReaderChild does the reader's work if this process was started for it, and
 // reports whether it was. A main that runs the suite calls it first.
-func ReadElsewhere() (was bool, err error) {
+func RunReaderChild() (was bool, err error) {
 	task := os.Getenv(readerVariable)
 	if task == "" {
 		return false, nil

@@ -448,8 +448,8 @@ func TestSendersReportAtOnce(t *testing.T) {
 		})
 	}
 	senders.Wait()
-	if reported, err := readReport(r.dir); err != nil || !errors.Is(reported.cause(), ErrFenced) || strings.Contains(log.String(), "was not told") {
-		t.Errorf("the report is %.80v, %v; the log has %d failures", reported, err, strings.Count(log.String(), "was not told"))
+	if reported, err := readReport(r.dir); err != nil || !errors.Is(reported.cause(), ErrFenced) || strings.Contains(log.String(), "notifying the exchange failed") {
+		t.Errorf("the report is %.80v, %v; the log has %d failures", reported, err, strings.Count(log.String(), "notifying the exchange failed"))
 	}
 }
 

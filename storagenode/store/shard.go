@@ -69,7 +69,7 @@ func (s *Shard) find(sym record.Symbol) (*instrument, error) {
 	}
 	e := refusal.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s is not on this shard's list; look it up in the shard map", sym)
 	if len(owned.sorted) == 0 {
-		e = refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been told its instruments yet, such as %s", sym)
+		e = refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet, such as %s", sym)
 	}
 	s.metrics.refused(e.Code)
 	e.Instrument = sym.String()

@@ -193,7 +193,7 @@ func (in *instrument) applyTrim(index uint64, t *sharddir.Trim) error {
 
 // trimmedError returns the CODE_TRIMMED error for a read of trimmed records.
 func (in *instrument) trimmedError(v *view) error {
-	e := refusal.New(storagepb.Code_CODE_TRIMMED, "instrument %s: the records up to seq %d have left the shard and are in %s; the shard has those from seq %d on", in.sym, v.trim.Seq, v.trim.Where, v.trim.Seq+1)
+	e := refusal.New(storagepb.Code_CODE_TRIMMED, "instrument %s: the records up to seq %d were trimmed from the shard and are in %s; the shard has those from seq %d on", in.sym, v.trim.Seq, v.trim.Where, v.trim.Seq+1)
 	e.Instrument, e.FirstSeq, e.LastSeq, e.Where = in.sym.String(), v.trim.Seq+1, v.lastSeq, v.trim.Where
 	return e
 }
