@@ -3,6 +3,7 @@
 package answers
 
 import (
+	"slices"
 	"unsafe"
 
 	"github.com/countinghouse/countinghouse/internal/prefetch"
@@ -36,7 +37,8 @@ type Answer struct {
 // List finds the last answers by account and id. It is not safe for concurrent use. The
 // zero value is empty.
 //
-// The answers are kept in two generations, so that they are dropped in bulk and never one by one.
+// The answers are kept in two generations, so that they are dropped in bulk and never one by one. A new generation
+// reuses the memory of the one that it replaces, so a full list gives the garbage collector no work.
 type List struct {
 	young, old generation
 	terms      [64]byte // scratch for TermsOf
@@ -66,6 +68,7 @@ func (a *List) Add(account, id uint64) *Answer {
 	prefetch.Line(unsafe.Pointer(&g.slots[*queued>>answersShift]))
 	added := &g.last[g.count%answersChunk]
 	g.count++
+	*added = Answer{}
 	added.Account, added.ID = account, id
 	return added
 }
@@ -73,7 +76,7 @@ func (a *List) Add(account, id uint64) *Answer {
 // extend adds a chunk to the young generation. If that is full, it becomes the old one first.
 func (a *List) extend() {
 	if a.young.count == Kept {
-		a.young, a.old = generation{slots: a.old.slots}, a.young
+		a.young, a.old = generation{slots: a.old.slots, spare: slices.Clone(a.old.chunks[a.old.shared:])}, a.young
 		if a.young.slots != nil {
 			clear(a.young.slots[:])
 		}
@@ -82,7 +85,11 @@ func (a *List) extend() {
 	if g.slots == nil {
 		g.slots = new([answersSlots]uint32)
 	}
-	g.last = new([answersChunk]Answer)
+	if len(g.spare) > 0 {
+		g.last, g.spare = g.spare[0], g.spare[1:]
+	} else {
+		g.last = new([answersChunk]Answer)
+	}
 	g.chunks = append(g.chunks, g.last)
 }
 
@@ -91,6 +98,7 @@ func (a *List) extend() {
 func (a *List) Chunks() [][]Answer {
 	all := make([][]Answer, 0, len(a.old.chunks)+len(a.young.chunks))
 	for _, g := range []*generation{&a.old, &a.young} {
+		g.shared = len(g.chunks)
 		for i, chunk := range g.chunks {
 			n := min(g.count-uint(i)*answersChunk, answersChunk)
 			all = append(all, chunk[:n:n])
@@ -115,6 +123,9 @@ const (
 type generation struct {
 	chunks []*[answersChunk]Answer
 	last   *[answersChunk]Answer // of chunks
+	// The first shared chunks were returned by Chunks. A checkpoint may still read them, so they are never reused.
+	shared int
+	spare  []*[answersChunk]Answer // of a forgotten generation
 	count  uint
 	slots  *[answersSlots]uint32
 	queue  [answersQueued]uint64 // hashes of the newest answers, by position modulo answersQueued

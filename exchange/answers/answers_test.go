@@ -48,3 +48,25 @@ func TestOldOnesAreForgotten(t *testing.T) {
 		t.Errorf("the copy has %d answers", next)
 	}
 }
+
+// Every order with a client id adds an answer. If that allocated, the garbage collector would run beside the trading.
+func TestAFullListReusesItsMemory(t *testing.T) {
+	var a List
+	id := uint64(0)
+	generation := func() {
+		for range Kept {
+			id++
+			added := a.Add(1, id)
+			if *added != (Answer{Account: 1, ID: id}) {
+				t.Fatalf("a new answer is %+v", *added)
+			}
+			added.Seq = id
+		}
+	}
+	generation()
+	generation()
+	const chunks = Kept / answersChunk
+	if n := testing.AllocsPerRun(2, generation); n > chunks/10 {
+		t.Errorf("%v allocations for %d chunks", n, chunks)
+	}
+}
