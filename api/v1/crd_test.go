@@ -190,8 +190,8 @@ func (c *ruleCase) judge(t *testing.T, err error) {
 	}
 }
 
-// ruleCases returns a case for every rule of the CRD. Rejected ones have words of the
-// message that names the field. Valid ones lie next to the limit.
+// ruleCases returns a case for every rule of the CRD. An invalid case lists words of the error that names the field. A valid case
+// is just within the limit.
 func ruleCases() []ruleCase {
 	long := strings.Repeat("a", 41)
 	many := make([]string, 10_001)
