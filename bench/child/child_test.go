@@ -24,8 +24,7 @@ func TestBatchesFor(t *testing.T) {
 	}
 }
 
-// What a writer has sent is there, also after a kill, and a load of nothing writes
-// nothing.
+// Records that a writer has sent survive a kill. An empty load writes nothing.
 func TestWrite(t *testing.T) {
 	n, err := Start(t.Context(), t.TempDir(), history.Streams(3))
 	if err != nil {

@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Every case runs to its end with few of each thing.
+// Every case completes at a small scale.
 func TestSuite(t *testing.T) {
 	b := &measure.Bench{Runs: 2, Root: t.TempDir(), Progress: io.Discard}
 	z := size{

@@ -41,7 +41,7 @@ func TestSuite(t *testing.T) {
 	}
 }
 
-// A way loses nothing that publish took, and refuses when it is full.
+// No queue loses a record that it has accepted, and each one refuses records when it is full.
 func TestWays(t *testing.T) {
 	for name, open := range map[string]opener{"outbox": openOutbox, "channel": openChannel, "SPSC": openSPSC, "MPMC": openMPMC} {
 		w, err := open(t.TempDir(), 1)

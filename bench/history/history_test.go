@@ -6,8 +6,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Every order and trade is where Order and Trade say, and what refers to an order
-// comes after it.
+// Order and Trade give the position of every order and trade. A record that refers to an order comes after that order.
 func TestIDs(t *testing.T) {
 	const groups = 5000
 	streams := Streams(3)

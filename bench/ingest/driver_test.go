@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// scripted is a cluster that answers as reply says.
+// scripted is a fake cluster whose answers come from reply.
 type scripted struct {
 	reply func(shard int, done func(error))
 
 	mu       sync.Mutex
 	inFlight map[int]int // by shard
-	highest  int         // of one shard
+	highest  int         // most batches in flight to one shard
 	acked    int64
 }
 

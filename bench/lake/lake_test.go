@@ -41,7 +41,7 @@ func openDir(t *testing.T) string {
 	return dir
 }
 
-// Every case runs to its end with few records, and all systems return the same bars.
+// Every case completes with few records, and all systems return the same bars.
 func TestSuite(t *testing.T) {
 	b := &measure.Bench{Runs: 1, Root: openDir(t), Progress: io.Discard}
 	z := size{requests: 5_000, trades: 20_000, orders: 1_000, orderSeconds: 0.2}
@@ -53,7 +53,7 @@ func TestSuite(t *testing.T) {
 		t.Errorf("%d points", len(r.Points))
 	}
 	for _, p := range r.Points {
-		if p.Value <= 0 && !strings.HasPrefix(p.System, "PostgreSQL") { // whose clock ticks every 10 ms
+		if p.Value <= 0 && !strings.HasPrefix(p.System, "PostgreSQL") { // its clock ticks every 10 ms
 			t.Errorf("%s: %s: %v", p.Case, p.System, p.Value)
 		}
 	}
@@ -62,7 +62,7 @@ func TestSuite(t *testing.T) {
 	}
 }
 
-// What a child has used counts while it runs, and after it has ended.
+// A child's CPU time is counted both while it runs and after it has exited.
 func TestFamilyTimeCountsChildren(t *testing.T) {
 	const script = `i=0; while [ $i -lt 300000 ]; do i=$((i+1)); done; echo done; read line`
 	parent := exec.Command("sh", "-c", "sh -c '"+script+"'; echo ended; read line")

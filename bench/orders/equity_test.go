@@ -7,7 +7,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// The flow of a share is what its documentation says, and the exchange and the book alone carry it out as it was drawn.
+// The equity flow matches its documentation. Both the exchange and the bare book execute it as it was generated.
 func TestEquity(t *testing.T) {
 	for _, kind := range []scenario{static, wandering, flashCrash} {
 		f, e, err := drawEquity(kind, 50_000, 50_000)

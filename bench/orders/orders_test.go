@@ -37,8 +37,7 @@ func TestSuite(t *testing.T) {
 	}
 }
 
-// The flow holds what the suite is to measure, and every system carries it out
-// with the results that it was drawn with.
+// The flow has enough submits, cancels and amends, and every system gets the results that the generator expects.
 func TestFlow(t *testing.T) {
 	f, err := drawFlow(5, 20_000, 20_000)
 	if err != nil {
@@ -82,7 +81,7 @@ func TestSchedule(t *testing.T) {
 	}
 }
 
-// stalling takes a while over its first request, and no time over the others.
+// stalling is slow on its first request and instant on the others.
 type stalling struct {
 	nothing
 	took  time.Duration
@@ -103,14 +102,13 @@ func TestAStallIsChargedToAllThatItDelays(t *testing.T) {
 	if l.Max < int64(stall) {
 		t.Errorf("the stall of %v is not among the latencies: %v", stall, time.Duration(l.Max))
 	}
-	// 200 of the 400 were due while it lasted. Were they timed from when they are
-	// sent, only the first would be late.
+	// 200 of the 400 requests were due during the stall. If latency were measured from the send, only the first would be late.
 	if l.P99 < int64(stall*9/10) || l.Samples != 400 {
 		t.Errorf("p99 of %d is %v", l.Samples, time.Duration(l.P99))
 	}
 }
 
-// The records are those of one instrument, valid, and of all that trading brings.
+// The records are valid, belong to one instrument, and cover every type that trading produces.
 func TestRecords(t *testing.T) {
 	for _, n := range []int{1, 1000} {
 		rs, err := Records(n)

@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/bench/measure"
 )
 
-// all returns reports in which each figure is there, with a value of its own.
+// all returns reports that give every figure a distinct value.
 func all() []measure.Report {
 	var reports []measure.Report
 	for i, p := range panels {

@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Every case runs to its end with little in the stores.
+// Every case completes with little data.
 func TestSuite(t *testing.T) {
 	b := &measure.Bench{Runs: 1, Root: t.TempDir(), Progress: io.Discard}
 	z := size{records: 40_000, young: 8_000, remote: 8_000, duration: 20 * time.Millisecond, coldMax: 10, window: 100}
@@ -53,7 +53,7 @@ func engines(t *testing.T) []*filled {
 	if err := s.build(); err != nil {
 		t.Fatal(err)
 	}
-	for _, f := range s.engines { // a part of it in memtables
+	for _, f := range s.engines { // leave some records in memtables
 		if err := f.fill(1000); err != nil {
 			t.Fatal(err)
 		}
@@ -61,7 +61,7 @@ func engines(t *testing.T) []*filled {
 	return s.engines
 }
 
-// Both engines give the records that the history says there are, to the last byte.
+// Both engines return exactly the history's records, byte for byte.
 func TestEnginesAgreeWithTheHistory(t *testing.T) {
 	for _, f := range engines(t) {
 		for i := range f.streams {

@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Every case runs to its end with little data.
+// Every case completes with little data.
 func TestSuite(t *testing.T) {
 	b := &measure.Bench{Runs: 1, Root: t.TempDir(), Progress: io.Discard}
 	z := size{restarts: []int64{4e6, 8e6}, tail: 2e6, replay: 4e6, snapshot: 4e6, window: 100 * time.Millisecond}
@@ -48,7 +48,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// A leader that lacks what was acknowledged is an error, not a slow restart.
+// A leader that lacks acknowledged records is reported as an error, not as a slow restart.
 func TestLostRecordsAreNoticed(t *testing.T) {
 	m, err := start(t.Context(), t.TempDir())
 	if err != nil {
