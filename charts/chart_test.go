@@ -27,7 +27,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
-// everything turns on all there is.
+// everything holds values that enable every feature.
 //
 //go:embed testdata/values.yaml
 var everything string
@@ -43,8 +43,7 @@ var valueSets = map[string]string{
 	"renamed": "fullnameOverride: records\nserviceAccount: {name: sa, annotations: {a: b}}\noperator: {storageImage: other:v2}",
 }
 
-// Every set of values makes objects that are well-formed, named once, and whose
-// pods meet the restricted Pod Security standard.
+// Every set of values renders well-formed objects with unique names. Their pods meet the restricted Pod Security standard.
 func TestRendersAreSound(t *testing.T) {
 	evaluator, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
 	if err != nil {
@@ -130,7 +129,7 @@ func TestCRD(t *testing.T) {
 	}
 }
 
-// generatedRules returns the rules that the controllers ask for: of leases, and the others.
+// generatedRules returns the RBAC rules that the controllers request, split into those for leases and the rest.
 func generatedRules(t *testing.T) (leases, others []rbacv1.PolicyRule) {
 	t.Helper()
 	generated := read(t, "../config/rbac/role.yaml")
@@ -251,8 +250,7 @@ func TestExchange(t *testing.T) {
 	findsShards(t, &set.Spec.Template.Spec, "demo-shards")
 }
 
-// findsShards checks that each container is told where the shards are by a ConfigMap, and
-// that none has a token for the API server.
+// findsShards checks that each container gets the shard map from a ConfigMap, and that none has a token for the API server.
 func findsShards(t *testing.T, spec *corev1.PodSpec, name string) {
 	t.Helper()
 	i := slices.IndexFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == "shards" })
@@ -296,7 +294,7 @@ func TestExternalSubscriber(t *testing.T) {
 	}
 }
 
-// refused are values that are wrong, and how Helm names them.
+// refused pairs invalid values with what Helm's error calls them.
 var refused = map[string]string{
 	"imgae: {}": "imgae",
 	`operator: {replica: 1, replicas: many, workers: 0, logLevel: loud, extraArgs: [x]}
@@ -310,7 +308,7 @@ metrics: {podMonitor: {interval: slow}}`: "role exchanges lake keepFiles endpoin
 	"watchNamespaces: [a, a]": "watchNamespaces",
 }
 
-// A value that is wrong is refused, and named.
+// Helm rejects an invalid value and names it.
 func TestSchemaRefuses(t *testing.T) {
 	n := 0
 	for values, fields := range refused {
@@ -325,7 +323,7 @@ func TestSchemaRefuses(t *testing.T) {
 			}
 		}
 	}
-	for values, remedy := range map[string]string{ // what does not fit together
+	for values, remedy := range map[string]string{ // invalid combinations
 		"serviceAccount: {create: false}":                                            "serviceAccount.name",
 		"history: {enabled: true, tls: {enabled: false}, sql: {enabled: true}}":      "history.tls.enabled",
 		"gateway: {enabled: true}":                                                   "gateway.exchanges",
@@ -341,7 +339,7 @@ func TestSchemaRefuses(t *testing.T) {
 
 var flagOf = regexp.MustCompile(`^--([a-z-]+)`)
 
-// Whatever pods are given on their command line, their programs know.
+// Every argument that the chart passes to a pod is a flag of its program.
 func TestArgumentsAreFlags(t *testing.T) {
 	sources := map[string]string{}
 	for program, dirs := range map[string][]string{
@@ -396,7 +394,7 @@ type alert struct {
 
 var heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
 
-// Each alert says how bad it is, and where its remedy is written.
+// Each alert has a severity and points to its remedy.
 func TestAlertsHaveRemedies(t *testing.T) {
 	var rules struct {
 		Groups []struct {

@@ -17,8 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// kustomize returns the objects that a kustomization names, as plain resources; it
-// uses no other of kustomize's means.
+// kustomize returns the resources that a kustomization lists. It supports no other feature of kustomize.
 func kustomize(t *testing.T, dir string) []object {
 	t.Helper()
 	var k struct {
@@ -41,7 +40,7 @@ func kustomize(t *testing.T, dir string) []object {
 			out = append(out, parse(t, string(read(t, path)))...)
 		}
 	}
-	// Every manifest of the folder is named.
+	// The kustomization lists every manifest in the directory.
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -85,8 +84,7 @@ func TestKustomizations(t *testing.T) {
 	}
 }
 
-// The samples give every instrument that an exchange knows by itself, and the
-// accounts, exactly one shard, in the cluster that the sample exchange asks for.
+// In the sample exchange's cluster, each default instrument and the account stream belong to exactly one sample shard.
 func TestSamplesAreWhole(t *testing.T) {
 	set, err := order.DefaultSet()
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 )
 
-// A trader's gateway reads the shards with a certificate that may do so, and each flag finds its file.
+// A trader's gateway has a certificate that may read the shards, and every file that a flag names is mounted.
 func TestGateway(t *testing.T) {
 	objects := render(t, everything)
 	spec := &find[appsv1.StatefulSet](t, objects, "StatefulSet", "x-gateway").Spec.Template.Spec
@@ -58,7 +58,7 @@ func TestAGatewayForAnotherReleasesExchange(t *testing.T) {
 	}
 }
 
-// Names that YAML could take for something else stay names.
+// Names that YAML could parse as another type stay strings.
 func TestAGatewaysSecretsMayHaveAnyName(t *testing.T) {
 	_, volumes := containers(t, render(t, "exchange: {enabled: true}\ngateway: {enabled: true, keysSecretName: '2025', tls: {secretName: '1e3', hostSecretName: 'true'}}"), "x-gateway")
 	for volume, want := range map[string]string{"keys": "2025", "tls": "1e3", "host-tls": "true"} {

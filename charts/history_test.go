@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-// containers returns those of a Deployment by name, and the sources of its volumes.
+// containers returns a Deployment's containers by name, and its volume sources.
 func containers(t *testing.T, objects []object, name string) (map[string]corev1.Container, map[string]corev1.VolumeSource) {
 	t.Helper()
 	return partsOf(&find[appsv1.Deployment](t, objects, "Deployment", name).Spec.Template.Spec)
@@ -27,7 +27,7 @@ func partsOf(spec *corev1.PodSpec) (map[string]corev1.Container, map[string]core
 	return all, volumes
 }
 
-// mounts returns where a container has which volume.
+// mounts returns a container's volume mounts.
 func mounts(c *corev1.Container) map[string]string {
 	all := map[string]string{}
 	for _, m := range c.VolumeMounts {

@@ -24,8 +24,7 @@ const (
 	chart     = "countinghouse"
 	release   = "x"
 	namespace = "system"
-	// kubeVersion is the oldest that the chart takes; a helm that is built as a tool
-	// assumes an older one.
+	// kubeVersion is the oldest version that the chart accepts. A helm built as a Go tool assumes an older one.
 	kubeVersion = "v1.30.0"
 )
 
@@ -61,7 +60,7 @@ type rendered struct {
 	err          error
 }
 
-// renderings are kept, by values: a run of helm takes some tenths of a second.
+// renderings caches results by values, because each run of helm takes a few hundred milliseconds.
 var renderings = map[string]rendered{}
 
 // template renders the chart with values in YAML.
@@ -80,14 +79,14 @@ func template(t *testing.T, values string) (text, stderr string, err error) {
 	return r.text, r.stderr, r.err
 }
 
-// object is a rendered object: of its type where that is known, else a map.
+// object is a rendered object. It is decoded into its Go type if that is known, otherwise into a map.
 type object struct {
 	kind, name, namespace string
 	text                  string
 	typed                 any
 }
 
-// types are the kinds that are decoded strictly: a field that is not one is an error.
+// types lists the kinds that are decoded strictly: an unknown field is an error.
 var types = map[string]func() any{
 	"Deployment":               func() any { return new(appsv1.Deployment) },
 	"StatefulSet":              func() any { return new(appsv1.StatefulSet) },
@@ -166,7 +165,7 @@ func find[T any](t *testing.T, objects []object, kind, name string) *T {
 	return found
 }
 
-// pod returns the pod that an object is or makes, nil for none.
+// pod returns the spec of a Pod, or a workload's pod template. It returns nil for other objects.
 func pod(o object) (*corev1.PodSpec, *corev1.PodTemplateSpec) {
 	switch v := o.typed.(type) {
 	case *appsv1.Deployment:

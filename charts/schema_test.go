@@ -11,7 +11,7 @@ import (
 
 const valuesFile = "countinghouse/values.yaml"
 
-// Every value has a place in the schema, and the schema has no others.
+// The schema describes every value of the chart, and nothing else.
 func TestSchemaHasTheValues(t *testing.T) {
 	var document yamlv3.Node
 	if err := yamlv3.Unmarshal(read(t, valuesFile), &document); err != nil {
@@ -24,7 +24,7 @@ func TestSchemaHasTheValues(t *testing.T) {
 	compare(t, "", document.Content[0], schema)
 }
 
-// ownedByOthers are in the schema, and not the chart's: Helm gives every chart global.
+// ownedByOthers matches schema entries that the chart does not define. For example, Helm adds global to every chart.
 var ownedByOthers = regexp.MustCompile(`^(global|.*resources\.claims)$`)
 
 func compare(t *testing.T, prefix string, n *yamlv3.Node, schema map[string]any) {

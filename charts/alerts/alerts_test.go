@@ -25,8 +25,8 @@ const (
 	span  = 3 * time.Hour
 )
 
-// examples has for each alert series that must raise it, and series that must not. A value is what it always is, or a
-// series as in Prometheus' own tests. says is what the summary must contain.
+// examples gives, for each alert, series that must fire it and series that must not. A value is a constant, or a series in the
+// notation of Prometheus' own tests. The summary must contain says.
 var examples = map[string]struct{ bad, good, says string }{
 	"CountinghouseShardWithoutLeader": {
 		`storagenode_raft_leader{countinghouse_io_shard="s1",pod="s1-0"} 0; storagenode_raft_leader{countinghouse_io_shard="s1",pod="s1-1"} 0; storagenode_raft_leader{countinghouse_io_shard="s2",pod="s2-0"} 1`,
@@ -142,7 +142,7 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// load makes of "series; series" what Prometheus' own tests load. All have a namespace.
+// load turns "series; series" into the input format of Prometheus' own tests. Every series has a namespace.
 func load(example string) string {
 	steps := int(span / every)
 	out := fmt.Sprintf("load %v\n", every)
