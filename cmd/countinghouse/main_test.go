@@ -18,7 +18,7 @@ func execute(t *testing.T, args ...string) (stdout, stderr string, err error) {
 	return executeIn(t.Context(), args...)
 }
 
-// executeIn is execute with a context that ends when the caller says so.
+// executeIn is execute with the caller's context.
 func executeIn(ctx context.Context, args ...string) (stdout, stderr string, err error) {
 	var out, progress strings.Builder
 	root := newRoot()
@@ -64,7 +64,7 @@ func TestAnInterruptHasItsOwnExitCode(t *testing.T) {
 	}
 }
 
-// The command measures a start after a kill, and says whether the exchange is what it was.
+// The command times a restart after a kill, and reports whether the exchange recovered its state.
 func TestRestartCheck(t *testing.T) {
 	out, _, err := execute(t, "restart-check", "--records", "20000", "-o", "json")
 	if err != nil {
@@ -86,7 +86,7 @@ func TestHandoverToldToNobody(t *testing.T) {
 	}
 }
 
-// What the list says can be written to a file, and the file be read by an exchange.
+// The command's output is a valid instrument file for an exchange.
 func TestInstrumentsOfVenues(t *testing.T) {
 	out, _, err := execute(t, "instruments", "-o", "json")
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// commandLine is one that runs until it is interrupted.
+// commandLine is a command that runs until it is interrupted.
 type commandLine struct {
 	t         *testing.T
 	printed   *json.Decoder
@@ -44,7 +44,7 @@ func startLine(t *testing.T, args ...string) *commandLine {
 	return c
 }
 
-// opened is where a playground says that everything is.
+// opened holds the addresses and processes that a playground prints at its start.
 type opened struct {
 	HTTP, GRPC, Page, FIX string
 	Processes             []struct {
@@ -53,7 +53,7 @@ type opened struct {
 	}
 }
 
-// moves checks that the command says where a market is that moves, and that everything ends with it.
+// moves checks that the playground prints its addresses, that its market trades, and that all its processes stop with it.
 func (c *commandLine) moves(instruments ...string) {
 	c.t.Helper()
 	where := c.opened(instruments...)
@@ -62,7 +62,7 @@ func (c *commandLine) moves(instruments ...string) {
 	c.end(where)
 }
 
-// opened checks what a playground has when it says where it is.
+// opened reads the playground's addresses, and checks that the page, the FIX port and the books are ready.
 func (c *commandLine) opened(instruments ...string) (where opened) {
 	c.t.Helper()
 	if err := c.printed.Decode(&where); err != nil {
@@ -76,7 +76,7 @@ func (c *commandLine) opened(instruments ...string) (where opened) {
 	} else {
 		fix.Close()
 	}
-	for _, name := range instruments { // whoever comes can trade at once
+	for _, name := range instruments { // a new user can trade at once
 		book := get(c.t, where.HTTP+"/v1/instruments/"+name+"/book?depth=1")
 		if !strings.Contains(book, `"bids":[{`) || !strings.Contains(book, `"asks":[{`) {
 			c.t.Errorf("the book of %s has an empty side: %s", name, book)
@@ -97,7 +97,7 @@ func volumeAt(t *testing.T, where opened) int64 {
 	return 0
 }
 
-// trades waits until the volume is enough.
+// trades waits until enough accepts the traded volume.
 func (c *commandLine) trades(where opened, enough func(volume int64) bool) {
 	c.t.Helper()
 	for until := time.Now().Add(time.Minute); !enough(volumeAt(c.t, where)); time.Sleep(50 * time.Millisecond) {
@@ -124,7 +124,7 @@ func TestPlayground(t *testing.T) {
 	startLine(t, "playground", "-o", "json", "--replicas", "1", "--rate", "200").moves("IC2501", "IF2501", "IH2501")
 }
 
-// What the program has of a venue can be traded at once, also shares and coins, which nobody could sell at first.
+// A venue's built-in instruments can be traded at once. That includes shares and coins, which an account must hold to sell.
 func TestPlaygroundOfAVenue(t *testing.T) {
 	for venue, names := range map[string][]string{"szse": {"000001", "000002"}, "bybit-spot": {"BTCUSDT", "BTCUSDC", "ETHBTC"}} {
 		t.Run(venue, func(t *testing.T) {
@@ -141,7 +141,7 @@ func TestPlaygroundOfAVenue(t *testing.T) {
 	}
 }
 
-// recordingOf writes a recording of trades that are worth lots in all, if a lot is 0.01, and lasts 8 seconds.
+// recordingOf writes a recording of 8 seconds of trades. It also returns their total volume, in lots of 0.01.
 func recordingOf(t *testing.T) (file string, lots int64) {
 	t.Helper()
 	text := "id,timestamp,exchange.timestamp,price,volume,action,direction\n"
@@ -164,7 +164,7 @@ func recordingOf(t *testing.T) (file string, lots int64) {
 	return file, lots
 }
 
-// A recording goes on when the exchange that takes its orders is killed, and begins again when it has ended.
+// Playback of a recording survives a kill of the exchange, and starts over when it reaches the end.
 func TestPlaygroundOfARecording(t *testing.T) {
 	file, lots := recordingOf(t)
 	c := startLine(t, "playground", "-o", "json", "--replicas", "1", "--format", "l3", file, "--names", "BTCUSD", "--speed", "4")
@@ -184,7 +184,7 @@ func TestPlaygroundOfARecording(t *testing.T) {
 	c.end(where)
 }
 
-// The demo's exchange goes on with its books and accounts.
+// The demo's exchange can be resumed with its books and accounts.
 func TestADemoCanBeWatched(t *testing.T) {
 	c := startLine(t, "demo", "-o", "json", "--replicas", "1", "--no-kill", "--seconds", "1", "--rate", "1000", "--watch")
 	var report struct {

@@ -101,7 +101,7 @@ func fill(t *testing.T, m *client.Map) {
 	if ack, err := a.Recv(); err != nil || ack.Refusal != nil || ack.LastSeq != testRecords {
 		t.Fatalf("%+v, %v", ack, err)
 	}
-	for _, member := range m.Shards[0].Members { // which tests read from, too
+	for _, member := range m.Shards[0].Members { // tests read from followers too
 		for held := (audit.Held{}); held.Last < testRecords; time.Sleep(time.Millisecond) {
 			if held, err = (audit.Cluster{Client: c}).Held(ctx, "s1", member.ID, sym); err != nil {
 				t.Fatal(err)
@@ -214,7 +214,7 @@ func checkGet(t *testing.T, shards string) {
 	}
 }
 
-// checkTrimmed lets the first 400 records leave, and asks for some of them and for later ones.
+// checkTrimmed trims the first 400 records, then queries both trimmed and later ones.
 func checkTrimmed(t *testing.T, m *client.Map, shards string) {
 	c, err := client.New(m, client.Options{})
 	if err != nil {
@@ -295,8 +295,7 @@ func checkVerifyLive(t *testing.T, shards string) {
 	}
 }
 
-// checkDamaged flips one bit of the log's first entry: whole ones behind it tell
-// it from a write that a crash cut short.
+// checkDamaged flips one bit of the log's first entry. Intact entries follow, so it can not be mistaken for a torn write.
 func checkDamaged(t *testing.T, dir string) {
 	segments, err := filepath.Glob(filepath.Join(dir, "wal", "*.wal"))
 	if err != nil || len(segments) == 0 {

@@ -14,8 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 )
 
-// lonelyMember makes the directory of a stopped member of three whose others are
-// gone for good.
+// lonelyMember creates the data directory of a stopped member whose two peers are gone for good.
 func lonelyMember(t *testing.T) string {
 	t.Helper()
 	cfg := replica.Config{
@@ -34,7 +33,7 @@ func lonelyMember(t *testing.T) string {
 	return cfg.DataDir
 }
 
-// answering is execute with an answer to the question.
+// answering is execute with an answer to the confirmation prompt.
 func answering(t *testing.T, answer string, args ...string) (string, error) {
 	t.Helper()
 	var out, progress strings.Builder

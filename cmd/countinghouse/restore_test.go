@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The program that carries out a restore is found in PATH, and named if it is not there.
+// The restore program is looked up in PATH. If it is missing, the error names it.
 func TestRestoreNeedsAnotherProgram(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("PATH", dir)

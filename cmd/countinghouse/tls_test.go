@@ -11,8 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// The commands that read a cluster do so with a certificate, and are refused
-// without one, or with that of a role that may not.
+// Commands that read a cluster work with a certificate. They are refused without one, or if its role may not read.
 func TestCommandsWithCertificates(t *testing.T) {
 	ca := identitytest.Authority(t, "test")
 	dirOf := func(id identity.Identity) string {

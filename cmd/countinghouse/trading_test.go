@@ -9,7 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// The fields that machines rely on.
+// Scripts rely on these fields.
 var reportFields = []string{
 	"ok", "seed", "orders", "trades", "notifications", "batches", "order_latency_ns", "order_latency_during_failover_ns",
 	"failover_ms", "lag_records_max", "replicas_identical", "rebuild_identical",

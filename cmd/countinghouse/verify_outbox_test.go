@@ -12,8 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// writtenOutbox returns an outbox of three segments with 80 records, and its
-// writer, which is still at work.
+// writtenOutbox returns an outbox with 80 records in three segments, and its writer, which is still open.
 func writtenOutbox(t *testing.T) (string, *outbox.Writer) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "outbox")
@@ -65,7 +64,7 @@ func TestVerifyOutbox(t *testing.T) {
 	}
 }
 
-// A half-written copy is what a kill leaves: it is shown, and harmless.
+// A kill can leave a half-written copy. It is reported, but as harmless.
 func TestVerifyOutboxWithAHarmlessFinding(t *testing.T) {
 	dir, w := writtenOutbox(t)
 	if err := w.Close(); err != nil {

@@ -22,7 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// Whatever is wrong is named, with the flag, and nothing is created.
+// A bad command line gives an error that names the flag, and creates nothing.
 func TestBadCommandLines(t *testing.T) {
 	shards := noStorage(t, "test")
 	file := func(text string) string {
@@ -123,8 +123,8 @@ func TestHelpNamesTheFlags(t *testing.T) {
 	}
 }
 
-// A started program says so in one line, serves its metrics, and ends in good
-// order on SIGTERM; a second one on the same outbox is turned away meanwhile.
+// The program prints one line when it is ready, serves metrics, and shuts down cleanly on SIGTERM. While it runs, a second one on
+// the same outbox is refused.
 func TestProgram(t *testing.T) {
 	outbox := filepath.Join(t.TempDir(), "outbox")
 	shards := noStorage(t, "test")
@@ -165,8 +165,8 @@ func TestProgram(t *testing.T) {
 	}
 }
 
-// While it recovers, here from shards that do not answer, the program says so on
-// the port on which it will take orders, and shows its metrics.
+// During recovery the program reports its state on the order port and serves metrics. Here recovery lasts
+// because the shards do not answer.
 func TestHealthDuringRecovery(t *testing.T) {
 	p, _ := begin(t, "--shards", noStorage(t, "test"), "--outbox", filepath.Join(t.TempDir(), "outbox"), "--storage-wait", "1m",
 		"--metrics-listen", "127.0.0.1:0")
@@ -191,7 +191,7 @@ func TestHealthDuringRecovery(t *testing.T) {
 	}
 }
 
-// metricsOf reads the metrics where the program's log says that they are.
+// metricsOf fetches the metrics from the address in the program's log.
 func metricsOf(t *testing.T, p *process) string {
 	t.Helper()
 	r, err := http.Get(regexp.MustCompile(`http://127\.0\.0\.1:\d+/metrics`).FindString(p.log.String()))

@@ -71,9 +71,8 @@ func (p *process) mustRun(t *testing.T) {
 	}
 }
 
-// Exchange and subscriber are killed at random instants while orders flow, one of
-// them or both at once. Every order that was answered is stored once, and what was
-// called durable was stored by then.
+// The exchange, the subscriber or both are killed at random instants while orders flow. Every answered order is stored once, and
+// an order reported as durable was already stored at that time.
 func TestEitherProcessIsKilled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -82,12 +81,12 @@ func TestEitherProcessIsKilled(t *testing.T) {
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	w := newTwoProcesses(t)
-	s := w.carry(t) // first of all: there is no outbox yet
+	s := w.carry(t) // started first, before the outbox exists
 	s.await(t, "has not created the outbox yet")
 	var all []ack
 	killed := map[string]int{}
 	for round := range kills + 1 {
-		if rng.IntN(3) == 0 { // the recovery is not spared either
+		if rng.IntN(3) == 0 { // sometimes kill it during recovery too
 			p, _ := begin(t, w.exchange...)
 			time.Sleep(time.Duration(rng.Int64N(int64(100 * time.Millisecond))))
 			p.kill()
@@ -130,8 +129,8 @@ func TestEitherProcessIsKilled(t *testing.T) {
 	mustHaveAll(t, w.client, all)
 }
 
-// The exchange trades while no subscriber runs and all storage is stopped, and what
-// it took is carried later, in whichever order the processes come back.
+// The exchange trades while no subscriber runs and all storage is stopped. Its records are delivered later,
+// in whichever order the processes come back.
 func TestTradesWithoutSubscriberAndStorage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -153,7 +152,7 @@ func TestTradesWithoutSubscriberAndStorage(t *testing.T) {
 			t.Fatalf("order %d was called durable, and nothing is stored", a.orderID)
 		}
 	}
-	// Without the stores it starts from its outbox alone, and trades again.
+	// Without the shards it starts from its outbox alone, and trades again.
 	p = mustStart(t, append(append([]string{}, w.exchange...), "--offline-after", "50ms")...)
 	s := w.carry(t)
 	s.await(t, "has not fenced earlier writers yet")
@@ -168,8 +167,7 @@ func TestTradesWithoutSubscriberAndStorage(t *testing.T) {
 	mustHaveAll(t, w.client, append(acks, more...))
 }
 
-// tradeFor lets traders loose on an exchange that is not killed. It returns what
-// they were told by then.
+// tradeFor runs traders against an exchange for d, and returns their answers.
 func tradeFor(t *testing.T, p *process, d time.Duration) []ack {
 	t.Helper()
 	tr := &trader{rng: rand.New(rand.NewPCG(7, 7))}
@@ -185,7 +183,7 @@ func tradeFor(t *testing.T, p *process, d time.Duration) []ack {
 	return tr.acks
 }
 
-// What was published is carried while the exchange does not run.
+// Published records are delivered while the exchange is down.
 func TestCarriesWithoutTheExchange(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -220,8 +218,8 @@ func TestCarriesWithoutTheExchange(t *testing.T) {
 	}
 }
 
-// A stopped subscriber keeps a second one out; when it is dead, the second one goes
-// on. Nobody carries beside an exchange that does so itself.
+// A paused subscriber locks a second one out, which takes over once the first is dead. No external
+// subscriber delivers while the exchange does so itself.
 func TestOneSubscriberAtATime(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -260,8 +258,7 @@ func TestOneSubscriberAtATime(t *testing.T) {
 	}
 }
 
-// An exchange that went on elsewhere has fenced the old one. The old subscriber
-// writes no more, and tells its exchange, which stops.
+// An exchange on another outbox fences the old one. The old subscriber stops writing and tells its exchange, which stops too.
 func TestAnotherExchangeTakesOver(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -274,7 +271,7 @@ func TestAnotherExchangeTakesOver(t *testing.T) {
 	if err := s.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	// For these records, of both shards, there is no room in the other history.
+	// These records, on both shards, conflict with the other exchange's history.
 	for traded := map[string]bool{}; !traded["IF2501"] || !traded["IC2501"]; {
 		for _, a := range tradeFor(t, old, 50*time.Millisecond) {
 			traded[a.instrument] = true
@@ -300,12 +297,12 @@ func TestAnotherExchangeTakesOver(t *testing.T) {
 	s.mustRun(t)
 }
 
-// newArgs returns arguments of which a later one wins.
+// newArgs returns a copy of args with more appended. If a flag is repeated, the later one wins.
 func newArgs(args []string, more ...string) []string {
 	return append(append([]string{}, args...), more...)
 }
 
-// Ready says whether records are carried, and what is waited for.
+// The readiness check says whether the subscriber is delivering, or what it is waiting for.
 func TestSubscriberTellsWhatItWaitsFor(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")

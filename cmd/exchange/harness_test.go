@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// carry runs the command by which another process carries the records.
+// carry runs the external subscriber's command.
 func carry(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -84,7 +84,7 @@ func storage(t *testing.T) (*localcluster.Cluster, string) {
 	return c, path
 }
 
-// noStorage writes a shard map whose nodes nobody runs.
+// noStorage writes a shard map whose nodes are not running.
 func noStorage(t *testing.T, cluster string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "shards.yaml")
@@ -99,7 +99,7 @@ func noStorage(t *testing.T, cluster string) string {
 type process struct {
 	cmd     *exec.Cmd
 	address string // empty when it ended before it took orders
-	ready   string // what it printed then
+	ready   string // its ready line
 	log     *testlog.Buffer
 	exited  chan struct{}
 }
@@ -156,7 +156,7 @@ func startProgram(t *testing.T, args ...string) (p *process, out io.Reader) {
 	return p, out
 }
 
-// mustStart is start that insists on a program that takes orders.
+// mustStart is start, but fails the test unless the program takes orders.
 func mustStart(t *testing.T, args ...string) *process {
 	t.Helper()
 	p := start(t, args...)

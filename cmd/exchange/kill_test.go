@@ -18,9 +18,9 @@ import (
 
 const (
 	kills         = 20
-	traders       = 3 // sessions at a time
+	traders       = 3 // concurrent sessions
 	accountsTotal = 12
-	inFlightMax   = 200 // requests of a session that are not answered
+	inFlightMax   = 200 // unanswered requests per session
 )
 
 // ack is what a client was told about an order.
@@ -41,7 +41,7 @@ type trader struct {
 	resting []ack
 }
 
-// run calls opened when the session is there, or can not be.
+// run calls opened once the session is open, or has failed to open.
 func (tr *trader) run(ctx context.Context, entry pb.OrderEntryClient, opened func()) error {
 	s, err := entry.Session(ctx)
 	opened()
@@ -117,9 +117,8 @@ func (tr *trader) request(id uint64) *pb.SessionRequest {
 	}}}
 }
 
-// Twenty times the exchange is killed in the middle of orders. After each start
-// it is what an independent replay of the stores is, and everything that anybody
-// was told is there: what was called durable even before the start.
+// The exchange is killed twenty times while orders flow. After each restart its state equals an independent replay of the shards,
+// and every answered order is stored. Orders reported as durable are stored even before the restart.
 func TestKilledTwentyTimes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -139,7 +138,7 @@ func TestKilledTwentyTimes(t *testing.T) {
 	}
 	var all []ack
 	for round := range kills + 1 {
-		if rng.IntN(3) == 0 { // the recovery is not spared either
+		if rng.IntN(3) == 0 { // sometimes kill it during recovery too
 			p, _ := begin(t, args...)
 			time.Sleep(time.Duration(rng.Int64N(int64(200 * time.Millisecond))))
 			p.kill()
@@ -177,8 +176,7 @@ func fund(t *testing.T, p *process) {
 	}
 }
 
-// tradeAndKill lets traders loose on the exchange, kills it at a random instant after
-// they have reached it, and returns what they were told.
+// tradeAndKill starts traders, kills the exchange at a random instant after they have connected, and returns their answers.
 func tradeAndKill(t *testing.T, p *process, rng *rand.Rand) []ack {
 	t.Helper()
 	instant := 20*time.Millisecond + time.Duration(rng.Int64N(int64(200*time.Millisecond)))
@@ -206,10 +204,10 @@ func tradeAndKill(t *testing.T, p *process, rng *rand.Rand) []ack {
 	return acks
 }
 
-// answersMin is how many answers each exchange gives at the least before it is killed.
+// answersMin is the minimum number of answers that an exchange gives before it is killed.
 const answersMin = 10
 
-// answered waits until traders were answered so often, however busy the machine is.
+// answered waits until the traders have answersMin answers, however busy the machine is.
 func answered(t *testing.T, list ...*trader) {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
@@ -228,19 +226,19 @@ func answered(t *testing.T, list ...*trader) {
 	}
 }
 
-// mustEqualReplay compares an exchange that has just started with what an
-// independent replay makes of the stores. It returns how many of the records count.
+// mustEqualReplay compares a freshly started exchange with an independent replay of the shards. It returns
+// the number of records that are not void.
 func mustEqualReplay(t *testing.T, c *client.Client, p *process) (records, global uint64) {
 	t.Helper()
 	control := pb.NewControlClient(p.dial(t))
-	reached := uint64(0) // by the stores
+	reached := uint64(0) // by the shards
 	for end := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
-		st, err := control.State(t.Context(), &pb.StateRequest{}) // again each time: it may still publish, such as listings
+		st, err := control.State(t.Context(), &pb.StateRequest{}) // each time: it may still publish listings
 		if err != nil {
 			t.Fatal(err)
 		}
 		built, err := exchange.Rebuild(t.Context(), c, exchange.RebuildOptions{})
-		if err == nil && built.GlobalSeq == st.GlobalSeq { // else some are on their way to the stores
+		if err == nil && built.GlobalSeq == st.GlobalSeq { // otherwise records are still in flight
 			if hash := built.State.Hash(); hash != st.Hash {
 				t.Fatalf("the exchange after its start is %s, the replay of %d records %s", st.Hash, built.Records, hash)
 			}
@@ -271,7 +269,7 @@ func stored(t *testing.T, c *client.Client) map[string]uint64 {
 	return last
 }
 
-// mustHaveDurable checks, while no exchange runs, what was called durable.
+// mustHaveDurable checks that the orders reported as durable are stored. No exchange may be running.
 func mustHaveDurable(t *testing.T, c *client.Client, acks []ack) {
 	t.Helper()
 	last := stored(t, c)
@@ -287,8 +285,7 @@ func mustHaveDurable(t *testing.T, c *client.Client, acks []ack) {
 	t.Logf("%d requests acknowledged, %d of them as durable", len(acks), durable)
 }
 
-// mustHaveAll checks that the stores hold the order of every answer, at or
-// before the number it was answered with.
+// mustHaveAll checks that every answered order is stored, at or before the sequence number in its answer.
 func mustHaveAll(t *testing.T, c *client.Client, acks []ack) {
 	t.Helper()
 	inserts := map[string]uint64{} // seq by instrument and order id

@@ -22,7 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// member is one of two exchanges, which are started again and again.
+// member is one exchange of a pair, across its restarts.
 type member struct {
 	address, outbox string
 	args            []string
@@ -68,7 +68,7 @@ func (m *member) start(t *testing.T) {
 	m.p.address = m.address
 }
 
-// takesOrders waits until one of the exchanges does, and returns it.
+// takesOrders waits until an exchange other than but takes orders, and returns it.
 func takesOrders(t *testing.T, both [2]*member, but *member) *member {
 	t.Helper()
 	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
@@ -99,9 +99,8 @@ func spawnLines(t *testing.T, s *said, args ...string) *process {
 	return p
 }
 
-// Of two exchanges one takes orders. Whichever is killed or halted, the other one takes over,
-// nothing durable is lost. If another process delivers the records, a kill of the exchange
-// loses nothing at all.
+// One exchange of a pair takes orders. If it is killed or paused, the other takes over and no durable record is lost. With an
+// external subscriber, a kill of the exchange loses nothing at all.
 func TestPair(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -166,8 +165,7 @@ func testPair(t *testing.T, external bool) {
 	}
 }
 
-// mustCount checks that the records of all answers are stored, and count: no history cut
-// has given them up.
+// mustCount checks that the records of all answers are stored, and that no history cut has voided them.
 func mustCount(t *testing.T, c *client.Client, acks map[ack]bool) {
 	t.Helper()
 	type span struct{ from, to uint64 }
@@ -209,8 +207,8 @@ func awaitStandby(t *testing.T, m *member) {
 	}
 }
 
-// tradeAgainst sends orders to an exchange for a moment and goes on. end ends that, and
-// returns what was answered.
+// tradeAgainst starts a trader and returns after a moment, while it is still sending orders. end stops it
+// and returns its answers.
 func tradeAgainst(t *testing.T, p *process, rng *rand.Rand) (tr *trader, end func(*trader) []ack) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -232,7 +230,7 @@ func tradeAgainst(t *testing.T, p *process, rng *rand.Rand) (tr *trader, end fun
 	}
 }
 
-// Any number of processes can follow the two exchanges. They begin with a checkpoint of these, and answer queries.
+// Any number of followers can track the pair. They start from one of its checkpoints, and answer queries.
 func TestFollowersAnswerQueries(t *testing.T) {
 	_, shards := storage(t)
 	both := twoMembers(t, shards, false)
@@ -272,8 +270,7 @@ func TestFollowersAnswerQueries(t *testing.T) {
 	}
 }
 
-// An exchange that was alone gets a second one while it trades. That does not take over
-// before the first is restarted, as one of two.
+// A second exchange joins one that is trading alone. It does not take over until the first has been restarted as part of a pair.
 func TestSecondExchangeComesLater(t *testing.T) {
 	_, shards := storage(t)
 	both := [2]*member{}

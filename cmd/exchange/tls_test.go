@@ -32,8 +32,7 @@ func connect(t *testing.T, address string, c credentials.TransportCredentials) *
 	return conn
 }
 
-// An exchange and its storage, all with certificates: orders become durable, and
-// each party may do its own.
+// With certificates on the exchange and its storage, orders become durable, and each role may make its own calls.
 func TestTradingWithCertificates(t *testing.T) {
 	ca := identitytest.Authority(t, "test")
 	dirOf := func(id identity.Identity) string {
@@ -105,7 +104,7 @@ func TestTradingWithCertificates(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, p.log)
 	}
 
-	// The same with another process that carries the records: it has the exchange's role.
+	// The same with an external subscriber, which uses the exchange's role.
 	refused, _ := spawn(t, "subscriber", "--shards", shards, "--outbox", outbox, "--tls-dir", dirOf(role(identity.Reader)))
 	if <-refused.exited; refused.cmd.ProcessState.ExitCode() != program.ExitUsage || !strings.Contains(refused.log.String(), "--tls-dir") {
 		t.Errorf("with a reader's certificate the subscriber ended with %v: %s", refused.cmd.ProcessState, refused.log)

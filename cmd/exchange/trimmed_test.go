@@ -70,7 +70,7 @@ func TestStartsFromAnArchive(t *testing.T) {
 	}
 }
 
-// trimAll lets every record leave the shards.
+// trimAll trims every record from the shards.
 func trimAll(t *testing.T, m *client.Map) {
 	t.Helper()
 	c, err := client.New(m, client.Options{})

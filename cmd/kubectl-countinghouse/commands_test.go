@@ -19,7 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// screens are what people see in the situations that a shard can be in.
+// screens lists the commands and shard states whose output is checked.
 var screens = map[string]struct {
 	before func(*world)
 	input  string
@@ -99,8 +99,7 @@ var screens = map[string]struct {
 	}},
 }
 
-// operate has the operator do its part once the shard is asked for a recovery: one
-// phase at each look.
+// operate simulates the operator during a requested recovery. It advances one phase each time the plugin polls.
 func (w *world) operate(refuses string) {
 	phases := []v1.RecoveryPhase{v1.RecoveryIsolating, v1.RecoveryRestarting, v1.RecoveryRefilling, v1.RecoveryDone}
 	w.seen = func(s *v1.InstrumentShard) {
@@ -148,7 +147,7 @@ func TestScreens(t *testing.T) {
 	}
 }
 
-// Nothing is written before the survivor's name was typed, and then its annotation.
+// The command writes nothing until the user has typed the survivor's name, and then only the annotation.
 func TestRecoverWritesOnlyTheDecision(t *testing.T) {
 	w := newWorld(t)
 	w.loseQuorum()
@@ -232,8 +231,7 @@ func TestPlans(t *testing.T) {
 	}
 }
 
-// What the API server refuses is named by its field, and a shard that is not there
-// yet is planned too.
+// If the API server rejects a file, the error names the field. A shard that does not exist yet gets a plan too.
 func TestPlansOfOtherFiles(t *testing.T) {
 	w := newWorld(t)
 	file := strings.NewReplacer("REPLICAS", "4", "IMAGE", "x").Replace(manifest)

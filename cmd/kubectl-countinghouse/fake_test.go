@@ -37,10 +37,10 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 
-// noon is when everything happens.
+// noon is the fixed time of all tests.
 var noon = time.Date(2026, 11, 28, 12, 0, 0, 0, time.UTC)
 
-// world is an API server and members that answer as they are told.
+// world is a fake API server, and members with scripted answers.
 type world struct {
 	t     *testing.T
 	kube  kube.WithWatch
@@ -56,8 +56,8 @@ type fakeNode struct {
 	status   *storagepb.StatusResponse
 	held     []*storagepb.InstrumentStats
 	findings []string
-	moved    string       // where leadership was asked to go
-	busy     atomic.Int32 // how many of the next questions fail
+	moved    string       // target of the requested leadership transfer
+	busy     atomic.Int32 // number of upcoming calls that fail
 }
 
 func (n *fakeNode) Status(context.Context, *storagepb.StatusRequest) (*storagepb.StatusResponse, error) {
@@ -104,7 +104,7 @@ func newWorld(t *testing.T) *world {
 				if err := c.Get(ctx, key, now); err != nil {
 					return err
 				}
-				w.seen(now) // the operator is at work between two looks
+				w.seen(now) // the operator acts between two polls
 			}
 			return c.Get(ctx, key, o, opts...)
 		},
@@ -153,7 +153,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// fakeExchange answers what it does.
+// fakeExchange reports a given role.
 type fakeExchange struct {
 	exchangepb.UnimplementedControlServer
 	role *exchangepb.RoleResponse
@@ -181,8 +181,8 @@ func (w *world) exchange(pod string, role *exchangepb.RoleResponse) {
 	w.addrs[pod] = l.Addr().String()
 }
 
-// dryRun answers a server-side apply as an API server does: with what it would
-// store, or why it would not. Nothing may be applied for good.
+// dryRun answers a server-side apply like an API server: with the object that it would store, or an error.
+// Only dry runs are allowed.
 func (w *world) dryRun(ctx context.Context, c kube.Client, o runtime.ApplyConfiguration, opts []kube.ApplyOption) error {
 	var options kube.ApplyOptions
 	options.ApplyOptions(opts)
@@ -225,7 +225,7 @@ func (w *world) create(o kube.Object) {
 	}
 }
 
-// serve lets a member answer on a port of its own.
+// serve starts a member's server on its own port.
 func (w *world) serve(id string, n *fakeNode) {
 	w.t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -305,7 +305,7 @@ func setCondition(s *v1.InstrumentShard, kind, status, reason, message string) {
 	})
 }
 
-// loseQuorum leaves futures-2 alone.
+// loseQuorum makes futures-2 the only survivor.
 func (w *world) loseQuorum() {
 	w.t.Helper()
 	for _, id := range []string{"futures-0", "futures-1"} {
@@ -374,7 +374,7 @@ func (w *world) execute(input string, args ...string) (string, error) {
 	return text, err
 }
 
-// golden compares a screen with the one that somebody has looked at.
+// golden compares output with its golden file.
 func golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name+".txt")

@@ -23,8 +23,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// apiServer forwards ports of pods as one does that knows no websockets: to the
-// address of a member, or with an error of the kubelet's where there is none.
+// apiServer forwards pod ports like an API server without WebSocket support. It connects to the member's address, or returns a
+// kubelet error if the pod has none.
 func apiServer(t *testing.T, addresses map[string]string) *rest.Config {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -69,8 +69,7 @@ func apiServer(t *testing.T, addresses map[string]string) *rest.Config {
 	return &rest.Config{Host: s.URL}
 }
 
-// A member is asked through the API server, with calls over more than one
-// connection, and the kubelet's reason reaches the caller.
+// Calls reach a member through the API server, over more than one connection. A kubelet error reaches the caller.
 func TestMembersAreReachedThroughTheAPIServer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// obey has the operator replace or end one pod at each look, as the shard asks for.
+// obey simulates the operator. Each time the plugin polls, it replaces or stops one pod, as the shard requests.
 func (w *world) obey() {
 	w.seen = func(s *v1.InstrumentShard) {
 		hash, err := built.SpecHash(s)
@@ -88,7 +88,7 @@ func TestRequests(t *testing.T) {
 	}
 }
 
-// The report has states and logs, and neither secrets nor what looks like one.
+// The report contains states and logs, but no secrets and nothing that looks like one.
 func TestReport(t *testing.T) {
 	w := newWorld(t)
 	secret := &corev1.Secret{StringData: map[string]string{"key": "hunter3"}}
@@ -168,7 +168,7 @@ func TestAHibernatedShardIsNotRestarted(t *testing.T) {
 	})
 }
 
-// A lease may be current, or unknown, while nobody stores the shard's status.
+// The status can be outdated even while the operator's lease is current or unknown.
 func TestAnOutdatedStatusIsNotBelieved(t *testing.T) {
 	for _, lease := range []string{"system/operator", ""} {
 		w := newWorld(t)

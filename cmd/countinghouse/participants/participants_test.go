@@ -16,7 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// exchange notes what it is asked, and refuses the participant "nobody".
+// exchange records its requests, and refuses the participant "nobody".
 type exchange struct {
 	pb.UnimplementedParticipantsServer
 	asked *pb.SetTradingRequest

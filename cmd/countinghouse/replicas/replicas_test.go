@@ -49,7 +49,7 @@ func TestReplicasAreCompared(t *testing.T) {
 	}
 }
 
-// Members that have applied the same entries, and differ, will not become the same.
+// Members that differ after applying the same entries will never converge.
 func TestASteadyDifferenceIsDamage(t *testing.T) {
 	shard := client.Shard{Name: "s1", Instruments: []string{"A"}}
 	var cmp comparison
