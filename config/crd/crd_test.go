@@ -12,8 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// The operator brings the definition up to date, whoever has installed it, and leaves a
-// newer one alone.
+// The operator updates the CRD, whoever installed it, but leaves a newer one alone.
 func TestDefinitionIsBroughtUpToDate(t *testing.T) {
 	status := func(d *extensionsv1.CustomResourceDefinition) map[string]extensionsv1.JSONSchemaProps {
 		return d.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"].Properties
