@@ -152,8 +152,8 @@ func TestAPIServerOlderShardOwnsTheInstrument(t *testing.T) {
 	}
 }
 
-// This is TestOperatorStoppedAfterEveryWrite with a real API server, which is slower: each run stops the operator after a few of
-// the writes, others each time.
+// This is TestOperatorStoppedAfterEveryWrite against a real API server. That is slower, so each run stops the operator after only
+// a few of the writes, different ones each time.
 func TestAPIServerOperatorStopped(t *testing.T) {
 	for _, name := range []string{"one member", "a volume is lost"} {
 		t.Run(name, func(t *testing.T) {

@@ -19,8 +19,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 )
 
-// around has the objects around the members, and a change that somebody else makes to
-// each.
+// around lists a shard's supporting objects, each with a change that somebody else makes to it.
 var around = map[string]struct {
 	name   string
 	empty  func() client.Object

@@ -52,7 +52,7 @@ func (w *world) pass(d time.Duration) {
 	w.converge()
 }
 
-// waits advances the clock by the time that n changes of secrets may need.
+// waits advances the clock by the time that n changes of secrets may take to propagate.
 func (w *world) waits(n int) {
 	w.t.Helper()
 	for range n {

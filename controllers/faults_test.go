@@ -51,7 +51,7 @@ func TestVolumesStayWhileNobodyReplacesThem(t *testing.T) {
 	}
 }
 
-// The policy of a paused shard counts too when it is deleted.
+// A change of the retention policy takes effect even if the shard is paused when it is deleted.
 func TestPolicyOfAPausedShard(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -101,8 +101,8 @@ func TestVolumesOfAbandonedMembersOutlastALaterShard(t *testing.T) {
 	}
 }
 
-// The pod of a member that has lost its claim votes until the replacement does. A rollout
-// must not take it away, because it would not come back.
+// A member that has lost its claim keeps voting until its replacement does. A rollout must not delete its
+// pod, which would not come back.
 func TestALostMemberVotesUntilItIsReplaced(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -122,7 +122,7 @@ func TestALostMemberVotesUntilItIsReplaced(t *testing.T) {
 	w.expect()
 }
 
-// A fence that the operator has refused is refused also when the pod is made again.
+// A fence that the operator has refused stays refused when the pod is recreated.
 func TestTheQuorumIsNeverFenced(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -137,8 +137,7 @@ func TestTheQuorumIsNeverFenced(t *testing.T) {
 	}
 }
 
-// A quota that refuses the volume of a new member does not keep the pods of the others from
-// coming back.
+// If a quota blocks a new member's volume, the other members' pods are still recreated.
 func TestARefusedVolumeStopsNoPods(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -164,7 +163,7 @@ func TestARefusedVolumeStopsNoPods(t *testing.T) {
 	}
 }
 
-// While a shard waits for somebody, its status stays as it is, however late it gets.
+// While a shard waits for a person to act, its status does not change, however much time passes.
 func TestAStalledShardCausesNoWrites(t *testing.T) {
 	for name, stall := range map[string]func(*world){
 		"quorum": func(w *world) {
@@ -196,8 +195,8 @@ func TestAStalledShardCausesNoWrites(t *testing.T) {
 	}
 }
 
-// Of two operators, as of two releases of the chart, one looks after a shard, even if neither
-// can read the other's lease. The other takes it when the first one is gone.
+// With two operators, as from two releases of the chart, only one manages a shard, even if neither can read the other's lease.
+// The second takes over when the first is gone.
 func TestOneOperatorForAShard(t *testing.T) {
 	w := newWorld(t)
 	w.lease = "first/operator"
@@ -211,7 +210,7 @@ func TestOneOperatorForAShard(t *testing.T) {
 			t.Errorf("%s: %d writes to the shard of another operator", lease, n)
 		}
 	}
-	for range 3 { // the first one works on
+	for range 3 { // the first one keeps running
 		w.spec(func(s *v1.InstrumentShardSpec) {
 			s.Instruments = append(s.Instruments, fmt.Sprintf("I%d", len(s.Instruments)))
 		})
@@ -239,7 +238,7 @@ func TestOneOperatorForAShard(t *testing.T) {
 	}
 }
 
-// A ConfigMap of somebody else stays as it is, even if it has the name of the operator's.
+// The operator leaves a foreign ConfigMap alone, even if it has the same name as its own.
 func TestAConfigMapOfSomebodyElse(t *testing.T) {
 	w := newWorld(t)
 	w.lease = "first/operator"
@@ -256,7 +255,7 @@ func TestAConfigMapOfSomebodyElse(t *testing.T) {
 	}
 }
 
-// New members that can not start are taken back with the number of members.
+// Lowering replicas again removes new members that could not start.
 func TestAnAdditionIsTakenBack(t *testing.T) {
 	for name, stuck := range map[string]func(*world){
 		"no pod starts":       func(w *world) { w.cluster = func() { w.dead["futures-3"] = true } },
@@ -283,7 +282,7 @@ func TestAnAdditionIsTakenBack(t *testing.T) {
 	}
 }
 
-// A quota that refuses the pod of a new member stops no change of the others.
+// If a quota blocks a new member's pod, the rollout to the other members continues.
 func TestARefusedPodStopsNoRollout(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -307,8 +306,8 @@ func TestARefusedPodStopsNoRollout(t *testing.T) {
 	}
 }
 
-// A shard that never had a leader has no records: volume claims that somebody deletes, for
-// example because their storage class does not work, are made again.
+// A shard that never had a leader has no records. So its claims are recreated if somebody deletes them, for example because their
+// storage class does not work.
 func TestAShardThatNeverFormedGetsNewClaims(t *testing.T) {
 	w := newWorld(t)
 	all := []string{"futures-0", "futures-1", "futures-2"}
@@ -328,7 +327,7 @@ func TestAShardThatNeverFormedGetsNewClaims(t *testing.T) {
 	w.expect()
 }
 
-// A fenced member is taken back also when the shard has no leader without it.
+// A fence can be lifted even if the shard has no leader without the fenced member.
 func TestAFencedMemberSavesTheQuorum(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -343,7 +342,7 @@ func TestAFencedMemberSavesTheQuorum(t *testing.T) {
 	}
 }
 
-// A fence does not take a member away that has come to be needed.
+// A fence is not applied while the quorum needs the member.
 func TestAFenceWaitsForTheOthers(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -368,7 +367,7 @@ func TestAFenceWaitsForTheOthers(t *testing.T) {
 	}
 }
 
-// The name of a member that was replaced takes no other member's place in a fence.
+// A former member's name in the fence annotation does not keep another member from being fenced.
 func TestAFenceOfAFormerMemberIsForgotten(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -379,7 +378,7 @@ func TestAFenceOfAFormerMemberIsForgotten(t *testing.T) {
 	}
 }
 
-// Members that do not run read their certificates when they start: nobody waits for them.
+// A rotation does not wait for stopped members. They read their certificates when they start.
 func TestHibernationStopsNoRotation(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)

@@ -90,7 +90,7 @@ func newFleet(t *testing.T) *fleet {
 	}
 	f.began = time.Now()
 	r := &Reconciler{
-		Now:    func() time.Time { return f.began }, // nobody binds the claims here, which the operator would look into after a minute
+		Now:    func() time.Time { return f.began }, // frozen: the operator would check on unbound claims after a minute
 		Client: &countedReads{m.GetClient(), &f.looks}, Defaults: built.Defaults{Image: "countinghouse:test"}, Namespace: "countinghouse-system",
 		Dial: f.dial, Events: m.GetEventRecorder("countinghouse"),
 	}

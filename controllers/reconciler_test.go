@@ -127,7 +127,7 @@ var scenarios = map[string]func(*world){
 	"restored from a lake": func(w *world) {
 		w.createShard(3)
 		lake := &v1.RestoreSpec{Lake: "s3://history/exchange", Image: "lake:test"}
-		for _, r := range []*v1.RestoreSpec{lake, nil, {ClaimName: "another", Image: "lake:test"}} { // what comes later has no effect
+		for _, r := range []*v1.RestoreSpec{lake, nil, {ClaimName: "another", Image: "lake:test"}} { // later changes have no effect
 			w.spec(func(s *v1.InstrumentShardSpec) { s.Restore = r })
 			w.converge()
 		}

@@ -21,11 +21,10 @@ import (
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-// refusalText is what a webhook, a policy or a missing right says.
+// refusalText stands for the message of a webhook, a policy or a missing permission.
 const refusalText = "the policy of this test"
 
-// refuse has the API server refuse a kind of write to a kind of object while on is set. It
-// returns how often it did.
+// refuse makes the API server reject one verb on one kind of object while on is set. It returns a counter of the rejections.
 func (w *world) refuse(verb, kind string, on *bool) (times *int) {
 	return w.fail(verb, kind, on, apierrors.NewForbidden(corev1.Resource(kind), "", errors.New(refusalText)))
 }
@@ -69,8 +68,8 @@ func (w *world) fail(verb, kind string, on *bool, with error) (times *int) {
 	return times
 }
 
-// Whatever the API server refuses, a shard keeps its members, its status says what is refused,
-// and nobody has to do more than to lift the refusal.
+// Whichever write the API server rejects, the shard keeps its members and its status names the rejection. Once the write is
+// allowed again, the shard recovers by itself.
 func TestEveryRefusedWrite(t *testing.T) {
 	around := []client.Object{&corev1.Service{}, &policyv1.PodDisruptionBudget{}, &networkingv1.NetworkPolicy{}}
 	writes := map[string][]string{
@@ -109,7 +108,7 @@ func TestEveryRefusedWrite(t *testing.T) {
 					t.Errorf("refused %d times, and the status does not say it: %+v", *times, w.shard().Status.Conditions)
 				}
 				if kind == "*v1.PodDisruptionBudget" || verb+kind == "patch*v1.Pod" {
-					w.broken = nil // drains go by an old budget, and the scheduler by old labels
+					w.broken = nil // drains use the old budget, and the scheduler the old labels
 				}
 				on = false
 				w.pass(managerMax)
@@ -121,7 +120,7 @@ func TestEveryRefusedWrite(t *testing.T) {
 	}
 }
 
-// disturb gives the operator reasons for writes of all kinds.
+// disturb makes changes that cause the operator to do every kind of write.
 func (w *world) disturb(verb string, around []client.Object) {
 	w.t.Helper()
 	evicted := w.pod("futures-0")
@@ -156,7 +155,7 @@ func (w *world) disturb(verb string, around []client.Object) {
 	})
 }
 
-// A write that fails, whatever the error, keeps no member from getting a pod with the new spec.
+// Whatever error a write fails with, every member still gets a pod with the new spec.
 func TestAFailedWriteHoldsUpNothingElse(t *testing.T) {
 	denied := apierrors.NewBadRequest(refusalText)                   // by a webhook that names no code
 	unanswered := apierrors.NewInternalError(errors.New("no reply")) // the webhook is down

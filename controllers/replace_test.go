@@ -99,8 +99,8 @@ func TestFourOfFiveAreReplaced(t *testing.T) {
 	w.expect()
 }
 
-// A member may be out of order for months, for example because of its disk, and run all the
-// same. Once the new spec works for another one, the rollout does not wait for it.
+// A member may run but be broken for months, for example because of its disk. Once the new spec works on another member, the
+// rollout does not wait for the broken one.
 func TestARolloutPassesABrokenMember(t *testing.T) {
 	w := newWorld(t)
 	w.runs(5)
@@ -187,7 +187,7 @@ func TestASpecWithWhichNoneGetsReadyIsCorrected(t *testing.T) {
 	}
 }
 
-// What a pod was built from can be wrong outside the shard's spec too.
+// A pod can also be broken by something outside the shard's spec.
 func TestAMistakeOutsideTheSpecIsCorrected(t *testing.T) {
 	for name, c := range map[string]struct {
 		wrong   func(*world)
@@ -284,7 +284,7 @@ func limits(cpu string) func(*corev1.Pod) {
 	}
 }
 
-// What members say of themselves is in the conditions.
+// The conditions show the problems that members report.
 func TestMembersTroubleIsInTheConditions(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)

@@ -65,8 +65,7 @@ func TestRestartOnRequest(t *testing.T) {
 	}
 }
 
-// A fenced member has a pod that does nothing. The shard takes its consent from the others,
-// and goes on with changes as far as they allow it.
+// A fenced member has an idle pod. The other members form the quorum, and changes continue as far as that quorum allows.
 func TestFencedMember(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -80,7 +79,7 @@ func TestFencedMember(t *testing.T) {
 	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionDegraded); !strings.Contains(c.Message, "out of service: futures-1") {
 		t.Errorf("%+v", c)
 	}
-	// The others are no quorum without one more.
+	// Fencing a second member would break the quorum.
 	w.annotate(v1.AnnotationFence, "futures-1,futures-0")
 	w.converge()
 	if pod := w.pod("futures-0"); pod.Spec.Containers[0].Command[0] != "/storagenode" {

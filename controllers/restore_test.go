@@ -77,8 +77,8 @@ func TestRestoreThatOnlyTheShardRemembers(t *testing.T) {
 	}
 }
 
-// The operator's cache still has the status of the time before the restore was done. A shard that an exchange
-// writes to is not closed again.
+// The operator's cache still has the status from before the restore finished. The shard must not be closed
+// again, because an exchange writes to it.
 func TestRestoreIsNotBegunAgainByAnOldStatus(t *testing.T) {
 	w := newWorld(t)
 	w.createShard(3)

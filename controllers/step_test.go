@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// asked tells who leads, or does not answer.
+// asked is an Admin that names the leader, or never answers.
 type asked struct {
 	Admin
 	silent bool
@@ -29,7 +29,7 @@ func (a asked) Leader(ctx context.Context) (*storagepb.StatusResponse, error) {
 	return new(storagepb.StatusResponse), nil
 }
 
-// A change hangs when the quorum is lost. The status then must not name the leader from before.
+// A membership change hangs when the quorum is lost. The status must then not name the previous leader.
 func TestAChangeWithoutAnswerIsNoSignOfALeader(t *testing.T) {
 	for _, silent := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -45,8 +45,8 @@ func TestAChangeWithoutAnswerIsNoSignOfALeader(t *testing.T) {
 	}
 }
 
-// When the pods of a quorum are gone, the status says so before anybody waits for the members,
-// also if these had lost their volumes before.
+// When a quorum of pods is gone, the status says so before the operator waits for any member. That holds even if the members had
+// already lost their volumes.
 func TestUnavailableIsToldBeforeMembersAreAsked(t *testing.T) {
 	for _, volumes := range []string{"kept", "lost"} {
 		t.Run("volumes "+volumes, func(t *testing.T) {
@@ -76,7 +76,7 @@ func TestUnavailableIsToldBeforeMembersAreAsked(t *testing.T) {
 // leaving is a shard whose leader answers once. Then no member answers anything.
 type leaving struct {
 	Admin
-	asked func() // is called when the leader is looked for; nil for nothing
+	asked func() // called when the operator looks for the leader; may be nil
 	gone  bool
 }
 
@@ -108,8 +108,8 @@ func (l *leaving) SafeToRestart(ctx context.Context, _ string) (bool, string, er
 	return false, "", hang(ctx)
 }
 
-// The shard loses its quorum while certificates, instruments and pods are changed: each of
-// these asks members that do not answer any more, and the status must not wait for all of them.
+// The shard loses its quorum during changes of certificates, instruments and pods. Each change calls members that no longer
+// answer. The status must not wait for all of these timeouts.
 func TestAStatusIsAsOldAsOneQuestion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -133,7 +133,7 @@ func TestAStatusIsAsOldAsOneQuestion(t *testing.T) {
 	})
 }
 
-// A status that holds says now and then that it does, so that everybody sees when the operator is away. That takes few writes.
+// An unchanged status is renewed from time to time, so that readers can tell when the operator is down. That takes few writes.
 func TestAStatusThatHoldsIsRenewed(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)

@@ -59,8 +59,8 @@ func stopAfterEveryWrite(t *testing.T, newWorld func(*testing.T) *world, run fun
 	}
 }
 
-// stopAfterWrite runs a scenario in which the operator is stopped after a write, and checks that it ends as it should. It reports
-// whether there were so many writes.
+// stopAfterWrite runs a scenario, stops the operator after write number at, and checks the final state. It returns false if the
+// scenario has fewer writes.
 func stopAfterWrite(t *testing.T, w *world, run func(*world), at int, want string) bool {
 	t.Helper()
 	w.stopAt = at
@@ -75,8 +75,8 @@ func stopAfterWrite(t *testing.T, w *world, run func(*world), at int, want strin
 	return w.writes >= at
 }
 
-// Whenever a shard is deleted while it is formed, all of its volume claims are left, or none:
-// another shard of the name could not be formed on a part of them.
+// If a shard is deleted at any point while it forms, either all of its volume claims remain or none. A new shard of the same name
+// could not form on only some of them.
 func TestDeletedAfterEveryWrite(t *testing.T) {
 	for _, retention := range []v1.RetentionPolicy{v1.RetentionRetain, v1.RetentionDelete} {
 		t.Run(string(retention), func(t *testing.T) {
@@ -108,7 +108,7 @@ func TestDeletedAfterEveryWrite(t *testing.T) {
 				if err := w.list(&claims); err != nil {
 					t.Fatal(err)
 				}
-				if left[len(claims.Items)]++; len(claims.Items) == 0 { // the next shard is another one
+				if left[len(claims.Items)]++; len(claims.Items) == 0 { // the next shard starts from scratch
 					w.formed, w.members, w.owned, w.leader = false, map[string]*storagepb.Member{}, nil, ""
 				}
 				w.createShard(3)

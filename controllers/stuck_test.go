@@ -246,7 +246,7 @@ func TestVolumesThatCanNotGrow(t *testing.T) {
 	}
 }
 
-// Pods are made anew even while the API server refuses the status, and an event says that the status is outdated.
+// Pods are recreated even while the API server rejects status updates, and an event says that the status is outdated.
 func TestARefusedStatusStopsNoRepair(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -277,8 +277,8 @@ func TestARefusedStatusStopsNoRepair(t *testing.T) {
 	}
 }
 
-// A quota allows no pods, and all pods are deleted. The status says so at once, a single
-// event does, and the pods come back after the quota is lifted.
+// A quota allows no pods, and all pods are deleted. The status reports it at once, as does a single event. The pods come back
+// after the quota is lifted.
 func TestRefusedPodsAreStated(t *testing.T) {
 	w := newWorld(t)
 	quota := false
@@ -381,8 +381,7 @@ func TestNoRestartBesideAnEviction(t *testing.T) {
 	w.expect()
 }
 
-// keeper is a shard that rejects to give up an instrument. Its error contains a growing
-// number of records.
+// keeper is a shard that refuses to give up an instrument. Its error contains a growing number of records.
 type keeper struct {
 	*world
 	records int
@@ -442,8 +441,7 @@ func TestWhoWaitsLongIsLookedAtLessOften(t *testing.T) {
 	}
 }
 
-// A volume claim that a shard has left behind which was never formed is no part of the next one
-// of its name.
+// A claim left by a shard that never formed is not adopted by the next shard of the same name.
 func TestAClaimWithoutRecordsIsLeft(t *testing.T) {
 	w := newWorld(t)
 	earlier := &v1.InstrumentShard{ObjectMeta: metav1.ObjectMeta{Name: w.name.Name, Namespace: w.name.Namespace}}
@@ -459,7 +457,7 @@ func TestAClaimWithoutRecordsIsLeft(t *testing.T) {
 	}
 }
 
-// A member that can not start is stated after a while, whatever the kubelet calls it, and once.
+// A member that can not start is reported after a while, and only once, whatever state the kubelet shows.
 func TestAMemberThatNeverStartsIsStated(t *testing.T) {
 	crashed := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 137, Reason: "OOMKilled"}}
 	for want, states := range map[string][]corev1.ContainerStatus{

@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 )
 
-// tracker holds the objects of a fake API server. The fake client passes what it reads through JSON each time, which takes most of
-// the time of tests that write little and read all the time; here an object goes through JSON when it is written.
+// tracker holds the objects of a fake API server. The fake client converts objects through JSON on every read, which would
+// dominate the run time of these tests. tracker converts an object only when it is written.
 type tracker struct {
 	clienttesting.ObjectTracker
 	scheme *runtime.Scheme

@@ -41,8 +41,7 @@ func (w *world) volumePolicy(name string) corev1.PersistentVolumeReclaimPolicy {
 	return volume.Spec.PersistentVolumeReclaimPolicy
 }
 
-// Whoever deletes a namespace deletes the claims in it. Volumes that are to be kept
-// survive this, and no others.
+// Deleting a namespace deletes its claims. Only the volumes that are to be retained survive this.
 func TestVolumesOutlastTheirNamespace(t *testing.T) {
 	w := newWorld(t)
 	w.runs(3)
@@ -68,8 +67,7 @@ func TestVolumesOutlastTheirNamespace(t *testing.T) {
 	w.expect()
 }
 
-// The volume of a member that was replaced is deleted as before, but not if its claim is
-// gone because the namespace ends.
+// A replaced member's volume is still deleted, unless its claim went away because the namespace is being deleted.
 func TestVolumeOfALostMember(t *testing.T) {
 	for name, c := range map[string]struct {
 		ends bool
@@ -104,8 +102,7 @@ func TestVolumeOfALostMember(t *testing.T) {
 	}
 }
 
-// An operator that watches single namespaces may not change volumes. Shards work all the
-// same.
+// An operator that is limited to some namespaces may not change volumes. Its shards still work.
 func TestVolumesThatMayNotBeChanged(t *testing.T) {
 	w := newWorld(t)
 	w.operator = withoutVolumes(w.client)
@@ -147,8 +144,7 @@ func createdBeforeCollection(t *testing.T, newWorld func(*testing.T) *world) {
 	}
 }
 
-// A storage class that does not exist, or volumes that are too large, are corrected in the
-// spec, as long as there is no volume.
+// A missing storage class or too large a size can be corrected in the spec, as long as no volume exists yet.
 func TestStorageIsCorrected(t *testing.T) {
 	for name, wrong := range map[string]v1.StorageSpec{
 		"class": {Size: resource.MustParse("10Gi"), ClassName: "fats"},

@@ -86,14 +86,14 @@ type world struct {
 	certs     certificateWorld
 	tls       v1.TLSMode // of the shard that createShard creates
 	pending   bool       // the leader's membership is not committed
-	collects  bool       // the garbage collector is at work
+	collects  bool       // the garbage collector is running
 	lake      lakeWorld
 }
 
-// lakeWorld is what becomes of the restores of a shard.
+// lakeWorld holds the outcome of a shard's restores.
 type lakeWorld struct {
-	failure  *corev1.ContainerStateTerminated // with which they end; nil: they succeed
-	restored int                              // number of those that have succeeded
+	failure  *corev1.ContainerStateTerminated // how restores fail; nil: they succeed
+	restored int                              // number of successful restores
 }
 
 func newScheme(t *testing.T) *runtime.Scheme {
@@ -362,7 +362,7 @@ func (w *world) kubelet() {
 	w.collectGarbage()
 }
 
-// runRestore lets the pod of a restore get on.
+// runRestore advances a restore pod.
 func (w *world) runRestore(pod *corev1.Pod) {
 	w.t.Helper()
 	switch {

@@ -9,7 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// While a full member has its old pod, the shard can spare no other, so a rollout that corrects it must begin there.
+// While a member with a full disk has its old pod, the shard can spare no other member. So the rollout must begin with that one.
 func TestOrderOfRestarts(t *testing.T) {
 	raft := &View{Leader: "a", Members: map[string]*storagepb.Member{
 		"a": {Problem: "its disk is full"}, "b": {}, "c": {Lag: 100}, "d": {Problem: "its disk is full"}, "e": {},

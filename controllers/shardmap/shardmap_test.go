@@ -36,7 +36,7 @@ func changed(s *v1.InstrumentShard, how func(*v1.InstrumentShard)) v1.Instrument
 	return *s
 }
 
-// A map has the voting members of the shards that are formed, in an order that does not change.
+// The map lists the voters of all formed shards, in a stable order.
 func TestOf(t *testing.T) {
 	one := []string{"IF2501"}
 	m := Of("demo", []v1.InstrumentShard{
@@ -113,8 +113,8 @@ func reader(name, configMap string) *corev1.Pod {
 	return p
 }
 
-// The ConfigMap comes with the first shard that is formed, changes with members, and goes with
-// the last shard. The pods that mount it, and no others, are told of each change.
+// The ConfigMap is created with the first formed shard, follows membership changes, and is deleted with the last shard. Only the
+// pods that mount it are notified of changes.
 func TestReconcile(t *testing.T) {
 	s := shard("s1", []string{"IF2501"}, v1.RoleLeader)
 	s.Status.Bootstrapped = false
