@@ -54,16 +54,15 @@ type cluster struct {
 	set        kubernetes.Interface
 	client.Client
 
-	kind        *kind.Provider // nil for a cluster that was given
+	kind        *kind.Provider // nil for an existing cluster
 	image       string
-	otherImage  string // the same under another name, to roll out; "" for none
+	otherImage  string // the same image under another name, for a rollout; "" for none
 	traderImage string
 	lakeImage   string
 	out         string
 }
 
-// newCluster creates a kind cluster with the images on its nodes, or takes the one
-// that is given.
+// newCluster creates a kind cluster with the images on its nodes, or uses an existing cluster.
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := &cluster{kubeconfig: os.Getenv("E2E_KUBECONFIG"), out: os.Getenv("E2E_OUT")}

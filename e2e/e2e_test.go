@@ -154,7 +154,7 @@ func newShard(name string, instruments ...string) *v1.InstrumentShard {
 	return shard
 }
 
-// invalid tries what the API server must refuse, with a message that names the field.
+// invalid submits objects that the API server must reject with a message that names the field.
 func (s *suite) invalid(t *testing.T) {
 	for want, f := range map[string]func(*v1.InstrumentShard){
 		"spec.replicas":         func(x *v1.InstrumentShard) { x.Spec.Replicas = 2 },
@@ -218,7 +218,7 @@ func (s *suite) killLeaders(t *testing.T) {
 		kinds["process"] = func(t *testing.T, victim *corev1.Pod) {
 			s.killProcess(t, victim)
 			s.restarted(t, victim)
-			s.kill(t, victim) // for the next time, the kubelet would wait before it restarts it
+			s.kill(t, victim) // otherwise the kubelet would back off before the next restart
 			s.replaced(t, victim)
 		}
 	}
@@ -281,7 +281,7 @@ func (s *suite) scale(t *testing.T) {
 	}
 }
 
-// killOperator kills the operator again and again while it has something to do.
+// killOperator repeatedly kills the operator while it is busy.
 func (s *suite) killOperator(t *testing.T) {
 	s.change(t, namespace, "index", func(x *v1.InstrumentShard) { x.Spec.Replicas = 5 })
 	for range 3 {
@@ -388,7 +388,7 @@ func (s *suite) loseQuorum(t *testing.T) {
 	}
 }
 
-// looks shows a shard with the plugin, and has it verified.
+// looks inspects and verifies a shard with the kubectl plugin.
 func (s *suite) looks(t *testing.T) {
 	screen, err := s.plugin(t, "status")
 	if err != nil {

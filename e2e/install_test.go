@@ -81,7 +81,7 @@ func withExchange(t *testing.T, pause string) func(map[string]any) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Orders come without end, at one price level for all.
+	// The trader never stops, so lift the position limit. All instruments get the same reference price.
 	terms := regexp.MustCompile(`position_limit: \d+`).ReplaceAllString(string(text), "position_limit: 0")
 	terms = regexp.MustCompile(`reference_price: "[^"]*"`).ReplaceAllString(terms, `reference_price: "3900.0"`)
 	return func(v map[string]any) {
@@ -150,8 +150,7 @@ func (s *suite) startExchange(t *testing.T) {
 	s.trader.start(t, fmt.Sprintf("%s.%s.svc:7070", exchangeName, namespace), delivers(0), delivers(1))
 }
 
-// upgrade changes the release while everything runs: members must not be restarted
-// by it, and the operator goes on with the roles of the whole cluster.
+// upgrade upgrades the running release. No member may restart, and the operator continues with cluster-wide roles.
 func (s *suite) upgrade(t *testing.T) {
 	before := s.podUIDs(t)
 	s.helm(t, "upgrade", release, chart, "--wait", "--timeout=3m", "--values="+s.values(t, func(v map[string]any) {
@@ -214,7 +213,7 @@ func (s *suite) takeOver(t *testing.T) {
 	s.trader.durable(t, true)
 	two(true)
 	s.active(t)
-	s.trader.durable(t, false) // a planned end loses none of the others either
+	s.trader.durable(t, false) // a graceful stop loses no order, durable or not
 	s.planned(t, "rolling upgrade", times, func() { s.rollExchanges(t) })
 	s.planned(t, "pod evicted, as by a drain", times, func() {
 		s.endActive(t, func(ctx context.Context, p *corev1.Pod) error {
@@ -273,7 +272,7 @@ func (s *suite) rollExchanges(t *testing.T) {
 	})
 }
 
-// repeat ends the active exchange again and again, and logs for how long nobody took requests.
+// repeat stops the active exchange several times, and logs how long each outage lasted.
 func (s *suite) repeat(t *testing.T, how string, times int, end func()) {
 	t.Helper()
 	took := make([]float64, times)

@@ -163,7 +163,7 @@ func (s *suite) withoutDNS(t *testing.T) {
 	if err := s.DeleteAllOf(t.Context(), new(corev1.Pod), client.InNamespace("kube-system"), client.MatchingLabels{"k8s-app": "kube-dns"}, client.GracePeriodSeconds(0)); err != nil {
 		t.Fatal(err)
 	}
-	s.trader.trades(t) // while the nodes hear of it
+	s.trader.trades(t) // gives the change time to reach the nodes
 	leader, began := s.leader(t, namespace, "futures"), time.Now()
 	s.kill(t, leader)
 	await(t, backWithin, "another member leads", func(context.Context) error {

@@ -16,7 +16,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 )
 
-// settleWait is how long a shard may take to become what its spec says.
+// settleWait is how long a shard may take to match its spec.
 const settleWait = 4 * time.Minute
 
 func (c *cluster) shard(t *testing.T, namespace, name string) *v1.InstrumentShard {
@@ -39,7 +39,7 @@ func (c *cluster) change(t *testing.T, namespace, name string, f func(*v1.Instru
 	}
 }
 
-// settled waits until a shard is what its spec says, and healthy.
+// settled waits until a shard matches its spec and is healthy.
 func (c *cluster) settled(t *testing.T, namespace, name string) *v1.InstrumentShard {
 	t.Helper()
 	s := new(v1.InstrumentShard)
@@ -52,7 +52,7 @@ func (c *cluster) settled(t *testing.T, namespace, name string) *v1.InstrumentSh
 	return s
 }
 
-// unsettled says what a shard lacks, nil for nothing.
+// unsettled returns why a shard has not settled, or nil.
 func unsettled(s *v1.InstrumentShard) error {
 	if s.Status.ObservedGeneration != s.Generation {
 		return fmt.Errorf("generation %d was not seen", s.Generation)
@@ -83,7 +83,7 @@ func (c *cluster) leader(t *testing.T, namespace, name string) *corev1.Pod {
 	return pod
 }
 
-// kill deletes a pod without any grace.
+// kill deletes a pod without a grace period.
 func (c *cluster) kill(t *testing.T, pod *corev1.Pod) {
 	t.Helper()
 	if err := client.IgnoreNotFound(c.Delete(t.Context(), pod, client.GracePeriodSeconds(0))); err != nil {
@@ -99,7 +99,7 @@ func (c *cluster) killProcess(t *testing.T, pod *corev1.Pod) {
 	}
 	id := strings.TrimSpace(ctr("containers", "list", "--quiet",
 		fmt.Sprintf("labels.\"io.kubernetes.pod.uid\"==%s,labels.\"io.kubernetes.container.name\"==storagenode", pod.UID)))
-	for _, one := range strings.Fields(id) { // ended ones are listed as well
+	for _, one := range strings.Fields(id) { // the list includes exited ones
 		if _, err := try(t.Context(), ".", nil, "docker", "exec", pod.Spec.NodeName, "ctr", "--namespace", "k8s.io", "tasks", "kill", "--signal", "SIGKILL", one); err == nil {
 			return
 		}
@@ -137,7 +137,7 @@ func (c *cluster) replaced(t *testing.T, pod *corev1.Pod) {
 	})
 }
 
-// gone waits until an object of this uid is not there any more.
+// gone waits until the object with this UID no longer exists.
 func (c *cluster) gone(t *testing.T, o client.Object) {
 	t.Helper()
 	uid := o.GetUID()

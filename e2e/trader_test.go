@@ -16,7 +16,7 @@ import (
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// verdict, figures and state are those of the program in trader.
+// verdict, figures and state mirror the types of the trader program.
 type verdict struct {
 	OK       bool     `json:"ok"`
 	Records  uint64   `json:"records"`
@@ -127,7 +127,7 @@ func (tr *trader) call(ctx context.Context, method, path string, query map[strin
 	return json.Unmarshal(b, into)
 }
 
-// step begins a step of the test in the trader's figures.
+// step starts a new section in the trader's figures.
 func (tr *trader) step(t *testing.T, name string) {
 	t.Helper()
 	if err := tr.call(t.Context(), "POST", "step", map[string]string{"name": name}, nil, nil); err != nil {
@@ -144,7 +144,7 @@ func (tr *trader) follow(t *testing.T) {
 	}
 }
 
-// shardMap returns the members as the shards' status has them.
+// shardMap builds a shard map from the shards' status.
 func (tr *trader) shardMap(t *testing.T) []byte {
 	t.Helper()
 	var m storage.Map
