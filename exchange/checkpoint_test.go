@@ -24,8 +24,7 @@ func checkpointsOf(t *testing.T, c Config) []string {
 	return paths
 }
 
-// copyOf copies outbox, state file and checkpoints: what a process that is killed now
-// would leave.
+// copyOf copies the outbox, state file and checkpoints, as a kill at this instant would leave them.
 func copyOf(t *testing.T, c Config) Config {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "outbox")

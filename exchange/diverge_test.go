@@ -218,7 +218,7 @@ func TestStoreThatLostItsData(t *testing.T) {
 	for _, name := range storage.Map().Shards[0].Instruments {
 		held[record.MustSymbol(name)] = math.MaxUint64
 	}
-	// A start that is stopped before the shard has them.
+	// Simulate a start that is interrupted before the shard has the records again.
 	if again, err := subscriber.RewindAll(t.Context(), config.OutboxDir, storage.Map(), map[string]uint64{"s2": math.MaxUint64}, held, subscriber.Known{}); again == 0 || err != nil {
 		t.Fatal(again, err)
 	}
@@ -250,7 +250,7 @@ func TestStoresThatAreNeededAreWaitedFor(t *testing.T) {
 	config.OfflineAfter = 100 * time.Millisecond
 	mustRefuse(t, config, ErrShards, "first start", "--init", "shard s")
 
-	// An outbox that was in use when the machine went down needs them, too.
+	// After a machine crash, a start needs the shards too.
 	traded(t, storageless(config), 1)
 	known, err := statefile.Load(config.OutboxDir, "test")
 	if err != nil {
@@ -290,7 +290,7 @@ func TestMachineThatWentDownIsNotForgotten(t *testing.T) {
 	}
 }
 
-// A start does not replay a record that is not what was written.
+// A start does not replay a damaged record.
 func TestDamagedRecordIsNotReplayed(t *testing.T) {
 	const body = 4096 + 9*record.Size + 100 // of the tenth record
 	config := storageless(testConfig(t, noStorage()))
@@ -395,14 +395,14 @@ func TestChangedTerms(t *testing.T) {
 		t.Errorf("with live orders: %+v", r)
 	}
 	settle(t, x, 20250106)
-	if _, err := x.Close(); err != nil { // before the exchange has looked again, or not
+	if _, err := x.Close(); err != nil { // whether or not the exchange has retried the listing
 		t.Fatal(err)
 	}
 
 	x = open(t, changed)
 	view, _ := x.Router().Instrument(terms.Symbol)
 	want := *terms
-	want.LowerLimit, want.UpperLimit = view.Terms.LowerLimit, view.Terms.UpperLimit // the settlement's
+	want.LowerLimit, want.UpperLimit = view.Terms.LowerLimit, view.Terms.UpperLimit // set by the settlement
 	if x.Recovery().Listed > 1 || view.Terms != want {
 		t.Errorf("recovery %+v, terms %+v", x.Recovery(), view.Terms)
 	}

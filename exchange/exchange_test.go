@@ -72,8 +72,7 @@ func settle(t *testing.T, x *Exchange, day uint32) {
 	}
 }
 
-// With every storage node down from the first order to the last, trading goes
-// on, over restarts; when the nodes come, they get everything.
+// Trading continues across restarts while every storage node is down. When the nodes come up, they get all records.
 func TestOrdersFlowWithoutStorage(t *testing.T) {
 	storage := startStorage(t, 1)
 	storage.Kill()
@@ -110,8 +109,8 @@ func TestOrdersFlowWithoutStorage(t *testing.T) {
 	mustRebuild(t, storage.Map(), state(t, x))
 }
 
-// When the quota is used up, orders are refused before they are matched and
-// leave no trace; cancels still get through, and what was taken is kept.
+// When the quota is used up, orders are refused before matching and leave no trace. Cancels still get
+// through, and accepted orders are kept.
 func TestQuotaReached(t *testing.T) {
 	storage := startStorage(t, 1)
 	storage.Kill()
@@ -173,8 +172,8 @@ func TestQuotaReached(t *testing.T) {
 	}
 }
 
-// Carried-over orders that a full outbox kept from returning after a settlement return by themselves once there is
-// room, without any new request.
+// A full outbox keeps carried-over orders from returning to the book after a settlement. They return as
+// soon as there is room, without any new request.
 func TestOrdersComeBackByThemselves(t *testing.T) {
 	config := storageless(testConfig(t, noStorage()))
 	config.SegmentRecords, config.HeadroomRecords = 1024, 64

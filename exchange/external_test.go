@@ -85,7 +85,7 @@ func TestExternalSubscriberThroughRestarts(t *testing.T) {
 	}
 }
 
-// abandon ends an exchange with what it has not delivered.
+// abandon closes an exchange without waiting for delivery.
 func abandon(t *testing.T, x *Exchange) {
 	t.Helper()
 	x.config.CloseWait = time.Nanosecond
@@ -273,7 +273,7 @@ func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	trade(x, rand.New(rand.NewPCG(1, 1)), 500) // which waits for delivery
+	trade(x, rand.New(rand.NewPCG(1, 1)), 500) // these wait for delivery
 	if err := h.Compare(t.Context(), x.Client(), before, subscriber.Known{}); err != nil {
 		t.Error(err)
 	}

@@ -17,7 +17,7 @@ var rewrite = flag.Bool("rewrite", false, "write the golden outbox anew")
 
 const goldenOutbox = "testdata/outbox-v1"
 
-// goldenConfig is that of a start with small segments.
+// goldenConfig returns a configuration with small segments.
 func goldenConfig(t *testing.T, dir string) Config {
 	t.Helper()
 	c := testConfig(t, noStorage())

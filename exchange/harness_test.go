@@ -70,7 +70,7 @@ func startShardsIn(t *testing.T, dir string, shards []localcluster.Shard, args .
 	return c
 }
 
-// noStorage returns a shard map whose nodes nobody runs.
+// noStorage returns a shard map whose nodes are not running.
 func noStorage() *client.Map {
 	m := &client.Map{Cluster: "test"}
 	for i, s := range testShards(1) {
@@ -138,7 +138,7 @@ func fund(t *testing.T, x *Exchange) {
 	}
 }
 
-// trade sends n random requests and returns how many were taken.
+// trade sends n random requests and returns how many were accepted.
 func trade(x *Exchange, rng *rand.Rand, n int) (taken int) {
 	var live []core.CancelOrder
 	for range n {

@@ -173,7 +173,7 @@ func TestInstrumentsFollowTheirFile(t *testing.T) {
 	config.Shards = grown
 	mustRebuild(t, grown, last)
 
-	// The expired contract stands in the file again, as in one that nobody tidies up.
+	// The file lists the expired contract again, as if nobody had cleaned it up.
 	file.write(contracts("IF2501 2025-01-17", "IF2502", "IF2503"))
 	x = open(t, config)
 	if r := x.Recovery(); r.Listed != 0 || len(r.Postponed) != 0 {
@@ -191,7 +191,7 @@ func TestInstrumentsFollowTheirFile(t *testing.T) {
 	}
 }
 
-// A cluster that is started again takes new instruments, and keeps those that it has.
+// A restarted cluster accepts new instruments and keeps its existing ones.
 func TestClusterTakesNewInstruments(t *testing.T) {
 	dir := t.TempDir()
 	shards := testShards(1)

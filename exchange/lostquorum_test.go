@@ -60,9 +60,8 @@ func enlist(t *testing.T, c *localcluster.Cluster, x *Exchange, id string) {
 	}
 }
 
-// Two of three members of a shard are lost while the exchange trades. The third had
-// everything that was acknowledged: it is recovered, two more join, and the exchange,
-// which was never stopped, delivers what waited meanwhile. Nothing is lost or twice.
+// Two of a shard's three members are lost while the exchange trades. The survivor has every acknowledged record. It is recovered,
+// two new members join, and the exchange delivers its backlog without a restart. No record is lost or duplicated.
 func TestALostQuorumIsRecoveredUnderAnExchange(t *testing.T) {
 	storage := startStorage(t, 3)
 	x := open(t, testConfig(t, storage.Map()))
@@ -86,9 +85,8 @@ func TestALostQuorumIsRecoveredUnderAnExchange(t *testing.T) {
 	mustEqual(t, "the state after a restart from the stores", last, state(t, again))
 }
 
-// The survivor lacks what the two others had acknowledged, and the outbox does not have all of it
-// any more. The exchange notices, whether it goes on or is started again, and delivers nothing over
-// the gap.
+// The survivor lacks records that the other two had acknowledged, and the outbox no longer has all of them. The exchange notices,
+// with or without a restart, and delivers nothing after the gap.
 func TestASurvivorThatLacksRecordsIsNoticed(t *testing.T) {
 	storage := startStorage(t, 3)
 	config := testConfig(t, storage.Map())

@@ -25,7 +25,7 @@ func awaitPhase(t *testing.T, x *Exchange, in record.Symbol, want record.Phase) 
 	}
 }
 
-// An instrument follows its calendar by itself. An auction whose end no exchange has seen is matched by the next one,
+// An instrument follows its calendar automatically. If an auction ends while no exchange runs, the next exchange matches it
 // before it takes requests.
 func TestInstrumentsFollowTheirCalendar(t *testing.T) {
 	storage := startStorage(t, 1)

@@ -115,8 +115,7 @@ func TestStandbyTakesOver(t *testing.T) {
 	}
 }
 
-// A new standby goes on after a checkpoint of another exchange. If that is damaged, it reads
-// all records.
+// A new standby starts from another exchange's checkpoint. If that is damaged, it reads all records.
 func TestStandbyFetchesACheckpoint(t *testing.T) {
 	storage := startStorage(t, 1)
 	active := testConfig(t, storage.Map())
@@ -206,8 +205,8 @@ func TestAStandbyThatCouldNotTakeOver(t *testing.T) {
 	}
 }
 
-// A shard has lost records that the standby has applied. Only the outbox of the exchange has them, so the
-// standby does not take over: to it, the shards are silent.
+// A shard has lost records that the standby has applied. Only the active exchange's outbox has them, so the standby treats the
+// shards as unreachable and does not take over.
 func TestAStandbyWaitsForRecordsThatAShardHasLost(t *testing.T) {
 	storage := startStorage(t, 1)
 	x := open(t, testConfig(t, storage.Map()))
@@ -247,7 +246,7 @@ func TestAStandbyWaitsForRecordsThatAShardHasLost(t *testing.T) {
 	}
 }
 
-// A standby of an idle exchange leaves the shards in peace.
+// The standby of an idle exchange rarely calls the shards.
 func TestAnIdleStandbyAsksRarely(t *testing.T) {
 	storage := startStorage(t, 1)
 	x := open(t, testConfig(t, storage.Map()))

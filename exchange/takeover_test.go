@@ -48,8 +48,7 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
-// An exchange that starts beside another one, with an outbox of its own, takes
-// every stream over before its first order: also those that neither writes just then.
+// A second exchange with its own outbox takes over every stream before its first order, including the idle streams.
 func TestLaterExchangeFencesTheEarlier(t *testing.T) {
 	storage := startStorage(t, 1)
 	first := open(t, testConfig(t, storage.Map()))
@@ -102,7 +101,7 @@ func TestExchangesThatStartAtOnce(t *testing.T) {
 			rng := rand.New(rand.NewPCG(n, 9))
 			x, err := Open(t.Context(), config)
 			if err != nil {
-				return // fenced, or what it compared with has moved on
+				return // fenced, or the shards changed during its comparison
 			}
 			defer x.Close()
 			for i := range 30 {
@@ -218,8 +217,8 @@ func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 	}
 }
 
-// The machine went down: the outbox lost its end, one shard has records of that
-// end, the other one lacks even what the outbox still holds. That is delivered first.
+// After a machine crash the outbox has lost its tail. One shard has records from that tail. The other lacks records that the
+// outbox still holds, and gets them first.
 func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
@@ -256,8 +255,8 @@ func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
 	mustEqual(t, "the state after another start", last, state(t, open(t, config)))
 }
 
-// Shards that can be read and take nothing, as with full disks, do not keep an
-// exchange with a whole outbox from starting; one without must wait for them.
+// Shards that serve reads but accept no writes, as with full disks, do not keep an exchange with a complete outbox from starting.
+// An exchange without one must wait for them.
 func TestStartInFrontOfFullDisks(t *testing.T) {
 	storage := startStorage(t, 1, "--disk-reserve-bytes", "1000000000000000")
 	config := testConfig(t, storage.Map())
@@ -279,8 +278,7 @@ func TestStartInFrontOfFullDisks(t *testing.T) {
 	mustRefuse(t, config, ErrShards, "fence", "below the reserve")
 }
 
-// A shard that has not been told all of its instruments, as one that is being
-// formed, is waited for.
+// A start waits for a shard that has not been assigned all its instruments yet, such as one that is still forming.
 func TestShardLearnsItsInstrumentsDuringAStart(t *testing.T) {
 	shards := testShards(1)
 	whole := shards[1].Instruments
@@ -299,7 +297,7 @@ func TestShardLearnsItsInstrumentsDuringAStart(t *testing.T) {
 	var assigning sync.WaitGroup
 	config = testConfig(t, m)
 	asked := false
-	config.Progress = func(p Progress) { // the first of them, in the middle of the start
+	config.Progress = func(p Progress) { // acts on the first report, in the middle of the start
 		if !asked {
 			asked = true
 			assigning.Go(func() {
@@ -318,8 +316,7 @@ func TestShardLearnsItsInstrumentsDuringAStart(t *testing.T) {
 	mustRebuild(t, m, closeDrained(t, x))
 }
 
-// What Follow makes of the client holds for the delivery: here nobody runs the
-// members that the map begins with.
+// Delivery uses the members that Follow sets on the client. Here the members in the initial map are not running.
 func TestFollowGivesTheMembers(t *testing.T) {
 	storage := startStorage(t, 1)
 	there := storage.Map()
@@ -372,7 +369,7 @@ func TestTwoStartsWithoutStorage(t *testing.T) {
 	case <-bounded(t).Done():
 		t.Fatal("both go on")
 	}
-	// Each may have stopped the other one: whose outbox goes on then?
+	// Each may have stopped the other. Find out whose outbox can continue.
 	for i, x := range rivals {
 		x.Close()
 		configs[i].Init, configs[i].OfflineAfter, configs[i].CloseWait = false, 10*time.Second, 10*time.Second
@@ -451,8 +448,8 @@ func resting(ctx context.Context, x *Exchange, sym record.Symbol) error {
 func TestMachineThatComesBackLate(t *testing.T) {
 	for _, c := range []struct {
 		name     string
-		running  bool // the other exchange, as the first comes back
-		delivers bool // a record behind the one that was not, which must be given up
+		running  bool // the other exchange still runs when the first comes back
+		delivers bool // a record after the undelivered one is stored, and must be voided
 	}{{"running", true, false}, {"ended", false, false}, {"uneven", true, true}, {"uneven and ended", false, true}} {
 		t.Run(c.name, func(t *testing.T) {
 			storage := startStorage(t, 1)
@@ -463,14 +460,14 @@ func TestMachineThatComesBackLate(t *testing.T) {
 			if err := first.WaitDrained(bounded(t)); err != nil {
 				t.Fatal(err)
 			}
-			up := down(t, storage, "s2") // which has IC2501 and IH2501
+			up := down(t, storage, "s2") // it owns IC2501 and IH2501
 			quick, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 			defer cancel()
 			if err := resting(quick, first, symbols[1]); !errors.Is(err, context.DeadlineExceeded) {
 				t.Fatalf("durable without its shard: %v", err)
 			}
 			if c.delivers {
-				_ = resting(quick, first, symbols[0]) // behind one that is not durable, it is not either
+				_ = resting(quick, first, symbols[0]) // not durable either, because an earlier record is not
 				delivered(t, first, 0)
 			}
 			first.config.CloseWait = time.Millisecond
@@ -627,8 +624,8 @@ func TestComparisonIsNoted(t *testing.T) {
 	}
 }
 
-// The shard of the accounts says who writes. After a restore it does not know, until the exchange that
-// goes on has opened the stream there.
+// The account stream's shard knows which exchange is the writer. After a restore it does not, until the
+// continuing exchange has opened the stream there.
 func TestARestoredShardDoesNotSayWhoWrites(t *testing.T) {
 	for _, c := range []struct {
 		epoch uint64

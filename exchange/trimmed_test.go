@@ -121,7 +121,7 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	if err := x.WaitDrained(bounded(t)); err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range storage.Members() { // so that something waits
+	for _, m := range storage.Members() { // so that there is a backlog
 		storage.PauseNode(m.ID)
 	}
 	trade(x, rand.New(rand.NewPCG(8, 1)), 20)

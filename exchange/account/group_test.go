@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// groupFlow has a ledger and what a slow reckoning needs.
+// groupFlow holds a ledger, and the data to recompute its margins from scratch.
 type groupFlow struct {
 	t     *testing.T
 	rng   *rand.Rand
@@ -21,8 +21,8 @@ type groupFlow struct {
 
 const groupAccounts = 4
 
-// reckon returns the margins of an account: of all its positions, and of its opening orders besides. It adds up
-// everything, by the names of the groups.
+// reckon recomputes an account's margins from scratch, group by group: margin for its positions, and frozen
+// for its opening orders.
 func (f *groupFlow) reckon(i uint32) (margin, frozen int64) {
 	type total struct{ held, all [2]int64 }
 	totals := make(map[string]*total)
@@ -138,7 +138,7 @@ func (f *groupFlow) quiet(n int, groups []record.Symbol) string {
 	}
 }
 
-// The margins that change with each order are those that adding up all positions and orders gives.
+// The incrementally updated margins equal those recomputed from all positions and orders.
 func TestLargerSideIsTheSlowReckoning(t *testing.T) {
 	groups := []record.Symbol{{}, record.MustSymbol("index"), record.MustSymbol("bonds")}
 	for seed := range uint64(20) {
@@ -154,7 +154,7 @@ func TestLargerSideIsTheSlowReckoning(t *testing.T) {
 			f.terms = append(f.terms, &terms)
 			l.AddInstrument(&terms)
 		}
-		if _, err := l.Open(9); err != nil { // after the groups came to be
+		if _, err := l.Open(9); err != nil { // opened after the groups were created
 			t.Fatal(err)
 		}
 		for range 3000 {

@@ -30,7 +30,7 @@ func TestPhases(t *testing.T) {
 		{"2025-01-02 08:00", "closed, continuous at 2025-01-02 09:00"}, // Thursday
 		{"2025-01-02 09:00", "continuous, closed at 2025-01-02 11:30"},
 		{"2025-01-02 11:30", "closed, continuous at 2025-01-02 13:30"},
-		{"2025-01-02 14:57", "auction, closed at 2025-01-02 15:00"}, // its match is at its end
+		{"2025-01-02 14:57", "auction, closed at 2025-01-02 15:00"}, // the auction matches at its end
 		{"2025-01-02 15:00", "closed, auction at 2025-01-02 20:55"},
 		{"2025-01-02 20:56", "auction, match at 2025-01-02 20:59"},
 		{"2025-01-02 20:59", "match, continuous at 2025-01-02 21:00"},
@@ -107,7 +107,7 @@ func TestTheTradingDayAfter(t *testing.T) {
 	}
 }
 
-// A calendar can say that trading never ends, and it follows the clock of its zone in summer.
+// A calendar can describe round-the-clock trading, and it follows daylight saving time.
 func TestAllDayAndSummer(t *testing.T) {
 	always := File{TimeZone: "UTC", Weekends: true, Sessions: []Session{{Continuous: "00:00-24:00"}}}
 	c, err := always.Calendar()

@@ -16,7 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// small returns the checkpoint of an exchange with an order that rests.
+// small returns the checkpoint of an exchange with one resting order.
 func small(t testing.TB) []byte {
 	t.Helper()
 	set, err := order.DefaultSet()

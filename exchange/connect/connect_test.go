@@ -27,7 +27,7 @@ func serve(t *testing.T) (address string, s *grpc.Server) {
 	return l.Addr().String(), s
 }
 
-// A connection leads to an exchange that answers, also when the one that did is gone.
+// A connection fails over to the other exchange when the first one dies.
 func TestDialGoesOnToTheOtherExchange(t *testing.T) {
 	first, dying := serve(t)
 	second, _ := serve(t)
@@ -51,7 +51,7 @@ func ask(t *testing.T, conn *grpc.ClientConn) string {
 	for {
 		var from peer.Peer
 		_, err := grpc_health_v1.NewHealthClient(conn).Check(t.Context(), &grpc_health_v1.HealthCheckRequest{}, grpc.Peer(&from), grpc.WaitForReady(true))
-		if status.Code(err) == codes.Unavailable { // it was on its way to the one that died
+		if status.Code(err) == codes.Unavailable { // the call went to the one that died
 			continue
 		}
 		if err != nil {

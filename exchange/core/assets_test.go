@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// However much of a base asset accounts offer for another asset, the instrument can expire: its lots are no positions.
+// Large offers of a base asset do not keep an instrument from expiring, because its lots are not positions.
 func TestExpiryWithLargeOrdersForAnAsset(t *testing.T) {
 	s := newScript(t)
 	for line := range strings.SplitSeq(`list ETHBTC options=spot margin=1000000 closing=history-first position_limit=0 fee_open=0 fee_close=0 fee_close_today=0 base=ETH quote=BTC lot=1 tick_value=10000000000000 last_day=20250102

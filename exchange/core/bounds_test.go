@@ -140,7 +140,7 @@ func TestSettlementBoundsBalances(t *testing.T) {
 func TestFeesAreBounded(t *testing.T) {
 	v := newVast(t, 0, 2)
 	terms := testTerms(t, "X0")
-	const lots = 1 << 25 // whose fee is a quarter of what an account may have
+	const lots = 1 << 25 // their fee is a quarter of the maximum balance
 	fee := record.MakeFee(0, order.MaxAmount/4/lots)
 	terms.MaxOrderVolume, terms.PositionLimit, terms.FeeClose, terms.FeeCloseToday = lots, 0, fee, fee
 	if _, err := v.ListInstrument(1, terms); err != nil {
@@ -167,7 +167,7 @@ func TestFeesAreBounded(t *testing.T) {
 	}
 }
 
-// An account without money can not keep others from having orders that wait.
+// An account without money can not use up the room for other accounts' waiting orders.
 func TestAnAccountsWaitingOrders(t *testing.T) {
 	e := crowd(t, 2)
 	n := NewOrder{Instrument: symbol(t, "X"), Account: 1, Side: record.Buy, Offset: record.Open, Price: 1050, Volume: 1, Trigger: record.Rise, TriggerPrice: 1050}
@@ -185,8 +185,8 @@ func TestAnAccountsWaitingOrders(t *testing.T) {
 	}
 }
 
-// Whoever stops and resumes all the time, with few orders or none, does not hold up others: a large book is neither
-// copied nor walked through by priority.
+// A participant with few or no orders that keeps stopping and resuming does not slow others down. A large book is neither copied
+// nor walked in priority order.
 func TestStopInLargeBook(t *testing.T) {
 	f := newBenchFlow(t, 3)
 	f.ex.OpenAccountOf(0, benchAccounts+1, symbol(t, "acme"))

@@ -7,7 +7,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// An auction at the price 0 trades on at it when the outbox takes few records at once, and its records rebuild the exchange.
+// An auction at price 0 keeps that price when a small outbox splits it into several transactions. Its
+// records rebuild the exchange.
 func TestAuctionAtZeroInPortions(t *testing.T) {
 	s := newScript(t)
 	for line := range strings.SplitSeq(`list S options=below-zero,limit-in-ticks,margin-per-lot price_limit=50 lower=-67 upper=33 margin=500

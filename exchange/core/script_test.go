@@ -75,7 +75,7 @@ type script struct {
 	sink *narrowSink
 	seen int
 	now  int64
-	name string // of the current line's own id
+	name string // text of the current line's client id
 }
 
 // narrowSink is a sink in memory with limited room. room is the maximum number of
@@ -96,7 +96,7 @@ func newScript(t *testing.T) *script {
 	return &script{t: t, e: New(gateway.New(sink, gateway.Options{HeadroomRecords: 4})), sink: sink}
 }
 
-// ownID takes the sender's own id off a line: #7, #7! for an order sent again, or #7:name.
+// ownID strips the client's id from a line: #7, #7! for a resent order, or #7:name.
 func (s *script) ownID(f []string) (rest []string, id uint64, resend bool) {
 	s.name = ""
 	text, is := strings.CutPrefix(f[len(f)-1], "#")
@@ -166,11 +166,11 @@ func (s *script) run(f []string) string {
 		answer = result(s.e.Amend(s.now, s.amend(f, own)))
 	case "settle":
 		answer = s.settle(f)
-	case "go-on": // as the router does while there is something unfinished
+	case "go-on": // as the router does while work is pending
 		before := s.e.Unfinished()
 		s.e.ActivateElected(s.now)
 		answer = fmt.Sprintf("unfinished %v, then %v", before, s.e.Unfinished())
-	case "free": // what an account can still commit
+	case "free": // an account's free funds
 		view, _ := s.e.Account(num[uint64](s.t, f[1]))
 		return fmt.Sprintln(view.Available)
 	case "room":

@@ -110,7 +110,7 @@ func TestSettlementThroughSmallSegments(t *testing.T) {
 	s.checkReplay()
 }
 
-// Whoever takes over states what the settlement has changed and no record says yet.
+// Account updates that a settlement had no room to publish are not lost when another exchange takes over.
 func TestUpdatesThatWaitOutliveTheExchange(t *testing.T) {
 	s := newScript(t)
 	s.list("X", nil)

@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Daily limits follow from the last settlement. If their width changes, it does at once.
+// Daily limits follow from the last settlement price. A change of their width takes effect at once.
 func TestLimitsChangeAtOnce(t *testing.T) {
 	list := Opening{core.New(gateway.New(gateway.NewMemory(1<<10, 0), gateway.Options{HeadroomRecords: -1})), func() int64 { return 1 }}
 	x := record.MustSymbol("X")
@@ -40,7 +40,7 @@ func TestLimitsChangeAtOnce(t *testing.T) {
 	if r := list.Settle(1, 20260115, []core.SettlementPrice{{Instrument: x, Price: 100}}); r.Reason != risk.OK {
 		t.Fatal(r)
 	}
-	file.LowerLimit, file.UpperLimit = 180, 220 // those of another reference price
+	file.LowerLimit, file.UpperLimit = 180, 220 // limits for another reference price
 	change(90, 110)
 	file.PriceLimit = 1500
 	change(85, 115)
@@ -50,7 +50,7 @@ func TestLimitsChangeAtOnce(t *testing.T) {
 	change(85, 115)
 }
 
-// A contract that gets the name of one that has expired waits until that has left the list.
+// A contract that reuses the name of an expired one waits until the old one is delisted.
 func TestANameIsFreeAfterTheNextSettlement(t *testing.T) {
 	list := Opening{core.New(gateway.New(gateway.NewMemory(1<<10, 0), gateway.Options{HeadroomRecords: -1})), func() int64 { return 1 }}
 	file := []order.Instrument{{Symbol: record.MustSymbol("X"), TickValue: 1, TickSize: 1, PriceLimit: 1000, LongMargin: 1, ShortMargin: 1, LowerLimit: 90, UpperLimit: 110, MaxOrderVolume: 9}}

@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// auction looks at every price at which anything changes, and at the reference.
+// auction finds the auction price by brute force. It tries the reference and every price at which the result can change.
 func (m *model) auction(reference int64) (best Auction) {
 	prices := []int64{reference}
 	for _, o := range m.orders {
@@ -30,7 +30,7 @@ func (m *model) auction(reference int64) (best Auction) {
 		bids, asks := better[record.Buy]+at[record.Buy], better[record.Sell]+at[record.Sell]
 		now := Auction{Price: p, Volume: min(bids, asks), Surplus: bids - asks}
 		if now.Volume == 0 || better[record.Buy] > now.Volume || better[record.Sell] > now.Volume {
-			continue // somebody with a better price would not trade all he wants
+			continue // an order with a better price would not be filled completely
 		}
 		if by := cmp.Compare(distance(now.Surplus, 0), distance(best.Surplus, 0)); !found || by < 0 || by == 0 && distance(p, reference) < distance(best.Price, reference) {
 			best, found = now, true
@@ -41,7 +41,7 @@ func (m *model) auction(reference int64) (best Auction) {
 
 func distance(a, b int64) int64 { return max(a-b, b-a) }
 
-// cross trades the first orders of both sides with each other, until one of them does not reach the price.
+// cross matches the best orders of both sides, until one of them can not trade at the price.
 func (m *model) cross(price int64) (trades []string) {
 	for {
 		bids, asks := m.queue(record.Buy), m.queue(record.Sell)
@@ -58,7 +58,7 @@ func (m *model) cross(price int64) (trades []string) {
 	}
 }
 
-// collect has an order rest wherever its price is.
+// collect rests an order without matching, even if it crosses the book.
 func (p *pair) collect(side record.Side, price, volume, display int64) {
 	p.nextID++
 	o := p.book.Acquire()
@@ -70,7 +70,7 @@ func (p *pair) collect(side record.Side, price, volume, display int64) {
 	p.settle(o, modelOrder{id: o.ID, side: side, price: price, volume: volume, display: display})
 }
 
-// An auction trades what the model says, and leaves a book that is not crossed. Continuous trading goes on with it.
+// An auction makes the same trades as the model, and leaves an uncrossed book on which continuous trading resumes.
 func TestAuctionIsItsModel(t *testing.T) {
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 3))
@@ -113,7 +113,7 @@ func (p *pair) match(r *rand.Rand, got, want Auction) {
 	var trades []string
 	for lots := int64(0); ; {
 		if left := p.book.Auction(got.Price); lots < got.Volume && r.IntN(3) == 0 && (left.Price != got.Price || left.Volume != got.Volume-lots) {
-			p.t.Fatalf("after %d lots the auction %+v is %+v", lots, got, left) // another exchange may go on with it
+			p.t.Fatalf("after %d lots the auction %+v is %+v", lots, got, left) // another exchange may resume it
 		}
 		c, ok := p.book.Cross(got.Price)
 		if !ok {

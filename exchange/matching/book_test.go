@@ -50,7 +50,7 @@ func TestDepthStopsAtN(t *testing.T) {
 	}
 }
 
-// Of finds what rests, not orders that are in their caller's hands or back in the pool.
+// Of finds only resting orders, not those that a caller has acquired or released.
 func TestOf(t *testing.T) {
 	b := New()
 	var all []*order.Order
@@ -86,7 +86,7 @@ func TestOf(t *testing.T) {
 		b.Remove(o)
 		b.Release(o)
 	}
-	for id := range uint64(100) { // in the places that these have left
+	for id := range uint64(100) { // these reuse the freed slots
 		o := b.Acquire()
 		*o = order.Order{ID: 9000 + id, AccountIndex: 9, Side: record.Buy, Volume: 1, Remaining: 1}
 		b.Rest(o)

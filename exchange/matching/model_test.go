@@ -19,7 +19,8 @@ type model struct {
 	clock  int
 }
 
-// modelOrder shows visible of its lots, of display at a time. Without display it shows all of them.
+// modelOrder is an order in the model. display is an iceberg's peak size, and visible is what remains of the peak. Without
+// display, all lots are visible.
 type modelOrder struct {
 	id               uint64
 	side             record.Side
@@ -72,7 +73,7 @@ func (m *model) set(o modelOrder) {
 	}
 }
 
-// rest puts an order at the end of the queue at its price, with a new part.
+// rest puts an order at the end of the queue at its price, with a new peak.
 func (m *model) rest(o modelOrder) {
 	m.clock++
 	o.time, o.visible = m.clock, o.display
@@ -86,7 +87,7 @@ func reaches(side record.Side, limit, price int64) bool {
 	return price >= limit
 }
 
-// match takes part after part from the first order in priority. A part that follows comes in like a new order.
+// match trades with the best order, one peak at a time. A refilled peak queues like a new order.
 func (m *model) match(o *modelOrder, fok bool) (fills []modelFill) {
 	reachable := int64(0)
 	for _, maker := range m.queue(o.side.Opposite()) {
@@ -140,7 +141,7 @@ func newPair(t *testing.T, audit int) *pair {
 	return &pair{t: t, book: New(), live: map[uint64]*order.Order{}, replay: newReplay(), audit: audit}
 }
 
-// submit has an order come in, which is an iceberg if display is above zero.
+// submit submits an order. It is an iceberg if display is above zero.
 func (p *pair) submit(side record.Side, kind record.Kind, tif record.TimeInForce, price, volume, display int64) {
 	p.nextID++
 	o := p.book.Acquire()
@@ -173,7 +174,7 @@ func (p *pair) compareFills(want []modelFill) {
 		got = append(got, modelFill{f.Maker.ID, f.Price, f.Volume, f.MakerDone})
 		p.replay.fill(f.Maker.ID, f.Volume)
 	}
-	if len(p.book.icebergs) > 0 { // their parts trade in turns, but have one fill
+	if len(p.book.icebergs) > 0 { // icebergs trade peak by peak, but get one fill each
 		for _, fills := range [][]modelFill{got, want} {
 			slices.SortFunc(fills, func(a, b modelFill) int { return cmp.Compare(a.maker, b.maker) })
 		}

@@ -195,7 +195,7 @@ func TestCheckNamesTheRule(t *testing.T) {
 	}
 }
 
-// A spread of two contracts whose last trade was at -17, and contracts whose limits are an amount.
+// This covers a spread that last traded at -17, and contracts whose price limits are a fixed amount.
 func TestPricesBelowZero(t *testing.T) {
 	const file = `
 currency: CNY

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// hang lets no call of the file system return while it is on.
+// hang blocks every file system call while it is on.
 type hang struct {
 	on      atomic.Bool
 	waiting atomic.Int64
@@ -34,7 +34,7 @@ func (h *hang) end() {
 	close(h.over)
 }
 
-// await lets others run until that is true which will be.
+// await yields to other goroutines until the condition is true.
 func await(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	for end := time.Now().Add(10 * time.Second); !is(); runtime.Gosched() {
@@ -117,7 +117,7 @@ func TestPagesAheadOfTheWriterAreKept(t *testing.T) {
 		if !k.refresh() {
 			t.Fatal(k.lastError())
 		}
-		// Where other programs write much, the kernel writes some pages back again meanwhile.
+		// If other programs write a lot, the kernel writes some of the pages back again in the meantime.
 		const pages = freshRecords * record.Size / pageBytes
 		if faults := faultsOf(t, k, w.Published()+1, w.Published()+freshRecords); faults > pages/16 {
 			t.Fatalf("published %d: %d faults in the slots behind", w.Published(), faults)
@@ -129,8 +129,7 @@ func TestPagesAheadOfTheWriterAreKept(t *testing.T) {
 	}
 }
 
-// faultsOf returns how often a store to a slot from first to last, or to its check word,
-// enters the kernel for its page.
+// faultsOf counts the page faults caused by storing to the slots first to last and to their check words.
 func faultsOf(t *testing.T, k *keeper, first, last uint64) int64 {
 	t.Helper()
 	runtime.LockOSThread()
@@ -139,7 +138,7 @@ func faultsOf(t *testing.T, k *keeper, first, last uint64) int64 {
 	must(t, unix.Getrusage(unix.RUSAGE_THREAD, &before))
 	for g := first; g <= last; g++ {
 		s, i := k.ready(k.h.number(g)), k.h.slot(g)
-		s.slots[i].Time = 0 // as it is
+		s.slots[i].Time = 0 // does not change the value
 		s.checks[i] = 0
 	}
 	must(t, unix.Getrusage(unix.RUSAGE_THREAD, &after))
@@ -168,7 +167,7 @@ func TestAnErrorOfThePagesAheadIsNoted(t *testing.T) {
 	}
 }
 
-// Whatever call fails, Open fails: also that for the first of the pages ahead.
+// Open fails if any file system call fails, including the first prefault.
 func TestOpenFailsWithoutThePagesAhead(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	for at, met := 1, true; met; at++ {

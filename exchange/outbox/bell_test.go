@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestGrownTellsOfEveryRecord publishes records at all times relative to the begin of a wait. None may be missed: the next
-// one comes only when the last was noticed.
+// Grown misses no record, whenever it is published relative to the start of the wait. Each record is published only after the
+// previous one was seen, so a missed wake-up can not be hidden by the next.
 func TestGrownTellsOfEveryRecord(t *testing.T) {
 	w := open(t, t.TempDir()+"/outbox", Options{Cluster: "test", SegmentRecords: 1024, BootID: testBoot})
 	seen := make([]chan uint64, 3)

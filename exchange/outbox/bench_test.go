@@ -40,8 +40,7 @@ func drainer(b *testing.B, dir string) {
 	b.Cleanup(func() { close(stop); <-done })
 }
 
-// BenchmarkPublish stands beside its floor, a bare copy to mapped memory, and
-// what one would do without an outbox, a buffered channel.
+// BenchmarkPublish compares publishing with a bare copy to mapped memory, which is its lower bound, and with a buffered channel.
 func BenchmarkPublish(b *testing.B) {
 	for _, tx := range []int{1, 4} {
 		b.Run(map[int]string{1: "outbox/tx1", 4: "outbox/tx4"}[tx], func(b *testing.B) { benchPublish(b, tx) })
@@ -113,9 +112,8 @@ func benchChannel(b *testing.B) {
 	<-done
 }
 
-// BenchmarkOtherProcess sends a record to another process, which polls, and
-// waits for its echo: half of the round trip is how long a record takes to be
-// visible there.
+// BenchmarkOtherProcess sends a record to a polling process and waits for the echo. Half the round trip is
+// the time until another process sees a record.
 func BenchmarkOtherProcess(b *testing.B) {
 	b.Run("polled", func(b *testing.B) {
 		benchEcho(b, func(r *Reader) error {

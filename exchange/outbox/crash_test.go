@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// The test binary is its own child process: roleVar says which part it plays.
+// The test binary also runs as the child process. roleVar selects its role.
 const (
 	roleVar = "OUTBOX_TEST_ROLE"
 	dirVar  = "OUTBOX_TEST_DIR"
@@ -60,7 +60,7 @@ func child(t testing.TB, role, dir string, seed uint64) *exec.Cmd {
 	return cmd
 }
 
-// crashOptions make transactions straddle segments often and recycling busy.
+// crashOptions make transactions span segments often, and keep recycling busy.
 func crashOptions() Options {
 	return Options{Cluster: "test", SegmentRecords: 64, QuotaBytes: 32 * segmentBytes(64), BootID: testBoot, Cursors: []string{"check"}}
 }
@@ -68,8 +68,7 @@ func crashOptions() Options {
 // txRecordsMax is how long a transaction of childWriter may be.
 const txRecordsMax = 40
 
-// childWriter publishes transactions whose every record says how long they are,
-// as fast as it can, until it is killed.
+// childWriter publishes transactions as fast as it can until it is killed. Each record holds the length of its transaction.
 func childWriter() {
 	seed, _ := strconv.ParseUint(os.Getenv(seedVar), 10, 64)
 	rng := rand.New(rand.NewPCG(seed, 1))
@@ -96,10 +95,10 @@ func writeTx(w *Writer, n int) {
 	w.Commit()
 }
 
-// txChecker follows records and demands whole transactions and no hole.
+// txChecker checks that records form whole transactions without gaps.
 type txChecker struct {
 	global uint64
-	left   int // records still to come of the transaction
+	left   int // records left in the current transaction
 }
 
 func (c *txChecker) take(r *record.Record) error {
@@ -123,13 +122,13 @@ func (c *txChecker) take(r *record.Record) error {
 	return checkFilled(&copied, r.GlobalSeq)
 }
 
-// reaches reports whether a start may find what was published: what was read, and one transaction more if
-// the writer was killed between that and the counter.
+// reaches reports whether a restart may find the counter at published. It may cover what was read, plus one transaction if the
+// writer was killed just before it updated the counter.
 func (c *txChecker) reaches(published uint64) bool {
 	return published >= c.global && published <= c.global+txRecordsMax
 }
 
-// follow checks everything published so far and lets half of it go.
+// follow checks everything published so far and releases half of it.
 func (c *txChecker) follow(r *Reader) error {
 	for rs := r.Peek(); len(rs) > 0; rs = r.Peek() {
 		for i := range rs {
@@ -148,8 +147,8 @@ func (c *txChecker) follow(r *Reader) error {
 	return r.Err()
 }
 
-// A writer is killed again and again at random instants while a reader in
-// another process follows it: whole transactions only, no hole, nothing twice.
+// A writer is killed repeatedly at random instants while a reader in another process follows it. The reader sees only whole
+// transactions, with no gap and no duplicate.
 func TestKilledWriterLeavesWholeTransactions(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)

@@ -16,11 +16,11 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// original is an outbox at rest, and what its readers have to be served.
+// original is a closed outbox, and the records that its readers must get.
 type original struct {
 	moment
 	dir       string
-	first     uint64 // the lowest global kept
+	first     uint64 // the lowest global sequence number kept
 	published uint64
 	inc       uint64
 	cursors   map[string]uint64
@@ -57,7 +57,7 @@ func atRest(t *testing.T) *original {
 	return o
 }
 
-// damage puts the original in place with one byte of a file changed.
+// damage restores the original, with one byte of a file changed.
 func (o *original) damage(t *testing.T, file string, off int64, xor byte) {
 	t.Helper()
 	o.image.restore(t, o.dir)
@@ -65,8 +65,7 @@ func (o *original) damage(t *testing.T, file string, off int64, xor byte) {
 	o.step = files.Step(fmt.Sprintf("%s offset %d xor %#x", file, off, xor))
 }
 
-// read returns how far the readers are served what was written, the error that
-// then stops them, and whether a cursor has gone back.
+// read returns how far the readers get the original records, and the error that stops them.
 func (o *original) read(t *testing.T) (uint64, error) {
 	t.Helper()
 	least, first := o.published, error(nil)
@@ -94,7 +93,7 @@ func (o *original) read(t *testing.T) (uint64, error) {
 	return least, first
 }
 
-// mustName demands an error of damage that names the file.
+// mustName checks that err reports damage and names the file.
 func (o *original) mustName(t *testing.T, err error, names ...string) {
 	t.Helper()
 	if !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrVersion) {
@@ -107,7 +106,7 @@ func (o *original) mustName(t *testing.T, err error, names ...string) {
 	}
 }
 
-// meaning is everything that the package ever reads of a page.
+// meaning returns everything that the package ever reads from a page.
 func meaning(file string, page []byte, o *original) string {
 	switch {
 	case file == controlName:
@@ -157,7 +156,7 @@ func TestEveryFlippedByteOfAPage(t *testing.T) {
 	}
 }
 
-// start opens a damaged outbox in the boot that it was left in.
+// start opens a damaged outbox without a reboot.
 func (o *original) start(t *testing.T, file string) string {
 	t.Helper()
 	info, inspected := Inspect(o.dir)
@@ -179,9 +178,8 @@ func (o *original) start(t *testing.T, file string) string {
 	return "served"
 }
 
-// Bytes of records and of check words are flipped. No reader is served one of
-// them: PeekWhole ends before it and says where it is, Inspect finds it, and
-// after the machine went down recovery ends before its transaction.
+// Bytes of records and check words are flipped. No reader gets a damaged record: PeekWhole stops before it and reports its
+// position, and Inspect finds it. After a machine crash, recovery stops before its transaction.
 func TestFlippedRecords(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -216,7 +214,7 @@ func TestFlippedRecords(t *testing.T) {
 	t.Logf("%d flips: %v", flips, outcomes)
 }
 
-// mustFind demands that Inspect names the place.
+// mustFind checks that Inspect reports the file and offset.
 func (o *original) mustFind(t *testing.T, file string, at int64) {
 	t.Helper()
 	info, err := Inspect(o.dir)
@@ -232,8 +230,7 @@ func (o *original) mustFind(t *testing.T, file string, at int64) {
 	}
 }
 
-// restart opens the outbox in the same boot. It looks at the last record only;
-// the others are looked at when they are read.
+// restart opens the outbox without a reboot. Open checks only the last record; the others are checked when they are read.
 func (o *original) restart(t *testing.T, file string, g uint64) string {
 	t.Helper()
 	w, err := openWriter(o.dir, o.completed(t))
@@ -273,7 +270,7 @@ func (o *original) reboot(t *testing.T, g uint64) {
 			}
 		}
 	}
-	raised := max(want, o.cursors["b"]) // that cursor has passed what is cut
+	raised := max(want, o.cursors["b"]) // that cursor is beyond the cut
 	if rep := w.Recovery(); !rep.BootChanged || rep.CutRecords != o.published-want || rep.Published != raised {
 		t.Fatalf("%v: recovered %+v, want %d and %d cut", o, rep, raised, o.published-want)
 	}

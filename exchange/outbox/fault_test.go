@@ -19,14 +19,13 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// fault makes calls of the file system fail: the one of that number, counted
-// from 1 on, and with lasting all that follow.
+// fault makes file system call number at fail, counting from 1. If lasting is set, all later calls fail too.
 type fault struct {
 	at      int
 	lasting bool
 	err     error
 	n       int
-	step    files.Step // that failed first
+	step    files.Step // the first step that failed
 }
 
 func (f *fault) String() string {
@@ -50,8 +49,8 @@ func (f *fault) before(s files.Step, path, _ string) error {
 // hit reports whether the call was reached.
 func (f *fault) hit() bool { return f.n >= f.at }
 
-// faults calls try with a fault at every call that it makes, of every kind. What
-// try does with a fault that is not hit is the last thing that it does.
+// faults runs try once for each kind of fault at each file system call. For each kind, the last run is one
+// that does not reach the fault.
 func faults(try func(f *fault)) (n int) {
 	for _, err := range []error{unix.EIO, unix.ENOSPC} {
 		for _, lasting := range []bool{false, true} {
@@ -81,7 +80,7 @@ func TestStartWithAnErrorAtEveryCall(t *testing.T) {
 	steps := map[files.Step]bool{}
 	for i := range all {
 		m := &all[i]
-		if m.step != files.StepMkdir && rng.IntN(len(all)/4) != 0 { // the regular starts, and some behind a kill
+		if m.step != files.StepMkdir && rng.IntN(len(all)/4) != 0 { // all clean starts, and a sample of those after a kill
 			continue
 		}
 		starts++
@@ -105,8 +104,8 @@ func TestStartWithAnErrorAtEveryCall(t *testing.T) {
 	t.Logf("%d starts, %d errors at %d kinds of calls: %d were refused", starts, injected, len(steps), refused)
 }
 
-// Every call that a reader makes to begin fails. It says so, and the next
-// attempt begins at the same place.
+// Each file system call of a reader's start fails in turn. The reader reports the error, and the next
+// attempt starts at the same position.
 func TestReaderWithAnErrorAtEveryCall(t *testing.T) {
 	dir := filepath.Join(memoryDir(t), "outbox")
 	s := newScript(t, dir, 32)
@@ -144,7 +143,7 @@ func TestReaderWithAnErrorAtEveryCall(t *testing.T) {
 	}
 }
 
-// desk is an exchange in front of an outbox whose keeper is called by hand.
+// desk is an exchange on an outbox whose keeper the test runs by hand.
 type desk struct {
 	t        *testing.T
 	writer   *Writer
@@ -177,7 +176,7 @@ func newDesk(t *testing.T, dir string) *desk {
 	return d
 }
 
-// submit sends n orders; each is carried out or refused for want of room.
+// submit sends n orders. Each is executed, or refused because the outbox is full.
 func (d *desk) submit(n int) {
 	d.t.Helper()
 	for range n {
@@ -195,14 +194,13 @@ func (d *desk) submit(n int) {
 	}
 }
 
-// keep does what the keeper's goroutine does in one turn.
+// keep runs one iteration of the keeper's loop.
 func (d *desk) keep() {
 	d.writer.keeper.prepare()
 	d.writer.keeper.trim()
 }
 
-// mustEqualRebuilt demands that the outbox holds the exchange's history, whole
-// and once: an exchange that is made of it is the same.
+// mustEqualRebuilt checks that an exchange rebuilt from the outbox's records equals the live one.
 func (d *desk) mustEqualRebuilt(f *fault, history []record.Record) {
 	d.t.Helper()
 	b := rebuild.New()
@@ -217,7 +215,7 @@ func (d *desk) mustEqualRebuilt(f *fault, history []record.Record) {
 	}
 }
 
-// drain appends everything published to history and lets it go.
+// drain appends all published records to history and releases them.
 func (d *desk) drain(f *fault, history []record.Record) []record.Record {
 	d.t.Helper()
 	for rs := d.reader.PeekWhole(1000); len(rs) > 0; rs = d.reader.PeekWhole(1000) {
@@ -231,9 +229,8 @@ func (d *desk) drain(f *fault, history []record.Record) []record.Record {
 	return history
 }
 
-// Every call that the keeper makes fails, once or from then on, while orders
-// come. They are refused when there is no room left; none is lost or doubled;
-// and when the error goes away, orders are taken as before.
+// Each of the keeper's calls fails in turn, once or permanently, while orders arrive. Orders are refused when the outbox is full,
+// and none is lost or duplicated. When the error goes away, orders are accepted again.
 func TestOrdersWithAnErrorAtEveryCallOfTheKeeper(t *testing.T) {
 	base := memoryDir(t)
 	steps, refused := map[files.Step]bool{}, 0
@@ -301,7 +298,7 @@ func segmentFiles(t *testing.T, dir string) int {
 	return len(numbers)
 }
 
-// mustGoOn demands that the outbox opens where it was closed.
+// mustGoOn checks that the outbox reopens at the position where it was closed.
 func (d *desk) mustGoOn(f *fault) {
 	d.t.Helper()
 	o := scriptOptions(32)

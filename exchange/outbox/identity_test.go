@@ -67,8 +67,7 @@ func TestHoldSubscriber(t *testing.T) {
 	}
 }
 
-// A view, and everybody who lists the cursors, sees values that only rise while a
-// reader moves them as fast as it can.
+// While a reader advances its cursor as fast as it can, neither a view nor a listing of the cursors sees the value go back.
 func TestViewsOfAMovingCursor(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	if _, err := ViewCursor(dir, "r"); !errors.Is(err, ErrNotFound) {
@@ -142,7 +141,7 @@ func TestReaderComesAmidARecovery(t *testing.T) {
 	files.OnStep = func(s files.Step, path, _ string) error {
 		if s == files.StepLock && filepath.Base(path) == cursorLockName {
 			files.OnStep = nil
-			opened(1000) // nothing waits to be read: the numbering goes on there
+			opened(1000) // there is no backlog, so numbering jumps to 1000
 		}
 		return nil
 	}

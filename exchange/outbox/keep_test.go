@@ -11,8 +11,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Records that every cursor has passed stay for a while, and a cursor can go back to them. They go
-// before the writer is refused anything.
+// Records that every cursor has passed are retained for a while, and a cursor can rewind to them. They are dropped before the
+// writer would run out of room.
 func TestWhatIsDoneWithIsKept(t *testing.T) {
 	const segment, quota = 256, 16
 	o := Options{Cluster: "test", SegmentRecords: segment, QuotaBytes: quota * segmentBytes(segment), AheadSegments: 2, Cursors: []string{"r"}, Keep: true}
@@ -49,13 +49,13 @@ func TestWhatIsDoneWithIsKept(t *testing.T) {
 	if back, err := r.Rewind(func(*record.Record) (yes, more bool) { shown++; return false, shown < 3 }); back || err != nil || shown != 3 {
 		t.Errorf("nothing is wanted: %t, %v; %d records were shown", back, err, shown)
 	}
-	publish((quota - 4) * segment) // the reader stands still, and what is kept before it goes
+	publish((quota - 4) * segment) // the reader stalls, and the retained records are dropped
 	if s := w.Stats(); s.Segments > quota {
 		t.Errorf("%+v", s)
 	}
 }
 
-// The disk is full before the quota is: what is kept makes room, and nothing is refused.
+// If the disk fills up before the quota, retained records are dropped to make room, and nothing is refused.
 func TestWhatIsKeptGoesWhenTheDiskIsFull(t *testing.T) {
 	const segment = 32
 	o := scriptOptions(segment)

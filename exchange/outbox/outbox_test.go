@@ -65,7 +65,7 @@ func checkFilled(r *record.Record, g uint64) error {
 	return nil
 }
 
-// waitReserve waits for the keeper, which is at work meanwhile.
+// waitReserve retries Reserve until the keeper has made room.
 func waitReserve(t testing.TB, w *Writer, n int) {
 	t.Helper()
 	for end := time.Now().Add(5 * time.Second); !w.Reserve(n); time.Sleep(100 * time.Microsecond) {
@@ -309,7 +309,7 @@ func TestCursorSurvivesAndSeekGoesBack(t *testing.T) {
 	}
 }
 
-// A process may be killed between any two stores of set: one value is whole.
+// A process may be killed between any two stores of set. One of the values is always intact.
 func TestCursorIsWholeAtAnyInstant(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	w := open(t, dir, small())

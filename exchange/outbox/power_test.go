@@ -17,10 +17,10 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// sectorBytes is what a device writes as a whole; a page may be written in part.
+// sectorBytes is the unit that a device writes atomically. A page may be written in part.
 const sectorBytes = 512
 
-// diskFile is a file with what of it is certain to be on the disk.
+// diskFile is a file, together with the content that is certain to be on disk.
 type diskFile struct {
 	current []byte
 	synced  []byte           // nil until the first sync
@@ -30,7 +30,7 @@ type diskFile struct {
 // dirChange is what one call did to the directory's entries.
 type dirChange struct{ gone, come map[string]*diskFile }
 
-// disk follows an outbox's directory and knows what a loss of power may take.
+// disk tracks an outbox's directory, and what a power failure could lose.
 type disk struct {
 	t       testing.TB
 	dir     string
@@ -40,7 +40,7 @@ type disk struct {
 	since   []dirChange
 	current map[string]*diskFile
 	inodes  map[uint64]*diskFile // of current
-	settle  func()               // what the call under way will have synced
+	settle  func()               // applies the sync of the call in progress
 }
 
 func newDisk(t testing.TB, dir string, rng *rand.Rand) *disk {
@@ -68,7 +68,7 @@ func (d *disk) before(s files.Step, path string, im image) {
 	}
 }
 
-// entries takes in which names have come and gone.
+// entries records which directory entries were added and removed.
 func (d *disk) entries(im image) {
 	next, inodes := map[string]*diskFile{}, map[uint64]*diskFile{}
 	for name := range im {
@@ -99,8 +99,7 @@ func (d *disk) entries(im image) {
 	d.current, d.inodes = next, inodes
 }
 
-// write takes in what a file holds. A sector may also have been written
-// back while it was being changed.
+// write records a file's new content. The kernel may also have written a sector back while it was being changed.
 func (f *diskFile) write(rng *rand.Rand, content []byte) {
 	for off := 0; off < len(content); off += sectorBytes {
 		end := min(off+sectorBytes, len(content))
@@ -119,13 +118,13 @@ func (f *diskFile) write(rng *rand.Rand, content []byte) {
 	f.current = content
 }
 
-// fail returns what a loss of power leaves: what is synced, and of all the rest
-// any part. Each sector is whole, in any version that it had since.
+// fail returns the files after a power failure: all synced data, and a random part of the rest. Each sector is intact, in any of
+// its versions since the last sync.
 func (d *disk) fail(rng *rand.Rand) image {
 	if !d.named && rng.IntN(2) == 0 {
 		return nil
 	}
-	share := rng.IntN(5) // of the unsynced that is lost: none, a quarter, …, all
+	share := rng.IntN(5) // share of unsynced data that is lost: none, a quarter, …, all
 	lost := func() bool { return rng.IntN(4) < share }
 	names := maps.Clone(d.synced)
 	for _, c := range d.since {
@@ -208,9 +207,8 @@ func (m *moment) mustSayWhatIsLost(t *testing.T, dir string, err error) {
 	}
 }
 
-// The machine goes down at every step: what is recovered is whole transactions
-// from the beginning on, and the report says that the machine was down. It goes
-// down once more, with what was recovered, and again nothing torn is served.
+// The power fails at every step. Recovery keeps a prefix of whole transactions and reports the machine crash. The power then
+// fails again on the recovered outbox, and still nothing torn is served.
 func TestPowerFailureAtEveryStep(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -236,7 +234,7 @@ func TestPowerFailureAtEveryStep(t *testing.T) {
 	}
 }
 
-// mustRecoverPrefix opens an outbox in another boot and says what came of it.
+// mustRecoverPrefix opens an outbox after a reboot and describes the outcome.
 func (m *moment) mustRecoverPrefix(t *testing.T, dir, boot string) string {
 	t.Helper()
 	o := m.completed(t)
@@ -302,8 +300,8 @@ func TestPowerFailureDuringRecovery(t *testing.T) {
 	t.Logf("%d failures in %d recoveries: %v", n, len(first), outcomes)
 }
 
-// failuresInRecovery recovers from m, whose files are then on the disk as they
-// are, and returns what failures on the way leave.
+// failuresInRecovery recovers from m, with all its files on disk. It returns the states that power failures
+// during this recovery leave.
 func (m *moment) failuresInRecovery(t *testing.T, rng *rand.Rand, dir string) []moment {
 	t.Helper()
 	m.image.restore(t, dir)

@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// machineCrash closes w and damages its files the way a lost page cache does.
+// reopenAfterBoot calls damage to simulate a lost page cache, and opens the outbox as after a reboot.
 func reopenAfterBoot(t *testing.T, dir string, o Options, damage func()) *Writer {
 	t.Helper()
 	damage()
@@ -55,12 +55,12 @@ func setPublished(t *testing.T, dir string, v uint64) {
 	patch(t, filepath.Join(dir, controlName), publishedOffset, binary.LittleEndian.AppendUint64(nil, v))
 }
 
-// A crash of the machine at any place leaves whole transactions up to the first
-// damaged record, and never one that was written in part.
+// After a machine crash at any point, recovery keeps the whole transactions before the first damaged
+// record, and never a partial one.
 func TestTornTailIsCutAtAWholeTransaction(t *testing.T) {
 	for _, c := range []struct {
 		name      string
-		torn      uint64 // global; transactions of 5: 1–5, 6–10, …, up to 100
+		torn      uint64 // global sequence number; transactions are 1–5, 6–10, …, up to 100
 		from, to  int    // bytes of the record that were lost
 		published uint64 // as the control page has it on disk
 		want, cut uint64
@@ -101,7 +101,7 @@ func TestTornTailIsCutAtAWholeTransaction(t *testing.T) {
 	}
 }
 
-// What lay beyond the cut must not come back when the machine goes down again.
+// Records beyond the cut must not come back after another machine crash.
 func TestCutRecordsStayCut(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	w := open(t, dir, wide())
@@ -120,8 +120,8 @@ func TestCutRecordsStayCut(t *testing.T) {
 	}
 }
 
-// A counter that stands too low, as after damage to its page or a kill just
-// before its store, must not cost whole transactions that stand behind it.
+// The counter can be too low after damage to its page, or after a kill just before it is stored. Recovery
+// must keep the whole transactions beyond it.
 func TestTransactionsBehindTheCounterAreKept(t *testing.T) {
 	for _, low := range []uint64{0, 5, 37, 64} {
 		dir := filepath.Join(t.TempDir(), "outbox")
@@ -166,8 +166,7 @@ func TestUnpublishedSlotsAreCleared(t *testing.T) {
 	}
 }
 
-// A random subset of pages is lost: whatever is left, what is recovered is a
-// prefix of what was published, and whole.
+// A random subset of pages is lost. Recovery always keeps a prefix of the published transactions.
 func TestRandomPageLoss(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 5))
@@ -226,7 +225,7 @@ func TestGlobalsKnownElsewhereAreNotUsedAgain(t *testing.T) {
 	b.Close()
 	w.Close()
 	o := wide()
-	o.BootID = "third" // voids stand the next revalidation
+	o.BootID = "third" // voids survive the next revalidation
 	if rep := open(t, dir, o).Recovery(); rep.Published != 93 || rep.CutRecords != 0 || rep.VoidRecords != 0 {
 		t.Fatalf("%+v", rep)
 	}
@@ -249,7 +248,7 @@ func TestStartGlobalSeq(t *testing.T) {
 	b.SetCursor(b.Published())
 	b.Close()
 	w.Close()
-	// Everything is read: the outbox goes on at a higher place, without voids.
+	// With no backlog, the outbox jumps to the higher number without voids.
 	o.StartGlobalSeq = 9_000_000
 	w = open(t, dir, o)
 	if w.Published() != 9_000_000 || w.Incarnation() != 2 {
@@ -262,7 +261,7 @@ func TestStartGlobalSeq(t *testing.T) {
 	}
 	r.Close()
 	w.Close()
-	// Records wait, and the bridge would not fit.
+	// There is a backlog, and the voids for the gap would exceed the quota.
 	o.StartGlobalSeq = 99_000_000
 	if _, err := Open(dir, o); err == nil || !strings.Contains(err.Error(), "QuotaBytes") {
 		t.Fatalf("got %v", err)
@@ -286,7 +285,7 @@ func TestInterruptedRebaseGoesOn(t *testing.T) {
 		w.Close()
 		o := wide()
 		o.StartGlobalSeq = 500
-		// The steps of rebase, cut short after each.
+		// Interrupt rebase after each of its steps.
 		if step > 0 {
 			must(t, os.WriteFile(cursorPath(dir, "a"), encodeCursor(500), 0o644))
 		}
@@ -336,7 +335,7 @@ func TestIncarnationRisesAlsoWhenAHeaderCopyIsDamaged(t *testing.T) {
 		}
 		last = w.Incarnation()
 		w.Close()
-		if i%2 == 1 { // the copy that counts
+		if i%2 == 1 { // the current copy
 			off := int64(0)
 			if w.control.header.generation%2 == 0 {
 				off = headerCopyB
@@ -417,7 +416,7 @@ func TestOptionsAreChecked(t *testing.T) {
 			t.Errorf("%s: got %v", field, err)
 		}
 		if o.SegmentRecords == 64 {
-			o.SegmentRecords = 31 // 64 would do for an outbox that is not there yet
+			o.SegmentRecords = 31 // 64 would be valid for a new outbox
 		}
 		fresh := filepath.Join(t.TempDir(), "outbox")
 		if _, err := Open(fresh, o); !errors.Is(err, ErrOptions) || !strings.Contains(err.Error(), field) {
@@ -443,7 +442,7 @@ func TestInspectFindsDamage(t *testing.T) {
 	for range 20 {
 		publish(t, w, 5)
 	}
-	info, err := Inspect(dir) // the writer is at work
+	info, err := Inspect(dir) // the writer is still open
 	if err != nil || info.CheckedRecords != 100 || len(info.Problems) > 0 || info.WriterPID != os.Getpid() || len(info.Cursors) != 2 || info.Cluster != "test" {
 		t.Fatalf("%v %+v", err, info)
 	}

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A reader that sees the counter sees, without any other synchronisation, all of
-// every record up to it, while the writer goes on at full speed.
+// A reader that loads the counter sees every record up to it in full, without further synchronisation,
+// while the writer runs at full speed.
 func TestWhatIsPublishedIsSeenWhole(t *testing.T) {
 	const transactions = 100_000
 	dir := filepath.Join(t.TempDir(), "outbox")
@@ -16,7 +16,7 @@ func TestWhatIsPublishedIsSeenWhole(t *testing.T) {
 	go func() {
 		for i := range transactions {
 			n := 1 + i%3
-			for !w.Reserve(n) { // the reader is what makes room
+			for !w.Reserve(n) { // the reader makes room
 			}
 			for range n {
 				fill(w.Next())

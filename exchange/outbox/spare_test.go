@@ -54,7 +54,8 @@ func TestASpareBecomesTheOutbox(t *testing.T) {
 	}
 }
 
-// A cursor below the base would be damage after a power failure. And nothing slow is left to do.
+// Opening a spare syncs the control page and the cursors before the rename: after a power failure, a cursor below the base would
+// count as damage. It makes no other slow call.
 func TestASpareIsSyncedBeforeItIsRenamed(t *testing.T) {
 	dir := t.TempDir()
 	s := newSpare(t, dir)

@@ -19,8 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// memoryDir returns a directory that is not synced to a disk where the machine
-// has one: these tests judge contents, and wait for no device.
+// memoryDir returns a directory in memory if the machine has one. These tests check only contents, and need not wait for a disk.
 func memoryDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "outbox-test-")
@@ -31,8 +30,8 @@ func memoryDir(t testing.TB) string {
 	return dir
 }
 
-// image is what the files of an outbox hold at one instant. Mapped memory is
-// the page cache: it is what a killed writer leaves.
+// image is the content of an outbox's files at one instant. Mapped memory is the page cache, so this is
+// what a killed writer leaves.
 type image map[string][]byte
 
 func capture(t testing.TB, dir string) image {
@@ -46,7 +45,7 @@ func capture(t testing.TB, dir string) image {
 	}
 	im := image{}
 	for _, e := range entries {
-		if e.Name() == lockName { // the process id in it tells images apart that are the same
+		if e.Name() == lockName { // its process id would make equal images differ
 			im[lockName] = nil
 			continue
 		}
@@ -75,8 +74,7 @@ func (im image) restore(t testing.TB, dir string) {
 	}
 }
 
-// key is the same for images that hold the same, whatever temporary files are
-// called.
+// key is equal for images with the same content, whatever their temporary files are called.
 func (im image) key() [32]byte {
 	h := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(im)) {
@@ -90,9 +88,8 @@ func (im image) key() [32]byte {
 	return [32]byte(h.Sum(nil))
 }
 
-// torn returns im with a random part of the words that next holds in their
-// place: stores between two steps may be done in part, and in any order. It
-// returns nil when no more than one word differs, which is done at once.
+// torn returns im with a random subset of its words replaced by those of next. Stores between two steps may happen in part and in
+// any order. It returns nil if at most one word differs, because a single store is atomic.
 func (im image) torn(rng *rand.Rand, next image) image {
 	mixed, words := maps.Clone(im), 0
 	for name, before := range im {
@@ -119,10 +116,10 @@ func (im image) torn(rng *rand.Rand, next image) image {
 // expectation says what a recovery may find.
 type expectation struct {
 	options Options
-	ends    []uint64 // of the committed transactions; the first is where it began
+	ends    []uint64 // of the committed transactions; the first is the starting position
 	open    uint64   // end of the transaction that is being committed, 0 for none
 	voids   [2]uint64
-	cursors map[string][]uint64 // what the value may be
+	cursors map[string][]uint64 // allowed values
 }
 
 func (e *expectation) clone() expectation {
@@ -158,8 +155,7 @@ func (e *expectation) check(r *record.Record, g uint64) error {
 	return checkFilled(r, g)
 }
 
-// script is a writer and two readers at work, step by step the same each time:
-// what the keeper's goroutine does is called in between.
+// script runs a writer and two readers deterministically. It calls the keeper itself, between their steps.
 type script struct {
 	t       testing.TB
 	dir     string
@@ -233,9 +229,8 @@ func (s *script) setCursor(name string, global uint64) {
 	s.expect.cursors[name] = []uint64{global}
 }
 
-// run plays all of a writer's life: creation, transactions within a segment and
-// over several, recycling, trimming, a torn tail, a change of the boot, moving
-// on to a higher number with nothing and with something left to read.
+// run plays a writer's whole life: creation, transactions within and across segments, recycling, trimming, a torn tail, a reboot,
+// and a jump to a higher number with and without a backlog.
 func (s *script) run() {
 	s.open()
 	for _, n := range []int{20, 25, 1, 40, 12} {
@@ -256,7 +251,7 @@ func (s *script) run() {
 	s.leave(28) // over the segment's end
 	s.close()
 
-	s.open() // behind a torn tail
+	s.open() // after a torn tail
 	s.publish(7)
 	s.leave(2)
 	s.close()
@@ -279,8 +274,7 @@ func (s *script) run() {
 	s.close()
 }
 
-// raise opens with a StartGlobalSeq. Where b still waits for records, voids take
-// the place of those that are skipped; else the cursors are moved.
+// raise opens with a StartGlobalSeq. If b still has a backlog, voids fill the skipped numbers. Otherwise the cursors are moved.
 func (s *script) raise(to uint64, voids bool) {
 	s.expect.options.StartGlobalSeq = to
 	if voids {
@@ -327,15 +321,15 @@ func moments(t testing.TB, dir string) []moment {
 	return append(all, moment{len(all) + 1, "the end", capture(t, dir), s.expect.clone()})
 }
 
-// mustRecover demands that an outbox in the state of m opens, twice, with every
-// committed transaction and nothing else, and with its cursors in place.
+// mustRecover checks that an outbox in state m opens twice, with exactly the committed transactions and
+// with its cursors in place.
 func (m *moment) mustRecover(t *testing.T, dir string) {
 	t.Helper()
 	m.image.restore(t, dir)
 	m.mustRecoverIn(t, dir)
 }
 
-// mustRecoverIn is mustRecover for what lies in dir.
+// mustRecoverIn is mustRecover for the files that are already in dir.
 func (m *moment) mustRecoverIn(t *testing.T, dir string) {
 	t.Helper()
 	var first uint64
@@ -395,8 +389,8 @@ func (m *moment) mustServe(t *testing.T, dir string, published uint64) {
 	}
 }
 
-// The writer is stopped before every single step, and between steps with a part
-// of the stores in between done. Recovery is the same from all of them.
+// The writer is stopped before every step, and between steps with only some of the stores done. Recovery
+// succeeds from all these states.
 func TestWriterStoppedAtEveryStep(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -408,7 +402,7 @@ func TestWriterStoppedAtEveryStep(t *testing.T) {
 		m := &all[i]
 		m.mustRecover(t, dir)
 		seen[m.image.key()] = true
-		if i+1 < len(all) && m.step != files.StepRename { // which is done at once
+		if i+1 < len(all) && m.step != files.StepRename { // a rename is atomic
 			if mixed := m.image.torn(rng, all[i+1].image); mixed != nil {
 				torn++
 				(&moment{m.n, m.step + ", half-way to the next", mixed, m.expect}).mustRecover(t, dir)
@@ -418,7 +412,7 @@ func TestWriterStoppedAtEveryStep(t *testing.T) {
 	t.Logf("%d steps, %d different states, and %d states between two steps", len(all)-1, len(seen), torn)
 }
 
-// A recovery that is itself stopped at any step leaves what the next one needs.
+// If a recovery is stopped at any step, the next one still succeeds.
 func TestRecoveryStoppedAtEveryStep(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -454,7 +448,7 @@ func TestRecoveryStoppedAtEveryStep(t *testing.T) {
 	t.Logf("%d recoveries of %d steps together, %d different states", sampled, steps, len(seen))
 }
 
-// childScript plays the script and kills itself at the step that it was told.
+// childScript plays the script and kills itself at the given step.
 func childScript() {
 	at, _ := strconv.Atoi(os.Getenv(seedVar))
 	n := 0
@@ -468,15 +462,15 @@ func childScript() {
 	childFail(fmt.Errorf("the script has %d steps, not %d", n, at))
 }
 
-// failing is what a child has in place of a *testing.T.
+// failing replaces *testing.T in a child process.
 type failing struct{ testing.TB }
 
 func (*failing) Helper()                   {}
 func (*failing) Fatal(args ...any)         { childFail(fmt.Errorf("%s", fmt.Sprint(args...))) }
 func (*failing) Fatalf(f string, a ...any) { childFail(fmt.Errorf(f, a...)) }
 
-// The states that the tests above start from are those that a killed process
-// leaves: byte for byte, for a sample of steps.
+// The simulated states in the tests above equal, byte for byte, what a killed process really leaves. This
+// checks a sample of steps.
 func TestKilledProcessLeavesTheSameFiles(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -516,8 +510,8 @@ func differences(a, b image) string {
 	return strings.Join(list, ", ")
 }
 
-// A counter that was damaged to stand before the lowest segment must not make
-// recovery take the segments for a begun tail and drop them.
+// Damage can put the counter below the lowest segment. Recovery must not mistake the segments for an
+// unfinished tail and drop them.
 func TestCounterBeforeTheLowestSegment(t *testing.T) {
 	dir := filepath.Join(memoryDir(t), "outbox")
 	s := newScript(t, dir, 32)

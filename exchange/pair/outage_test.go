@@ -128,7 +128,7 @@ func TestNoTakeoverWithoutStorage(t *testing.T) {
 	defer cancel()
 	w.start(ctx, &running)
 	x := w.fund()
-	time.Sleep(500 * time.Millisecond) // the other one stands by
+	time.Sleep(500 * time.Millisecond) // until the other one is the standby
 	heal := w.net.Impose(netfault.Fault{Blackhole: true}, append(netfault.Both(names[0], store), netfault.Both(names[1], store)...)...)
 	defer heal()
 	time.Sleep(500 * time.Millisecond) // the standby has noticed
@@ -150,7 +150,7 @@ func TestNoTakeoverWithoutStorage(t *testing.T) {
 	}
 }
 
-// takeovers returns how many have begun.
+// takeovers returns how many takeovers have begun.
 func (w *world) takeovers() (n int) {
 	for _, l := range w.logs {
 		n += strings.Count(l.String(), "taking over")

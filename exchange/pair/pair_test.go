@@ -54,12 +54,12 @@ var names = [2]string{"a", "b"}
 type world struct {
 	t       *testing.T
 	net     *netfault.Network
-	direct  *client.Map // past the faults
-	shards  *client.Map // through them
+	direct  *client.Map // bypasses the faults
+	shards  *client.Map // subject to the faults
 	current [2]atomic.Pointer[exchange.Exchange]
 	nodes   [2]*Node
 	logs    [2]*testlog.Buffer
-	servers [2]string // of the exchanges, past the faults
+	servers [2]string // of the exchanges, bypassing the faults
 	end     [2]context.CancelFunc
 	// closeWait is exchange.Config.CloseWait.
 	closeWait time.Duration
@@ -166,8 +166,7 @@ type acks struct {
 	n           int
 }
 
-// trade sends orders to one of the exchanges whenever that takes some, and returns its times
-// as the active one.
+// trade sends orders to exchange i whenever it is active, and returns the periods in which it acknowledged them.
 func (w *world) trade(ctx context.Context, i int, seed uint64) (all []acks) {
 	rng := rand.New(rand.NewPCG(seed, uint64(i)))
 	for ctx.Err() == nil {
@@ -245,8 +244,7 @@ func (w *world) fund() *exchange.Exchange {
 	return x
 }
 
-// While the exchanges hand over to each other, clients of both send orders. None is refused,
-// and all of them are there at the end, however long a handover takes.
+// Clients send orders to both exchanges during handovers. No order is refused or lost, however long a handover takes.
 func TestHandover(t *testing.T) {
 	for _, delay := range []time.Duration{0, 25 * time.Millisecond} {
 		t.Run(fmt.Sprintf("storage %v away", delay), func(t *testing.T) { handOver(t, delay) })
@@ -288,7 +286,7 @@ func handOver(t *testing.T, delay time.Duration) {
 					Instrument: "IF2501", Account: 1 + id%2, ClientOrderId: 2*id + uint64(i), Side: pb.Side(1 + id%2), Offset: pb.Offset_OFFSET_OPEN, PriceTicks: 19600 + int64(id%7), Volume: 1,
 				}
 				out, err := pb.NewOrderEntryClient(conn).Submit(ctx, r)
-				for err == nil && out.RejectReason == risk.Uncertain.String() { // a machine that stands still for a while lets a lease run out
+				for err == nil && out.RejectReason == risk.Uncertain.String() { // a stalled machine can let the lease expire
 					r.Resend = true
 					out, err = pb.NewOrderEntryClient(conn).Submit(ctx, r)
 				}
@@ -326,8 +324,7 @@ func handOver(t *testing.T, delay time.Duration) {
 	t.Logf("%d orders, longest wait %v", sent.Load(), time.Duration(longest.Load()))
 }
 
-// askBoth sends an order and money to each exchange, and asks there at once what became of
-// them. Whichever is active answers.
+// askBoth sends an order and a deposit to each exchange, and queries the result there at once. The active exchange answers.
 func (w *world) askBoth() {
 	w.t.Helper()
 	for i, address := range w.servers {
@@ -405,8 +402,7 @@ func (w *world) awaitActive() *exchange.Exchange {
 	return nil
 }
 
-// checkTimes checks that no exchange acknowledged an order that it was given after another one,
-// that took over from it, had acknowledged its first.
+// checkTimes checks that an exchange acknowledged no order that was sent after its successor's first acknowledgement.
 func (w *world) checkTimes(all []acks) {
 	slices.SortFunc(all, func(a, b acks) int { return a.first.Compare(b.first) })
 	for i := 1; i < len(all); i++ {
@@ -464,7 +460,7 @@ func TestLostShardIsNoTakeover(t *testing.T) {
 	if closed, err := x.Close(); err != nil || !closed.Drained {
 		t.Fatalf("%+v, %v", closed, err)
 	}
-	config.Shards = second.direct // which are empty
+	config.Shards = second.direct // these are empty
 	files, err := filepath.Glob(filepath.Join(config.OutboxDir, "segment-*"))
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)

@@ -68,8 +68,7 @@ func (s *sender) run(ctx context.Context) {
 	}
 }
 
-// checkStatus compares an order's status with the durable answer, and reports whether an exchange
-// told it.
+// checkStatus compares an order's status with the durable answer. It returns false if no exchange answered.
 func (s *sender) checkStatus(ctx context.Context, e pb.OrderEntryClient, id uint64) bool {
 	status, err := e.OrderStatus(ctx, &pb.OrderStatusRequest{Account: s.account, ClientOrderId: id})
 	if grpcstatus.Code(err) == codes.NotFound || err == nil && status.Answer.OrderId != s.answers[id].OrderId {
@@ -78,7 +77,7 @@ func (s *sender) checkStatus(ctx context.Context, e pb.OrderEntryClient, id uint
 	return err == nil
 }
 
-// insist returns the first answer that says that the order is durable.
+// insist resends an order until an answer says that it is durable, and returns that answer.
 func (s *sender) insist(order *pb.SubmitRequest) *pb.OrderResponse {
 	for attempt := 0; ; attempt++ {
 		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)

@@ -79,7 +79,7 @@ func (k *kept) replayed() {
 	}
 }
 
-// An instrument that is listed while nothing is traded takes no order, not even before the keeper looks at it.
+// An instrument that is listed outside trading hours takes no order, even before the keeper first runs.
 func TestListedInItsPhase(t *testing.T) {
 	k := keep(t, at(2, 8, 0))
 	if k.phase() != record.Closed || k.order(1, record.Buy).Status != core.Refused {
@@ -88,7 +88,7 @@ func TestListedInItsPhase(t *testing.T) {
 	k.replayed()
 }
 
-// An auction whose end nobody has seen is matched, also if the next one collects orders by now.
+// An auction whose end was missed is still matched, even if the next auction has begun collecting orders.
 func TestNoAuctionIsMissed(t *testing.T) {
 	k := keep(t, at(2, 9, 5))
 	for account, side := range []record.Side{record.Buy, record.Sell} {
@@ -107,7 +107,7 @@ func TestNoAuctionIsMissed(t *testing.T) {
 	k.replayed()
 }
 
-// The clock of an exchange stands still after that of the machine was set back.
+// The exchange's clock stands still after the system clock is set back. The keeper must not spin meanwhile.
 func TestNoBusyLoop(t *testing.T) {
 	k := keep(t, at(2, 9, 10)-1)
 	if left := k.keeper.Follow(k.router); left < time.Millisecond {

@@ -81,7 +81,7 @@ func (w *wallets) add(r *record.Record) {
 	}
 }
 
-// lock adds up what the live orders can need, by the present fees.
+// lock adds up the funds that the live orders may need, at the current fees.
 func (w *wallets) lock(f *flow) {
 	w.locked = make(map[purse]int64)
 	for in, terms := range w.terms {
@@ -101,7 +101,7 @@ func (w *wallets) lock(f *flow) {
 	}
 }
 
-// cost returns what a buyer can need for one lot.
+// cost returns the most that a buyer may need for one lot.
 func cost(terms *order.Instrument, price int64) int64 {
 	turnover := price * terms.TickValue
 	return turnover + (turnover*terms.FeeOpen.PPB()+999_999_999)/1_000_000_000
@@ -131,7 +131,7 @@ func (w *wallets) check(f *flow) error {
 	return nil
 }
 
-// judge reports an order that was refused although its account had enough, or taken although it had not.
+// judge returns an error if an order was refused despite sufficient funds, or accepted without them.
 func (w *wallets) judge(f *flow, n *core.NewOrder, why risk.Reason) error {
 	terms := w.terms[n.Instrument]
 	if !terms.Paired() || n.Kind == record.Market || n.Trigger != 0 || n.Side == record.Buy && terms.InCurrency() {

@@ -10,8 +10,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Orders that a trade makes active follow in transactions of their own, and so do the cancels after the stop of a participant.
-// An auction ends in several. If the exchange ends between two of them, the next one goes on with the same records.
+// Triggered orders, the cancels after a participant is stopped, and the end of an auction each take several transactions. If the
+// exchange dies between two of them, its successor produces the same remaining records.
 func TestChainsGoOn(t *testing.T) {
 	chains, stops, auctions, f := 0, 0, 0, newFlow(t, 11)
 	for i := range 6000 {

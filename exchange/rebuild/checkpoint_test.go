@@ -21,7 +21,7 @@ func encoded(t *testing.T, s *core.Snapshot) []byte {
 	return b.Bytes()
 }
 
-// after returns a rebuilder that goes on after what was written and read again.
+// after returns a rebuilder that resumes from a checkpoint file.
 func after(t *testing.T, file []byte) *Rebuilder {
 	t.Helper()
 	_, s, err := checkpoint.Read(bytes.NewReader(file))
@@ -38,8 +38,7 @@ func after(t *testing.T, file []byte) *Rebuilder {
 	return b
 }
 
-// Whenever a checkpoint is made, the exchange that goes on after it is the one that was
-// replayed from the first record on, and continues like the original.
+// An exchange restored from a checkpoint taken at any point equals a full replay, and then behaves like the original.
 func TestCheckpoints(t *testing.T) {
 	for _, seed := range seeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -66,7 +65,7 @@ func TestCheckpoints(t *testing.T) {
 	}
 }
 
-// goesOn sends the same commands to the flow's exchange and to one made of its checkpoint.
+// goesOn sends the same commands to the flow's exchange and to one restored from its checkpoint.
 func goesOn(t *testing.T, f *flow) {
 	t.Helper()
 	twin := *f

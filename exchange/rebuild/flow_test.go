@@ -36,18 +36,18 @@ type flow struct {
 	asked    [32]asked               // accepted requests that had an id; the zero value where there is none
 	brought  map[record.Symbol]asset // deposits − withdrawals
 	phased   calendar.Phase          // the last phase that was asked for
-	assets   []record.Symbol         // that instruments name
+	assets   []record.Symbol         // the assets that instruments name
 	last     core.NewOrder           // if the last command was an order
-	why      risk.Reason             // it was refused
+	why      risk.Reason             // why it was refused
 }
 
-// asset is what all accounts have brought of a spot instrument.
+// asset is the net deposit of a spot instrument over all accounts.
 type asset struct {
 	lots int64
 	cost int64 // minor units
 }
 
-// asked is a request with an id, of which one field is set, and its answer.
+// asked is a request with an id, and its answer. Only one of the request fields is set.
 type asked struct {
 	submit  core.NewOrder
 	cancel  core.CancelOrder
@@ -402,10 +402,10 @@ func (f *flow) halt() {
 	f.said = fmt.Sprintf("halt or resume %s → %+v", in, r)
 }
 
-// flowParticipants are those to whom accounts belong, or nobody.
+// flowParticipants are the owners of accounts. The zero symbol means none.
 var flowParticipants = [...]record.Symbol{{}, record.MustSymbol("acme"), record.MustSymbol("beta"), {}, {}}
 
-// restrict stops an account or a participant. Most are soon let trade again.
+// restrict stops an account or a participant. Most are soon allowed to trade again.
 func (f *flow) restrict() {
 	all := slices.DeleteFunc(f.ex.Restrictions(), func(r record.Record) bool { return r.ParticipantState().Trading() == record.Allowed })
 	var of record.ParticipantState
@@ -445,7 +445,7 @@ func (f *flow) phase() {
 	}
 	f.said = fmt.Sprintf("phase %+v of %s → %+v", to, in, f.ex.SetPhase(f.now, in, to))
 	f.phased = to
-	for i := range 12 { // for an auction, of which some can trade
+	for i := range 12 { // orders for an auction; some of them cross
 		if to.Now != record.Auction {
 			break
 		}
@@ -508,7 +508,7 @@ func (f *flow) relist() {
 	f.said = fmt.Sprintf("list %+v → %v", terms, err)
 }
 
-// leaving keeps what accounts have earned in instruments that do delists.
+// leaving calls do, and remembers what accounts had earned in the instruments that it delists.
 func (f *flow) leaving(do func()) {
 	earned := make(map[record.Symbol]map[uint64]int64)
 	for _, id := range f.accounts {

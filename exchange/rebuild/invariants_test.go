@@ -92,8 +92,8 @@ func (f *flow) checkAvailable(before map[uint64]funds, records []record.Record) 
 	return nil
 }
 
-// needs has the margins of an account by group, and by side, of positions and with all orders filled. An
-// instrument without a group has one for each side.
+// needs holds an account's margins by group and side: held for its positions, all as if every order were filled. An instrument
+// without a group gets one group per side.
 type needs map[string]*struct{ held, all [2]int64 }
 
 func (n needs) add(terms *order.Instrument, side int, held, frozen int64) {
@@ -108,7 +108,7 @@ func (n needs) add(terms *order.Instrument, side int, held, frozen int64) {
 	n[group].all[side] += held + frozen
 }
 
-// sum returns what only the larger sides need, and what orders add.
+// sum returns the margin of each group's larger side, and the amount that orders add to it.
 func (n needs) sum() (margin, frozen int64) {
 	for _, m := range n {
 		held := max(m.held[0], m.held[1])
@@ -201,7 +201,7 @@ func (f *flow) check() error {
 	return nil
 }
 
-// checkPositionLimit holds what a refusal says was left of a position limit against the positions.
+// checkPositionLimit compares the remaining position limit in a refusal with the actual positions.
 func (f *flow) checkPositionLimit(n *core.NewOrder, res *core.Result) {
 	view, _ := f.ex.Instrument(n.Instrument)
 	own, _ := f.ex.Account(n.Account)

@@ -102,7 +102,7 @@ type coverage struct {
 	refused   map[risk.Reason]int
 	done      map[core.Status]int
 	triggered int
-	instead   map[record.CancelReason]int // orders that were to become active, and were refused
+	instead   map[record.CancelReason]int // triggered orders that were refused
 }
 
 func (c *coverage) add(f *flow) {

@@ -10,8 +10,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// A router takes requests only while its lease holds. One during which it runs out is
-// carried out, and its sender is told to ask.
+// A router takes requests only while it holds its lease. If the lease expires during a request, the request is executed, and its
+// sender is told to check the outcome.
 func TestLease(t *testing.T) {
 	e := core.New(gateway.New(gateway.NewMemory(1000, 0), gateway.Options{HeadroomRecords: -1}))
 	if _, err := e.ListInstrument(1, terms()); err != nil {

@@ -109,7 +109,7 @@ func TestRouterConcurrently(t *testing.T) {
 	}
 }
 
-// An order whose trigger price was reached when another exchange ended becomes active before any request.
+// An order that was triggered just before the previous exchange died is activated before any request.
 func TestStartActivatesWhatWasElected(t *testing.T) {
 	sink := gateway.NewMemory(1<<8, 0)
 	before := New(nil)
@@ -182,8 +182,7 @@ func TestStartFinishesAStop(t *testing.T) {
 	}
 }
 
-// The texts that clients name their requests by are in the records, once each and before what they name. One that was
-// refused leaves nothing.
+// Each text id of a client is recorded once, before the request that uses it. A refused request records nothing.
 func TestNames(t *testing.T) {
 	sink := gateway.NewMemory(1<<10, 0)
 	r := New(func() int64 { return 1 })

@@ -10,7 +10,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
-// An answer says what an order has cost, and a refusal how much was lacking.
+// An answer states an order's cost, and a refusal states the shortfall.
 func TestAnswersSayHowMuch(t *testing.T) {
 	f := start(t, Options{})
 	for i, price := range []string{"3921.4", "3921.6", "3921.6"} {
@@ -74,8 +74,7 @@ func TestGrouped(t *testing.T) {
 	}
 }
 
-// An order that is sent again gets the answer that it got first, also when its instrument has left the list
-// and another exchange has taken over.
+// A resent order gets its original answer, even after its instrument was delisted and another exchange took over.
 func TestTheAnswerOutlivesTheInstrument(t *testing.T) {
 	f := startWith(t, Options{}, func(c *exchange.Config) { c.Instruments.Instruments[0].LastDay = 20250117 })
 	f.submit(t, buy())

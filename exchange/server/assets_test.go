@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// ofVenue has the exchange list the instruments of a venue.
+// ofVenue configures the exchange with a venue's instruments.
 func ofVenue(t *testing.T, name string) func(*exchange.Config) {
 	t.Helper()
 	files, err := venues.Files()
@@ -35,7 +35,7 @@ func ofVenue(t *testing.T, name string) func(*exchange.Config) {
 	}
 }
 
-// owned lists what an account owns: its money, then its assets, with what orders lock.
+// owned lists an account's money and then its assets, with the amounts that orders lock.
 func owned(a *pb.AccountResponse) string {
 	text := a.BalanceDecimal + " USDT"
 	for _, x := range a.Assets {

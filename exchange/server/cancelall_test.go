@@ -9,7 +9,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
-// rest has orders of an account rest in two instruments, and returns how many.
+// rest places resting orders for an account in two instruments, and returns their number.
 func (f *fixture) rest(t *testing.T, account uint64) uint64 {
 	t.Helper()
 	for i := range uint64(3) {
@@ -57,8 +57,7 @@ func TestCancelAll(t *testing.T) {
 	}
 }
 
-// With cancel_on_disconnect, an account's orders do not outlive its session, however that ends. They do
-// if the exchange ends it.
+// With cancel_on_disconnect, an account's orders are cancelled however its session ends, unless the exchange itself ends it.
 func TestCancelOnDisconnect(t *testing.T) {
 	f := start(t, Options{})
 	for name, end := range map[string]func(pb.OrderEntry_SessionClient, context.CancelFunc) error{
@@ -121,7 +120,7 @@ func TestCancelOnDisconnect(t *testing.T) {
 	}
 }
 
-// backgroundStream is the stream of a session whose requests a test passes to take itself.
+// backgroundStream is a stub stream for tests that call the session's take directly.
 type backgroundStream struct{ pb.OrderEntry_SessionServer }
 
 func (backgroundStream) Context() context.Context { return context.Background() }

@@ -110,7 +110,7 @@ func TestSettleTellsWhatItSkipped(t *testing.T) {
 	}
 }
 
-// An operator closes positions of accounts that can not pay, and opens none.
+// An operator may close positions of accounts that can not pay, but may not open any.
 func TestAnOperatorClosesOut(t *testing.T) {
 	f := start(t, Options{})
 	_, as := secured(t, f)

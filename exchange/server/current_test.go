@@ -82,7 +82,7 @@ func TestTheActiveExchangeAnswersWhatMustBeCurrent(t *testing.T) {
 	}
 }
 
-// The other exchange may take long to answer a call that came before this one was ready.
+// A call that was forwarded before this exchange was ready is not cancelled, however long the other exchange takes.
 func TestCallsArePassedOnBeforeTheFirstTenure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := New(Options{})

@@ -28,7 +28,7 @@ func aroundZero(c *exchange.Config) {
 	t.LowerLimit, t.UpperLimit = -100, 100
 }
 
-// standby returns a connection to an exchange that stands by, and passes calls on to f.
+// standby returns a connection to a standby that forwards calls to f.
 func (f *fixture) standby(t *testing.T) *grpc.ClientConn {
 	t.Helper()
 	s, err := New(Options{Partner: f.conn})
@@ -52,7 +52,7 @@ func (f *fixture) standby(t *testing.T) *grpc.ClientConn {
 	return conn
 }
 
-// decimals lists the fields x_decimal of a message, and of those in it, that are not empty.
+// decimals lists the non-empty x_decimal fields of a message and its nested messages.
 func decimals(m proto.Message) string {
 	var all []string
 	var walk func(protoreflect.Message)
@@ -90,8 +90,7 @@ func copyOf(t *testing.T, conn *grpc.ClientConn, r *pb.ExecutionsRequest) pb.Mar
 	return x
 }
 
-// Answers state prices and money in decimals, also at and below zero, and when another exchange has
-// passed them on.
+// Answers state prices and money in decimals, also at and below zero, and also when they are forwarded.
 func TestDecimals(t *testing.T) {
 	f := startWith(t, Options{}, aroundZero)
 	ctx, standby := t.Context(), f.standby(t)
@@ -138,7 +137,7 @@ func TestDecimals(t *testing.T) {
 	}
 }
 
-// Money is moved in decimals or in minor units, and what is wrong with it is said.
+// Amounts can be given in decimals or in minor units. An invalid amount gets an error that says why.
 func TestMoneyInDecimals(t *testing.T) {
 	f := start(t, Options{})
 	accounts := pb.NewAccountsClient(f.standby(t))
@@ -165,7 +164,7 @@ func TestMoneyInDecimals(t *testing.T) {
 	}
 }
 
-// An account tells at which prices its lots are held.
+// An account's positions include their prices.
 func TestPositionsHaveTheirPrices(t *testing.T) {
 	f := start(t, Options{})
 	for _, price := range []string{"3921.4", "3921.8", "3921.8"} {
@@ -185,7 +184,7 @@ func TestPositionsHaveTheirPrices(t *testing.T) {
 	}
 }
 
-// BenchmarkDecimals measures what decimals add to one message of a stream, until it is in bytes.
+// BenchmarkDecimals measures what decimals add to the cost of one stream message, including its encoding.
 func BenchmarkDecimals(b *testing.B) {
 	set, err := order.DefaultSet()
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 )
 
-// slow is another exchange that takes orders, and takes its time.
+// slow is a peer exchange that answers orders slowly.
 type slow struct {
 	grpc.ClientConnInterface
 	takes time.Duration
@@ -57,7 +57,7 @@ func TestAnswersFromThePartnerAreWaitedFor(t *testing.T) {
 	}
 }
 
-// dying is another exchange whose machine is lost with the first call. The next one goes to its successor.
+// dying is a peer exchange that dies during the first call. The next call reaches its successor.
 type dying struct {
 	grpc.ClientConnInterface
 	lost bool

@@ -243,8 +243,7 @@ func (a *counted) Accept() (net.Conn, error) {
 	return c, err
 }
 
-// Clients that only read connect again and again, so that they find the exchange that stands by.
-// No call fails meanwhile.
+// Read-only clients reconnect periodically, so that they find the standby. No call fails meanwhile.
 func TestReadersConnectAnew(t *testing.T) {
 	f := start(t, Options{ReaderAge: 20 * time.Millisecond})
 	l, err := net.Listen("tcp", "127.0.0.1:0")

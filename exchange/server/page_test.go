@@ -19,7 +19,7 @@ var rewrite = flag.Bool("rewrite", false, "write the reasons in docs/orders.md a
 
 const ordersPage = "../../docs/orders.md"
 
-// The calls of docs/orders.md get the answers that stand there.
+// The example calls in docs/orders.md get the answers shown there.
 func TestOrdersPage(t *testing.T) {
 	text, err := os.ReadFile(ordersPage)
 	if err != nil {
@@ -79,7 +79,7 @@ func object(t *testing.T, m protoreflect.ProtoMessage) (out map[string]any) {
 	return out
 }
 
-// lacks says what of want is not in have, or "".
+// lacks describes the part of want that is missing from have, or returns "".
 func lacks(have, want any) string {
 	switch want := want.(type) {
 	case map[string]any:
@@ -107,7 +107,7 @@ func lacks(have, want any) string {
 	return ""
 }
 
-// checkReasons compares the page's table with the reasons there are, or writes it.
+// checkReasons compares the page's table with the reject reasons in the code, or rewrites it.
 func checkReasons(t *testing.T, page string) {
 	t.Helper()
 	const begin, end = "<!-- reasons -->\n", "<!-- end of reasons -->"

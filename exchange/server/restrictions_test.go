@@ -25,8 +25,8 @@ func (f *fixture) storeAtOnce() {
 	}()
 }
 
-// An operator stops participants and accounts, a participant itself and its own accounts. Only an
-// operator undoes what an operator has done.
+// An operator can stop any participant or account. A participant can stop itself and its own accounts. Only
+// an operator can lift an operator's stop.
 func TestSetTrading(t *testing.T) {
 	f := start(t, Options{})
 	f.storeAtOnce()
@@ -263,7 +263,7 @@ func TestPaceDuringTakeover(t *testing.T) {
 	}
 }
 
-// While storage is away, answers that could not wait for it any longer do not pile up.
+// While storage is down, the waits for durability do not pile up beyond DurableWaitsMax.
 func TestRestrictionsWaitBounded(t *testing.T) {
 	f := start(t, Options{DurableWaitsMax: 1})
 	for range 3 {

@@ -8,7 +8,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
-// An order with a trigger price waits, is listed with it, and comes in when a trade has reached it.
+// An order with a trigger price waits, and is listed with that price. It enters the book when a trade reaches the price.
 func TestOrdersWaitForTheirTriggerPrices(t *testing.T) {
 	f := start(t, Options{})
 	x := f.dropCopy(t, &pb.ExecutionsRequest{Account: 1})
@@ -48,7 +48,7 @@ func TestOrdersWaitForTheirTriggerPrices(t *testing.T) {
 	if err != nil || len(live.Orders) != 3 || live.Orders[2].TriggerPriceDecimal != "3929.8" || live.Orders[0].Trigger != 0 {
 		t.Fatalf("%v, %v", live, err)
 	}
-	s := sell() // gives account 1 one lot of the two that it has ordered
+	s := sell() // fills one of account 1's two lots
 	f.submit(t, s)
 	s.Price = "3930.0"
 	f.submit(t, s)
@@ -81,7 +81,7 @@ func TestOrdersWaitForTheirTriggerPrices(t *testing.T) {
 	}
 }
 
-// Others see a part of an iceberg. Its sender sees all of it.
+// The market sees only an iceberg's peak. Its owner sees the full size.
 func TestIcebergs(t *testing.T) {
 	f := start(t, Options{})
 	for _, c := range []struct {
@@ -111,7 +111,7 @@ func TestIcebergs(t *testing.T) {
 	}
 }
 
-// An order that is good till cancelled rests again after the settlement, one with a last day until that ends.
+// A good-till-cancelled order rests again after the settlement. So does an order with an expiry date, until that day ends.
 func TestOrdersOutliveTheDay(t *testing.T) {
 	f := start(t, Options{})
 	for _, c := range []struct {

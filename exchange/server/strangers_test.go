@@ -97,7 +97,7 @@ func TestLeavingCancelsNoOrdersOfOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for err == nil {
-		_, err = session.Recv() // to the end, which comes when the orders were cancelled
+		_, err = session.Recv() // the stream ends after the orders are cancelled
 	}
 	time.Sleep(20 * time.Millisecond)
 	live, err := f.entry.LiveOrders(t.Context(), &pb.LiveOrdersRequest{Account: account})

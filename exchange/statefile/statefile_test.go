@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// A state file, whatever it holds, is read or refused with its name; one that is
-// read can be written and read again.
+// Any state file is either read, or rejected with an error that names it. One that is read can be written and read again.
 func FuzzStateFile(f *testing.F) {
 	dir := f.TempDir()
 	known := State{Format: stateFormat, Cluster: "c", GlobalSeq: 7, Hash: "ab", Incarnation: 3, path: filepath.Join(dir, "seed")}

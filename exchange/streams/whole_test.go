@@ -7,8 +7,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// taken feeds records to a collector. It returns the global sequence numbers of the
-// records in whole transactions, negative for records that do not count.
+// taken feeds records to a collector. It returns the global sequence numbers of the records in whole
+// transactions, negated for void records.
 func taken(t *testing.T, rs ...record.Record) (out []int) {
 	t.Helper()
 	c := newCollector(0)

@@ -15,22 +15,21 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// fakeStorage is a cluster in memory that keeps the contract's rules about
-// epochs and numbers, and otherwise misbehaves as it is told.
+// fakeStorage is an in-memory cluster. It enforces the rules for epochs and sequence numbers, and injects faults on request.
 type fakeStorage struct {
 	t      *testing.T
 	shards *client.Map
 
 	mu        sync.Mutex
 	held      map[record.Symbol]*fakeInstrument
-	rng       *rand.Rand // nil: no mischief
+	rng       *rand.Rand // nil: no random faults
 	down      bool
 	hang      bool // take batches and never answer
 	loseOpen  int  // answers to OpenStream to lose
 	flightMax int
 	sends     chan int       // if set, the record count of each batch that arrives
 	gate      chan struct{}  // if set, each batch waits for one token before it is handled
-	mischief  map[string]int // how often each happened
+	mischief  map[string]int // count of each fault
 	live      map[*fakeStream]bool
 }
 
@@ -58,7 +57,7 @@ func (f *fakeStorage) Shards() *client.Map {
 	return f.shards
 }
 
-// chance reports true once in n times while there is mischief. mu is held.
+// chance returns true once in n calls while random faults are on. mu is held.
 func (f *fakeStorage) chance(what string, n int) bool {
 	if f.rng == nil || f.rng.IntN(n) != 0 {
 		return false
@@ -178,7 +177,7 @@ func (s *fakeStream) Send(batch []byte) error {
 }
 
 func (s *fakeStream) Recv() (client.Ack, error) {
-	// An answer that has come before the end is still delivered.
+	// An answer that arrived before the stream ended is still delivered.
 	select {
 	case a := <-s.answers:
 		return a, nil

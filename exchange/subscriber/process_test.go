@@ -21,7 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// running is a Process in this one.
+// running is a Process that runs inside the test.
 type running struct {
 	t      *testing.T
 	p      *Process
@@ -66,7 +66,7 @@ func (r *running) ended() error {
 	}
 }
 
-// awaitWord returns once it waits for something with these words.
+// awaitWord returns once the process reports that it is waiting, with these words.
 func (r *running) awaitWord(words string) {
 	r.t.Helper()
 	for end := time.Now().Add(10 * time.Second); !strings.Contains(r.p.Waits(), words) || words == "" && r.p.Waits() != ""; time.Sleep(time.Millisecond) {
@@ -87,7 +87,7 @@ func (r *rig) fence(incarnation uint64) {
 	}
 }
 
-// grant grants what is fenced.
+// grant lets the subscriber deliver under the incarnation.
 func (r *rig) grant(incarnation uint64) {
 	r.t.Helper()
 	if err := NewGrant(testMap(), r.writer.Incarnation(), incarnation, Known{}).Write(r.dir); err != nil {
@@ -148,8 +148,8 @@ func TestAProcessCarriesUnderAGrantOnly(t *testing.T) {
 	r.compare()
 }
 
-// The exchange starts again and again, under mischief, and sometimes the process
-// does: everything is carried, once, and in order.
+// The exchange restarts repeatedly under random faults, and sometimes the process does too. Every record is
+// delivered once and in order.
 func TestAProcessFollowsTheExchange(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -188,8 +188,8 @@ func TestAProcessFollowsTheExchange(t *testing.T) {
 	r.compare()
 }
 
-// A process that begins fences those before it, of the same start of the exchange,
-// although they share no lock: here the earlier one works on a copy of the outbox.
+// A new process fences earlier ones of the same incarnation, even without a shared lock. Here the earlier
+// one works on a copy of the outbox.
 func TestALaterProcessFencesAnEarlierOne(t *testing.T) {
 	r := newRig(t)
 	r.fence(3)
@@ -217,7 +217,7 @@ func TestALaterProcessFencesAnEarlierOne(t *testing.T) {
 	}
 }
 
-// awaitFlight returns once n batches are on their way.
+// awaitFlight returns once n batches are in flight.
 func (r *running) awaitFlight(n int) {
 	r.t.Helper()
 	for end := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
@@ -253,8 +253,7 @@ func TestNoProcessBesideAnother(t *testing.T) {
 	}
 }
 
-// An exchange that is fenced by another one hears of it, and the process waits for
-// its next start.
+// An exchange is told when another one fences it. The process then waits for the exchange's next start.
 func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 	r := newRig(t)
 	r.fence(1)
@@ -285,7 +284,7 @@ func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 	r.compare()
 }
 
-// The exchange's own start fences the senders before they can see it; nobody is told.
+// A restart of the exchange fences its own senders before they notice the restart. That is not reported.
 func TestTheOwnStartIsNoFence(t *testing.T) {
 	r := newRig(t)
 	r.fence(1)
@@ -343,7 +342,7 @@ func TestAnotherMapOrClusterEndsTheProcess(t *testing.T) {
 	}
 }
 
-// Sessions of a tenure that are used up end no process: the sender takes the next tenure.
+// A sender that runs out of session numbers takes the next tenure. The process keeps running.
 func TestTheNextTerm(t *testing.T) {
 	r := newRig(t)
 	for sym := range r.fake.held {
@@ -396,7 +395,7 @@ func TestAFollowerEndsItsWaits(t *testing.T) {
 	}
 }
 
-// Inside an exchange, a cursor that a killed process has not released yet is waited for.
+// The internal subscriber waits for a cursor that a killed process has not released yet.
 func TestACursorIsReleasedLate(t *testing.T) {
 	r := newRig(t)
 	hold, err := outbox.HoldSubscriber(r.dir)
@@ -427,7 +426,7 @@ func TestACursorIsReleasedLate(t *testing.T) {
 	}
 }
 
-// All senders are fenced at once: the exchange is told.
+// The exchange is told even if all senders are fenced at the same time.
 func TestSendersReportAtOnce(t *testing.T) {
 	r := newRig(t)
 	var log strings.Builder

@@ -134,7 +134,7 @@ func (r *rig) drain(s *Subscriber) {
 	}
 }
 
-// compare demands that the shards hold what was published, once, in order.
+// compare checks that the shards hold every published record once, in order.
 func (r *rig) compare() {
 	r.t.Helper()
 	for sym, want := range r.published {
@@ -186,7 +186,7 @@ func TestEverythingArrivesOnceInOrderUnderMischief(t *testing.T) {
 	}
 }
 
-// Restarts in the middle of mischief, each with the next incarnation.
+// The subscriber restarts under random faults, each time with the next incarnation.
 func TestRestartsGoOnWhereTheShardsAre(t *testing.T) {
 	r := newRig(t)
 	r.fake.rng = rand.New(rand.NewPCG(3, 3))
@@ -229,7 +229,7 @@ func TestWindowIsRespectedAndFullBatchesAreSent(t *testing.T) {
 			t.Fatalf("a batch of %d, expected a full one", n)
 		}
 	}
-	// The last five wait until nothing is on its way, however long the linger.
+	// The last five wait until no batch is in flight, however long the linger.
 	for range 3 {
 		r.fake.gate <- struct{}{}
 	}
@@ -274,8 +274,7 @@ func TestStorageAwayForLong(t *testing.T) {
 	}
 }
 
-// A sender that has delivered everything must not show the age of what it delivered
-// when the next record, of any shard, is published.
+// A sender that has caught up must not report the age of an old record when a new one is published, for any shard.
 func TestASenderThatIsDoneHasNoAge(t *testing.T) {
 	r := newRig(t)
 	r.fake.down = true
@@ -382,8 +381,8 @@ func TestShardAheadOfTheOutboxIsDiverged(t *testing.T) {
 	}
 }
 
-// A shard comes back from a backup without the last records that it had acknowledged. The outbox
-// has them still: they are delivered again, also those of a stream that gets no new ones.
+// A shard is restored from a backup and lacks its last acknowledged records. The outbox still has them, so they are delivered
+// again, even for a stream that gets no new records.
 func TestWhatAShardHasLostIsDeliveredAgain(t *testing.T) {
 	for name, quiet := range map[string]bool{"a stream without new records": true, "one with new records": false} {
 		t.Run(name, func(t *testing.T) {
@@ -415,7 +414,7 @@ func TestWhatAShardHasLostIsDeliveredAgain(t *testing.T) {
 	}
 }
 
-// forget has a stream of the fake keep its first records only, and ends all connections.
+// forget truncates a stream of the fake to keep records, and breaks all connections.
 func (r *rig) forget(name string, keep int) {
 	r.fake.set(func() {
 		h := r.fake.held[record.MustSymbol(name)]
@@ -426,7 +425,6 @@ func (r *rig) forget(name string, keep int) {
 	})
 }
 
-// until waits for done.
 func (r *rig) until(what string, done func() bool) {
 	r.t.Helper()
 	for end := time.Now().Add(20 * time.Second); !done(); time.Sleep(time.Millisecond) {
@@ -482,7 +480,7 @@ func TestOtherRecordsInPlaceOfLostOnesAreDiverged(t *testing.T) {
 	}
 }
 
-// The outbox has not all of them any more: the sender stops, and names those that are lost.
+// If the outbox no longer has all the lost records, the sender stops and names the missing ones.
 func TestWhatNobodyHasIsNamed(t *testing.T) {
 	r := newRig(t)
 	r.publish("A", "A", "A")
@@ -507,8 +505,8 @@ func TestWhatNobodyHasIsNamed(t *testing.T) {
 	}
 }
 
-// Instruments are listed while records are carried. Until a shard owns one, its first record and
-// all behind it wait, and the reason is told.
+// Instruments are listed during delivery. Until a shard owns a new instrument, its first record and all
+// later records wait, and the reason is reported.
 func TestNewInstrumentWaitsForItsShard(t *testing.T) {
 	r := newRig(t)
 	r.publish("A", "X", "C", "X")
@@ -553,8 +551,8 @@ func TestVoidsArePassedOver(t *testing.T) {
 	}
 }
 
-// A record that was damaged in the outbox is not certified with a checksum of
-// its own and shipped. What stands before it is delivered, and nothing behind it.
+// A record that was damaged in the outbox must not be shipped under a fresh checksum. The records before it
+// are delivered, and none after it.
 func TestDamagedRecordIsNotShipped(t *testing.T) {
 	const segmentHeader, damaged = 4096, 38
 	for _, c := range []struct {
@@ -736,7 +734,7 @@ func TestBadConfig(t *testing.T) {
 	}
 }
 
-// slowOpens is a shard that takes its time for each stream.
+// slowOpens is a shard that is slow to open each stream.
 type slowOpens struct{ *fakeStorage }
 
 func (s slowOpens) OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (client.OpenResult, error) {
@@ -748,7 +746,7 @@ func (s slowOpens) OpenStream(ctx context.Context, sym record.Symbol, epoch uint
 	}
 }
 
-// The time for an answer is that of one stream, however many the shard has.
+// The timeout applies to each stream separately, however many streams the shard has.
 func TestManyStreamsTakeLongToOpen(t *testing.T) {
 	m := &client.Map{Cluster: "test", Shards: []client.Shard{{Name: "s1", Members: []client.Member{{ID: "s1-0", Address: "127.0.0.1:1"}}}}}
 	for i := range 400 {
@@ -779,8 +777,8 @@ func TestManyStreamsTakeLongToOpen(t *testing.T) {
 	}
 }
 
-// A stream that a restore has opened counts as lost, though it has all records: the sender opens it again,
-// and no exchange before can.
+// A stream that a restore has opened counts as lost, even with all its records. So the sender opens it
+// again, which fences earlier exchanges.
 func TestRestoredStreamsAreOpenedAgain(t *testing.T) {
 	held, err := heldIn([]*storagepb.InstrumentStats{
 		{Instrument: "A", LastSeq: 3, Epoch: Epoch(2, firstSession(1))}, {Instrument: "B", LastSeq: 4, Epoch: RestoreEpoch(2)},
@@ -790,8 +788,8 @@ func TestRestoredStreamsAreOpenedAgain(t *testing.T) {
 	}
 }
 
-// A subscriber goes on for a moment while the next exchange starts. What it delivers after the shards were
-// asked is not taken for lost.
+// A subscriber keeps delivering for a moment while the next exchange starts. Records that it delivers after the shards were
+// queried must not count as lost.
 func TestWhatIsDeliveredSinceIsNotLost(t *testing.T) {
 	r := newRig(t)
 	r.publish("A", "A", "B", "A")

@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// model is a list that searches all its orders for everything.
+// model is a list that does a linear search for every operation.
 type model struct{ waiting, elected []order.Stop }
 
 func (m *model) elect(price int64) {

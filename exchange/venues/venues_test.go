@@ -87,8 +87,8 @@ func TestPublishedLimits(t *testing.T) {
 	}
 }
 
-// A step is a fill, or a settlement if it has no volume, and what the account has afterwards: what it gained by
-// the step without the fee, the fee, and the margin that it needs. Left out: not stated by the source.
+// A step is a fill, or a settlement if it has no volume. It lists the expected gain before fees, the fee, and the margin
+// afterwards. Values that the source does not state are left out.
 type step struct {
 	side   record.Side
 	offset record.Offset
@@ -170,7 +170,7 @@ func TestWorkedExamples(t *testing.T) {
 	}
 }
 
-// 10 BTC at 8,000, by http://refeshop.com/fanyong/futuojituan/2015/1112/277.html.
+// 10 BTC at 8,000, from http://refeshop.com/fanyong/futuojituan/2015/1112/277.html.
 func TestWhoRestsPaysLess(t *testing.T) {
 	set, terms := instrument(t, "bybit-futures", "BTCUSDT", "8000.0")
 	l := account.NewLedger()

@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Clients are told what stands in the file of instruments.
+// Clients get the costs that the instrument file states.
 func TestCosts(t *testing.T) {
 	for file, want := range map[string]string{
 		`long_margin: "0.12", short_margin: "0.13", fees: {per: turnover, open: "0.000023", close: "0.000023", close_today: "0.00023", per_lot: {open: "0.01", close: "0.02", close_today: "0.03"}}`: `{"longMargin":"0.12","shortMargin":"0.13","open":{"share":"0.000023","lot":"0.01"},"close":{"share":"0.000023","lot":"0.02"},"closeToday":{"share":"0.00023","lot":"0.03"}}`,

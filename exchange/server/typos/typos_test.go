@@ -26,7 +26,7 @@ func TestFind(t *testing.T) {
 		{20271228, 20261225, calendars, 0, "368 days after 20261225"},
 		{20261226, 20261225, calendars, 0, "no trading day"},
 		{20261226, 20261225, nil, 0, ""},
-		{20261299, 20261225, calendars, 0, ""}, // is refused as no date
+		{20261299, 20261225, calendars, 0, ""}, // not a valid date
 		{20261228, 20261225, nil, 129, ""},
 		{20261228, 20261225, nil, 150, "final price 150 is far beyond the daily limits, 90 to 110"},
 		{20261228, 20261225, nil, 10, "far beyond"},
