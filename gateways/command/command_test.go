@@ -22,8 +22,8 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// With certificates, a gateway reaches its exchange and is reached itself. This exchange has not
-// started, and says so.
+// With certificates, a client reaches the gateway and the gateway reaches its exchange. Here the exchange
+// answers that it has not started.
 func TestGatewayWithCertificates(t *testing.T) {
 	ca := identitytest.Authority(t, "test")
 	own, exchange := identity.Identity{Cluster: "test", Role: identity.Reader}, identity.Identity{Cluster: "test", Role: identity.Exchange}
@@ -54,7 +54,7 @@ func TestGatewayWithCertificates(t *testing.T) {
 	end()
 }
 
-// run starts a gateway, and returns the first line that it prints, and what ends it.
+// run starts a gateway, and returns its first line of output and a function that stops it.
 func run(t *testing.T, args ...string) (line string, end func()) {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())

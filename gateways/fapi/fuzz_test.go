@@ -19,7 +19,7 @@ func (oneInstrument) Instruments(context.Context, *pb.InstrumentsRequest, ...grp
 	return &pb.InstrumentsResponse{Instruments: []*pb.Instrument{{Name: "IF2501", Tick: "1"}}}, nil
 }
 
-// A stream's name is refused, or leads to a topic whose own name leads there too.
+// A stream name is either refused, or resolves to a topic whose canonical name resolves to the same topic.
 func FuzzStreamName(f *testing.F) {
 	s := &Server{market: oneInstrument{}, listed: listed.New(oneInstrument{}, slog.New(slog.DiscardHandler), strings.ToUpper)}
 	if _, _, _, err := s.source(f.Context(), "if2501@depth"); err != nil {

@@ -66,7 +66,7 @@ func (f *fixture) submit(account uint64, side pb.Side, price string, volume int6
 	return strconv.FormatUint(o.OrderId, 10)
 }
 
-// server starts one that knows nothing yet.
+// server starts a server with no cached state.
 func (f *fixture) server() *Server {
 	s := New(f.options)
 	f.t.Cleanup(s.Stop)
@@ -94,7 +94,7 @@ func get(t *testing.T, s *Server, do func(*Server, *request) (any, error), query
 	return string(text)
 }
 
-// A server that has just started tells of what was traded before.
+// A freshly started server reports earlier trades.
 func TestHistoryIsReadFromTheShards(t *testing.T) {
 	f := start(t)
 	f.submit(2, pb.Side_SIDE_SELL, "3921.4", 2, "a")
@@ -125,7 +125,7 @@ func TestHistoryIsReadFromTheShards(t *testing.T) {
 			}
 		}
 	}
-	// What the tape has lost, the shard still has.
+	// Trades that have dropped off the tape are read from the shard.
 	r := &request{Context: t.Context(), Values: map[string]string{}, holder: everybody{}.Holder("1")}
 	p, err := span.Of(r.Values, 1)
 	if err != nil {
@@ -140,7 +140,7 @@ func TestHistoryIsReadFromTheShards(t *testing.T) {
 	}
 }
 
-// An order that had traded before the server began is told with all its trades.
+// An order that traded before the server started is reported with all its trades.
 func TestAnOrderThatHadTradedBefore(t *testing.T) {
 	f := start(t)
 	f.submit(2, pb.Side_SIDE_SELL, "3921.4", 2, "a")
@@ -154,7 +154,7 @@ func TestAnOrderThatHadTradedBefore(t *testing.T) {
 		t.Errorf("while it rests: %s", get(t, s, (*Server).openOrders, ""))
 	}
 	s = f.server()
-	if _, err := s.trader(t.Context(), 1); err != nil { // which follows the order from here on
+	if _, err := s.trader(t.Context(), 1); err != nil { // follows the order from here on
 		t.Fatal(err)
 	}
 	f.submit(2, pb.Side_SIDE_SELL, "3921.8", 1, "c")
@@ -168,7 +168,7 @@ func TestAnOrderThatHadTradedBefore(t *testing.T) {
 	}
 }
 
-// Who waits for an order while events are missed finds it in the list of live orders.
+// If events are missed while a caller waits for an order, the order is found in the list of live orders.
 func TestAnOrderIsFoundAfterAGap(t *testing.T) {
 	f := start(t)
 	id, err := strconv.ParseUint(f.submit(1, pb.Side_SIDE_BUY, "3900", 1, "a"), 10, 64)
@@ -230,7 +230,7 @@ func TestAllOrders(t *testing.T) {
 	}
 }
 
-// What a bot sends as GTC goes on after the settlement, and is told as before.
+// A bot's GTC order survives the settlement, and is reported unchanged.
 func TestGTCOutlivesTheDay(t *testing.T) {
 	f := start(t)
 	s := f.server()
@@ -294,7 +294,7 @@ func TestLostAnswers(t *testing.T) {
 	}
 }
 
-// An order that was triggered stays so at the time when that was, although it outlives the day.
+// A triggered order keeps its trigger time across a settlement.
 func TestWhenAnOrderWasTriggered(t *testing.T) {
 	f := start(t)
 	o, err := f.entry.Submit(t.Context(), &pb.SubmitRequest{
@@ -305,7 +305,7 @@ func TestWhenAnOrderWasTriggered(t *testing.T) {
 	}
 	f.submit(2, pb.Side_SIDE_SELL, "3921.4", 1, "a")
 	f.submit(1, pb.Side_SIDE_BUY, "3921.4", 1, "b")
-	f.submit(2, pb.Side_SIDE_BUY, "3800", 1, "c") // it is durable, with all before it
+	f.submit(2, pb.Side_SIDE_BUY, "3800", 1, "c") // durable, so all earlier ones are too
 	s := f.server()
 	query := "symbol=IF2501&algoId=" + strconv.FormatUint(o.OrderId, 10)
 	before := get(t, s, conditional((*Server).conditionalOrder), query)
@@ -330,7 +330,7 @@ func (overloaded) Cancel(context.Context, *pb.CancelRequest, ...grpc.CallOption)
 	return &pb.OrderResponse{RejectReason: "backlog-full", Message: "the outbox is full"}, nil
 }
 
-// Who cancels all orders, or all that wait for a price, is told if some stay.
+// Cancelling all orders, or all conditional orders, reports an error if some of them remain.
 func TestCancelsOfAllThatAreRefused(t *testing.T) {
 	f := start(t)
 	f.submit(1, pb.Side_SIDE_BUY, "3900", 1, "rests")
@@ -375,7 +375,7 @@ func TestAnAccountThatIsNotOpen(t *testing.T) {
 	}
 }
 
-// owner is an exchange whose accounts have half a bitcoin, too.
+// owner is an exchange whose accounts also hold half a bitcoin.
 type owner struct{ pb.AccountsClient }
 
 func (o owner) Account(ctx context.Context, r *pb.AccountRequest, options ...grpc.CallOption) (*pb.AccountResponse, error) {

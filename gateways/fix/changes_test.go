@@ -20,7 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
-// Whatever is wrong with a cancel or a replace, its sender is told how the order is, and which field to look at.
+// Every rejected cancel or replace reports the order's status and names the field at fault.
 func TestARefusedChangeTellsOfItsOrder(t *testing.T) {
 	f := start(t)
 	g, _ := f.serve(ports.For(t))
@@ -54,7 +54,7 @@ func TestARefusedChangeTellsOfItsOrder(t *testing.T) {
 	b.both("35=8|150=0|11=new|", "35=9|39=0|")
 }
 
-// Nobody waits for an order that can not exist.
+// The gateway does not wait for an order that can not exist.
 func TestUnknownOrdersHoldNothingUp(t *testing.T) {
 	f := start(t)
 	g, _ := f.serve(ports.For(t))
@@ -102,7 +102,7 @@ func TestManyQuestionsAtOnce(t *testing.T) {
 	}
 }
 
-// Clients understand that a mass cancel is refused, for whatever reason.
+// A refused mass cancel gets a reject that clients can parse, whatever the reason.
 func TestARefusedMassCancel(t *testing.T) {
 	f := start(t)
 	g, _ := f.serve(ports.For(t))
@@ -113,7 +113,7 @@ func TestARefusedMassCancel(t *testing.T) {
 	b.next("35=r|531=0|532=1|11=all|")
 }
 
-// While a shard hangs, questions about its orders hold nothing up.
+// While a shard hangs, status requests for its orders block no other request.
 func TestQuestionsHoldNoCancelUp(t *testing.T) {
 	f := start(t)
 	g, _ := f.serve(ports.For(t))
@@ -142,9 +142,9 @@ func TestQuestionsHoldNoCancelUp(t *testing.T) {
 			t.Fatal("a cancel waits for a shard")
 		}
 	}
-	b.next("35=9|11=too late|102=0|39=6|") // the report that it is done is on its way
+	b.next("35=9|11=too late|102=0|39=6|") // its final report is still in flight
 	f.cluster.ResumeNode(member)
-	for range 6 { // the questions are answered, too, or could not be
+	for range 6 { // the status requests get an answer or an error too
 		if m := b.receive(); !strings.Contains(m, "=unknown ") {
 			b.check(m, "35=8|150=4|39=4|11=end|41=mine|")
 		}
@@ -153,8 +153,8 @@ func TestQuestionsHoldNoCancelUp(t *testing.T) {
 	b.next("35=9|11=later|102=0|39=4|")
 }
 
-// A gateway that is started again goes on with the sessions of one that was killed. The client gets what has happened since, and
-// needs nothing that the standard does not ask for.
+// A restarted gateway resumes the sessions of one that was killed. The client gets the reports that it
+// missed, using only standard FIX.
 func TestSessionsOutliveTheGateway(t *testing.T) {
 	f := start(t)
 	f.options.Sessions = t.TempDir()
@@ -166,7 +166,7 @@ func TestSessionsOutliveTheGateway(t *testing.T) {
 		b.next("35=8|150=0|1=" + account + "|")
 	}
 	left := t.TempDir()
-	if err := os.CopyFS(left, os.DirFS(f.options.Sessions)); err != nil { // what a gateway leaves that is killed now
+	if err := os.CopyFS(left, os.DirFS(f.options.Sessions)); err != nil { // what a kill at this instant would leave
 		t.Fatal(err)
 	}
 	stop()
@@ -201,7 +201,7 @@ func (x forgetful) Invoke(ctx context.Context, method string, in, out any, optio
 	return x.ClientConnInterface.Invoke(ctx, method, in, out, options...)
 }
 
-// An exchange remembers the last requests only. One that is older is not carried out again, whatever its client believes.
+// An exchange remembers only recent requests. An older one is not executed again when the client resends it.
 func TestAForgottenOrderIsNotSentAgain(t *testing.T) {
 	f := start(t)
 	g, stop := f.serve(ports.For(t))
@@ -231,7 +231,7 @@ func TestAForgottenOrderIsNotSentAgain(t *testing.T) {
 	b.next("35=8|150=8|103=6|11=rests|")
 	b.send("35=D|97=Y|" + limit[5:] + "11=just now|38=1|44=3900|")
 	b.next("35=8|150=0|11=just now|")
-	b.send("35=D|97=Y|" + limit[5:] + "11=just now|38=1|44=3900|110=1|") // nobody has looked what became of it
+	b.send("35=D|97=Y|" + limit[5:] + "11=just now|38=1|44=3900|110=1|") // rejected without looking up the original
 	b.next("35=j|379=just now|380=0|")
 }
 
@@ -246,7 +246,7 @@ func (x early) Invoke(ctx context.Context, method string, in, out any, options .
 	return x.ClientConnInterface.Invoke(ctx, method, in, out, options...)
 }
 
-// Who asks what became of a request gets an answer, also while its shard is late.
+// A status request gets an answer even while the shard lags.
 func TestALateShardIsToldOf(t *testing.T) {
 	f := start(t)
 	f.options.Exchange = early{f.options.Exchange}
@@ -258,11 +258,11 @@ func TestALateShardIsToldOf(t *testing.T) {
 	}
 }
 
-// away is a connection to exchanges of which none answers a method for a while.
+// away is a connection on which one method fails for a while, as if no exchange answered.
 type away struct {
 	grpc.ClientConnInterface
 	method string
-	calls  atomic.Int64 // that are still to fail
+	calls  atomic.Int64 // number of upcoming calls that fail
 }
 
 func (a *away) Invoke(ctx context.Context, method string, in, out any, options ...grpc.CallOption) error {
@@ -275,7 +275,7 @@ func (a *away) Invoke(ctx context.Context, method string, in, out any, options .
 	return a.ClientConnInterface.Invoke(ctx, method, in, out, options...)
 }
 
-// An order that the gateway has to ask about first is sent once the exchange tells of the account again.
+// For some orders the gateway must query the account first. It sends them as soon as the exchange answers that query again.
 func TestAnOrderWaitsForAnExchange(t *testing.T) {
 	f := start(t)
 	x := &away{ClientConnInterface: f.options.Exchange, method: pb.Accounts_Account_FullMethodName}
@@ -296,7 +296,7 @@ func TestAnOrderWaitsForAnExchange(t *testing.T) {
 	b.next("35=8|150=0|11=late|")
 }
 
-// An account can be opened after its client has logged on. Then the client is told of it.
+// An account can be opened after its client has logged on. The client then gets its reports.
 func TestAnAccountIsOpenedLater(t *testing.T) {
 	f := start(t)
 	f.options.Access = passwords{later: 77}
@@ -324,13 +324,13 @@ func TestAnAccountIsOpenedLater(t *testing.T) {
 	}
 	b.send(limit + "11=now|38=1|44=3900|1=77|")
 	b.next("35=8|150=0|11=now|1=77|")
-	copy.receive() // how the order is, or its report
+	copy.receive() // the order's status, or its report
 	b.send(limit + "11=again|38=1|44=3900|1=77|")
 	b.next("35=8|11=again|")
 	copy.next("35=8|150=0|11=again|")
 }
 
-// A client that begins anew also gets the reports of a contract that has left the list since, and can ask for its trades.
+// A client that starts a new session also gets the reports of a contract that was delisted since, and can request its trades.
 func TestReportsOfAFormerContract(t *testing.T) {
 	f := start(t)
 	g, stop := f.serve(ports.For(t))

@@ -17,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
-// order is a limit order to buy.
+// limit is a limit order to buy.
 const limit = "35=D|55=IF2501|54=1|40=2|44=3921.4|77=O|"
 
 func TestAClientTrades(t *testing.T) {
@@ -73,7 +73,7 @@ func TestAClientTrades(t *testing.T) {
 	b.send("35=F|55=IF2501|54=1|11=not yet|41=nothing|38=1|")
 	b.next("35=9|")
 
-	// Another gateway knows nothing of the session. It has the orders all the same, and tells of those that rest.
+	// Another gateway does not know the session. It still knows the orders, and reports the resting ones.
 	address := g.Addr().String()
 	stop()
 	f.trade(pb.Side_SIDE_SELL, 1)
@@ -88,7 +88,7 @@ func TestAClientTrades(t *testing.T) {
 	b.send("35=q|11=all|530=7|")
 	b.both("35=r|531=7|533=1|11=all|", "35=8|150=4|39=4|14=2|151=0|")
 
-	// A client that says what it has gets the rest, as it was: this trade was never reported.
+	// A client that states which reports it has gets the rest, unchanged. This trade was never reported.
 	stop()
 	b.since.Store(field(kept, "60"))
 	f.serve(address)
@@ -121,7 +121,7 @@ func TestAClientFollowsTheMarket(t *testing.T) {
 	f.trade(pb.Side_SIDE_SELL, 5)
 	b.next("35=X|262=m|268=1|279=0|269=1|278=A3921.4|55=IF2501|270=3921.4|271=5|346=1|")
 
-	// The same session trades for one account, and is told of another one.
+	// One session trades for one account and gets reports for another.
 	b.send("35=AF|1=2|584=two|585=7|")
 	b.next("35=8|1=2|150=I|39=0|54=2|584=two|")
 	b.send(limit + "1=1|11=buy|38=2|")
@@ -153,7 +153,7 @@ func TestAClientFollowsTheMarket(t *testing.T) {
 		b.next(c.want)
 	}
 
-	// What an exchange has answered can be lost with its machine. Then another record has its number.
+	// An answered request can be lost with the exchange's machine. Another record then gets its sequence number.
 	b.send(limit + "1=1|11=real|38=1|44=3900|")
 	b.next("35=8|150=0|11=real|")
 	a := g.follower(1)
@@ -173,7 +173,7 @@ func firstOf(a *account) *trader {
 	return nil
 }
 
-// Whatever a message says, it is an order or a subscription, or refused with a text.
+// Any message is either parsed as an order or a subscription, or refused with a text.
 func FuzzRequest(f *testing.F) {
 	s := &Server{listed: listed.New(oneOrder{instrument: "IF2501"}, slog.New(slog.DiscardHandler), strings.Clone)}
 	f.Add(limit + "11=x|38=1|")
@@ -224,7 +224,6 @@ func TestTheTableOfMessages(t *testing.T) {
 	}
 }
 
-// field returns the value of a tag.
 func field(message, tag string) string {
 	_, after, _ := strings.Cut(message, "|"+tag+"=")
 	value, _, _ := strings.Cut(after, "|")

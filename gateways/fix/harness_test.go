@@ -30,7 +30,8 @@ import (
 
 func TestMain(m *testing.M) { gatewaytest.Main(m) }
 
-// passwords lets people log on whose password is "secret". Who is called one trades for account 1 only, and later for that account.
+// passwords accepts any user with the password "secret". The user "one" may trade only for account 1, and the user "later" only
+// for the account in the field later.
 type passwords struct{ later uint64 }
 
 func (passwords) TLS() *tls.Config { return nil }
@@ -67,7 +68,7 @@ func start(t *testing.T) *fixture {
 	}, pb.NewOrderEntryClient(w.Exchange), t.TempDir(), w.Cluster, w.Delist}
 }
 
-// trade has account 2 send an order of one side at 3921.4, over gRPC.
+// trade sends an order for account 2 at 3921.4, over gRPC.
 func (f *fixture) trade(side pb.Side, volume int64) {
 	f.t.Helper()
 	o, err := f.entry.Submit(f.t.Context(), &pb.SubmitRequest{Instrument: "IF2501", Account: 2, Side: side, Offset: pb.Offset_OFFSET_OPEN, Price: "3921.4", Volume: volume})
@@ -76,7 +77,6 @@ func (f *fixture) trade(side pb.Side, volume int64) {
 	}
 }
 
-// delist takes an instrument off the list.
 func (f *fixture) delist(name string) {
 	f.t.Helper()
 	if err := f.remove(record.MustSymbol(name)); err != nil {
@@ -93,7 +93,7 @@ func (f *fixture) settle(day uint32) {
 	}
 }
 
-// forget lets the records of IF2501 leave the shard up to the first one of a type.
+// forget trims the records of IF2501 up to the first one of a type.
 func (f *fixture) forget(first record.Type) {
 	f.t.Helper()
 	symbol, _ := record.MakeSymbol("IF2501")
@@ -131,7 +131,7 @@ func (g *gateway) Accept() (net.Conn, error) {
 	return c, err
 }
 
-// cut ends all connections without a word.
+// cut closes all connections without a Logout.
 func (g *gateway) cut() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -141,7 +141,7 @@ func (g *gateway) cut() {
 	g.conns = nil
 }
 
-// serve starts a gateway on an address, and returns what ends it.
+// serve starts a gateway on an address, and returns it with a function that stops it.
 func (f *fixture) serve(address string) (g *gateway, stop func()) {
 	f.t.Helper()
 	s, err := New(f.options)
@@ -172,7 +172,7 @@ var dictionary = sync.OnceValues(func() (string, error) {
 	return filepath.Join(string(bytes.TrimSpace(dir)), "spec", "FIX44.xml"), err
 })
 
-// bot is a client of another make, with the standard's data dictionary and the settings that it has by default.
+// bot is a QuickFIX client with the standard data dictionary and default settings.
 type bot struct {
 	t        *testing.T
 	id       quickfix.SessionID
@@ -255,7 +255,7 @@ func (b *bot) checkDictionary(m *quickfix.Message) {
 		}
 		b.t.Errorf("by our dictionary, %v (tag %d) in %s", err, tag, readable(m))
 	}
-	for part := range strings.SplitSeq(readable(m), "|") { // other libraries look at this, too
+	for part := range strings.SplitSeq(readable(m), "|") { // other libraries check this too
 		text, value, _ := strings.Cut(part, "=")
 		tag, _ := wire.Number(text)
 		if kind := b.fields[int(tag)]; kind != nil && kind.Type == "CHAR" && len(value) != 1 {
@@ -304,7 +304,7 @@ func (b *bot) awaitLogon(reset bool) {
 	}
 }
 
-// groups has the repeating groups of messages to the exchange, by message and the tag of their only field.
+// groups lists the repeating groups of outgoing messages, by message type and the tag of their only field.
 var groups = map[string]quickfix.Tag{"V269": 267, "V55": 146, "AD60": 580}
 
 // send sends a message, written like "35=D|11=x|".

@@ -219,7 +219,7 @@ func TestEvictedReportsAreNotReplayed(t *testing.T) {
 	b := f.connect("one", g.Addr().String())
 	b.send(limit + "11=first|38=1|44=3900|")
 	b.next("35=8|150=0|11=first|")
-	for range 250 { // enough to have the session's file rewritten
+	for range 250 { // enough to trigger a rewrite of the session's file
 		b.send("35=H|55=IF2501|54=1|11=first|790=" + strings.Repeat("x", 60_000) + "|")
 		b.receive()
 	}

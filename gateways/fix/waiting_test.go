@@ -21,7 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Orders wait for a price, and outlive the trading day.
+// Stop orders wait for their trigger price, and orders can outlive the trading day.
 func TestOrdersWait(t *testing.T) {
 	f := start(t)
 	g, stop := f.serve(ports.For(t))
@@ -73,7 +73,7 @@ func TestOrdersWait(t *testing.T) {
 	b.send("35=G|55=IF2501|54=2|11=x|41=lower|40=4|44=3910|99=3921.4|")
 	b.next("35=9|39=0|434=2|")
 
-	// What outlives the day leaves the book for the settlement, and comes back.
+	// Orders that outlive the day leave the book for the settlement, and then return.
 	f.trade(pb.Side_SIDE_BUY, 1)
 	b.next("35=8|150=F|39=1|11=lower|14=1|151=1|31=3900.0|")
 	f.settle(20250102)
@@ -82,7 +82,7 @@ func TestOrdersWait(t *testing.T) {
 	b.send(sell + "11=late|38=1|40=2|44=3950|59=6|432=20250102|")
 	b.next("35=8|150=8|58=bad-day: ExpireDate (432): the day is not a date (yyyymmdd) after the day settled last|")
 
-	// Another gateway tells the same.
+	// Another gateway reports the same.
 	address := g.Addr().String()
 	stop()
 	_, stop = f.serve(address)
@@ -105,8 +105,8 @@ func TestOrdersWait(t *testing.T) {
 	b.next("35=8|97=|150=4|39=4|11=end|14=1|151=0|")
 }
 
-// A position can have an order that takes a profit, and one that stops a loss. What the first one has sold, the second one does not
-// sell again.
+// A position can have both a take-profit and a stop-loss order. The stop-loss does not sell lots that the
+// take-profit has already sold.
 func TestALossIsStoppedBesideAProfit(t *testing.T) {
 	f := start(t)
 	g, _ := f.serve(ports.For(t))
@@ -129,13 +129,13 @@ func TestALossIsStoppedBesideAProfit(t *testing.T) {
 	b.send("35=D|55=IF2501|54=2|38=1|40=2|44=3900|11=moves|77=O|")
 	b.next("35=8|150=0|11=moves|")
 	b.next("35=8|150=F|39=2|11=moves|")
-	b.next("35=8|150=D|378=5|11=loss|41=|38=2|") // nobody has asked for that
+	b.next("35=8|150=D|378=5|11=loss|41=|38=2|") // unsolicited
 	b.next("35=8|150=4|378=8|11=profit|14=1|")
 	b.next("35=8|150=D|378=99|11=loss|38=2|")
 	b.next("35=8|150=F|39=2|11=loss|14=2|31=3900.0|")
 }
 
-// Others see a part of an iceberg. Its own reports have all of it.
+// The market sees only an iceberg's peak. Its owner's reports show the full size.
 func TestIcebergs(t *testing.T) {
 	f := start(t)
 	g, _ := f.serve(ports.For(t))
@@ -206,7 +206,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 		t.Errorf("the shard has %+v", got)
 	}
 
-	// The reports come again as they were.
+	// The reports are resent unchanged.
 	address := g.Addr().String()
 	stop()
 	b.since.Store(began)
@@ -216,7 +216,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	b.next("35=8|97=Y|150=F|14=2|151=2|6=3900.0|" + lacks)
 	b.next("35=8|97=Y|150=F|14=3|151=1|17=" + field(last, "17") + "|")
 
-	// Of this order, a trade was told before the list of live orders came, which knows of two older ones.
+	// One trade of this order was reported before the list of live orders arrived. The list shows two older fills.
 	early := &state{ID: 1, Volume: 2, Filled: 1, Priced: 1, Status: reports.PartlyFilled, Cut: true}
 	a := &account{orders: map[uint64]*state{1: early}}
 	for _, o := range a.begin([]*state{{ID: 1, In: in, Volume: 4, Filled: 2}}) {
@@ -258,7 +258,7 @@ func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 	b.next(two + "150=4|39=4|38=2|151=0|14=1|" + lacks)
 }
 
-// Wherever the gateway begins to read, reports are the same. A client can say exactly which it has.
+// Reports are the same wherever the gateway starts reading. So a client can state exactly which ones it has.
 func TestOldReportsAreTheSameFromAnywhere(t *testing.T) {
 	f := start(t)
 	g, stop := f.serve(ports.For(t))
@@ -317,8 +317,8 @@ func TestOldReportsAreTheSameFromAnywhere(t *testing.T) {
 	b.next("35=8|150=0|11=the next|")
 }
 
-// What has happened while a shard was away is reported when it is back, however long that takes, also by a gateway that was started
-// meanwhile.
+// Events during a shard's outage are reported when the shard is back, however long that takes. That holds for a gateway that
+// started during the outage too.
 func TestReportsOfAShardThatIsAwayComeLater(t *testing.T) {
 	f := start(t)
 	g, stop := f.serve(ports.For(t))
@@ -341,7 +341,7 @@ func TestReportsOfAShardThatIsAwayComeLater(t *testing.T) {
 	b.since.Store(field(first, "60") + " " + field(first, "17"))
 	f.serve(address)
 	b.awaitLogon(true)
-	// A gateway may have to wait for longer than its other calls take.
+	// The outage lasts longer than the timeout of the gateway's other calls.
 	time.AfterFunc(answerMax+time.Second, func() { f.cluster.ResumeNode(member) })
 	for i := range 3 {
 		b.next(fmt.Sprintf("35=8|97=Y|150=0|11=later %d|", i))
@@ -350,7 +350,7 @@ func TestReportsOfAShardThatIsAwayComeLater(t *testing.T) {
 	b.next("35=8|97=|150=0|11=last|")
 }
 
-// The list of live orders can tell more of an order than has come from its shard. What comes later is reported all the same.
+// The list of live orders can be ahead of the shard. Records that arrive later are still reported.
 func TestRecordsThatAreLateAreReported(t *testing.T) {
 	f := start(t)
 	g, _ := f.serve(ports.For(t))
@@ -369,7 +369,7 @@ func TestRecordsThatAreLateAreReported(t *testing.T) {
 	b.next("35=8|150=F|39=1|11=listed|38=3|14=2|151=1|6=3900.0|")
 }
 
-// An order whose records can not be read keeps others waiting for a minute, and not again for each of its records.
+// An order whose records can not be read delays other orders for a minute in total, not for a minute per record.
 func TestAnUnreadableOrderIsWaitedForOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &account{server: &Server{running: t.Context(), options: Options{Log: slog.New(slog.DiscardHandler)}}}

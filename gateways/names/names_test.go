@@ -6,7 +6,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// A text is for the next record of its order with its number.
+// A text id applies to the next record with the same order id and client order id.
 func TestRead(t *testing.T) {
 	named := func(order, number uint64, text string) *record.Record {
 		var r record.Record
@@ -19,7 +19,7 @@ func TestRead(t *testing.T) {
 	came := func(typ record.Type, order, number uint64) *record.Record {
 		var r record.Record
 		r.Begin(typ)
-		r.OrderNamed().OrderID, r.OrderNamed().ClientOrderID = order, number // at the same place in all of them
+		r.OrderNamed().OrderID, r.OrderNamed().ClientOrderID = order, number // at the same offsets in every type
 		return &r
 	}
 	const hashed = 2<<62 | 5

@@ -10,7 +10,7 @@ import (
 
 const minute = int64(time.Minute)
 
-// traded returns records of trades, one each second from a time on, whose prices rise by a tick.
+// traded returns n trade records, one second apart, each a tick higher than the last.
 func traded(first uint64, from int64, n int) []record.Record {
 	rs := make([]record.Record, n)
 	for i := range rs {
@@ -40,7 +40,7 @@ func TestBarsAreDrawnFromAllTrades(t *testing.T) {
 	}
 }
 
-// What was traded before the first record that was read is not known, so its bar is left out.
+// Trades before the first record read are unknown, so that record's bar is left out.
 func TestABarWithoutItsBeginningIsLeftOut(t *testing.T) {
 	part := newTape()
 	part.take(traded(500, 10*minute+30*int64(time.Second), 60))

@@ -26,7 +26,7 @@ var (
 	nobody     = identity.Identity{Cluster: "test", Role: identity.Trader}
 )
 
-// secured are an exchange and gateways before it, with certificates.
+// secured is an exchange and its gateways, all with certificates.
 type secured struct {
 	t        *testing.T
 	ca       *certificates.Authority
@@ -45,7 +45,7 @@ func (s *secured) gateway(source *identity.Source) *gateway {
 	return startWith(s.t, Options{Exchange: dial(s.t, s.exchange, source.Client(exchangeID)), Access: Access{TLS: source}})
 }
 
-// Through a gateway nobody may do more than without it, whatever the gateway's own role.
+// A gateway gives a client no extra rights, whatever the gateway's own role.
 func TestAGatewayGivesNoRights(t *testing.T) {
 	s := secure(t)
 	allowed := func(caller, server identity.Identity, address, method string) bool {
@@ -76,7 +76,7 @@ func TestAGatewayGivesNoRights(t *testing.T) {
 	}
 }
 
-// What a reader's gateway sees of all participants, a trader must not see through it.
+// A reader's gateway sees all participants. A trader must not see their data through it.
 func TestTradersSeeTheirOwnThroughTheirOwnGateway(t *testing.T) {
 	s := secure(t)
 	boss := dial(t, s.exchange, identitytest.Source(t, s.ca, operator).Client(exchangeID))
@@ -130,7 +130,7 @@ func TestDistrustEndsOpenConnections(t *testing.T) {
 	})
 }
 
-// Every method that a gateway offers stands in the exchange's table.
+// Every method that a gateway offers is in the exchange's access table.
 func TestAccessKnowsAllMethods(t *testing.T) {
 	for _, name := range services {
 		for i := range serviceOf(name).Methods().Len() {

@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 )
 
-// Who logs on over FIX may do what a certificate or a key allows, as over HTTP.
+// A FIX client has the rights of its certificate or key, as over HTTP.
 func TestFIXLogins(t *testing.T) {
 	plain, plainLine, err := NewKey("plain", "trader/alice")
 	if err != nil {

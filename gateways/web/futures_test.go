@@ -25,7 +25,7 @@ import (
 type futuresBot struct {
 	*gateway
 	key, secret string
-	late        time.Duration // its clock is so much behind
+	late        time.Duration // how far its clock is behind
 }
 
 func startFutures(t *testing.T) (*futuresBot, pb.OrderEntryClient) {
@@ -44,7 +44,7 @@ func startFutures(t *testing.T) (*futuresBot, pb.OrderEntryClient) {
 	return &futuresBot{gateway: startWith(t, Options{Exchange: conn, Access: Access{Keys: keys}}), key: key, secret: secret}, pb.NewOrderEntryClient(conn)
 }
 
-// sign returns parameters such as "symbol=IF2501" with time and signature.
+// sign adds a timestamp and a signature to parameters such as "symbol=IF2501".
 func (b *futuresBot) sign(params string) string {
 	if params != "" {
 		params += "&"
@@ -55,7 +55,7 @@ func (b *futuresBot) sign(params string) string {
 	return params + "&signature=" + hex.EncodeToString(mac.Sum(nil))
 }
 
-// ask sends a signed request, and returns what is answered.
+// ask sends a signed request and returns the answer.
 func (b *futuresBot) ask(verb, path, params string) (answer map[string]any, text string) {
 	b.t.Helper()
 	if verb == "GET" || verb == "DELETE" {
@@ -63,11 +63,11 @@ func (b *futuresBot) ask(verb, path, params string) (answer map[string]any, text
 	} else {
 		_, text = b.call(verb, path, b.sign(params), "X-MBX-APIKEY: "+b.key, "Content-Type: application/x-www-form-urlencoded")
 	}
-	_ = json.Unmarshal([]byte(text), &answer) // of a list nothing
+	_ = json.Unmarshal([]byte(text), &answer) // stays nil for a list
 	return answer, text
 }
 
-// order sends an order of one-way positions, and returns its status.
+// order sends an order in one-way position mode, and returns its status.
 func (b *futuresBot) order(params string) map[string]any {
 	b.t.Helper()
 	answer, _ := b.ask("POST", "/fapi/v1/order", "symbol=IF2501&"+params)
@@ -147,7 +147,7 @@ func TestFuturesOrders(t *testing.T) {
 	}
 }
 
-// A bot is counted by its key: others at its address, and its own streams, take no calls from it.
+// A bot's rate limit is per key. Neither other clients at its address nor its own streams use it up.
 func TestABotIsCountedByItsKey(t *testing.T) {
 	b, _ := startFutures(t)
 	for range b.options.Limits.ClientCallsMax {
@@ -168,7 +168,7 @@ func TestABotIsCountedByItsKey(t *testing.T) {
 	b.listen("/ws/" + got.ListenKey)
 }
 
-// Orders that wait for a price have calls of their own until they are triggered.
+// Conditional orders have their own endpoints until they are triggered.
 func TestFuturesConditionalOrders(t *testing.T) {
 	b, entry := startFutures(t)
 	ask := func(verb, path, params string) string {
@@ -204,7 +204,7 @@ func TestFuturesConditionalOrders(t *testing.T) {
 	if got := ask("GET", "algoOrder", "clientAlgoId=profit"); !strings.Contains(got, `"algoStatus":"CANCELED"`) {
 		t.Errorf("after the cancel: %s", got)
 	}
-	// A trade at 3900 triggers the other one, which sells the two lots, also if an order rests that was to take a profit with them.
+	// A trade at 3900 triggers the other order. It sells both lots, even though a take-profit order rests for them.
 	if o := b.order("side=SELL&type=LIMIT&quantity=2&price=3950&reduceOnly=true&newClientOrderId=rests"); o["status"] != "NEW" {
 		t.Errorf("the order that takes a profit: %v", o)
 	}
@@ -236,12 +236,12 @@ func TestFuturesPositions(t *testing.T) {
 	}{
 		{pb.Side_SIDE_SELL, 3, "side=BUY&type=MARKET&quantity=3", "3 at 3921.4"},
 		{pb.Side_SIDE_BUY, 1, "side=SELL&type=LIMIT&timeInForce=IOC&price=3921.4&quantity=1", "2 at 3921.4"}, // closes
-		{pb.Side_SIDE_BUY, 5, "side=SELL&type=MARKET&quantity=5", "-3 at 3921.4"},                            // is more than there is to close
+		{pb.Side_SIDE_BUY, 5, "side=SELL&type=MARKET&quantity=5", "-3 at 3921.4"},                            // more than there is to close
 		{pb.Side_SIDE_SELL, 3, "side=BUY&type=MARKET&quantity=3&reduceOnly=true", "none"},
 		{pb.Side_SIDE_SELL, 2, "side=BUY&type=MARKET&quantity=2&positionSide=LONG", "2 at 3921.4"},
-		{pb.Side_SIDE_BUY, 3, "side=SELL&type=MARKET&quantity=3&positionSide=SHORT", "-1 at 3921.4"}, // and both sides are held
+		{pb.Side_SIDE_BUY, 3, "side=SELL&type=MARKET&quantity=3&positionSide=SHORT", "-1 at 3921.4"}, // now both sides are held
 		{pb.Side_SIDE_BUY, 2, "side=SELL&type=MARKET&quantity=2&positionSide=LONG", "-3 at 3921.4"},
-		{pb.Side_SIDE_SELL, 5, "side=BUY&type=MARKET&quantity=5", "2 at 3921.4"}, // turns the position
+		{pb.Side_SIDE_SELL, 5, "side=BUY&type=MARKET&quantity=5", "2 at 3921.4"}, // flips the position
 		{pb.Side_SIDE_BUY, 2, "side=SELL&type=MARKET&quantity=2&reduceOnly=true", "none"},
 	} {
 		rests(t, entry, step.other, step.volume)
@@ -358,7 +358,7 @@ func TestFuturesSignature(t *testing.T) {
 	}
 }
 
-// bot returns one that has a key of a role at a gateway with certificates, and the file of keys.
+// bot starts a gateway with certificates. It returns a bot with a key for the role, and the key file.
 func (s *secured) bot(own identity.Identity, role string, public bool) (b *futuresBot, file string) {
 	s.t.Helper()
 	key, secret, line, err := NewSigningKey("bot", role, 1)
@@ -399,7 +399,7 @@ func TestFuturesOverTLS(t *testing.T) {
 	}
 }
 
-// With certificates, market data are for whom the gateway knows, and a key that signs does nothing else.
+// With certificates, market data needs a key unless it is public. A signing key does not work as a bearer token.
 func TestFuturesWithCertificates(t *testing.T) {
 	s := secure(t)
 	for _, open := range []bool{false, true} {
@@ -505,7 +505,7 @@ func TestFuturesBook(t *testing.T) {
 	until(t, combined, `"stream":"if2501@bookTicker"`, `"data":{`)
 }
 
-// An account's stream tells of its orders, also of those that came another way.
+// An account's stream reports its orders, including those sent through another API.
 func TestFuturesUserStream(t *testing.T) {
 	b, entry := startFutures(t)
 	_, text := b.call("POST", "/fapi/v1/listenKey", "", "X-MBX-APIKEY: "+b.key)
@@ -575,7 +575,7 @@ func closeReason(t *testing.T, c *websocket.Conn) string {
 	}
 }
 
-// Public market data needs no file of keys, and opens nothing else.
+// Public market data needs no key file, and gives access to nothing else.
 func TestPublicMarketDataWithoutKeys(t *testing.T) {
 	s := secure(t)
 	source := identitytest.Source(t, s.ca, reader)

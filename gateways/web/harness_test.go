@@ -86,7 +86,7 @@ func dial(t *testing.T, address string, as credentials.TransportCredentials) *gr
 	return conn
 }
 
-// gateway is one before a real exchange.
+// gateway is a gateway in front of a real exchange.
 type gateway struct {
 	*Server
 	t       *testing.T

@@ -70,7 +70,7 @@ func TestKeysStandForCertificates(t *testing.T) {
 			t.Errorf("%s: %d %s, want %d", c.name, code, text, c.code)
 		}
 	}
-	password := "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("me:"+keys[0])) // a browser asks a person for it
+	password := "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("me:"+keys[0])) // as a browser sends it
 	if code, text := g.call("GET", "/v1/role", "", password); code != http.StatusOK {
 		t.Errorf("a key as a password: %d %s", code, text)
 	}
@@ -81,7 +81,7 @@ func TestKeysStandForCertificates(t *testing.T) {
 	})
 }
 
-// A bot trades with its key for its participant, and its session ends when the key does.
+// A bot trades for its participant with its key. Its session ends when the key is revoked.
 func TestABotTradesWithItsKey(t *testing.T) {
 	s := secure(t)
 	boss := pb.NewAccountsClient(dial(t, s.exchange, identitytest.Source(t, s.ca, operator).Client(exchangeID)))
@@ -142,7 +142,7 @@ func TestABadFileOfKeysIsNamed(t *testing.T) {
 	}
 }
 
-// Whatever a line of the file of keys has, it is read, or named as wrong.
+// Any line of the key file is either parsed or reported as invalid.
 func FuzzParseKey(f *testing.F) {
 	_, line, err := NewKey("somebody", "trader/alice")
 	_, _, signing, err2 := NewSigningKey("somebody", "trader", 1)

@@ -102,7 +102,7 @@ func TestEveryPathWorks(t *testing.T) {
 	}
 }
 
-// Tools find out by the usual services what a server has.
+// Tools can discover what the server offers through the standard services.
 func TestToolsCanAsk(t *testing.T) {
 	g := start(t, Limits{})
 	if code, text := g.call("POST", pb.MarketData_Instruments_FullMethodName, "{}"); code != http.StatusOK { // as with curl
@@ -171,7 +171,7 @@ func TestBadRequestsAreRefusedClearly(t *testing.T) {
 	}
 }
 
-// A few bytes can stand for a body without end.
+// A few compressed bytes can expand to a huge body.
 func TestCompressedBodiesAreBounded(t *testing.T) {
 	g := start(t, Limits{})
 	var b bytes.Buffer
@@ -267,7 +267,7 @@ func TestAFloodHitsOnlyItsSender(t *testing.T) {
 	}
 }
 
-// queried is an exchange that notes for which state it is asked.
+// queried is an exchange that records whether a query set current.
 type queried struct {
 	pb.UnimplementedOrderEntryServer
 	current bool
@@ -278,7 +278,7 @@ func (q *queried) LiveOrders(_ context.Context, r *pb.LiveOrdersRequest) (*pb.Li
 	return &pb.LiveOrdersResponse{}, nil
 }
 
-// Who has changed something sees it in the next answer, unless it asks for less.
+// Queries set current by default, so a client sees its own writes unless it opts out.
 func TestQueriesSeeWhatWasAnswered(t *testing.T) {
 	q, fake, l := &queried{}, grpc.NewServer(), listen(t)
 	pb.RegisterOrderEntryServer(fake, q)
@@ -319,7 +319,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	}
 }
 
-// Whoever does not read is let go, and costs others nothing.
+// A client that does not read is disconnected, and does not slow others.
 func TestSlowReadersAreLetGo(t *testing.T) {
 	g := start(t, Limits{ReadMax: 100 * time.Millisecond})
 	c, err := net.Dial("tcp", g.address)
@@ -378,7 +378,7 @@ func TestACallEndsInTime(t *testing.T) {
 	}
 }
 
-// The time of a call does not count for a stream that comes after it on the same connection.
+// A call's deadline does not apply to a later stream on the same connection.
 func TestAStreamOutlivesTheCallBefore(t *testing.T) {
 	g := start(t, Limits{CallMax: 150 * time.Millisecond, ReadMax: 50 * time.Millisecond})
 	if code, text := g.call("GET", "/v1/role", ""); code != http.StatusOK {
@@ -401,7 +401,7 @@ func TestAStreamOutlivesTheCallBefore(t *testing.T) {
 	}
 }
 
-// The orders of a session go with its client, as they do at the exchange itself.
+// A session's orders are cancelled when its client disconnects, as at the exchange itself.
 func TestASessionEndsWithItsClient(t *testing.T) {
 	g := start(t, Limits{})
 	conn := dial(t, g.address, nil)
@@ -422,7 +422,7 @@ func TestASessionEndsWithItsClient(t *testing.T) {
 	})
 }
 
-// Clients of a gateway that stops know that they can come back.
+// When a gateway stops, its clients are told that they can reconnect.
 func TestStreamsEndWithTheGateway(t *testing.T) {
 	g := start(t, Limits{})
 	s, err := pb.NewMarketDataClient(dial(t, g.address, nil)).Books(t.Context(), &pb.BookRequest{Instrument: "IF2501"})
@@ -438,11 +438,11 @@ func TestStreamsEndWithTheGateway(t *testing.T) {
 	if _, err := s.Recv(); status.Code(err) != codes.Unavailable {
 		t.Errorf("a stream ends with %v", err)
 	}
-	for events.Scan() { // until its end
+	for events.Scan() {
 	}
 }
 
-// A gateway keeps nothing: an order whose answer was lost with one is sent again through another.
+// Gateways are stateless. If one dies before it answers an order, the order can be resent through another.
 func TestAnOrderCountsOnceThroughTwoGateways(t *testing.T) {
 	exchange := startExchange(t, nil)
 	order, ids := strings.Replace(order1, "{", `{"clientOrderId":9,"resend":true,`, 1), map[string]bool{}
@@ -457,7 +457,7 @@ func TestAnOrderCountsOnceThroughTwoGateways(t *testing.T) {
 	}
 }
 
-// The exchange believes what some metadata says of the caller. A client must not write it.
+// The exchange trusts some metadata about the caller. A client must not be able to set it.
 func TestNoMetadataIsPassedOn(t *testing.T) {
 	got := make(chan metadata.MD, 1)
 	fake := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error {
@@ -492,7 +492,7 @@ func TestWithoutCertificatesOnlyLoopback(t *testing.T) {
 	}
 }
 
-// Who hears that the exchange has broken off is told what to do. Its own refusals stay as they are.
+// The error for a broken connection to the exchange says what to do. The exchange's own errors pass unchanged.
 func TestABrokenConnectionIsExplained(t *testing.T) {
 	if got := status.Convert(withRemedy(status.Error(codes.Unavailable, "EOF"))); got.Code() != codes.Unavailable || !strings.Contains(got.Message(), "resend") {
 		t.Errorf("%v", got)

@@ -38,7 +38,7 @@ func TestConditional(t *testing.T) {
 	}
 }
 
-// A client sees for how long an order lives, also if it was sent in another way.
+// A client sees an order's time in force, even if the order came through another API.
 func TestForce(t *testing.T) {
 	for _, name := range []string{"GTC", "IOC", "FOK", "GTX"} {
 		kind, force, known := Limit(name)

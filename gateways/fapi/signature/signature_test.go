@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// A request that is signed as it was sent is taken, whatever its parameters are, and none that was changed.
+// A correctly signed request is accepted, whatever its parameters. A modified one never is.
 func FuzzSignedRequest(f *testing.F) {
 	f.Add("symbol=IF2501&side=BUY", "quantity=1&timestamp=1700000000000", "signature=00")
 	f.Add("", "timestamp=1700000000000&recvWindow=5000", "")

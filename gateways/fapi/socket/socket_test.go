@@ -13,7 +13,7 @@ import (
 	"github.com/coder/websocket"
 )
 
-// A client that does not read is sent away, and little memory is held until then.
+// A client that does not read is disconnected, and holds little memory until then.
 func TestSlowClientsAreSentAway(t *testing.T) {
 	s := New(Options{})
 	text := make([]byte, 64<<10)
@@ -25,7 +25,8 @@ func TestSlowClientsAreSentAway(t *testing.T) {
 	}
 }
 
-// Who is connected follows its streams already, however long they take to begin: what it causes next is told.
+// A client is subscribed by the time its connection opens, however slowly the streams start. So it misses
+// no event that it causes.
 func TestConnectedClientsMissNothing(t *testing.T) {
 	var follows atomic.Bool
 	join := func(context.Context, string, *Socket) (func(), error) {

@@ -22,7 +22,7 @@ func open(t *testing.T, path string) *Dir {
 	return d
 }
 
-// Wherever a process was killed while it wrote, the session is as it was after one of its changes.
+// If a process is killed at any byte of a write, the session loads in a state that it really had.
 func TestKilledAtAnyByte(t *testing.T) {
 	d := open(t, t.TempDir())
 	f := d.File("one")
@@ -101,7 +101,7 @@ func TestWhatIsForgotten(t *testing.T) {
 	}
 }
 
-// If the disk is full, the session goes on, and is not known after the process.
+// If the disk is full, the session continues, but does not survive a restart.
 func TestADiskThatTakesNothing(t *testing.T) {
 	d := open(t, t.TempDir())
 	f := d.File("one")

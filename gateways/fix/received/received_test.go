@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// A client gets each report that it does not surely have.
+// A client gets every report that it may have missed.
 func TestWhatAClientLacks(t *testing.T) {
 	at := time.Date(2026, 12, 22, 9, 30, 0, 0, time.UTC)
 	for _, c := range []struct {

@@ -7,7 +7,7 @@ func TestOneNumberTwice(t *testing.T) {
 	var l List
 	refused := 0
 	first := l.Add(7, "IF2501", 10, func() { refused++ })
-	second := l.Add(7, "IF2501", 11, func() { refused++ }) // record 11 is the first one's, and on its way to the account
+	second := l.Add(7, "IF2501", 11, func() { refused++ }) // record 11 belongs to the first request, and is still in flight
 	if l.Answered(first, 11) {
 		t.Error("the answer to the first request is taken for a repetition")
 	}

@@ -42,13 +42,13 @@ func (a *application) Take(m wire.Message, waited time.Duration) {
 	a.taken <- m.Get(tags.Text)
 }
 
-// end is a server that clients of a test connect to.
+// end is the server side of a test.
 type end struct {
 	*Server
 	t       *testing.T
 	address string
 	refused map[string]*atomic.Int64
-	barred  atomic.Bool // logins are not good any more
+	barred  atomic.Bool // logins are no longer valid
 	taken   chan string
 }
 
@@ -96,7 +96,7 @@ func startWith(t *testing.T, kept *journal.Dir) *end {
 	return e
 }
 
-// peer is a client that says exactly what a test wants.
+// peer is a scripted client.
 type peer struct {
 	net.Conn
 	t      *testing.T
@@ -128,7 +128,7 @@ func (p *peer) say(messages ...string) {
 	}
 }
 
-// hear reads messages, which must have these fields each. An empty one stands for the end of the connection.
+// hear reads one message for each argument, and checks that it has those fields. An empty argument expects the connection to end.
 func (p *peer) hear(messages ...string) {
 	p.t.Helper()
 	for _, want := range messages {
@@ -163,7 +163,7 @@ func TestReportsAreSentAgain(t *testing.T) {
 	p.say("35=2|34=5|7=1|16=0|", "35=2|34=6|7=2|16=2|", "35=1|34=7|112=last|")
 	p.hear("35=4|34=1|43=Y|123=Y|36=2|", "35=8|34=2|43=Y|58=one|", "35=4|34=3|43=Y|36=4|", "35=8|34=4|43=Y|58=two|", "35=8|34=2|43=Y|58=one|", "35=0|34=5|112=last|")
 
-	// What is reported meanwhile waits. Whoever connects takes the place of the connection before.
+	// Reports are queued meanwhile. A new connection replaces the previous one.
 	next := e.connect()
 	next.say("35=A|34=8|108=30|")
 	next.hear("35=A|34=7|")
@@ -188,7 +188,7 @@ func TestGapsAreFilled(t *testing.T) {
 	p := e.connect()
 	p.say(logon, "35=B|34=4|58=c|")
 	p.hear("35=A|34=1|", "35=2|34=2|7=2|16=0|")
-	// While the client sends again what was missing, another message overtakes it.
+	// While the client resends the missing messages, a newer one overtakes them.
 	p.say("35=B|34=2|43=Y|58=a|", "35=B|34=6|58=e|", "35=4|34=3|43=Y|123=Y|36=4|", "35=B|34=4|43=Y|58=c|")
 	p.hear("35=8|34=3|58=a|", "35=2|34=4|7=5|16=0|", "35=8|34=5|58=c|")
 	p.say("35=B|34=5|43=Y|58=d|", "35=B|34=6|43=Y|58=e|", "35=B|34=6|43=Y|58=e|", "35=B|34=7|58=f|")
@@ -202,7 +202,7 @@ func TestGapsAreFilled(t *testing.T) {
 	p.hear("35=8|58=g|", "35=3|373=5|371=36|", "35=A|34=1|141=Y|", "35=8|34=2|58=h|")
 }
 
-// A client that counts on after this end has forgotten the session has to begin again, and may answer the Logon.
+// A client that continues a session unknown to the server must reset its sequence numbers. It may answer with a Logon of its own.
 func TestAnUnknownSessionBeginsAgain(t *testing.T) {
 	for _, answer := range []string{"", logon + "141=Y|"} {
 		e := start(t)
@@ -237,7 +237,7 @@ func TestWhoIsTurnedAway(t *testing.T) {
 	}
 	for _, c := range []struct{ what, then, says, reason string }{
 		{"a low number", "35=B|34=1|", "MsgSeqNum too low, expecting 2 but received 1", "sequence"},
-		{"an old clock", "35=B|34=2|52=20200101-00:00:00|", "SendingTime (52)", ""}, // with a Reject before
+		{"an old clock", "35=B|34=2|52=20200101-00:00:00|", "SendingTime (52)", ""}, // preceded by a Reject
 		{"a second logon", "35=A|34=2|", "MsgType (35): A", ""},
 		{"a field that is none", "", "\"hello", "malformed"},
 	} {
@@ -261,7 +261,8 @@ func TestWhoIsTurnedAway(t *testing.T) {
 	}
 }
 
-// Common libraries count every Logout. So one that refuses a Logon must not have a number that the client gets again.
+// Common libraries count every Logout. So a Logout that refuses a Logon must not use a sequence number that
+// the client will get again.
 func TestARefusedLogonLosesNoReport(t *testing.T) {
 	t.Parallel()
 	e := start(t)
@@ -270,7 +271,7 @@ func TestARefusedLogonLosesNoReport(t *testing.T) {
 	p.hear("35=A|34=1|", "35=8|34=2|58=one|")
 	p.Close()
 	for _, refused := range []struct{ logon, answer string }{
-		{"35=A|34=3|108=30|554=x|", ""}, // nobody knows whose session it is
+		{"35=A|34=3|108=30|554=x|", ""}, // the session can not be identified
 		{"35=A|34=2|108=30|", "35=5|34=3|58=MsgSeqNum too low|"},
 		{"35=A|34=3|108=30|141=Y|", "35=5|34=4|58=MsgSeqNum (34): 1 is needed"},
 	} {
@@ -284,7 +285,7 @@ func TestARefusedLogonLosesNoReport(t *testing.T) {
 	p.hear("35=A|34=5|141=|", "35=2|34=6|7=3|", "35=4|34=1|36=2|", "35=8|34=2|58=one|", "35=4|34=3|36=6|", "35=4|34=6|36=7|")
 }
 
-// A message whose bytes were changed on the way is missed, and comes again.
+// A garbled message is ignored, and then resent.
 func TestAGarbledMessageComesAgain(t *testing.T) {
 	t.Parallel()
 	e := start(t)
@@ -303,7 +304,7 @@ func TestAGarbledMessageComesAgain(t *testing.T) {
 	p.hear("35=8|58=one|", "35=8|58=two|")
 }
 
-// Who logs out although messages of it are missing is answered. They come after the next logon.
+// A Logout is answered even if earlier messages of the client are missing. They are resent after the next logon.
 func TestALogoutThatComesEarlyIsAnswered(t *testing.T) {
 	t.Parallel()
 	e := start(t)
@@ -315,7 +316,7 @@ func TestALogoutThatComesEarlyIsAnswered(t *testing.T) {
 	p.hear("35=A|", "35=2|7=2|")
 }
 
-// keep opens a directory of sessions, which has what was written to another one until now.
+// keep opens a new session directory. Unless from is empty, it starts as a copy of that directory.
 func keep(t *testing.T, from string) (d *journal.Dir, path string) {
 	t.Helper()
 	path = t.TempDir()
@@ -332,8 +333,8 @@ func keep(t *testing.T, from string) (d *journal.Dir, path string) {
 	return d, path
 }
 
-// A process goes on with the sessions of one that was killed: no number is used twice, messages are the same when they are sent
-// again, and what the client has sent need not come again.
+// A process resumes the sessions of one that was killed. No sequence number is reused, resent messages are unchanged, and the
+// client need not resend anything.
 func TestAnotherProcessGoesOn(t *testing.T) {
 	t.Parallel()
 	kept, path := keep(t, "")
@@ -373,7 +374,7 @@ func TestRefusedLogonsTakeNoPlace(t *testing.T) {
 	p.hear("35=A|")
 }
 
-// logon has a client log on, the nth one with a login. answer is what it must hear.
+// logon logs on the nth client of a login, and expects answer.
 func (e *end) logon(login string, n int, answer string) *peer {
 	e.t.Helper()
 	p := e.connect()
@@ -383,7 +384,7 @@ func (e *end) logon(login string, n int, answer string) *peer {
 	return p
 }
 
-// leave ends a client's connection, and waits until the server knows.
+// leave closes a client's connection, and waits until the server has noticed.
 func (e *end) leave(p *peer) {
 	_, before := e.Sessions()
 	p.Close()
@@ -392,7 +393,7 @@ func (e *end) leave(p *peer) {
 	}
 }
 
-// However many clients log on with one login, others can log on, and go on with their sessions.
+// However many clients use one login, other logins can still log on and resume their sessions.
 func TestALoginHasItsShareOfSessions(t *testing.T) {
 	e := start(t)
 	victim := e.connect()
@@ -411,7 +412,7 @@ func TestALoginHasItsShareOfSessions(t *testing.T) {
 	}
 	e.logon("greedy", loginSessionsMax, "35=5|58=16 clients with this login are connected already|")
 
-	// When all places are taken, who has the most sessions loses one that has no connection.
+	// When the server is full, the login with the most sessions loses a disconnected one.
 	e.leave(back)
 	for i := range loginSessionsMax {
 		e.logon("third", i, "35=A|")
@@ -443,12 +444,12 @@ func TestASlowClientIsCutOff(t *testing.T) {
 	if one.keptBytes > keptBytesMax || len(one.kept) < keptBytesMax/len(b)/2 {
 		t.Errorf("%d bytes are kept in %d messages", one.keptBytes, len(one.kept))
 	}
-	// What is not kept any more can not be sent again, and the client is told so.
+	// Evicted messages can not be resent, and the client is told so.
 	p = e.connect()
 	p.say("35=A|34=2|108=30|", "35=2|34=3|7=2|16=0|")
 	p.hear("35=A|", "35=5|58=BeginSeqNo (7): messages up to|")
 	p.Close()
-	p = e.connect() // like a library, it goes on counting
+	p = e.connect() // it keeps its sequence numbers, as a library would
 	p.say("35=A|34=5|108=30|")
 	p.hear("35=A|34=1|141=Y|")
 }
@@ -498,7 +499,7 @@ func FuzzTake(f *testing.F) {
 	})
 }
 
-// A client that comes back after a long time keeps its session, even if another one needs a place before it has logged on.
+// A client that returns after a long time keeps its session, even if another client needs a slot before its logon completes.
 func TestAComingClientIsNotForgotten(t *testing.T) {
 	e := start(t)
 	p := e.connect()
@@ -522,7 +523,7 @@ func TestAComingClientIsNotForgotten(t *testing.T) {
 	}
 }
 
-// busyListener can take no connection at first, as if there were too many open files.
+// busyListener fails its first accepts, as if there were too many open files.
 type busyListener struct {
 	net.Listener
 	tried atomic.Bool
@@ -576,7 +577,7 @@ func TestALogoutRightAfterTheLogonEndsTheConnection(t *testing.T) {
 	}
 }
 
-// A Logon that is refused for its number does not end the connection that the client has.
+// A Logon that is refused for its sequence number does not close the client's existing connection.
 func TestARefusedLogonDisplacesNobody(t *testing.T) {
 	e := start(t)
 	p := e.connect()
@@ -593,7 +594,7 @@ func TestARefusedLogonDisplacesNobody(t *testing.T) {
 	p.hear("35=0|112=two|")
 }
 
-// A message that has waited behind others says so, whatever the client's clock says.
+// A message's time in the queue is measured correctly, however wrong the client's clock is.
 func TestWhoHasWaited(t *testing.T) {
 	t.Parallel()
 	const slow = 300 * time.Millisecond
@@ -616,12 +617,12 @@ func TestWhoHasWaited(t *testing.T) {
 	}
 }
 
-// A client's clock can be set, and messages can come late one after the other.
+// A client's clock can jump, and several messages in a row can be late.
 func TestClock(t *testing.T) {
 	var c clock
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for i, step := range []struct {
-		after, off, delay time.Duration // since the message before, of the client's clock, and on the way
+		after, off, delay time.Duration // time since the last message, clock offset, transit delay
 		want              time.Duration
 	}{
 		{0, time.Minute, 0, 0},
@@ -632,7 +633,7 @@ func TestClock(t *testing.T) {
 		{time.Second, 2 * time.Minute, 0, 0},                                // set forward
 		{time.Second, time.Minute, 0, time.Minute},                          // set back
 		{clockPeriod + time.Second, time.Minute, 0, time.Minute},
-		{clockPeriod + time.Second, time.Minute, 0, 0},                      // by now that is believed
+		{clockPeriod + time.Second, time.Minute, 0, 0},                      // the new offset is accepted by now
 		{10 * clockPeriod, time.Minute, 15 * time.Second, 15 * time.Second}, // after a long silence
 	} {
 		now = now.Add(step.after)

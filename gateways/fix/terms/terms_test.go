@@ -19,7 +19,7 @@ func message(fields string) (m wire.Message) {
 	return m
 }
 
-// What an order is told to be is what its sender has asked for.
+// An order is reported with the same terms that its sender specified.
 func TestTermsAreToldAsTheyWereRead(t *testing.T) {
 	for _, fields := range []string{
 		"40=1 59=3", "40=1 59=4", "40=2 44=10 59=0", "40=2 44=10 59=3 18=", "40=2 44=10 59=0 18=6", "40=2 44=10 59=6 432=20270115",

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// bar writes fields with | for what ends them.
+// bar replaces each | with the field delimiter.
 func bar(s string) string { return strings.ReplaceAll(s, "|", "\x01") }
 
 func read(text string) (Message, error) {
@@ -53,7 +53,7 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// What is garbled is left out, and the next message is read, if one has come before.
+// After a first valid message, the reader skips garbage and finds the next message.
 func TestGarbled(t *testing.T) {
 	message := func(text string) string { return string(Frame(Body(bar("35=0|112="+text+"|")), nil)) }
 	good, begins := message("x"), bar("8=FIX.4.4|")
@@ -79,7 +79,7 @@ func TestGarbled(t *testing.T) {
 				t.Errorf("%.30q: read %v", garbage, m)
 			}
 		}
-		if wrong == 0 || read < 4 { // the next message may be taken for a part of what is garbled
+		if wrong == 0 || read < 4 { // the next message may be swallowed with the garbage
 			t.Errorf("%.30q: %d errors, and %d of 9 messages after it", garbage, wrong, read)
 		}
 	}
@@ -88,7 +88,7 @@ func TestGarbled(t *testing.T) {
 	}
 }
 
-// Whatever comes, nothing panics, and what is read can be written and read again.
+// No input causes a panic, and a parsed message can be written and parsed again.
 func FuzzRead(f *testing.F) {
 	f.Add(bar("8=FIX.4.4|9=11|35=0|112=x|10=026|"))
 	f.Add(string(Frame(Body(bar("35=A|95=5|96=a|b=c|")), nil)))
@@ -100,7 +100,7 @@ func FuzzRead(f *testing.F) {
 			}
 			return m
 		}
-		// Most bytes have no right checksum: the same ones as a body have.
+		// Random bytes rarely have a valid checksum, so also try them as the body of a valid frame.
 		for _, m := range []Message{check(text), check(string(Frame(Body(text), nil)))} {
 			if m == nil {
 				continue
@@ -108,7 +108,7 @@ func FuzzRead(f *testing.F) {
 			var b Body
 			for _, f := range m {
 				if f.Value == "" || strings.Contains(f.Value, "\x01") {
-					return // is not written
+					return // such a value is never written
 				}
 				b.Add(f.Tag, f.Value)
 			}

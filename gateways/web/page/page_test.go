@@ -22,10 +22,10 @@ func get(path string, headers ...string) *httptest.ResponseRecorder {
 	return w
 }
 
-// The page loads what it names, and nothing from elsewhere.
+// Every file that the page references exists, and none comes from another site.
 func TestEveryFileIsThere(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?:href|src)="([^"]+)"`).FindAllStringSubmatch(get("/").Body.String(), -1) {
-		if m[1] == "openapi.yaml" { // the gateway has it
+		if m[1] == "openapi.yaml" { // served by the gateway
 			continue
 		}
 		w := get("/" + m[1])

@@ -50,13 +50,13 @@ func (f *fixture) submit(account uint64, side pb.Side, price string, volume int6
 	return out
 }
 
-// reader is a page.
+// reader plays the part of a browser page.
 type reader struct {
 	t    *testing.T
 	mu   sync.Mutex
 	last map[string]string // the newest of each kind
 	all  map[string][]string
-	news chan struct{} // has one if there was any since somebody looked
+	news chan struct{} // holds a token if anything arrived since the last wait
 }
 
 // wait waits for news until a time, and reports whether there was any.
@@ -85,7 +85,7 @@ func (f *fixture) read(instrument string) *reader {
 	return r
 }
 
-// sees waits until the newest piece of a kind has a text.
+// sees waits until the newest message of a kind contains text.
 func (r *reader) sees(kind, text string) {
 	r.t.Helper()
 	until := time.Now().Add(30 * time.Second)
@@ -148,7 +148,7 @@ func (f *fixture) checkLives(maker, taker *pb.OrderResponse) {
 	}
 }
 
-// Every page gets all trades once, whenever it comes, also when the shard's leader dies meanwhile.
+// Every page gets each trade once, whenever it connects, even if the shard's leader dies meanwhile.
 func TestTradesComeOnceAndBarsAddUp(t *testing.T) {
 	const trades = 30
 	f := start(t)
