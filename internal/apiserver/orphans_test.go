@@ -11,7 +11,7 @@ import (
 
 const asChild = "APISERVER_TEST_CHILD"
 
-// A process that is killed leaves none of its own behind.
+// A killed process leaves no child processes behind.
 func TestGuardEndsWhatIsLeft(t *testing.T) {
 	if os.Getenv(asChild) != "" {
 		beKilled(t)

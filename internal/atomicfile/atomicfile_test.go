@@ -38,7 +38,7 @@ func TestReadersSeeWholeFiles(t *testing.T) {
 	}
 }
 
-// What can not take the file's place leaves no trace.
+// A failed replacement leaves no temporary file behind.
 func TestNothingIsLeftBehind(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "file")

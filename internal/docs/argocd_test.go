@@ -25,7 +25,7 @@ func healthCheck(t *testing.T) string {
 	return script
 }
 
-// argoState returns an interpreter that has no more than Argo CD's: no string library, and os only through require.
+// argoState returns an interpreter as restricted as Argo CD's: no string library, and os only through require.
 func argoState(t *testing.T) *lua.LState {
 	t.Helper()
 	l := lua.NewState()

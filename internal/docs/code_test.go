@@ -19,8 +19,8 @@ import (
 
 const module = "github.com/countinghouse/countinghouse"
 
-// code is what the pages speak of: the module's packages, checked as far as
-// that is possible without those of others, and the text of all its sources.
+// code is the source that the docs are checked against: the module's packages, type-checked without their dependencies, and the
+// text of all source files.
 type code struct {
 	fset     *token.FileSet
 	info     types.Info
@@ -60,7 +60,7 @@ func theCode(t *testing.T) *code {
 	return c
 }
 
-// read takes in the text of a source file; generated code and tests say nothing.
+// read adds the text of a source file. It skips generated code and tests.
 func (c *code) read(path, name string) error {
 	c.basename[name] = true
 	source := strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, ".pb.go") && !strings.HasSuffix(name, "_test.go")
@@ -85,8 +85,7 @@ func (c *code) load(dir string) error {
 	return nil // no Go package
 }
 
-// Import implements types.Importer. Packages of others are empty, but for what
-// durations need.
+// Import implements types.Importer. External packages are empty, except for what durations need.
 func (c *code) Import(path string) (*types.Package, error) {
 	if pkg := c.byPath[path]; pkg != nil {
 		return pkg, nil
@@ -108,7 +107,7 @@ func (c *code) Import(path string) (*types.Package, error) {
 		}
 		c.files[path] = append(c.files[path], f)
 	}
-	// What depends on the packages of others is in error, and left out.
+	// Code that depends on external packages fails to type-check. Ignore those errors.
 	config := types.Config{Importer: c, Error: func(error) {}}
 	pkg, _ := config.Check(path, c.fset, c.files[path], &c.info)
 	c.byPath[path] = pkg
@@ -163,8 +162,7 @@ func (c *code) lookup(name string) types.Object {
 	return nil
 }
 
-// flags returns the defaults of the flags that a package binds, nil where one is
-// no constant.
+// flags returns the defaults of a package's flags. A default that is not a constant is nil.
 func (c *code) flags(path string) map[string]constant.Value {
 	found := map[string]constant.Value{}
 	for _, f := range c.boundFlags(path) {
@@ -173,8 +171,7 @@ func (c *code) flags(path string) map[string]constant.Value {
 	return found
 }
 
-// serverFlags returns the flags of the servers, and of the subscriber where that
-// is a process of its own.
+// serverFlags returns the flags of the servers and of the external subscriber.
 func (c *code) serverFlags() map[string][]constant.Value {
 	all := map[string][]constant.Value{}
 	for _, path := range []string{module + "/storagenode/node", module + "/exchange/command", module + "/exchange/launch", module + "/internal/program", module + "/cmd/countinghouse/subscribercmd", module + "/gateways/command"} {

@@ -18,7 +18,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write docs/metrics.md and docs/flags.md anew")
 
-// checkPage compares a page with what the code says, or writes it.
+// checkPage compares a page with the text generated from the code, or rewrites it.
 func checkPage(t *testing.T, page, want string) {
 	t.Helper()
 	path := filepath.Join(root, page)
@@ -32,7 +32,7 @@ func checkPage(t *testing.T, page, want string) {
 	}
 }
 
-// cell makes a text fit for a table.
+// cell escapes a text for a table cell.
 func cell(s string) string {
 	return strings.NewReplacer("|", `\|`, "`", "", "<", `\<`, "\n", " ").Replace(s)
 }
@@ -43,7 +43,7 @@ Every metric of the servers, beside those of the Go runtime and the process. Eac
 [bounds.md](bounds.md) says which metric shows which bound. This page is written by ` + "`go test ./internal/docs -run TestMetricsPage -rewrite`" + `.
 `
 
-// metricSections are the page's, with the beginnings of their metrics' names.
+// metricSections lists the page's sections, each with the prefixes of its metrics.
 var metricSections = []struct {
 	title, text string
 	prefixes    []string
@@ -94,7 +94,7 @@ The flags of the servers, with their defaults. ` + "`--help`" + ` of each progra
 [bounds.md](bounds.md) says what happens at the bounds among them. This page is written by ` + "`go test ./internal/docs -run TestFlagsPage -rewrite`" + `.
 `
 
-// programs are those on the page, with the packages that bind their flags.
+// programs lists the programs on the page, with the packages that bind their flags.
 var programs = []struct {
 	name     string
 	packages []string
@@ -133,7 +133,7 @@ func TestFlagsPage(t *testing.T) {
 type boundFlag struct {
 	name, usage string
 	binds       string         // the method, such as IntVar
-	value       constant.Value // the default; nil if it is no constant
+	value       constant.Value // the default; nil if it is not a constant
 }
 
 // boundFlags returns the flags that a package binds.
@@ -157,7 +157,7 @@ func (c *code) boundFlags(path string) (all []boundFlag) {
 
 var zeroDefault = regexp.MustCompile(`^(0|false|)$`)
 
-// byDefault returns the default as one would give it.
+// byDefault formats the default as a user would type it.
 func (f boundFlag) byDefault() string {
 	if f.value == nil {
 		return ""

@@ -15,7 +15,7 @@ var (
 	command  = regexp.MustCompile("`go test \\./([a-z0-9/]+)(?: -run (Test\\w+))? -v`")
 )
 
-// A promise names the test that would fail, so the test must be there.
+// Each guarantee names the test that checks it, and that test must exist.
 func TestGuaranteesNameTests(t *testing.T) {
 	named := 0
 	for _, l := range readPage(t, guarantees) {

@@ -42,13 +42,13 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 )
 
-// metric is what a server says of one of its metrics.
+// metric describes one metric of a server.
 type metric struct {
 	kind, labels, help string
-	place              int // among all: a help text may speak of the metric before
+	place              int // position in the list; a help text may refer to the previous metric
 }
 
-// note adds a metric, or what is known better of it.
+// note adds a metric, or updates it and keeps its position.
 func note(into map[string]metric, name string, m metric) {
 	m.place = len(into)
 	if before, ok := into[name]; ok {
@@ -106,7 +106,7 @@ var (
 	partOfHist = regexp.MustCompile(`_(bucket|sum|count)$`)
 )
 
-// The chart's alerts and its dashboard ask for metrics that there are.
+// The chart's alerts and dashboard query only metrics that exist.
 func TestChartAsksForRealMetrics(t *testing.T) {
 	real, asked := realMetrics(t), map[string]bool{}
 	for _, file := range []string{"alerts.yaml", "dashboard.json"} {
@@ -186,8 +186,7 @@ func describe(t *testing.T, c prometheus.Collector, into map[string]metric) {
 	read(t, promhttp.HandlerFor(registry, promhttp.HandlerOpts{}), into)
 }
 
-// kindByName returns the type of a metric that has labels, and no values here. All
-// histograms have some.
+// kindByName guesses the type of a labelled metric that has no samples here. Histograms always have samples.
 func kindByName(name string) string {
 	if strings.HasSuffix(name, "_total") {
 		return "counter"
@@ -215,8 +214,8 @@ func read(t *testing.T, from http.Handler, into map[string]metric) {
 
 var labelName = regexp.MustCompile(`(\w+)="`)
 
-// exchangeMetrics reads what an exchange without storage shows after an order,
-// without which the metrics with labels show nothing.
+// exchangeMetrics reads the metrics of an exchange without storage. It sends an order first, because
+// labelled metrics appear only once they have a sample.
 func exchangeMetrics(t *testing.T, into map[string]metric) {
 	t.Helper()
 	x := openExchange(t)
@@ -263,8 +262,8 @@ func gatewayMetrics(t *testing.T, into map[string]metric) {
 	read(t, s.Metrics(), into)
 }
 
-// lakeMetrics reads those of the lake's programs from their source, for their modules
-// download DuckDB. A test of the lake compares the list of their names with the programs.
+// lakeMetrics reads the lake's metrics from the source code, because importing its modules would download DuckDB. A test in the
+// lake compares the list of names with the real programs.
 func lakeMetrics(t *testing.T, into map[string]metric) {
 	t.Helper()
 	found := map[string]metric{}
@@ -311,7 +310,7 @@ func madeMetrics(files []*ast.File, into map[string]metric) {
 	}
 }
 
-// literals returns the texts with which a call's arguments begin.
+// literals returns the string literals at the start of an argument list.
 func literals(args []ast.Expr) (texts []string) {
 	for _, a := range args {
 		l, ok := a.(*ast.BasicLit)
@@ -353,7 +352,7 @@ func openExchange(t *testing.T) *exchange.Exchange {
 	return x
 }
 
-// submitOne sends an order, and makes a call that a trader may not.
+// submitOne sends an order, and makes one call that is forbidden to a trader.
 func submitOne(t *testing.T, s *server.Server, as credentials.TransportCredentials) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -20,7 +20,7 @@ const (
 	dashboard  = "docs/dashboard.md"
 )
 
-// operations are the pages for whoever runs the exchange.
+// operations lists the pages for people who run the exchange.
 var operations = []string{
 	conditions, dashboard, "docs/alerts.md", "docs/certificates.md", "docs/change-shard.md", "docs/exchange.md", "docs/failover.md", "docs/history.md",
 	"docs/kind.md", "docs/kubernetes.md", "docs/lost-quorum.md", "docs/machines.md", "docs/replace-member.md", "docs/sizing.md", "docs/upgrade.md", "docs/volumes.md",

@@ -117,7 +117,7 @@ func TestLinkedNamesAreDeclaredThere(t *testing.T) {
 	}
 }
 
-// anchors returns those of a page's headings.
+// anchors returns the anchors of a page's headings.
 func anchors(t *testing.T, page string) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}

@@ -118,7 +118,7 @@ func writeVote(t *testing.T) []byte {
 	return changeVote(t, path, nil)
 }
 
-// changeVote returns the vote stored at path, and puts another in its place.
+// changeVote replaces the vote stored at path, and returns the old one.
 func changeVote(t *testing.T, path string, change func([]byte) []byte) (vote []byte) {
 	t.Helper()
 	db, err := bbolt.Open(path, 0o600, nil)
@@ -176,7 +176,7 @@ func checkSample(t *testing.T, table *byteTable, b []byte) {
 	}
 }
 
-// expected returns what a row's text says that its bytes are, nil if it does not.
+// expected returns the bytes that a row's text specifies, or nil if it specifies none.
 func expected(b []byte, text string, size int) []byte {
 	if m := magicField.FindStringSubmatch(text); m != nil {
 		return []byte(m[1])

@@ -61,7 +61,7 @@ func (c *code) tablesIn(group *ast.CommentGroup) (all []*byteTable) {
 			all = append(all, table)
 		case strings.TrimSpace(text) == "":
 			table = nil
-			continue // the title may stand above
+			continue // the title may be further up
 		case table != nil && row != nil:
 			table.rows = append(table.rows, byteRow{row[1], row[2], row[3]})
 		}
@@ -83,7 +83,7 @@ func after(offset, size string) string {
 	return offset + "+" + size
 }
 
-// Every byte of a format stands in exactly one row.
+// Every byte of a format appears in exactly one row.
 func TestByteTablesHaveNoHoles(t *testing.T) {
 	for _, table := range byteTables(t) {
 		want := "0"

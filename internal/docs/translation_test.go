@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// What a translation has in common with its original: headings, links, and code without its comments.
+// common matches what a translation shares with its original: headings, links, and code without its comments.
 var common = regexp.MustCompile("(?ms)^(#+) |\\]\\(([^)]+)\\)|^```\n(.*?)^```$|`([^`\n]+)`")
 
 // The Chinese README says what the English one does.

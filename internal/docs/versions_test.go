@@ -48,9 +48,8 @@ func refused(t *testing.T, err, want error, names ...string) {
 	}
 }
 
-// patch writes the file at path anew with one byte at an offset set to 2 and the
-// checksum of the bytes before it at crcAt, which counts from the end if it is
-// negative; 0: no checksum.
+// patch sets the file's byte at offset at to 2. Unless crcAt is 0, it also stores the checksum of the preceding bytes at crcAt. A
+// negative crcAt counts from the end.
 func patch(t *testing.T, path string, at, crcAt int) {
 	t.Helper()
 	b := file(t, path)
@@ -106,7 +105,7 @@ func TestLaterOutbox(t *testing.T) {
 		at    []int
 		crcAt int
 	}{
-		"control": {"control", []int{8, 512 + 8}, 0}, // the version is looked at before the checksum
+		"control": {"control", []int{8, 512 + 8}, 0}, // the version is checked before the checksum
 		"segment": {"segment-00000000000000000000", []int{8}, 32},
 		"cursor":  {"cursor-a", []int{8}, 0},
 	} {
@@ -271,7 +270,7 @@ func TestLaterSnapshotStream(t *testing.T) {
 		{Snapshot: &storagepb.InstallSnapshotHeader{Term: 1 << 20, LastLogIndex: 1 << 20, LastLogTerm: 1 << 20, Size: int64(len(stream))}},
 		{Data: stream},
 	} {
-		_ = call.Send(m) // an error is what Recv says
+		_ = call.Send(m) // Recv returns the error
 	}
 	_, err = call.Recv()
 	refused(t, err, nil, "version 2", "version 1")

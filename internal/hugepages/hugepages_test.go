@@ -38,7 +38,7 @@ func TestHeapGrowsByHugePages(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	ForHeap()
 	runtime.ReadMemStats(&after)
-	if after.HeapSys < before.HeapSys+heapBytes-(64<<20) { // some of it had been the heap's already
+	if after.HeapSys < before.HeapSys+heapBytes-(64<<20) { // the heap already had some of it
 		t.Errorf("the heap has grown by %d bytes", after.HeapSys-before.HeapSys)
 	}
 	if n := after.HeapSys - after.HeapReleased; n > before.HeapSys+(16<<20) || used(t) > 16<<20 {

@@ -185,7 +185,7 @@ var allowed = map[string][]string{
 
 	"charts": {},
 
-	// What tries the product. Nothing of the product may import it.
+	// Test tools. The product must not import them.
 	"lab/":                   {"lab/", "internal/atomicfile", "internal/output", "internal/program", "record", "exchange", "exchange/", "storagenode/", "version"},
 	"lab/diskfault":          {},
 	"lab/netfault":           {},

@@ -85,7 +85,7 @@ func TestReserveBadAddress(t *testing.T) {
 	}
 }
 
-// Of 1,000 ports that the kernel hands out one after the other, dozens are the same.
+// If the kernel picks 1,000 ports one after the other, dozens of them repeat.
 func TestNoAddressIsGivenTwice(t *testing.T) {
 	seen := map[string]bool{}
 	for range 1000 {

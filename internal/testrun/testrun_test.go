@@ -73,7 +73,7 @@ func TestB(t *testing.T) { t.Skip("not on a Sunday") }
 	if t.Failed() {
 		t.Log(text)
 	}
-	// The printed command does repeat the failure.
+	// The printed command reproduces the failure.
 	again := exec.CommandContext(t.Context(), "sh", "-c", "go -C "+dir+" test -count=1 -timeout 1m -run '^TestBad$' ./bad")
 	if b, err := again.CombinedOutput(); err == nil || !strings.Contains(string(b), "one is not two") || strings.Contains(string(b), "TestGood") {
 		t.Errorf("%v: %s", err, b)
@@ -92,7 +92,7 @@ func TestEverythingPasses(t *testing.T) {
 	}
 }
 
-// A test that fails in some runs only is found, counted, and told once.
+// A flaky test is found, its failures are counted, and it is reported once.
 func TestHardFindsWhatFailsNowAndThen(t *testing.T) {
 	dir := writeModule(t, map[string]string{
 		"x_test.go": "package x\n\nimport (\n\t\"os\"\n\t\"testing\"\n)\n\n" +

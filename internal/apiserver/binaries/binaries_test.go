@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Another go.mod has other binaries: none are left over from an older one.
+// Each go.mod gets its own directory, so binaries of an older version are never used.
 func TestDirectoryFollowsThePin(t *testing.T) {
 	root := t.TempDir()
 	read := func(text string) (pinned, error) {
@@ -36,7 +36,7 @@ func TestDirectoryFollowsThePin(t *testing.T) {
 	}
 }
 
-// A build that fails says why, and leaves nothing that passes for a binary.
+// A failed build reports why, and leaves no file that could be mistaken for a binary.
 func TestFailedBuildSaysWhy(t *testing.T) {
 	var output strings.Builder
 	pin := pinned{version: "1.34.4", major: "1", minor: "34", dir: filepath.Join(t.TempDir(), "out")}
