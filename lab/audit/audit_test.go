@@ -18,7 +18,7 @@ func (r replicas) Held(_ context.Context, _, member string, sym record.Symbol) (
 	if rs := r[member][sym]; len(rs) > 0 {
 		h.Last = rs[len(rs)-1].Seq
 		if h.Trimmed = rs[0].Seq - 1; h.Trimmed > 0 {
-			h.TrimmedGlobalSeq = rs[0].GlobalSeq - 2 // the records of two streams take turns
+			h.TrimmedGlobalSeq = rs[0].GlobalSeq - 2 // the records of two streams alternate
 		}
 	}
 	return h, nil

@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// wallTime lists the places where the storage node converts a time to or from a number or
-// a date, and why the wall clock may jump there.
+// wallTime lists the places where the storage node converts a time to or from a number or a date, and why a
+// clock jump is harmless there.
 var wallTime = map[string]string{
 	"wal/frame.go unixNanos":                   "AppendedAt, of which a metric is made",
 	"wal/frame.go frameHeader.entry":           "the same",

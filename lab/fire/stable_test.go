@@ -16,11 +16,9 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/stablestore"
 )
 
-// stableFile replaces raft-boltdb, which needs a real file. Like a transaction of bbolt,
-// each write is atomic and durable when it returns. A crash during a write leaves the
-// state before or after it. Like raft-boltdb, stableFile is used by package stablestore.
-// Its syncs can stall but never fail. hashicorp/raft panics if it can not store its term.
-// That is correct for a single process, but would end all members here.
+// stableFile replaces raft-boltdb, which needs a real file, and is used through package stablestore in the same way. As in bbolt,
+// each write is atomic, and durable when it returns. Syncs can stall but never fail: hashicorp/raft panics if it can not store
+// its term, and here that would end all members.
 type stableFile struct {
 	disk *disk
 	name string

@@ -17,7 +17,7 @@ type lake struct {
 	content map[string][]byte
 }
 
-// put adds the records that follow those that are there.
+// put adds the records that the lake does not have yet.
 func (l *lake) put(instrument string, content []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

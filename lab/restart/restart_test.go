@@ -57,7 +57,7 @@ func TestRestart(t *testing.T) {
 
 func TestAnExchangeThatEndsIsAnError(t *testing.T) {
 	c := config(t)
-	c.Fill = []string{c.Fill[0], "start"} // there is nothing to start behind
+	c.Fill = []string{c.Fill[0], "start"} // there is no data to start from
 	if _, err := Run(t.Context(), c); err == nil || !strings.Contains(err.Error(), "make records") {
 		t.Errorf("got %v", err)
 	}

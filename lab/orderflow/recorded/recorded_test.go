@@ -31,7 +31,7 @@ func fileOf(t *testing.T, rows string) string {
 	return file
 }
 
-// An exchange in another process gets terms that every account can buy and sell with, and short volumes.
+// The instrument file for an external exchange lets every account buy and sell, and uses lots that keep volumes small.
 func TestInstrumentFile(t *testing.T) {
 	coins := fileOf(t, "1,1,0,236.47,150000000,created,bid\n2,2,0,236.48,9,created,ask\n3,3,0,99999.99,900000000,created,ask\n")
 	for _, c := range []struct {
@@ -60,7 +60,7 @@ func TestInstrumentFile(t *testing.T) {
 // book is an exchange that only remembers its orders.
 type book struct {
 	live  map[uint64]*order.Stop
-	asked []int64 // volumes that came in or were amended to, 0 for a cancel
+	asked []int64 // volumes submitted or amended to, 0 for a cancel
 }
 
 func (b *book) Submit(n *core.NewOrder) core.Result {
