@@ -107,7 +107,7 @@ func TestExportBringsEveryRecordOnce(t *testing.T) {
 	}
 }
 
-// Compactions are not kept back by an exporter that commits without a pause.
+// An exporter that commits continuously does not starve compactions.
 func TestCompactionDuringAnExport(t *testing.T) {
 	s := laketest.StartShards(t, 1)
 	l := openLake(t, t.TempDir())
@@ -281,8 +281,8 @@ func start(t testing.TB, x *Exporter) (stop func()) {
 	return stop
 }
 
-// await waits until the lake is complete up to the last of records. Exporters in other
-// processes announce nothing, so it looks again and again.
+// await polls until the lake is complete up to the last of records. It must poll, because exporters in
+// other processes send no notification.
 func await(t testing.TB, l *warehouse.Lake, records []record.Record) {
 	t.Helper()
 	want := records[len(records)-1].GlobalSeq
@@ -348,8 +348,8 @@ func compactExternally(t *testing.T, l *warehouse.Lake, of *tables.Table) {
 	}
 }
 
-// Two exporters and two compactions at once bring each record once. One of the exporters
-// stands by, and goes on when the other one ends.
+// With two exporters and two compactions running at once, each record is exported once. One exporter stands
+// by, and takes over when the other stops.
 func TestTwoExportersAtOnce(t *testing.T) {
 	s, location := laketest.StartShards(t, 1), t.TempDir()
 	l := openLake(t, location)
@@ -385,8 +385,7 @@ func TestTwoExportersAtOnce(t *testing.T) {
 	active, other := newExporter(s, openLake(t, location)), newExporter(s, openLake(t, location))
 	active.Interval, other.Interval = 200*time.Millisecond, 300*time.Millisecond
 	stop, stopOther := start(t, active), start(t, other)
-	// An exporter stands by when it finds records in the lake that it has not brought. So
-	// they must come all the time.
+	// An exporter stands by when it finds records in the lake that another one exported. So records must keep coming.
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
 	for ; !active.IsStandby() && !other.IsStandby(); <-tick.C {
@@ -408,8 +407,8 @@ func TestTwoExportersAtOnce(t *testing.T) {
 	checkContent(t, l, records)
 }
 
-// An exporter stands by as soon as another one has brought records, also if it never brought any itself, and if
-// both have read the same ones.
+// An exporter stands by as soon as another one has exported records. That holds even if it never exported any itself, or if both
+// have read the same records.
 func TestTheSlowerExporterStandsBy(t *testing.T) {
 	s, location := laketest.StartShards(t, 1), t.TempDir()
 	parts := laketest.Parts(laketest.Day(t, 3, 400), 4)
@@ -435,11 +434,11 @@ func TestTheSlowerExporterStandsBy(t *testing.T) {
 	turn(slow, true)
 	turn(same, true)
 	turn(fast, false)
-	turn(slow, false) // nobody was at work since
+	turn(slow, false) // nobody has exported since
 }
 
-// While records come, an export brings all that were stored before it began. One begins every
-// Interval, so that the lake is not far behind.
+// While records keep coming, each export covers all that were stored before it began. One starts every
+// Interval, so the lake is never far behind.
 func TestTheLakeIsFresh(t *testing.T) {
 	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())
 	parts := laketest.Parts(laketest.Day(t, 9, 2000), 25)
@@ -512,7 +511,7 @@ func TestTheLakeIsSetBack(t *testing.T) {
 	}
 }
 
-// A lake that is set back while an exporter is at work gets all that it lacks, too.
+// A lake that is rolled back during an export also gets all its missing records again.
 func TestTheLakeIsSetBackDuringAnExport(t *testing.T) {
 	for name, emptied := range map[string]bool{"emptied": true, "replaced by an old copy": false} {
 		t.Run(name, func(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// trial exports to buckets while a request meets a fault.
+// trial exports to buckets while one request is hit by a fault.
 type trial struct {
 	shards  *laketest.Shards
 	server  *s3test.Server

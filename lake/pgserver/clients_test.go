@@ -232,8 +232,7 @@ func testBounds(t *testing.T, e *query.Engine) {
 	}
 }
 
-// A session may have statementsMax prepared statements. One without a name replaces the
-// one before, even then.
+// A session may have statementsMax prepared statements. Even at that limit, an unnamed statement replaces the previous one.
 func testPreparedStatements(t *testing.T, e *query.Engine) {
 	_, address := serve(t, e, Config{})
 	conn := connect(t, address).PgConn()

@@ -14,8 +14,8 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
-// Rows of any length leave the server within its memory, also while several clients take
-// them. What does not fit ends with an error, and the connection goes on.
+// The server stays within its memory limit for rows of any length, even with several clients reading. A result that does not fit
+// ends with an error, and the connection stays usable.
 func TestMemoryIsBounded(t *testing.T) {
 	const memory = 256 << 20
 	lake, err := warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})

@@ -14,8 +14,8 @@ import (
 	"github.com/countinghouse/countinghouse/lake/query"
 )
 
-// testRecordings sends what real clients have sent, message by message, and compares the answers. A line of a
-// recording that begins with > is a message of the client, one with < the server's, both as JSON.
+// testRecordings replays messages recorded from real clients, and compares the answers. In a recording, a line that begins with >
+// is a client message, and one with < a server message, both as JSON.
 func testRecordings(t *testing.T, e *query.Engine) {
 	_, address := serve(t, e, Config{})
 	files, err := filepath.Glob("testdata/*.wire")
@@ -65,7 +65,7 @@ func testRecordings(t *testing.T, e *query.Engine) {
 	}
 }
 
-// say sends a message. After one that the client waits behind, it returns the answers.
+// say sends a message. If a client would wait for answers after it, say returns them.
 func say(t *testing.T, client *pgproto3.Frontend, text string) (answers []string) {
 	t.Helper()
 	var kind struct{ Type string }

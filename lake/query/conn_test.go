@@ -102,7 +102,8 @@ func TestAStatementEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// A client may leave before the first row. DuckDB's own threads may be at work by then, for as long as they like.
+// A client may leave before the first row. By then DuckDB's own threads may be running the statement, and
+// would not stop by themselves.
 func TestClosingAResultEndsItsStatement(t *testing.T) {
 	c := connect(t)
 	for range 50 {

@@ -8,9 +8,8 @@ import (
 	"github.com/countinghouse/countinghouse/lake/laketest"
 )
 
-// Strings and lists of any length stay within the memory that queries may take, also with
-// several queries at a time. Queries that need more fail. Others succeed, unless they ran
-// while those held the memory; then they do once it is free.
+// Queries stay within their memory limit for strings and lists of any length, even when they run concurrently. A query that needs
+// too much fails. The others succeed, at the latest once that query has freed its memory.
 func TestMemoryIsBounded(t *testing.T) {
 	const memory = 256 << 20
 	e := connect(t).engine

@@ -87,7 +87,7 @@ func TestRowsAreCountedOnceWhileTheyMove(t *testing.T) {
 	t.Log(one[string](t, q, "select max(b)::varchar from bars('1m') b"))
 }
 
-// An older copy of a lake, or none, lacks records that were in it. They are read from the shards again.
+// If the lake is rolled back to an older copy or removed, its missing records are read from the shards again.
 func TestALakeThatIsSetBack(t *testing.T) {
 	s, dir := laketest.StartShards(t, 1), t.TempDir()
 	lake, earlier := filepath.Join(dir, "lake"), filepath.Join(dir, "earlier")
@@ -138,8 +138,8 @@ func TestALakeThatIsSetBack(t *testing.T) {
 	check("lost", stored)
 }
 
-// Each query sees the records from 1 to some number once, among them all that were stored
-// before it began, while others are stored, exported and compacted at the same time.
+// Each query sees a prefix of the records, without duplicates, that includes all stored before it began. Meanwhile records are
+// being stored, exported and compacted.
 func TestQueriesWhileRowsMove(t *testing.T) {
 	s := laketest.StartShards(t, 1)
 	l, err := warehouse.Open(t.Context(), t.TempDir(), warehouse.Options{})
@@ -282,7 +282,7 @@ func TestADamagedTableIsNamed(t *testing.T) {
 	check(path + " is missing")
 }
 
-// Statements do not ask a bucket each time: what is new there is in the shards, too.
+// Not every statement checks the bucket, because the shards also have the records that are new there.
 func TestStatementsSpareABucket(t *testing.T) {
 	server := s3test.Memory(t)
 	if err := server.MakeBucket("lake"); err != nil {

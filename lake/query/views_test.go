@@ -48,8 +48,8 @@ func all(t testing.TB, s *Session, query string, args ...any) (out [][]string) {
 	return out
 }
 
-// moments returns how many of the records were there at some moments, the last after all
-// of them. The clock of the lake, which counts microseconds, goes on after each.
+// moments returns the number of records at four points in time, the last one after all records. No point splits a microsecond,
+// which is the lake's resolution.
 func moments(records []record.Record) (counts []int) {
 	for i := 1; i < 4; i++ {
 		n := i * len(records) / 4
@@ -61,7 +61,7 @@ func moments(records []record.Record) (counts []int) {
 	return append(counts, len(records))
 }
 
-// momentOf returns the time of a record as the views take it.
+// momentOf formats a record's time as an argument for the views.
 func momentOf(r *record.Record) string {
 	return time.UnixMicro(r.Time / 1000).UTC().Format("'2006-01-02 15:04:05.000000'")
 }
@@ -114,7 +114,7 @@ func checkAccounts(t *testing.T, s *Session, exchange interface {
 	}
 }
 
-// A view takes the value of a column, also of one that has the name of a column of its own.
+// A view accepts a column as its argument, even if the view has a column of the same name.
 func TestViewsOfEachRow(t *testing.T) {
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Day(t, 5, 5_000))
@@ -144,7 +144,7 @@ func TestViewsOfEachRow(t *testing.T) {
 	}
 }
 
-// A view reads the exchange's tables, whatever the query calls its own.
+// A view reads the exchange's tables, even if the query defines tables with the same names.
 func TestViewsKeepTheirTables(t *testing.T) {
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Day(t, 5, 3_000))
@@ -222,7 +222,7 @@ func money(minor int64) string {
 	return fmt.Sprintf("%s%d.%02d", sign, minor/100, minor%100)
 }
 
-// Balances of assets are the exchange's own, and their instruments have no positions.
+// Asset balances match the exchange's, and their instruments have no positions.
 func TestAssetsAreTheExchangesOwn(t *testing.T) {
 	set, err := order.DefaultSet()
 	if err != nil {
@@ -387,7 +387,7 @@ func checkBars(t *testing.T, s *Session, listed *core.Exchange, records []record
 	}
 }
 
-// Orders that wait are not in the book until they are triggered. Those that outlive a settlement are in it again.
+// Stop orders are not in the book until they are triggered. Orders that outlive a settlement are back in the book after it.
 func TestWaitingOrders(t *testing.T) {
 	shards := laketest.StartShards(t, 1)
 	shards.Store(t, laketest.Waiting(t))

@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// buy has two accounts trade with each other, a number of times in each instrument.
+// buy makes two accounts trade with each other, the given number of times in each instrument.
 func buy(t *testing.T, x *exchange.Exchange, times int) {
 	t.Helper()
 	for range times {
@@ -37,9 +37,8 @@ func buy(t *testing.T, x *exchange.Exchange, times int) {
 	}
 }
 
-// A shard is lost with all its data while the exchange runs. A new one of the name gets what the
-// lake has, and the exchange writes nothing there meanwhile. Then it delivers what had come after,
-// from its outbox, and trading has never stopped.
+// A shard is lost with all its data while the exchange runs. A new shard of the same name is restored from the lake, and the
+// exchange does not write to it meanwhile. Then the exchange delivers the later records from its outbox. Trading never stops.
 func TestOneShardWhileTheExchangeRuns(t *testing.T) {
 	shards := laketest.StartShards(t, 1)
 	set, err := laketest.Instruments()
@@ -75,7 +74,7 @@ func TestOneShardWhileTheExchangeRuns(t *testing.T) {
 	if _, err := exporter.Once(ctx); err != nil {
 		t.Fatal(err)
 	}
-	buy(t, x, 100) // the lake never gets this from the shard that is lost
+	buy(t, x, 100) // the shard is lost before these are exported
 	drained()
 
 	own := []string{"IC2501", "IH2501"}
@@ -92,7 +91,7 @@ func TestOneShardWhileTheExchangeRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	config := restore.Config{Client: shards.Client, Lake: lake, Cut: cut, Shard: "s2"}
-	for range 2 { // the second finds all of it there
+	for range 2 { // the second run finds nothing to do
 		restored, err := restore.Run(ctx, config)
 		if err != nil || len(restored) != len(own) || restored[0].GlobalSeq > cut.GlobalSeq {
 			t.Fatalf("%+v, %v", restored, err)

@@ -130,8 +130,8 @@ func TestRestoresTheExchangeAsItWas(t *testing.T) {
 	}
 }
 
-// checkStart starts an exchange with an empty outbox. It must have the state that the records
-// before a cut have caused, and give no id that it gave to an order after the cut.
+// checkStart starts an exchange with an empty outbox. Its state must follow from the records before the cut, and it must not
+// reuse an order id from after the cut.
 func checkStart(t *testing.T, shards *client.Map, before, all []record.Record) {
 	t.Helper()
 	set, err := laketest.Instruments()
@@ -246,7 +246,7 @@ func TestFilesThatAreReplacedMeanwhile(t *testing.T) {
 	checkStored(t, shards.Client, records)
 }
 
-// Shards with anything else stay as they are.
+// Shards that hold different records are left unchanged.
 func TestOtherRecordsStay(t *testing.T) {
 	records, others := laketest.Day(t, 1, 500), laketest.Day(t, 2, 2000)
 	l := lakeOf(t, t.TempDir(), records, 1)
@@ -263,8 +263,8 @@ func TestOtherRecordsStay(t *testing.T) {
 	}
 }
 
-// A file of the lake that is missing, cut off or changed is named. Nothing false is stored,
-// and the history before it can be restored.
+// The error names a lake file that is missing, truncated or changed. No wrong record is stored, and the
+// history before that file can be restored.
 func TestDamagedLake(t *testing.T) {
 	records := laketest.Day(t, 3, 2000)
 	l := lakeOf(t, t.TempDir(), records, 5)

@@ -40,7 +40,7 @@ func (p *power) options() []grpc.DialOption {
 			if err := invoke(ctx, method, in, out, conn, o...); err != nil {
 				return err
 			}
-			return p.take() // the call was carried out, and nobody hears of it
+			return p.take() // the call took effect, but its answer is lost
 		}),
 		grpc.WithChainStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
 			s, err := open(ctx, d, conn, method, o...)
@@ -68,8 +68,8 @@ func (s *poweredStream) RecvMsg(m any) error {
 	return s.take()
 }
 
-// A restore that stops at any message goes on when it is called again. Until it has ended,
-// no exchange can be rebuilt from the shards.
+// A restore that is interrupted at any message resumes when it is called again. Until it completes, no
+// exchange can be rebuilt from the shards.
 func TestStoppedAtAnyMessage(t *testing.T) {
 	records := laketest.Day(t, 4, 4000)
 	l := lakeOf(t, t.TempDir(), records, 12)

@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// rewritten returns a file as another engine writes it, with the same rows and no index of its pages.
+// rewritten returns a file as another engine would write it: the same rows, but no page index.
 func rewritten(t *testing.T, content []byte) []byte {
 	t.Helper()
 	in, err := file.NewParquetReader(bytes.NewReader(content))

@@ -130,8 +130,7 @@ func compare(t testing.TB, got, want []record.Record) {
 	}
 }
 
-// Records that do not count keep all their bytes. So do records whose enumerations have
-// numbers without a word.
+// Void records keep all their bytes. So do records with unknown enum values.
 func TestUnusualRecords(t *testing.T) {
 	records := laketest.Day(t, 2, 500)
 	var gs []Group
@@ -203,7 +202,7 @@ func decimal(p Price) int64 {
 	return v
 }
 
-// What a record does not say is null in the file, wherever it stands between others that say it.
+// A field that a record does not set is null in the file, for any run length of set and unset values.
 func TestNulls(t *testing.T) {
 	for run := 1; run < 70; run++ {
 		var g Group

@@ -73,8 +73,7 @@ func parts(records []record.Record) (first, second []record.Record) {
 	return records[:half], records[half:]
 }
 
-// Old records leave the shards, round by round, and the lake's checkpoint is the state that
-// they have led to.
+// Old records are trimmed from the shards round by round. The lake's checkpoint holds the state after them.
 func TestOldRecordsLeave(t *testing.T) {
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 1, 5000)
@@ -105,7 +104,7 @@ func TestOldRecordsLeave(t *testing.T) {
 		if d := b.State().Diff(laketest.Rebuild(t, records[:through]).State()); len(d) > 0 {
 			t.Errorf("the checkpoint of record %d: %.1000q", through, d)
 		}
-		// An exporter that starts now goes on.
+		// An exporter that starts after the trim still works.
 		if _, err := export.New(export.Config{Client: s.Client, Lake: l}).Once(t.Context()); err != nil {
 			t.Error(err)
 		}
@@ -126,7 +125,7 @@ func TestOldRecordsLeave(t *testing.T) {
 	}
 }
 
-// served returns the checkpoint that an exchange gets that has one already.
+// served returns the checkpoint that the server sends to an exchange whose own checkpoint is at after.
 func served(t *testing.T, l *warehouse.Lake, after uint64) (content []byte) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -157,8 +156,7 @@ func served(t *testing.T, l *warehouse.Lake, after uint64) (content []byte) {
 	}
 }
 
-// Nothing leaves while the lake lacks a file, has a damaged one, or holds the records of
-// another exchange.
+// Nothing is trimmed while the lake lacks a file, has a damaged one, or holds the records of another exchange.
 func TestNothingLeavesWithoutAWholeLake(t *testing.T) {
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 2, 2000)
@@ -202,8 +200,7 @@ func TestNothingLeavesWithoutAWholeLake(t *testing.T) {
 	}
 }
 
-// A round that ends between the checkpoint and the last shard is done again. So is one
-// whose checkpoints are lost.
+// A round is repeated if it was interrupted between the checkpoint and the last shard, or if its checkpoints are lost.
 func TestRoundsAreRepeated(t *testing.T) {
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 4, 3000)
@@ -213,7 +210,7 @@ func TestRoundsAreRepeated(t *testing.T) {
 	if _, err := x.Once(t.Context(), at(len(records)/3)); err != nil {
 		t.Fatal(err)
 	}
-	// An exchange that starts with the checkpoint before has time to read what follows it.
+	// An exchange that starts from the previous checkpoint gets time to read the records after it.
 	before := left(t, x)
 	patient, ended := trimmer(t, s, l), make(chan error)
 	patient.Grace = time.Hour
@@ -243,7 +240,7 @@ func TestRoundsAreRepeated(t *testing.T) {
 	if err := x.save(t.Context(), cut); err != nil {
 		t.Fatal(err)
 	}
-	for sym, s := range held { // of one shard, none of the other
+	for sym, s := range held { // only those of one shard
 		if s.shard != "s1" {
 			continue
 		}
@@ -277,8 +274,8 @@ func TestRoundsAreRepeated(t *testing.T) {
 	}
 }
 
-// A shard that was restored has all records again, and rounds begin anew for it. The others still need the
-// newest checkpoint: an exchange can not start without it.
+// A restored shard has all its records again, and trimming starts over for it. The newest checkpoint must stay: the other shards
+// are trimmed, so no exchange can start without it.
 func TestCheckpointStaysWhenAShardIsRestored(t *testing.T) {
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	records := laketest.Day(t, 6, 3000)

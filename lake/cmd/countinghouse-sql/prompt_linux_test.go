@@ -74,8 +74,7 @@ func converse(t *testing.T, state string, args ...string) *conversation {
 	return c
 }
 
-// expect waits until the terminal shows something that matches, after what it showed at
-// the call before.
+// expect waits until the terminal shows a match after the previous one.
 func (c *conversation) expect(pattern string) {
 	c.t.Helper()
 	wanted, late := regexp.MustCompile(pattern), time.After(time.Minute)
@@ -112,8 +111,8 @@ func (c *conversation) end() {
 	}
 }
 
-// On a terminal the program asks for queries. It completes names, shows how long a query
-// runs, goes on after Ctrl-C, and knows the queries of the last time.
+// On a terminal the program prompts for queries. It completes names, shows how long a query runs, survives
+// Ctrl-C, and keeps its history between runs.
 func TestPrompt(t *testing.T) {
 	shards, dir := laketest.StartShards(t, 1), t.TempDir()
 	shards.Store(t, laketest.Day(t, 1, 100))
@@ -155,7 +154,7 @@ func TestPrompt(t *testing.T) {
 	}
 	c = converse(t, dir, "--lake", lake)
 	c.expect("> ")
-	c.enter("\x1b[A\r") // the query before
+	c.enter("\x1b[A\r") // the previous query
 	c.expect(`product\s+42\s`)
 	c.expect("> ")
 	c.end()

@@ -25,8 +25,8 @@ func build(t *testing.T, dir string) {
 	}
 }
 
-// What a demo leaves is exported and asked by SQL, as the README shows it. Counts, fees and
-// balances are those of an exchange that starts on the same data.
+// A demo's data is exported and queried with SQL, as in the README. Counts, fees and balances match an
+// exchange that starts on the same data.
 func TestDemo(t *testing.T) {
 	bin, dir := t.TempDir(), t.TempDir()
 	build(t, bin)

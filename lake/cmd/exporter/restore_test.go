@@ -32,8 +32,7 @@ func fill(t *testing.T, lake string, requests int) (records int) {
 	return len(day)
 }
 
-// A restore from a bucket that is killed at any instant, with all storage nodes, ends well when it
-// is started again.
+// A restore from a bucket is killed at a random instant, together with all storage nodes. It completes when it is started again.
 func TestRestoreIsKilled(t *testing.T) {
 	server, lake := s3test.Memory(t), "s3://lake/history"
 	if err := server.MakeBucket("lake"); err != nil {

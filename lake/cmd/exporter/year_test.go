@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A year of 25 days, with all programs as they are installed: "countinghouse year" has the others beside it.
+// This runs "countinghouse year" for 25 days, with all programs installed side by side.
 func TestYear(t *testing.T) {
 	dir := t.TempDir()
 	build(t, dir)
