@@ -69,7 +69,7 @@ func unpackBothWays(t *testing.T, packed []byte) (Batch, error) {
 	return want, nil
 }
 
-// A writer's mistake has a correct checksum. It is refused wherever in the batch it is.
+// A buggy writer produces invalid records with a correct checksum. They are refused wherever they are in the batch.
 func TestInvalidRecordsInAPackedBatchAreRefused(t *testing.T) {
 	for _, at := range []int{0, pieceRecords - 1, pieceRecords, 2 * pieceRecords} {
 		for _, c := range []struct {
