@@ -20,9 +20,8 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkCommit sends one batch at a time to a shard of three members that share this
-// process and one disk. One operation is the way of a batch to the disks of a quorum and
-// back.
+// BenchmarkCommit sends one batch at a time to a shard of three members that share this process and one disk. One operation is a
+// batch's round trip to the disks of a quorum.
 func BenchmarkCommit(b *testing.B) {
 	for _, size := range []int{1, 100, 1000} {
 		b.Run(fmt.Sprintf("%d records", size), func(b *testing.B) {

@@ -215,8 +215,8 @@ func TestAllMembersRestart(t *testing.T) {
 	c.same("A", 5100)
 }
 
-// A follower that has just started has never connected to the other followers. It must
-// reach them also when their names can not be looked up any more as the leader dies.
+// A follower that has just started has never connected to the other followers. It must still reach them if
+// DNS fails when the leader dies.
 func TestFailoverWhileNamesCanNotBeLookedUp(t *testing.T) {
 	var away atomic.Bool
 	lookup := func(ctx context.Context, host string) ([]string, error) {
@@ -244,10 +244,10 @@ func TestFailoverWhileNamesCanNotBeLookedUp(t *testing.T) {
 	c.leader()
 }
 
-// After restarts a member's name can lead to the address that another member has by now.
-// The answers of one member must not count as those of two.
+// After restarts, a member's name can resolve to an address that now belongs to another member. That
+// member's answers must not count twice.
 func TestAMemberDoesNotAnswerForAnother(t *testing.T) {
-	var moved sync.Map // address by the address that was dialled
+	var moved sync.Map // maps the dialled address to the one really reached
 	c := newCluster(t, 5, func(cfg *replica.Config) {
 		cfg.Transport.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			if to, ok := moved.Load(address); ok {

@@ -53,8 +53,7 @@ func value(t *testing.T, m *member, name string) (sum float64) {
 	return sum
 }
 
-// A client that requests records and does not read them loses its place and the store
-// that it pins.
+// A client that requests records and does not read them loses its stream, which unpins the store.
 func TestAReaderThatTakesNothingLosesItsStream(t *testing.T) {
 	m := limited(t, storagenode.Options{ReaderTimeout: 200 * time.Millisecond, QueriesMax: 1, ChunkBytes: 64 << 10})
 	write(t, m, "A", 1, 20000, 1000)
@@ -153,7 +152,7 @@ func TestAppendStreamsAndConnectionsAreLimited(t *testing.T) {
 	write(t, m, "B", 1, 10, 1)
 }
 
-// If all places are taken, a new writer gets the place of an idle stream.
+// If all stream slots are taken, a new writer gets the slot of an idle stream.
 func TestAnIdleStreamGivesItsPlaceAway(t *testing.T) {
 	m := limited(t, storagenode.Options{AppendStreamsMax: 2, ReaderTimeout: 50 * time.Millisecond})
 	var idle []storagepb.Ingest_AppendClient

@@ -313,7 +313,7 @@ func TestStopEndsStreamsAtOnce(t *testing.T) {
 	}
 }
 
-// A caller that knows what the shard holds is answered when there is more, or when its time is up.
+// A long poll returns when the shard has more than the caller knows of, or when it times out.
 func TestInstrumentsWaitForNews(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	m := c.leader()

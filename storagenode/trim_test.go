@@ -17,7 +17,7 @@ import (
 
 const lakeURL = "s3://history/exchange"
 
-// trimTo returns the request that lets the first records of an instrument leave.
+// trimTo returns a request to trim an instrument's records up to seq.
 func trimTo(name string, seq uint64) *storagepb.StreamTrim {
 	chain := crc32.Checksum(record.SliceBytes(records(name, 1, int(seq))), record.Castagnoli)
 	return &storagepb.StreamTrim{Instrument: name, ThroughSeq: seq, Chain: chain, Where: lakeURL}
@@ -29,8 +29,8 @@ func trim(t *testing.T, m *member, streams ...*storagepb.StreamTrim) error {
 	return err
 }
 
-// trimmed waits until every running member has only the records after seq, up to last, says
-// where the others are, and has deleted the first table.
+// trimmed waits until every running member has only the records after seq, up to last. Each must also say where the trimmed
+// records are, and have deleted the first table.
 func (c *cluster) trimmed(name string, seq, last uint64) {
 	c.t.Helper()
 	want := record.SliceBytes(records(name, seq+1, int(last-seq)))
@@ -73,7 +73,7 @@ func (c *cluster) trimmed(name string, seq, last uint64) {
 	}
 }
 
-// All members forget the records together, also one that was away, and one that joins later.
+// A trim reaches all members, including one that was down and one that joins later.
 func TestRecordsLeaveAllMembers(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
@@ -96,7 +96,7 @@ func TestRecordsLeaveAllMembers(t *testing.T) {
 	away := c.followers()[0]
 	away.stop()
 	leader = c.leader()
-	for range 2 { // the second time it has happened already
+	for range 2 { // the second trim has nothing to do
 		if err := trim(t, leader, trimTo("A", 2500), trimTo("B", 100)); err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +124,7 @@ func TestRecordsLeaveAllMembers(t *testing.T) {
 	}
 }
 
-// verify has a member check its live store.
+// verify makes a member check its live store.
 func verify(t *testing.T, m *member) {
 	t.Helper()
 	stream, err := m.admin().Verify(testContext(t), &storagepb.VerifyRequest{})
@@ -145,7 +145,7 @@ func verify(t *testing.T, m *member) {
 	}
 }
 
-// Where the disk is full, records can leave.
+// A trim works even on a full disk.
 func TestRecordsLeaveAFullDisk(t *testing.T) {
 	disk := &fullFS{FS: vfs.Default}
 	disk.free.Store(1 << 30)

@@ -40,7 +40,7 @@ func TestOpenStreamFollowsTheLeader(t *testing.T) {
 	}
 }
 
-// A leader that is known costs one call.
+// Once the leader is known, a request takes one call.
 func TestLeaderIsRemembered(t *testing.T) {
 	_, fakes, c := startGroup(t, 3)
 	for epoch := range uint64(5) {
@@ -144,8 +144,7 @@ func TestRefusalsThatCanNotPassAreReturned(t *testing.T) {
 	}
 }
 
-// An answer that is lost after the call was carried out shows as a fence with
-// the writer's own epoch.
+// If the answer to a successful OpenStream is lost, the retry is fenced by the writer's own epoch.
 func TestLostOpenShowsOwnEpoch(t *testing.T) {
 	g, _, c := startGroup(t, 1)
 	g.lost = 1
@@ -209,7 +208,7 @@ func TestScanAndGet(t *testing.T) {
 	}
 }
 
-// A replica that leaves a record out is caught by the client as well.
+// The client notices if a replica skips a record.
 func TestScanNoticesAMissingRecord(t *testing.T) {
 	g, _, c := startGroup(t, 1)
 	g.add(6)
@@ -275,8 +274,8 @@ func TestTailFromNow(t *testing.T) {
 			return stop
 		})
 	}()
-	// The tail asks for the last seq and then for what follows; records that
-	// come at any time after the first question are all of its range.
+	// The tail first asks for the last seq, then for the records after it. Any record that arrives after
+	// the first call is in its range.
 	for err := error(nil); err == nil; {
 		select {
 		case err = <-done:
@@ -382,8 +381,7 @@ func TestClosedClient(t *testing.T) {
 	}
 }
 
-// What is wrong must not be lost behind "not the leader" of the member that was
-// asked last, nor behind the end of the time.
+// The error must keep the real cause. Neither the last member's "not the leader" nor the deadline may hide it.
 func TestTheEndOfTheTimeKeepsTheCause(t *testing.T) {
 	g, fakes, c := startGroup(t, 3)
 	g.lead(nil)

@@ -12,16 +12,16 @@ import (
 	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
-// nameServer answers for one name, with the address that it has at the time.
+// nameServer resolves one name to an address that the test can change.
 type nameServer struct {
 	mu      sync.Mutex
 	name    string
 	address [4]byte // zero: there is no such name
 	asked   chan struct{}
-	lookups int // questions for the address, of any name
+	lookups int // address queries, for any name
 }
 
-// startNameServer makes the process's resolver ask a server of the test.
+// startNameServer points the process's resolver at a test server.
 func startNameServer(t *testing.T, name string) *nameServer {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -93,9 +93,8 @@ func (s *nameServer) set(address [4]byte) {
 	s.address = address
 }
 
-// A member's name is looked up anew whenever the client connects: there is none
-// while its pod starts, and another address behind it after each restart. The
-// answer's time to live is not relied upon.
+// The client resolves a member's name on every connect, and ignores the TTL. The name does not exist while the pod starts, and
+// has a new address after each restart.
 func TestNamesAreLookedUpAtEachConnection(t *testing.T) {
 	names := startNameServer(t, "s1-0.s1-peers.trading.svc")
 	g := &group{grown: make(chan struct{})}
@@ -112,13 +111,13 @@ func TestNamesAreLookedUpAtEachConnection(t *testing.T) {
 		_, err := c.OpenStream(bounded(t), testSymbol, 1)
 		opened <- err
 	}()
-	<-names.asked // and there is no such name
+	<-names.asked // the name does not exist yet
 	names.set([4]byte{127, 0, 0, 1})
 	if err := <-opened; err != nil {
 		t.Fatalf("the name that was missing at first: %v", err)
 	}
 
-	// The restart: another address behind the name, and the old one is gone.
+	// Restart: the name gets a new address, and the old one is gone.
 	second := g.start(t, "a", net.JoinHostPort("127.0.0.2", port))
 	g.lead(second)
 	names.set([4]byte{127, 0, 0, 2})
@@ -134,8 +133,7 @@ func TestNamesAreLookedUpAtEachConnection(t *testing.T) {
 	t.Logf("%d lookups", names.lookups)
 }
 
-// A name server may still give the old address of a member that has moved, which another
-// member has by now. The client must not stay with that one.
+// DNS may still return a member's old address, which now belongs to another member. The client must drop that connection.
 func TestAConnectionToTheWrongNodeEnds(t *testing.T) {
 	const name = "s1-1.s1-peers.trading.svc"
 	for what, mislead := range map[string]func(f *fake, address string){

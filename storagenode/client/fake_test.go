@@ -27,8 +27,8 @@ type group struct {
 	lost    int           // OpenStream answers to lose after carrying them out
 
 	transfers int   // calls to TransferLeadership; the first one's answer is lost
-	stall     *fake // hangs in the middle of its scans
-	stalls    int   // how often it did
+	stall     *fake // this node hangs in the middle of its scans
+	stalls    int   // how often it has hung
 }
 
 // fake is one node.
@@ -253,8 +253,7 @@ func (f *fake) Scan(req *storagepb.ScanRequest, stream grpc.ServerStreamingServe
 	return err
 }
 
-// send sends what there is from seq on, two records a message, and returns the
-// seq after the last one.
+// send sends the records from seq on, two per message, and returns the seq after the last one.
 func (f *fake) send(stream grpc.ServerStreamingServer[storagepb.Records], seq, to, limit uint64) (uint64, error) {
 	f.g.mu.Lock()
 	all := f.g.records

@@ -62,8 +62,8 @@ func appendOne(t *testing.T, a *Appender, seq uint64) {
 	}
 }
 
-// A stream outlives its member's place in the list, and its connection is closed
-// when it ends; calls go to the present members at once.
+// A stream survives the removal of its member from the list, and its connection is closed when it ends. New
+// calls go to the current members at once.
 func TestMembersChangeUnderAStream(t *testing.T) {
 	g, fakes, c := startGroup(t, 3)
 	a, err := c.Append(bounded(t), "s1")
@@ -93,7 +93,7 @@ func TestMembersChangeUnderAStream(t *testing.T) {
 	}
 }
 
-// A stream that fails lets go of its connection although nobody closes it.
+// A failed stream releases its connection, even if nobody closes it.
 func TestFailedStreamLetsGo(t *testing.T) {
 	g, fakes, c := startGroup(t, 1)
 	a, err := c.Append(bounded(t), "s1")
@@ -137,8 +137,7 @@ func TestTailMovesToMembersThatCameSince(t *testing.T) {
 	}
 }
 
-// A leader outside the list is followed where a member names it, and let go of when
-// it leads no longer.
+// The client follows a hint to a leader outside its list, and drops that connection when the node no longer leads.
 func TestHintedLeaderIsLetGo(t *testing.T) {
 	g, fakes, c := startGroup(t, 1)
 	d := g.start(t, "d", ports.For(t))
@@ -189,8 +188,8 @@ func TestSetMembersIsChecked(t *testing.T) {
 	}
 }
 
-// Members come and go while calls run: each finds the leader, which is always one
-// of the members, and in the end only connections to members are left.
+// Members are added and removed while calls run. Every call finds the leader, which is always in the list. In the end, only
+// connections to current members remain.
 func TestMembersChangeUnderLoad(t *testing.T) {
 	g, fakes, c := startGroup(t, 4)
 	const callers, calls, changes = 4, 100, 200

@@ -14,8 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// A node that hangs in the middle of a scan is left for another one, after what
-// it has sent.
+// If a node hangs in the middle of a scan, the scan resumes on another node after the last record received.
 func TestScanLeavesANodeThatGoesQuiet(t *testing.T) {
 	g, fakes, c := startGroup(t, 3)
 	g.add(20)
@@ -41,7 +40,7 @@ func TestScanLeavesANodeThatGoesQuiet(t *testing.T) {
 	}
 }
 
-// A node that hangs while it is followed is left for the one that leads now.
+// If a node hangs during a tail, the tail moves to the current leader.
 func TestTailLeavesANodeThatGoesQuiet(t *testing.T) {
 	t.Parallel()
 	g, fakes, c := startGroup(t, 3)
@@ -74,7 +73,7 @@ func TestTailLeavesANodeThatGoesQuiet(t *testing.T) {
 	}
 }
 
-// A slow caller is no quiet node.
+// A slow caller is not mistaken for a hung node.
 func TestScanWaitsForASlowCaller(t *testing.T) {
 	g, fakes, c := startGroup(t, 1)
 	g.add(4)
@@ -111,14 +110,14 @@ func TestTransferIsNotRepeatedWhenItsAnswerIsLost(t *testing.T) {
 	}
 }
 
-// stalled returns how often the fake that is to stall has done so.
+// stalled returns how often the stalling node has hung.
 func (g *group) stalled() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.stalls
 }
 
-// stallIf hangs after the first message of a scan where it is told to.
+// stallIf hangs after the first message of a scan, if this is the stalling node.
 func (f *fake) stallIf(stream grpc.ServerStreamingServer[storagepb.Records], seq uint64) bool {
 	f.g.mu.Lock()
 	stall := f.g.stall == f && len(f.g.records) > 2

@@ -52,7 +52,7 @@ func TestAFailedWriteEndsTheNode(t *testing.T) {
 	}
 }
 
-// A write that does not fit makes the disk full, and ends nothing.
+// A write that does not fit marks the disk as full, but does not stop the node.
 func TestAWriteThatDoesNotFit(t *testing.T) {
 	d, fatal := newDisk(t, func(*Options) {})
 	if err := d.Write("append", isFull, func() error { return unix.ENOSPC }); !errors.Is(err, unix.ENOSPC) || !d.Full() {
@@ -65,8 +65,8 @@ func TestAWriteThatDoesNotFit(t *testing.T) {
 	}
 }
 
-// A heartbeat waits for the write before it, so writes that come near the
-// heartbeat timeout are counted, and the log says so, but not each time.
+// A heartbeat waits for the write before it. So writes that approach the heartbeat timeout are counted, and
+// logged at a limited rate.
 func TestSlowWritesAreCountedAndReported(t *testing.T) {
 	var said bytes.Buffer
 	d, _ := newDisk(t, func(o *Options) {
@@ -88,8 +88,7 @@ func TestSlowWritesAreCountedAndReported(t *testing.T) {
 	}
 }
 
-// After a sync that failed nothing is written any more, and no second sync can
-// report that all is well.
+// After a failed sync nothing more is written, and no later sync can report success.
 func TestNothingIsWrittenAfterAFailedSync(t *testing.T) {
 	fails, touched := true, 0
 	d, _ := newDisk(t, func(o *Options) {

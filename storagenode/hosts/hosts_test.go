@@ -43,7 +43,7 @@ func (n *names) lookup(ctx context.Context, host string) ([]string, error) {
 	return []string{ip}, nil
 }
 
-// newBook returns a Book and where it connects to.
+// newBook returns a Book, and a channel with the addresses that it dials.
 func newBook(n *names) (*Book, chan string) {
 	dialled := make(chan string, 16)
 	b := New(func(_ context.Context, address string) (net.Conn, error) {
@@ -81,8 +81,8 @@ func TestTheLastAddressIsUsedWhileNamesCanNotBeLookedUp(t *testing.T) {
 	}
 }
 
-// A host that was moved is found where it is, and one that is gone is not looked for where
-// another one may be by now.
+// A host that has moved is dialled at its new address. A host that is gone is not dialled at its old one,
+// which another host may have by now.
 func TestAnswersReplaceWhatIsKnown(t *testing.T) {
 	n := &names{ip: "10.0.0.1"}
 	b, dialled := newBook(n)
@@ -100,7 +100,7 @@ func TestAnswersReplaceWhatIsKnown(t *testing.T) {
 	}
 }
 
-// What is watched is known before anybody connects to it.
+// A watched host is resolved before anybody connects to it.
 func TestWatchedHostsAreLookedUpAhead(t *testing.T) {
 	n := &names{ip: "10.0.0.1"}
 	b, dialled := newBook(n)
@@ -148,8 +148,7 @@ func TestAnAddressThatDoesNotAnswerLeavesTimeForTheNext(t *testing.T) {
 	conn.Close()
 }
 
-// A connection to the address that a host had last is closed when the name server tells
-// of another one: at the old address can be another node by now.
+// When DNS returns a new address for a host, connections to the old one are closed. Another node may have that address by now.
 func TestConnectionsFollowAHostThatHasMoved(t *testing.T) {
 	n := &names{ip: "10.0.0.1"}
 	var ends []net.Conn

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// newLog returns a Log over one in memory, whose writes go through store.
+// newLog returns a Log on an in-memory store. Its writes go through store.
 func newLog(t *testing.T, store func(*raft.InmemStore, []*raft.Log) error) (*Log, *raft.InmemStore, chan error) {
 	t.Helper()
 	d, _ := newTestDisk(t)
@@ -28,8 +28,7 @@ func command(index uint64, data string) *raft.Log {
 	return &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: []byte(data)}
 }
 
-// An acknowledgement may be looked at only after the log was forgiven its loss: it
-// must not count then either.
+// An acknowledgement may be checked only after the log has recovered from a lost write. It must not count then either.
 func TestALossIsRememberedByThoseItConcerns(t *testing.T) {
 	full := atomic.Bool{}
 	w, _, failed := newLog(t, func(s *raft.InmemStore, logs []*raft.Log) error {
@@ -83,8 +82,7 @@ func TestALossIsRememberedByThoseItConcerns(t *testing.T) {
 	}
 }
 
-// A membership, a term's first entry and a barrier are on disk when StoreLogs returns,
-// with all before them.
+// A membership change, a term's first entry and a barrier are on disk when StoreLogs returns, and so are all earlier entries.
 func TestOnlyCommandsAreWrittenBehind(t *testing.T) {
 	for _, kind := range []raft.LogType{raft.LogNoop, raft.LogBarrier, raft.LogConfiguration} {
 		w, under, _ := newLog(t, func(s *raft.InmemStore, logs []*raft.Log) error { return s.StoreLogs(logs) })
@@ -100,7 +98,7 @@ func TestOnlyCommandsAreWrittenBehind(t *testing.T) {
 	}
 }
 
-// What Raft has handed over must be read from there at once, as if it were stored.
+// Entries from Raft are readable at once, even before they are written.
 func TestEntriesAreReadWhileTheyAreWritten(t *testing.T) {
 	gate := make(chan struct{})
 	w, _, _ := newLog(t, func(s *raft.InmemStore, logs []*raft.Log) error { <-gate; return s.StoreLogs(logs) })
@@ -108,7 +106,7 @@ func TestEntriesAreReadWhileTheyAreWritten(t *testing.T) {
 	if err := w.StoreLogs([]*raft.Log{entry}); err != nil {
 		t.Fatal(err)
 	}
-	entry.Index = 99 // the library uses the struct elsewhere
+	entry.Index = 99 // the library reuses the struct
 	var got raft.Log
 	if err := w.GetLog(1, &got); err != nil || !bytes.Equal(got.Data, []byte("a")) || got.Index != 1 {
 		t.Errorf("%+v, %v", got, err)
@@ -133,7 +131,7 @@ func TestEntriesAreReadWhileTheyAreWritten(t *testing.T) {
 	}
 }
 
-// What waits is bounded: StoreLogs waits itself beyond that.
+// The write queue is bounded. When it is full, StoreLogs blocks.
 func TestWhatWaitsToBeWrittenIsBounded(t *testing.T) {
 	gate := make(chan struct{})
 	w, _, _ := newLog(t, func(s *raft.InmemStore, logs []*raft.Log) error { <-gate; return s.StoreLogs(logs) })
@@ -169,9 +167,8 @@ func (l *Log) bytesWaiting() int64 {
 	return l.bytes
 }
 
-// Random operations leave the same log as on a store that writes at once, also when
-// writes fail now and then: what was awaited is there, and nothing is there twice or
-// out of order.
+// Random operations leave the same log as on a synchronous store, even if some writes fail. Every awaited entry is there, and
+// none is duplicated or out of order.
 func TestLogAgainstOneWithoutMemory(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
@@ -220,7 +217,7 @@ func TestLogAgainstOneWithoutMemory(t *testing.T) {
 				}
 			}
 		}
-		if w.Losses() > uint64(lost) { // Raft starts again from what is there
+		if w.Losses() > uint64(lost) { // Raft restarts from what is stored
 			lost++
 			w.Reset()
 			end, _ := under.LastIndex()
@@ -261,8 +258,7 @@ func TestLogAgainstOneWithoutMemory(t *testing.T) {
 	}
 }
 
-// Whoever waits for the next entry is told when Raft has handed it over, before it is on
-// disk.
+// A waiter is woken as soon as Raft hands over the next entry, before it is on disk.
 func TestGrown(t *testing.T) {
 	gate := make(chan struct{})
 	w, _, _ := newLog(t, func(s *raft.InmemStore, logs []*raft.Log) error { <-gate; return s.StoreLogs(logs) })

@@ -32,8 +32,7 @@ type testDisk struct {
 	lay func(onRemoval func())
 }
 
-// newTestDisk returns a disk and the errors that end the node. The test fails if it did
-// not receive one of them.
+// newTestDisk returns a disk and a channel with its fatal errors. The test fails if it leaves one of them unread.
 func newTestDisk(t *testing.T) (d testDisk, fatal chan error) {
 	t.Helper()
 	fatal = make(chan error, 16)
@@ -96,8 +95,7 @@ func TestBallastGetsALogOverAFullDisk(t *testing.T) {
 	}
 }
 
-// A log that can not be shortened, and a term that can not be written, for want of
-// room get it from the ballast.
+// On a full disk, the ballast is released to make room for truncating the log or writing the term.
 func TestBallastHelpsTruncationAndVotes(t *testing.T) {
 	full := &os.PathError{Op: "write", Path: "stable.db", Err: unix.ENOSPC}
 	log, d, fatal := newStore(t, (*raft.InmemStore).StoreLogs)
@@ -119,8 +117,7 @@ func TestBallastHelpsTruncationAndVotes(t *testing.T) {
 	if first, _ := log.FirstIndex(); first != 2 {
 		t.Errorf("the log begins at %d", first)
 	}
-	// Without a ballast the log stays as it is, and the node goes on; a term that
-	// can not be written ends it.
+	// Without a ballast, the log is not truncated and the node continues. Failing to write the term is fatal.
 	refuse = full
 	if err := log.DeleteRange(2, 2); !errors.Is(err, unix.ENOSPC) {
 		t.Errorf("truncation: %v", err)
@@ -167,7 +164,7 @@ func (r refusingStable) SetUint64(key []byte, value uint64) error {
 	return r.InmemStore.SetUint64(key, value)
 }
 
-// A sync of bbolt's that fails for want of room is a failed sync.
+// A bbolt sync that fails with ENOSPC counts as a failed sync, not as a full disk.
 func TestAFailedSyncOfBoltIsNotAFullDisk(t *testing.T) {
 	if boltIsFull(unix.ENOSPC) || !boltIsFull(&os.PathError{Op: "write", Err: unix.ENOSPC}) {
 		t.Error("the error of fdatasync and that of a write are not told apart")

@@ -184,9 +184,8 @@ func (m *machine) configure(c *Config, fs vfs.FS) {
 	c.Store.MemtableBytesMax = 8 << 10
 }
 
-// A shard of one member appends, flushes, takes snapshots, truncates the log, and lets records
-// leave. At whatever instant the power fails, the next start finds every acknowledged record
-// that has not left, and an intact directory, and the member continues.
+// A shard of one member appends, flushes, takes snapshots, truncates the log, and trims records. At whatever instant the power
+// fails, the next start finds an intact directory with every acknowledged record that was not trimmed, and the member continues.
 func TestPowerFailureAtEveryOperation(t *testing.T) {
 	p := newPowerFailures(1)
 	r, cfg, _ := single(t, func(c *Config) { p.m.configure(c, errorfs.Wrap(p.m, p)) })

@@ -110,7 +110,7 @@ func TestADeadLeaderIsSucceededAtOnce(t *testing.T) {
 	}
 }
 
-// A member does not stand if another voter sees the leader alive or has a longer log.
+// A member does not stand for election if another voter sees the leader alive or has a longer log.
 func TestNobodyStandsAgainstAnObjection(t *testing.T) {
 	b := newBereaved(t)
 	l := b.follow()
@@ -123,8 +123,7 @@ func TestNobodyStandsAgainstAnObjection(t *testing.T) {
 	}
 }
 
-// A member does not stand if the leader is dead and nobody else answers: it is no
-// majority.
+// A member does not stand for election if the leader is dead and nobody else answers. Alone it is not a majority.
 func TestNobodyStandsAlone(t *testing.T) {
 	b := newBereaved(t)
 	b.third.agrees.Store(true)
@@ -150,7 +149,7 @@ func TestALeaderThatMayLiveIsNotSucceeded(t *testing.T) {
 	failing := func(err error) func(*bereaved) {
 		return dies(func(context.Context, string) (net.Conn, error) { return nil, err })
 	}
-	// The kernel accepts connections for a halted process, but nobody speaks.
+	// The kernel accepts connections for a paused process, but nothing answers.
 	paused, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

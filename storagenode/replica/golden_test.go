@@ -193,8 +193,7 @@ func filesOf(t *testing.T, dir string) (files []goldenFile) {
 	return files
 }
 
-// pick returns a random file. Unless alike is set, larger files are more likely, in
-// proportion to their size.
+// pick returns a random file. Files are weighted by size, unless alike is set.
 func pick(rng *rand.Rand, files []goldenFile, alike bool) goldenFile {
 	if alike {
 		return files[rng.IntN(len(files))]

@@ -127,7 +127,7 @@ func TestPaceOfSnapshotsIsChecked(t *testing.T) {
 	}
 }
 
-// A membership that is not committed may be taken back: no volume may go because of it.
+// An uncommitted membership change may be rolled back, so no volume may be deleted because of it.
 func TestAMembershipIsPendingUntilItIsCommitted(t *testing.T) {
 	peer := new(yesMan)
 	r := leaderOf(t, func(c *Config) { c.Transport.AppendTimeout = 50 * time.Millisecond }, peer)

@@ -202,7 +202,7 @@ func TestDamagedRecoveriesAreRefused(t *testing.T) {
 	}
 }
 
-// A recovery is not carried out if its place in the log is taken.
+// A recovery is not carried out if another entry already has its log index.
 func TestARecoveryFitsTheLog(t *testing.T) {
 	m := newMachine()
 	cfg := survivor(t, m, donorOf100(t))

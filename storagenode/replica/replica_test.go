@@ -631,7 +631,7 @@ func TestARestartOfRaftAnswersProposals(t *testing.T) {
 	}
 }
 
-// Raft ends without an answer to what waits for a busy state machine.
+// Raft shuts down without answering proposals that wait for a busy state machine. The replica must answer them.
 func TestARestartOfRaftAnswersWhatTheStateMachineLacks(t *testing.T) {
 	var disk *slowLog
 	r, _, _ := single(t, func(c *Config) {
@@ -780,8 +780,7 @@ func TestSmallProposalsCount(t *testing.T) {
 	}
 }
 
-// A request that meets the end of a Raft instance gets an answer, even if the library
-// gives none.
+// A request that races with the shutdown of a Raft instance gets an answer, even if the library gives none.
 func TestAnEndedInstanceKeepsNobodyWaiting(t *testing.T) {
 	r, _, _ := single(t, nil)
 	awaitOwner(t, r)

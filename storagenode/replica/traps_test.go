@@ -215,8 +215,8 @@ func TestATransferToASilentMemberDoesNotGetStuck(t *testing.T) {
 	}
 }
 
-// An instance that ends does not wait for the timeout of a silent member. If both the end
-// and a new entry are ready, its goroutines may choose the entry.
+// Shutting down an instance does not wait for a silent member's timeout. If both the shutdown and a new entry are ready, its
+// goroutines may pick the entry.
 func TestTheEndDoesNotWaitForASilentMember(t *testing.T) {
 	for range 4 {
 		silent := &yesMan{hang: true}

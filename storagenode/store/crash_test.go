@@ -64,7 +64,7 @@ func script(t testing.TB, fs vfs.FS, note func(entry)) error {
 		func() error { return apply(entry{own: []record.Symbol{a, b, gone}}) },
 		func() error { return fill(compactionTables + 1) },
 		func() error { return errors.Join(batch(a, 50), batch(b, 2)) }, // one batch over the limit, one not
-		func() error { // a part of a table leaves, and all that b has
+		func() error { // trims part of a table, and all of b
 			return errors.Join(apply(entry{sym: a, trim: seqs[a] - 20}), apply(entry{sym: b, trim: seqs[b]}), s.Flush())
 		},
 		func() error { return awaitTrimmed(s) },
@@ -97,8 +97,7 @@ func script(t testing.TB, fs vfs.FS, note func(entry)) error {
 	return s.Close()
 }
 
-// awaitTrimmed waits until the shard has deleted the tables whose records have left, or takes
-// no more writes.
+// awaitTrimmed waits until the shard has deleted the trimmed tables, or accepts no more writes.
 func awaitTrimmed(s *Shard) error {
 	for {
 		due := false

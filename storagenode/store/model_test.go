@@ -92,7 +92,7 @@ func plainBatch(t testing.TB, sym record.Symbol, epoch, first uint64, n int) rec
 type entry struct {
 	index uint64
 	own   []record.Symbol // SetOwned
-	trim  uint64          // Trim: the last record that leaves
+	trim  uint64          // Trim: the last record to trim
 	sym   record.Symbol
 	epoch uint64
 	first uint64 // 0: OpenStream

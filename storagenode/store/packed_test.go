@@ -63,7 +63,8 @@ func TestLargeBatchesStayPacked(t *testing.T) {
 	}
 }
 
-// A changed difference gives other records, a changed head may give none.
+// A flush detects a packed batch that was damaged in memory. A damaged difference unpacks to wrong records;
+// a damaged head may not unpack at all.
 func TestPackedBatchThatChangedInMemoryIsNotFlushed(t *testing.T) {
 	for name, at := range map[string]int{"difference": record.PackedSizeMin, "head": record.PackedSizeMin - 1} {
 		t.Run(name, func(t *testing.T) {

@@ -45,8 +45,7 @@ func tableFiles(t *testing.T, s *Shard) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !sharddir.IsTable(name) })
 }
 
-// Whole tables are deleted. A table whose records have not all left stays, but readers do not
-// see those that have.
+// A trim deletes whole tables. A partly trimmed table stays, but readers do not see its trimmed records.
 func TestTrimDeletesWholeTables(t *testing.T) {
 	s := trimmable(t, vfs.NewMem())
 	defer mustClose(t, s)
@@ -133,8 +132,8 @@ func TestPlanTrimRefuses(t *testing.T) {
 	}
 }
 
-// A member whose own records are not those that were compared with the lake keeps its tables,
-// and says that it is damaged. It answers like the others.
+// A member whose records differ from those that were compared with the lake keeps its tables and reports
+// damage. It still answers like the others.
 func TestTrimOfOtherRecordsDeletesNothing(t *testing.T) {
 	s := trimmable(t, vfs.NewMem())
 	defer mustClose(t, s)
@@ -158,7 +157,7 @@ func TestTrimOfOtherRecordsDeletesNothing(t *testing.T) {
 	}
 }
 
-// A scan that has not yet reached the records that leave fails; it never skips them.
+// A scan fails if records ahead of it are trimmed. It never skips them.
 func TestTrimDuringAScan(t *testing.T) {
 	s := trimmable(t, vfs.NewMem())
 	defer mustClose(t, s)
@@ -210,8 +209,8 @@ func TestSnapshotBeforeATrim(t *testing.T) {
 	}
 }
 
-// Readers of every kind may run while records leave. Each gets all that it asked for, or is told
-// that some of it has left. Verify finds nothing wrong at any time.
+// Readers of every kind may run during trims. Each gets all that it asked for, or an error that says that records were trimmed.
+// Verify never finds anything wrong.
 func TestReadersBesideTrims(t *testing.T) {
 	s := opened(t, vfs.Default, t.TempDir(), smallOptions(t))
 	const batches, size = 400, 13

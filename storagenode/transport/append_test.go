@@ -19,8 +19,7 @@ type growingLog struct {
 
 func (l growingLog) Grown(uint64) <-chan struct{} { return l.grown }
 
-// A follower that knows everything is left alone until there is a new entry, but not for
-// long, and not beyond the end of the pipeline.
+// The pipeline to a caught-up follower rests until there is a new entry, a timeout passes, or the pipeline ends.
 func TestIdleFollowerIsLeftAlone(t *testing.T) {
 	const timeout = 2 * time.Second
 	for name, c := range map[string]struct {
@@ -61,7 +60,7 @@ func TestIdleFollowerIsLeftAlone(t *testing.T) {
 	}
 }
 
-// A follower that has restarted has forgotten what is committed, and only the pipeline tells it.
+// A restarted follower has forgotten the commit index, and only the pipeline sends it.
 func TestAFailedHeartbeatWakesIdlePipelines(t *testing.T) {
 	leader, _ := serve(t, Options{})
 	follower, server := serve(t, Options{})

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Heartbeats to two followers go together, no heartbeat waits longer than it may, and none does
-// while a read waits for it.
+// Heartbeats to two followers are sent together. None is delayed beyond its limit, or while a read waits for it.
 func TestHeartbeatsGoTogether(t *testing.T) {
 	const most, other = 200 * time.Millisecond, 30 * time.Millisecond
 	for name, c := range map[string]struct {

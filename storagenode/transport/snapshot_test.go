@@ -86,7 +86,7 @@ func TestTransferIsPacedAndItsListPaged(t *testing.T) {
 	}
 }
 
-// Of all transfers that wait, only the latest of the highest term gets the place.
+// Of all waiting transfers, only the latest one of the highest term gets the slot.
 func TestTheLatestTransferGetsThePlace(t *testing.T) {
 	for _, terms := range [][2]uint64{{5, 9}, {9, 9}} {
 		tr, _ := serve(t, Options{})
@@ -114,7 +114,7 @@ func TestTheLatestTransferGetsThePlace(t *testing.T) {
 			}
 		}
 		done()
-		for range terms { // in either order; the first that has the place keeps it
+		for range terms { // in either order; the first to get the slot keeps it
 			if err := <-results; err == nil {
 				break
 			}

@@ -82,7 +82,7 @@ func (c *crashRecorder) run(t *testing.T, call func() error, states ...[]*raft.L
 func (c *crashRecorder) store(t *testing.T, w *WAL, run ...*raft.Log) {
 	t.Helper()
 	var states [][]*raft.Log
-	for i := range run { // after a crash, a group may be there in part, from its start
+	for i := range run { // a crash may leave any prefix of the group
 		states = append(states, append(append([]*raft.Log(nil), c.acked...), run[:i+1]...))
 	}
 	c.run(t, func() error { return w.StoreLogs(run) }, states...)

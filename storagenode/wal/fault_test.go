@@ -83,7 +83,7 @@ func TestFaultAtEveryOperation(t *testing.T) {
 		name  string
 		fault diskfault.Fault
 		cause error
-		least int // faults
+		least int // minimum number of faults
 	}{
 		{"EIO", diskfault.Fault{Err: syscall.EIO}, syscall.EIO, 60},
 		{"ENOSPC", diskfault.Fault{Err: syscall.ENOSPC}, syscall.ENOSPC, 60},

@@ -21,7 +21,7 @@ const oneShard = "cluster: test\nshards: [{name: s1, instruments: [IF2501], memb
 
 const twoShards = "cluster: test\nshards: [{name: s1, instruments: [IF2501], members: [{id: s1-0, address: '127.0.0.1:1'}]}, {name: s2, instruments: [IC2501], members: [{id: s2-0, address: '127.0.0.1:2'}]}]\n"
 
-// write replaces a file at once, as those who change a shard map do.
+// write replaces a file atomically, as writers of a shard map do.
 func write(t *testing.T, path, text string) {
 	t.Helper()
 	if err := os.WriteFile(path+".new", []byte(text), 0o644); err != nil {
@@ -69,8 +69,7 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// The first map is read at once, or is an error; later ones are waited for, through links as
-// Kubernetes makes them.
+// The first map is read at once, or gives an error. Next waits for later ones, and follows symlinks like those of Kubernetes.
 func TestNext(t *testing.T) {
 	f, log := newFile(t)
 	if _, err := f.Next(t.Context(), nil); !errors.Is(err, os.ErrNotExist) {
@@ -111,7 +110,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// A client's members and instruments follow the file. Changes that a client can not take are told.
+// A client's members and instruments follow the file. Changes that the client can not apply are reported.
 func TestFollow(t *testing.T) {
 	f, log := newFile(t)
 	write(t, f.Path, oneShard)
