@@ -87,19 +87,31 @@ func After(s *core.Snapshot) (*Rebuilder, error) {
 // the last complete transaction. After any other error its state is unusable.
 func Run(ctx context.Context, src Source) (*Rebuilder, error) {
 	b := New()
-	for {
-		if b.global%4096 == 0 && ctx.Err() != nil {
-			return b, fmt.Errorf("rebuild after record %d: %w", b.global, ctx.Err())
+	if err := b.AddAll(ctx, src, func(*record.Record) error { return nil }); err != nil {
+		return b, err
+	}
+	return b, b.End()
+}
+
+// AddAll adds the records of src, and calls added after each. It stops at the first error, which leaves the rebuilder
+// unusable. It does not call End.
+func (b *Rebuilder) AddAll(ctx context.Context, src Source, added func(*record.Record) error) error {
+	for n := 0; ; n++ {
+		if n%4096 == 0 && ctx.Err() != nil {
+			return fmt.Errorf("rebuild after record %d: %w", b.global, ctx.Err())
 		}
 		r, err := src.Next()
 		if errors.Is(err, io.EOF) {
-			return b, b.End()
+			return nil
 		}
 		if err != nil {
-			return b, fmt.Errorf("rebuild after record %d: %w", b.global, err)
+			return fmt.Errorf("rebuild after record %d: %w", b.global, err)
 		}
 		if err := b.Add(r); err != nil {
-			return b, err
+			return err
+		}
+		if err := added(r); err != nil {
+			return err
 		}
 	}
 }

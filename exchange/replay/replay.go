@@ -3,12 +3,10 @@ package replay
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // Replay drives a rebuild.
@@ -19,7 +17,7 @@ type Replay struct {
 	Known    *statefile.State         // checked when the replay passes it; nil for none
 }
 
-// chunkRecords is how many records are applied between context checks and progress reports.
+// chunkRecords is how many records are applied between two progress reports.
 const chunkRecords = 1 << 14
 
 // Run replays src to its end. If records are missing, the error wraps rebuild.ErrGap or
@@ -29,28 +27,21 @@ func (p *Replay) Run(ctx context.Context, src rebuild.Source) (*rebuild.Rebuilde
 	if err != nil {
 		return nil, err
 	}
-	for n := uint64(0); ; n++ {
-		if n%chunkRecords == 0 {
-			if err := p.pause(ctx, n); err != nil {
-				return nil, err
-			}
-		}
-		r, err := src.Next()
-		if errors.Is(err, io.EOF) {
-			return b, b.End()
-		}
-		if err != nil {
-			return nil, fmt.Errorf("replay after record %d: %w", b.GlobalSeq(), err)
-		}
-		if err := b.Add(r); err != nil {
-			return nil, err
+	done := uint64(0)
+	p.report(done)
+	err = b.AddAll(ctx, src, func(r *record.Record) error {
+		if done++; done%chunkRecords == 0 {
+			p.report(done)
 		}
 		if p.Known != nil && r.GlobalSeq == p.Known.GlobalSeq {
-			if err := p.Known.Compare(b); err != nil {
-				return nil, err
-			}
+			return p.Known.Compare(b)
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
+	return b, b.End()
 }
 
 func (p *Replay) begin() (*rebuild.Rebuilder, error) {
@@ -63,12 +54,8 @@ func (p *Replay) begin() (*rebuild.Rebuilder, error) {
 	return p.After, nil
 }
 
-func (p *Replay) pause(ctx context.Context, done uint64) error {
+func (p *Replay) report(done uint64) {
 	if p.Progress != nil {
 		p.Progress(done, p.Total)
 	}
-	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("replay: %w", err)
-	}
-	return nil
 }

@@ -105,7 +105,7 @@ var allowed = map[string][]string{
 	"exchange/loss":      {"record", "storagenode/client", "storagenode/refusal"},
 	"exchange/statefile": {"internal/atomicfile", "record", "exchange/rebuild"},
 	"exchange/streams":   {"record", "exchange/rebuild", "storagenode/client", "storagenode/refusal", "storagenode/storagepb"},
-	"exchange/replay":    {"exchange/rebuild", "exchange/statefile"},
+	"exchange/replay":    {"record", "exchange/rebuild", "exchange/statefile"},
 	"exchange/subscriber": {
 		"internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/dirwatch", "storagenode/client", "storagenode/refusal", "storagenode/storagepb",
 	},
