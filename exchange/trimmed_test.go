@@ -130,11 +130,11 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	}
 	killed := config
 	killed.OutboxDir = filepath.Join(t.TempDir(), "outbox")
-	for err := errors.New("not copied"); err != nil; { // again if the outbox's keeper has just renamed a file
+	for ctx, err := bounded(t), errors.New("not copied"); err != nil; { // again if the outbox's keeper has just renamed a file
 		if err = os.RemoveAll(killed.OutboxDir); err == nil {
 			err = os.CopyFS(killed.OutboxDir, os.DirFS(config.OutboxDir))
 		}
-		if t.Context().Err() != nil {
+		if err != nil && ctx.Err() != nil {
 			t.Fatal(err)
 		}
 	}

@@ -86,9 +86,9 @@ func TestCancelOnDisconnect(t *testing.T) {
 			}
 			for _, err = s.Recv(); err == nil; _, err = s.Recv() {
 			}
-			for ; protect && f.live(t, 1) > 0 && t.Context().Err() == nil; time.Sleep(time.Millisecond) { // an aborted session ends later
+			for ctx := bounded(t); protect && f.live(t, 1) > 0 && ctx.Err() == nil; time.Sleep(time.Millisecond) { // an aborted session ends later
 			}
-			if !protect && f.live(t, 1) != 4 || f.live(t, 2) != 3 {
+			if left := f.live(t, 1); protect && left != 0 || !protect && left != 4 || f.live(t, 2) != 3 {
 				t.Errorf("%s, protected %t: %d and %d orders are left", name, protect, f.live(t, 1), f.live(t, 2))
 			}
 			for _, account := range []uint64{1, 2} {

@@ -404,9 +404,10 @@ func TestWhatAShardHasLostIsDeliveredAgain(t *testing.T) {
 				r.publish("A", "B")
 				r.drain(s)
 			}
+			ctx := bounded(t)
 			for want := len(r.published[record.MustSymbol("A")]); len(r.fake.records(record.MustSymbol("A"))) < want; time.Sleep(time.Millisecond) {
-				if t.Context().Err() != nil {
-					t.Fatal("they do not come")
+				if ctx.Err() != nil {
+					t.Fatal("the records do not arrive")
 				}
 			}
 			r.compare()
@@ -443,7 +444,7 @@ func TestWhatIsLostTwiceIsDeliveredTwice(t *testing.T) {
 	r.drain(s)
 	for range 3 {
 		r.forget("A", 1)
-		r.until("they do not come", func() bool { return len(r.fake.records(record.MustSymbol("A"))) == 3 })
+		r.until("the records do not arrive", func() bool { return len(r.fake.records(record.MustSymbol("A"))) == 3 })
 	}
 	r.compare()
 }
@@ -516,9 +517,9 @@ func TestNewInstrumentWaitsForItsShard(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for st := s.Stats(); st.State != StateRetrying; st = s.Stats() {
-		if t.Context().Err() != nil {
-			t.Fatal("the state does not tell")
+	for ctx := bounded(t); s.Stats().State != StateRetrying; {
+		if ctx.Err() != nil {
+			t.Fatal("the state never becomes retrying")
 		}
 		time.Sleep(time.Millisecond)
 	}

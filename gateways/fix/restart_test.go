@@ -112,7 +112,10 @@ func TestTheReplayWaitsForAnExchange(t *testing.T) {
 		t.Fatal(err)
 	}
 	x.calls.Store(1_000_000)
-	for err := error(nil); err == nil; time.Sleep(retryPause) {
+	for began, err := time.Now(), error(nil); err == nil; time.Sleep(retryPause) {
+		if time.Since(began) > time.Minute {
+			t.Fatal("the cached instruments never expire")
+		}
 		_, err = g.listed.Known(t.Context(), listed.Kept)
 	}
 	x.calls.Store(3)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
@@ -94,7 +95,9 @@ func TestABotTradesWithItsKey(t *testing.T) {
 		}
 	}
 	g, file, keys := s.keyed(alice, "trader/alice")
-	ctx := metadata.AppendToOutgoingContext(context.Background(), "authorization", "Bearer "+keys[0])
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+keys[0])
 	session, err := pb.NewOrderEntryClient(dial(t, g.address, credentials.NewTLS(withoutCertificate()))).Session(ctx)
 	if err != nil {
 		t.Fatal(err)
@@ -110,7 +113,7 @@ func TestABotTradesWithItsKey(t *testing.T) {
 		}
 	}
 	write(t, file, "")
-	if _, err := session.Recv(); err == nil {
+	if _, err := session.Recv(); err == nil || ctx.Err() != nil {
 		t.Error("the session goes on without its key")
 	}
 }
