@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -71,6 +72,24 @@ func TestLostOutbox(t *testing.T) {
 	mustEqual(t, "the state after the outbox was lost", last.State, state(t, x))
 	trade(x, rand.New(rand.NewPCG(2, 2)), 500)
 	mustRebuild(t, storage.Map(), closeDrained(t, x))
+}
+
+// To a start that has only the shards, a shard that the map lacks looks like lost records. Giving them up would void
+// nearly all history, so the error names the map first.
+func TestAShardMapThatLacksAShard(t *testing.T) {
+	storage := startStorage(t, 1)
+	config := testConfig(t, storage.Map())
+	last := traded(t, config, 1)
+	config.OutboxDir = filepath.Join(t.TempDir(), "outbox")
+	partial := config
+	partial.Shards = &client.Map{Cluster: "test", Shards: storage.Map().Shards[:1]}
+	partial.Instruments.Instruments = slices.DeleteFunc(slices.Clone(config.Instruments.Instruments), func(i order.Instrument) bool {
+		return partial.Shards.ShardOf(i.Symbol.String()) == nil
+	})
+	mustRefuse(t, partial, ErrDiverged, "the shard map lacks")
+
+	config.OutboxDir = filepath.Join(t.TempDir(), "outbox")
+	mustEqual(t, "the state with the whole map", last.State, state(t, open(t, config)))
 }
 
 // If the state file survives, a start notices that records were lost with the outbox.
