@@ -170,6 +170,9 @@ func (x *Exchange) Recovery() Recovery { return x.recovery }
 // Published returns the global sequence number of the last published record. It does not wait for a running request.
 func (x *Exchange) Published() uint64 { return x.outbox.Published() }
 
+// Durable returns the global sequence number up to which all records are durable.
+func (x *Exchange) Durable() uint64 { return x.delivery.Durable() }
+
 // Backlog returns Published if an external subscriber has not yet delivered the record due, and otherwise 0. Such a
 // subscriber can still deliver after this exchange has stopped.
 func (x *Exchange) Backlog(due uint64) uint64 {

@@ -5310,6 +5310,9 @@ type ConfirmRequest struct {
 	TakeoverAfter int64 `protobuf:"varint,4,opt,name=takeover_after,json=takeoverAfter,proto3" json:"takeover_after,omitempty"`
 	// The sender's last record, if a subscriber in another process is late with the delivery; else 0.
 	BacklogThrough uint64 `protobuf:"varint,5,opt,name=backlog_through,json=backlogThrough,proto3" json:"backlog_through,omitempty"`
+	// The end of a transaction up to which the sender's records are durable; 0 if unknown. The standby does not take over
+	// before it has applied them.
+	DurableThrough uint64 `protobuf:"varint,6,opt,name=durable_through,json=durableThrough,proto3" json:"durable_through,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -5375,6 +5378,13 @@ func (x *ConfirmRequest) GetTakeoverAfter() int64 {
 func (x *ConfirmRequest) GetBacklogThrough() uint64 {
 	if x != nil {
 		return x.BacklogThrough
+	}
+	return 0
+}
+
+func (x *ConfirmRequest) GetDurableThrough() uint64 {
+	if x != nil {
+		return x.DurableThrough
 	}
 	return 0
 }
@@ -5875,13 +5885,14 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\acontent\x18\x01 \x01(\fR\acontent\"\x11\n" +
 	"\x0fHandoverRequest\"6\n" +
 	"\x10HandoverResponse\x12\"\n" +
-	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xc7\x01\n" +
+	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xf0\x01\n" +
 	"\x0eConfirmRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x127\n" +
 	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x12\n" +
 	"\x04draw\x18\x03 \x01(\x04R\x04draw\x12%\n" +
 	"\x0etakeover_after\x18\x04 \x01(\x03R\rtakeoverAfter\x12'\n" +
-	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\"}\n" +
+	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12'\n" +
+	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\"}\n" +
 	"\x0fConfirmResponse\x127\n" +
 	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x12\n" +
 	"\x04draw\x18\x02 \x01(\x04R\x04draw\x12\x1d\n" +

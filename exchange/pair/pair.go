@@ -12,6 +12,9 @@
 // all streams in the shards, which fences the other exchange. It accepts no request until every lease that it or the
 // shards may have extended has expired. Both exchanges use their monotonic clocks, whose rates may differ by 5 %.
 //
+// A takeover voids the records after the first one that the standby cannot find. So each heartbeat says how far the
+// records are durable, and the standby does not take over before it has applied those.
+//
 // If both are merely slow, they could keep taking over from each other, and nobody would trade. So for a while after
 // being fenced, an exchange waits longer before it takes over, up to 8 times as long.
 package pair
@@ -101,6 +104,10 @@ type Node struct {
 	wait      backlogWait
 	standby   *exchange.Standby
 	active    *exchange.Exchange // while it is open
+
+	durable    uint64    // ConfirmRequest.DurableThrough of the active exchange, whichever that is
+	mark       uint64    // the next value of durable; see noteDurable
+	lacksSince time.Time // see lacksDurable
 
 	checkpoints atomic.Pointer[checkpoint.Dir] // nil before Run
 	refused     atomic.Bool                    // the partner rejects this exchange, because their settings differ
@@ -257,10 +264,10 @@ func (n *Node) Confirm(_ context.Context, r *pb.ConfirmRequest) (*pb.ConfirmResp
 		switch r.Role {
 		case pb.PairRole_PAIR_ROLE_ACTIVE:
 			n.confirmed, n.away, n.left, n.known = time.Now(), false, false, true
-			n.backlog, n.wait = r.BacklogThrough, backlogWait{}
+			n.backlog, n.wait, n.durable = r.BacklogThrough, backlogWait{}, cmp.Or(r.DurableThrough, n.durable)
 		case pb.PairRole_PAIR_ROLE_LEAVING:
 			n.confirmed, n.away, n.left = time.Now(), true, true // no exchange accepts requests from now on
-			n.backlog, n.wait = r.BacklogThrough, backlogWait{}
+			n.backlog, n.wait, n.durable = r.BacklogThrough, backlogWait{}, cmp.Or(r.DurableThrough, n.durable)
 		case pb.PairRole_PAIR_ROLE_STARTING:
 			n.away = r.Draw>>drawBits == 0 // a partner with an outbox resumes from it
 		}
@@ -291,7 +298,9 @@ func (n *Node) ask(ctx context.Context, role pb.PairRole) (*pb.ConfirmResponse, 
 func (n *Node) request(role pb.PairRole) *pb.ConfirmRequest {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return &pb.ConfirmRequest{Cluster: n.config.Cluster, Role: role, Draw: n.draw, TakeoverAfter: int64(n.config.TakeoverAfter), BacklogThrough: n.backlog}
+	return &pb.ConfirmRequest{
+		Cluster: n.config.Cluster, Role: role, Draw: n.draw, TakeoverAfter: int64(n.config.TakeoverAfter), BacklogThrough: n.backlog, DurableThrough: n.durable,
+	}
 }
 
 // noteRefusal logs once that the partner refuses this exchange, if the error of a confirmation says so.
@@ -305,7 +314,7 @@ func (n *Node) become(role pb.PairRole, s *exchange.Standby) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.take(role)
-	n.backlog = 0
+	n.backlog, n.durable, n.mark = 0, 0, 0
 	n.standby, n.confirmed, n.known, n.away, n.left = s, time.Now(), false, false, false
 }
 
@@ -534,7 +543,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 				continue
 			}
 		}
-		if !n.silent() || !n.reachesShards(ctx, s) || n.awaitsBacklog(s.Published()) {
+		if !n.silent() || !n.reachesShards(ctx, s) || n.awaitsBacklog(s.Published()) || n.lacksDurable(s.Published()) {
 			// A takeover needs the shards. Meanwhile the old active exchange may come back, and continue with records
 			// that only it has.
 			continue
@@ -654,7 +663,7 @@ func (n *Node) claimIfSilent() (confirmed time.Time, left, yes bool) {
 		return n.confirmed, false, false
 	}
 	n.take(pb.PairRole_PAIR_ROLE_ACTIVE)
-	n.backlog = 0
+	n.backlog, n.durable, n.mark = 0, 0, 0
 	return n.confirmed, n.left, true
 }
 
@@ -804,6 +813,7 @@ func (n *Node) sendHeartbeats(ctx context.Context) {
 			continue
 		}
 		due = n.noteBacklog(due)
+		n.noteDurable()
 		asked := time.Now()
 		answer, err := standby.confirm(ctx, n.request(pb.PairRole_PAIR_ROLE_ACTIVE), 2*every)
 		n.noteRefusal(err)

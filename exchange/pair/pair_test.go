@@ -67,9 +67,17 @@ type world struct {
 	takeoverAfter time.Duration
 	// external is exchange.Config.ExternalSubscriber.
 	external bool
+	// set and follow are exchange.Config.Instruments and Follow.
+	set    order.Set
+	follow func(context.Context, *client.Client)
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
+	return newWorldOf(t, seed, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: 1})
+}
+
+// newWorldOf returns a world with shards of one member each. Faults of store affect the first one.
+func newWorldOf(t *testing.T, seed uint64, shards ...localcluster.Shard) *world {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -77,7 +85,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	c, err := localcluster.Start(t.Context(), localcluster.Options{
 		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self, "storagenode"},
 		Args:   []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304"},
-		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: 1}},
+		Shards: shards,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -89,12 +97,21 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, net: netfault.New(seed), direct: c.Map(), logs: [2]*testlog.Buffer{{}, {}}, closeWait: 500 * time.Millisecond}
 	w.takeoverAfter = 300 * time.Millisecond
 	t.Cleanup(w.net.Close)
-	address, err := w.net.Serve(store, w.direct.Shards[0].Members[0].Address)
-	if err != nil {
+	if w.set, err = order.DefaultSet(); err != nil {
 		t.Fatal(err)
 	}
 	w.shards = &client.Map{Cluster: "test", Shards: slices.Clone(w.direct.Shards)}
-	w.shards.Shards[0].Members = []client.Member{{ID: w.direct.Shards[0].Members[0].ID, Address: address}}
+	for i, s := range w.direct.Shards {
+		host := store
+		if i > 0 {
+			host = s.Name
+		}
+		address, err := w.net.Serve(host, s.Members[0].Address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.shards.Shards[i].Members = []client.Member{{ID: s.Members[0].ID, Address: address}}
+	}
 	return w
 }
 
@@ -112,10 +129,6 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 		if addresses[i], err = w.net.Serve(name, listeners[i].Addr().String()); err != nil {
 			t.Fatal(err)
 		}
-	}
-	set, err := order.DefaultSet()
-	if err != nil {
-		t.Fatal(err)
 	}
 	for i, name := range names {
 		dial, err := w.net.Dialer(name)
@@ -147,9 +160,9 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 			defer s.Stop(0)
 			defer n.Close()
 			err := n.Run(own, exchange.Config{
-				Shards: w.shards, Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20,
-				ExternalSubscriber: w.external,
-				StorageWait:        3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait, CheckpointEvery: 100 * time.Millisecond,
+				Shards: w.shards, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20,
+				ExternalSubscriber: w.external, Follow: w.follow,
+				StorageWait: 3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait, CheckpointEvery: 100 * time.Millisecond,
 				Client: client.Options{AttemptTimeout: 300 * time.Millisecond, RetryPauseMax: 50 * time.Millisecond, Dial: options}, Log: logger,
 			}, s)
 			if err != nil && !errors.Is(err, context.Canceled) {

@@ -1,0 +1,82 @@
+package pair
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/netfault"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+// Each exchange has its own copy of the shard map. To a standby whose copy lacks a shard, that shard's records
+// look lost, and a takeover would void everything after the first of them.
+func TestNoTakeoverWithAnIncompleteShardMap(t *testing.T) {
+	const later = "IH2501"
+	w := newWorldOf(t, 1,
+		localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1},
+		localcluster.Shard{Name: "s2", Instruments: []string{later}, Replicas: 1})
+	whole := w.shards
+	w.shards = &client.Map{Cluster: whole.Cluster, Shards: whole.Shards[:1:1]}
+	at := slices.IndexFunc(w.set.Instruments, func(i order.Instrument) bool { return i.Symbol.String() == later })
+	terms := w.set.Instruments[at]
+	w.set.Instruments = slices.Delete(w.set.Instruments, at, at+1)
+	corrected := make(chan struct{})
+	w.follow = func(ctx context.Context, c *client.Client) {
+		select {
+		case <-corrected:
+			c.Extend(whole)
+		case <-ctx.Done():
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	until := func(what string, holds func() bool) {
+		t.Helper()
+		for ; !holds(); time.Sleep(time.Millisecond) {
+			if ctx.Err() != nil {
+				t.Fatalf("%s: never\n%s\n\n%s", what, w.logs[0], w.logs[1])
+			}
+		}
+	}
+	w.takeoverAfter = time.Second // so that a busy machine causes no takeover of its own
+	w.start(ctx, &running)
+	x := w.fund()
+	active, _, other := w.connect(x)
+	standby := 1 - active
+	awaitStandby(t, other)
+
+	x.Client().Extend(whole)
+	if _, err := x.Router().ListInstrument(terms); err != nil {
+		t.Fatal(err)
+	}
+	opened := x.Router().OpenAccount(3)
+	if opened.Reason != risk.OK {
+		t.Fatal(opened.Reason)
+	}
+	until("the standby hears that the account is durable", func() bool {
+		n := w.nodes[standby]
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return n.durable >= opened.GlobalSeq
+	})
+	defer w.net.Impose(netfault.Fault{Blackhole: true}, netfault.Both(names[0], names[1])...)()
+	tookOver := func() bool { return w.current[standby].Load() != nil }
+	until("the standby says why it waits", func() bool {
+		return tookOver() || strings.Contains(w.logs[standby].String(), "check that the shard map lists")
+	})
+	close(corrected)
+	until("the standby takes over", tookOver)
+	if a, _ := w.current[standby].Load().Router().Account(3); a.ID != 3 {
+		t.Errorf("a durable account is lost:\n%s", w.logs[standby])
+	}
+}
