@@ -67,7 +67,7 @@ var samples = []struct {
 	{desc("compaction_failures_total", "Compactions abandoned because a table is damaged or the disk is full."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.compactionFailures })},
 	{desc("gets_total", "Searches by id."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.gets })},
 	{desc("get_blocks_total", "Table blocks read by searches."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.getBlocks })},
-	{desc("get_blocks_in_vain_total", "Table blocks that a search read without finding a match."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.getWasted })},
+	{desc("get_block_misses_total", "Table blocks that a search read without finding a match."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.getWasted })},
 	{desc("scans_total", "Scans started."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.scans })},
 	{desc("corrupt_reads_total", "Reads that hit a damaged table."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.corruptReads })},
 	{desc("snapshots_total", "Snapshots persisted."), prometheus.CounterValue, counter(func(m *metrics) *atomic.Uint64 { return &m.snapshots })},

@@ -145,7 +145,7 @@ groups:
           summary: The next start of {{ $labels.pod }} would replay {{ $value | humanize }} records.
           runbook: docs/alerts.md#countinghousecheckpointold
       - alert: CountinghouseCheckpointFalse
-        expr: countinghouse_exchange_false_checkpoints_total > 0
+        expr: countinghouse_exchange_checkpoint_mismatches_total > 0
         labels: {severity: critical}
         annotations:
           summary: Books or accounts of {{ $labels.pod }} are not what its records say.

@@ -105,8 +105,8 @@ var (
 	droppedDesc      = desc("dropped_records_total", "Records lost under the policy drop.")
 	replayDesc       = desc("unsaved_records", "Records since the newest checkpoint, which the next start replays.")
 	ageDesc          = desc("checkpoint_age_seconds", "Age of the newest checkpoint; 0 before the first.")
-	unprovedDesc     = desc("unproved_records", "Records since the newest checkpoint that a replay has confirmed.")
-	falseDesc        = desc("false_checkpoints_total", "Checkpoints that differ from a replay of their records.")
+	unprovedDesc     = desc("unverified_records", "Records since the newest checkpoint that a replay has confirmed.")
+	falseDesc        = desc("checkpoint_mismatches_total", "Checkpoints that differ from a replay of their records.")
 	backlogDesc      = desc("backlog_refused_total", "Requests refused because the outbox had no room.")
 	outboxFreeDesc   = desc("outbox_free_records", "Records that fit before the outbox's quota is used up.")
 	outboxUsedDesc   = desc("outbox_used_bytes", "Size of the outbox's files.")
@@ -119,7 +119,7 @@ var (
 	liveOrdersDesc   = desc("live_orders", "Orders that rest in all books.")
 	waitingDesc      = desc("waiting_orders", "Orders that wait for their trigger prices, in all instruments.")
 	waitsDesc        = desc("durable_waits", "Requests that wait for durability.")
-	subscribersDesc  = desc("subscribers", "Books and Executions streams that are open.")
+	subscribersDesc  = desc("subscriptions", "Books and Executions streams that are open.")
 )
 
 // Describe implements prometheus.Collector.
