@@ -83,6 +83,7 @@ import (
 	"errors"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // Errors that callers handle; test with errors.Is. Every error names the file.
@@ -96,7 +97,7 @@ var (
 	// ErrDamaged means that a file is corrupt.
 	ErrDamaged = files.ErrDamaged
 	// ErrVersion means that a file was written by a later version.
-	ErrVersion = errors.New("unknown version")
+	ErrVersion = record.ErrVersion
 	// ErrCursorInUse means that a live reader holds the cursor.
 	ErrCursorInUse = errors.New("cursor is in use")
 	// ErrNotFound means that there is no outbox or cursor of that name.

@@ -75,7 +75,7 @@ func Load(outboxDir, cluster string) (*State, error) {
 	}
 	switch {
 	case read.Format != stateFormat:
-		return nil, fmt.Errorf("state file %s: format %d; this build reads %d", s.path, read.Format, stateFormat)
+		return nil, fmt.Errorf("state file %s: %w: format %d; this build reads %d", s.path, record.ErrVersion, read.Format, stateFormat)
 	case read.Cluster != cluster:
 		return nil, fmt.Errorf("state file %s: belongs to cluster %q, this is %q: name another outbox directory", s.path, read.Cluster, cluster)
 	}

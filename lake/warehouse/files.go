@@ -25,6 +25,8 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
+
+	"github.com/countinghouse/countinghouse/internal/atomicfile"
 )
 
 // files is the storage of a lake. The context of open bounds every operation on the file
@@ -278,13 +280,5 @@ func createLinked(path string, content []byte) error {
 	if err := os.Link(tmp.Name(), path); err != nil {
 		return err // wraps fs.ErrExist
 	}
-	return syncDir(dir)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return atomicfile.SyncDir(dir)
 }

@@ -261,8 +261,6 @@ const (
 	candidateBytesMax = 1<<10 - stateHead - stateTail // so that a state fits into a page
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 func (st state) encode() []byte {
 	le := binary.LittleEndian
 	b := append(make([]byte, 0, stateHead+len(st.candidate)+stateTail), stateMagic...)
@@ -272,7 +270,7 @@ func (st state) encode() []byte {
 	b = le.AppendUint64(b, st.term)
 	b = le.AppendUint64(b, st.voteTerm)
 	b = append(b, st.candidate...)
-	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
+	return le.AppendUint32(b, crc32.Checksum(b, record.Castagnoli))
 }
 
 // decodeState decodes the state at the start of b and returns the rest of b. Errors
@@ -283,7 +281,7 @@ func decodeState(b []byte) (st state, rest []byte, err error) {
 		return st, b, fmt.Errorf("%w: %d bytes that are not a term and vote", record.ErrCorrupt, len(b))
 	}
 	end := stateHead + int(le.Uint16(b[10:]))
-	if len(b) < end+stateTail || crc32.Checksum(b[:end], castagnoli) != le.Uint32(b[end:]) {
+	if len(b) < end+stateTail || crc32.Checksum(b[:end], record.Castagnoli) != le.Uint32(b[end:]) {
 		return st, b, fmt.Errorf("%w: the checksum does not match", record.ErrCorrupt)
 	}
 	if v := le.Uint16(b[8:]); v != stateVersion {

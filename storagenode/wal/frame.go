@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // A frame is a header of frameHeaderSize bytes, the entry's extensions, its
@@ -40,8 +42,6 @@ const (
 )
 
 const flagGroupEnd = 1
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // frameHeader is a frame's header without its checksums.
 type frameHeader struct {
@@ -87,11 +87,11 @@ func appendFrame(dst []byte, h *frameHeader, ext, data []byte, salt uint64) []by
 }
 
 func headCRC(f []byte, salt uint64) uint32 {
-	return crc32.Update(uint32(salt), castagnoli, f[4:frameHeaderSize])
+	return crc32.Update(uint32(salt), record.Castagnoli, f[4:frameHeaderSize])
 }
 
 func bodyCRC(body []byte, salt uint64) uint32 {
-	return crc32.Update(uint32(salt>>32), castagnoli, body)
+	return crc32.Update(uint32(salt>>32), record.Castagnoli, body)
 }
 
 // parseHeader reads the header at the start of b. It returns false unless the header's

@@ -79,7 +79,7 @@ func (h *segmentHeader) put(page []byte) {
 }
 
 func putHeaderCRC(page []byte) {
-	binary.LittleEndian.PutUint32(page[124:], crc32.Checksum(page[:124], castagnoli))
+	binary.LittleEndian.PutUint32(page[124:], crc32.Checksum(page[:124], record.Castagnoli))
 }
 
 // parseSegmentHeader reads the header in b. path and id are those of the file.
@@ -93,7 +93,7 @@ func parseSegmentHeader(path string, id uint64, b []byte) (segmentHeader, error)
 	if string(b[:8]) != segmentMagic {
 		return bad("magic is %q, not %q", b[:8], segmentMagic)
 	}
-	if crc32.Checksum(b[:124], castagnoli) != binary.LittleEndian.Uint32(b[124:]) {
+	if crc32.Checksum(b[:124], record.Castagnoli) != binary.LittleEndian.Uint32(b[124:]) {
 		return bad("checksum does not match")
 	}
 	if v := binary.LittleEndian.Uint16(b[8:]); v != FormatVersion {
