@@ -63,7 +63,7 @@ func TestLostOutbox(t *testing.T) {
 	}
 	declared := config
 	declared.Init = true
-	mustRefuse(t, declared, ErrDiverged, "Init", "--init")
+	mustRefuse(t, declared, ErrDiverged, "--init")
 
 	x := open(t, config)
 	if r := x.Recovery(); !r.StateChecked || r.FromOutbox || r.GlobalSeq != last.State.GlobalSeq {

@@ -41,7 +41,7 @@ func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.
 
 // errTrimmedStart returns the error for a start whose first records were trimmed, and that has no checkpoint.
 func errTrimmedStart(own checkpoint.Dir, left error) error {
-	return fmt.Errorf("%w: %w. No checkpoint covers them: restore the files of %s, or fetch a checkpoint from an exporter with Archives (--checkpoints-from)",
+	return fmt.Errorf("%w: %w. No checkpoint covers them: restore the files of %s, or fetch a checkpoint from an exporter with --checkpoints-from",
 		ErrNoCheckpoint, left, own.Path)
 }
 

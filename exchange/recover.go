@@ -185,7 +185,7 @@ func (r *recovery) holdDelivery() (err error) {
 	}
 	r.hold, err = outbox.HoldSubscriber(r.config.OutboxDir)
 	if errors.Is(err, outbox.ErrSubscribed) {
-		return fmt.Errorf("%w: end it, or leave the delivery to it with ExternalSubscriber (--subscriber=external)", err)
+		return fmt.Errorf("%w: end it, or leave the delivery to it with --subscriber=external", err)
 	}
 	return err
 }
@@ -206,7 +206,7 @@ func (r *recovery) shardsNeeded() string {
 	case r.known.NeedsShards:
 		return "the machine went down since the outbox was last checked, and only the shards know what it lost"
 	case r.empty() && !r.config.Init:
-		return "the outbox is empty; if this is the cluster's first start and nothing is stored, declare it with Init (--init)"
+		return "the outbox is empty; if this is the cluster's first start and nothing is stored, declare it with --init"
 	case r.history.Reader.Cursor() > r.after():
 		return fmt.Sprintf("the outbox holds no records before %d any more", r.history.Reader.Cursor()+1)
 	case r.outbox.Published() < r.after():
@@ -282,7 +282,7 @@ func (r *recovery) checkAhead() error {
 	case stored <= own:
 		return nil
 	case r.empty() && r.config.Init:
-		return fmt.Errorf("%w: Init declares a first start, but the shards hold records up to global sequence number %d: start without Init (--init) to continue from there",
+		return fmt.Errorf("%w: --init declares a first start, but the shards hold records up to global sequence number %d: start without it to continue from there",
 			ErrDiverged, stored)
 	case !r.empty() && !r.known.NeedsShards:
 		return r.behind(stored, own, " although the machine did not go down")

@@ -263,8 +263,8 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 		out.Records[records[i].Instrument] = records[i].HistoryCut().Records
 	}
 	if !r.config.AcceptLoss {
-		return fmt.Errorf("%w, so %s cannot be replayed. Either the shard map lacks a shard or an instrument: add it. "+
-			"Or records were lost with an outbox: bring that back, or give them up with AcceptLoss (--accept-loss)", cause, out)
+		return fmt.Errorf("%w, so %s cannot be replayed. Either the shard map lacks a shard: add it. "+
+			"Or records were lost with an outbox: bring that back, or give them up with --accept-loss", cause, out)
 	}
 	if !r.outbox.Reserve(len(records)) {
 		return fmt.Errorf("%w; the outbox has no room for the %d records of the cut", cause, len(records))

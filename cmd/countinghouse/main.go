@@ -34,10 +34,10 @@ func newRoot() *cobra.Command {
 	s := &settings{format: output.Human}
 	root := &cobra.Command{
 		Use:   "countinghouse",
-		Short: "Keeps every notification of an exchange, exactly once, without making trading wait",
-		Long: "Keeps every notification of an exchange, exactly once, without making trading wait.\n\n" +
+		Short: "An exchange that stores every record exactly once, without making trading wait",
+		Long: "An exchange that stores every record exactly once, without making trading wait.\n\n" +
 			"Exit codes: 0 all is well; 1 the work was done, and something is wrong, such as a lost record;\n" +
-			"2 the command's words or a file it was given are wrong; 3 a server does not answer; 130 interrupted.",
+			"2 a flag, an argument or a file is wrong; 3 a server does not answer; 130 interrupted.",
 		Version: version.String(),
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },

@@ -244,7 +244,7 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 
 var (
 	errGrantVoid  = errors.New("the exchange has started again")
-	errNextTenure = errors.New("the tenure's sessions are used up")
+	errNextTenure = errors.New("the session numbers are used up")
 	errNewShard   = errors.New("there is a new shard")
 )
 
@@ -280,7 +280,7 @@ func (p *Process) senderStopped(grant *Grant, shard string, err error, cancel co
 		cancel(err)
 		return
 	case errors.Is(err, ErrSessions):
-		log.Warn("the shard senders take the next tenure")
+		log.Warn("the session numbers are used up: the shard senders reopen their streams")
 		cancel(errNextTenure)
 		return
 	}
