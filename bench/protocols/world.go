@@ -9,11 +9,14 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/bench/child"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/web"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -79,8 +82,14 @@ func (w *world) openAccount(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	accounts := pb.NewAccountsClient(w.conn)
-	if _, err := accounts.OpenAccount(ctx, &pb.OpenAccountRequest{Account: account}, grpc.WaitForReady(true)); err != nil {
-		return fmt.Errorf("%w: %s", err, w.exchange.LogTail(0))
+	for { // the exchange listens before it has recovered
+		_, err := accounts.OpenAccount(ctx, &pb.OpenAccountRequest{Account: account}, grpc.WaitForReady(true))
+		if err == nil {
+			break
+		}
+		if status.Code(err) != codes.Unavailable || !sleep.For(ctx, 10*time.Millisecond) {
+			return fmt.Errorf("%w: %s", err, w.exchange.LogTail(0))
+		}
 	}
 	_, err := accounts.Deposit(ctx, &pb.CashRequest{Account: account, Amount: 1_000_000_000_00})
 	return err
