@@ -72,9 +72,9 @@ check: chart ## formatting, vet, lint, the chart, stale generated code
 	$(GO) -C bench vet ./...
 	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	$(MAKE) --no-print-directory generate
-	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml api config $(CHART)/files $(CHART)/crds docs/metrics.md docs/flags.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
+	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml api config $(CHART)/files $(CHART)/crds docs/metrics.md docs/flags.md docs/performance.svg bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
 
-generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, lists of metrics and flags for docs/
+generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, metrics, flags and benchmark tables for the docs
 	$(TOOL) buf lint
 	$(TOOL) buf generate
 	$(TOOL) buf generate --template buf.gen.openapi.yaml
@@ -83,6 +83,7 @@ generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC
 	cp config/crd/countinghouse.io_instrumentshards.yaml $(CHART)/crds/instrumentshards.yaml
 	cp config/rbac/role.yaml $(CHART)/files/role.yaml
 	$(GO) test ./internal/docs -run 'Page$$' -rewrite
+	$(GO) -C bench run ./results/generate
 
 helm: ## Helm 3 and 4 in bin/, built from Go modules (minutes the first time)
 	@mkdir -p $(BIN)

@@ -9,12 +9,10 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -34,6 +32,7 @@ import (
 	"github.com/countinghouse/countinghouse/bench/protocols"
 	"github.com/countinghouse/countinghouse/bench/reads"
 	"github.com/countinghouse/countinghouse/bench/recovery"
+	"github.com/countinghouse/countinghouse/bench/results"
 	"github.com/countinghouse/countinghouse/bench/waiting"
 )
 
@@ -159,30 +158,19 @@ func (o *options) runAll(ctx context.Context, chosen []measure.Suite, stdout, st
 		}
 	}
 	if o.quick {
-		return measure.WriteJSON(filepath.Join(o.out, "quick.json"), quickReport(machine, reports))
+		return measure.WriteJSON(filepath.Join(o.out, results.Quick), quickReport(machine, reports))
 	}
 	return o.draw(stderr)
 }
 
 // draw writes the documentation's chart, once all suites in it have been measured.
 func (o *options) draw(stderr io.Writer) error {
-	var reports []measure.Report
-	for _, s := range suites {
-		var r measure.Report
-		b, err := os.ReadFile(filepath.Join(o.out, s.Name+".json"))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err == nil {
-			err = json.Unmarshal(b, &r)
-		}
-		if err != nil {
-			return err
-		}
-		reports = append(reports, r)
+	reports, err := results.Load(o.out)
+	if err != nil {
+		return err
 	}
 	var svg bytes.Buffer
-	err := picture.Draw(&svg, reports)
+	err = picture.Draw(&svg, reports)
 	if errors.Is(err, picture.ErrMissing) {
 		_, err = fmt.Fprintf(stderr, "no picture yet: %v\n", err)
 		return err

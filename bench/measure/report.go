@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -95,26 +96,40 @@ func (r *Report) Print(w io.Writer) error {
 	if _, err := fmt.Fprintf(w, "  %.1f %% of the processor time that was wanted meanwhile, the host gave to others\n", r.Stolen); err != nil {
 		return err
 	}
-	for start := 0; start < len(r.Points); {
-		end := start
-		for end < len(r.Points) && r.Points[end].Case == r.Points[start].Case && r.Points[end].Unit == r.Points[start].Unit {
-			end++
-		}
-		if err := printCase(w, r.Points[start:end]); err != nil {
+	for points := range r.cases() {
+		if err := printCase(w, points); err != nil {
 			return err
 		}
-		start = end
 	}
 	return printLegend(w, r.Points)
 }
 
-func printCase(w io.Writer, points []Point) error {
-	var ours *Point
-	for i := range points {
-		if points[i].Ours && ours == nil {
-			ours = &points[i]
+// cases yields the points of each case.
+func (r *Report) cases() iter.Seq[[]Point] {
+	return func(yield func([]Point) bool) {
+		for rest := r.Points; len(rest) > 0; {
+			n := 1
+			for n < len(rest) && rest[n].Case == rest[0].Case && rest[n].Unit == rest[0].Unit {
+				n++
+			}
+			if !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
 		}
 	}
+}
+
+// firstOurs returns the first of our contestants, or nil.
+func firstOurs(points []Point) *Point {
+	if i := slices.IndexFunc(points, func(p Point) bool { return p.Ours }); i >= 0 {
+		return &points[i]
+	}
+	return nil
+}
+
+func printCase(w io.Writer, points []Point) error {
+	ours := firstOurs(points)
 	_, _ = fmt.Fprintf(w, "\n  %s\n", points[0].Case)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	_, _ = fmt.Fprintf(t, "  \t%s\tmin–max\tours/it\tp50\tp99\tp99.9\tmax\t\n", points[0].Unit)
@@ -147,25 +162,30 @@ func latencies(l *Latency) string {
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t", span(l.P50), span(l.P99), span(l.P999), span(l.Max))
 }
 
+// more lists the further figures of a point.
+func more(p *Point) string {
+	var parts []string
+	for _, name := range sortedKeys(p.More) {
+		parts = append(parts, name+" "+Number(p.More[name]))
+	}
+	return strings.Join(parts, "; ")
+}
+
 // printMore writes the further figures of a case.
 func printMore(w io.Writer, points []Point) error {
 	for _, p := range points {
-		var parts []string
-		for _, name := range sortedKeys(p.More) {
-			parts = append(parts, name+" "+Number(p.More[name]))
-		}
-		if len(parts) == 0 {
+		if len(p.More) == 0 {
 			continue
 		}
-		if err := printWrapped(w, "    "+p.System+": ", strings.Join(parts, "; ")); err != nil {
+		if err := printWrapped(w, "    "+p.System+": ", more(&p)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// printLegend writes each distinct note on the contestants once.
-func printLegend(w io.Writer, points []Point) error {
+// legend yields each distinct note once, after the contestants that it is about.
+func legend(points []Point) iter.Seq2[string, string] {
 	var texts []string
 	systems := map[string][]string{}
 	for _, p := range points {
@@ -178,14 +198,22 @@ func printLegend(w io.Writer, points []Point) error {
 		}
 		systems[text] = append(systems[text], p.System)
 	}
-	for i, text := range texts {
-		head := "  " + strings.Join(systems[text], ", ") + ": "
-		if i == 0 {
-			head = "\n" + head
+	return func(yield func(string, string) bool) {
+		for _, text := range texts {
+			if !yield(strings.Join(systems[text], ", "), text) {
+				return
+			}
 		}
-		if err := printWrapped(w, head, text); err != nil {
+	}
+}
+
+func printLegend(w io.Writer, points []Point) error {
+	before := "\n  "
+	for systems, text := range legend(points) {
+		if err := printWrapped(w, before+systems+": ", text); err != nil {
 			return err
 		}
+		before = "  "
 	}
 	return nil
 }

@@ -1,0 +1,35 @@
+// Command generate writes RESULTS.md and the picture in the documentation from the published run. It runs in the folder
+// bench.
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/countinghouse/countinghouse/bench/picture"
+	"github.com/countinghouse/countinghouse/bench/results"
+)
+
+func main() {
+	if err := generate(); err != nil {
+		fmt.Fprintln(os.Stderr, "generate:", err)
+		os.Exit(1)
+	}
+}
+
+func generate() error {
+	reports, err := results.Load("results")
+	if err != nil {
+		return err
+	}
+	var svg bytes.Buffer
+	if err := picture.Draw(&svg, reports); err != nil {
+		return err
+	}
+	return errors.Join(
+		os.WriteFile("RESULTS.md", []byte(results.Page(reports)), 0o644),
+		os.WriteFile("../docs/performance.svg", svg.Bytes(), 0o644),
+	)
+}
