@@ -4,6 +4,7 @@ package answers
 
 import (
 	"slices"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/countinghouse/countinghouse/internal/prefetch"
@@ -94,11 +95,11 @@ func (a *List) extend() {
 }
 
 // Chunks returns all answers, oldest first. They share memory with the exchange and must not
-// be modified.
+// be modified. Several goroutines may call it at once, while none adds answers.
 func (a *List) Chunks() [][]Answer {
 	all := make([][]Answer, 0, len(a.old.chunks)+len(a.young.chunks))
 	for _, g := range []*generation{&a.old, &a.young} {
-		g.shared = len(g.chunks)
+		atomic.StoreInt32(&g.shared, int32(len(g.chunks)))
 		for i, chunk := range g.chunks {
 			n := min(g.count-uint(i)*answersChunk, answersChunk)
 			all = append(all, chunk[:n:n])
@@ -124,7 +125,7 @@ type generation struct {
 	chunks []*[answersChunk]Answer
 	last   *[answersChunk]Answer // of chunks
 	// The first shared chunks were returned by Chunks. A checkpoint may still read them, so they are never reused.
-	shared int
+	shared int32
 	spare  []*[answersChunk]Answer // of a forgotten generation
 	count  uint
 	slots  *[answersSlots]uint32
