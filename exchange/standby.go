@@ -42,6 +42,7 @@ type Standby struct {
 	saved       checkpoint.Newest
 	spare       atomic.Pointer[outbox.Spare] // nil unless it is one of a pair
 
+	needed  atomic.Uint64 // see Need
 	hurry   chan struct{} // see Reaches
 	end     context.CancelFunc
 	ended   sync.WaitGroup
@@ -216,8 +217,12 @@ func (s *Standby) read(ctx context.Context, f *streams.Follower) error {
 // run follows until ctx ends, or until the records can not be applied.
 func (s *Standby) run(ctx context.Context, f *streams.Follower) {
 	saved, at := s.lag.Published(), time.Now()
-	loggedAt := time.Time{}
+	loggedAt, needed := time.Time{}, uint64(0)
 	for ctx.Err() == nil {
+		if now := s.needed.Load(); now != needed {
+			needed = now
+			f.LookAgain()
+		}
 		err := s.read(ctx, f)
 		switch {
 		case permanent(err):
@@ -352,6 +357,10 @@ func (s *Standby) Reaches(ctx context.Context, d time.Duration) bool {
 	}
 	return true
 }
+
+// Need tells the standby that a takeover waits for the records up to global, which are durable. If it is stuck at a
+// missing record, it looks for a history cut at once instead of after its pause.
+func (s *Standby) Need(global uint64) { s.needed.Store(global) }
 
 // Failed is closed when the standby can not follow any more. Err then says why.
 func (s *Standby) Failed() <-chan struct{} { return s.failed }

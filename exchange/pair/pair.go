@@ -265,9 +265,11 @@ func (n *Node) Confirm(_ context.Context, r *pb.ConfirmRequest) (*pb.ConfirmResp
 		case pb.PairRole_PAIR_ROLE_ACTIVE:
 			n.confirmed, n.away, n.left, n.known = time.Now(), false, false, true
 			n.backlog, n.wait, n.durable = r.BacklogThrough, backlogWait{}, cmp.Or(r.DurableThrough, n.durable)
+			n.lacksSince = time.Time{}
 		case pb.PairRole_PAIR_ROLE_LEAVING:
 			n.confirmed, n.away, n.left = time.Now(), true, true // no exchange accepts requests from now on
 			n.backlog, n.wait, n.durable = r.BacklogThrough, backlogWait{}, cmp.Or(r.DurableThrough, n.durable)
+			n.lacksSince = time.Time{}
 		case pb.PairRole_PAIR_ROLE_STARTING:
 			n.away = r.Draw>>drawBits == 0 // a partner with an outbox resumes from it
 		}

@@ -191,6 +191,9 @@ func (f *Follower) advance(whole []*record.Record) {
 	f.missing = 0
 }
 
+// LookAgain makes the next Read look past a missing record without a pause, for a history cut.
+func (f *Follower) LookAgain() { f.lookAgain = time.Time{} }
+
 // readsPast reports whether it is time to read past the missing record.
 func (f *Follower) readsPast(missing uint64) bool {
 	now := time.Now()
