@@ -324,10 +324,14 @@ func TestAnAccountIsOpenedLater(t *testing.T) {
 	}
 	b.send(limit + "11=now|38=1|44=3900|1=77|")
 	b.next("35=8|150=0|11=now|1=77|")
-	copy.receive() // the order's status, or its report
+	copy.next("35=8|11=now|") // the order's status, or its report
 	b.send(limit + "11=again|38=1|44=3900|1=77|")
 	b.next("35=8|11=again|")
-	copy.next("35=8|150=0|11=again|")
+	m := copy.receive()
+	if strings.Contains(m, "|11=now|") { // it got both
+		m = copy.receive()
+	}
+	copy.check(m, "35=8|150=0|11=again|")
 }
 
 // A client that starts a new session also gets the reports of a contract that was delisted since, and can request its trades.
