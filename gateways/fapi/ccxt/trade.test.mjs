@@ -55,7 +55,7 @@ test('market data', async () => {
   const book = await x.fetchOrderBook(s)
   assert.ok(book.bids[0][0] < book.asks[0][0])
   const [trade] = await until('a trade', async () => { const all = await x.fetchTrades(s, undefined, 1); return all.length && all })
-  assert.ok(trade.price > 3000 && trade.amount >= 1 && trade.cost === trade.price * trade.amount * 300, JSON.stringify(trade))
+  assert.ok(trade.price > 3000 && trade.amount >= 1 && Math.abs(trade.cost - trade.price * trade.amount * 300) < 0.001, JSON.stringify(trade))
   const bars = await x.fetchOHLCV(s, '1m')
   assert.ok(bars.length && bars.every(([, open, high, low, close]) => low <= Math.min(open, close) && high >= Math.max(open, close)))
   const ticker = await x.fetchTicker(s)
