@@ -74,6 +74,8 @@ func (tr *trader) start(t *testing.T, exchange string, lags ...string) {
 				Name:            traderName, Image: tr.c.traderImage, ImagePullPolicy: corev1.PullIfNotPresent,
 				Args:         []string{"--exchange=" + exchange, "--lag-metrics=" + strings.Join(lags, ","), "--rate=300", "--tls=/tls"},
 				VolumeMounts: []corev1.VolumeMount{{Name: "tls", MountPath: "/tls", ReadOnly: true}},
+				// Without a request the trader gets a processor last, and blames the exchange for its own delays.
+				Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: quantity("200m")}},
 			}},
 			Volumes: []corev1.Volume{{Name: "tls", VolumeSource: corev1.VolumeSource{Projected: certificates()}}},
 		},

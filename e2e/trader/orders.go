@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	// workers is the number of concurrent requests, so that one that waits for an absent exchange does not hold up the
-	// rest.
-	workers = 8
+	// workers is the number of concurrent requests. The trader keeps its rate only while answers take less than
+	// workers / rate, and on a busy machine they take 100 ms and more for seconds on end.
+	workers = 128
 	// restingMax is the number of orders that rest before the oldest is cancelled.
 	restingMax = 200
 	// accountCash is what an account starts with, in minor units.
