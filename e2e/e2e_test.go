@@ -74,6 +74,7 @@ func TestEverything(t *testing.T) {
 		{"node-paused", s.pauseNode, false},
 		{"node-stopped", s.stopNode, false},
 		{"exchange-restarted", s.restartExchange, false},
+		{"shard-added", s.addShard, true},
 		{"shards-deleted", s.deleteShards, true},
 		{"uninstall", s.uninstall, true},
 		{"namespace-deleted", s.deleteNamespace, true},
@@ -483,6 +484,30 @@ func (s *suite) otherLeader(t *testing.T, than string) {
 		}
 		return nil
 	})
+}
+
+// addShard creates a shard while the exchange runs, which must learn of it without a restart.
+func (s *suite) addShard(t *testing.T) {
+	later := newShard("later", "X2")
+	later.Spec.Replicas = 1
+	later.Spec.Storage.Retention.WhenDeleted = v1.RetentionDelete
+	if err := s.Create(t.Context(), later); err != nil {
+		t.Fatal(err)
+	}
+	s.settled(t, namespace, later.Name)
+	began := time.Now()
+	await(t, 20*time.Second, "the exchange knows the shard", func(ctx context.Context) error {
+		known, err := s.metric(ctx, exchangeName+"-0:7071", `countinghouse_shards_members{shard="later"}`)
+		if err == nil && known != 1 {
+			err = fmt.Errorf("it knows %v members", known)
+		}
+		return err
+	})
+	t.Logf("the exchange knew the shard %.1f s after it was ready", time.Since(began).Seconds())
+	if err := s.Delete(t.Context(), later); err != nil {
+		t.Fatal(err)
+	}
+	s.gone(t, later)
 }
 
 // deleteShards deletes shards under both retention policies.
