@@ -24,7 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -195,7 +195,7 @@ func (w *world) mayDial(source *identity.Source) error {
 		return nil
 	}
 	if want := (identity.Identity{Cluster: "demo", Role: identity.Operator}); source == nil || source.Self() != want {
-		return refusal.ErrUnavailable
+		return rpcerr.ErrUnavailable
 	}
 	return nil
 }
@@ -204,7 +204,7 @@ func (w *world) mayDial(source *identity.Source) error {
 func (w *world) Status(_ context.Context, id string) (*storagepb.StatusResponse, error) {
 	data := w.certs.mounted[id]
 	if data == nil {
-		return nil, refusal.ErrUnavailable
+		return nil, rpcerr.ErrUnavailable
 	}
 	bundle, err := certificates.ParseBundle(data[identity.TrustFile])
 	if err != nil {

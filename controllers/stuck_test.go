@@ -20,7 +20,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -389,7 +389,7 @@ type keeper struct {
 
 func (k *keeper) AssignInstruments(context.Context, []string) error {
 	k.records++
-	return refusal.New(storagepb.Code_CODE_INVALID, "instrument IC2501 holds %d records and can not be taken off the shard's list", k.records)
+	return rpcerr.New(storagepb.Code_CODE_INVALID, "instrument IC2501 holds %d records and can not be taken off the shard's list", k.records)
 }
 
 // An instrument that the shard can not give up does not block the replacement of pods.

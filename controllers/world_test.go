@@ -33,7 +33,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -540,7 +540,7 @@ func (w *world) Leader(context.Context) (*storagepb.StatusResponse, error) {
 	running := w.running()
 	if !w.formed || len(running) < w.quorum() {
 		w.leader = ""
-		return nil, refusal.ErrUnavailable
+		return nil, rpcerr.ErrUnavailable
 	}
 	if !slices.Contains(running, w.leader) {
 		w.leader = running[0]
@@ -558,7 +558,7 @@ func (w *world) Leader(context.Context) (*storagepb.StatusResponse, error) {
 
 func (w *world) change(index uint64, do func()) error {
 	if index != w.index {
-		return refusal.ErrInvalid
+		return rpcerr.ErrInvalid
 	}
 	do()
 	w.index++
@@ -575,14 +575,14 @@ func (w *world) AddLearner(_ context.Context, id, address string, index uint64) 
 
 func (w *world) Promote(_ context.Context, id string, index uint64) error {
 	if w.patient[id]--; w.patient[id] > 0 {
-		return refusal.ErrUnavailable
+		return rpcerr.ErrUnavailable
 	}
 	return w.change(index, func() { w.members[id].Voter = true })
 }
 
 func (w *world) Remove(_ context.Context, id string, index uint64) error {
 	if id == w.leader {
-		return refusal.ErrInvalid
+		return rpcerr.ErrInvalid
 	}
 	running := w.running()
 	left, voters := len(running), w.voters()
@@ -593,7 +593,7 @@ func (w *world) Remove(_ context.Context, id string, index uint64) error {
 		}
 	}
 	if left < voters/2+1 {
-		return refusal.ErrInvalid
+		return rpcerr.ErrInvalid
 	}
 	return w.change(index, func() {
 		w.did(decide.StepLeave, id)
@@ -609,7 +609,7 @@ func (w *world) TransferLeadership(context.Context, string) error {
 			return w.write(nil)
 		}
 	}
-	return refusal.ErrUnavailable
+	return rpcerr.ErrUnavailable
 }
 
 func (w *world) SafeToRestart(_ context.Context, id string) (bool, string, error) {

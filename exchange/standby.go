@@ -21,7 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // followPause is how long a standby waits before it asks the shards for new records again.
@@ -111,8 +111,8 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	s.router.Bind(new(router.Lease)) // so that it refuses everything but queries
 	s.gateway = gateway.New(&s.lag, gateway.Options{HeadroomRecords: -1})
 	f, err := s.begin(ctx, config.fromPartner)
-	if errors.Is(err, refusal.ErrTrimmed) {
-		if f, err = s.begin(ctx, config.fromArchives); errors.Is(err, refusal.ErrTrimmed) {
+	if errors.Is(err, rpcerr.ErrTrimmed) {
+		if f, err = s.begin(ctx, config.fromArchives); errors.Is(err, rpcerr.ErrTrimmed) {
 			err = errTrimmedStart(s.checkpoints, err)
 		}
 	}
@@ -154,7 +154,7 @@ func (s *Standby) begin(ctx context.Context, fetchNewer fetcher) (*streams.Follo
 
 // permanent reports whether a standby can never recover from err.
 func permanent(err error) bool {
-	return errors.Is(err, ErrDiverged) || errors.Is(err, refusal.ErrTrimmed)
+	return errors.Is(err, ErrDiverged) || errors.Is(err, rpcerr.ErrTrimmed)
 }
 
 // load starts from the newest checkpoint, local or fetched, or from an empty exchange.

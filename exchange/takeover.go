@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -177,7 +177,7 @@ func openAll(ctx context.Context, c *client.Client, incarnation uint64) (ends st
 					}
 					ends[sym] = end
 				}
-				if refused := refusal.FromError(err); refused != nil && errors.Is(refused, refusal.ErrFenced) {
+				if refused := rpcerr.FromError(err); refused != nil && errors.Is(refused, rpcerr.ErrFenced) {
 					other = max(other, subscriber.IncarnationOf(refused.Epoch))
 				}
 				return err
@@ -195,7 +195,7 @@ func openOwned(ctx context.Context, c *client.Client, sym record.Symbol, epoch u
 	for {
 		res, err := c.OpenStream(ctx, sym, epoch)
 		switch {
-		case errors.Is(err, refusal.ErrNotOwner):
+		case errors.Is(err, rpcerr.ErrNotOwner):
 			refused = err
 		case ctx.Err() != nil && refused != nil:
 			return res, refused

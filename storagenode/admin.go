@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
@@ -101,7 +101,7 @@ const trimStreamsMax = 1024
 // Trim serves storagepb.AdminServer.
 func (a *admin) Trim(ctx context.Context, req *storagepb.TrimRequest) (*storagepb.TrimResponse, error) {
 	if n := len(req.Streams); n > trimStreamsMax {
-		return nil, refusal.New(storagepb.Code_CODE_INVALID, "streams: %d of them; give at most %d", n, trimStreamsMax)
+		return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "streams: %d of them; give at most %d", n, trimStreamsMax)
 	}
 	trims, err := a.planTrims(ctx, req.Streams)
 	if err == nil && len(trims) > 0 {

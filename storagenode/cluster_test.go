@@ -23,8 +23,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -208,11 +208,11 @@ func (m *member) conn() grpc.ClientConnInterface {
 type stopped struct{}
 
 func (stopped) Invoke(context.Context, string, any, any, ...grpc.CallOption) error {
-	return refusal.ErrUnavailable
+	return rpcerr.ErrUnavailable
 }
 
 func (stopped) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
-	return nil, refusal.ErrUnavailable
+	return nil, rpcerr.ErrUnavailable
 }
 
 func (m *member) ingest() storagepb.IngestClient { return storagepb.NewIngestClient(m.conn()) }
@@ -309,7 +309,7 @@ func open(t testing.TB, m *member, name string, epoch uint64) *storagepb.OpenStr
 		if err == nil {
 			return r
 		}
-		if e := refusal.FromError(err); e == nil || !refusal.Retryable(e.Code) || time.Now().After(deadline) {
+		if e := rpcerr.FromError(err); e == nil || !rpcerr.Retryable(e.Code) || time.Now().After(deadline) {
 			t.Fatalf("open %s at epoch %d: %v", name, epoch, err)
 		}
 		m = m.cluster.leader()
@@ -371,7 +371,7 @@ func write(t testing.TB, m *member, name string, epoch uint64, n, size int) (las
 		if refused == nil {
 			return end
 		}
-		if !refusal.Retryable(refused.Code) {
+		if !rpcerr.Retryable(refused.Code) {
 			t.Fatalf("write %s: %v", name, refused)
 		}
 		m = m.cluster.leader()
@@ -382,10 +382,10 @@ func write(t testing.TB, m *member, name string, epoch uint64, n, size int) (las
 	}
 }
 
-func firstRefusal(answers []*storagepb.AppendResponse) *refusal.Error {
+func firstRefusal(answers []*storagepb.AppendResponse) *rpcerr.Error {
 	for _, a := range answers {
 		if a.Refusal != nil {
-			return refusal.FromProto(a.Refusal)
+			return rpcerr.FromProto(a.Refusal)
 		}
 	}
 	return nil
@@ -446,9 +446,9 @@ func (c *cluster) same(name string, last uint64) {
 	}
 }
 
-func wantRefusal(t testing.TB, err error, want *refusal.Error) *refusal.Error {
+func wantRefusal(t testing.TB, err error, want *rpcerr.Error) *rpcerr.Error {
 	t.Helper()
-	got := refusal.FromError(err)
+	got := rpcerr.FromError(err)
 	if got == nil || !errors.Is(got, want) {
 		t.Fatalf("got %v, want a refusal %s", err, want.Code)
 	}

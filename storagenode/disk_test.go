@@ -10,8 +10,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -94,9 +94,9 @@ func TestAQuorumWithoutRoomRefusesAppends(t *testing.T) {
 	eventually(t, "the follower says that its disk is full", func() bool { return status(t, followers[0]).DiskFull })
 	write(t, leader, "A", 2, 100, 10) // the other two are a quorum
 	disks[followers[1].id].SetFree(reserve / 2)
-	refused := func() *refusal.Error {
+	refused := func() *rpcerr.Error {
 		_, err := c.leader().ingest().OpenStream(testContext(t), &storagepb.OpenStreamRequest{Instrument: "A", Epoch: 1 << 30})
-		return refusal.FromError(err)
+		return rpcerr.FromError(err)
 	}
 	eventually(t, "appends are refused", func() bool {
 		e := refused()

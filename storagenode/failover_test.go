@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -54,7 +54,7 @@ func (w *writer) session(stop <-chan struct{}, epoch uint64) error {
 		}
 	}
 	if leader == nil {
-		return refusal.ErrNotLeader
+		return rpcerr.ErrNotLeader
 	}
 	ctx, cancel := context.WithTimeout(transport.WithIdentity(context.Background(), clusterName, shardName), testTimeout)
 	defer cancel()
@@ -89,7 +89,7 @@ func (w *writer) session(stop <-chan struct{}, epoch uint64) error {
 			return err
 		}
 		if a.Refusal != nil {
-			return refusal.FromProto(a.Refusal)
+			return rpcerr.FromProto(a.Refusal)
 		}
 		w.mu.Lock()
 		w.acked = a.LastSeq
@@ -191,7 +191,7 @@ func handOver(t *testing.T, c *cluster, id string) (from, to string) {
 		if err == nil {
 			return leader.id, r.LeaderId
 		}
-		if e := refusal.FromError(err); e == nil || !refusal.Retryable(e.Code) {
+		if e := rpcerr.FromError(err); e == nil || !rpcerr.Retryable(e.Code) {
 			t.Fatal(err)
 		}
 	}

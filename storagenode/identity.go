@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -33,13 +33,13 @@ func (g identityGuard) check(ctx context.Context, method string) error {
 		got := md.Get(m.key)
 		switch {
 		case len(got) == 0:
-			return refusal.New(storagepb.Code_CODE_WRONG_CLUSTER, "the call has no metadata %q; member %s expects %q", m.key, g.id, m.want)
+			return rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "the call has no metadata %q; member %s expects %q", m.key, g.id, m.want)
 		case got[0] != m.want:
-			return refusal.New(storagepb.Code_CODE_WRONG_CLUSTER, "%s is %q, but member %s belongs to %q: correct the address or the name", m.key, got[0], g.id, m.want)
+			return rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "%s is %q, but member %s belongs to %q: correct the address or the name", m.key, got[0], g.id, m.want)
 		}
 	}
 	if got := md.Get(transport.MetadataMember); len(got) > 0 && got[0] != g.id {
-		return refusal.New(storagepb.Code_CODE_WRONG_CLUSTER, "the message is for member %s, but this is member %s: the name resolves to another node's address", got[0], g.id)
+		return rpcerr.New(storagepb.Code_CODE_WRONG_CLUSTER, "the message is for member %s, but this is member %s: the name resolves to another node's address", got[0], g.id)
 	}
 	if method == storagepb.Admin_Status_FullMethodName {
 		return nil // even an abandoned member shows its status
@@ -53,10 +53,10 @@ func (g identityGuard) checkTimeline(md metadata.MD) error {
 	for _, v := range md.Get(transport.MetadataTimeline) {
 		theirs, err := strconv.ParseUint(v, 10, 64)
 		if err != nil {
-			return refusal.New(storagepb.Code_CODE_INVALID, "metadata %q: %q is not a number", transport.MetadataTimeline, v)
+			return rpcerr.New(storagepb.Code_CODE_INVALID, "metadata %q: %q is not a number", transport.MetadataTimeline, v)
 		}
 		if own := g.timeline(); own < theirs {
-			return refusal.New(storagepb.Code_CODE_ABANDONED, "member %s is in timeline %d of shard %s, which was recovered without it and is in timeline %d",
+			return rpcerr.New(storagepb.Code_CODE_ABANDONED, "member %s is in timeline %d of shard %s, which was recovered without it and is in timeline %d",
 				g.id, own, g.shard, theirs)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/memtable"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
@@ -31,7 +31,7 @@ func (i *ingest) OpenStream(ctx context.Context, req *storagepb.OpenStreamReques
 		return nil, err
 	}
 	if req.Epoch == 0 {
-		return nil, refusal.New(storagepb.Code_CODE_INVALID, "epoch: 0; epochs start at 1")
+		return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "epoch: 0; epochs start at 1")
 	}
 	if err := i.admit(ctx); err != nil {
 		return nil, asStatus(err)
@@ -65,9 +65,9 @@ func (i *ingest) admit(ctx context.Context) error {
 		if err := i.server.replica.CheckWritable(); err != nil { // report the cause, such as full disks
 			return err
 		}
-		return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet")
+		return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet")
 	case slices.Contains(owned, restoreStream):
-		return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard is being restored from a backup: only the restore may write")
+		return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard is being restored from a backup: only the restore may write")
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ var restoreStream = record.MustSymbol(record.RestoreStream)
 func symbol(name string) (record.Symbol, error) {
 	sym, err := record.MakeSymbol(name)
 	if err != nil {
-		return sym, refusal.New(storagepb.Code_CODE_INVALID, "%v", err)
+		return sym, rpcerr.New(storagepb.Code_CODE_INVALID, "%v", err)
 	}
 	return sym, nil
 }
@@ -156,7 +156,7 @@ func (i *ingest) take(ctx context.Context, req *storagepb.AppendRequest) *pendin
 		if errors.Is(err, record.ErrVersion) {
 			code = storagepb.Code_CODE_UNKNOWN_VERSION
 		}
-		p.answer.Refusal = refusal.New(code, "%v", err).Proto()
+		p.answer.Refusal = rpcerr.New(code, "%v", err).Proto()
 		return p
 	}
 	p.answer.Instrument, p.answer.Epoch, p.answer.FirstSeq = batch.Instrument.String(), batch.Epoch, batch.FirstSeq
@@ -179,9 +179,9 @@ func (i *ingest) answerAll(stream appendStreamServer, place *appendStream, pendi
 				return err
 			}
 		case <-place.evicted:
-			return refusal.New(storagepb.Code_CODE_OVERLOADED, "member %s closed this idle stream to make room for another writer", i.server.replica.ID())
+			return rpcerr.New(storagepb.Code_CODE_OVERLOADED, "member %s closed this idle stream to make room for another writer", i.server.replica.ID())
 		case <-i.server.stopped.Done():
-			return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "member %s is stopping", i.server.replica.ID())
+			return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "member %s is stopping", i.server.replica.ID())
 		}
 	}
 }
@@ -207,9 +207,9 @@ func (i *ingest) complete(p *pendingBatch) {
 
 // asRefusal turns any error of a proposal into a refusal, because an answer can carry no
 // other error.
-func asRefusal(err error) *refusal.Error {
-	if e := refusal.FromError(err); e != nil {
+func asRefusal(err error) *rpcerr.Error {
+	if e := rpcerr.FromError(err); e != nil {
 		return e
 	}
-	return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "%v", err)
+	return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "%v", err)
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -44,7 +44,7 @@ func TestAppendIsExactlyOnce(t *testing.T) {
 		t.Errorf("an older epoch: got %v, want FENCED by 3", got)
 	}
 	_, err := leader.ingest().OpenStream(testContext(t), &storagepb.OpenStreamRequest{Instrument: "A", Epoch: 2})
-	wantRefusal(t, err, refusal.ErrFenced)
+	wantRefusal(t, err, rpcerr.ErrFenced)
 	stored(t, send(t, leader, batch(t, "A", 3, 16, 4)))
 	c.same("A", 19)
 }
@@ -131,12 +131,12 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 	leader := c.leader()
 	follower := c.followers()[0]
 	eventually(t, "the follower knows the leader", func() bool { return status(t, follower).LeaderId == leader.id })
-	got := refusal.FromProto(send(t, follower, batch(t, "A", 1, 1, 1))[0].Refusal)
+	got := rpcerr.FromProto(send(t, follower, batch(t, "A", 1, 1, 1))[0].Refusal)
 	if got == nil || got.Code != storagepb.Code_CODE_NOT_LEADER || got.LeaderID != leader.id || got.LeaderAddress != leader.address || got.Term == 0 {
 		t.Fatalf("got %+v, want NOT_LEADER that names %s", got, leader.id)
 	}
 	_, err := scan(t, follower, &storagepb.ScanRequest{Instrument: "A"})
-	wantRefusal(t, err, refusal.ErrNotLeader)
+	wantRefusal(t, err, rpcerr.ErrNotLeader)
 	eventually(t, "a stale read of a follower", func() bool {
 		_, err := scan(t, follower, &storagepb.ScanRequest{Instrument: "A", Stale: true})
 		return err == nil
@@ -153,14 +153,14 @@ func TestOtherClustersAreRefused(t *testing.T) {
 	} {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		_, err := leader.admin().Status(ctx, &storagepb.StatusRequest{})
-		if got := refusal.FromError(err); got == nil || got.Code != storagepb.Code_CODE_WRONG_CLUSTER {
+		if got := rpcerr.FromError(err); got == nil || got.Code != storagepb.Code_CODE_WRONG_CLUSTER {
 			t.Errorf("%s: got %v", name, err)
 		}
 		stream, err := leader.query().Scan(ctx, &storagepb.ScanRequest{Instrument: "A"})
 		if err == nil {
 			_, err = stream.Recv()
 		}
-		if got := refusal.FromError(err); got == nil || got.Code != storagepb.Code_CODE_WRONG_CLUSTER {
+		if got := rpcerr.FromError(err); got == nil || got.Code != storagepb.Code_CODE_WRONG_CLUSTER {
 			t.Errorf("%s: scan got %v", name, err)
 		}
 		cancel()
@@ -172,23 +172,23 @@ func TestBadRequestsNameTheField(t *testing.T) {
 	leader := c.leader()
 	ctx := testContext(t)
 	_, err := leader.ingest().OpenStream(ctx, &storagepb.OpenStreamRequest{Instrument: "", Epoch: 1})
-	wantRefusal(t, err, refusal.ErrInvalid)
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 	_, err = leader.ingest().OpenStream(ctx, &storagepb.OpenStreamRequest{Instrument: "A"})
-	wantRefusal(t, err, refusal.ErrInvalid)
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 	_, err = leader.ingest().OpenStream(ctx, &storagepb.OpenStreamRequest{Instrument: "Z", Epoch: 1})
-	wantRefusal(t, err, refusal.ErrNotOwner)
+	wantRefusal(t, err, rpcerr.ErrNotOwner)
 	get, err := leader.query().Get(ctx, &storagepb.GetRequest{OrderId: 1, TradeId: 1})
 	if err == nil {
 		_, err = collect(get)
 	}
-	wantRefusal(t, err, refusal.ErrInvalid)
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 	_, err = scan(t, leader, &storagepb.ScanRequest{Instrument: "Z"})
-	wantRefusal(t, err, refusal.ErrNotOwner)
+	wantRefusal(t, err, rpcerr.ErrNotOwner)
 	_, err = leader.admin().AssignInstruments(ctx, &storagepb.AssignInstrumentsRequest{Instruments: []string{"sp ace"}})
-	wantRefusal(t, err, refusal.ErrInvalid)
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 	write(t, leader, "A", 1, 5, 5)
 	_, err = leader.admin().AssignInstruments(ctx, &storagepb.AssignInstrumentsRequest{Instruments: []string{"B"}})
-	wantRefusal(t, err, refusal.ErrInvalid)
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 	if _, err := leader.admin().AssignInstruments(ctx, &storagepb.AssignInstrumentsRequest{Instruments: []string{"A", "B", "D", record.AccountStream}}); err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -101,7 +101,7 @@ func (i slowReaders) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServ
 		// Returning ends the stream, and then the handler's Send fails.
 		i.metrics.readersEnded.Inc()
 		i.ended(ss.Context())
-		return refusal.New(storagepb.Code_CODE_OVERLOADED, "the client has read nothing from the stream for %s", i.timeout)
+		return rpcerr.New(storagepb.Code_CODE_OVERLOADED, "the client has read nothing from the stream for %s", i.timeout)
 	}
 }
 
@@ -184,7 +184,7 @@ func (a *appendStreams) leave(s *appendStream) {
 func (s *Server) enterAppend() (place *appendStream, leave func(), err error) {
 	if place = s.appends.enter(); place == nil {
 		s.metrics.appendsRefused.Inc()
-		return nil, nil, refusal.New(storagepb.Code_CODE_OVERLOADED, "member %s serves %d append streams already, which is its limit", s.replica.ID(), s.appends.max)
+		return nil, nil, rpcerr.New(storagepb.Code_CODE_OVERLOADED, "member %s serves %d append streams already, which is its limit", s.replica.ID(), s.appends.max)
 	}
 	s.metrics.appendStreams.Inc()
 	return place, func() {

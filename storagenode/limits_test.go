@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/countinghouse/countinghouse/storagenode"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -70,7 +70,7 @@ func TestAReaderThatTakesNothingLosesItsStream(t *testing.T) {
 	for err == nil { // read what was in flight
 		_, err = stream.Recv()
 	}
-	wantRefusal(t, err, refusal.ErrOverloaded)
+	wantRefusal(t, err, rpcerr.ErrOverloaded)
 	// A client that reads slowly keeps its stream.
 	slow, err := m.query().Scan(testContext(t), &storagepb.ScanRequest{Instrument: "A"})
 	if err != nil {
@@ -109,7 +109,7 @@ func TestAWriterThatTakesNoAnswersLosesItsStream(t *testing.T) {
 		_, err = stream.Recv()
 	}
 	seq := <-sent
-	wantRefusal(t, err, refusal.ErrOverloaded)
+	wantRefusal(t, err, rpcerr.ErrOverloaded)
 	if last := open(t, m, "A", epoch+1).LastSeq; last == 0 || last >= seq {
 		t.Errorf("last seq %d, %d batches were sent", last, seq)
 	}
@@ -126,7 +126,7 @@ func TestAppendStreamsAndConnectionsAreLimited(t *testing.T) {
 	if err == nil {
 		_, err = second.Recv()
 	}
-	wantRefusal(t, err, refusal.ErrOverloaded)
+	wantRefusal(t, err, rpcerr.ErrOverloaded)
 	if err := first.CloseSend(); err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +180,7 @@ func TestAnIdleStreamGivesItsPlaceAway(t *testing.T) {
 	ended := 0
 	for _, s := range idle[:1] {
 		if _, err := s.Recv(); err != nil {
-			wantRefusal(t, err, refusal.ErrOverloaded)
+			wantRefusal(t, err, rpcerr.ErrOverloaded)
 			ended++
 		}
 	}

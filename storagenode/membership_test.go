@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -77,13 +77,13 @@ func TestLearnerGetsASnapshotAndIsPromoted(t *testing.T) {
 	learner := c.join("m3")
 	ctx := testContext(t)
 	_, err := leader.admin().Promote(ctx, &storagepb.PromoteRequest{Id: "m3"})
-	wantRefusal(t, err, refusal.ErrNotFound)
+	wantRefusal(t, err, rpcerr.ErrNotFound)
 	if st := status(t, leader); st.MembershipPending {
 		t.Fatalf("nothing changes, and the membership of index %d is said to be pending", st.MembershipIndex)
 	}
 	index := status(t, leader).MembershipIndex
 	_, err = leader.admin().AddLearner(ctx, &storagepb.AddLearnerRequest{Id: "m3", Address: learner.address, PrevIndex: index + 1})
-	wantRefusal(t, err, refusal.ErrInvalid)
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 	added, err := leader.admin().AddLearner(ctx, &storagepb.AddLearnerRequest{Id: "m3", Address: learner.address, PrevIndex: index})
 	if err != nil {
 		t.Fatal(err)
@@ -93,14 +93,14 @@ func TestLearnerGetsASnapshotAndIsPromoted(t *testing.T) {
 		t.Fatalf("added twice: %v, %v; want index %d", again, err, added.MembershipIndex)
 	}
 	_, err = leader.admin().AddLearner(ctx, &storagepb.AddLearnerRequest{Id: "m4", Address: learner.address})
-	wantRefusal(t, err, refusal.ErrInvalid)
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 	c.same("A", last)
 	c.same("B", 10)
 	eventually(t, "m3 can be promoted", func() bool {
 		leader = c.leader() // may have changed if the machine was too busy
 		_, err := leader.admin().Promote(ctx, &storagepb.PromoteRequest{Id: "m3"})
 		if err != nil {
-			wantRefusal(t, err, refusal.ErrUnavailable)
+			wantRefusal(t, err, rpcerr.ErrUnavailable)
 		}
 		return err == nil
 	})
@@ -226,7 +226,7 @@ func TestPromotionWaitsUntilCaughtUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := leader.admin().Promote(ctx, &storagepb.PromoteRequest{Id: "gone"})
-	wantRefusal(t, err, refusal.ErrUnavailable)
+	wantRefusal(t, err, rpcerr.ErrUnavailable)
 	write(t, leader, "A", 1, 10, 1) // the shard still has a quorum
 	if _, err := leader.admin().Remove(ctx, &storagepb.RemoveRequest{Id: "gone"}); err != nil {
 		t.Fatal(err)
@@ -238,11 +238,11 @@ func TestRemovalKeepsTheQuorum(t *testing.T) {
 	leader, followers := c.leader(), c.followers()
 	ctx := testContext(t)
 	_, err := leader.admin().Remove(ctx, &storagepb.RemoveRequest{Id: leader.id})
-	wantRefusal(t, err, refusal.ErrInvalid)
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 	_, err = followers[0].admin().Remove(ctx, &storagepb.RemoveRequest{Id: leader.id})
-	wantRefusal(t, err, refusal.ErrNotLeader)
+	wantRefusal(t, err, rpcerr.ErrNotLeader)
 	_, err = leader.admin().Remove(ctx, &storagepb.RemoveRequest{Id: "nobody"})
-	wantRefusal(t, err, refusal.ErrNotFound)
+	wantRefusal(t, err, rpcerr.ErrNotFound)
 	eventually(t, "restarts are safe", func() bool { return safe(t, leader).Safe && safe(t, followers[0]).Safe })
 	followers[0].stop()
 	eventually(t, "restarts are not safe", func() bool { return !safe(t, leader).Safe && !safe(t, followers[1]).Safe })
@@ -252,7 +252,7 @@ func TestRemovalKeepsTheQuorum(t *testing.T) {
 		}
 	}
 	_, err = leader.admin().Remove(ctx, &storagepb.RemoveRequest{Id: followers[1].id})
-	wantRefusal(t, err, refusal.ErrInvalid)
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 	if _, err := leader.admin().Remove(ctx, &storagepb.RemoveRequest{Id: followers[0].id}); err != nil {
 		t.Fatalf("the member that is gone: %v", err)
 	}

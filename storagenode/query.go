@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store"
@@ -29,7 +29,7 @@ func (s *Server) enter(kind string) (leave func(), err error) {
 	case s.queries <- struct{}{}:
 	default:
 		s.metrics.queriesRefused.Inc()
-		return nil, refusal.New(storagepb.Code_CODE_OVERLOADED, "member %s answers %d queries already, which is its limit", s.replica.ID(), cap(s.queries))
+		return nil, rpcerr.New(storagepb.Code_CODE_OVERLOADED, "member %s answers %d queries already, which is its limit", s.replica.ID(), cap(s.queries))
 	}
 	gauge := s.metrics.queries.WithLabelValues(kind)
 	gauge.Inc()
@@ -104,7 +104,7 @@ func (q *query) Get(req *storagepb.GetRequest, stream recordsStream) error {
 	defer view.Release()
 	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex}
 	err = view.Shard.Get(stream.Context(), selection, c.add)
-	if errors.Is(err, refusal.ErrTrimmed) { // send the matches that are still in the shard
+	if errors.Is(err, rpcerr.ErrTrimmed) { // send the matches that are still in the shard
 		err = errors.Join(c.flush(), err)
 	}
 	if err != nil {
@@ -125,7 +125,7 @@ func getQuery(req *storagepb.GetRequest) (store.GetQuery, error) {
 		}
 	}
 	if given != 1 {
-		return out, refusal.New(storagepb.Code_CODE_INVALID, "order_id, trade_id, account: %d of them are set; set exactly one", given)
+		return out, rpcerr.New(storagepb.Code_CODE_INVALID, "order_id, trade_id, account: %d of them are set; set exactly one", given)
 	}
 	if req.Instrument == "" {
 		return out, nil
@@ -218,7 +218,7 @@ func (q *query) Tail(req *storagepb.TailRequest, stream recordsStream) error {
 		case <-stream.Context().Done():
 			return asStatus(stream.Context().Err())
 		case <-q.server.stopped.Done():
-			return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "member %s is stopping", q.server.replica.ID())
+			return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "member %s is stopping", q.server.replica.ID())
 		}
 	}
 }
@@ -257,7 +257,7 @@ func (t *tail) step(ctx context.Context) (<-chan struct{}, error) {
 	if !t.stale && !r.IsLeader() {
 		_, err := r.Read(ctx, false)
 		if err == nil {
-			err = refusal.New(storagepb.Code_CODE_UNAVAILABLE, "leadership has changed: call again")
+			err = rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "leadership has changed: call again")
 		}
 		return nil, err
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -192,7 +192,7 @@ func TestTailOfALeaderEndsWithItsLeadership(t *testing.T) {
 	if _, err := leader.admin().TransferLeadership(testContext(t), &storagepb.TransferLeadershipRequest{}); err != nil {
 		t.Fatal(err)
 	}
-	wantRefusal(t, <-errs, refusal.ErrNotLeader)
+	wantRefusal(t, <-errs, rpcerr.ErrNotLeader)
 }
 
 func TestQueriesAreLimited(t *testing.T) {
@@ -203,7 +203,7 @@ func TestQueriesAreLimited(t *testing.T) {
 		cancels = append(cancels, cancel)
 	}
 	_, err := scan(t, m, &storagepb.ScanRequest{Instrument: "A"})
-	wantRefusal(t, err, refusal.ErrOverloaded)
+	wantRefusal(t, err, rpcerr.ErrOverloaded)
 	cancels[0]()
 	eventually(t, "a place is free again", func() bool {
 		_, err := scan(t, m, &storagepb.ScanRequest{Instrument: "A"})
@@ -228,7 +228,7 @@ func TestLinearizableReadsSeeEveryAcknowledgement(t *testing.T) {
 			epoch, acked = opened.Epoch, opened.LastSeq
 		}
 		st, err := m.query().Instruments(testContext(t), &storagepb.InstrumentsRequest{})
-		if r := refusal.FromError(err); r != nil && refusal.Retryable(r.Code) {
+		if r := rpcerr.FromError(err); r != nil && rpcerr.Retryable(r.Code) {
 			m = c.leader()
 			continue
 		} else if err != nil {
@@ -307,8 +307,8 @@ func TestStopEndsStreamsAtOnce(t *testing.T) {
 	if d := time.Since(start); d > 1500*time.Millisecond {
 		t.Errorf("stop took %s", d)
 	}
-	wantRefusal(t, <-errs, refusal.ErrUnavailable)
-	if _, err := appends.Recv(); errors.Is(err, io.EOF) || refusal.FromError(err) == nil {
+	wantRefusal(t, <-errs, rpcerr.ErrUnavailable)
+	if _, err := appends.Recv(); errors.Is(err, io.EOF) || rpcerr.FromError(err) == nil {
 		t.Errorf("the append stream ended with %v", err)
 	}
 }

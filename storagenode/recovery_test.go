@@ -12,8 +12,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -128,7 +128,7 @@ func TestAbandonedMembersComeBack(t *testing.T) {
 	})
 	ctx := testContext(t)
 	_, err = pretender.ingest().OpenStream(client.WithTimeline(ctx, 1), &storagepb.OpenStreamRequest{Instrument: "A", Epoch: 9 << 32})
-	wantRefusal(t, err, refusal.ErrAbandoned)
+	wantRefusal(t, err, rpcerr.ErrAbandoned)
 	found := make(chan string, 1)
 	go func() {
 		st, err := cl.OpenStream(testContext(t), record.MustSymbol("A"), 9<<32)

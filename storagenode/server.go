@@ -18,8 +18,8 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/codec"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -203,12 +203,12 @@ func asStatus(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case refusal.FromError(err) != nil:
-		return refusal.FromError(err).GRPCStatus().Err()
+	case rpcerr.FromError(err) != nil:
+		return rpcerr.FromError(err).GRPCStatus().Err()
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()
 	case errors.Is(err, record.ErrCorrupt):
-		return refusal.New(storagepb.Code_CODE_CORRUPT, "%v", err).GRPCStatus().Err()
+		return rpcerr.New(storagepb.Code_CODE_CORRUPT, "%v", err).GRPCStatus().Err()
 	}
 	if _, ok := status.FromError(err); ok {
 		return err

@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -42,10 +42,10 @@ func (c *cluster) trimmed(name string, seq, last uint64) {
 		eventually(c.t, m.id+" has forgotten what was trimmed", func() bool {
 			var err error
 			_, err = scan(c.t, m, &storagepb.ScanRequest{Instrument: name, FromSeq: seq - 1, Stale: true})
-			if e := refusal.FromError(err); e == nil || e.Code == storagepb.Code_CODE_UNAVAILABLE {
+			if e := rpcerr.FromError(err); e == nil || e.Code == storagepb.Code_CODE_UNAVAILABLE {
 				return false
 			}
-			e := wantRefusal(c.t, err, refusal.ErrTrimmed)
+			e := wantRefusal(c.t, err, rpcerr.ErrTrimmed)
 			if e.FirstSeq != seq+1 || e.Where != lakeURL || e.Instrument != name {
 				c.t.Fatalf("%s: %+v", m.id, e)
 			}
@@ -87,9 +87,9 @@ func TestRecordsLeaveAllMembers(t *testing.T) {
 	leader = c.leader()
 	wrong := trimTo("A", 2500)
 	wrong.Chain++
-	wantRefusal(t, trim(t, leader, trimTo("B", 50), wrong), refusal.ErrCorrupt)
-	wantRefusal(t, trim(t, leader, trimTo("A", 6001)), refusal.ErrInvalid)
-	wantRefusal(t, trim(t, c.followers()[0], trimTo("A", 2500)), refusal.ErrNotLeader)
+	wantRefusal(t, trim(t, leader, trimTo("B", 50), wrong), rpcerr.ErrCorrupt)
+	wantRefusal(t, trim(t, leader, trimTo("A", 6001)), rpcerr.ErrInvalid)
+	wantRefusal(t, trim(t, c.followers()[0], trimTo("A", 2500)), rpcerr.ErrNotLeader)
 	c.same("A", 6000)
 	c.same("B", 100)
 

@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // target is the cluster that a command talks to.
@@ -76,11 +76,11 @@ func (t *target) bounded(ctx context.Context) (context.Context, context.CancelFu
 
 // reached adds an exit code that distinguishes a bad request from an unreachable server.
 func reached(err error) error {
-	var r *refusal.Error
+	var r *rpcerr.Error
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, &r) && !refusal.Retryable(r.Code):
+	case errors.As(err, &r) && !rpcerr.Retryable(r.Code):
 		return program.Exit(program.ExitFailed, err)
 	case errors.Is(err, record.ErrCorrupt):
 		return program.Exit(program.ExitFailed, err)

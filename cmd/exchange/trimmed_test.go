@@ -12,7 +12,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -88,7 +88,7 @@ func trimAll(t *testing.T, m *client.Map) {
 			streams = append(streams, &storagepb.StreamTrim{Instrument: st.Instrument, ThroughSeq: st.LastSeq, Chain: st.Chain, Where: "a lake"})
 		}
 		if err := c.Trim(t.Context(), shard.Name, streams); err != nil {
-			t.Fatal(refusal.FromError(err), err)
+			t.Fatal(rpcerr.FromError(err), err)
 		}
 	}
 }

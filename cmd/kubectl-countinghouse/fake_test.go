@@ -31,7 +31,7 @@ import (
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/program"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -73,7 +73,7 @@ func (n *fakeNode) Instruments(context.Context, *storagepb.InstrumentsRequest) (
 
 func (n *fakeNode) TransferLeadership(_ context.Context, req *storagepb.TransferLeadershipRequest) (*storagepb.TransferLeadershipResponse, error) {
 	if n.status.State != "leader" {
-		return nil, refusal.ErrNotLeader
+		return nil, rpcerr.ErrNotLeader
 	}
 	n.moved = req.Id
 	return &storagepb.TransferLeadershipResponse{LeaderId: "futures-2"}, nil

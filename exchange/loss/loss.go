@@ -11,7 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // Loss describes the records that an exchange lost in a takeover: the ones that reached no
@@ -76,8 +76,8 @@ func FirstMissing(ctx context.Context, c *client.Client, rs []record.Record) (ui
 		}
 		return nil
 	})
-	if errors.Is(err, refusal.ErrTrimmed) {
-		return firstMissingAfter(ctx, c, rs, refusal.FromError(err).FirstSeq)
+	if errors.Is(err, rpcerr.ErrTrimmed) {
+		return firstMissingAfter(ctx, c, rs, rpcerr.FromError(err).FirstSeq)
 	}
 	if at := slices.Index(stored, false); err == nil && at >= 0 {
 		return rs[at].GlobalSeq, nil

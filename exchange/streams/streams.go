@@ -17,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -36,7 +36,7 @@ type End struct {
 
 // left returns the error for trimmed records.
 func (e *End) left() error {
-	return refusal.New(storagepb.Code_CODE_TRIMMED, "the records of %s up to seq %d were trimmed from the shards and are in %s", e.Symbol, e.Trimmed, e.Where)
+	return rpcerr.New(storagepb.Code_CODE_TRIMMED, "the records of %s up to seq %d were trimmed from the shards and are in %s", e.Symbol, e.Trimmed, e.Where)
 }
 
 // Ends holds the ends of all streams, by stream.
@@ -162,7 +162,7 @@ func (e Ends) All() []Part {
 	return parts
 }
 
-// Left returns refusal.ErrTrimmed if any stream was trimmed beyond its seq in last.
+// Left returns rpcerr.ErrTrimmed if any stream was trimmed beyond its seq in last.
 func (e Ends) Left(last map[record.Symbol]uint64) error {
 	for _, end := range e {
 		if end.Trimmed > last[end.Symbol] {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -39,7 +39,7 @@ type fakeInstrument struct {
 	records []record.Record
 }
 
-var errDown = refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the fake is down")
+var errDown = rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the fake is down")
 
 func newFake(t *testing.T, m *client.Map) *fakeStorage {
 	f := &fakeStorage{t: t, shards: m, held: map[record.Symbol]*fakeInstrument{}, mischief: map[string]int{}, live: map[*fakeStream]bool{}}
@@ -79,11 +79,11 @@ func (f *fakeStorage) OpenStream(ctx context.Context, sym record.Symbol, epoch u
 		return client.OpenResult{}, errDown
 	}
 	if f.chance("open refused", 10) {
-		return client.OpenResult{}, refusal.New(storagepb.Code_CODE_NOT_LEADER, "the leader has changed")
+		return client.OpenResult{}, rpcerr.New(storagepb.Code_CODE_NOT_LEADER, "the leader has changed")
 	}
 	h := f.held[sym]
 	if epoch <= h.epoch {
-		r := refusal.New(storagepb.Code_CODE_FENCED, "epoch %#x is not above %#x", epoch, h.epoch)
+		r := rpcerr.New(storagepb.Code_CODE_FENCED, "epoch %#x is not above %#x", epoch, h.epoch)
 		r.Epoch = h.epoch
 		return client.OpenResult{}, r
 	}
@@ -107,7 +107,7 @@ func (f *fakeStorage) Append(ctx context.Context, shard string) (Stream, error) 
 		return nil, errDown
 	}
 	if f.chance("append refused", 10) {
-		return nil, refusal.New(storagepb.Code_CODE_NOT_LEADER, "the leader has changed")
+		return nil, rpcerr.New(storagepb.Code_CODE_NOT_LEADER, "the leader has changed")
 	}
 	s := &fakeStream{f: f, shard: shard, batches: make(chan []byte, 64), answers: make(chan client.Ack, 64), dead: make(chan struct{})}
 	f.live[s] = true
@@ -238,7 +238,7 @@ func (s *fakeStream) handle(bytes []byte) bool {
 	}
 	a := client.Ack{Instrument: b.Instrument, Epoch: b.Epoch, FirstSeq: b.FirstSeq, LastSeq: b.LastSeq()}
 	if f.chance("disk full", 40) {
-		a.Refusal = refusal.New(storagepb.Code_CODE_DISK_FULL, "the fake's disk is full")
+		a.Refusal = rpcerr.New(storagepb.Code_CODE_DISK_FULL, "the fake's disk is full")
 	} else if a.Refusal = f.store(s.shard, &b); a.Refusal == nil && f.chance("answer lost", 40) {
 		s.kill(errors.New("connection lost"))
 		return false
@@ -249,10 +249,10 @@ func (s *fakeStream) handle(bytes []byte) bool {
 }
 
 // store applies the contract's rules. mu is held.
-func (f *fakeStorage) store(shard string, b *record.Batch) *refusal.Error {
+func (f *fakeStorage) store(shard string, b *record.Batch) *rpcerr.Error {
 	h := f.held[b.Instrument]
 	last := uint64(len(h.records))
-	r := &refusal.Error{Instrument: b.Instrument.String(), LastSeq: last, ExpectedSeq: last + 1, Epoch: h.epoch}
+	r := &rpcerr.Error{Instrument: b.Instrument.String(), LastSeq: last, ExpectedSeq: last + 1, Epoch: h.epoch}
 	switch {
 	case h.shard != shard:
 		r.Code, r.Message = storagepb.Code_CODE_NOT_OWNER, "not owner"

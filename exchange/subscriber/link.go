@@ -9,7 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 const (
@@ -218,7 +218,7 @@ func (sd *sender) answerError(err error) error {
 	if sd.link.overdue.Load() {
 		return fmt.Errorf("no answer within %v: %w", sd.link.timeout, err)
 	}
-	if r := refusal.FromError(err); r != nil {
+	if r := rpcerr.FromError(err); r != nil {
 		return sd.refusal(r)
 	}
 	return fmt.Errorf("append: %w", err)
@@ -229,7 +229,7 @@ func (sd *sender) answerError(err error) error {
 func (sd *sender) refused(ack client.Ack, head sent) error {
 	r := ack.Refusal
 	switch {
-	case r != nil && !errors.Is(r, refusal.ErrDuplicate):
+	case r != nil && !errors.Is(r, rpcerr.ErrDuplicate):
 		return sd.refusal(r)
 	case ack.Instrument != head.stream.sym || ack.FirstSeq != head.firstSeq || ack.LastSeq < head.lastSeq:
 		return fmt.Errorf("answer for %s seq %d to %d: expected %s seq %d to %d", ack.Instrument, ack.FirstSeq, ack.LastSeq,
@@ -238,11 +238,11 @@ func (sd *sender) refused(ack client.Ack, head sent) error {
 	return nil
 }
 
-func (sd *sender) refusal(r *refusal.Error) error {
-	if errors.Is(r, refusal.ErrFenced) && sd.superseded(r.Epoch) {
+func (sd *sender) refusal(r *rpcerr.Error) error {
+	if errors.Is(r, rpcerr.ErrFenced) && sd.superseded(r.Epoch) {
 		return fmt.Errorf("%w: shard %s: %w", ErrSuperseded, sd.shard, r)
 	}
-	if errors.Is(r, refusal.ErrFenced) && IncarnationOf(r.Epoch) > sd.incarnation {
+	if errors.Is(r, rpcerr.ErrFenced) && IncarnationOf(r.Epoch) > sd.incarnation {
 		return fmt.Errorf("%w: it has incarnation %d, this process has %d: %w", ErrFenced, IncarnationOf(r.Epoch), sd.incarnation, r)
 	}
 	return fmt.Errorf("append: %w", r)

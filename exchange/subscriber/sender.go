@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // stream is the delivery state of one instrument.
@@ -353,8 +353,8 @@ func (sd *sender) open(ctx context.Context, s *stream) error {
 // fenced classifies an error of OpenStream. If the stream is open with an epoch of this
 // process, an earlier attempt succeeded and its answer was lost.
 func (sd *sender) fenced(s *stream, err error) error {
-	r := refusal.FromError(err)
-	if r == nil || !errors.Is(r, refusal.ErrFenced) {
+	r := rpcerr.FromError(err)
+	if r == nil || !errors.Is(r, rpcerr.ErrFenced) {
 		return err
 	}
 	other, last := IncarnationOf(r.Epoch), uint32(r.Epoch)

@@ -17,7 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -678,7 +678,7 @@ func TestRefusalsAreRetriedWithTheReasonShown(t *testing.T) {
 	for s.Stats().Errors < 3 {
 		time.Sleep(time.Millisecond)
 	}
-	if err := s.Stats().LastError; !errors.Is(err, refusal.ErrNotOwner) {
+	if err := s.Stats().LastError; !errors.Is(err, rpcerr.ErrNotOwner) {
 		t.Errorf("got %v", err)
 	}
 	r.fake.set(func() { r.fake.held[record.MustSymbol("A")].shard = "s1" })

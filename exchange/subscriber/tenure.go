@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // openParallel is how many streams of a shard are opened at a time.
@@ -42,10 +42,10 @@ func (sd *sender) begin(ctx context.Context) error {
 
 // openAll opens all streams of the shard with the session's epoch. If some are open with a
 // higher epoch, it also returns the error with the highest. It stops at any other error.
-func (sd *sender) openAll(ctx context.Context) (ends []client.OpenResult, refused *refusal.Error, err error) {
+func (sd *sender) openAll(ctx context.Context) (ends []client.OpenResult, refused *rpcerr.Error, err error) {
 	streams := sd.sorted()
 	ends = make([]client.OpenResult, len(streams))
-	fenced := make([]*refusal.Error, len(streams))
+	fenced := make([]*rpcerr.Error, len(streams))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(openParallel)
 	for i, s := range streams {
@@ -53,7 +53,7 @@ func (sd *sender) openAll(ctx context.Context) (ends []client.OpenResult, refuse
 			ctx, cancel := context.WithTimeout(ctx, sd.options.OpenTimeout)
 			defer cancel()
 			ends[i], err = sd.storage.OpenStream(ctx, s.sym, Epoch(sd.incarnation, sd.session))
-			if r := refusal.FromError(err); r != nil && errors.Is(r, refusal.ErrFenced) {
+			if r := rpcerr.FromError(err); r != nil && errors.Is(r, rpcerr.ErrFenced) {
 				fenced[i], err = r, nil
 			}
 			return err

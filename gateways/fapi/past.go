@@ -14,14 +14,14 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // recordsMax bounds the records of one order that are read.
 const recordsMax = 10_000
 
 // stored rebuilds an account's order from its shard's records up to sequence number last. It returns nil if there are
-// none, and refusal.ErrTrimmed if they may have been trimmed.
+// none, and rpcerr.ErrTrimmed if they may have been trimmed.
 func (s *Server) stored(ctx context.Context, account uint64, instrument string, tick order.Instrument, id, last uint64) (*state, error) {
 	if s.options.Storage == nil {
 		return nil, nil
@@ -47,7 +47,7 @@ func (s *Server) stored(ctx context.Context, account uint64, instrument string, 
 	if !own {
 		return nil, err
 	}
-	if errors.Is(err, refusal.ErrTrimmed) {
+	if errors.Is(err, rpcerr.ErrTrimmed) {
 		err = nil // the order's first record is here, so all are
 	}
 	return o, err
@@ -66,7 +66,7 @@ func (s *Server) recall(ctx context.Context, account uint64, o *state) *state {
 	defer cancel()
 	for {
 		was, err := s.stored(ctx, account, o.instrument, o.tick, o.id, o.listed)
-		if errors.Is(err, refusal.ErrTrimmed) {
+		if errors.Is(err, rpcerr.ErrTrimmed) {
 			was = &state{filled: o.filled - o.priced} // the earlier fill prices are gone
 		}
 		if was != nil && was.filled == o.filled-o.priced {
@@ -174,7 +174,7 @@ func (s *Server) storedOrders(ctx context.Context, in *instrument, account uint6
 		}
 		return nil
 	})
-	if errors.Is(err, refusal.ErrTrimmed) { // older ones are in the lake only
+	if errors.Is(err, rpcerr.ErrTrimmed) { // older ones are in the lake only
 		err = nil
 	}
 	return found, err

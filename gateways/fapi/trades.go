@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // fromTape searches an instrument's recent trades. It reports whether the result is complete, and since when the tape
@@ -156,7 +156,7 @@ func (s *Server) fromShard(r *request, in *instrument, p *span.Trades) error {
 		}
 		return nil
 	})
-	if errors.Is(err, refusal.ErrTrimmed) { // older ones are in the lake only
+	if errors.Is(err, rpcerr.ErrTrimmed) { // older ones are in the lake only
 		return nil
 	}
 	return err

@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // records follows the streams of all instruments, and gives each account its records.
@@ -171,7 +171,7 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 			s.records.read[in.Name] = next - 1
 			return nil
 		})
-		var refused *refusal.Error
+		var refused *rpcerr.Error
 		switch {
 		case errors.Is(err, errDelisted):
 			return next - 1

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 const (
@@ -85,7 +85,7 @@ func (t *Tape) Run(ctx context.Context) {
 			next = rs[len(rs)-1].Seq + 1
 			return nil
 		})
-		var refused *refusal.Error
+		var refused *rpcerr.Error
 		switch {
 		case ctx.Err() != nil:
 		case errors.As(err, &refused) && refused.FirstSeq > next: // the earlier records were trimmed

@@ -12,7 +12,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // watchers restricts the page's updates to roles that may read all records.
@@ -83,7 +83,7 @@ func (s *Server) life(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	steps, err := s.options.Watch.Life(ctx, r.PathValue("instrument"), id)
 	switch {
-	case errors.Is(err, refusal.ErrTrimmed):
+	case errors.Is(err, rpcerr.ErrTrimmed):
 		refuse(w, status.Errorf(codes.NotFound, "order %d: %v", id, err))
 	case err != nil:
 		refuse(w, status.Errorf(codes.Unavailable, "the shard does not answer: %v", err))

@@ -11,15 +11,15 @@ import (
 
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-func refusalOf(err error) *refusal.Error {
+func refusalOf(err error) *rpcerr.Error {
 	if err == nil {
 		return nil
 	}
-	return refusal.FromError(err)
+	return rpcerr.FromError(err)
 }
 
 // settleTimeout bounds how long the shard may take, without faults, to elect a leader and

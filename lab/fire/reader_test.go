@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -37,7 +37,7 @@ func (k *client) readState(ctx context.Context, m *member) bool {
 	asked := k.c.history.begin(op{client: k.name, kind: opState})
 	answer, err := k.query(m).Instruments(ctx, &storagepb.InstrumentsRequest{})
 	if err != nil {
-		k.follow(m, refusal.FromError(err))
+		k.follow(m, rpcerr.FromError(err))
 		return false
 	}
 	k.hint = m.id
@@ -66,7 +66,7 @@ func (k *client) readRecords() {
 		o := k.c.history.begin(op{client: k.name, kind: opScan, instrument: name, first: from})
 		content, err := k.scan(m, &storagepb.ScanRequest{Instrument: name, FromSeq: from})
 		if err != nil {
-			k.follow(m, refusal.FromError(err))
+			k.follow(m, rpcerr.FromError(err))
 			continue
 		}
 		k.hint = m.id

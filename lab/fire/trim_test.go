@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -58,7 +58,7 @@ func (k *client) trimRecords() {
 		}
 		if !k.until(func(ctx context.Context, m *member) error {
 			_, err := k.admin(m).Trim(ctx, &storagepb.TrimRequest{Streams: []*storagepb.StreamTrim{trim}})
-			if r := refusalOf(err); r != nil && !refusal.Retryable(r.Code) {
+			if r := refusalOf(err); r != nil && !rpcerr.Retryable(r.Code) {
 				k.c.find(err)
 			}
 			return err

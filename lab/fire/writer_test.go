@@ -11,7 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -43,7 +43,7 @@ func (w *writer) run() {
 	for w.c.ctx.Err() == nil {
 		m := w.pick()
 		epoch, last, err := w.open(m)
-		if errors.Is(err, refusal.ErrFenced) {
+		if errors.Is(err, rpcerr.ErrFenced) {
 			if epoch>>sessionBits > w.incarnation {
 				w.c.count("writers fenced for good")
 				return
@@ -73,18 +73,18 @@ func (w *writer) open(m *member) (epoch, last uint64, err error) {
 		w.hint = m.id
 		return answer.Epoch, answer.LastSeq, nil
 	}
-	r := refusal.FromError(err)
+	r := rpcerr.FromError(err)
 	o.setError(r, err)
 	w.c.history.end(o)
 	w.follow(m, r)
-	if r != nil && errors.Is(r, refusal.ErrFenced) {
+	if r != nil && errors.Is(r, rpcerr.ErrFenced) {
 		return r.Epoch, r.LastSeq, r
 	}
 	return 0, 0, err
 }
 
 // setError sets the result of an operation that failed.
-func (o *op) setError(r *refusal.Error, err error) {
+func (o *op) setError(r *rpcerr.Error, err error) {
 	if r == nil {
 		o.reason = fmt.Sprint(err)
 		return
@@ -105,7 +105,7 @@ func (o *op) setError(r *refusal.Error, err error) {
 }
 
 // follow updates the known leader after an error, and sometimes drops the connection.
-func (k *client) follow(m *member, r *refusal.Error) {
+func (k *client) follow(m *member, r *rpcerr.Error) {
 	k.hint = ""
 	if r == nil {
 		if k.rng.IntN(4) == 0 {
@@ -174,8 +174,8 @@ type session struct {
 	cancel context.CancelFunc
 	window chan struct{}
 	flying inFlight
-	last   *refusal.Error // error that ended the stream; the sender may read it after receive has returned
-	sent   []byte         // the last correct batch
+	last   *rpcerr.Error // error that ended the stream; the sender may read it after receive has returned
+	sent   []byte        // the last correct batch
 	lastOp op
 }
 
@@ -271,7 +271,7 @@ func (s *session) take(o *op, answer *storagepb.AppendResponse) bool {
 		s.w.c.history.end(o)
 		return true
 	}
-	r := refusal.FromProto(answer.Refusal)
+	r := rpcerr.FromProto(answer.Refusal)
 	o.setError(r, r)
 	s.w.c.history.end(o)
 	// The error of a deliberately wrong batch does not end the stream.

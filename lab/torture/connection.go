@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 const attemptTimeout = time.Second
@@ -52,8 +52,8 @@ func (h *connection) close() {
 // explainedByFaults reports whether faults explain an error: the node was down, was not the
 // leader, or took too long.
 func explainedByFaults(err error) bool {
-	if r := refusal.FromError(err); r != nil {
-		return refusal.Retryable(r.Code)
+	if r := rpcerr.FromError(err); r != nil {
+		return rpcerr.Retryable(r.Code)
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return true

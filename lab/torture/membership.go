@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 const (
@@ -117,7 +117,7 @@ func (in *incident) removeMember(ctx context.Context, id string) bool {
 			}
 		}
 		_, err := c.Remove(ctx, in.s.name, id, 0)
-		if errors.Is(err, refusal.ErrNotFound) {
+		if errors.Is(err, rpcerr.ErrNotFound) {
 			return nil // an earlier attempt succeeded, but its answer was lost
 		}
 		return err

@@ -8,7 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -68,7 +68,7 @@ func (s *appending) refused(e expectation, ack client.Ack) error {
 		s.w.t.found.add(broken, 1, "%s was acknowledged up to seq %d", what, ack.LastSeq)
 		return nil
 	}
-	if errors.Is(r, refusal.ErrFenced) && r.Epoch>>32 > s.w.incarnation {
+	if errors.Is(r, rpcerr.ErrFenced) && r.Epoch>>32 > s.w.incarnation {
 		e.ledger.fenced(s.epoch, r.Epoch)
 		return errFenced
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -92,7 +92,7 @@ func (l *ledger) seal(ctx context.Context, c *client.Client) (uint64, error) {
 	for epoch := uint64(sealIncarnation)<<32 | 1; ; epoch++ {
 		l.attempt(epoch)
 		opened, err := c.OpenStream(ctx, l.sym, epoch)
-		if r := refusal.FromError(err); r != nil && r.Epoch == epoch {
+		if r := rpcerr.FromError(err); r != nil && r.Epoch == epoch {
 			continue // the epoch was opened, but the answer was lost
 		}
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 const (
@@ -128,7 +128,7 @@ func (r *reader) scanStale(ctx context.Context, c *client.Client, l *ledger) err
 	must := l.durable()
 	first := must + 1 - min(must, r.random.Uint64N(scanBackMax))
 	_, err := r.scan(ctx, c, l, client.Range{FromSeq: first}, from)
-	if errors.Is(err, refusal.ErrUnavailable) { // a learner without data
+	if errors.Is(err, rpcerr.ErrUnavailable) { // a learner without data
 		return nil
 	}
 	if err == nil {

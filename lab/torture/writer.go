@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/lab/outage"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 const (
@@ -131,8 +131,8 @@ func (w *writer) open(ctx context.Context, c *client.Client) ([]uint64, error) {
 // openError interprets an error of OpenStream. If an earlier attempt succeeded but its
 // answer was lost, the writer is fenced by its own epoch.
 func (w *writer) openError(l *ledger, err error) error {
-	r := refusal.FromError(err)
-	if r == nil || !errors.Is(r, refusal.ErrFenced) {
+	r := rpcerr.FromError(err)
+	if r == nil || !errors.Is(r, rpcerr.ErrFenced) {
 		return err
 	}
 	l.fenced(w.epoch(), r.Epoch)
@@ -282,7 +282,7 @@ func (s *appending) answer(e expectation, ack client.Ack) error {
 		return s.refused(e, ack)
 	}
 	if r := ack.Refusal; r != nil {
-		if errors.Is(r, refusal.ErrFenced) {
+		if errors.Is(r, rpcerr.ErrFenced) {
 			e.ledger.fenced(s.epoch, r.Epoch)
 			if r.Epoch>>32 > s.w.incarnation {
 				return errFenced

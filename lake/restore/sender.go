@@ -8,7 +8,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -94,8 +94,8 @@ func (sd *sender) run(ctx context.Context) error {
 // permanent reports whether an error is permanent. A gap is not: a leader may have dropped an earlier batch as it lost
 // its leadership.
 func permanent(err error) bool {
-	r := refusal.FromError(err)
-	return r != nil && !refusal.Retryable(r.Code) && r.Code != storagepb.Code_CODE_GAP
+	r := rpcerr.FromError(err)
+	return r != nil && !rpcerr.Retryable(r.Code) && r.Code != storagepb.Code_CODE_GAP
 }
 
 // answer is what Appender.Recv has returned.
@@ -175,7 +175,7 @@ func (sd *sender) answered(a answer) error {
 
 // fence returns the epoch by which a stream is fenced, or 0 if err is another error.
 func fence(err error) uint64 {
-	if r := refusal.FromError(err); r != nil && r.Code == storagepb.Code_CODE_FENCED {
+	if r := rpcerr.FromError(err); r != nil && r.Code == storagepb.Code_CODE_FENCED {
 		return r.Epoch
 	}
 	return 0

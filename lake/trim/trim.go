@@ -31,7 +31,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -304,7 +304,7 @@ func (t *Trimmer) trim(ctx context.Context, held map[record.Symbol]*stream) erro
 	for shard, streams := range byShard {
 		for part := range slices.Chunk(streams, trimStreamsMax) {
 			err := t.Client.Trim(ctx, shard, part)
-			if errors.Is(err, refusal.ErrCorrupt) {
+			if errors.Is(err, rpcerr.ErrCorrupt) {
 				return fmt.Errorf("lake %s has other records than shard %s, which keeps them: compare its members with \"countinghouse verify\": %w", t.Lake.Root(), shard, err)
 			}
 			if err != nil {

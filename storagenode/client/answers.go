@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // answers collects the last errors from several members, so that the final error shows the
@@ -43,7 +43,7 @@ func (a *answers) failed(shard string, cause error) error {
 // the leader, or else the last.
 func (a *answers) main() string {
 	for _, address := range slices.Backward(a.addresses) {
-		if !errors.Is(typed(a.byAddress[address]), refusal.ErrNotLeader) {
+		if !errors.Is(typed(a.byAddress[address]), rpcerr.ErrNotLeader) {
 			return address
 		}
 	}

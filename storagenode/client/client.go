@@ -21,7 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // The metadata keys that every call carries; a node of another cluster or shard
@@ -310,7 +310,7 @@ func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Conte
 // meetAgain checks whether a member that rejects the client's timeline belongs to a restored
 // shard of the same name, whose timelines start over.
 func (c *Client) meetAgain(ctx context.Context, s *shard, address string, refused error) {
-	if r := refusal.FromError(refused); r == nil || !errors.Is(r, refusal.ErrAbandoned) {
+	if r := rpcerr.FromError(refused); r == nil || !errors.Is(r, rpcerr.ErrAbandoned) {
 		return
 	}
 	_ = s.on(ctx, address, func(ctx context.Context, conn *grpc.ClientConn) error {
@@ -362,9 +362,9 @@ func memberIDs(s *Shard) []string {
 	return ids
 }
 
-// typed returns the *refusal.Error in err, or err itself if there is none.
+// typed returns the *rpcerr.Error in err, or err itself if there is none.
 func typed(err error) error {
-	if r := refusal.FromError(err); r != nil {
+	if r := rpcerr.FromError(err); r != nil {
 		return r
 	}
 	return err
@@ -376,8 +376,8 @@ func canRetry(err error) bool {
 	if errors.As(err, &once) {
 		return false
 	}
-	if r := refusal.FromError(err); r != nil {
-		return refusal.Retryable(r.Code)
+	if r := rpcerr.FromError(err); r != nil {
+		return rpcerr.Retryable(r.Code)
 	}
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded:
@@ -393,7 +393,7 @@ func (e errOnce) Unwrap() error { return e.error }
 
 // once wraps err in errOnce, unless it is a refusal: a refused call has had no effect.
 func once(err error) error {
-	if err == nil || refusal.FromError(err) != nil {
+	if err == nil || rpcerr.FromError(err) != nil {
 		return err
 	}
 	return errOnce{err}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -129,14 +129,14 @@ func TestRefusalsThatCanNotPassAreReturned(t *testing.T) {
 	g, fakes, c := startGroup(t, 3)
 	g.epoch = 9
 	_, err := c.OpenStream(bounded(t), testSymbol, 9)
-	var r *refusal.Error
-	if !errors.As(err, &r) || !errors.Is(err, refusal.ErrFenced) || r.Epoch != 9 {
+	var r *rpcerr.Error
+	if !errors.As(err, &r) || !errors.Is(err, rpcerr.ErrFenced) || r.Epoch != 9 {
 		t.Errorf("got %v", err)
 	}
 	if n := fakes[0].callCount(); n != 1 {
 		t.Errorf("asked %d times", n)
 	}
-	if _, err := c.Promote(bounded(t), "s1", "late", 4); !errors.Is(err, refusal.ErrInvalid) {
+	if _, err := c.Promote(bounded(t), "s1", "late", 4); !errors.Is(err, rpcerr.ErrInvalid) {
 		t.Errorf("got %v", err)
 	}
 	if index, err := c.Promote(bounded(t), "s1", "b", 4); err != nil || index != 5 {
@@ -149,7 +149,7 @@ func TestLostOpenShowsOwnEpoch(t *testing.T) {
 	g, _, c := startGroup(t, 1)
 	g.lost = 1
 	_, err := c.OpenStream(bounded(t), testSymbol, 7)
-	var r *refusal.Error
+	var r *rpcerr.Error
 	if !errors.As(err, &r) || r.Code != storagepb.Code_CODE_FENCED || r.Epoch != 7 {
 		t.Errorf("got %v", err)
 	}
@@ -316,7 +316,7 @@ func TestAppender(t *testing.T) {
 	if err != nil || ack.Refusal != nil || ack.FirstSeq != 1 || ack.LastSeq != 3 || ack.Epoch != 6 || ack.Instrument != testSymbol {
 		t.Errorf("first answer %+v, %v", ack, err)
 	}
-	if ack, err = a.Recv(); err != nil || !errors.Is(ack.Refusal, refusal.ErrCorrupt) {
+	if ack, err = a.Recv(); err != nil || !errors.Is(ack.Refusal, rpcerr.ErrCorrupt) {
 		t.Errorf("second answer %+v, %v", ack, err)
 	}
 	g.mu.Lock()
@@ -329,7 +329,7 @@ func TestAppender(t *testing.T) {
 	if err := a.Send(batch); err != nil {
 		t.Fatal(err)
 	}
-	if ack, err = a.Recv(); err != nil || !errors.Is(ack.Refusal, refusal.ErrNotLeader) {
+	if ack, err = a.Recv(); err != nil || !errors.Is(ack.Refusal, rpcerr.ErrNotLeader) {
 		t.Errorf("after the change %+v, %v", ack, err)
 	}
 	b, err := c.Append(bounded(t), "s1")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -131,7 +131,7 @@ func (f *fake) admit(ctx context.Context, stale bool) error {
 	hang, leader, foreign := f.hang, f.g.leader, f.foreign
 	f.g.mu.Unlock()
 	if foreign {
-		return refusal.ErrWrongCluster
+		return rpcerr.ErrWrongCluster
 	}
 	if hang != nil {
 		<-hang
@@ -146,7 +146,7 @@ func (f *fake) admit(ctx context.Context, stale bool) error {
 func (f *fake) notLeader() error {
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()
-	r := refusal.New(storagepb.Code_CODE_NOT_LEADER, "%s is a follower", f.id)
+	r := rpcerr.New(storagepb.Code_CODE_NOT_LEADER, "%s is a follower", f.id)
 	switch {
 	case f.hint != "":
 		r.LeaderAddress = f.hint
@@ -169,14 +169,14 @@ func (f *fake) OpenStream(ctx context.Context, req *storagepb.OpenStreamRequest)
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()
 	if req.Epoch <= f.g.epoch {
-		r := refusal.New(storagepb.Code_CODE_FENCED, "epoch %d is not above %d", req.Epoch, f.g.epoch)
+		r := rpcerr.New(storagepb.Code_CODE_FENCED, "epoch %d is not above %d", req.Epoch, f.g.epoch)
 		r.Epoch = f.g.epoch
 		return nil, r
 	}
 	f.g.epoch = req.Epoch
 	if f.g.lost > 0 {
 		f.g.lost--
-		return nil, refusal.New(storagepb.Code_CODE_UNAVAILABLE, "lost the leadership")
+		return nil, rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "lost the leadership")
 	}
 	answer := &storagepb.OpenStreamResponse{Epoch: req.Epoch, LastSeq: uint64(len(f.g.records))}
 	if n := len(f.g.records); n > 0 {
@@ -204,10 +204,10 @@ func (f *fake) Append(stream grpc.BidiStreamingServer[storagepb.AppendRequest, s
 			err = f.admit(stream.Context(), false)
 		} else {
 			answer.Instrument = ""
-			err = refusal.New(storagepb.Code_CODE_CORRUPT, "%v", err)
+			err = rpcerr.New(storagepb.Code_CODE_CORRUPT, "%v", err)
 		}
 		if err != nil {
-			answer.Refusal = refusal.FromError(err).Proto()
+			answer.Refusal = rpcerr.FromError(err).Proto()
 		} else {
 			answer.Epoch, answer.FirstSeq, answer.LastSeq = batch.Epoch, batch.FirstSeq, batch.LastSeq()
 		}
@@ -327,7 +327,7 @@ func (f *fake) Promote(ctx context.Context, req *storagepb.PromoteRequest) (*sto
 		return nil, err
 	}
 	if req.Id == "late" {
-		return nil, refusal.New(storagepb.Code_CODE_INVALID, "late has not caught up")
+		return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "late has not caught up")
 	}
 	return &storagepb.MembershipResponse{MembershipIndex: req.PrevIndex + 1}, nil
 }

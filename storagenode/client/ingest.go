@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -73,7 +73,7 @@ type Ack struct {
 	// LastSeq is the batch's last record, now durable on a quorum, if Refusal is nil. With CODE_DUPLICATE it is the
 	// stream's last record.
 	LastSeq uint64
-	Refusal *refusal.Error
+	Refusal *rpcerr.Error
 }
 
 // Appender is a stream of batches to a shard's leader. Send and Recv may each be
@@ -125,7 +125,7 @@ func (c *Client) askForLeader(ctx context.Context, s *shard, conn *grpc.ClientCo
 	if st.State == StateLeader {
 		return s.met(st)
 	}
-	r := refusal.New(storagepb.Code_CODE_NOT_LEADER, "%s does not lead shard %s", st.Id, s.def.Name)
+	r := rpcerr.New(storagepb.Code_CODE_NOT_LEADER, "%s does not lead shard %s", st.Id, s.def.Name)
 	r.LeaderID, r.LeaderAddress, r.Term = st.LeaderId, st.LeaderAddress, st.Term
 	return r
 }
@@ -163,9 +163,9 @@ func (a *Appender) Recv() (Ack, error) {
 	}
 	ack := Ack{
 		Instrument: sym, Epoch: answer.Epoch, FirstSeq: answer.FirstSeq, LastSeq: answer.LastSeq,
-		Refusal: refusal.FromProto(answer.Refusal),
+		Refusal: rpcerr.FromProto(answer.Refusal),
 	}
-	if ack.Refusal != nil && errors.Is(ack.Refusal, refusal.ErrNotLeader) {
+	if ack.Refusal != nil && errors.Is(ack.Refusal, rpcerr.ErrNotLeader) {
 		a.shard.notLeader(a.address, ack.Refusal)
 	}
 	return ack, nil

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -46,7 +46,7 @@ type errYield struct{ error }
 func (e errYield) Unwrap() error { return e.error }
 
 // Scan reads a range of an instrument's records in seq order, resuming after leader changes.
-// If some were trimmed, it returns a refusal.ErrTrimmed that says where they are.
+// If some were trimmed, it returns a rpcerr.ErrTrimmed that says where they are.
 func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: max(r.FromSeq, 1), limit: r.Limit}
 	return c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
@@ -93,7 +93,7 @@ func (c *Client) Tail(ctx context.Context, sym record.Symbol, fromSeq uint64, fr
 		if err := progress.drain(quiet.watch(stream), yield, true); err != nil {
 			return err
 		}
-		return refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the node ended the stream")
+		return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the node ended the stream")
 	})
 }
 
@@ -113,11 +113,11 @@ func (c *Client) LastSeq(ctx context.Context, sym record.Symbol, from Replica) (
 			return st.LastSeq, nil
 		}
 	}
-	return 0, fmt.Errorf("tail %s: %w", sym, refusal.ErrNotOwner)
+	return 0, fmt.Errorf("tail %s: %w", sym, rpcerr.ErrNotOwner)
 }
 
 // Get finds the records of an instrument that carry an id, in order of seq. If trimmed records may carry it too, Get
-// yields the other matches and then fails with refusal.ErrTrimmed.
+// yields the other matches and then fails with rpcerr.ErrTrimmed.
 func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: id.FromSeq, limit: id.Limit}
 	return c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -71,9 +71,9 @@ func (s *shard) dial(ctx context.Context, address string) (net.Conn, error) {
 // address, which another node has taken since. wrongNode then closes the socket, so that the next call resolves the name
 // again.
 func (s *shard) wrongNode(address string, err error) bool {
-	r := refusal.FromError(err)
+	r := rpcerr.FromError(err)
 	// A member that does not lead never names itself as the leader.
-	if r == nil || !errors.Is(r, refusal.ErrWrongCluster) && (!errors.Is(r, refusal.ErrNotLeader) || r.LeaderAddress != address) {
+	if r == nil || !errors.Is(r, rpcerr.ErrWrongCluster) && (!errors.Is(r, rpcerr.ErrNotLeader) || r.LeaderAddress != address) {
 		return false
 	}
 	s.mu.Lock()
@@ -155,7 +155,7 @@ func (s *shard) met(st *storagepb.StatusResponse) error {
 		case st.Timeline < highest && slices.Contains(st.Instruments, record.RestoreStream): // a new shard
 			s.timeline.CompareAndSwap(highest, st.Timeline)
 		case st.Timeline < highest:
-			return refusal.New(storagepb.Code_CODE_ABANDONED, "%s leads timeline %d of shard %s, which was recovered without it and is in timeline %d",
+			return rpcerr.New(storagepb.Code_CODE_ABANDONED, "%s leads timeline %d of shard %s, which was recovered without it and is in timeline %d",
 				st.Id, st.Timeline, s.def.Name, highest)
 		case st.Timeline == highest || s.timeline.CompareAndSwap(highest, st.Timeline):
 			return nil
@@ -264,7 +264,7 @@ func (s *shard) confirm(address string) {
 // to the same address.
 func (s *shard) notLeader(address string, err error) {
 	hint := ""
-	if r := refusal.FromError(err); r != nil && errors.Is(r, refusal.ErrNotLeader) && r.LeaderAddress != address {
+	if r := rpcerr.FromError(err); r != nil && errors.Is(r, rpcerr.ErrNotLeader) && r.LeaderAddress != address {
 		hint = r.LeaderAddress
 	}
 	s.mu.Lock()

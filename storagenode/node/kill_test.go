@@ -22,7 +22,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -161,7 +161,7 @@ func (a *appender) session(ctx context.Context, n *process, epoch uint64) error 
 			return err
 		}
 		if r.Refusal != nil {
-			return refusal.FromProto(r.Refusal)
+			return rpcerr.FromProto(r.Refusal)
 		}
 		a.acked.Store(r.LastSeq)
 	}

@@ -25,7 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testlog"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 const tlsTimeout = time.Minute
@@ -244,7 +244,7 @@ func (w *writer) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if errors.Is(err, refusal.ErrFenced) {
+		if errors.Is(err, rpcerr.ErrFenced) {
 			continue // fenced by its own attempt whose answer was lost
 		}
 		if err != nil {
@@ -266,8 +266,8 @@ func (w *writer) run(ctx context.Context) error {
 
 // passes reports whether err is temporary, so that a client tries again.
 func passes(err error) bool {
-	if r := refusal.FromError(err); r != nil {
-		return refusal.Retryable(r.Code)
+	if r := rpcerr.FromError(err); r != nil {
+		return rpcerr.Retryable(r.Code)
 	}
 	return status.Code(err) == codes.Unavailable
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // onBoundedDisk returns the configuration of a shard of one on a disk of the given size.
@@ -30,7 +30,7 @@ func fillUp(t *testing.T, r *Replica, fatal <-chan error) (acked uint64) {
 			continue
 		}
 		neverFatal(t, fatal)
-		if !errors.Is(err, refusal.ErrDiskFull) && !errors.Is(err, refusal.ErrUnavailable) && !errors.Is(err, refusal.ErrNotLeader) {
+		if !errors.Is(err, rpcerr.ErrDiskFull) && !errors.Is(err, rpcerr.ErrUnavailable) && !errors.Is(err, rpcerr.ErrNotLeader) {
 			t.Fatal(err)
 		}
 		return acked
@@ -89,7 +89,7 @@ func TestADiskWithoutAByteLeft(t *testing.T) {
 			if got := readable(t, r); got < acked {
 				t.Errorf("%d can be read, %d was acknowledged", got, acked)
 			}
-			if _, err := r.Snapshot(t.Context()); err != nil && !errors.Is(err, refusal.ErrUnavailable) {
+			if _, err := r.Snapshot(t.Context()); err != nil && !errors.Is(err, rpcerr.ErrUnavailable) {
 				t.Errorf("a snapshot: %v", err)
 			}
 			disk.SetFree(0)

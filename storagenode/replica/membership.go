@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -27,8 +27,8 @@ func (r *Replica) Leader() (id, address string) {
 	return string(i), string(a)
 }
 
-func invalid(format string, args ...any) *refusal.Error {
-	return refusal.New(storagepb.Code_CODE_INVALID, format, args...)
+func invalid(format string, args ...any) *rpcerr.Error {
+	return rpcerr.New(storagepb.Code_CODE_INVALID, format, args...)
 }
 
 // members returns the current membership and its Raft index.
@@ -107,7 +107,7 @@ func (r *Replica) Promote(ctx context.Context, id string, prev uint64) (uint64, 
 	s, ok := find(servers, id)
 	switch {
 	case !ok:
-		return 0, refusal.New(storagepb.Code_CODE_NOT_FOUND, "no member %s in shard %s: add it as a learner first", id, r.cfg.Shard)
+		return 0, rpcerr.New(storagepb.Code_CODE_NOT_FOUND, "no member %s in shard %s: add it as a learner first", id, r.cfg.Shard)
 	case s.Suffrage == raft.Voter:
 		return index, nil
 	}
@@ -132,7 +132,7 @@ func (r *Replica) Remove(ctx context.Context, id string, prev uint64) (uint64, e
 	s, ok := find(servers, id)
 	switch {
 	case !ok:
-		return 0, refusal.New(storagepb.Code_CODE_NOT_FOUND, "no member %s in shard %s", id, r.cfg.Shard)
+		return 0, rpcerr.New(storagepb.Code_CODE_NOT_FOUND, "no member %s in shard %s", id, r.cfg.Shard)
 	case id == r.cfg.ID:
 		return 0, invalid("member %s leads the shard: transfer leadership before it is removed", id)
 	case s.Suffrage == raft.Voter:
@@ -224,7 +224,7 @@ func (r *Replica) successor(servers []raft.Server, id string) (raft.Server, erro
 		s, ok := find(servers, id)
 		switch {
 		case !ok:
-			return s, refusal.New(storagepb.Code_CODE_NOT_FOUND, "no member %s in shard %s", id, r.cfg.Shard)
+			return s, rpcerr.New(storagepb.Code_CODE_NOT_FOUND, "no member %s in shard %s", id, r.cfg.Shard)
 		case s.Suffrage != raft.Voter:
 			return s, invalid("member %s is a learner: promote it first", id)
 		case id == r.cfg.ID:

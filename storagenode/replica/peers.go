@@ -9,7 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
@@ -37,7 +37,7 @@ func (p peers) Admit(term uint64, from raft.ServerID) error {
 	} else {
 		r.metrics.abandoned.Inc()
 	}
-	e := refusal.New(storagepb.Code_CODE_ABANDONED, "member %s is in timeline %d of shard %s, the message of %s in timeline %d",
+	e := rpcerr.New(storagepb.Code_CODE_ABANDONED, "member %s is in timeline %d of shard %s, the message of %s in timeline %d",
 		r.cfg.ID, own, r.cfg.Shard, from, theirs)
 	e.Term = current
 	return e.GRPCStatus().Err()
@@ -46,7 +46,7 @@ func (p peers) Admit(term uint64, from raft.ServerID) error {
 // Refused implements Handler. If a later timeline refuses this member, the member stops. Otherwise it could reach a
 // quorum with others of its timeline and accept records that the recovered shard will never have.
 func (p peers) Refused(err error) {
-	e := refusal.FromError(err)
+	e := rpcerr.FromError(err)
 	if e == nil || e.Code != storagepb.Code_CODE_ABANDONED {
 		return
 	}

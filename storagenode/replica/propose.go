@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store"
@@ -163,23 +163,23 @@ func (r *Replica) mayPropose(entry *raft.Log) error {
 	case statemachine.MakesRoom(entry):
 		return nil
 	case r.disk.Full():
-		return refusal.New(storagepb.Code_CODE_DISK_FULL,
+		return rpcerr.New(storagepb.Code_CODE_DISK_FULL,
 			"member %s: %d bytes of disk space are left, below the reserve: free space or add a larger disk", r.cfg.ID, r.disk.FreeBytes())
 	}
 	if why := r.health.Load().noRoom; why != "" {
-		return refusal.New(storagepb.Code_CODE_DISK_FULL, "shard %s: %s: free space there or add larger disks", r.cfg.Shard, why)
+		return rpcerr.New(storagepb.Code_CODE_DISK_FULL, "shard %s: %s: free space there or add larger disks", r.cfg.Shard, why)
 	}
 	return nil
 }
 
-func unavailable(format string, args ...any) *refusal.Error {
-	return refusal.New(storagepb.Code_CODE_UNAVAILABLE, format, args...)
+func unavailable(format string, args ...any) *rpcerr.Error {
+	return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, format, args...)
 }
 
 // notLeader names the leader, if one is known.
-func (r *Replica) notLeader() *refusal.Error {
+func (r *Replica) notLeader() *rpcerr.Error {
 	address, id := r.raft().LeaderWithID()
-	e := refusal.New(storagepb.Code_CODE_NOT_LEADER, "member %s does not lead shard %s; no leader is known", r.cfg.ID, r.cfg.Shard)
+	e := rpcerr.New(storagepb.Code_CODE_NOT_LEADER, "member %s does not lead shard %s; no leader is known", r.cfg.ID, r.cfg.Shard)
 	e.Term = r.raft().CurrentTerm()
 	if id != "" && string(id) != r.cfg.ID {
 		e.LeaderID, e.LeaderAddress = string(id), string(address)
@@ -198,7 +198,7 @@ func (r *Replica) refusalOf(err error) error {
 		r.noteTransferStuck()
 		return unavailable("member %s is handing leadership over", r.cfg.ID)
 	case errors.Is(err, raft.ErrEnqueueTimeout):
-		return refusal.New(storagepb.Code_CODE_OVERLOADED, "member %s could not queue the entry within %s", r.cfg.ID, r.cfg.ApplyTimeout)
+		return rpcerr.New(storagepb.Code_CODE_OVERLOADED, "member %s could not queue the entry within %s", r.cfg.ID, r.cfg.ApplyTimeout)
 	}
 	return unavailable("member %s: %v", r.cfg.ID, err)
 }
@@ -222,7 +222,7 @@ func (r *Replica) noteTransferStuck() {
 
 func (r *Replica) countRefusal(err error) {
 	code := storagepb.Code_CODE_UNSPECIFIED
-	if e := refusal.FromError(err); e != nil {
+	if e := rpcerr.FromError(err); e != nil {
 		code = e.Code
 	}
 	r.metrics.refusals.WithLabelValues(code.String()).Inc()

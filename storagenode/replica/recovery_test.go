@@ -16,7 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/verify"
 )
 
@@ -244,7 +244,7 @@ func TestTimelinesAreKeptApart(t *testing.T) {
 			target, fatal := follower(t)
 			term := target.raft().CurrentTerm()
 			err := send(newFakeLeader(t, target, old), target, old)
-			if e := refusal.FromError(err); e == nil || !errors.Is(e, refusal.ErrAbandoned) || datadir.Timeline(e.Term) != 0 {
+			if e := rpcerr.FromError(err); e == nil || !errors.Is(e, rpcerr.ErrAbandoned) || datadir.Timeline(e.Term) != 0 {
 				t.Errorf("of a later timeline: %v", err)
 			}
 			select {
@@ -266,8 +266,8 @@ func TestTimelinesAreKeptApart(t *testing.T) {
 				t.Errorf("a member ends for one of its own timeline: %v", err)
 			default:
 			}
-			later := refusal.ErrAbandoned
-			peers{sender}.Refused(fmt.Errorf("to m1: %w", &refusal.Error{Code: later.Code, Term: old}))
+			later := rpcerr.ErrAbandoned
+			peers{sender}.Refused(fmt.Errorf("to m1: %w", &rpcerr.Error{Code: later.Code, Term: old}))
 			if err := <-fatal; !strings.Contains(err.Error(), "timeline 1") {
 				t.Error(err)
 			}
@@ -280,7 +280,7 @@ func TestTimelinesAreKeptApart(t *testing.T) {
 			t.Errorf("%+v, timeline %d", resp, target.Timeline())
 		}
 		err := messages["vote"](leader, target, 8)
-		if e := refusal.FromError(err); e == nil || !errors.Is(e, refusal.ErrAbandoned) || datadir.Timeline(e.Term) != 1 {
+		if e := rpcerr.FromError(err); e == nil || !errors.Is(e, rpcerr.ErrAbandoned) || datadir.Timeline(e.Term) != 1 {
 			t.Errorf("of an earlier timeline: %v", err)
 		}
 	})

@@ -22,7 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/stablestore"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
@@ -557,7 +557,7 @@ func TestUnknownCommandsStopTheNode(t *testing.T) {
 			if err := <-fatal; !strings.Contains(err.Error(), "apply log entry") {
 				t.Errorf("fatal: %v", err)
 			}
-			if _, err := r.ProposeBatch(t.Context(), testBatch(t, 1, 11, 1)).Wait(); !errors.Is(err, refusal.ErrUnavailable) {
+			if _, err := r.ProposeBatch(t.Context(), testBatch(t, 1, 11, 1)).Wait(); !errors.Is(err, rpcerr.ErrUnavailable) {
 				t.Errorf("the next batch: %v", err)
 			}
 			if got := lastSeq(t, r); got != 10 {
@@ -575,7 +575,7 @@ func TestAStuckTransferRestartsRaft(t *testing.T) {
 	fill(t, r, 1, 5)
 	before := r.current.Load()
 	await(t, "raft is restarted", func() bool {
-		if err := r.refusalOf(raft.ErrLeadershipTransferInProgress); !errors.Is(err, refusal.ErrUnavailable) {
+		if err := r.refusalOf(raft.ErrLeadershipTransferInProgress); !errors.Is(err, rpcerr.ErrUnavailable) {
 			t.Fatalf("got %v", err)
 		}
 		return r.current.Load() != before
@@ -693,7 +693,7 @@ func TestAFullDiskRefusesAppendsAndServesReads(t *testing.T) {
 	fs.free.Store(99 << 20)
 	await(t, "appends are refused", func() bool {
 		_, err := r.ProposeBatch(t.Context(), testBatch(t, 1, 21, 1)).Wait()
-		return errors.Is(err, refusal.ErrDiskFull)
+		return errors.Is(err, rpcerr.ErrDiskFull)
 	})
 	awaitOwner(t, r) // reads still work
 	if !r.Status().DiskFull {

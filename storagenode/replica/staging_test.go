@@ -22,7 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
@@ -343,7 +343,7 @@ func TestASnapshotLeavesTheReserve(t *testing.T) {
 	leader := newFakeLeader(t, follower, 9)
 	meta, source := sourceOf(t, donor, -1, nil)
 	err := leader.send(meta, source)
-	if refused := refusal.FromError(errors.Unwrap(err)); refused == nil || !errors.Is(refused, refusal.ErrDiskFull) || !strings.Contains(err.Error(), "give the member a larger disk") {
+	if refused := rpcerr.FromError(errors.Unwrap(err)); refused == nil || !errors.Is(refused, rpcerr.ErrDiskFull) || !strings.Contains(err.Error(), "give the member a larger disk") {
 		t.Errorf("got %v", err)
 	}
 	if source.sent != 0 {

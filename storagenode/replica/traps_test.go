@@ -16,7 +16,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlogger"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
 
@@ -97,7 +97,7 @@ func TestALeaderWritesInItsOwnTermOnly(t *testing.T) {
 	if a := other.appendNoops(0, 0, 1, 0, 0, 0); !a.Success {
 		t.Fatalf("heartbeat: %+v", a)
 	}
-	if _, err := r.ProposeBatch(t.Context(), testBatch(t, 1, seq+1, 1)).Wait(); !errors.Is(err, refusal.ErrNotLeader) {
+	if _, err := r.ProposeBatch(t.Context(), testBatch(t, 1, seq+1, 1)).Wait(); !errors.Is(err, rpcerr.ErrNotLeader) {
 		t.Errorf("a deposed leader: %v", err)
 	}
 	last, err := r.logs.LastIndex()

@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/disk"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -465,7 +465,7 @@ func (s *Store) room(size int64) error {
 		return nil // if the free space is unknown, try
 	}
 	if free := int64(usage.AvailBytes); size > free-s.o.ReserveBytes {
-		return refusal.New(storagepb.Code_CODE_DISK_FULL,
+		return rpcerr.New(storagepb.Code_CODE_DISK_FULL,
 			"a snapshot needs %d bytes more; %d are free, of which %d are kept in reserve: give the member a larger disk", size, free, s.o.ReserveBytes)
 	}
 	return nil

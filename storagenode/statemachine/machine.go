@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 )
@@ -215,7 +215,7 @@ func (m *Machine) advance(index uint64) {
 // Apply implements raft.FSM.
 func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. Each response is an AppendResult, a store.OpenResult, nil, a *refusal.Error,
+// ApplyBatch implements raft.BatchingFSM. Each response is an AppendResult, a store.OpenResult, nil, a *rpcerr.Error,
 // or an error that has stopped the node.
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	out := make([]any, len(logs))
@@ -224,7 +224,7 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	}
 	if m.lost {
 		for i := range out {
-			out[i] = refusal.ErrUnavailable
+			out[i] = rpcerr.ErrUnavailable
 		}
 		return out
 	}
@@ -249,7 +249,7 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 
 func (m *Machine) apply(l *raft.Log) any {
 	if m.failed.Load() {
-		return refusal.ErrUnavailable
+		return rpcerr.ErrUnavailable
 	}
 	if l.Type == raft.LogConfiguration {
 		servers := raft.DecodeConfiguration(l.Data).Servers
@@ -261,13 +261,13 @@ func (m *Machine) apply(l *raft.Log) any {
 	if err == nil {
 		return result
 	}
-	var refused *refusal.Error
+	var refused *rpcerr.Error
 	if errors.As(err, &refused) {
 		return refused
 	}
 	if errors.Is(err, store.ErrInterrupted) { // the node is closing, and the log has the entry
 		m.failed.Store(true)
-		return refusal.ErrUnavailable
+		return rpcerr.ErrUnavailable
 	}
 	m.fail(fmt.Errorf("apply log entry %d: %w", l.Index, err))
 	return err

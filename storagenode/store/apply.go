@@ -6,7 +6,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -39,7 +39,7 @@ func (s *Shard) OpenStream(index uint64, sym record.Symbol, epoch uint64) (OpenR
 // never change them. b must come from memtable.ParsePacked or record.ParseBatch, or from record.TrustBatch if its bytes
 // were checked before. FSM goroutine only.
 //
-// A *refusal.Error has CODE_NOT_OWNER, CODE_FENCED, CODE_DUPLICATE or CODE_GAP. Any other error is fatal.
+// A *rpcerr.Error has CODE_NOT_OWNER, CODE_FENCED, CODE_DUPLICATE or CODE_GAP. Any other error is fatal.
 //
 // One Raft entry carries one batch. Append skips, without an error, an entry whose index the instrument has already
 // seen: it is a replay. A replay of the instrument's last entry must carry the same batch.
@@ -141,13 +141,13 @@ func (s *Shard) writeStateWhenRoom(ownedIndex uint64, set *ownedSet) error {
 // plan returns the new set, the instruments that it removes, and whether it adds any.
 func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, removed []*instrument, added bool, err error) {
 	if len(wanted) > sharddir.InstrumentsMax {
-		return nil, nil, false, refusal.New(storagepb.Code_CODE_INVALID, "%d instruments; a shard owns at most %d, use more shards", len(wanted), sharddir.InstrumentsMax)
+		return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%d instruments; a shard owns at most %d, use more shards", len(wanted), sharddir.InstrumentsMax)
 	}
 	old := s.owned.Load()
 	set = &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(wanted))}
 	for _, sym := range wanted {
 		if err := sym.Check(); err != nil {
-			return nil, nil, false, refusal.New(storagepb.Code_CODE_INVALID, "%v", err)
+			return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%v", err)
 		}
 		in := old.bySymbol[sym]
 		if in == nil {
@@ -160,7 +160,7 @@ func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, remov
 			continue
 		}
 		if n := in.view.Load().lastSeq; n > 0 {
-			e := refusal.New(storagepb.Code_CODE_INVALID, "instrument %s holds %d records and can not be taken off the shard's list; keep it on the list", in.sym, n)
+			e := rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s holds %d records and can not be taken off the shard's list; keep it on the list", in.sym, n)
 			e.Instrument, e.LastSeq = in.sym.String(), n
 			return nil, nil, false, e
 		}

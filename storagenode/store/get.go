@@ -6,7 +6,7 @@ import (
 	"sort"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -26,7 +26,7 @@ var errEnough = errors.New("limit reached")
 // CODE_TRIMMED.
 func (s *Shard) Get(ctx context.Context, q GetQuery, yield func([]record.Record) error) error {
 	if q.ID.Value == 0 || q.ID.Kind < record.OrderID || q.ID.Kind > record.AccountID {
-		return refusal.New(storagepb.Code_CODE_INVALID, "get: give an order, trade or account id above 0")
+		return rpcerr.New(storagepb.Code_CODE_INVALID, "get: give an order, trade or account id above 0")
 	}
 	instruments := s.owned.Load().sorted
 	if q.Instrument != (record.Symbol{}) {

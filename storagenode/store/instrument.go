@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
@@ -153,7 +153,7 @@ func (in *instrument) check(v *view, b *record.Batch) error {
 	case b.Epoch > v.epoch:
 		return in.fenced(v, "epoch %d is not open, epoch %d is; open the stream first", b.Epoch, v.epoch)
 	case last <= v.lastSeq:
-		e := refusal.New(storagepb.Code_CODE_DUPLICATE, "instrument %s: seq %d to %d are stored already, up to %d; continue from %d", in.sym, b.FirstSeq, last, v.lastSeq, v.lastSeq+1)
+		e := rpcerr.New(storagepb.Code_CODE_DUPLICATE, "instrument %s: seq %d to %d are stored already, up to %d; continue from %d", in.sym, b.FirstSeq, last, v.lastSeq, v.lastSeq+1)
 		e.Instrument, e.LastSeq, e.Epoch, e.ExpectedSeq = in.sym.String(), v.lastSeq, v.epoch, v.lastSeq+1
 		return e
 	case b.FirstSeq != v.lastSeq+1:
@@ -161,7 +161,7 @@ func (in *instrument) check(v *view, b *record.Batch) error {
 		if b.FirstSeq <= v.lastSeq {
 			what = "a part of it is stored already"
 		}
-		e := refusal.New(storagepb.Code_CODE_GAP, "instrument %s: batch of seq %d to %d after seq %d: %s; send a batch that starts at %d", in.sym, b.FirstSeq, last, v.lastSeq, what, v.lastSeq+1)
+		e := rpcerr.New(storagepb.Code_CODE_GAP, "instrument %s: batch of seq %d to %d after seq %d: %s; send a batch that starts at %d", in.sym, b.FirstSeq, last, v.lastSeq, what, v.lastSeq+1)
 		e.Instrument, e.ExpectedSeq, e.LastSeq, e.Epoch = in.sym.String(), v.lastSeq+1, v.lastSeq, v.epoch
 		return e
 	}
@@ -169,7 +169,7 @@ func (in *instrument) check(v *view, b *record.Batch) error {
 }
 
 func (in *instrument) fenced(v *view, format string, args ...any) error {
-	e := refusal.New(storagepb.Code_CODE_FENCED, "instrument %s: %s", in.sym, fmt.Sprintf(format, args...))
+	e := rpcerr.New(storagepb.Code_CODE_FENCED, "instrument %s: %s", in.sym, fmt.Sprintf(format, args...))
 	e.Instrument, e.Epoch, e.LastSeq = in.sym.String(), v.epoch, v.lastSeq
 	return e
 }

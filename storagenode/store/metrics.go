@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -32,7 +32,7 @@ func (m *metrics) refused(code storagepb.Code) {
 }
 
 func (m *metrics) refusedErr(err error) {
-	var e *refusal.Error
+	var e *rpcerr.Error
 	if errors.As(err, &e) {
 		m.refused(e.Code)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -294,7 +294,7 @@ func mustClose(t testing.TB, s *Shard) {
 // wantCode fails the test unless err has the given code, or is nil if the code is 0.
 func wantCode(t testing.TB, what string, err error, want storagepb.Code) {
 	t.Helper()
-	var r *refusal.Error
+	var r *rpcerr.Error
 	switch {
 	case want == 0 && err == nil:
 	case want != 0 && errors.As(err, &r) && r.Code == want:
@@ -406,7 +406,7 @@ func replay(t testing.TB, s *Shard, log []entry) {
 		if log[i].index <= s.DurableIndex() {
 			continue
 		}
-		var r *refusal.Error
+		var r *rpcerr.Error
 		if err := log[i].apply(t, s); err != nil && !errors.As(err, &r) {
 			t.Fatal(err)
 		}

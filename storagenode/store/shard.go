@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -67,9 +67,9 @@ func (s *Shard) find(sym record.Symbol) (*instrument, error) {
 	if in := owned.bySymbol[sym]; in != nil {
 		return in, nil
 	}
-	e := refusal.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s is not on this shard's list; look it up in the shard map", sym)
+	e := rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s is not on this shard's list; look it up in the shard map", sym)
 	if len(owned.sorted) == 0 {
-		e = refusal.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet, such as %s", sym)
+		e = rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet, such as %s", sym)
 	}
 	s.metrics.refused(e.Code)
 	e.Instrument = sym.String()

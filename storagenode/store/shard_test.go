@@ -17,7 +17,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -53,19 +53,19 @@ func TestRefusals(t *testing.T) {
 		name         string
 		epoch, first uint64
 		n            int
-		want         refusal.Error // without the message
+		want         rpcerr.Error // without the message
 		says         string
 	}{
-		{"duplicate", 5, 1, 10, refusal.Error{Code: storagepb.Code_CODE_DUPLICATE, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "continue from 11"},
-		{"old duplicate", 5, 3, 2, refusal.Error{Code: storagepb.Code_CODE_DUPLICATE, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "stored already"},
-		{"gap", 5, 12, 1, refusal.Error{Code: storagepb.Code_CODE_GAP, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "missing"},
-		{"straddle", 5, 9, 5, refusal.Error{Code: storagepb.Code_CODE_GAP, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "starts at 11"},
-		{"old epoch", 4, 11, 1, refusal.Error{Code: storagepb.Code_CODE_FENCED, LastSeq: 10, Epoch: 5}, "epoch 4 may not append"},
-		{"unopened epoch", 6, 11, 1, refusal.Error{Code: storagepb.Code_CODE_FENCED, LastSeq: 10, Epoch: 5}, "open the stream first"},
+		{"duplicate", 5, 1, 10, rpcerr.Error{Code: storagepb.Code_CODE_DUPLICATE, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "continue from 11"},
+		{"old duplicate", 5, 3, 2, rpcerr.Error{Code: storagepb.Code_CODE_DUPLICATE, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "stored already"},
+		{"gap", 5, 12, 1, rpcerr.Error{Code: storagepb.Code_CODE_GAP, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "missing"},
+		{"straddle", 5, 9, 5, rpcerr.Error{Code: storagepb.Code_CODE_GAP, LastSeq: 10, ExpectedSeq: 11, Epoch: 5}, "starts at 11"},
+		{"old epoch", 4, 11, 1, rpcerr.Error{Code: storagepb.Code_CODE_FENCED, LastSeq: 10, Epoch: 5}, "epoch 4 may not append"},
+		{"unopened epoch", 6, 11, 1, rpcerr.Error{Code: storagepb.Code_CODE_FENCED, LastSeq: 10, Epoch: 5}, "open the stream first"},
 	}
 	for i, c := range cases {
 		_, err := s.Append(uint64(4+i), makeBatch(t, sym, c.epoch, c.first, c.n))
-		var got *refusal.Error
+		var got *rpcerr.Error
 		if !errors.As(err, &got) {
 			t.Fatalf("%s: %v", c.name, err)
 		}

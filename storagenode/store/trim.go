@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -57,9 +57,9 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 	v := in.view.Load()
 	switch {
 	case where == "" || len(where) > sharddir.WhereBytesMax:
-		return StreamTrim{}, refusal.New(storagepb.Code_CODE_INVALID, "where: %d bytes; say in 1 to %d bytes where the records are", len(where), sharddir.WhereBytesMax)
+		return StreamTrim{}, rpcerr.New(storagepb.Code_CODE_INVALID, "where: %d bytes; say in 1 to %d bytes where the records are", len(where), sharddir.WhereBytesMax)
 	case seq == 0 || seq > v.lastSeq:
-		return StreamTrim{}, refusal.New(storagepb.Code_CODE_INVALID, "instrument %s: through_seq %d: the stream has records 1 to %d", sym, seq, v.lastSeq)
+		return StreamTrim{}, rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s: through_seq %d: the stream has records 1 to %d", sym, seq, v.lastSeq)
 	case seq < v.trimmed(), seq == v.trimmed() && chain == v.trim.Chain:
 		return StreamTrim{Instrument: sym}, nil
 	}
@@ -71,7 +71,7 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 		return StreamTrim{}, s.read(err)
 	}
 	if out.Chain != chain {
-		e := refusal.New(storagepb.Code_CODE_CORRUPT, "instrument %s: the records up to seq %d have chain %08x in the shard and %08x in %s: the copies differ, so nothing is trimmed", sym, seq, out.Chain, chain, where)
+		e := rpcerr.New(storagepb.Code_CODE_CORRUPT, "instrument %s: the records up to seq %d have chain %08x in the shard and %08x in %s: the copies differ, so nothing is trimmed", sym, seq, out.Chain, chain, where)
 		e.Instrument = sym.String()
 		return StreamTrim{}, e
 	}
@@ -158,7 +158,7 @@ func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 		if err == nil {
 			err = in.applyTrim(index, &trims[i].Trim)
 		}
-		var refused *refusal.Error
+		var refused *rpcerr.Error
 		if err != nil && !errors.As(err, &refused) {
 			return err
 		}
@@ -183,7 +183,7 @@ func (in *instrument) applyTrim(index uint64, t *sharddir.Trim) error {
 	case index <= v.index, t.Seq <= v.trimmed():
 		return nil
 	case t.Seq > v.lastSeq:
-		return refusal.New(storagepb.Code_CODE_INVALID, "instrument %s: trim up to seq %d of a stream that ends with %d", in.sym, t.Seq, v.lastSeq)
+		return rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s: trim up to seq %d of a stream that ends with %d", in.sym, t.Seq, v.lastSeq)
 	}
 	next := *v
 	next.index, next.trim = index, t
@@ -193,7 +193,7 @@ func (in *instrument) applyTrim(index uint64, t *sharddir.Trim) error {
 
 // trimmedError returns the CODE_TRIMMED error for a read of trimmed records.
 func (in *instrument) trimmedError(v *view) error {
-	e := refusal.New(storagepb.Code_CODE_TRIMMED, "instrument %s: the records up to seq %d were trimmed from the shard and are in %s; the shard has those from seq %d on", in.sym, v.trim.Seq, v.trim.Where, v.trim.Seq+1)
+	e := rpcerr.New(storagepb.Code_CODE_TRIMMED, "instrument %s: the records up to seq %d were trimmed from the shard and are in %s; the shard has those from seq %d on", in.sym, v.trim.Seq, v.trim.Where, v.trim.Seq+1)
 	e.Instrument, e.FirstSeq, e.LastSeq, e.Where = in.sym.String(), v.trim.Seq+1, v.lastSeq, v.trim.Where
 	return e
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -66,7 +66,7 @@ func TestTrimDeletesWholeTables(t *testing.T) {
 		t.Errorf("%d records after the trim, want 75", len(got))
 	}
 	_, err := s.Scan(sym, ScanOptions{})
-	var e *refusal.Error
+	var e *rpcerr.Error
 	if !errors.As(err, &e) || e.Code != storagepb.Code_CODE_TRIMMED || e.FirstSeq != 36 || e.LastSeq != 110 || e.Where != "/lake" || !strings.Contains(e.Message, "/lake") {
 		t.Errorf("a scan from the beginning: %+v", err)
 	}
@@ -227,7 +227,7 @@ func TestReadersBesideTrims(t *testing.T) {
 					return
 				default:
 				}
-				if err := do(rng); err != nil && !errors.Is(err, refusal.ErrTrimmed) {
+				if err := do(rng); err != nil && !errors.Is(err, rpcerr.ErrTrimmed) {
 					t.Error(err)
 					return
 				}

@@ -24,7 +24,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -323,7 +323,7 @@ func (t *Transport) member(id raft.ServerID, a raft.ServerAddress) (context.Cont
 // forgetWrong closes p, the connection to a, if err shows that it reaches the wrong node. The next call resolves the
 // name again.
 func (t *Transport) forgetWrong(a raft.ServerAddress, p *peer, err error) {
-	if r := refusal.FromError(err); r == nil || r.Code != storagepb.Code_CODE_WRONG_CLUSTER {
+	if r := rpcerr.FromError(err); r == nil || r.Code != storagepb.Code_CODE_WRONG_CLUSTER {
 		return
 	}
 	t.mu.Lock()

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // Reader reads the shards. It is safe for concurrent use.
@@ -46,13 +46,13 @@ func (r *Reader) History(ctx context.Context, in *listed.Instrument, id, before 
 			o.Apply(rec, name)
 		}
 	})
-	if !o.Cut || errors.Is(err, refusal.ErrTrimmed) {
+	if !o.Cut || errors.Is(err, rpcerr.ErrTrimmed) {
 		return o, nil // trimmed records with the same id do not matter
 	}
 	return nil, err
 }
 
-// recordsOf calls yield with each stored record of an order. It returns refusal.ErrTrimmed if others may have been
+// recordsOf calls yield with each stored record of an order. It returns rpcerr.ErrTrimmed if others may have been
 // trimmed.
 func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id uint64, yield func(*record.Record)) error {
 	symbol, err := record.MakeSymbol(in.Name)
@@ -79,7 +79,7 @@ func (r *Reader) Has(ctx context.Context, in *listed.Instrument, seq uint64) (st
 		stored = true
 		return nil
 	})
-	if errors.Is(err, refusal.ErrTrimmed) {
+	if errors.Is(err, rpcerr.ErrTrimmed) {
 		return true, nil
 	}
 	return stored, err
@@ -135,7 +135,7 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 		}
 		return nil
 	})
-	if errors.Is(err, refusal.ErrTrimmed) { // older ones are in the lake only
+	if errors.Is(err, rpcerr.ErrTrimmed) { // older ones are in the lake only
 		return nil
 	}
 	return err
@@ -163,7 +163,7 @@ func (r *Reader) atFirst(ctx context.Context, account uint64, in *listed.Instrum
 		err := r.recordsOf(ctx, in, id, func(next *record.Record) {
 			known = known || next.Seq >= first.Seq && o.Precede(next)
 		})
-		if errors.Is(err, refusal.ErrTrimmed) {
+		if errors.Is(err, rpcerr.ErrTrimmed) {
 			err = nil
 		}
 		return o, err

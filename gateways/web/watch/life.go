@@ -7,7 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // Step is one record of an order's life. It was read from the leader of its shard, so it is on the
@@ -32,7 +32,7 @@ func (h *Hub) Knows(instrument string) bool {
 }
 
 // Life returns an order's history, or nil if nothing is stored of it. If its records may have been trimmed, the error
-// is a refusal.ErrTrimmed that says where they are.
+// is a rpcerr.ErrTrimmed that says where they are.
 func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, error) {
 	symbol, err := record.MakeSymbol(instrument)
 	if err != nil {
@@ -53,7 +53,7 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 		}
 		return nil
 	})
-	if errors.Is(err, refusal.ErrTrimmed) && steps != nil { // only the end of the history is left
+	if errors.Is(err, rpcerr.ErrTrimmed) && steps != nil { // only the end of the history is left
 		return append([]Step{{Time: steps[0].Time, What: "earlier records were trimmed from the shards", More: err.Error()}}, steps...), nil
 	}
 	return steps, err

@@ -16,7 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/refusal"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -226,7 +226,7 @@ func TestAPageBeginsBehindWhatHasLeft(t *testing.T) {
 	page := f.read("IF2501")
 	f.submit(1, pb.Side_SIDE_BUY, "3921.4", 1)
 	page.sees("trades", `"price":"3921.4","volume":1,"side":"buy"`)
-	if _, err := f.hub.Life(t.Context(), "IF2501", early.OrderId); !errors.Is(err, refusal.ErrTrimmed) {
+	if _, err := f.hub.Life(t.Context(), "IF2501", early.OrderId); !errors.Is(err, rpcerr.ErrTrimmed) {
 		t.Errorf("the life of an order that has left: %v", err)
 	}
 	if steps, err := f.hub.Life(t.Context(), "IF2501", late.OrderId); err != nil || len(steps) != 2 || steps[1].What != "traded" || !strings.Contains(steps[0].More, "s3://history/test") {

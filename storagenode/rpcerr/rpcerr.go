@@ -1,6 +1,6 @@
-// Package refusal defines the error codes with which a storage node refuses a request,
+// Package rpcerr defines the error codes with which a storage node refuses a request,
 // and maps them to gRPC codes.
-package refusal
+package rpcerr
 
 import (
 	"errors"
