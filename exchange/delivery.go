@@ -28,7 +28,7 @@ func (r *recovery) startDelivery() error {
 		return err
 	}
 	f, err := subscriber.NewFollower(subscriber.FollowerConfig{
-		OutboxDir: r.config.OutboxDir, Opening: r.outbox.Incarnation(), Shards: r.config.Shards,
+		OutboxDir: r.config.OutboxDir, Opening: r.outbox.Opening(), Shards: r.config.Shards,
 		Published: r.outbox.Published, Lost: r.lost, External: r.config.ExternalSubscriber, OnStop: r.senderStopped,
 	})
 	if err != nil {
@@ -72,7 +72,7 @@ func (x *Exchange) startSubscriber() error {
 
 // grant lets a subscriber deliver.
 func (x *Exchange) grant(incarnation uint64) error {
-	g := subscriber.NewGrant(x.config.Shards, x.outbox.Incarnation(), incarnation, x.checkpointed)
+	g := subscriber.NewGrant(x.config.Shards, x.outbox.Opening(), incarnation, x.checkpointed)
 	x.incarnation.Store(incarnation)
 	return g.Write(x.config.OutboxDir)
 }

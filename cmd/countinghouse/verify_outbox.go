@@ -11,10 +11,10 @@ import (
 
 // outboxState is what verify says of an outbox beyond its findings.
 type outboxState struct {
-	Published   uint64            `json:"published"`
-	Incarnation uint64            `json:"incarnation"`
-	Cursors     map[string]uint64 `json:"cursors"` // those that can be read
-	Good        []seqRange        `json:"good"`    // intact records, ascending
+	Published uint64            `json:"published"`
+	Opening   uint64            `json:"opening"`
+	Cursors   map[string]uint64 `json:"cursors"` // those that can be read
+	Good      []seqRange        `json:"good"`    // intact records, ascending
 }
 
 // seqRange is an inclusive range of global sequence numbers.
@@ -42,7 +42,7 @@ func verifyOutbox(dir string) verdict {
 		v.Findings = append(v.Findings, finding{p.File, p.Offset, p.What, p.Harmless})
 		v.OK = v.OK && p.Harmless
 	}
-	v.Outbox = &outboxState{Published: info.Published, Incarnation: info.Incarnation, Cursors: map[string]uint64{}, Good: []seqRange{}}
+	v.Outbox = &outboxState{Published: info.Published, Opening: info.Opening, Cursors: map[string]uint64{}, Good: []seqRange{}}
 	for _, c := range info.Cursors {
 		v.Outbox.Cursors[c.Name] = c.GlobalSeq
 	}

@@ -32,7 +32,7 @@ const (
 type header struct {
 	segmentRecords uint64
 	generation     uint64
-	incarnation    uint64
+	opening        uint64
 	base           uint64
 	bootID         string
 	cluster        string
@@ -44,7 +44,7 @@ func (h *header) encode() []byte {
 	binary.LittleEndian.PutUint32(b[8:], formatVersion)
 	binary.LittleEndian.PutUint32(b[12:], uint32(h.segmentRecords))
 	binary.LittleEndian.PutUint64(b[16:], h.generation)
-	binary.LittleEndian.PutUint64(b[24:], h.incarnation)
+	binary.LittleEndian.PutUint64(b[24:], h.opening)
 	binary.LittleEndian.PutUint64(b[32:], h.base)
 	copy(b[40:40+bootIDBytes], h.bootID)
 	copy(b[80:80+clusterBytes], h.cluster)
@@ -67,7 +67,7 @@ func decodeHeader(b []byte) (header, error) {
 	h := header{
 		segmentRecords: uint64(binary.LittleEndian.Uint32(b[12:])),
 		generation:     binary.LittleEndian.Uint64(b[16:]),
-		incarnation:    binary.LittleEndian.Uint64(b[24:]),
+		opening:        binary.LittleEndian.Uint64(b[24:]),
 		base:           binary.LittleEndian.Uint64(b[32:]),
 		bootID:         unpad(b[40 : 40+bootIDBytes]),
 		cluster:        unpad(b[80 : 80+clusterBytes]),
@@ -78,7 +78,7 @@ func decodeHeader(b []byte) (header, error) {
 func unpad(b []byte) string { return string(bytes.TrimRight(b, "\x00")) }
 
 // readHeader returns the valid copy with the higher generation. If the other copy is damaged, it may have been the
-// newer one, so the incarnation is raised by one.
+// newer one, so the count of openings is raised by one.
 func readHeader(page []byte) (header, error) {
 	a, errA := decodeHeader(page[:headerBytes])
 	b, errB := decodeHeader(page[headerCopyB : headerCopyB+headerBytes])
@@ -90,10 +90,10 @@ func readHeader(page []byte) (header, error) {
 	case errA != nil && errB != nil:
 		return header{}, fmt.Errorf("%w: both copies of the header: offset 0: %w; offset %d: %w", ErrDamaged, errA, headerCopyB, errB)
 	case errA != nil:
-		b.incarnation += skipOver(page[:headerBytes])
+		b.opening += skipOver(page[:headerBytes])
 		return b, nil
 	case errB != nil:
-		a.incarnation += skipOver(page[headerCopyB : headerCopyB+headerBytes])
+		a.opening += skipOver(page[headerCopyB : headerCopyB+headerBytes])
 		return a, nil
 	case b.generation > a.generation:
 		return b, nil

@@ -76,7 +76,7 @@ func childWriter() {
 	if err != nil {
 		childFail(err)
 	}
-	fmt.Println("ready", w.Published(), w.Incarnation())
+	fmt.Println("ready", w.Published(), w.Opening())
 	for {
 		n := 1 + rng.IntN(txRecordsMax)
 		for !w.Reserve(n) {
@@ -167,8 +167,8 @@ func TestKilledWriterLeavesWholeTransactions(t *testing.T) {
 		}
 		line, err := bufio.NewReader(out).ReadString('\n')
 		var published uint64
-		var incarnation int
-		if _, scanErr := fmt.Sscanf(line, "ready %d %d\n", &published, &incarnation); err != nil || scanErr != nil || incarnation != round+1 || !check.reaches(published) {
+		var opening int
+		if _, scanErr := fmt.Sscanf(line, "ready %d %d\n", &published, &opening); err != nil || scanErr != nil || opening != round+1 || !check.reaches(published) {
 			t.Fatalf("round %d: %v: child says %q, %d were read", round, err, line, check.global)
 		}
 		if r == nil {

@@ -14,8 +14,8 @@ import (
 // Identity distinguishes one opening of an outbox from the next.
 type Identity struct {
 	Cluster string
-	// Incarnation is how many times a writer opened the outbox.
-	Incarnation uint64
+	// Opening is how many times a writer opened the outbox.
+	Opening uint64
 	// ThisBoot is true if the machine has not rebooted since a writer last opened the outbox. Published records may
 	// then be read without waiting for a recovery.
 	ThisBoot bool
@@ -33,7 +33,7 @@ func Identify(dir string) (Identity, error) {
 		return Identity{}, err
 	}
 	h := &c.header
-	return Identity{Cluster: h.cluster, Incarnation: h.incarnation, ThisBoot: h.bootID == boot}, nil
+	return Identity{Cluster: h.cluster, Opening: h.opening, ThisBoot: h.bootID == boot}, nil
 }
 
 // Hold is the subscriber's lock on an outbox. One process has it at a time.

@@ -21,8 +21,8 @@ func TestIdentify(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := Identity{Cluster: "test", Incarnation: uint64(n + 1), ThisBoot: boot == ""}
-		if id, err := Identify(dir); err != nil || id != want || id.Incarnation != w.Incarnation() {
+		want := Identity{Cluster: "test", Opening: uint64(n + 1), ThisBoot: boot == ""}
+		if id, err := Identify(dir); err != nil || id != want || id.Opening != w.Opening() {
 			t.Errorf("opening %d: %+v, %v", n+1, id, err)
 		}
 		if err := w.Close(); err != nil {

@@ -21,7 +21,7 @@ import (
 type Info struct {
 	Dir            string
 	Cluster        string
-	Incarnation    uint64
+	Opening        uint64
 	BootID         string
 	SegmentRecords uint64
 	Base           uint64 // the global sequence number before the first slot
@@ -73,7 +73,7 @@ func Inspect(dir string) (*Info, error) {
 	}
 	h := &c.header
 	info := &Info{
-		Dir: dir, Cluster: h.cluster, Incarnation: h.incarnation, BootID: h.bootID,
+		Dir: dir, Cluster: h.cluster, Opening: h.opening, BootID: h.bootID,
 		SegmentRecords: h.segmentRecords, Base: h.base, Published: c.published.Load(), WriterPID: lastWriter(dir),
 	}
 	info.First = info.Published + 1

@@ -251,7 +251,7 @@ func TestStartGlobalSeq(t *testing.T) {
 	// With no backlog, the outbox jumps to the higher number without voids.
 	o.StartGlobalSeq = 9_000_000
 	w = open(t, dir, o)
-	if w.Published() != 9_000_000 || w.Incarnation() != 2 {
+	if w.Published() != 9_000_000 || w.Opening() != 2 {
 		t.Fatalf("published %d", w.Published())
 	}
 	publish(t, w, 2)
@@ -325,15 +325,15 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestIncarnationRisesAlsoWhenAHeaderCopyIsDamaged(t *testing.T) {
+func TestOpeningRisesAlsoWhenAHeaderCopyIsDamaged(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	last := uint64(0)
 	for i := range 6 {
 		w := open(t, dir, small())
-		if w.Incarnation() <= last {
-			t.Fatalf("incarnation %d after %d", w.Incarnation(), last)
+		if w.Opening() <= last {
+			t.Fatalf("opening %d after %d", w.Opening(), last)
 		}
-		last = w.Incarnation()
+		last = w.Opening()
 		w.Close()
 		if i%2 == 1 { // the current copy
 			off := int64(0)

@@ -248,9 +248,9 @@ func (w *Writer) sealEarlier() (n int) {
 // Published returns the global sequence number of the last published record.
 func (w *Writer) Published() uint64 { return w.published.Load() }
 
-// Incarnation returns how many times the outbox was opened, including this time. It is higher than at any earlier Open,
+// Opening returns how many times the outbox was opened, including this time. It is higher than at any earlier Open,
 // even after a machine crash.
-func (w *Writer) Incarnation() uint64 { return w.control.header.incarnation }
+func (w *Writer) Opening() uint64 { return w.control.header.opening }
 
 // Recovery returns what Open found.
 func (w *Writer) Recovery() RecoveryReport { return w.report }

@@ -20,7 +20,7 @@ type FollowerConfig struct {
 	// OutboxDir is the outbox's directory; its writer has opened it and made the
 	// senders' cursors.
 	OutboxDir string
-	// Opening is the outbox's incarnation. Reports for another one are ignored.
+	// Opening is outbox.Writer.Opening. Reports for another one are ignored.
 	Opening uint64
 	Shards  *client.Map
 	// Published returns the last published global sequence number.

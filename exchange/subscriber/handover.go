@@ -29,7 +29,7 @@ const (
 type Grant struct {
 	Format  int    `json:"format"` // 1
 	Cluster string `json:"cluster"`
-	// Opening is the outbox's incarnation for which the grant holds: it is void as
+	// Opening is the opening of the outbox for which the grant holds: it is void as
 	// soon as a writer has opened the outbox again.
 	Opening uint64 `json:"opening"`
 	// Incarnation is the exchange's incarnation when it opened the streams.

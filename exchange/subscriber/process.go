@@ -167,7 +167,7 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 		return nil, "the machine went down since the exchange ran; its start recovers the outbox", nil
 	case p.cause != nil && id == p.failed:
 		return nil, "delivery has failed; waiting for the exchange to restart: " + p.cause.Error(), nil
-	case errors.Is(err, fs.ErrNotExist), err == nil && g.Opening != id.Incarnation:
+	case errors.Is(err, fs.ErrNotExist), err == nil && g.Opening != id.Opening:
 		return nil, "the exchange has not fenced earlier writers yet", nil
 	case err != nil:
 		return nil, err.Error(), nil
@@ -229,7 +229,7 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	cause := context.Cause(ctx)
 	switch {
 	case errors.Is(cause, context.Canceled): // by the owner, who may still ask for the statistics
-	case unknown == nil && id.Incarnation == grant.Opening && cause == nil:
+	case unknown == nil && id.Opening == grant.Opening && cause == nil:
 		p.failed, p.cause = id, err // every sender stopped for good; keep showing that in the metrics
 	default:
 		p.current.Store(nil)
@@ -263,7 +263,7 @@ func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel co
 			continue
 		}
 		id, err := outbox.Identify(p.config.OutboxDir)
-		if errors.Is(err, outbox.ErrNotFound) || err == nil && (id.Incarnation != grant.Opening || !p.hold.Valid()) {
+		if errors.Is(err, outbox.ErrNotFound) || err == nil && (id.Opening != grant.Opening || !p.hold.Valid()) {
 			p.config.Log.Info("the grant has expired: the exchange is restarting", "incarnation", grant.Incarnation)
 			cancel(errGrantVoid)
 			return
@@ -285,7 +285,7 @@ func (p *Process) senderStopped(grant *Grant, shard string, err error, cancel co
 		return
 	}
 	id, unknown := outbox.Identify(p.config.OutboxDir)
-	if !p.inside() && (unknown != nil || id.Incarnation != grant.Opening || !p.hold.Valid()) {
+	if !p.inside() && (unknown != nil || id.Opening != grant.Opening || !p.hold.Valid()) {
 		log.Info("fenced by the exchange's start")
 		return
 	}

@@ -90,7 +90,7 @@ func (r *rig) fence(incarnation uint64) {
 // grant lets the subscriber deliver under the incarnation.
 func (r *rig) grant(incarnation uint64) {
 	r.t.Helper()
-	if err := NewGrant(testMap(), r.writer.Incarnation(), incarnation, Known{}).Write(r.dir); err != nil {
+	if err := NewGrant(testMap(), r.writer.Opening(), incarnation, Known{}).Write(r.dir); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -98,7 +98,7 @@ func (r *rig) grant(incarnation uint64) {
 func (r *rig) follow(onStop func(string, error)) *Follower {
 	r.t.Helper()
 	f, err := NewFollower(FollowerConfig{
-		OutboxDir: r.dir, Opening: r.writer.Incarnation(), Shards: testMap(), Published: r.writer.Published, External: true, OnStop: onStop,
+		OutboxDir: r.dir, Opening: r.writer.Opening(), Shards: testMap(), Published: r.writer.Published, External: true, OnStop: onStop,
 	})
 	if err != nil {
 		r.t.Fatal(err)
@@ -322,7 +322,7 @@ func TestAnotherMapOrClusterEndsTheProcess(t *testing.T) {
 	r := newRig(t)
 	m := testMap()
 	m.Shards[0].Instruments, m.Shards[1].Instruments = []string{"A", record.AccountStream}, []string{"B", "C", "D"} // B has moved
-	if err := NewGrant(m, r.writer.Incarnation(), 1, Known{}).Write(r.dir); err != nil {
+	if err := NewGrant(m, r.writer.Opening(), 1, Known{}).Write(r.dir); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.carry().ended(); !errors.Is(err, ErrOtherShards) || !strings.Contains(err.Error(), "shard s2 has the streams [C D], but [B C D]") {
@@ -479,7 +479,7 @@ func TestTheFirstLookEndsWhereEverythingIsKnownToBeHeld(t *testing.T) {
 		r.forget("A", 2)
 		r.fence(2)
 		held := map[record.Symbol]uint64{record.MustSymbol("A"): known, record.MustSymbol("B"): 1}
-		if err := NewGrant(testMap(), r.writer.Incarnation(), 2, NewKnown(r.writer.Published(), held)).Write(r.dir); err != nil {
+		if err := NewGrant(testMap(), r.writer.Opening(), 2, NewKnown(r.writer.Published(), held)).Write(r.dir); err != nil {
 			t.Fatal(err)
 		}
 		r.publish("B")
