@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
-	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
@@ -36,11 +35,6 @@ const (
 
 // roles are the roles, besides the members', for which each cluster has a secret.
 var roles = []identity.Role{identity.Exchange, identity.Reader, identity.Exporter, identity.Operator, identity.Trader}
-
-// SecretCache restricts a manager's cache to the secrets that the operator maintains.
-func SecretCache() cache.ByObject {
-	return cache.ByObject{Label: labels.SelectorFromSet(resource.CertificateLabels())}
-}
 
 // certificates maintains the secrets of the cluster's authority, of its roles, and of the
 // shard's members.

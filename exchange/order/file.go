@@ -48,9 +48,6 @@ type Set struct {
 // file says where they differ from the rules of their exchange.
 func DefaultSet() (Set, error) { return ParseSet(defaultFile) }
 
-// DefaultFile returns the text of the file that DefaultSet reads, as an example.
-func DefaultFile() []byte { return append([]byte(nil), defaultFile...) }
-
 // LoadSet reads an instrument file.
 func LoadSet(path string) (Set, error) {
 	info, err := os.Stat(path)

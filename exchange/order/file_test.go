@@ -33,7 +33,7 @@ func TestLoadSet(t *testing.T) {
 	if _, err := LoadSet(path); !errors.Is(err, os.ErrNotExist) || !errors.Is(err, ErrFile) {
 		t.Errorf("missing file: %v", err)
 	}
-	if err := os.WriteFile(path, DefaultFile(), 0o600); err != nil {
+	if err := os.WriteFile(path, defaultFile, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if set, err := LoadSet(path); err != nil || len(set.Instruments) != 3 {
@@ -48,7 +48,7 @@ func TestLoadSet(t *testing.T) {
 }
 
 func TestFeesByLot(t *testing.T) {
-	text := strings.Replace(string(DefaultFile()), `{per: turnover, open: "0.000023", close: "0.000023", close_today: "0.00023"}`,
+	text := strings.Replace(string(defaultFile), `{per: turnover, open: "0.000023", close: "0.000023", close_today: "0.00023"}`,
 		`{per: lot, open: "1.5", close: "2", close_today: "0"}`, 1)
 	set, err := ParseSet([]byte(text))
 	if err != nil {
@@ -63,7 +63,7 @@ func TestFeesByLot(t *testing.T) {
 // Brokers charge a share of the turnover and an amount for each lot, such as those that
 // OpenCTP's dictionary has for IF2601.
 func TestFeesOfBothKinds(t *testing.T) {
-	text := strings.Replace(string(DefaultFile()), `{per: turnover, open: "0.000023", close: "0.000023", close_today: "0.00023"}`,
+	text := strings.Replace(string(defaultFile), `{per: turnover, open: "0.000023", close: "0.000023", close_today: "0.00023"}`,
 		`{per: turnover, open: "0.0000238", close: "0.0000238", close_today: "0.0002308", per_lot: {open: "0.01", close: "0.01", close_today: "0"}}`, 1)
 	set, err := ParseSet([]byte(text))
 	if err != nil {
@@ -88,7 +88,7 @@ func TestFeesOfBothKinds(t *testing.T) {
 
 // Instruments share calendars by name.
 func TestCalendars(t *testing.T) {
-	text := strings.Replace(string(DefaultFile()), "instruments:\n", `calendars:
+	text := strings.Replace(string(defaultFile), "instruments:\n", `calendars:
   day: {time_zone: Asia/Shanghai, days_off: ["2025-01-01"], sessions: [{auction: "09:25-09:29", match: "09:30"}, {continuous: "09:30-15:00"}]}
 instruments:
 `, 1)
@@ -162,18 +162,18 @@ func TestFileErrors(t *testing.T) {
 		{`currency: CNY`, `currency: ""`, "currency:"},
 		{`instruments:`, `things:`, "unknown field \"things\""},
 	} {
-		text := strings.Replace(string(DefaultFile()), c.old, c.becomes, 1)
+		text := strings.Replace(string(defaultFile), c.old, c.becomes, 1)
 		if _, err := ParseSet([]byte(text)); !errors.Is(err, ErrFile) || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s for %s: error %v; want one that says %q", c.becomes, c.old, err, c.says)
 		}
 	}
-	second := string(DefaultFile()) + "---\n" + string(DefaultFile())
-	for _, text := range []string{second, string(DefaultFile()) + "---\n", second + "\x00"} {
+	second := string(defaultFile) + "---\n" + string(defaultFile)
+	for _, text := range []string{second, string(defaultFile) + "---\n", second + "\x00"} {
 		if _, err := ParseSet([]byte(text)); !errors.Is(err, ErrFile) || !strings.Contains(err.Error(), "more than one YAML document") {
 			t.Errorf("two documents: %v", err)
 		}
 	}
-	if _, err := ParseSet([]byte("---\n" + string(DefaultFile()) + "...\n")); err != nil {
+	if _, err := ParseSet([]byte("---\n" + string(defaultFile) + "...\n")); err != nil {
 		t.Errorf("one document between its marks: %v", err)
 	}
 	for _, text := range []string{"", "currency: CNY\nminor_unit: \"1\"\ninstruments: []\n", "- 1", "\x00", "a: &a [*a]"} {
@@ -185,7 +185,7 @@ func TestFileErrors(t *testing.T) {
 
 // No text makes ParseSet panic, and it accepts only terms that pass Check.
 func FuzzParseSet(f *testing.F) {
-	f.Add(DefaultFile())
+	f.Add(defaultFile)
 	f.Add([]byte(bitcoinFile))
 	f.Add([]byte("currency: X\nminor_unit: \"1\"\ninstruments: [{name: A, tick: \"1\"}]"))
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -64,9 +64,6 @@ func (w *Writer) write(p []byte, write func() (int, error)) (int, error) {
 	return n, err
 }
 
-// Direct reports whether the next aligned write is direct.
-func (w *Writer) Direct() bool { return w.direct }
-
 // Leave sends all further writes through the cache.
 func (w *Writer) Leave() {
 	if w.direct {

@@ -67,13 +67,13 @@ func TestAnUnalignedWriteLeavesDirect(t *testing.T) {
 		"offset":  func(w *Writer) error { _, err := w.WriteAt(Buffer(Align), 512+8); return err },
 	} {
 		w, _, f := create(t, vfs.Default)
-		if w.Direct() != (flags(t, f)&unix.O_DIRECT != 0) { // not every file system supports it
-			t.Errorf("%s: direct %t, flags %#x", name, w.Direct(), flags(t, f))
+		if w.direct != (flags(t, f)&unix.O_DIRECT != 0) { // not every file system supports it
+			t.Errorf("%s: direct %t, flags %#x", name, w.direct, flags(t, f))
 		}
 		if err := write(&w); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if w.Direct() || flags(t, f)&unix.O_DIRECT != 0 {
+		if w.direct || flags(t, f)&unix.O_DIRECT != 0 {
 			t.Errorf("%s: still direct", name)
 		}
 	}
@@ -98,8 +98,8 @@ func TestARefusedWriteGoesThroughTheCache(t *testing.T) {
 	if n, err := w.Write(b); n != Align || err != nil {
 		t.Fatalf("%d, %v", n, err)
 	}
-	if w.Direct() || refusals != 1 {
-		t.Errorf("direct %t after %d refusals", w.Direct(), refusals)
+	if w.direct || refusals != 1 {
+		t.Errorf("direct %t after %d refusals", w.direct, refusals)
 	}
 	if got, err := os.ReadFile(name); err != nil || !bytes.Equal(got, p) {
 		t.Errorf("read %d bytes: %v", len(got), err)
@@ -113,7 +113,7 @@ func TestAFileInMemoryIsWrittenAsItIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := NewWriter(f)
-	if w.Direct() {
+	if w.direct {
 		t.Error("direct")
 	}
 	if n, err := w.Write(Buffer(Align)); n != Align || err != nil {

@@ -157,9 +157,6 @@ func (w *WAL) writeGroup(s *segment) error {
 	if rest != 0 {
 		w.buf = append(w.buf, zeroPage[rest:]...)
 	}
-	writing := time.Now()
-	w.writingSince.Store(&writing)
-	defer w.writingSince.Store(nil)
 	if err := writeAt(s.out, w.buf, at); err != nil {
 		return w.fail(fmt.Sprintf("write of %d bytes at offset %d", len(w.buf), at), s.path, err)
 	}

@@ -273,8 +273,7 @@ func TestRoomIsNoticedByTheNextAppend(t *testing.T) {
 }
 
 // Segments that a truncation removes belong to the log until the header that ends them
-// is on disk. Until then the recycler must not get them. WritingFor covers the
-// fdatasync.
+// is on disk. Until then the recycler must not get them.
 func TestDeadSegmentsOutliveTheFdatasync(t *testing.T) {
 	var atSync atomic.Pointer[func()]
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -286,9 +285,6 @@ func TestDeadSegmentsOutliveTheFdatasync(t *testing.T) {
 	w := mustOpen(t, fs, Options{SegmentBytes: 16 << 10})
 	mustStore(t, w, makeRun(1, 30, 1, 3000)...)
 	waitPrepared(w)
-	if w.WritingFor() != 0 {
-		t.Error("a write is under way before the call")
-	}
 	calls := 0
 	check := func() {
 		calls++
@@ -297,14 +293,11 @@ func TestDeadSegmentsOutliveTheFdatasync(t *testing.T) {
 		if len(w.recycler.dead) != 0 || len(w.dead) < 5 {
 			t.Errorf("%d segments were handed over, %d kept", len(w.recycler.dead), len(w.dead))
 		}
-		if w.WritingFor() == 0 {
-			t.Error("no write is under way in the fdatasync")
-		}
 		atSync.Store(nil)
 	}
 	atSync.Store(&check)
 	mustDelete(t, w, 4, 30)
-	if calls != 1 || w.WritingFor() != 0 {
+	if calls != 1 {
 		t.Errorf("%d fdatasyncs", calls)
 	}
 	checkContents(t, w, makeRun(1, 3, 1, 3000))

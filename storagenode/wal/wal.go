@@ -5,7 +5,6 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -96,8 +95,7 @@ type WAL struct {
 	recovery Recovery
 	fatal    atomic.Pointer[error]
 
-	writingSince atomic.Pointer[time.Time] // nil while no group is being written
-	growth       atomic.Int64              // bytes written since Open, at most zeroGroupBytes counted per group
+	growth atomic.Int64 // bytes written since Open, at most zeroGroupBytes counted per group
 
 	writing sync.Mutex // held by the one call that changes the log
 	buf     []byte     // of the group being written; guarded by writing
@@ -202,16 +200,6 @@ func (w *WAL) LastIndex() (uint64, error) {
 
 // MaxEntryBytes returns the maximum size of an entry's Data and Extensions together.
 func (w *WAL) MaxEntryBytes() int64 { return w.opts.SegmentBytes - frameStart - frameHeaderSize }
-
-// WritingFor returns how long the current write and fdatasync have taken so far, or 0
-// if there are none. A watchdog can detect a hung disk by it.
-func (w *WAL) WritingFor() time.Duration {
-	since := w.writingSince.Load()
-	if since == nil {
-		return 0
-	}
-	return time.Since(*since) // on the monotonic clock: the wall clock may jump
-}
 
 // Recovery returns what Open found.
 func (w *WAL) Recovery() Recovery { return w.recovery }
