@@ -173,7 +173,7 @@ func (s *suite) lakeComplete(t *testing.T, pod string) {
 		t.Fatal(err)
 	}
 	await(t, readyWait, fmt.Sprintf("the lake is complete up to record %.0f", published), func(ctx context.Context) error {
-		through, err := s.metric(ctx, pod+":7200", "countinghouse_exporter_through")
+		through, err := s.metric(ctx, pod+":7200", "countinghouse_exporter_exported_global_seq")
 		if err == nil && through < published {
 			err = fmt.Errorf("it is up to %.0f", through)
 		}

@@ -74,8 +74,8 @@ var examples = map[string]struct{ bad, good, says string }{
 	"CountinghouseDeliveryStopped":    {`countinghouse_subscriber_state{shard="s1",state="fenced"} 1`, `countinghouse_subscriber_state{shard="s1",state="fenced"} 0; countinghouse_subscriber_state{shard="s1",state="sending"} 1`, "shard s1 has stopped for good (fenced)"},
 	"CountinghouseInstrumentsIgnored": {`countinghouse_shards_ignored_instruments{pod="x-0"} 2`, `countinghouse_shards_ignored_instruments 0`, "2 instruments"},
 	"CountinghouseHistoryLags": {
-		`countinghouse_exporter_through 500; countinghouse_exchange_published_records{pod="x-0"} 0+100x720`,
-		`countinghouse_exporter_through 0+100x720; countinghouse_exchange_published_records{pod="x-0"} 0+100x720; countinghouse_exchange_published_records{pod="x-1"} 5`, "lake in trading",
+		`countinghouse_exporter_exported_global_seq 500; countinghouse_exchange_published_records{pod="x-0"} 0+100x720`,
+		`countinghouse_exporter_exported_global_seq 0+100x720; countinghouse_exchange_published_records{pod="x-0"} 0+100x720; countinghouse_exchange_published_records{pod="x-1"} 5`, "lake in trading",
 	},
 	"CountinghouseExportsFail":   {`countinghouse_exporter_failures_total{pod="h-0"} 0+1x720`, `countinghouse_exporter_failures_total 0x700 2x20`, "exporter h-0"},
 	"CountinghouseLakeDamaged":   {`countinghouse_exporter_damaged_files 3`, `countinghouse_exporter_damaged_files 0`, "lake in trading has 3 files"},

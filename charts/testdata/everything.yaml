@@ -1311,7 +1311,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "max by (namespace) (countinghouse_exchange_published_records{namespace=~\"$namespace\"}) - max by (namespace) (countinghouse_exporter_through{namespace=~\"$namespace\"})",
+              "expr": "max by (namespace) (countinghouse_exchange_published_records{namespace=~\"$namespace\"}) - max by (namespace) (countinghouse_exporter_exported_global_seq{namespace=~\"$namespace\"})",
               "legendFormat": "{{namespace}}"
             }
           ]
@@ -3034,7 +3034,7 @@ spec:
         # If the exporter is gone, its last value counts for an hour.
         - alert: CountinghouseHistoryLags
           expr: >-
-            max by (namespace) (last_over_time(countinghouse_exporter_through[1h]))
+            max by (namespace) (last_over_time(countinghouse_exporter_exported_global_seq[1h]))
             < max by (namespace) (countinghouse_exchange_published_records offset 5m)
           for: 2m
           labels: {severity: warning}

@@ -168,7 +168,7 @@ groups:
       # If the exporter is gone, its last value counts for an hour.
       - alert: CountinghouseHistoryLags
         expr: >-
-          max by (namespace) (last_over_time(countinghouse_exporter_through[1h]))
+          max by (namespace) (last_over_time(countinghouse_exporter_exported_global_seq[1h]))
           < max by (namespace) (countinghouse_exchange_published_records offset 5m)
         for: 2m
         labels: {severity: warning}
