@@ -768,7 +768,7 @@ func (x *LeaderLostRequest) GetLastLogTerm() uint64 {
 
 type LeaderLostResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Agreed        bool                   `protobuf:"varint,2,opt,name=agreed,proto3" json:"agreed,omitempty"`
+	Agreed        bool                   `protobuf:"varint,1,opt,name=agreed,proto3" json:"agreed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1156,9 +1156,9 @@ const file_storagenode_storagepb_raft_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x1b\n" +
 	"\tleader_id\x18\x03 \x01(\fR\bleaderId\x12$\n" +
 	"\x0elast_log_index\x18\x04 \x01(\x04R\flastLogIndex\x12\"\n" +
-	"\rlast_log_term\x18\x05 \x01(\x04R\vlastLogTerm\"2\n" +
+	"\rlast_log_term\x18\x05 \x01(\x04R\vlastLogTerm\",\n" +
 	"\x12LeaderLostResponse\x12\x16\n" +
-	"\x06agreed\x18\x02 \x01(\bR\x06agreedJ\x04\b\x01\x10\x02\"y\n" +
+	"\x06agreed\x18\x01 \x01(\bR\x06agreed\"y\n" +
 	"\x16InstallSnapshotRequest\x12K\n" +
 	"\bsnapshot\x18\x01 \x01(\v2/.countinghouse.storage.v1.InstallSnapshotHeaderR\bsnapshot\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\"\xc8\x02\n" +
