@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"go/parser"
+	"go/token"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -185,7 +188,7 @@ var allowed = map[string][]string{
 
 	"charts": {},
 
-	// Test tools. The product must not import them.
+	// Test tools. The product must not import them, except localcluster for the flag --data-dir.
 	"lab/":                   {"lab/", "internal/atomicfile", "internal/output", "internal/program", "record", "exchange", "exchange/", "storagenode/", "version"},
 	"lab/diskfault":          {},
 	"lab/netfault":           {},
@@ -241,6 +244,31 @@ func TestLakeIsAModuleOfItsOwn(t *testing.T) {
 		if strings.Contains(string(file), of) {
 			t.Errorf("go.mod requires %s: only lake/go.mod may", of)
 		}
+	}
+}
+
+// The table covers only this module, so the lake's imports are read from its files.
+func TestTheLakeImportsNoTestTools(t *testing.T) {
+	files := 0
+	err := filepath.WalkDir("../../lake", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "/laketest/") {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ImportsOnly)
+		if err != nil {
+			return err
+		}
+		files++
+		for _, imp := range file.Imports {
+			name := strings.TrimPrefix(strings.Trim(imp.Path.Value, `"`), module)
+			if name == "lake/laketest" || strings.HasPrefix(name, "lab/") && name != "lab/localcluster" {
+				t.Errorf("%s must not import %s", path, name)
+			}
+		}
+		return nil
+	})
+	if err != nil || files == 0 {
+		t.Fatalf("%d files read: %v", files, err)
 	}
 }
 
