@@ -95,6 +95,10 @@ func (e *Exchange) Unfinished() bool {
 	return e.sweeping || e.matched != nil || len(e.lateUpdates) > 0 || e.Totals().Waiting > 0
 }
 
+// awaitedRecordsMax is the largest transaction for which a triggered order waits while the outbox is full. A larger one
+// might never fit and would block the orders behind it, so that order is cancelled.
+const awaitedRecordsMax = 4096
+
 // activate matches a triggered order, or cancels it if the exchange would reject it as a new order. It returns false if
 // the outbox has no room.
 func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
@@ -107,7 +111,7 @@ func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
 		d.Price = m.Terms.Protection(d.Side)
 	}
 	own, reason := e.admit(now, m, &d.Order, &NewOrder{CancelOwn: s.CancelOwn}, gateway.Urgent)
-	if reason == risk.BacklogFull && m.RecordsMax(&d.Order, own) <= gateway.DefaultHeadroomRecords {
+	if reason == risk.BacklogFull && m.RecordsMax(&d.Order, own) <= awaitedRecordsMax {
 		return false // there will be room again
 	}
 	if reason != risk.OK {
