@@ -264,7 +264,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 	}
 	if !r.config.AcceptLoss {
 		return fmt.Errorf("%w, so %s cannot be replayed. Either the shard map lacks a shard: add it. "+
-			"Or records were lost with an outbox: bring that back, or give them up with --accept-loss", cause, out)
+			"Or records were lost with an outbox: bring that back, or void the later ones with --accept-loss", cause, out)
 	}
 	if !r.outbox.Reserve(len(records)) {
 		return fmt.Errorf("%w; the outbox has no room for the %d records of the cut", cause, len(records))
@@ -288,7 +288,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 			return err
 		}
 	}
-	r.config.Log.Warn("records are given up", "cut", out.String(), "cause", cause)
+	r.config.Log.Warn("records are voided", "cut", out.String(), "cause", cause)
 	return nil
 }
 

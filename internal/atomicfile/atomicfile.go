@@ -1,5 +1,5 @@
-// Package atomicfile replaces files atomically. Storage nodes, whose file system may be simulated, use package durable
-// instead.
+// Package atomicfile replaces files atomically. Two users cannot call package os directly, because their crash tests
+// intercept every system call: storage nodes have package durable, and the outbox has package files.
 package atomicfile
 
 import (
