@@ -69,10 +69,21 @@ func New() *cobra.Command {
 			"error. On SIGTERM or SIGINT it stops taking orders, delivers what it can, saves its state and exits.",
 		Version: version.String(),
 		Args:    program.FlagsOnly,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return flagError(f.run(cmd.Context(), cmd)) },
 	}
 	f.bind(cmd)
 	return cmd
+}
+
+// flagError turns an error in the exchange's configuration into a usage error, and returns any other unchanged.
+func flagError(err error) error {
+	if !errors.Is(err, exchange.ErrConfig) {
+		return err
+	}
+	return program.FlagError(err,
+		"Shards", "--shards", "Instruments", "--instruments", "QuotaBytes", "--quota", "SegmentRecords", "--segment-records",
+		"LiveOrdersMax", "--live-orders-max", "HeadroomRecords", "--headroom-records", "StorageWait", "--storage-wait",
+		"OfflineAfter", "--offline-after", "CloseWait", "--close-wait", "Partner", "--partner", "TakeoverAfter", "--takeover-after")
 }
 
 func (f *flags) bind(cmd *cobra.Command) {

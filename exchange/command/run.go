@@ -136,23 +136,16 @@ func (f *flags) pair(cmd *cobra.Command, config *exchange.Config, l net.Listener
 	if f.partner == "" {
 		return nil, nil
 	}
-	n, err := pair.New(pair.Config{
+	return pair.New(pair.Config{
 		Cluster: config.Shards.Cluster, Partner: f.partner, TLS: config.Client.TLS, TakeoverAfter: f.takeoverAfter, Log: config.Log, Dial: config.Client.Dial,
 		OnActive:  func(x *exchange.Exchange) { opened(cmd, x, l) },
 		OnStandby: func(s *exchange.Standby) { standing(cmd, s, l) },
 	})
-	if err != nil {
-		return nil, fmt.Errorf("%w: --partner, --takeover-after: %w", program.ErrUsage, err)
-	}
-	return n, nil
 }
 
 // trade runs an exchange until ctx ends or it cannot continue.
 func (f *flags) trade(ctx context.Context, cmd *cobra.Command, config exchange.Config, s *server.Server, l net.Listener) error {
 	x, err := exchange.Open(ctx, config)
-	if errors.Is(err, exchange.ErrConfig) {
-		return fmt.Errorf("%w: %w", program.ErrUsage, err)
-	}
 	if err != nil {
 		return err
 	}

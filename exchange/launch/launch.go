@@ -56,6 +56,9 @@ func (d *Delivery) Settings() (subscriber.Options, error) {
 	if given("window") {
 		s.Window = d.window
 	}
+	if err := s.Check(); err != nil {
+		return s, program.FlagError(err, "BatchRecords", "--batch-size", "Linger", "--linger", "Window", "--window")
+	}
 	return s, nil
 }
 

@@ -115,6 +115,16 @@ func FlagsOnly(_ *cobra.Command, args []string) error {
 	return nil
 }
 
+// FlagError turns a library's error about its configuration into a usage error that names flags instead of Go fields.
+// names are pairs of a field and its flag. A field is recognized by the colon after it.
+func FlagError(err error, names ...string) error {
+	labels := make([]string, len(names))
+	for i, name := range names {
+		labels[i] = name + ":"
+	}
+	return fmt.Errorf("%w: %s", ErrUsage, strings.NewReplacer(labels...).Replace(err.Error()))
+}
+
 // ParseBytes reads a number of bytes such as "512MiB".
 func ParseBytes(s string) (int64, error) {
 	digits, shift := s, 0

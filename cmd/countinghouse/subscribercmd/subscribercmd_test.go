@@ -46,7 +46,7 @@ func TestBadWords(t *testing.T) {
 		"--cluster":        {"--cluster", "other"},
 		"--preset":         {"--preset", "fast"},
 		"--batch-size":     {"--batch-size", "0"},
-		"BatchRecords":     {"--batch-size", "100000"},
+		"--batch-size: 1":  {"--batch-size", "100000"},
 		"--linger":         {"--linger", "0s"},
 		"--log-level":      {"--log-level", "loud"},
 		"--metrics-listen": {"--metrics-listen", "here"},
