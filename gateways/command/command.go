@@ -113,6 +113,9 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) error {
 		return err
 	}
 	f.limits.AddressConnectionsMax = max(f.limits.ConnectionsMax/4, 1)
+	if f.stopGrace < 0 {
+		return fmt.Errorf("%w: --stop-grace: %v is negative", program.ErrUsage, f.stopGrace)
+	}
 	if len(f.exchanges) == 0 {
 		return fmt.Errorf("%w: --exchange: is required: give the exchange's host:port", program.ErrUsage)
 	}
@@ -184,7 +187,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, o web.Options, l 
 	}
 	s, err := web.New(o)
 	if err != nil {
-		return fmt.Errorf("%w: %w", program.ErrUsage, err)
+		return program.FlagError(err, "ConnectionsMax", "--http-connections-max", "ClientCallsMax", "--client-calls-max", "ClientRate", "--client-rate")
 	}
 	if fixes != nil {
 		stop, err := f.serveFIX(cmd, o.Log, fixes, s)

@@ -124,3 +124,15 @@ func TestFIXWithCertificates(t *testing.T) {
 	c.Close()
 	end()
 }
+
+func TestWrongLimitsNameTheirFlags(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context()) // so that a gateway that starts stops at once
+	cancel()
+	for flag, value := range map[string]string{"--client-rate": "-1", "--client-calls-max": "-1", "--http-connections-max": "9999999", "--stop-grace": "-1s"} {
+		var log strings.Builder
+		args := []string{"--exchange", "127.0.0.1:1", "--listen", "127.0.0.1:0", flag, value}
+		if code := program.Run(ended, New(), args, io.Discard, &log); code != program.ExitUsage || !strings.Contains(log.String(), flag+": "+value) {
+			t.Errorf("%s %s: exit code %d: %s", flag, value, code, &log)
+		}
+	}
+}
