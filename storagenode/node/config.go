@@ -153,8 +153,11 @@ func (c *Config) Validate() error {
 			bad("recover", "%v", err)
 		}
 	}
-	if c.SegmentBytes < segmentBytesMin {
+	switch {
+	case c.SegmentBytes < segmentBytesMin:
 		bad("segment-bytes", "%d: the largest batch must fit: use at least %d", c.SegmentBytes, segmentBytesMin)
+	case c.SegmentBytes%4096 != 0:
+		bad("segment-bytes", "%d: use a multiple of 4096", c.SegmentBytes)
 	}
 	if _, err := c.peers(); err != nil {
 		bad("peers", "%v", err)
@@ -162,8 +165,19 @@ func (c *Config) Validate() error {
 	if _, err := c.instruments(); err != nil {
 		bad("instruments", "%v", err)
 	}
-	if c.StopGrace < 0 {
-		bad("stop-grace", "%s is negative", c.StopGrace)
+	for flag, value := range map[string]time.Duration{"stop-grace": c.StopGrace, "hung-disk-timeout": c.HungDiskTimeout, "reader-timeout": c.ReaderTimeout} {
+		if value < 0 {
+			bad(flag, "%s is negative", value)
+		}
+	}
+	for flag, value := range map[string]int64{
+		"memtable-bytes": c.MemtableBytes, "log-cache-bytes": c.LogCacheBytes, "snapshot-bytes": c.SnapshotBytes, "in-flight-bytes": c.InFlightBytes,
+		"append-window": int64(c.AppendWindow), "queries-max": int64(c.QueriesMax), "append-streams-max": int64(c.AppendStreamsMax),
+		"connections-max": int64(c.ConnectionsMax),
+	} {
+		if value < 0 {
+			bad(flag, "%d is negative", value)
+		}
 	}
 	return errors.Join(errs...)
 }
@@ -192,8 +206,8 @@ func (c *Config) instruments() ([]record.Symbol, error) {
 	return out, nil
 }
 
-// replicaConfig returns the replica's part of the configuration. REQUIRES: Validate has
-// passed.
+// replicaConfig returns the replica's part of the configuration, or a usage error if the replica would reject it.
+// REQUIRES: Validate has passed.
 func (c *Config) replicaConfig(address string) (replica.Config, error) {
 	peers, err := c.peers()
 	if err != nil {
@@ -217,6 +231,12 @@ func (c *Config) replicaConfig(address string) (replica.Config, error) {
 	if c.DialFrom != "" {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(c.DialFrom)}}
 		out.Transport.Dial = func(ctx context.Context, address string) (net.Conn, error) { return d.DialContext(ctx, "tcp", address) }
+	}
+	if err := out.Validate(); err != nil {
+		return out, program.FlagError(err,
+			"Cluster", "--cluster", "Shard", "--shard", "ID", "--id", "Peers", "--peers", "HeartbeatTimeout", "--heartbeat-timeout",
+			"ElectionTimeout", "--election-timeout", "LeaderLease", "--leader-lease", "CommitTimeout", "--commit-timeout",
+			"Transport.SnapshotBytesPerSecond", "--snapshot-send-bytes-per-second")
 	}
 	return out, nil
 }

@@ -14,9 +14,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/spf13/pflag"
 
 	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -43,6 +45,7 @@ func TestFlagsAreChecked(t *testing.T) {
 		"--listen: \"here\" is not":         {"--listen", "here"},
 		"--dial-from: \"here\" is not":      {"--dial-from", "here"},
 		"--join: excludes --peers":          {"--join", "--peers", "i=h:1"},
+		"--segment-bytes: 9999999: use a":   {"--segment-bytes", "9999999"},
 		"unknown flag: --clutser":           {"--clutser", "c"},
 		"invalid argument \"soon\"":         {"--heartbeat-timeout", "soon"},
 	} {
@@ -53,10 +56,28 @@ func TestFlagsAreChecked(t *testing.T) {
 			t.Errorf("%v: got %v, want %s", args, err, want)
 		}
 	}
-	c := config(t)
-	c.HeartbeatTimeout = time.Millisecond
-	if err := Run(t.Context(), c); err == nil || !strings.Contains(err.Error(), "HeartbeatTimeout") {
-		t.Errorf("got %v, want an error that names HeartbeatTimeout", err)
+}
+
+// A negative number is a usage error, unless the flag's help gives it a meaning.
+func TestNegativeNumbers(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context()) // so that a node that starts stops at once
+	cancel()
+	minusOne := map[string]string{"int": "-1", "int64": "-1", "duration": "-1s"}
+	tried := 0
+	Command().Flags().VisitAll(func(f *pflag.Flag) {
+		value := minusOne[f.Value.Type()]
+		if value == "" || strings.Contains(f.Usage, "negative:") {
+			return
+		}
+		tried++
+		var log bytes.Buffer
+		args := []string{"--cluster", "c", "--shard", "s", "--id", "i", "--data-dir", t.TempDir(), "--join", "--" + f.Name, value}
+		if code := program.Run(ended, Command(), args, io.Discard, &log); code != program.ExitUsage || !strings.Contains(log.String(), "--"+f.Name+": "+value) {
+			t.Errorf("--%s %s: exit code %d: %s", f.Name, value, code, &log)
+		}
+	})
+	if tried < 15 {
+		t.Errorf("only %d flags were tried", tried)
 	}
 }
 

@@ -174,7 +174,7 @@ func (c *Config) Validate() error {
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	for _, f := range []struct{ field, value string }{{"Cluster", c.Cluster}, {"Shard", c.Shard}, {"ID", c.ID}} {
 		if f.value == "" || len(f.value) > maxIDBytes {
-			bad("%s %q: give a name of 1 to %d bytes", f.field, f.value, maxIDBytes)
+			bad("%s: %q: give a name of 1 to %d bytes", f.field, f.value, maxIDBytes)
 		}
 	}
 	if c.Address == "" {
@@ -207,7 +207,7 @@ func (c *Config) checkPeers() error {
 		ids[p.ID], addresses[p.Address] = true, true
 	}
 	if len(c.Peers) > 0 && !ids[c.ID] {
-		return fmt.Errorf("Peers: do not name this node, %s: add it, or use Join to be added later", c.ID)
+		return fmt.Errorf("Peers: do not name this node, %s: add it, or join later", c.ID)
 	}
 	return nil
 }
@@ -216,20 +216,20 @@ func (c *Config) checkTimeouts() error {
 	d := c.withDefaults()
 	switch {
 	case d.HeartbeatTimeout < 20*time.Millisecond:
-		return fmt.Errorf("HeartbeatTimeout %s: use 20 ms or more", d.HeartbeatTimeout)
+		return fmt.Errorf("HeartbeatTimeout: %s: use 20 ms or more", d.HeartbeatTimeout)
 	case d.ElectionTimeout < d.HeartbeatTimeout:
-		return fmt.Errorf("ElectionTimeout %s: must not be below HeartbeatTimeout, %s", d.ElectionTimeout, d.HeartbeatTimeout)
+		return fmt.Errorf("ElectionTimeout: %s: must not be below the heartbeat timeout, %s", d.ElectionTimeout, d.HeartbeatTimeout)
 	case d.LeaderLease > d.HeartbeatTimeout || d.LeaderLease < 5*time.Millisecond:
-		return fmt.Errorf("LeaderLease %s: use 5 ms to HeartbeatTimeout, %s", d.LeaderLease, d.HeartbeatTimeout)
+		return fmt.Errorf("LeaderLease: %s: use 5 ms to the heartbeat timeout, %s", d.LeaderLease, d.HeartbeatTimeout)
 	case d.CommitTimeout < time.Millisecond:
-		return fmt.Errorf("CommitTimeout %s: use 1 ms or more", d.CommitTimeout)
+		return fmt.Errorf("CommitTimeout: %s: use 1 ms or more", d.CommitTimeout)
 	case d.MaxAppendEntries < 1 || d.MaxAppendEntries > 1024:
-		return fmt.Errorf("MaxAppendEntries %d: use 1 to 1024", d.MaxAppendEntries)
+		return fmt.Errorf("MaxAppendEntries: %d: use 1 to 1024", d.MaxAppendEntries)
 	case d.Transport.SnapshotBytesPerSecond > 0 && d.Transport.SnapshotBytesPerSecond < transport.SnapshotChunkBytesMax:
-		return fmt.Errorf("Transport.SnapshotBytesPerSecond %d: use %d or more, or a negative number for no bound",
+		return fmt.Errorf("Transport.SnapshotBytesPerSecond: %d: use %d or more, or a negative number for no bound",
 			d.Transport.SnapshotBytesPerSecond, transport.SnapshotChunkBytesMax)
 	case d.SnapshotInterval < 5*time.Millisecond:
-		return fmt.Errorf("SnapshotInterval %s: use 5 ms or more", d.SnapshotInterval)
+		return fmt.Errorf("SnapshotInterval: %s: use 5 ms or more", d.SnapshotInterval)
 	}
 	return nil
 }

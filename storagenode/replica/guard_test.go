@@ -122,7 +122,7 @@ func metric(t *testing.T, c prometheus.Collector, name string) float64 {
 
 func TestPaceOfSnapshotsIsChecked(t *testing.T) {
 	c := Config{Transport: transport.Options{SnapshotBytesPerSecond: 100}}
-	if err := c.checkTimeouts(); err == nil || !strings.Contains(err.Error(), "SnapshotBytesPerSecond 100") {
+	if err := c.checkTimeouts(); err == nil || !strings.Contains(err.Error(), "SnapshotBytesPerSecond: 100") {
 		t.Errorf("got %v", err)
 	}
 }
