@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fluxcd/cli-utils/pkg/kstatus/status"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	extensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	crdvalidation "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/validation"
@@ -17,6 +18,7 @@ import (
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/defaulting"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/listtype"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
@@ -156,12 +158,22 @@ func expectDefaults(t *testing.T, obj map[string]any) {
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(obj, &shard); err != nil {
 		t.Fatal(err)
 	}
+	if result, err := status.Compute(&unstructured.Unstructured{Object: withGeneration(obj)}); err != nil || result.Status != status.InProgressStatus {
+		t.Errorf("kstatus of a shard that no operator has seen: %+v, %v", result, err)
+	}
 	s := &shard.Spec
 	got := fmt.Sprintln(s.Cluster, s.Replicas, s.ImagePullPolicy, s.Storage.Size.String(), s.Storage.Retention, s.Limits, s.Timing.HeartbeatTimeout.Duration, s.Resources.Requests.Memory(), s.TLS)
 	const want = "countinghouse 3 IfNotPresent 10Gi {Delete Retain} {67108864 67108864 67108864 67108864 64 256 268435456 104857600} 1s 512Mi {Managed   [] {720h0m0s} {8760h0m0s}}\n"
 	if got != want {
 		t.Errorf("got  %swant %s", got, want)
 	}
+}
+
+// withGeneration returns a copy of obj with the generation of a new object.
+func withGeneration(obj map[string]any) map[string]any {
+	u := unstructured.Unstructured{Object: runtime.DeepCopyJSON(obj)}
+	u.SetGeneration(1)
+	return u.Object
 }
 
 // ruleCase is an object that an API server must accept or reject.

@@ -29,7 +29,10 @@ type InstrumentShard struct {
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
 	// +kubebuilder:validation:Required
-	Spec   InstrumentShardSpec   `json:"spec"`
+	Spec InstrumentShardSpec `json:"spec"`
+	// Status has a default, because kstatus takes an object without a status for ready.
+	//
+	// +kubebuilder:default={observedGeneration:-1}
 	Status InstrumentShardStatus `json:"status,omitempty"`
 }
 

@@ -13,7 +13,7 @@ import (
 // InstrumentShardStatus is the observed state of a shard. Values that change constantly, such as log indexes, are in
 // the members' metrics.
 type InstrumentShardStatus struct {
-	// ObservedGeneration is the generation of the spec that the status is about.
+	// ObservedGeneration is the generation of the spec that the status is about; -1 until an operator has seen the shard.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// Conditions of the shard. Tools such as Flux and Helm wait for Ready, Reconciling and Stalled. Available,

@@ -1658,9 +1658,10 @@ spec:
             - instruments
             type: object
           status:
-            description: |-
-              InstrumentShardStatus is the observed state of a shard. Values that change constantly, such as log indexes, are in
-              the members' metrics.
+            default:
+              observedGeneration: -1
+            description: Status has a default, because kstatus takes an object without
+              a status for ready.
             properties:
               bootstrapped:
                 description: |-
@@ -1807,7 +1808,7 @@ spec:
                 type: integer
               observedGeneration:
                 description: ObservedGeneration is the generation of the spec that
-                  the status is about.
+                  the status is about; -1 until an operator has seen the shard.
                 format: int64
                 type: integer
               operator:
