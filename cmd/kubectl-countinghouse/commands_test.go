@@ -41,6 +41,12 @@ var screens = map[string]struct {
 		w.nodes["futures-1"].status.DiskFull = true
 		delete(w.addrs, "futures-2")
 	}},
+	"status-stalled": {args: []string{"status", "futures"}, code: program.ExitFailed, before: func(w *world) {
+		w.change(func(s *v1.InstrumentShard) {
+			setCondition(s, v1.ConditionStalled, "True", "NeedsAttention", "certificates: exceeded quota")
+			setCondition(s, v1.ConditionReconciling, "False", "Stalled", "certificates: exceeded quota")
+		})
+	}},
 	"status-quorum-lost": {args: []string{"status", "futures"}, code: program.ExitFailed, before: (*world).loseQuorum},
 	"status-json":        {args: []string{"status", "-o", "json"}},
 	"status-of-none":     {args: []string{"status", "options"}, code: program.ExitUsage},

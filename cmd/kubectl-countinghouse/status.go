@@ -140,7 +140,8 @@ func (s *session) report(v *view) report {
 	available := meta.FindStatusCondition(st.Conditions, v1.ConditionAvailable)
 	r.Hibernated = available != nil && available.Reason == v1.ReasonHibernated
 	works := available != nil && available.Status == metav1.ConditionTrue && r.Leader != "" && !slices.ContainsFunc(r.Members, memberReport.impaired)
-	r.Healthy = r.OperatorSilent == nil && (works || r.Hibernated) && !meta.IsStatusConditionTrue(st.Conditions, v1.ConditionDegraded)
+	troubled := meta.IsStatusConditionTrue(st.Conditions, v1.ConditionDegraded) || meta.IsStatusConditionTrue(st.Conditions, v1.ConditionStalled)
+	r.Healthy = r.OperatorSilent == nil && (works || r.Hibernated) && !troubled
 	return r
 }
 
