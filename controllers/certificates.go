@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/retry"
 	"github.com/countinghouse/countinghouse/identity"
 )
 
@@ -56,6 +58,9 @@ func (p *pass) certificates(ctx context.Context) error {
 		return err
 	}
 	own, err := p.follow(ctx, state)
+	if retry.Refused(err) {
+		p.condition(v1.ConditionCertificatesReady, false, "Refused", err.Error())
+	}
 	if err != nil || own == nil {
 		return err
 	}
@@ -198,22 +203,21 @@ func (p *pass) stateSecret(state *certificates.State) *corev1.Secret {
 }
 
 // follow updates the secrets of all roles and of the shard's members, and returns the
-// members' secret. It returns nil if a later reconciliation must continue.
-func (p *pass) follow(ctx context.Context, state *certificates.State) (*corev1.Secret, error) {
+// members' secret. It returns nil if a later reconciliation must continue. After an error it goes on, so that the other
+// certificates do not expire, and returns the first error.
+func (p *pass) follow(ctx context.Context, state *certificates.State) (own *corev1.Secret, failed error) {
 	cluster := p.shard.Spec.Cluster
 	for _, role := range roles {
-		name := resource.RoleSecret(cluster, string(role))
-		if _, err := p.keep(ctx, state, name, identity.Identity{Cluster: cluster, Role: role}); err != nil {
-			return nil, err
-		}
+		_, err := p.keep(ctx, state, resource.RoleSecret(cluster, string(role)), identity.Identity{Cluster: cluster, Role: role})
+		failed = cmp.Or(failed, err)
 	}
 	for _, participant := range p.shard.Spec.TLS.Participants {
 		name := resource.ParticipantSecret(cluster, participant)
-		if _, err := p.keep(ctx, state, name, identity.Identity{Cluster: cluster, Role: identity.Trader, Participant: participant}); err != nil {
-			return nil, err
-		}
+		_, err := p.keep(ctx, state, name, identity.Identity{Cluster: cluster, Role: identity.Trader, Participant: participant})
+		failed = cmp.Or(failed, err)
 	}
-	return p.keep(ctx, state, resource.NodeSecret(p.shard), identity.Identity{Cluster: cluster, Role: identity.Node, Shard: p.shard.Name})
+	own, err := p.keep(ctx, state, resource.NodeSecret(p.shard), identity.Identity{Cluster: cluster, Role: identity.Node, Shard: p.shard.Name})
+	return own, cmp.Or(failed, err)
 }
 
 // keep updates the secret of one identity if necessary, and returns it.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/certificates"
@@ -329,6 +331,32 @@ func TestPausedShardKeepsItsCertificates(t *testing.T) {
 	if bytes.Equal(w.secret("futures-node-tls").Data[identity.CertFile], before) {
 		t.Error("the certificate was not renewed")
 	}
+}
+
+// A quota refuses the secret of a new participant. The other certificates are renewed all the same.
+func TestARefusedSecretStopsNoRenewal(t *testing.T) {
+	w := newWorld(t)
+	w.createShard(1)
+	w.converge()
+	unlimited := w.operator
+	w.operator = interceptor.NewClient(unlimited, interceptor.Funcs{
+		Create: func(_ context.Context, _ client.WithWatch, o client.Object, _ ...client.CreateOption) error {
+			return apierrors.NewForbidden(corev1.Resource("secrets"), o.GetName(), errors.New("exceeded quota"))
+		},
+	})
+	w.spec(func(s *v1.InstrumentShardSpec) { s.TLS.Participants = []string{"alice"} })
+	before := w.secret("futures-node-tls").Data[identity.CertFile]
+	w.certs.clock = w.certs.clock.Add(defaultCertificateLifetime * 3 / 4)
+	w.reconcileOnce()
+	if bytes.Equal(w.secret("futures-node-tls").Data[identity.CertFile], before) {
+		t.Error("the members' certificate was not renewed")
+	}
+	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionCertificatesReady); c.Status != "False" || !strings.Contains(c.Message, "alice") {
+		t.Errorf("%+v", c)
+	}
+	w.operator = unlimited
+	w.converge()
+	w.expect()
 }
 
 // A change of the authority waits for every member to load the new certificates, however

@@ -77,6 +77,10 @@ func TestToolsThatWaitForShards(t *testing.T) {
 			w.lose("futures-1")
 			w.converge()
 		}, status.FailedStatus},
+		"the shard map cannot be written": {func(w *world) {
+			w.mapObstacle = "exceeded quota"
+			w.converge()
+		}, status.FailedStatus},
 		"another authority": {func(w *world) {
 			w.annotate(built.AnnotationRotate, "now")
 			w.converge()

@@ -69,6 +69,8 @@ type Reconciler struct {
 	Events events.EventRecorder
 	// Lease is the lease that the operator holds, as namespace/name; "" for none.
 	Lease string
+	// MapObstacle, if set, is shardmap.Reconciler.Obstacle. Without a current map no exchange finds the shard.
+	MapObstacle func(namespace, cluster string) string
 	// Workers is the number of concurrent reconciliations, at least 1.
 	Workers int
 
@@ -267,6 +269,11 @@ func (p *pass) reconcile(ctx context.Context) error {
 func (p *pass) surround(ctx context.Context) error {
 	if err := p.surroundings(ctx); err != nil {
 		return err
+	}
+	if p.r.MapObstacle != nil {
+		if why := p.r.MapObstacle(p.shard.Namespace, p.shard.Spec.Cluster); why != "" {
+			p.stall("%s", why)
+		}
 	}
 	return p.tolerate(ctx, "retention of volumes", p.retain(ctx))
 }

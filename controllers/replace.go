@@ -71,7 +71,11 @@ func (p *pass) differs(ctx context.Context, pod *corev1.Pod) (bool, error) {
 	case pod.Annotations[resource.AnnotationBuilt] != want.Annotations[resource.AnnotationBuilt]:
 		return true, nil
 	}
-	return podstate.Stuck(pod, p.now()) && p.admittedDifferently(ctx, pod), nil
+	if !podstate.Stuck(pod, p.now()) {
+		return false, nil
+	}
+	fresh, err := resource.Pod(p.shard, pod.Name, resource.Formation{}, p.r.Defaults)
+	return err == nil && p.admittedDifferently(ctx, pod, fresh), nil
 }
 
 // isFenced reports whether a member should be taken out of service. Requested members are
@@ -111,18 +115,14 @@ func (p *pass) getsFenced(id string) bool {
 	return ready >= resource.Quorum(voters)
 }
 
-// admittedDifferently reports whether admission would treat the pod differently now, using a dry run. If the dry run is
+// admittedDifferently reports whether admission would treat the pod differently now, using a dry run of fresh. If the dry run is
 // rejected, there is nothing to compare. If a quota rejects it, the pod is still replaced every replaceUntested, in
 // case that helps.
-func (p *pass) admittedDifferently(ctx context.Context, pod *corev1.Pod) bool {
-	now, err := resource.Pod(p.shard, pod.Name, resource.Formation{}, p.r.Defaults)
-	if err != nil {
-		return false
-	}
-	now.Name += "-dry-run" // the pod itself exists
-	if err := p.r.Create(ctx, now, client.DryRunAll); err != nil {
+func (p *pass) admittedDifferently(ctx context.Context, pod, fresh *corev1.Pod) bool {
+	fresh.Name += "-dry-run" // the pod itself exists
+	if err := p.r.Create(ctx, fresh, client.DryRunAll); err != nil {
 		overQuota := apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota")
 		return overQuota && p.now().After(pod.CreationTimestamp.Add(replaceUntested))
 	}
-	return !equality.Semantic.DeepEqual(podstate.AdmissionOf(now), podstate.AdmissionOf(pod))
+	return !equality.Semantic.DeepEqual(podstate.AdmissionOf(fresh), podstate.AdmissionOf(pod))
 }

@@ -39,7 +39,7 @@ func (p *pass) restore(ctx context.Context) error {
 // fill takes the next step of a restore. pod is the one that restores, nil for none.
 func (p *pass) fill(ctx context.Context, pod *corev1.Pod) error {
 	assigned := decide.Waits(p.raft)
-	step, err := decide.NextRestore(p.shard, assigned, pod, pod != nil && p.ends(pod))
+	step, err := decide.NextRestore(p.shard, assigned, pod, pod != nil && p.ends(pod), p.now())
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (p *pass) fill(ctx context.Context, pod *corev1.Pod) error {
 	switch {
 	case step.Create != nil:
 		return p.create(ctx, step.Create)
-	case step.Delete:
+	case step.Delete, step.Retry != nil && p.admittedDifferently(ctx, pod, step.Retry):
 		return p.delete(ctx, pod)
 	case step.Done:
 		now := metav1.NewTime(p.now().UTC().Truncate(time.Second))

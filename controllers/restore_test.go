@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -35,6 +36,27 @@ func TestRestoreThatFails(t *testing.T) {
 	w.expect()
 	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionRestored); c == nil || c.Status != "True" {
 		t.Errorf("%+v", c)
+	}
+}
+
+// A restore whose image cannot be pulled is reported after a while. It goes on when the service account gets a pull secret.
+func TestRestoreThatNeverStarts(t *testing.T) {
+	w := newWorld(t)
+	w.createShard(3)
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Restore = &v1.RestoreSpec{ClaimName: "lake", Image: "lake:test"} })
+	w.lake.private = true
+	w.converge()
+	if meta.IsStatusConditionTrue(w.shard().Status.Conditions, v1.ConditionStalled) {
+		t.Error("stalled at once")
+	}
+	w.pass(time.Hour)
+	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionStalled); c.Status != "True" || !strings.Contains(c.Message, "ImagePullBackOff") {
+		t.Errorf("%+v", c)
+	}
+	w.admit = func(pod *corev1.Pod) { pod.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "registry"}} }
+	w.converge()
+	if w.lake.restored != 1 {
+		t.Errorf("restored %d times: %+v", w.lake.restored, w.shard().Status.Conditions)
 	}
 }
 

@@ -88,10 +88,13 @@ type world struct {
 	pending   bool       // the leader's membership is not committed
 	collects  bool       // the garbage collector is running
 	lake      lakeWorld
+
+	mapObstacle string // why the shard map cannot be written
 }
 
 // lakeWorld holds the outcome of a shard's restores.
 type lakeWorld struct {
+	private  bool                             // the image needs a pull secret
 	failure  *corev1.ContainerStateTerminated // how restores fail; nil: they succeed
 	restored int                              // number of successful restores
 }
@@ -370,6 +373,9 @@ func (w *world) runRestore(pod *corev1.Pod) {
 		return
 	case !slices.Contains(w.owned, storage.RestoreStream):
 		w.violation("a restore runs while the shard takes records of others")
+	case w.lake.private && len(pod.Spec.ImagePullSecrets) == 0:
+		pod.Status.Phase = corev1.PodPending
+		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}}}
 	case w.lake.failure != nil:
 		pod.Status.Phase = corev1.PodRunning
 		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{LastTerminationState: corev1.ContainerState{Terminated: w.lake.failure}}}
@@ -648,7 +654,7 @@ func (w *world) reconciler() *Reconciler {
 			}
 			return w.admin, nil
 		},
-		Now: w.certs.now, Events: w.events, Lease: w.lease,
+		Now: w.certs.now, Events: w.events, Lease: w.lease, MapObstacle: func(string, string) string { return w.mapObstacle },
 	}
 }
 

@@ -153,15 +153,17 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	if err != nil {
 		return nil, err
 	}
+	recorder := m.GetEventRecorder("countinghouse-operator")
+	maps := &shardmap.Reconciler{Client: m.GetClient(), Events: recorder}
 	r := &controllers.Reconciler{
 		Client: m.GetClient(), Defaults: resource.Defaults{Image: f.image}, Namespace: f.namespace,
-		Dial: controllers.DialMembers, Events: m.GetEventRecorder("countinghouse-operator"), Workers: f.workers, Propagation: f.propagation,
-		Lease: f.lease(),
+		Dial: controllers.DialMembers, Events: recorder, Workers: f.workers, Propagation: f.propagation,
+		Lease: f.lease(), MapObstacle: maps.Obstacle,
 	}
 	if err := r.SetupWithManager(m); err != nil {
 		return nil, err
 	}
-	if err := (&shardmap.Reconciler{Client: m.GetClient(), Events: r.Events}).SetupWithManager(m); err != nil {
+	if err := maps.SetupWithManager(m); err != nil {
 		return nil, err
 	}
 	if err := (&readers.Reconciler{Client: m.GetClient()}).SetupWithManager(m); err != nil {

@@ -67,10 +67,11 @@ func List(s *v1.InstrumentShard, v *View) []string {
 	return names
 }
 
-// RestoreStep is the next step of a shard's restore. At most one of Create, Delete and Done is set.
+// RestoreStep is the next step of a shard's restore. At most one of Create, Delete, Retry and Done is set.
 type RestoreStep struct {
 	Create *corev1.Pod // the restore pod to create
 	Delete bool        // delete the restore pod
+	Retry  *corev1.Pod // the restore pod does not start: delete it if admission would now treat this one differently
 	Done   bool        // the shard has all records of its lake
 	Waits  string      // what the shard waits for
 	Stuck  string      // a problem that needs intervention, or ""
@@ -79,7 +80,7 @@ type RestoreStep struct {
 // NextRestore returns the next step of a restore. assigned means that the shard has its
 // instruments and accepts only restored records. pod is the restore pod, or nil; ends means
 // that it is being deleted or belongs to an earlier shard.
-func NextRestore(s *v1.InstrumentShard, assigned bool, pod *corev1.Pod, ends bool) (RestoreStep, error) {
+func NextRestore(s *v1.InstrumentShard, assigned bool, pod *corev1.Pod, ends bool, now time.Time) (RestoreStep, error) {
 	switch {
 	case s.Spec.Restore == nil:
 		return RestoreStep{Stuck: "the shard is not restored yet, and spec.restore is gone: put it back, or delete the shard and create it without"}, nil
@@ -100,7 +101,10 @@ func NextRestore(s *v1.InstrumentShard, assigned bool, pod *corev1.Pod, ends boo
 		return RestoreStep{Delete: true, Waits: "the restore starts anew"}, nil
 	}
 	step := RestoreStep{Waits: "records of the lake are restored"}
-	if why, lasts := restoreFailure(pod); lasts {
+	if podstate.Failure(pod) != "" {
+		step.Retry = want
+	}
+	if why, lasts := restoreFailure(pod, now); lasts {
 		step.Stuck = "the restore fails: " + why
 	} else if why != "" {
 		step.Waits = "the restore is tried again: " + why
@@ -110,7 +114,7 @@ func NextRestore(s *v1.InstrumentShard, assigned bool, pod *corev1.Pod, ends boo
 
 // restoreFailure returns why a restore fails, or "", and whether that needs intervention. Exit code 3 does not: it
 // means that a shard did not answer.
-func restoreFailure(pod *corev1.Pod) (why string, lasts bool) {
+func restoreFailure(pod *corev1.Pod, now time.Time) (why string, lasts bool) {
 	for _, c := range pod.Status.ContainerStatuses {
 		ended := c.LastTerminationState.Terminated
 		if c.State.Terminated != nil {
@@ -124,6 +128,9 @@ func restoreFailure(pod *corev1.Pod) (why string, lasts bool) {
 			why = fmt.Sprintf("exit code %d (%s)", ended.ExitCode, ended.Reason)
 		}
 		return why, slices.Contains([]int32{1, 2}, ended.ExitCode)
+	}
+	if why := podstate.LastingFailure(pod, now); why != "" {
+		return why, true
 	}
 	return podstate.Failure(pod), false
 }

@@ -150,11 +150,14 @@ func AdmissionOf(pod *corev1.Pod) Admission {
 		PullSecrets: s.ImagePullSecrets, Priority: s.Priority, NodeSelector: s.NodeSelector,
 		Tolerations: s.Tolerations, Affinity: s.Affinity, Runtime: s.RuntimeClassName, Overhead: s.Overhead,
 	}
-	if i := slices.IndexFunc(s.Containers, func(c corev1.Container) bool { return c.Name == resource.Container }); i >= 0 {
+	own := func(c corev1.Container) bool {
+		return c.Name == resource.Container || c.Name == resource.RestoreContainer
+	}
+	if i := slices.IndexFunc(s.Containers, own); i >= 0 {
 		out.Resources, out.Image = s.Containers[i].Resources, s.Containers[i].Image
 	}
 	for _, c := range slices.Concat(s.InitContainers, s.Containers) {
-		if c.Name != resource.Container {
+		if !own(c) {
 			out.Injected = append(out.Injected, c.Name+" "+c.Image)
 		}
 	}

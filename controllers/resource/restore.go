@@ -16,6 +16,9 @@ func RestorePod(shard string) string { return shard + "-restore" }
 // Mount the lake at the exporter's path: its tables use absolute file names.
 const lakeMount = "/lake"
 
+// RestoreContainer is the name of the restore pod's container.
+const RestoreContainer = "restore"
+
 // Restore returns the pod that fills a shard from the lake of its spec. The kubelet starts its
 // container again until it succeeds.
 func Restore(s *v1.InstrumentShard) (*corev1.Pod, error) {
@@ -37,7 +40,7 @@ func Restore(s *v1.InstrumentShard) (*corev1.Pod, error) {
 				SeccompProfile:      &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 			},
 			Containers: []corev1.Container{{
-				Name: restoreValue, Image: r.Image, ImagePullPolicy: s.Spec.ImagePullPolicy,
+				Name: RestoreContainer, Image: r.Image, ImagePullPolicy: s.Spec.ImagePullPolicy,
 				Command: []string{"/exporter", "restore"},
 				Args: []string{
 					"--from=" + cmp.Or(r.Lake, lakeMount), "--shards=/shards/" + ShardMapKey, "--shard=" + s.Name,

@@ -5,9 +5,11 @@ package shardmap
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -78,6 +80,18 @@ type Reconciler struct {
 	Uncached client.Reader
 	// Events receives a warning on one of the cluster's shards if the map cannot be written.
 	Events events.EventRecorder
+
+	obstacles sync.Map // by request: string
+}
+
+// errForeign means that somebody else has made a ConfigMap with the map's name.
+var errForeign = errors.New("already exists and is not the operator's: rename it, or the cluster")
+
+// Obstacle returns why a cluster's map cannot be written until somebody intervenes, or "". It is safe for concurrent use.
+func (r *Reconciler) Obstacle(namespace, cluster string) string {
+	stored, _ := r.obstacles.Load(types.NamespacedName{Namespace: namespace, Name: cluster})
+	why, _ := stored.(string)
+	return why
 }
 
 // SetupWithManager registers the reconciler for all shards.
@@ -105,6 +119,17 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 
 // Reconcile writes the map of a cluster if it has changed, and deletes it with the last shard.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	result, err := r.publish(ctx, req)
+	switch {
+	case err == nil:
+		r.obstacles.Delete(req.NamespacedName)
+	case retry.Refused(err) || errors.Is(err, errForeign):
+		r.obstacles.Store(req.NamespacedName, err.Error())
+	}
+	return result, err
+}
+
+func (r *Reconciler) publish(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var shards v1.InstrumentShardList
 	if err := r.List(ctx, &shards, client.InNamespace(req.Namespace), client.UnsafeDisableDeepCopy); err != nil {
 		return ctrl.Result{}, err
@@ -115,15 +140,16 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if client.IgnoreNotFound(err) != nil {
 		return ctrl.Result{}, err
 	}
-	if exists && have.Labels[resource.LabelCluster] != req.Name {
-		return ctrl.Result{}, fmt.Errorf("ConfigMap %s already exists and is not the operator's: rename it, or the cluster", have.Name)
-	}
+	foreign := exists && have.Labels[resource.LabelCluster] != req.Name
 	first := slices.IndexFunc(shards.Items, func(s v1.InstrumentShard) bool { return s.Spec.Cluster == req.Name })
 	if first < 0 {
-		if !exists {
+		if !exists || foreign {
 			return ctrl.Result{}, nil
 		}
 		return ctrl.Result{}, client.IgnoreNotFound(r.Delete(ctx, have))
+	}
+	if foreign {
+		return ctrl.Result{}, fmt.Errorf("ConfigMap %s %w", have.Name, errForeign)
 	}
 	m := Of(req.Name, shards.Items)
 	if err := m.Check(); err != nil { // no shard is formed yet, or an instrument is moving

@@ -80,9 +80,11 @@ func newFixture(t *testing.T, objects ...client.Object) fixture {
 	return fixture{t, fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()}
 }
 
+var demo = ctrl.Request{NamespacedName: types.NamespacedName{Namespace: "trading", Name: "demo"}}
+
 func (f fixture) reconcile() error {
 	r := &Reconciler{Client: f, Uncached: f}
-	_, err := r.Reconcile(f.t.Context(), ctrl.Request{NamespacedName: types.NamespacedName{Namespace: "trading", Name: "demo"}})
+	_, err := r.Reconcile(f.t.Context(), demo)
 	return err
 }
 
@@ -163,8 +165,9 @@ func TestForeignConfigMap(t *testing.T) {
 	f := newFixture(t, shard("s1", []string{"IF2501"}, v1.RoleLeader), &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: "demo-shards"}, Data: map[string]string{"mine": "yes"},
 	})
-	if err := f.reconcile(); err == nil || !strings.Contains(err.Error(), "demo-shards") {
-		t.Errorf("got %v", err)
+	r := &Reconciler{Client: f, Uncached: f}
+	if _, err := r.Reconcile(t.Context(), demo); err == nil || !strings.Contains(r.Obstacle("trading", "demo"), "demo-shards already exists") {
+		t.Errorf("got %v and the obstacle %q", err, r.Obstacle("trading", "demo"))
 	}
 	var c corev1.ConfigMap
 	if err := f.Get(t.Context(), types.NamespacedName{Namespace: "trading", Name: "demo-shards"}, &c); err != nil || c.Data["mine"] != "yes" {
@@ -180,8 +183,15 @@ func TestARefusedMapIsReported(t *testing.T) {
 		},
 	})
 	r := &Reconciler{Client: full, Uncached: f, Events: recorder}
-	_, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: types.NamespacedName{Namespace: "trading", Name: "demo"}})
+	_, err := r.Reconcile(t.Context(), demo)
 	if err == nil || len(recorder.Events) != 1 || !strings.Contains(<-recorder.Events, "demo-shards: exceeded quota") {
 		t.Errorf("no event names the ConfigMap and the reason; error: %v", err)
+	}
+	if own, other := r.Obstacle("trading", "demo"), r.Obstacle("testing", "demo"); !strings.Contains(own, "exceeded quota") || other != "" {
+		t.Errorf("obstacles: %q, and in another namespace %q", own, other)
+	}
+	r.Client = f
+	if _, err := r.Reconcile(t.Context(), demo); err != nil || r.Obstacle("trading", "demo") != "" {
+		t.Errorf("without the quota: %v, and the obstacle %q", err, r.Obstacle("trading", "demo"))
 	}
 }
