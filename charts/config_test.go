@@ -1,6 +1,7 @@
 package charts
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -80,6 +81,34 @@ func TestKustomizations(t *testing.T) {
 		slices.Sort(got)
 		if strings.Join(got, " ") != kinds {
 			t.Errorf("%s has %v", dir, got)
+		}
+	}
+}
+
+// After the operator's installation, the notes propose the samples' shards, and an exchange in the shards' namespace.
+func TestNotesAgreeWithTheSamples(t *testing.T) {
+	// Without a cluster, helm prints the notes only if a template includes them.
+	copied := t.TempDir()
+	if err := os.CopyFS(copied, os.DirFS(chart)); err != nil {
+		t.Fatal(err)
+	}
+	include := `notes: |{{ include (print .Template.BasePath "/NOTES.txt") . | trim | nindent 2 }}`
+	if err := os.WriteFile(filepath.Join(copied, "templates", "notes.yaml"), []byte(include), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	notes, log, err := run(t, "template", release, copied, "--namespace", namespace, "--kube-version", kubeVersion, "--show-only", "templates/notes.yaml")
+	if err != nil {
+		t.Fatal(err, log)
+	}
+	want := []string{"kubectl apply --namespace trading", "helm install records CHART --namespace trading"}
+	for _, o := range kustomize(t, "../config/samples") {
+		if s, ok := o.typed.(*v1.InstrumentShard); ok {
+			want = append(want, fmt.Sprintf("{name: %s}\n       spec: {cluster: %s, instruments: [%s]", s.Name, s.Spec.Cluster, strings.Join(s.Spec.Instruments, ", ")))
+		}
+	}
+	for _, text := range want {
+		if !strings.Contains(notes, text) {
+			t.Errorf("no %q in:%s", text, notes)
 		}
 	}
 }
