@@ -59,8 +59,8 @@ func FollowAfter(c *client.Client, through uint64, last map[record.Symbol]uint64
 	return f
 }
 
-// Await makes each Read a long poll: it waits until a shard has something new, hurry is signalled, or d has passed. d
-// is at most a second. By default Read returns at once.
+// Await makes each Read a long poll: it waits until a shard has something new, hurry is signalled, or d has passed.
+// By default Read returns at once.
 func (f *Follower) Await(d time.Duration, hurry <-chan struct{}) {
 	f.news.wait, f.news.hurry = d, hurry
 }
