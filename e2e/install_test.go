@@ -20,6 +20,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -342,7 +343,10 @@ func (s *suite) active(t *testing.T) (active *corev1.Pod) {
 // uninstall removes the operator. Its shards keep running, and the next operator adopts them.
 func (s *suite) uninstall(t *testing.T) {
 	before := s.podUIDs(t)
-	s.helm(t, "uninstall", release, "--wait", "--timeout=3m")
+	s.helm(t, "uninstall", release, "--wait", "--cascade=foreground", "--timeout=3m")
+	if err := s.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: exchangeName + "-0"}, new(corev1.Pod)); !apierrors.IsNotFound(err) {
+		t.Errorf("helm did not wait for the exchange to stop: %v", err)
+	}
 	await(t, settleWait, "the operator is gone", func(ctx context.Context) error {
 		var d appsv1.DeploymentList
 		if err := s.List(ctx, &d, client.InNamespace(namespace)); err != nil || len(d.Items) > 0 {

@@ -1,5 +1,6 @@
 # An exchange for IF2501, IC2501 and IH2501, whose terms it knows. It waits for the
-# shards, takes orders on port 7070, and keeps its outbox on a volume.
+# shards, takes orders on port 7070, and keeps its outbox on a volume. Use it instead of the
+# chart's exchange, not beside it: the later one fences the other.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -17,6 +18,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
+    app.kubernetes.io/instance: sample
   ports:
     - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
     - {name: metrics, port: 7071, targetPort: metrics, protocol: TCP}
@@ -32,11 +34,13 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: exchange
+      app.kubernetes.io/instance: sample
   template:
     metadata:
       labels:
         app.kubernetes.io/name: countinghouse
         app.kubernetes.io/component: exchange
+        app.kubernetes.io/instance: sample
         countinghouse.io/storage-access: "true"
     spec:
       automountServiceAccountToken: false
@@ -113,3 +117,4 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: exchange
+      app.kubernetes.io/instance: sample
