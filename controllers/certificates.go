@@ -22,7 +22,6 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/certificates"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
-	"github.com/countinghouse/countinghouse/controllers/retry"
 	"github.com/countinghouse/countinghouse/identity"
 )
 
@@ -58,9 +57,6 @@ func (p *pass) certificates(ctx context.Context) error {
 		return err
 	}
 	own, err := p.follow(ctx, state)
-	if retry.Refused(err) {
-		p.condition(v1.ConditionCertificatesReady, false, "Refused", err.Error())
-	}
 	if err != nil || own == nil {
 		return err
 	}
@@ -94,13 +90,9 @@ func (p *pass) secret(ctx context.Context, name string) (*corev1.Secret, error) 
 func (p *pass) foreign(s *corev1.Secret) bool {
 	is := !labels.SelectorFromSet(resource.CertificateLabels()).Matches(labels.Set(s.Labels))
 	if is {
-		p.certificatesWait("Waiting", contested(s.Name))
+		p.certificatesStall("Waiting", fmt.Sprintf("secret %s already exists and is not the operator's: delete it", s.Name))
 	}
 	return is
-}
-
-func contested(name string) string {
-	return fmt.Sprintf("secret %s already exists and will be read again; if it is not the operator's, delete it", name)
 }
 
 // authority returns the cluster's authority, which it creates if necessary, or nil if a
@@ -119,7 +111,7 @@ func (p *pass) authority(ctx context.Context) (*certificates.State, error) {
 	generation, _ := strconv.ParseInt(have.Annotations[resource.AnnotationGeneration], 10, 64) // ParseState rejects 0
 	state, err := certificates.ParseState(have.Data, certificates.Step(have.Annotations[resource.AnnotationStep]), generation, have.Annotations[resource.AnnotationToken])
 	if err != nil {
-		p.certificatesWait("Unreadable", fmt.Sprintf("secret %s can not be read: %v: restore it, or delete it to have another authority introduced", have.Name, err))
+		p.certificatesStall("Unreadable", fmt.Sprintf("secret %s can not be read: %v: restore it, or delete it to have another authority introduced", have.Name, err))
 		return nil, nil
 	}
 	p.authoritySecret = have
@@ -144,13 +136,9 @@ func (p *pass) found(ctx context.Context) (*certificates.State, error) {
 		return nil, err
 	}
 	secret := p.stateSecret(state)
-	if err := p.r.Create(ctx, secret); apierrors.IsAlreadyExists(err) {
-		p.certificatesWait("Waiting", contested(secret.Name))
-		return nil, nil
-	} else if err != nil {
+	if p.authoritySecret, err = p.unlessOthers(ctx, secret, p.r.Create(ctx, secret)); p.authoritySecret == nil {
 		return nil, err
 	}
-	p.authoritySecret = secret
 	return state, nil
 }
 
@@ -251,20 +239,19 @@ func (p *pass) keep(ctx context.Context, state *certificates.State, name string,
 	want.Annotations[resource.AnnotationGeneration] = strconv.FormatInt(state.Generation, 10)
 	want.Annotations[resource.AnnotationUpdated] = p.now().UTC().Format(time.RFC3339)
 	if fresh {
-		return p.unlessOthers(want, p.r.Create(ctx, want))
+		return p.unlessOthers(ctx, want, p.r.Create(ctx, want))
 	}
 	want.ResourceVersion = have.ResourceVersion
-	return p.unlessOthers(want, p.r.Update(ctx, want))
+	return p.unlessOthers(ctx, want, p.r.Update(ctx, want))
 }
 
 // unlessOthers returns the written secret, or nil if a concurrent write won.
-func (p *pass) unlessOthers(s *corev1.Secret, err error) (*corev1.Secret, error) {
-	if apierrors.IsConflict(err) {
-		p.certificatesWait("Waiting", "secret "+s.Name+" has just changed, and is read again")
-		return nil, nil
+func (p *pass) unlessOthers(ctx context.Context, s *corev1.Secret, err error) (*corev1.Secret, error) {
+	if have := new(corev1.Secret); apierrors.IsAlreadyExists(err) && p.r.Uncached.Get(ctx, client.ObjectKeyFromObject(s), have) == nil && p.foreign(have) {
+		return nil, nil // the cache holds only the operator's secrets
 	}
-	if apierrors.IsAlreadyExists(err) {
-		p.certificatesWait("Waiting", contested(s.Name))
+	if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
+		p.certificatesWait("Waiting", "secret "+s.Name+" has just changed, and is read again")
 		return nil, nil
 	}
 	if err != nil {
@@ -320,10 +307,10 @@ func (p *pass) advance(ctx context.Context, state *certificates.State, own *core
 func (p *pass) replace(ctx context.Context, next *certificates.State) error {
 	want := p.stateSecret(next)
 	want.ResourceVersion = p.authoritySecret.ResourceVersion
-	p.certificatesWait(string(next.Step), "the authority has changed: the certificates follow")
-	if written, err := p.unlessOthers(want, p.r.Update(ctx, want)); written == nil || err != nil {
+	if written, err := p.unlessOthers(ctx, want, p.r.Update(ctx, want)); written == nil || err != nil {
 		return err
 	}
+	p.certificatesWait(string(next.Step), "the authority has changed: the certificates follow")
 	p.event(corev1.EventTypeNormal, "Authority"+string(next.Step), "the authority of cluster %s: %s", p.shard.Spec.Cluster, next.Step)
 	return nil
 }
@@ -332,7 +319,7 @@ func (p *pass) annotate(ctx context.Context, s *corev1.Secret, key, value string
 	want := s.DeepCopy()
 	want.Annotations[key] = value
 	p.certificatesWait("Waiting", fmt.Sprintf("secret %s will be read again", s.Name))
-	_, err := p.unlessOthers(want, p.r.Update(ctx, want))
+	_, err := p.unlessOthers(ctx, want, p.r.Update(ctx, want))
 	return err
 }
 
@@ -500,4 +487,10 @@ func (r *Reconciler) dropCertificates(ctx context.Context, namespace string) err
 		}
 	}
 	return nil
+}
+
+// certificatesStall is certificatesWait for a problem that needs intervention.
+func (p *pass) certificatesStall(reason, message string) {
+	p.certificatesWait(reason, message)
+	p.stall("certificates: %s", message)
 }

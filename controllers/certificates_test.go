@@ -437,9 +437,68 @@ func TestDamagedAuthorityIsNamed(t *testing.T) {
 	if c == nil || c.Status != "False" || c.Reason != "Unreadable" || !strings.Contains(c.Message, "demo-ca") {
 		t.Errorf("%+v", c)
 	}
+	w.expectStalled("demo-ca")
 	w.loseSecret("demo-ca")
 	w.waits(3)
 	w.expect()
+}
+
+// expectStalled checks that the shard asks for an intervention with a message that contains text.
+func (w *world) expectStalled(text string) {
+	w.t.Helper()
+	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionStalled); c.Status != "True" || !strings.Contains(c.Message, text) {
+		w.t.Errorf("want a stall about %s: %+v", text, c)
+	}
+}
+
+// The operator's cache holds only objects with its labels, so it learns of a foreign one when it tries to create its own.
+func TestForeignObjectsOutsideTheCacheStall(t *testing.T) {
+	for _, foreign := range []client.Object{
+		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "demo-ca"}},
+		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "demo-reader-tls"}},
+		&corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "futures-peers"}},
+	} {
+		t.Run(foreign.GetName(), func(t *testing.T) {
+			w := newWorld(t)
+			foreign.SetNamespace(w.name.Namespace)
+			if err := w.client.Create(t.Context(), foreign); err != nil {
+				t.Fatal(err)
+			}
+			w.createShard(1)
+			w.cache = interceptor.NewClient(w.client, interceptor.Funcs{
+				Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+					if key.Name == foreign.GetName() {
+						return apierrors.NewNotFound(corev1.Resource("objects"), key.Name)
+					}
+					return c.Get(ctx, key, o, opts...)
+				},
+			})
+			w.reconcileOnce()
+			w.expectStalled(foreign.GetName())
+		})
+	}
+}
+
+// A rotation whose first write is refused has not begun.
+func TestARefusedRotationIsStated(t *testing.T) {
+	w := newWorld(t)
+	w.createShard(1)
+	w.converge()
+	w.operator = interceptor.NewClient(w.operator, interceptor.Funcs{
+		Update: func(_ context.Context, _ client.WithWatch, o client.Object, _ ...client.UpdateOption) error {
+			return apierrors.NewForbidden(corev1.Resource("secrets"), o.GetName(), errors.New("denied by a policy"))
+		},
+	})
+	w.annotate(built.AnnotationRotate, "now")
+	w.converge()
+	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionCertificatesReady); c.Status != "False" || !strings.Contains(c.Message, "denied") {
+		t.Errorf("%+v", c)
+	}
+	w.certs.clock = w.certs.clock.Add(time.Minute)
+	before := w.shard().ResourceVersion
+	if w.reconcileOnce(); w.shard().ResourceVersion != before {
+		t.Error("the status is written again, although nothing has changed")
+	}
 }
 
 // stale answers reads of secrets with their state at the time of its creation.

@@ -53,7 +53,7 @@ func (p *pass) bootstrap(ctx context.Context) error {
 		p.later("the volume claims of an earlier shard of this name, which never had records, are deleted")
 		return p.r.deleteClaims(ctx, slices.Collect(maps.Values(p.claims)))
 	case len(p.claims) > 0 && len(p.adoptable()) == 0:
-		p.later("the existing volume claims belong to abandoned members, or not to the shard: nothing of an earlier shard is left to go on from; delete them to have another one formed: %s",
+		p.stall("the existing volume claims belong to abandoned members, or not to the shard: nothing of an earlier shard is left to go on from; delete them to have another one formed: %s",
 			strings.Join(slices.Sorted(maps.Keys(p.claims)), ", "))
 		return nil
 	case len(p.claims) > 0:
@@ -249,13 +249,16 @@ func (p *pass) assign(ctx context.Context) error {
 // decides again.
 func (p *pass) step(ctx context.Context, what string, do func(context.Context) error) error {
 	asking, cancel := p.asking(ctx)
-	defer cancel()
-	if err := do(asking); err != nil {
-		if asking.Err() != nil { // it may have lost its quorum meanwhile, which the status must say
+	err := do(asking)
+	late := asking.Err() != nil
+	if cancel(); err != nil {
+		if late { // it may have lost its quorum meanwhile, which the status must say
 			again, cancel := context.WithTimeout(ctx, attemptTimeout)
 			defer cancel()
-			if _, err := p.admin.Leader(again); err != nil {
-				p.raft = nil
+			p.raft = nil
+			if st, err := p.admin.Leader(again); err == nil {
+				// The view is fresh again. The later phases get time, or a learner that lags would block them for ever.
+				p.raft, p.asked = decide.ViewOf(st), askTimeout-attemptTimeout
 			}
 		}
 		p.later("%s: %v", what, err)

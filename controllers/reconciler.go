@@ -281,7 +281,11 @@ func (p *pass) surround(ctx context.Context) error {
 // certify keeps the certificates up to date. A pod whose certificate is missing waits for it,
 // and the others run.
 func (p *pass) certify(ctx context.Context) error {
-	return p.tolerate(ctx, "certificates", p.certificates(ctx))
+	err := p.certificates(ctx)
+	if retry.Refused(err) {
+		p.condition(v1.ConditionCertificatesReady, false, "Refused", err.Error())
+	}
+	return p.tolerate(ctx, "certificates", err)
 }
 
 // settled reports whether the shard waits for nothing.

@@ -1,14 +1,20 @@
 package controllers
 
 import (
+	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
@@ -147,6 +153,65 @@ func TestABadSpecStops(t *testing.T) {
 	w.converge()
 	w.expectSpec()
 	w.expect()
+}
+
+// The API server refuses the first pod with a new spec. No other pod is deleted, although the quorum would allow it.
+func TestARefusedSpecStops(t *testing.T) {
+	w := newWorld(t)
+	w.runs(5)
+	w.operator = interceptor.NewClient(w.operator, interceptor.Funcs{
+		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
+			if pod, ok := o.(*corev1.Pod); ok && pod.Spec.Containers[0].Image == badImage {
+				return apierrors.NewForbidden(corev1.Resource("pods"), o.GetName(), errors.New("denied by a policy"))
+			}
+			return c.Create(ctx, o, opts...)
+		},
+	})
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Image = badImage })
+	w.converge()
+	if len(w.running()) != 4 {
+		t.Errorf("%v run", w.running())
+	}
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Image = fixedImage })
+	w.converge()
+	w.expectSpec()
+	w.expect()
+}
+
+// neverCatchesUp is a shard whose learner lags. Like the real client, it retries a promotion until the time is up.
+type neverCatchesUp struct{ Admin }
+
+func (neverCatchesUp) Promote(ctx context.Context, _ string, _ uint64) error { return hang(ctx) }
+
+func (a neverCatchesUp) SafeToRestart(ctx context.Context, id string) (bool, string, error) {
+	if err := ctx.Err(); err != nil {
+		return false, "", err
+	}
+	return a.Admin.SafeToRestart(ctx, id)
+}
+
+func (a neverCatchesUp) TransferLeadership(ctx context.Context, id string) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return a.Admin.TransferLeadership(ctx, id)
+}
+
+// A learner may lag because its build is too old, so a rollout must not wait for it.
+func TestALaggingLearnerStopsNoRollout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.runs(3)
+		w.admin = neverCatchesUp{w}
+		w.spec(func(s *v1.InstrumentShardSpec) { s.Replicas = 5 })
+		w.converge()
+		if m := w.members["futures-3"]; m == nil || m.Voter {
+			t.Fatalf("no learner:\n%s", w.place())
+		}
+		w.spec(func(s *v1.InstrumentShardSpec) { s.Image = fixedImage })
+		w.converge()
+		w.expectSpec()
+	})
 }
 
 // No member gets ready, because of the spec. There is no leader to ask, and the corrected

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
@@ -58,6 +59,17 @@ func TestRestoreThatNeverStarts(t *testing.T) {
 	if w.lake.restored != 1 {
 		t.Errorf("restored %d times: %+v", w.lake.restored, w.shard().Status.Conditions)
 	}
+}
+
+// A restore that keeps running out of memory is reported after a while.
+func TestRestoreThatKeepsCrashing(t *testing.T) {
+	w := newWorld(t)
+	w.createShard(3)
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Restore = &v1.RestoreSpec{ClaimName: "lake", Image: "lake:test"} })
+	w.lake.failure = &corev1.ContainerStateTerminated{ExitCode: 137, Reason: "OOMKilled", FinishedAt: metav1.NewTime(w.certs.clock.Add(time.Hour))}
+	w.converge()
+	w.pass(time.Hour)
+	w.expectStalled("OOMKilled")
 }
 
 // A shard that has volumes is not restored.

@@ -63,12 +63,17 @@ const (
 )
 
 // unproven returns a member that will show whether the current spec works, or "": its pod
-// is being replaced, or has that spec and is not ready yet. A pod without a suitable node
+// is missing or being replaced, or has that spec and is not ready yet. A pod without a suitable node
 // shows nothing.
 func (p *pass) unproven() string {
 	hash, err := resource.SpecHash(p.shard)
 	if err != nil {
 		return ""
+	}
+	for _, m := range p.status().Members {
+		if decide.Stays(&m) && m.ClaimUID != "" && p.pods[m.ID] == nil {
+			return m.ID
+		}
 	}
 	works := false
 	for _, pod := range p.pods {

@@ -174,6 +174,7 @@ func TestOnlyAbandonedVolumesAreLeft(t *testing.T) {
 	if c := meta.FindStatusCondition(s.Status.Conditions, v1.ConditionReconciling); len(s.Status.Members) > 0 || s.Status.Bootstrapped || !strings.Contains(c.Message, "futures-1") {
 		t.Errorf("%+v: %s", s.Status.Members, c.Message)
 	}
+	w.expectStalled("futures-1")
 }
 
 // A shard that is created over too few old volumes for a quorum says so, and can be

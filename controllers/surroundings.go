@@ -54,15 +54,13 @@ func (p *pass) apply(ctx context.Context, want, have client.Object) error {
 	}
 	want.SetAnnotations(map[string]string{resource.AnnotationBuilt: built})
 	err = p.r.Get(ctx, client.ObjectKeyFromObject(want), have)
-	switch {
-	case apierrors.IsNotFound(err):
-		err := p.r.Create(ctx, want)
-		if apierrors.IsAlreadyExists(err) { // the cache does not have it yet, or it lacks the shard's labels
-			p.later("%T %s already exists and may not be the shard's; if this persists, remove it", want, want.GetName())
-			return nil
+	if apierrors.IsNotFound(err) {
+		if err := p.r.Create(ctx, want); !apierrors.IsAlreadyExists(err) {
+			return err
 		}
-		return err
-	case err != nil || have.GetAnnotations()[resource.AnnotationBuilt] == built:
+		err = p.r.Uncached.Get(ctx, client.ObjectKeyFromObject(want), have) // it is new, or lacks the labels that the cache selects
+	}
+	if err != nil || have.GetAnnotations()[resource.AnnotationBuilt] == built {
 		return err
 	}
 	if have.GetLabels()[resource.LabelShard] != p.shard.Name {

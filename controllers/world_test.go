@@ -378,7 +378,7 @@ func (w *world) runRestore(pod *corev1.Pod) {
 		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff"}}}}
 	case w.lake.failure != nil:
 		pod.Status.Phase = corev1.PodRunning
-		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{LastTerminationState: corev1.ContainerState{Terminated: w.lake.failure}}}
+		pod.Status.ContainerStatuses = []corev1.ContainerStatus{{RestartCount: 7, LastTerminationState: corev1.ContainerState{Terminated: w.lake.failure}}}
 	case pod.Status.Phase != corev1.PodRunning:
 		pod.Status.Phase = corev1.PodRunning
 	default:

@@ -127,7 +127,7 @@ func restoreFailure(pod *corev1.Pod, now time.Time) (why string, lasts bool) {
 		if why = lines[len(lines)-1]; why == "" {
 			why = fmt.Sprintf("exit code %d (%s)", ended.ExitCode, ended.Reason)
 		}
-		return why, slices.Contains([]int32{1, 2}, ended.ExitCode)
+		return why, ended.ExitCode == 1 || ended.ExitCode == 2 || ended.ExitCode != 3 && podstate.LastingFailure(pod, now) != ""
 	}
 	if why := podstate.LastingFailure(pod, now); why != "" {
 		return why, true
