@@ -58,6 +58,14 @@ func TestAGatewayForAnotherReleasesExchange(t *testing.T) {
 	}
 }
 
+// The FIX sessions of a single gateway are on its volume, which may not exist on another node.
+func TestASingleFIXGatewayIsNotEvicted(t *testing.T) {
+	objects := render(t, "exchange: {enabled: true}\ngateway: {enabled: true, role: trader, replicas: 1, fix: {enabled: true}}")
+	if budget := find[policyv1.PodDisruptionBudget](t, objects, "PodDisruptionBudget", "x-gateway").Spec; budget.MaxUnavailable.IntValue() != 0 {
+		t.Errorf("a drain may take away %v gateways", budget.MaxUnavailable)
+	}
+}
+
 // Names that YAML could parse as another type stay strings.
 func TestAGatewaysSecretsMayHaveAnyName(t *testing.T) {
 	_, volumes := containers(t, render(t, "exchange: {enabled: true}\ngateway: {enabled: true, keysSecretName: '2025', tls: {secretName: '1e3', hostSecretName: 'true'}}"), "x-gateway")

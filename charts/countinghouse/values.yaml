@@ -207,7 +207,8 @@ gateway:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 1Gi}
   podDisruptionBudget:
-    # Keep drains from taking away all gateways at once; needs two or more replicas.
+    # Keep drains from taking away all gateways at once. A single one is protected only with FIX:
+    # its sessions are on its volume, so a drain waits until you delete the pod.
     enabled: true
   podAnnotations: {}
   nodeSelector: {}

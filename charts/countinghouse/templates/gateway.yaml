@@ -216,7 +216,7 @@ spec:
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-{{- if and $g.podDisruptionBudget.enabled (gt (int $g.replicas) 1) }}
+{{- if and $g.podDisruptionBudget.enabled (or (gt (int $g.replicas) 1) $g.fix.enabled) }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -226,7 +226,7 @@ metadata:
   labels:
     {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
 spec:
-  maxUnavailable: 1
+  maxUnavailable: {{ ternary 1 0 (gt (int $g.replicas) 1) }}
   selector:
     matchLabels:
       {{- include "countinghouse.gatewaySelector" . | nindent 6 }}
