@@ -18,7 +18,6 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: sample
   ports:
     - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
     - {name: metrics, port: 7071, targetPort: metrics, protocol: TCP}
@@ -34,13 +33,11 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: exchange
-      app.kubernetes.io/instance: sample
   template:
     metadata:
       labels:
         app.kubernetes.io/name: countinghouse
         app.kubernetes.io/component: exchange
-        app.kubernetes.io/instance: sample
         countinghouse.io/storage-access: "true"
     spec:
       automountServiceAccountToken: false
@@ -117,4 +114,3 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: exchange
-      app.kubernetes.io/instance: sample
