@@ -62,16 +62,15 @@ const (
 	startsWithin = 10 * time.Minute
 )
 
-// unproven returns a member that will show whether the current spec works, or "": its pod
-// is missing or being replaced, or has that spec and is not ready yet. A pod without a suitable node
-// shows nothing.
+// unproven returns a member that will show whether the current spec works, or "": it votes and has no pod, or its
+// pod is being replaced, or has that spec and is not ready yet. A pod without a suitable node shows nothing.
 func (p *pass) unproven() string {
 	hash, err := resource.SpecHash(p.shard)
 	if err != nil {
 		return ""
 	}
 	for _, m := range p.status().Members {
-		if decide.Stays(&m) && m.ClaimUID != "" && p.pods[m.ID] == nil {
+		if decide.Stays(&m) && p.raft.Members[m.ID].GetVoter() && p.pods[m.ID] == nil {
 			return m.ID
 		}
 	}
