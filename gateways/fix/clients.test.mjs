@@ -219,7 +219,10 @@ test('the shards hold exactly the reports that the clients got', async () => {
   await auditor.trade() // its reports come after the replay
   await auditor.hasAll()
   await both(c => c.hasAll())
-  const kinds = {}
-  for (const m of auditor.reports.values()) kinds[m[37]] = (kinds[m[37]] ?? '') + m[150]
-  for (const [order, all] of Object.entries(kinds)) assert.match(all, /^05?[F4]$/, `the ExecTypes of order ${order}`)
+  const kinds = {}, ends = {}
+  for (const m of auditor.reports.values()) {
+    kinds[m[37]] = (kinds[m[37]] ?? '') + m[150]
+    ends[m[37]] = m[40] === '1' ? /^0[FC]$/ : /^05?[F4]$/ // a market order expires if the other side of the book is empty
+  }
+  for (const [order, all] of Object.entries(kinds)) assert.match(all, ends[order], `the ExecTypes of order ${order}`)
 })
