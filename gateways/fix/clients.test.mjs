@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { connect } from 'node:http2'
 import { tmpdir } from 'node:os'
 import { createInterface } from 'node:readline'
@@ -135,7 +135,7 @@ async function shown (kind, pick) {
 const activeExchange = () => shown('exchanges', all => all?.find(x => x.state === 'active')?.address)
 
 // kill kills a process, which the playground restarts after 5 s.
-const kill = name => process.kill(where.processes.find(p => p.name === name).pid, 'SIGKILL')
+const kill = (name, signal = 'SIGKILL') => process.kill(where.processes.find(p => p.name === name).pid, signal)
 
 // cancelAll cancels the account's orders over gRPC, without the gateway.
 async function cancelAll (exchange) {
@@ -188,6 +188,10 @@ test('the gateway is killed', async () => {
   await cpp.ask('buy rests 3800', { 11: 'rests', 150: '0' })
   const exchange = await activeExchange()
   await both(c => c.burst())
+  kill('gateway', 'SIGSTOP') // the next order is lost, so the new gateway sends a ResendRequest just before the missed reports
+  const sent = () => JSON.parse(readFileSync(`${store}/${js.name}.json`)).out, before = sent()
+  js.order()
+  await until('an order is sent', () => sent() > before)
   kill('gateway')
   await cancelAll(exchange)
   await both(c => c.gets({ 11: 'rests', 150: '4' }))

@@ -27,6 +27,9 @@ class Client extends fix.AsciiSession {
     this.sessionStore.targetSeqNum = FIX_REWIND ? 1 : next.in
   }
 
+  // The library disconnects if a report arrives while it answers a ResendRequest, and counts that report as received.
+  validStateApplicationMsg () { return this.getState() === fix.SessionState.HandleResendRequest || super.validStateApplicationMsg() }
+
   onLogon () { return true }
   onReady () { print(this.decoded) }
   onStopped () {}
