@@ -60,7 +60,7 @@ var allowed = map[string][]string{
 	"storagenode/raftlog":        {"record", "storagenode/disk", "storagenode/durable", "storagenode/wal"},
 	"storagenode/snapshots":      {"record", "storagenode/disk", "storagenode/durable", "storagenode/rpcerr", "storagenode/storagepb", "storagenode/store", "storagenode/store/sharddir"},
 	"storagenode/statemachine":   {"record", "storagenode/datadir", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/store", "storagenode/store/memtable"},
-	"storagenode/transport":      {"storagenode/hosts", "storagenode/codec", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/storagepb"},
+	"storagenode/transport":      {"storagenode/hosts", "storagenode/codec", "storagenode/raftlog", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/storagepb"},
 	"storagenode/replica":        {"storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/wal"},
 	"storagenode/sharedcall":     {},
 	"storagenode/verify":         {"storagenode/datadir", "storagenode/raftlog", "storagenode/snapshots", "storagenode/stablestore", "storagenode/store/sharddir", "storagenode/wal"},

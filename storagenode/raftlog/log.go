@@ -341,6 +341,16 @@ func (l *Log) FirstIndex() (uint64, error) {
 	return first, err
 }
 
+// Compacted reports whether the entry at index comes before the log's first entry and before the newest snapshot's
+// last one. It also returns the latter.
+func (l *Log) Compacted(index uint64) (snapshot EntryID, ok bool) {
+	if snapshot = l.SnapshotEntry(); index >= snapshot.Index {
+		return snapshot, false
+	}
+	first, err := l.FirstIndex()
+	return snapshot, err == nil && (first == 0 || index < first)
+}
+
 // LastIndex implements raft.LogStore.
 func (l *Log) LastIndex() (uint64, error) {
 	l.mu.Lock()

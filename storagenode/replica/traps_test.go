@@ -472,3 +472,69 @@ func TestALearnerConfirmsNoRead(t *testing.T) {
 		t.Error("a leader that reaches only a learner has served a linearizable read")
 	}
 }
+
+// A follower of the library rejects entries that it has already compacted. A leader that missed the acknowledgements
+// then steps back, further and further.
+func TestPlainFollowerRejectsWhatItHasCompacted(t *testing.T) {
+	p := plainFollower(t)
+	if r := p.appendNoops(2, 1, 1, 2, 40, 2, 40); !r.Success {
+		t.Fatalf("entries: %+v", r)
+	}
+	if err := p.logs.DeleteRange(1, 30); err != nil { // as after a snapshot
+		t.Fatal(err)
+	}
+	if r := p.appendNoops(2, 20, 2, 21, 41, 2, 41); r.Success {
+		t.Error("the entries were taken; the trap was that they never are")
+	}
+}
+
+// A leader that missed acknowledgements repeats entries, or sends its snapshot instead. The follower may have
+// compacted its log beyond both.
+func TestAFollowerAcknowledgesWhatItHasCompacted(t *testing.T) {
+	follower, donor, _, _ := followerAndDonor(t)
+	older, source := sourceOf(t, donor, -1, nil)
+	fill(t, donor, 101, 10)
+	if _, err := donor.Snapshot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	term := older.Raft.Term
+	leader := newFakeLeader(t, follower, term+1)
+	newer, err := leader.install(donor, -1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	from, k := older.Raft.Index, newer.Raft.Index
+	if err := leader.send(older, source); err != nil || source.sent != 0 {
+		t.Errorf("an older snapshot: %d bytes sent, %v", source.sent, err)
+	}
+	for _, c := range []struct {
+		name                   string
+		leaderTerm, prev, last uint64
+		termOfEntries          uint64
+		success                bool
+		lastIndex              uint64
+	}{
+		{"no entries", term + 1, from, from, term, true, k},
+		{"from the first entry on", term + 1, 0, from, term, true, k},
+		{"up to before the snapshot's end", term + 1, from, k - 1, term, true, k},
+		{"up to the snapshot's end", term + 1, from, k, term, true, k},
+		{"from a deposed leader", term, from, k - 1, term, false, k},
+		{"of another history, up to before the snapshot's end", term + 1, from, k - 1, term + 1, false, k},
+		{"of another history, beyond the snapshot", term + 1, from, k + 2, term + 1, false, k},
+		{"beyond the snapshot", term + 1, from, k + 2, term, true, k + 2},
+		{"beyond the log", term + 1, from, k + 5, term, true, k + 5},
+	} {
+		leader.term = c.leaderTerm
+		r := leader.appendNoops(c.prev, min(c.prev, term), c.prev+1, c.last, c.termOfEntries, c.last)
+		if got := follower.raft().LastIndex(); r.Success != c.success || got != c.lastIndex {
+			t.Errorf("%s: success %t, last index %d; want %t, %d", c.name, r.Success, got, c.success, c.lastIndex)
+		}
+	}
+	older.Raft.Term++
+	if err := leader.send(older, source); err == nil {
+		t.Error("an older snapshot of another history was acknowledged")
+	}
+	if got, commit := lastSeq(t, follower), follower.raft().CommitIndex(); got != 200 || commit != k+5 {
+		t.Errorf("last seq %d, commit index %d; want 200, %d", got, commit, k+5)
+	}
+}

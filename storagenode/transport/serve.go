@@ -153,7 +153,7 @@ func (s *transportService) appendEntries(ctx context.Context, m *storagepb.Appen
 	if err := s.t.admit(m.Term, m.Header); err != nil {
 		return nil, err
 	}
-	answer, err := s.t.deliver(ctx, appendFromProto(m), nil)
+	answer, err := s.t.deliver(ctx, s.t.skipCompacted(appendFromProto(m)), nil)
 	if _, isStatus := status.FromError(err); err != nil && isStatus {
 		return nil, err
 	}

@@ -257,7 +257,7 @@ type incoming struct {
 func (in *incoming) receive() (*storagepb.InstallSnapshotResponse, error) {
 	t, req := in.t, in.req
 	log := t.opts.Logger.With("index", req.LastLogIndex, "term", req.LastLogTerm, "bytes", req.Size)
-	switch has, err := in.handler.HasSnapshot(req.LastLogIndex, req.LastLogTerm); {
+	switch has, err := t.hasSnapshot(in.handler, req.LastLogIndex, req.LastLogTerm); {
 	case err != nil:
 		log.Error("snapshot refused", "error", err)
 		return nil, status.Error(codes.FailedPrecondition, err.Error())

@@ -24,6 +24,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
+	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -183,6 +184,8 @@ type DurableLog interface {
 	AwaitSince(ctx context.Context, losses, index uint64) error
 	// Grown returns a channel that is closed once the log has an entry after index.
 	Grown(index uint64) <-chan struct{}
+	// Compacted reports whether only the newest snapshot still covers the entry at index.
+	Compacted(index uint64) (snapshot raftlog.EntryID, ok bool)
 }
 
 // syncedLog is a log that has everything on disk.
@@ -190,6 +193,7 @@ type syncedLog struct{}
 
 func (syncedLog) Durable() uint64                                   { return math.MaxUint64 }
 func (syncedLog) Losses() uint64                                    { return 0 }
+func (syncedLog) Compacted(uint64) (raftlog.EntryID, bool)          { return raftlog.EntryID{}, false }
 func (syncedLog) AwaitSince(ctx context.Context, _, _ uint64) error { return ctx.Err() }
 
 // Grown returns a closed channel, because this log cannot announce new entries.
