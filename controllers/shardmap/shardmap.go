@@ -177,7 +177,10 @@ func (r *Reconciler) publish(ctx context.Context, req ctrl.Request) (ctrl.Result
 		r.Events.Eventf(shards.Items[first].DeepCopy(), nil, corev1.EventTypeWarning, "ShardMapOutdated", "Publish", "ConfigMap %s: %v", want.Name, err)
 		return ctrl.Result{}, fmt.Errorf("shard map of cluster %s: %w", req.Name, err)
 	}
-	return ctrl.Result{RequeueAfter: recheckEvery}, r.touchPods(ctx, want)
+	if err := r.touchPods(ctx, want); err != nil {
+		log.FromContext(ctx).Error(err, "some pods get the new shard map only when their kubelet next looks for changes")
+	}
+	return ctrl.Result{RequeueAfter: recheckEvery}, nil
 }
 
 // touchPods touches the pods that mount the map, so that their kubelets refresh it immediately
@@ -187,6 +190,7 @@ func (r *Reconciler) touchPods(ctx context.Context, m *corev1.ConfigMap) error {
 	if err := r.Uncached.List(ctx, &pods, client.InNamespace(m.Namespace), client.MatchingLabels{resource.LabelAccess: resource.AccessAllowed}); err != nil {
 		return err
 	}
+	var errs []error
 	for i := range pods.Items {
 		pod := &pods.Items[i]
 		if !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.ConfigMap != nil && v.ConfigMap.Name == m.Name }) {
@@ -197,9 +201,7 @@ func (r *Reconciler) touchPods(ctx context.Context, m *corev1.ConfigMap) error {
 			pod.Annotations = map[string]string{}
 		}
 		pod.Annotations[resource.AnnotationShardMap] = m.ResourceVersion
-		if err := r.Patch(ctx, pod, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
-			return err
-		}
+		errs = append(errs, client.IgnoreNotFound(r.Patch(ctx, pod, client.MergeFrom(before))))
 	}
-	return nil
+	return errors.Join(errs...)
 }

@@ -195,3 +195,24 @@ func TestARefusedMapIsReported(t *testing.T) {
 		t.Errorf("without the quota: %v, and the obstacle %q", err, r.Obstacle("trading", "demo"))
 	}
 }
+
+// A pod that cannot be notified gets the map a little later. That is no obstacle, and does not delay the other pods.
+func TestARefusedNotificationIsNoObstacle(t *testing.T) {
+	f := newFixture(t, shard("s1", []string{"IF2501"}, v1.RoleLeader), reader("a", "demo-shards"), reader("b", "demo-shards"))
+	guarded := interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{
+		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch, options ...client.PatchOption) error {
+			if o.GetName() == "a" {
+				return apierrors.NewBadRequest("denied by a webhook")
+			}
+			return c.Patch(ctx, o, p, options...)
+		},
+	})
+	r := &Reconciler{Client: guarded, Uncached: f, Events: events.NewFakeRecorder(1)}
+	if _, err := r.Reconcile(t.Context(), demo); err != nil || r.Obstacle("trading", "demo") != "" {
+		t.Errorf("%v, and the obstacle %q", err, r.Obstacle("trading", "demo"))
+	}
+	var b corev1.Pod
+	if err := f.Get(t.Context(), types.NamespacedName{Namespace: "trading", Name: "b"}, &b); err != nil || b.Annotations[resource.AnnotationShardMap] == "" {
+		t.Errorf("the other pod has the annotations %v, %v", b.Annotations, err)
+	}
+}
