@@ -289,3 +289,13 @@ func TestGrown(t *testing.T) {
 		t.Errorf("with entry 1 on disk: after 0 %t, after 1 %t", has(0), has(1))
 	}
 }
+
+// A member's own snapshot can be finished after a newer one from the leader.
+func TestTheSnapshotEntryNeverGoesBack(t *testing.T) {
+	l, _, _ := newLog(t, (*raft.InmemStore).StoreLogs)
+	l.SetSnapshotEntry(EntryID{Index: 20, Term: 3})
+	l.SetSnapshotEntry(EntryID{Index: 10, Term: 2})
+	if term, err := l.TermAt(20); term != 3 || err != nil {
+		t.Errorf("the term of the newer snapshot's last entry: %d, %v", term, err)
+	}
+}

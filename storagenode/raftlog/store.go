@@ -32,8 +32,16 @@ func (s *store) SnapshotEntry() EntryID {
 	return EntryID{}
 }
 
-// SetSnapshotEntry sets what SnapshotEntry returns.
-func (s *store) SetSnapshotEntry(e EntryID) { s.snapshot.Store(&e) }
+// SetSnapshotEntry sets what SnapshotEntry returns, unless that is a later entry: a member's own snapshot can be
+// finished after a newer one from the leader.
+func (s *store) SetSnapshotEntry(e EntryID) {
+	for {
+		old := s.snapshot.Load()
+		if old != nil && old.Index > e.Index || s.snapshot.CompareAndSwap(old, &e) {
+			return
+		}
+	}
+}
 
 // GetLog implements raft.LogStore. If the log lacks the snapshot's last entry, GetLog returns a synthetic no-op with
 // that index and term. After a snapshot from a leader, the log begins after that entry, but the library looks for it in

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -167,42 +168,18 @@ func (r *Replica) trimLog() error {
 	return r.logs.DeleteRange(first, drop)
 }
 
-// isLive returns nil once the live store holds the newest snapshot, if that ends at index. If Raft takes longer than
-// HungDiskTimeout to restore it, Raft has failed to read it and kept the old store. Then the node stops, and the next
-// start restores the snapshot.
-func (r *Replica) isLive(index uint64) error {
-	for end := time.Now().Add(r.cfg.HungDiskTimeout); ; {
-		newest, err := r.snapshots.Newest()
-		if err != nil || newest == nil || newest.Raft.Index != index {
-			return err
-		}
-		applied, _ := r.machine.Applied()
-		if applied >= index {
-			return nil
-		}
-		if time.Now().After(end) {
-			err := fmt.Errorf("the snapshot at %d is there, and the store shows entries up to %d only: the next start adopts it", index, applied)
-			r.fatal(err)
-			return err
-		}
-		select {
-		case <-r.ctx.Done():
-			return r.ctx.Err()
-		case <-time.After(interruptPause):
-		}
+// awaitLive returns nil once the live store holds the snapshot at index. If that takes longer than HungDiskTimeout,
+// Raft has failed to read the snapshot and kept the old store. Then the node stops, and the next start restores it.
+func (r *Replica) awaitLive(index uint64) error {
+	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.HungDiskTimeout)
+	defer cancel()
+	if err := r.awaitApplied(ctx, index); err == nil || r.ctx.Err() != nil {
+		return err
 	}
-}
-
-// lostTrack describes the mismatch if the Raft instance's last index is beyond the end of the log, or returns "".
-func (r *Replica) lostTrack() (string, error) {
-	last, err := r.logs.LastIndex()
-	if err != nil {
-		return "", err
-	}
-	if believed := r.believedLast(); believed > last && believed >= r.logs.SnapshotEntry().Index {
-		return fmt.Sprintf("raft believes in a last entry %d, the log ends at %d", believed, last), nil
-	}
-	return "", nil
+	applied, _ := r.machine.Applied()
+	err := fmt.Errorf("the snapshot at %d is there, and the store shows entries up to %d only: the next start adopts it", index, applied)
+	r.fatal(err)
+	return err
 }
 
 // entriesLost is called when the log could not write entries that it had accepted. On a full disk it restarts Raft,

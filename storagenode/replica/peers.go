@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"github.com/hashicorp/raft"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
@@ -27,6 +29,9 @@ type peers struct{ r *Replica }
 // and Raft would not notice.
 func (p peers) Admit(term uint64, from raft.ServerID) error {
 	r := p.r
+	if r.broken.Load() || r.ctx.Err() != nil { // Raft may be in a state in which entries make it panic
+		return status.Error(codes.Unavailable, "the node is stopping")
+	}
 	current := r.raft().CurrentTerm()
 	own, theirs := datadir.Timeline(current), datadir.Timeline(term)
 	if own == theirs || theirs > own && r.isEmpty() {
@@ -81,13 +86,6 @@ func (r *Replica) isEmpty() bool {
 func (p peers) HasSnapshot(index, term uint64) (bool, error) {
 	r := p.r
 	if held, err := r.logs.TermAt(index); err == nil && held == term {
-		if err := r.isLive(index); err != nil {
-			return false, err
-		}
-		if why, err := r.lostTrack(); err != nil || why != "" {
-			r.restartRaft(why)
-			return true, err
-		}
 		return true, nil
 	}
 	applied, _ := r.machine.Applied()
@@ -97,12 +95,18 @@ func (p peers) HasSnapshot(index, term uint64) (bool, error) {
 	return false, nil
 }
 
-// SnapshotInstalled implements Handler. It detects the first state that restartRaft
-// describes, as soon as it arises: if the log reached the snapshot's index, the instance
-// is wrong about the end of the log.
-func (p peers) SnapshotInstalled(index uint64) {
+// AfterInstall implements Handler. If the snapshot was stored, it must be live. And if the log reached the snapshot's
+// index, the instance is now wrong about the end of the log; see restartRaft.
+func (p peers) AfterInstall(index uint64) error {
 	r := p.r
+	if r.logs.SnapshotEntry().Index != index {
+		return nil
+	}
+	if err := r.awaitLive(index); err != nil {
+		return err
+	}
 	if believed := r.believedLast(); believed >= index {
 		r.restartRaft(fmt.Sprintf("raft believes in a last entry %d after a snapshot at %d", believed, index))
 	}
+	return nil
 }

@@ -210,6 +210,8 @@ type fakeSource struct {
 	cut   int64 // where it breaks off, negative for never
 	wait  chan struct{}
 
+	meanwhile func() // After calls it, unless it is nil
+
 	asked chan struct{}    // After closes it, unless it is nil
 	held  []snapshots.Held // what the receiver held
 	sent  int64            // bytes after the head that had to be sent
@@ -246,6 +248,9 @@ func (s *fakeSource) Read([]byte) (int, error) { panic("not read as a whole") }
 func (s *fakeSource) Head() []byte { return s.data[:s.begin] }
 
 func (s *fakeSource) After(held []snapshots.Held) (io.Reader, error) {
+	if s.meanwhile != nil {
+		s.meanwhile()
+	}
 	s.held = held
 	var parts []io.Reader
 	at, broken := int64(s.begin), false
@@ -388,6 +393,25 @@ func TestInterruptedAndDamagedSnapshotsAreNotTaken(t *testing.T) {
 	}
 	if r := leader.appendNoops(meta.Raft.Index, meta.Raft.Term, meta.Raft.Index+1, meta.Raft.Index+1, 9, 0); !r.Success {
 		t.Errorf("entries after the snapshot: %+v", r)
+	}
+}
+
+// Requests that the network has delayed can bring a member beyond a snapshot while it receives that snapshot.
+func TestEntriesThatOvertakeASnapshotStay(t *testing.T) {
+	follower, donor, _, _ := followerAndDonor(t)
+	meta, source := sourceOf(t, donor, -1, nil)
+	last, term := meta.Raft.Index+3, meta.Raft.Term
+	leader := newFakeLeader(t, follower, term)
+	source.meanwhile = func() {
+		if r := leader.appendNoops(1, 1, 2, last, term, 0); !r.Success {
+			t.Errorf("entries: %+v", r)
+		}
+	}
+	if err := leader.send(meta, source); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := follower.logs.LastIndex(); got != last || err != nil {
+		t.Errorf("the log ends at %d, %v; entries up to %d were acknowledged", got, err, last)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 
@@ -422,10 +423,21 @@ func TestASnapshotThatIsNotLiveIsNotVouchedFor(t *testing.T) {
 	})
 	leader := newFakeLeader(t, follower, 9)
 	fails.Store(true)
-	if _, err := leader.install(donor, -1, nil); err == nil {
+	meta, err := leader.install(donor, -1, nil)
+	if err == nil {
 		t.Fatal("a snapshot was taken that could not be read")
 	}
 	fails.Store(false)
+	// Raft would panic if it were to apply entries up to the snapshot's last one, which its log lacks.
+	k := meta.Raft.Index
+	var resp raft.AppendEntriesResponse
+	err = leader.tr.AppendEntries("m0", follower.transport.LocalAddr(), &raft.AppendEntriesRequest{
+		RPCHeader: leader.header(), Term: leader.term, PrevLogEntry: k, PrevLogTerm: meta.Raft.Term,
+		Entries: []*raft.Log{{Index: k + 1, Term: leader.term}}, LeaderCommitIndex: k + 1,
+	}, &resp)
+	if err == nil && resp.Success {
+		t.Error("entries after the snapshot were taken")
+	}
 	if _, err := leader.install(donor, -1, nil); err == nil && lastSeq(t, follower) != lastSeq(t, donor) {
 		t.Error("the leader is told that the snapshot is there, and the store does not show it")
 	}

@@ -24,7 +24,8 @@ type transportService struct {
 	t *Transport
 }
 
-// deliver hands a command to the current Raft instance and waits for the answer.
+// deliver hands a command to the current Raft instance and waits for the answer. Once the instance has the command,
+// the end of ctx does not end the wait: the command takes effect anyway.
 func (t *Transport) deliver(ctx context.Context, command any, reader io.Reader) (any, error) {
 	answers := make(chan raft.RPCResponse, 1) // buffered: the instance must never wait for us
 	select {
@@ -37,8 +38,6 @@ func (t *Transport) deliver(ctx context.Context, command any, reader io.Reader) 
 	select {
 	case a := <-answers:
 		return a.Response, a.Error
-	case <-ctx.Done():
-		return nil, status.FromContextError(ctx.Err()).Err()
 	case <-t.serving.Done():
 		return nil, status.Error(codes.Unavailable, errTransportClosedMessage)
 	}
@@ -150,6 +149,10 @@ func receiveRequests(stream appendServer, requests chan<- *storagepb.AppendEntri
 }
 
 func (s *transportService) appendEntries(ctx context.Context, m *storagepb.AppendEntriesRequest) (*storagepb.AppendEntriesResponse, error) {
+	if err := s.t.logLock.Acquire(ctx, 1); err != nil {
+		return nil, status.FromContextError(err).Err()
+	}
+	defer s.t.logLock.Release(1)
 	if err := s.t.admit(m.Term, m.Header); err != nil {
 		return nil, err
 	}

@@ -2,10 +2,12 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -199,6 +201,9 @@ func (s *transportService) InstallSnapshot(stream snapshotServer) error {
 		return err
 	}
 	defer done()
+	if err := s.t.admit(first.Snapshot.Term, first.Snapshot.Header); err != nil { // the previous transfer may have ended the node
+		return err
+	}
 	in := &incoming{t: s.t, ctx: ctx, cancel: cancel, stream: stream, handler: *handler, req: snapshotFromProto(first.Snapshot)}
 	answer, err := in.receive()
 	if err != nil {
@@ -257,13 +262,8 @@ type incoming struct {
 func (in *incoming) receive() (*storagepb.InstallSnapshotResponse, error) {
 	t, req := in.t, in.req
 	log := t.opts.Logger.With("index", req.LastLogIndex, "term", req.LastLogTerm, "bytes", req.Size)
-	switch has, err := t.hasSnapshot(in.handler, req.LastLogIndex, req.LastLogTerm); {
-	case err != nil:
-		log.Error("snapshot refused", "error", err)
-		return nil, status.Error(codes.FailedPrecondition, err.Error())
-	case has:
-		log.Info("snapshot is not needed: its entries are here already")
-		return &storagepb.InstallSnapshotResponse{Term: req.Term, Success: true}, nil
+	if answer, err := in.decline(log); answer != nil || err != nil {
+		return answer, err
 	}
 	in.transfer = newTransfer(req.LastLogIndex, req.Size)
 	defer t.transfers.receiving(in.transfer)()
@@ -275,15 +275,37 @@ func (in *incoming) receive() (*storagepb.InstallSnapshotResponse, error) {
 	}
 	defer release()
 	log.Info("snapshot received", "duration", time.Since(start), "held", in.transfer.held.Load())
-	req.Size = int64(len(token))
-	answer, err := t.deliver(in.ctx, req, bytes.NewReader(token))
-	if err != nil {
-		return nil, err
+	return in.install(token, log)
+}
+
+// decline returns an answer if the member does not need the snapshot, and an error if it must not install it.
+func (in *incoming) decline(log *slog.Logger) (*storagepb.InstallSnapshotResponse, error) {
+	switch has, err := in.t.hasSnapshot(in.handler, in.req.LastLogIndex, in.req.LastLogTerm); {
+	case err != nil:
+		log.Error("snapshot refused", "error", err)
+		return nil, status.Error(codes.FailedPrecondition, err.Error())
+	case has:
+		log.Info("snapshot is not needed: its entries are here already")
+		return &storagepb.InstallSnapshotResponse{Term: in.req.Term, Success: true}, nil
+	}
+	return nil, nil
+}
+
+// install hands a staged snapshot to Raft, unless entries that arrived during the transfer have made it superfluous.
+func (in *incoming) install(token []byte, log *slog.Logger) (*storagepb.InstallSnapshotResponse, error) {
+	if err := in.t.logLock.Acquire(in.ctx, logLockUnits); err != nil {
+		return nil, status.FromContextError(err).Err()
+	}
+	defer in.t.logLock.Release(logLockUnits)
+	if answer, err := in.decline(log); answer != nil || err != nil {
+		return answer, err
+	}
+	in.req.Size = int64(len(token))
+	answer, err := in.t.deliver(in.ctx, in.req, bytes.NewReader(token))
+	if failed := in.handler.AfterInstall(in.req.LastLogIndex); err != nil || failed != nil {
+		return nil, cmp.Or(err, failed)
 	}
 	r := answer.(*raft.InstallSnapshotResponse)
-	if r.Success {
-		in.handler.SnapshotInstalled(req.LastLogIndex)
-	}
 	return &storagepb.InstallSnapshotResponse{Header: headerToProto(r.RPCHeader), Term: r.Term, Success: r.Success}, nil
 }
 

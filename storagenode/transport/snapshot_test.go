@@ -27,7 +27,7 @@ type bigReceiver struct {
 }
 
 func (r *bigReceiver) HasSnapshot(uint64, uint64) (bool, error) { return false, nil }
-func (r *bigReceiver) SnapshotInstalled(uint64)                 {}
+func (r *bigReceiver) AfterInstall(uint64) error                { return nil }
 func (r *bigReceiver) ReceiveSnapshot(in io.Reader, size int64, want func([]snapshots.Held, int64) error) ([]byte, func(), error) {
 	if _, err := io.CopyN(io.Discard, in, 12); err != nil {
 		return nil, nil, err

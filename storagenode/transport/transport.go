@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
@@ -164,6 +165,9 @@ type Transport struct {
 	stopServing context.CancelFunc
 
 	installing chan struct{} // holds one element while a snapshot is received
+	// logLock keeps entries away from Raft from the last check of a snapshot until the repairs after its installation.
+	// A request with entries takes one unit, a snapshot all of them.
+	logLock *semaphore.Weighted
 
 	mu         sync.Mutex
 	peers      map[raft.ServerAddress]*peer // guarded by mu
@@ -176,6 +180,8 @@ var (
 	_ raft.Transport   = (*Transport)(nil)
 	_ raft.WithPreVote = (*Transport)(nil)
 )
+
+const logLockUnits = math.MaxInt64
 
 // DurableLog reports which entries of this member's log are on disk; see raftlog.Log.
 type DurableLog interface {
@@ -218,6 +224,7 @@ func New(o Options) *Transport {
 		peers:    make(map[raft.ServerAddress]*peer),
 
 		installing: make(chan struct{}, 1),
+		logLock:    semaphore.NewWeighted(logLockUnits),
 	}
 	if o.SnapshotBytesPerSecond > 0 {
 		t.pace.SetLimit(rate.Limit(o.SnapshotBytesPerSecond))
