@@ -127,19 +127,26 @@ images: ## the container image IMAGE: static programs, from scratch
 	CGO_ENABLED=0 $(GO) build -v -trimpath -ldflags "-s -w $(STAMP)" -o $(BIN)/image/ $(PROGRAMS)
 	DOCKER_BUILDKIT=0 docker build --quiet --tag $(IMAGE) --file Dockerfile $(BIN)/image
 
-# The linker warns that DuckDB calls dlopen, getpwuid and getaddrinfo. It does so for its
-# extensions and its HTTP client, which the SQL server turns off.
-lake-image: ## the container image LAKE_IMAGE, of exporter and SQL server: static programs, from scratch (downloads DuckDB, 32 MB)
-	@mkdir -p $(BIN)/lake-image/tmp
-	$(GO) -C lake build -trimpath -tags netgo,osusergo -ldflags "-s -w -linkmode external -extldflags -static $(STAMP)" -o ../$(BIN)/lake-image/ ./cmd/...
+lake-image: ## the container image LAKE_IMAGE, of exporter and SQL server, from scratch (downloads DuckDB, 32 MB)
+	lake/stage $(BIN)/lake-image $(STAMP)
 	DOCKER_BUILDKIT=0 docker build --quiet --tag $(LAKE_IMAGE) --file lake/Dockerfile $(BIN)/lake-image
 
-release: ## one container image for amd64 and arm64, reproducible, with bills of materials: bin/release/image (PUSH=REFERENCE pushes it)
+RELEASE := $(CURDIR)/$(BIN)/release
+PACK    := $(GO) -C tools/image run . --version $(GIT_DESC)
+
+release: ## both images for amd64 and arm64, reproducible, with SBOMs, in bin/release (PUSH=REFERENCE and LAKE_PUSH=REFERENCE push them; the lake needs g++ for both)
 	@for arch in amd64 arm64; do \
-	  mkdir -p $(BIN)/release/linux-$$arch; echo "building for $$arch (minutes the first time)"; \
-	  CGO_ENABLED=0 GOOS=linux GOARCH=$$arch $(GO) build -trimpath -ldflags "-s -w $(STAMP)" -o $(BIN)/release/linux-$$arch/ $(PROGRAMS) || exit 1; \
+	  mkdir -p $(RELEASE)/linux-$$arch; echo "building for $$arch (minutes the first time)"; \
+	  CGO_ENABLED=0 GOOS=linux GOARCH=$$arch $(GO) build -trimpath -ldflags "-s -w $(STAMP)" -o $(RELEASE)/linux-$$arch/ $(PROGRAMS) || exit 1; \
 	done
-	@$(GO) -C tools/image run . --version $(GIT_DESC) --out $(CURDIR)/$(BIN)/release/image $(if $(PUSH),--push $(PUSH)) $(CURDIR)/$(BIN)/release/linux-amd64 $(CURDIR)/$(BIN)/release/linux-arm64
+	@$(PACK) --out $(RELEASE)/image $(if $(PUSH),--push $(PUSH)) $(RELEASE)/linux-amd64 $(RELEASE)/linux-arm64
+	@for target in amd64:x86_64 arm64:aarch64; do \
+	  arch=$${target%:*}; gnu=$${target#*:}-linux-gnu; \
+	  command -v $$gnu-g++ >/dev/null || { echo "the lake's image needs $$gnu-g++: on Debian, install crossbuild-essential-$$arch" >&2; exit 1; }; \
+	  echo "building the lake for $$arch (minutes the first time)"; \
+	  CC=$$gnu-gcc CXX=$$gnu-g++ GOOS=linux GOARCH=$$arch lake/stage $(RELEASE)/lake/linux-$$arch $(STAMP) || exit 1; \
+	done
+	@$(PACK) --out $(RELEASE)/lake/image $(if $(LAKE_PUSH),--push $(LAKE_PUSH)) $(RELEASE)/lake/linux-amd64 $(RELEASE)/lake/linux-arm64
 
 # Two tests need the page faults and madvise of a real kernel.
 test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated (qemu-aarch64-static)

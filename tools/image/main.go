@@ -1,4 +1,4 @@
-// Command image puts static programs into one container image for several platforms, as an
+// Command image puts programs into one container image for several platforms, as an
 // OCI image layout, and pushes it if asked to. The same programs give the same image, byte
 // for byte. Each platform's image has a bill of materials (CycloneDX) of each program in
 // /sbom.
@@ -8,10 +8,10 @@ import (
 	"archive/tar"
 	"bytes"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,8 +28,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// user runs the programs; the operator and the chart use it too.
-const user = "65532:65532"
+// user is the user and group that run the programs; the operator and the chart use it too.
+const user = 65532
 
 func main() {
 	out := flag.String("out", "", "directory of the OCI image layout, which is replaced (required)")
@@ -113,17 +113,13 @@ func imageOf(version, dir string, platform v1.Platform) (v1.Image, error) {
 		return nil, err
 	}
 	config = config.DeepCopy()
-	config.OS, config.Architecture, config.Config.User = platform.OS, platform.Architecture, user
+	config.OS, config.Architecture, config.Config.User = platform.OS, platform.Architecture, fmt.Sprintf("%d:%[1]d", user)
 	return mutate.ConfigFile(image, config)
 }
 
-// layer returns a tar file with the programs of a directory and their bills of materials.
-// Nothing in it depends on the time or on who builds it.
+// layer returns a tar file with the contents of a directory. The files at its top are programs, and get bills of
+// materials. The programs may write to tmp. Nothing in the tar file depends on the time or on who builds it.
 func layer(version, dir string) ([]byte, error) {
-	entries, err := os.ReadDir(dir) // sorted
-	if err != nil {
-		return nil, err
-	}
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
 	add := func(name string, mode int64, text []byte) error {
@@ -133,22 +129,36 @@ func layer(version, dir string) ([]byte, error) {
 		_, err := w.Write(text)
 		return err
 	}
-	if len(entries) == 0 {
-		return nil, fmt.Errorf("%s has no programs", dir)
-	}
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		program, err := os.ReadFile(path)
-		if err != nil {
-			return nil, err
+	programs := 0
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error { // in lexical order
+		switch {
+		case err != nil:
+			return fmt.Errorf("%s: %w", dir, err)
+		case name == "tmp":
+			return w.WriteHeader(&tar.Header{Name: "tmp/", Typeflag: tar.TypeDir, Mode: 0o755, Uid: user, Gid: user, Format: tar.FormatPAX})
+		case e.IsDir():
+			return nil
 		}
+		path := filepath.Join(dir, name)
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		if err := add(name, 0o755, text); err != nil || name != e.Name() {
+			return err
+		}
+		programs++
 		bill, err := materials(version, path)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if err := errors.Join(add(e.Name(), 0o755, program), add("sbom/"+e.Name()+".cdx.json", 0o644, bill)); err != nil {
-			return nil, err
-		}
+		return add("sbom/"+name+".cdx.json", 0o644, bill)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if programs == 0 {
+		return nil, fmt.Errorf("%s has no programs", dir)
 	}
 	err = w.Close() // writes the end of the archive
 	return out.Bytes(), err
