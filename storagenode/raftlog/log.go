@@ -47,7 +47,8 @@ type Log struct {
 	bytes   int64         // of waiting
 	lost    error         // why entries from lostAt on were dropped; nil: none were
 	lostAt  uint64        // meaningless while lost is nil
-	losses  uint64        // how often entries were dropped
+	dropped []*raft.Log   // Raft reads them until it is replaced, and panics if one is missing
+	losses  uint64        // see Losses
 	changed chan struct{} // closed when any of the above changes, except when entries are added
 	closed  bool
 	grown   chan struct{} // closed when entries are added; nil while nobody waits for it
@@ -244,7 +245,7 @@ func (l *Log) lose(err error) {
 	}
 	lost := fmt.Errorf("entries from %d on were not written: %w", l.lostAt, err)
 	l.lost = lost
-	l.waiting = nil
+	l.dropped, l.waiting = l.waiting, nil
 	l.losses++
 	l.setBytes(0)
 	l.change()
@@ -285,7 +286,7 @@ func (l *Log) Durable() uint64 {
 	return math.MaxUint64
 }
 
-// Losses returns how many times buffered entries were dropped.
+// Losses returns a number that grows when buffered entries are dropped, and again when Reset forgets them.
 func (l *Log) Losses() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -312,14 +313,21 @@ func (l *Log) Reset() {
 	for len(l.waiting) > 0 {
 		l.waitChanged(context.Background())
 	}
-	l.lost, l.lostAt = nil, 0
+	if l.lost != nil {
+		l.losses++
+	}
+	l.lost, l.lostAt, l.dropped = nil, 0, nil
 }
 
-// GetLog implements raft.LogStore.
+// GetLog implements raft.LogStore. It also returns dropped entries, until Reset.
 func (l *Log) GetLog(index uint64, log *raft.Log) error {
 	l.mu.Lock()
-	if n := len(l.waiting); n > 0 && index >= l.waiting[0].Index && index <= l.waiting[n-1].Index {
-		*log = *l.waiting[index-l.waiting[0].Index]
+	held := l.waiting
+	if l.lost != nil {
+		held = l.dropped
+	}
+	if n := len(held); n > 0 && index >= held[0].Index && index <= held[n-1].Index {
+		*log = *held[index-held[0].Index]
 		l.mu.Unlock()
 		return nil
 	}

@@ -66,10 +66,17 @@ func TestALossIsRememberedByThoseItConcerns(t *testing.T) {
 	if err := w.StoreLogs([]*raft.Log{command(4, "d")}); !errors.Is(err, unix.ENOSPC) {
 		t.Errorf("an entry behind the gap: %v", err)
 	}
+	if _, err := w.TermAt(3); err != nil {
+		t.Errorf("Raft still counts on the lost entry, and panics if it cannot read it: %v", err)
+	}
+	since := w.Losses() // a leader repeats the entry, and Raft finds it in the log
 	full.Store(false)
 	w.Reset()
-	if err := w.AwaitSince(t.Context(), before, 3); err == nil {
+	if w.AwaitSince(t.Context(), before, 3) == nil || w.AwaitSince(t.Context(), since, 3) == nil {
 		t.Error("the lost entry was acknowledged after all")
+	}
+	if _, err := w.TermAt(3); !errors.Is(err, raft.ErrLogNotFound) {
+		t.Errorf("the lost entry after the reset: %v", err)
 	}
 	if last, err := w.LastIndex(); last != 2 || err != nil {
 		t.Errorf("the log ends at %d, %v", last, err)
@@ -217,7 +224,7 @@ func TestLogAgainstOneWithoutMemory(t *testing.T) {
 				}
 			}
 		}
-		if w.Losses() > uint64(lost) { // Raft restarts from what is stored
+		if w.Losses() > uint64(2*lost) { // Raft restarts from what is stored
 			lost++
 			w.Reset()
 			end, _ := under.LastIndex()

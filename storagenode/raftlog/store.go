@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"bytes"
 	"errors"
 	"sync/atomic"
 
@@ -48,15 +49,23 @@ func (s *store) SetSnapshotEntry(e EntryID) {
 // the log to check the leader's next request. Without it, a follower whose last entries must be overwritten would be
 // sent the snapshot again and again.
 //
-// The synthetic entry is never sent to a follower: a leader first reads the entry before it, which is missing. Entry 1
-// has no predecessor, so GetLog never synthesises it.
+// A leader first reads the entry before it, which is missing, and so sends its snapshot instead. Entry 1 has no
+// predecessor, so GetLog never synthesises it. See also IsSynthetic.
 func (s *store) GetLog(index uint64, log *raft.Log) error {
 	err := s.LogStore.GetLog(index, log)
 	if last := s.SnapshotEntry(); errors.Is(err, raft.ErrLogNotFound) && index == last.Index && index > 1 {
-		*log = raft.Log{Index: last.Index, Term: last.Term, Type: raft.LogNoop}
+		*log = raft.Log{Index: last.Index, Term: last.Term, Type: raft.LogNoop, Extensions: syntheticMark}
 		return nil
 	}
 	return err
+}
+
+var syntheticMark = []byte("synthetic")
+
+// IsSynthetic reports whether GetLog has made up an entry. A leader gets such an entry if its log is compacted between
+// two reads, and must not send it: it stands in for a command.
+func IsSynthetic(log *raft.Log) bool {
+	return log.Type == raft.LogNoop && bytes.Equal(log.Extensions, syntheticMark)
 }
 
 // StoredTerm returns the term of an entry that the log really holds; otherwise the

@@ -46,6 +46,13 @@ func (r *Replica) raft() *raft.Raft { return r.current.Load().raft }
 func (r *Replica) startRaft() error {
 	r.logs.Reset()
 	r.machine.Reset()
+	newest, err := r.snapshots.Newest()
+	if applied, _ := r.machine.Applied(); newest != nil && applied < newest.Covers {
+		err = r.machine.CatchUp(newest) // the last instance ended between storing the snapshot and restoring it
+	}
+	if err != nil {
+		return fmt.Errorf("newest snapshot: %w", err)
+	}
 	if err := r.trimLog(); err != nil {
 		return fmt.Errorf("raft log: %w", err)
 	}

@@ -96,7 +96,7 @@ func (p peers) HasSnapshot(index, term uint64) (bool, error) {
 }
 
 // AfterInstall implements Handler. If the snapshot was stored, it must be live. And if the log reached the snapshot's
-// index, the instance is now wrong about the end of the log; see restartRaft.
+// index, or could not be emptied, the instance is now wrong about the end of the log; see restartRaft.
 func (p peers) AfterInstall(index uint64) error {
 	r := p.r
 	if r.logs.SnapshotEntry().Index != index {
@@ -105,8 +105,9 @@ func (p peers) AfterInstall(index uint64) error {
 	if err := r.awaitLive(index); err != nil {
 		return err
 	}
-	if believed := r.believedLast(); believed >= index {
-		r.restartRaft(fmt.Sprintf("raft believes in a last entry %d after a snapshot at %d", believed, index))
+	last, err := r.logs.LastIndex()
+	if believed := r.believedLast(); believed >= index || 0 < last && last < index {
+		r.restartRaft(fmt.Sprintf("after a snapshot at %d, raft believes in a last entry %d and the log ends at %d", index, believed, last))
 	}
-	return nil
+	return err
 }

@@ -504,3 +504,76 @@ func TestTheNextSnapshotIsSentAsADifference(t *testing.T) {
 		t.Error(damage)
 	}
 }
+
+// A Raft instance can end between storing a snapshot and restoring it. The next one begins after that snapshot.
+func TestARestartOfRaftAdoptsAStoredSnapshot(t *testing.T) {
+	follower, donor, _, _ := followerAndDonor(t)
+	meta, source := sourceOf(t, donor, -1, nil)
+	token, release, err := stageAll(follower, source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	m := meta.Raft
+	sink, err := follower.snapshots.Create(m.Version, m.Index, m.Term, raft.Configuration{Servers: follower.raft().GetConfiguration().Configuration().Servers}, 1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := sink.Write(token); err != nil {
+		t.Fatal(err)
+	}
+	if err := sink.Close(); err != nil {
+		t.Fatal(err)
+	}
+	follower.restartRaft("a test")
+	if got := lastSeq(t, follower); got != 100 {
+		t.Errorf("last seq %d, want 100", got)
+	}
+}
+
+// If the library cannot empty the log after a snapshot, it only logs that. The next entry would leave a hole.
+func TestEntriesLeftBeforeASnapshotAreDropped(t *testing.T) {
+	follower, donor, _, _ := followerAndDonor(t)
+	meta, err := newFakeLeader(t, follower, 9).install(donor, -1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := follower.logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}); err != nil {
+		t.Fatal(err)
+	}
+	if err := (peers{follower}).AfterInstall(meta.Raft.Index); err != nil {
+		t.Fatal(err)
+	}
+	if last, err := follower.logs.LastIndex(); last != 0 || err != nil {
+		t.Errorf("the log ends at %d, %v", last, err)
+	}
+}
+
+// A leader whose log is compacted while it reads entries finds the synthetic one. In a follower's log that would replace
+// a command.
+func TestTheSyntheticEntryIsNeverSent(t *testing.T) {
+	source, donor, _, _ := followerAndDonor(t)
+	meta, err := newFakeLeader(t, source, 9).install(donor, -1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var synthetic raft.Log
+	if err := source.logs.GetLog(meta.Raft.Index, &synthetic); err != nil {
+		t.Fatal(err)
+	}
+	from, _ := servePeer(t, transport.Options{})
+	to, _ := servePeer(t, transport.Options{})
+	answerPeer(t, to, new(yesMan).respond)
+	request := &raft.AppendEntriesRequest{RPCHeader: headerFrom(from), Term: 9, PrevLogEntry: synthetic.Index - 1, Entries: []*raft.Log{&synthetic}}
+	if err := from.AppendEntries("m1", to.LocalAddr(), request, new(raft.AppendEntriesResponse)); err == nil {
+		t.Error("it was sent in a single request")
+	}
+	pipeline, err := from.AppendEntriesPipeline("m1", to.LocalAddr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pipeline.Close()
+	if _, err := pipeline.AppendEntries(request, new(raft.AppendEntriesResponse)); err == nil {
+		t.Error("it was sent in a pipeline")
+	}
+}

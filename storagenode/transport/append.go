@@ -2,7 +2,9 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -95,8 +98,14 @@ func (t *Transport) messages(args *raft.AppendEntriesRequest) []*storagepb.Appen
 	return splitAppend(args, min(args.LeaderCommitIndex, t.opts.Log.Durable()), t.opts.MessageBytesMax)
 }
 
+// errCompacted makes the library try again. It then finds that it has to send a snapshot.
+var errCompacted = errors.New("the entries were compacted while they were read")
+
 // AppendEntries implements raft.Transport.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if slices.ContainsFunc(args.Entries, raftlog.IsSynthetic) {
+		return errCompacted
+	}
 	calls, p, err := t.member(id, target)
 	if err != nil {
 		return err
@@ -170,6 +179,9 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 // AppendEntries implements raft.AppendPipeline. It blocks while PipelineMax
 // requests are unanswered.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if slices.ContainsFunc(args.Entries, raftlog.IsSynthetic) {
+		return nil, errCompacted
+	}
 	if len(args.Entries) == 0 && args.PrevLogEntry > 0 && args.PrevLogEntry == p.informed.Load() {
 		p.waitIdle(args.PrevLogEntry)
 	}

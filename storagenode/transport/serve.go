@@ -27,6 +27,9 @@ type transportService struct {
 // deliver hands a command to the current Raft instance and waits for the answer. Once the instance has the command,
 // the end of ctx does not end the wait: the command takes effect anyway.
 func (t *Transport) deliver(ctx context.Context, command any, reader io.Reader) (any, error) {
+	if t.serving.Err() != nil { // select would pick at random
+		return nil, status.Error(codes.Unavailable, errTransportClosedMessage)
+	}
 	answers := make(chan raft.RPCResponse, 1) // buffered: the instance must never wait for us
 	select {
 	case t.consumer <- raft.RPC{Command: command, Reader: reader, RespChan: answers}:

@@ -121,3 +121,27 @@ func TestTheLatestTransferGetsThePlace(t *testing.T) {
 		}
 	}
 }
+
+// stuckReceiver waits for ever for a snapshot to become live.
+type stuckReceiver struct {
+	bigReceiver
+	test *testing.T
+}
+
+func (r *stuckReceiver) AfterInstall(uint64) error {
+	<-r.test.Context().Done()
+	return nil
+}
+
+// A node that stops does not wait for the restore of a snapshot, because only closing the store can interrupt that.
+func TestStoppingDoesNotWaitForARestore(t *testing.T) {
+	leader, _ := serve(t, Options{SnapshotFinishTimeout: 10 * time.Second})
+	follower, _ := serve(t, Options{})
+	follower.SetHandler(&stuckReceiver{test: t})
+	answer(t, follower, func(any) any { follower.StopServing(); return nil })
+	request := &raft.InstallSnapshotRequest{RPCHeader: header(leader), Term: 1, LastLogIndex: 9, Size: 100}
+	err := leader.InstallSnapshot("m1", follower.LocalAddr(), request, new(raft.InstallSnapshotResponse), &bigSource{size: 100})
+	if err == nil || !strings.Contains(err.Error(), errTransportClosedMessage) {
+		t.Errorf("got %v", err)
+	}
+}
