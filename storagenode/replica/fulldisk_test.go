@@ -5,8 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+	"golang.org/x/sys/unix"
+
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
@@ -142,3 +146,22 @@ func TestAFullDiskThatGetsRoomNeedsNoRestart(t *testing.T) {
 	}
 	checkAcked(t, cfg.FS.Unwrap().(*machine).crash(0, nil), acked)
 }
+
+// An entry that a full disk has dropped can still be read, and does not count as held.
+func TestADroppedEntryDoesNotVouchForASnapshot(t *testing.T) {
+	r, _, _ := single(t, idleFollower)
+	dropped := make(chan error, 1)
+	logs := raftlog.New(fullLog{raft.NewInmemStore()}, r.disk, func(err error) { dropped <- err })
+	defer logs.Close()
+	if err := logs.StoreLog(&raft.Log{Index: 1, Term: 1}); err != nil {
+		t.Fatal(err)
+	}
+	<-dropped
+	if _, err := (peers{&Replica{logs: logs, ctx: t.Context()}}).HasSnapshot(1, 1); !errors.Is(err, unix.ENOSPC) {
+		t.Errorf("got %v", err)
+	}
+}
+
+type fullLog struct{ raft.LogStore }
+
+func (fullLog) StoreLogs([]*raft.Log) error { return unix.ENOSPC }

@@ -47,7 +47,7 @@ func (r *Replica) startRaft() error {
 	r.logs.Reset()
 	r.machine.Reset()
 	newest, err := r.snapshots.Newest()
-	if applied, _ := r.machine.Applied(); newest != nil && applied < newest.Covers {
+	if applied, _ := r.machine.Applied(); newest != nil && applied < newest.Raft.Index {
 		err = r.machine.CatchUp(newest) // the last instance ended between storing the snapshot and restoring it
 	}
 	if err != nil {

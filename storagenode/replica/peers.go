@@ -85,8 +85,9 @@ func (r *Replica) isEmpty() bool {
 // drop later entries that this member has acknowledged and that a quorum may depend on.
 func (p peers) HasSnapshot(index, term uint64) (bool, error) {
 	r := p.r
+	losses := r.logs.Losses()
 	if held, err := r.logs.TermAt(index); err == nil && held == term {
-		return true, nil
+		return true, r.logs.AwaitSince(r.ctx, losses, index)
 	}
 	applied, _ := r.machine.Applied()
 	if committed := max(applied, r.raft().CommitIndex()); index <= committed {

@@ -144,7 +144,7 @@ func Open(o Options) (*Machine, error) {
 //     the live store is still in the log.
 func (m *Machine) CatchUp(newest *snapshots.Meta) error {
 	durable := m.Shard().DurableIndex()
-	m.setApplied(durable)
+	m.advance(durable)
 	if newest == nil {
 		return nil
 	}
