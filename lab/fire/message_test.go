@@ -95,7 +95,8 @@ func (p *post) dialOptions(from string) []grpc.DialOption {
 			if !isRaft(method) {
 				return invoke(ctx, method, request, answer, conn, opts...)
 			}
-			l := letter{p: p, from: from, address: addressOf(conn), method: method, request: request, answer: answer}
+			empty := answer.(proto.Message).ProtoReflect().New().Interface() // the caller's own is written while a courier runs
+			l := letter{p: p, from: from, address: addressOf(conn), method: method, request: request, answer: empty}
 			return l.carry(ctx, func() error { return invoke(ctx, method, request, answer, conn, opts...) })
 		}),
 		grpc.WithChainStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
@@ -227,9 +228,8 @@ func (l *letter) deliver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	answer := l.answer.(proto.Message).ProtoReflect().New().Interface()
 	if l.method != storagepb.RaftTransport_AppendEntries_FullMethodName {
-		return conn.Invoke(ctx, l.method, l.request, answer)
+		return conn.Invoke(ctx, l.method, l.request, l.answer)
 	}
 	s, err := conn.NewStream(ctx, &storagepb.RaftTransport_ServiceDesc.Streams[0], l.method)
 	if err != nil {
@@ -238,7 +238,7 @@ func (l *letter) deliver(ctx context.Context) error {
 	if err := s.SendMsg(l.request); err != nil {
 		return err
 	}
-	return s.RecvMsg(answer)
+	return s.RecvMsg(l.answer)
 }
 
 func (p *post) conn(address string) (*grpc.ClientConn, error) {
