@@ -21,13 +21,14 @@ func TestAStandbyThatWasFrozenListensFirst(t *testing.T) {
 	for !n.heard() {
 		time.Sleep(time.Millisecond)
 	}
+	before := w.takeovers()         // a new pair may begin with one, from a partner that is still starting
 	time.Sleep(w.takeoverAfter / 8) // between two calls
 	n.mu.Lock()
 	n.confirmed = n.confirmed.Add(-time.Minute)
 	n.mu.Unlock()
 	signal(n.hurry) // as its timer does when it wakes up
 	time.Sleep(w.takeoverAfter / 2)
-	if w.takeovers() > 0 {
-		t.Error("it takes over from an exchange that was never silent")
+	if w.takeovers() > before {
+		t.Errorf("it takes over from an exchange that was never silent:\n%s\n%s", w.logs[0], w.logs[1])
 	}
 }
