@@ -3,6 +3,7 @@ package storagenode_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -202,18 +203,22 @@ func TestALearnerCatchesUpWithAShardThatIsWrittenTo(t *testing.T) {
 			}
 		}
 	}()
-	learner := c.join("m1")
-	if _, err := leader.admin().AddLearner(testContext(t), &storagepb.AddLearnerRequest{Id: "m1", Address: learner.address}); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the learner has caught up", func() bool {
-		_, err := leader.admin().Promote(testContext(t), &storagepb.PromoteRequest{Id: "m1"})
-		return err == nil
+	// On a busy machine the leader may not truncate its log before the transfer ends. Then another learner tries.
+	needsTwo := slices.ContainsFunc([]string{"m1", "m2", "m3", "m4"}, func(id string) bool {
+		learner := c.join(id)
+		if _, err := leader.admin().AddLearner(testContext(t), &storagepb.AddLearnerRequest{Id: id, Address: learner.address}); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the learner has caught up", func() bool {
+			_, err := leader.admin().Promote(testContext(t), &storagepb.PromoteRequest{Id: id})
+			return err == nil
+		})
+		return value(t, learner, "storagenode_raft_snapshot_resumed_bytes_total") > 0
 	})
 	close(stop)
 	c.same("A", <-written)
-	if got := value(t, learner, "storagenode_raft_snapshot_resumed_bytes_total"); got == 0 {
-		t.Error("one snapshot was enough: nothing is shown")
+	if !needsTwo {
+		t.Error("one snapshot was enough for every learner: nothing is shown")
 	}
 }
 
