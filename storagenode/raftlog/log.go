@@ -47,7 +47,7 @@ type Log struct {
 	bytes   int64         // of waiting
 	lost    error         // why entries from lostAt on were dropped; nil: none were
 	lostAt  uint64        // meaningless while lost is nil
-	dropped []*raft.Log   // Raft reads them until it is replaced, and panics if one is missing
+	dropped []*raft.Log   // not written; kept until Reset, because Raft panics if it cannot read them
 	losses  uint64        // see Losses
 	changed chan struct{} // closed when any of the above changes, except when entries are added
 	closed  bool
@@ -349,8 +349,7 @@ func (l *Log) FirstIndex() (uint64, error) {
 	return first, err
 }
 
-// Compacted reports whether the entry at index comes before the log's first entry and before the newest snapshot's
-// last one. It also returns the latter.
+// Compacted returns the newest snapshot's last entry, and whether index is an earlier entry that the log no longer has.
 func (l *Log) Compacted(index uint64) (snapshot EntryID, ok bool) {
 	if snapshot = l.SnapshotEntry(); index >= snapshot.Index {
 		return snapshot, false

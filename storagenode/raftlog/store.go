@@ -49,8 +49,8 @@ func (s *store) SetSnapshotEntry(e EntryID) {
 // the log to check the leader's next request. Without it, a follower whose last entries must be overwritten would be
 // sent the snapshot again and again.
 //
-// A leader first reads the entry before it, which is missing, and so sends its snapshot instead. Entry 1 has no
-// predecessor, so GetLog never synthesises it. See also IsSynthetic.
+// A leader normally does not send the synthetic entry: it reads the predecessor first, finds none, and sends its
+// snapshot. IsSynthetic covers the exception. Entry 1 has no predecessor, so GetLog never synthesises it.
 func (s *store) GetLog(index uint64, log *raft.Log) error {
 	err := s.LogStore.GetLog(index, log)
 	if last := s.SnapshotEntry(); errors.Is(err, raft.ErrLogNotFound) && index == last.Index && index > 1 {

@@ -115,6 +115,8 @@ func (r *Replica) interruptUntil(ended <-chan error) error {
 //   - A follower has installed a snapshot although its log went beyond the snapshot or
 //     disagreed with it. The instance keeps the old last index and term in memory. It
 //     rejects all entries, and is sent the snapshot again and again.
+//   - A follower has installed a snapshot and could not empty its log, so the next entry
+//     would leave a hole.
 //   - A leadership transfer is interrupted at the wrong moment. The flag "transfer in
 //     progress" stays set, and when the node leads again it refuses every entry.
 //   - The disk is full, and the log could not write entries that it had accepted. The

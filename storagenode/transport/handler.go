@@ -27,8 +27,8 @@ type Handler interface {
 	HasSnapshot(index, term uint64) (bool, error)
 	// ReceiveSnapshot is snapshots.Store.Receive.
 	ReceiveSnapshot(r io.Reader, size int64, want func(held []snapshots.Held, size int64) error) (token []byte, release func(), err error)
-	// AfterInstall is called after every attempt to install a snapshot, unless the node is stopping, before Raft gets
-	// further entries. It returns an error if the attempt has left the member unable to go on.
+	// AfterInstall checks the member after an attempt to install a snapshot, and returns an error if it cannot go on.
+	// Raft gets no entries meanwhile. A node that is stopping skips it.
 	AfterInstall(index uint64) error
 
 	// YieldsTo reports whether the member has lost the leader too and lets the candidate call an election. It returns

@@ -24,11 +24,14 @@ type transportService struct {
 	t *Transport
 }
 
+// errNotServing answers peers after StopServing.
+var errNotServing = status.Error(codes.Unavailable, errTransportClosedMessage)
+
 // deliver hands a command to the current Raft instance and waits for the answer. Once the instance has the command,
 // the end of ctx does not end the wait: the command takes effect anyway.
 func (t *Transport) deliver(ctx context.Context, command any, reader io.Reader) (any, error) {
 	if t.serving.Err() != nil { // select would pick at random
-		return nil, status.Error(codes.Unavailable, errTransportClosedMessage)
+		return nil, errNotServing
 	}
 	answers := make(chan raft.RPCResponse, 1) // buffered: the instance must never wait for us
 	select {
@@ -36,13 +39,13 @@ func (t *Transport) deliver(ctx context.Context, command any, reader io.Reader) 
 	case <-ctx.Done():
 		return nil, status.FromContextError(ctx.Err()).Err()
 	case <-t.serving.Done():
-		return nil, status.Error(codes.Unavailable, errTransportClosedMessage)
+		return nil, errNotServing
 	}
 	select {
 	case a := <-answers:
 		return a.Response, a.Error
 	case <-t.serving.Done():
-		return nil, status.Error(codes.Unavailable, errTransportClosedMessage)
+		return nil, errNotServing
 	}
 }
 
@@ -97,7 +100,7 @@ func (s *transportService) AppendEntries(stream appendServer) error {
 		case err := <-ended:
 			return err
 		case <-s.t.serving.Done():
-			return status.Error(codes.Unavailable, errTransportClosedMessage)
+			return errNotServing
 		}
 	}
 }

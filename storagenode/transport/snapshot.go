@@ -303,7 +303,7 @@ func (in *incoming) install(token []byte, log *slog.Logger) (*storagepb.InstallS
 	in.req.Size = int64(len(token))
 	answer, err := in.t.deliver(in.ctx, in.req, bytes.NewReader(token))
 	if in.t.serving.Err() != nil { // Raft gets no further entries, and the next start repairs the rest
-		return nil, status.Error(codes.Unavailable, errTransportClosedMessage)
+		return nil, errNotServing
 	}
 	if failed := in.handler.AfterInstall(in.req.LastLogIndex); err != nil || failed != nil {
 		return nil, cmp.Or(err, failed)
