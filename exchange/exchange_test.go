@@ -383,3 +383,23 @@ func TestOutboxIsMovedWhileTheExchangeRuns(t *testing.T) {
 		t.Errorf("after the end the statistics are %+v", s)
 	}
 }
+
+// StorageWait limits waits for the shards. It does not limit a replay that reads only the outbox.
+func TestReplayOfTheOutboxMayOutlastStorageWait(t *testing.T) {
+	config := storageless(testConfig(t, noStorage()))
+	x := open(t, config)
+	fund(t, x)
+	for rng := rand.New(rand.NewPCG(7, 8)); x.Stats().Outbox.Published < 10_000; {
+		trade(x, rng, 500)
+	}
+	closed, err := x.Close()
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.StorageWait = time.Nanosecond
+	x = open(t, config)
+	if r := x.Recovery(); !r.FromOutbox || r.Records < 10_000 {
+		t.Errorf("%+v", r)
+	}
+	mustEqual(t, "the state", closed.State, state(t, x))
+}

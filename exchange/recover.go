@@ -359,9 +359,13 @@ func (r *recovery) deliver() subscriber.Config {
 func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	// Reads are retried while a shard elects a leader, but not for ever.
+	// Reads are retried while a shard elects a leader, but not for ever. A replay of the outbox alone waits for
+	// nobody, however slow it is.
+	fromShards := r.stored != nil
 	watchdog := time.AfterFunc(r.config.StorageWait, func() {
-		cancel(fmt.Errorf("%w: no record came for %v", ErrShards, r.config.StorageWait))
+		if fromShards {
+			cancel(fmt.Errorf("%w: no record came for %v", ErrShards, r.config.StorageWait))
+		}
 	})
 	defer watchdog.Stop()
 	began := time.Now()
