@@ -55,13 +55,16 @@ func value(t *testing.T, m *member, name string) (sum float64) {
 
 // A client that requests records and does not read them loses its stream, which unpins the store.
 func TestAReaderThatTakesNothingLosesItsStream(t *testing.T) {
-	m := limited(t, storagenode.Options{ReaderTimeout: 200 * time.Millisecond, QueriesMax: 1, ChunkBytes: 64 << 10})
+	const timeout = 200 * time.Millisecond
+	m := limited(t, storagenode.Options{ReaderTimeout: timeout, QueriesMax: 1, ChunkBytes: 64 << 10})
 	write(t, m, "A", 1, 20000, 1000)
 	stream, err := storagepb.NewQueryClient(narrow(t, m)).Scan(testContext(t), &storagepb.ScanRequest{Instrument: "A"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it is under way", func() bool { return value(t, m, "storagenode_server_queries") == 1 })
+	eventually(t, "it has begun", func() bool {
+		return value(t, m, "storagenode_server_queries")+value(t, m, "storagenode_server_readers_ended_total") > 0
+	})
 	eventually(t, "its place is free", func() bool {
 		got, err := scan(t, m, &storagepb.ScanRequest{Instrument: "A", ToSeq: 1})
 		return err == nil && len(got) == 128
@@ -71,21 +74,37 @@ func TestAReaderThatTakesNothingLosesItsStream(t *testing.T) {
 		_, err = stream.Recv()
 	}
 	wantRefusal(t, err, rpcerr.ErrOverloaded)
-	// A client that reads slowly keeps its stream.
-	slow, err := m.query().Scan(testContext(t), &storagepb.ScanRequest{Instrument: "A"})
+	// A client that reads slowly keeps its stream. If the machine has stalled the client, it was right to end it.
+	eventually(t, "a slow client reads everything", func() bool {
+		if value(t, m, "storagenode_server_queries") > 0 {
+			return false
+		}
+		longest, err := readSlowly(t, m, 20000*128)
+		if err != nil && longest < timeout*3/4 {
+			t.Fatalf("a client that paused for %v at most: %v", longest, err)
+		}
+		return err == nil
+	})
+}
+
+// readSlowly scans instrument A with pauses, until it has the given bytes. It returns the longest time between two answers.
+func readSlowly(t *testing.T, m *member, bytes int) (longest time.Duration, err error) {
+	last := time.Now()
+	stream, err := m.query().Scan(testContext(t), &storagepb.ScanRequest{Instrument: "A"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	bytes := 0
-	for bytes < 20000*128 {
-		r, err := slow.Recv()
+	for read := 0; read < bytes; {
+		r, err := stream.Recv()
+		longest, last = max(longest, time.Since(last)), time.Now()
 		if err != nil {
-			t.Fatalf("after %d bytes: %v", bytes, err)
+			return longest, err
 		}
-		if bytes += len(r.Data); bytes%(512<<10) == 0 {
+		if read += len(r.Data); read%(512<<10) == 0 {
 			time.Sleep(50 * time.Millisecond) // a reader that processes the records
 		}
 	}
+	return longest, nil
 }
 
 // A writer that does not read its answers loses its stream. Everything that it sent is
