@@ -41,8 +41,8 @@ type hardTest struct {
 }
 
 // repeatAll runs the packages' tests repeatedly and in parallel under the race detector for
-// the given time, and prints how often each failed.
-func repeatAll(ctx context.Context, out *screen, long time.Duration, seed uint64, packages []string) error {
+// the given time, and prints how often each failed. If stall is not 0, each test is stalled for that long, again and again.
+func repeatAll(ctx context.Context, out *screen, long, stall time.Duration, seed uint64, packages []string) error {
 	tmp, err := os.MkdirTemp("", "countinghouse-tests-")
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func repeatAll(ctx context.Context, out *screen, long time.Duration, seed uint64
 	}
 	out.Line("seed %d: %d tests with the race detector, %d at a time, for %s", seed, len(tests), testsPerProcessor*runtime.NumCPU(), clock(long))
 	rand.New(rand.NewPCG(seed, 0)).Shuffle(len(tests), func(i, j int) { tests[i], tests[j] = tests[j], tests[i] })
-	h := &hardRun{out: out, tmp: tmp, queue: make(chan *hardTest, len(tests))}
+	h := &hardRun{out: out, tmp: tmp, stall: stall, queue: make(chan *hardTest, len(tests))}
 	for _, t := range tests {
 		h.queue <- t
 	}
@@ -120,6 +120,7 @@ func commandError(what string, err error) error {
 type hardRun struct {
 	out   *screen
 	tmp   string // for the tests' files, because interrupted tests do not clean up
+	stall time.Duration
 	queue chan *hardTest
 
 	mu     sync.Mutex
@@ -169,7 +170,7 @@ func (h *hardRun) turn(ctx context.Context, t *hardTest) {
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 10 * time.Second
 	began := time.Now()
-	said, err := cmd.CombinedOutput()
+	said, err := runStalled(cmd, h.stall)
 	if ctx.Err() != nil {
 		return
 	}
@@ -188,6 +189,33 @@ func (h *hardRun) turn(ctx context.Context, t *hardTest) {
 	}
 	per := time.Since(began) / time.Duration(t.next)
 	t.next = int(min(max(turnTime/max(per, 1), 1), turnRunsMax))
+}
+
+// runStalled runs cmd and returns its output. At random instants it stops the process for stall, as an overloaded host
+// does. That exposes tests that depend on a short timeout not expiring. The process's children go on, because tests stop
+// and continue those themselves.
+func runStalled(cmd *exec.Cmd, stall time.Duration) ([]byte, error) {
+	var said bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &said, &said
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	for {
+		var next <-chan time.Time
+		if stall > 0 {
+			next = time.After(rand.N(3 * stall))
+		}
+		select {
+		case err := <-ended:
+			return said.Bytes(), err
+		case <-next:
+			_ = cmd.Process.Signal(syscall.SIGSTOP) // fails only if the process has ended
+			time.Sleep(stall)
+			_ = cmd.Process.Signal(syscall.SIGCONT)
+		}
+	}
 }
 
 // print prints the totals, and then the failures.

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"runtime"
 	"syscall"
 	"time"
 
@@ -21,21 +20,18 @@ import (
 func main() {
 	shards := flag.Int("shards", 1000, "InstrumentShards in the largest test of the operator")
 	fresh := flag.Bool("fresh", false, "run tests again that have passed and have not changed since")
-	busy := flag.Bool("busy", false, "keep every processor busy with something else meanwhile")
 	hard := flag.Duration("hard", 0, "instead of running every test once, repeat those of the packages named (default all) for this `long`")
 	seed := flag.Uint64("seed", uint64(time.Now().UnixNano()), "with -hard: decides the order of the tests")
+	stall := flag.Duration("stall", 0, "with -hard: stop each test for this `long` at random instants, as an overloaded host does")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if *busy {
-		keepBusy(ctx, runtime.NumCPU())
-	}
 	_, terminal := output.Width(os.Stderr)
 	s := &screen{Printer: output.New(output.Human, os.Stdout, os.Stderr), terminal: terminal}
 	var err error
 	if *hard > 0 {
-		err = repeatAll(ctx, s, *hard, *seed, flag.Args())
+		err = repeatAll(ctx, s, *hard, *stall, *seed, flag.Args())
 	} else {
 		err = runAll(ctx, s, steps(*shards, *fresh))
 	}
@@ -47,17 +43,6 @@ func main() {
 
 // errFailed means that tests failed. The details are already printed.
 var errFailed = errors.New("tests failed")
-
-// keepBusy keeps n goroutines spinning until ctx is done.
-func keepBusy(ctx context.Context, n int) {
-	runtime.GOMAXPROCS(n + 1) // the others still get their turn
-	for range n {
-		go func() {
-			for ctx.Err() == nil {
-			}
-		}()
-	}
-}
 
 // screen prints results, and progress at intervals.
 type screen struct {

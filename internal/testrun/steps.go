@@ -164,6 +164,8 @@ func (s *step) run(ctx context.Context, out *screen, began time.Time) tally {
 // ends the tests it has started.
 func goCommand(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
+	// By default a program with the race detector sleeps for a second when it ends, and the tests start hundreds.
+	cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 10 * time.Second
 	return cmd

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"os"
 	"os/exec"
@@ -100,13 +101,24 @@ func TestHardFindsWhatFailsNowAndThen(t *testing.T) {
 	})
 	t.Chdir(dir)
 	out, said := capture()
-	if err := repeatAll(t.Context(), out, 5*time.Second, 7, nil); !errors.Is(err, errFailed) {
+	if err := repeatAll(t.Context(), out, 5*time.Second, 0, 7, nil); !errors.Is(err, errFailed) {
 		t.Errorf("got %v", err)
 	}
 	text := said.String()
 	if strings.Count(text, "the first\n") != 1 || !strings.Contains(text, "TestFirst: 1 of ") ||
 		!strings.Contains(text, "\n1 passed, 1 failed, 0 skipped\n") || !strings.HasSuffix(text, " -race -run '^TestFirst$' .\n") {
 		t.Errorf("got %s", text)
+	}
+}
+
+// A stalled process sees the clock jump, and goes on to its end.
+func TestStalled(t *testing.T) {
+	const script = `last=$(date +%s%N); while now=$(date +%s%N); [ $((now-last)) -lt 300000000 ]; do last=$now; done; echo stalled; exit 3`
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "sh", "-c", script)
+	if said, _ := runStalled(cmd, 400*time.Millisecond); string(said) != "stalled\n" || cmd.ProcessState.ExitCode() != 3 {
+		t.Errorf("%q, %v", said, cmd.ProcessState)
 	}
 }
 
