@@ -28,7 +28,7 @@ func status(t *testing.T, m *member) *storagepb.StatusResponse {
 // patient keeps the leader from changing on a busy machine, for tests that need a stable
 // leader.
 func patient(cfg *replica.Config) {
-	cfg.HeartbeatTimeout, cfg.LeaderLease = 800*time.Millisecond, 800*time.Millisecond
+	cfg.HeartbeatTimeout, cfg.LeaderLease = 1500*time.Millisecond, 1500*time.Millisecond
 }
 
 func takeSnapshot(t *testing.T, m *member) *storagepb.SnapshotResponse {

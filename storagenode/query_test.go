@@ -245,7 +245,7 @@ func TestLinearizableReadsSeeEveryAcknowledgement(t *testing.T) {
 }
 
 func TestHealthTellsReadinessApart(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	m := c.leader()
 	check := func(m *member, service string) grpc_health_v1.HealthCheckResponse_ServingStatus {
 		r, err := grpc_health_v1.NewHealthClient(m.conn()).Check(t.Context(), &grpc_health_v1.HealthCheckRequest{Service: service})

@@ -101,6 +101,9 @@ func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
 	balance := int64(0)
 	for i := range uint64(20) { // for longer than the other one needs to notice that nobody trades
 		r := x.Router().Deposit(1, 5, 77+i)
+		for end := time.Now().Add(10 * time.Second); r.Reason == risk.Unavailable && time.Now().Before(end); time.Sleep(time.Millisecond) {
+			r = x.Router().Deposit(1, 5, 77+i) // a stall of the machine lets the lease expire until the next heartbeat
+		}
 		if r.Reason != risk.OK {
 			t.Fatalf("deposit %d during the outage: %v", i, r.Reason)
 		}

@@ -8,6 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -403,5 +407,39 @@ func TestTheEndOfTheTimeKeepsTheCause(t *testing.T) {
 			!strings.Contains(err.Error(), dead.address) || !strings.Contains(err.Error(), "connection refused") {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// lateContext ends later than its deadline says, as any context does whose timer has not had its turn.
+type lateContext struct {
+	context.Context
+	deadline *time.Time
+}
+
+func (c lateContext) Deadline() (time.Time, bool) { return *c.deadline, true }
+
+// gRPC fails calls by the clock. Those that fail between a deadline and the end of its context must not hide what the
+// members had answered.
+func TestTheCauseOutlivesTheDeadline(t *testing.T) {
+	_, _, c := startGroup(t, 3)
+	s, err := c.shardByName("s1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ending, end := context.WithCancel(t.Context())
+	defer end()
+	ctx, calls := lateContext{ending, new(time.Now().Add(time.Hour))}, 0
+	err = c.onLeader(ctx, s, func(context.Context, *grpc.ClientConn) error {
+		switch calls++; {
+		case calls <= 3:
+			return status.Error(codes.Unavailable, "the cause")
+		case calls == 4:
+			*ctx.deadline = time.Now()
+			time.AfterFunc(100*time.Millisecond, end)
+		}
+		return status.Error(codes.DeadlineExceeded, "too late")
+	})
+	if !errors.Is(err, ctx.Err()) || !strings.Contains(err.Error(), "the cause") || calls != 4 {
+		t.Errorf("after %d calls: %v", calls, err)
 	}
 }

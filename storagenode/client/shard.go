@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -170,7 +171,12 @@ func (s *shard) on(ctx context.Context, address string, call func(context.Contex
 		return err
 	}
 	defer s.release(address)
-	return call(s.outgoing(ctx), conn)
+	err = call(s.outgoing(ctx), conn)
+	// gRPC fails a call by the clock, which can be before the context's timer fires. Callers ask the context.
+	if deadline, ok := ctx.Deadline(); err != nil && ok && !time.Now().Before(deadline) {
+		<-ctx.Done()
+	}
+	return err
 }
 
 // acquire returns the connection to an address, creating it if necessary, and holds it until
