@@ -164,7 +164,7 @@ func (h *hardRun) turn(ctx context.Context, t *hardTest) {
 		}
 	}()
 	cmd := exec.CommandContext(ctx, t.binary, "-test.run", "^"+t.name+"$", "-test.count", fmt.Sprint(t.next), "-test.timeout", testTimeout.String(), "-test.v")
-	cmd.Dir, cmd.Env = t.dir, append(os.Environ(), "TMPDIR="+h.tmp)
+	cmd.Dir, cmd.Env = t.dir, append(os.Environ(), "TMPDIR="+h.tmp, raceOptions())
 	// The processes that a test has started end with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

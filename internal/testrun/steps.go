@@ -164,9 +164,12 @@ func (s *step) run(ctx context.Context, out *screen, began time.Time) tally {
 // ends the tests it has started.
 func goCommand(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
-	// By default a program with the race detector sleeps for a second when it ends, and the tests start hundreds.
-	cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
+	cmd.Env = append(os.Environ(), raceOptions())
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 10 * time.Second
 	return cmd
 }
+
+// raceOptions returns the race detector's environment variable. By default a program that is built with it sleeps for
+// a second when it ends, and the tests start hundreds.
+func raceOptions() string { return "GORACE=atexit_sleep_ms=0 " + os.Getenv("GORACE") }
