@@ -90,8 +90,8 @@ type Config struct {
 	// LiveOrdersMax is how many orders may rest in one book; default core.DefaultLiveOrdersMax. Beyond it, orders that
 	// would rest are rejected.
 	LiveOrdersMax int
-	// StorageWait is how long Open waits for shards without which it cannot
-	// start. Default 30 s.
+	// StorageWait is how long Open waits for shards without which it cannot start. Comparing, delivering, replaying and
+	// fetching a checkpoint may take longer, as long as they advance. Default 30 s.
 	StorageWait time.Duration
 	// OfflineAfter is how long Open waits for shards that it can start without.
 	// Default 5 s.

@@ -228,7 +228,7 @@ func TestStoreThatLostItsData(t *testing.T) {
 		}
 	}
 	lose()
-	x := open(t, config)
+	x := openSlowly(t, config, 300) // StorageWait does not limit a delivery that advances
 	mustEqual(t, "the state", last.State, state(t, x))
 	closeDrained(t, x)
 	mustRebuild(t, storage.Map(), last.State)

@@ -274,7 +274,7 @@ func TestCompareWhileAnotherProcessDelivers(t *testing.T) {
 		t.Fatal(err)
 	}
 	trade(x, rand.New(rand.NewPCG(1, 1)), 500) // these wait for delivery
-	if err := h.Compare(t.Context(), x.Client(), before, subscriber.Known{}); err != nil {
+	if err := h.Compare(t.Context(), x.Client(), before, subscriber.Known{}, time.Minute); err != nil {
 		t.Error(err)
 	}
 }

@@ -28,7 +28,7 @@ func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.
 		if from == nil {
 			continue
 		}
-		s, err := within(ctx, c.StorageWait, func(ctx context.Context) (*core.Snapshot, error) { return CheckpointDir(*c).Fetch(ctx, from, after) })
+		s, err := CheckpointDir(*c).Fetch(ctx, from, after, c.StorageWait)
 		if err != nil {
 			c.Log.Warn("fetching a checkpoint failed", "error", err)
 		} else if s != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
@@ -18,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -308,12 +310,10 @@ func (r *recovery) align(ctx context.Context) error {
 }
 
 func (r *recovery) compare(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.config.StorageWait)
-	defer cancel()
 	stop := r.report(ctx, func() Progress { return Progress{Phase: PhaseCompare} })
 	defer stop()
-	err := r.history.Compare(ctx, r.client, r.stored, r.checkpointed)
-	if err != nil && ctx.Err() != nil {
+	err := r.history.Compare(ctx, r.client, r.stored, r.checkpointed, r.config.StorageWait)
+	if errors.Is(err, sleep.ErrStuck) {
 		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
 	return err
@@ -334,11 +334,11 @@ func (r *recovery) awaitRedelivery(ctx context.Context) error {
 		return nil
 	}
 	r.config.Log.Warn("shards lack records that they had acknowledged: they are delivered again", "through", through)
-	ctx, cancel := context.WithTimeout(ctx, r.config.StorageWait)
-	defer cancel()
-	err := r.delivery.WaitDurable(ctx, through)
+	err := sleep.UnlessStuck(ctx, r.config.StorageWait, r.delivery.Durable, func(ctx context.Context) error {
+		return r.delivery.WaitDurable(ctx, through)
+	})
 	if err == nil {
-		r.stored, err = streams.ReadEnds(ctx, r.client, nil)
+		r.stored, err = within(ctx, r.config.StorageWait, r.readEnds)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: they lack records that they had acknowledged, which are delivered again: %w", ErrShards, err)
@@ -355,19 +355,25 @@ func (r *recovery) deliver() subscriber.Config {
 	}
 }
 
-// replay rebuilds the exchange up to where the outbox ends.
-func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	// Reads are retried while a shard elects a leader, but not for ever. A replay of the outbox alone waits for
-	// nobody, however slow it is.
-	fromShards := r.stored != nil
-	watchdog := time.AfterFunc(r.config.StorageWait, func() {
-		if fromShards {
-			cancel(fmt.Errorf("%w: no record came for %v", ErrShards, r.config.StorageWait))
-		}
+// replay rebuilds the exchange up to where the outbox ends. Reads are retried while a shard elects a leader, but not for
+// ever. A replay of the outbox alone waits for nobody.
+func (r *recovery) replay(ctx context.Context) (b *rebuild.Rebuilder, err error) {
+	var replayed atomic.Uint64
+	if r.stored == nil {
+		return r.replayCounting(ctx, &replayed)
+	}
+	err = sleep.UnlessStuck(ctx, r.config.StorageWait, replayed.Load, func(ctx context.Context) (err error) {
+		b, err = r.replayCounting(ctx, &replayed)
+		return err
 	})
-	defer watchdog.Stop()
+	if errors.Is(err, sleep.ErrStuck) {
+		err = fmt.Errorf("%w: %w", ErrShards, err)
+	}
+	return b, err
+}
+
+// replayCounting is replay without a timeout. It keeps the number of replayed records in replayed.
+func (r *recovery) replayCounting(ctx context.Context, replayed *atomic.Uint64) (*rebuild.Rebuilder, error) {
 	began := time.Now()
 	reportedAt := began
 	known := r.known
@@ -375,7 +381,7 @@ func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 		known = nil // its state may include lost records
 	}
 	run := replay.Replay{After: r.base, Total: max(r.outbox.Published(), r.after()) - r.after(), Known: known, Progress: func(done, total uint64) {
-		watchdog.Reset(r.config.StorageWait)
+		replayed.Store(done)
 		if time.Since(reportedAt) >= progressEvery {
 			reportedAt = time.Now()
 			r.config.Progress(Progress{Phase: PhaseReplay, Done: done, Total: total})
@@ -391,9 +397,6 @@ func (r *recovery) replay(ctx context.Context) (*rebuild.Rebuilder, error) {
 		before = r.base.Records()
 	}
 	b, err := run.Run(ctx, src)
-	if err != nil && context.Cause(ctx) != nil {
-		err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
-	}
 	if err != nil && b != nil {
 		err = r.cut(b, err)
 	}

@@ -89,7 +89,7 @@ func (l *lag) Published() uint64 {
 }
 
 // Follow starts a standby. It loads the newest checkpoint beside Config.OutboxDir, which nobody else may use, and
-// returns once it has caught up with the shards. If they do not answer within Config.OfflineAfter, it returns anyway
+// returns once it has caught up with the shards. If that takes longer than Config.OfflineAfter, it returns anyway
 // and catches up later.
 func Follow(ctx context.Context, config Config) (*Standby, error) {
 	if err := config.complete(); err != nil {
@@ -137,8 +137,8 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	return s, nil
 }
 
-// begin loads the newest checkpoint, if there is one, and applies what the shards hold. If they
-// do not answer in time, that is no error.
+// begin loads the newest checkpoint, if there is one, and applies what the shards hold. If that
+// does not end in time, it is no error.
 func (s *Standby) begin(ctx context.Context, fetchNewer fetcher) (*streams.Follower, error) {
 	f, err := s.load(ctx, fetchNewer)
 	if err != nil {
@@ -146,7 +146,7 @@ func (s *Standby) begin(ctx context.Context, fetchNewer fetcher) (*streams.Follo
 	}
 	_, err = within(ctx, s.config.OfflineAfter, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.read(ctx, f) })
 	if err != nil && ctx.Err() == nil && !permanent(err) {
-		s.config.Log.Warn("the standby cannot read from the shards", "error", err)
+		s.config.Log.Warn("the standby has not caught up with the shards yet", "global_seq", s.lag.Published(), "error", err)
 		err = nil
 	}
 	return f, err

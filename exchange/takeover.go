@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -43,10 +44,9 @@ func (r *recovery) lastIncarnation() uint64 {
 func (x *Exchange) fence(
 	ctx context.Context, wait time.Duration, last uint64, stored streams.Ends, agree func(context.Context, streams.Ends) error,
 ) (incarnation uint64, err error) {
-	read := func(ctx context.Context) (streams.Ends, error) { return streams.ReadEnds(ctx, x.client, nil) }
 	for try := 1; ; try++ {
 		if stored == nil {
-			if stored, err = within(ctx, wait, read); err != nil {
+			if stored, err = within(ctx, wait, x.readEnds); err != nil {
 				return 0, fmt.Errorf("%w: %w", ErrShards, err)
 			}
 		}
@@ -73,6 +73,11 @@ func (x *Exchange) fence(
 	}
 }
 
+// readEnds asks the leaders for the ends of all streams.
+func (x *Exchange) readEnds(ctx context.Context) (streams.Ends, error) {
+	return streams.ReadEnds(ctx, x.client, nil)
+}
+
 // within calls do with a context that ends after wait.
 func within[T any](ctx context.Context, wait time.Duration, do func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
@@ -80,10 +85,8 @@ func within[T any](ctx context.Context, wait time.Duration, do func(context.Cont
 	return do(ctx)
 }
 
-// fence fences all exchanges before this one.
+// fence fences all exchanges before this one. wait bounds each call to the shards.
 func (r *recovery) fence(ctx context.Context, wait time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
 	agreed := r.stored
 	incarnation, err := r.Exchange.fence(ctx, wait, r.lastIncarnation(), r.stored, func(ctx context.Context, stored streams.Ends) error {
 		if stored.Same(agreed) {
@@ -134,8 +137,6 @@ func writes(streams []*storagepb.InstrumentStats, own uint64) error {
 // claim makes one attempt to fence all earlier exchanges after a start without the shards. Nothing is delivered until
 // it succeeds. oldest is for the statistics; see subscriber.Follower.Delayed.
 func (x *Exchange) claim(ctx context.Context, last uint64) (incarnation uint64, oldest map[string]int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, x.config.StorageWait) // the comparison may read many records
-	defer cancel()
 	h, err := held.Open(x.config.OutboxDir, claimCursor, x.config.Shards)
 	if err != nil {
 		return 0, nil, err
@@ -145,7 +146,7 @@ func (x *Exchange) claim(ctx context.Context, last uint64) (incarnation uint64, 
 		if own := x.outbox.Published(); stored.GlobalSeq() > own {
 			return x.behind(stored.GlobalSeq(), own, "")
 		}
-		return h.Compare(ctx, x.client, stored, x.checkpointed)
+		return h.Compare(ctx, x.client, stored, x.checkpointed, x.config.StorageWait)
 	})
 	return incarnation, h.Oldest(), err
 }
@@ -215,8 +216,6 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	if r.empty() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.config.StorageWait)
-	defer cancel()
 	config := r.deliver()
 	config.Ahead = stored
 	s, err := subscriber.New(config)
@@ -226,7 +225,7 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	running, stop := context.WithCancel(ctx)
 	var run sync.WaitGroup
 	run.Go(func() { _ = s.Run(running) }) // WaitDrained returns its errors
-	err = s.WaitDrained(ctx)
+	err = sleep.UnlessStuck(ctx, r.config.StorageWait, func() uint64 { return s.Stats().Persisted }, s.WaitDrained)
 	stop()
 	run.Wait()
 	switch {
@@ -237,7 +236,7 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	case err != nil:
 		return fmt.Errorf("%w: the outbox must be drained before it can continue after the stored records: %w", ErrShards, err)
 	}
-	if r.stored, err = streams.ReadEnds(ctx, r.client, nil); err != nil {
+	if r.stored, err = within(ctx, r.config.StorageWait, r.readEnds); err != nil {
 		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
 	return nil

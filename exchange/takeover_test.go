@@ -245,7 +245,10 @@ func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	config.OutboxDir, config.AcceptLoss = behind, true
-	x = open(t, config)
+	if err := storage.AwaitLeaders(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	x = openSlowly(t, config, 80) // StorageWait does not limit a delivery that advances
 	if cut := x.Recovery().Cut; cut == nil || cut.From < held {
 		t.Fatalf("the outbox held records up to %d, cut %+v", held, cut)
 	}

@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync/atomic"
+	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 // Source fetches another process's newest checkpoint. It returns nil unless that is newer than
@@ -13,16 +16,22 @@ import (
 type Source func(ctx context.Context, after uint64) (io.ReadCloser, error)
 
 // Fetch returns from's newest checkpoint, or nil if that is not newer than after. It must be of the same cluster. Fetch
-// does not save it.
-func (d Dir) Fetch(ctx context.Context, from Source, after uint64) (*core.Snapshot, error) {
-	r, err := from(ctx, after)
-	if err != nil || r == nil {
-		return nil, err
-	}
-	defer r.Close()
-	cluster, newer, err := Read(r)
+// does not save it. It gives up once from has sent nothing for wait.
+func (d Dir) Fetch(ctx context.Context, from Source, after uint64, wait time.Duration) (*core.Snapshot, error) {
+	var received counter
+	var cluster string
+	var newer *core.Snapshot
+	err := sleep.UnlessStuck(ctx, wait, received.Load, func(ctx context.Context) error {
+		r, err := from(ctx, after)
+		if err != nil || r == nil {
+			return err
+		}
+		defer r.Close()
+		cluster, newer, err = Read(io.TeeReader(r, &received))
+		return err
+	})
 	switch {
-	case err != nil:
+	case err != nil || newer == nil:
 		return nil, err
 	case cluster != d.Cluster || newer.GlobalSeq <= after:
 		return nil, fmt.Errorf("it is of record %d of cluster %q", newer.GlobalSeq, cluster)
@@ -31,4 +40,12 @@ func (d Dir) Fetch(ctx context.Context, from Source, after uint64) (*core.Snapsh
 		return nil, err
 	}
 	return newer, nil
+}
+
+// counter counts the bytes that are written to it.
+type counter struct{ atomic.Uint64 }
+
+func (c *counter) Write(p []byte) (int, error) {
+	c.Add(uint64(len(p)))
+	return len(p), nil
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -28,6 +31,8 @@ type History struct {
 	Began map[string]uint64
 	// Again is the global sequence number up to which records that the shards have lost are redelivered; 0 for none.
 	Again uint64
+
+	compared atomic.Uint64 // grows while a comparison advances
 }
 
 // Open creates a cursor that keeps the outbox's records until Close. It must not be left over from an earlier process;
@@ -157,13 +162,19 @@ func (s *outboxSource) wanted(r *record.Record) (bool, error) {
 
 // Compare checks, before anything is delivered, that outbox and shards have the same history. If records are
 // undelivered, it reads everything stored from the first of them on, because another exchange may have reused their
-// numbers in any stream. known is from a checkpoint, if there is one.
-func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.Ends, known subscriber.Known) error {
-	if err := h.compareLast(ctx, c, stored); err != nil {
+// numbers in any stream. known is from a checkpoint, if there is one. A long backlog takes long to compare, so wait
+// limits only the time without progress; after that the error wraps sleep.ErrStuck.
+func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.Ends, known subscriber.Known, wait time.Duration) error {
+	step := func(do func(context.Context) error) error { return sleep.UnlessStuck(ctx, wait, h.compared.Load, do) }
+	if err := step(func(ctx context.Context) error { return h.compareLast(ctx, c, stored) }); err != nil {
 		return err
 	}
 	// A shard that was restored from a backup gets the last records again, if the outbox still has them.
-	again, err := subscriber.RewindAll(ctx, h.dir, c.Map(), h.Began, stored.LastSeqs(), known)
+	var again uint64
+	err := step(func(ctx context.Context) (err error) {
+		again, err = subscriber.RewindAll(ctx, h.dir, c.Map(), h.Began, stored.LastSeqs(), known)
+		return err
+	})
 	if errors.Is(err, subscriber.ErrMissing) {
 		err = fmt.Errorf("%w: %w", subscriber.ErrDiverged, err)
 	}
@@ -175,7 +186,13 @@ func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.
 	if err != nil || waiting == (span{}) {
 		return err
 	}
+	return step(func(ctx context.Context) error { return h.compareOverlap(ctx, c, stored, waiting) })
+}
+
+// compareOverlap compares the undelivered records with everything stored from the first of them on.
+func (h *History) compareOverlap(ctx context.Context, c *client.Client, stored streams.Ends, waiting span) error {
 	overlap, err := stored.From(ctx, c, waiting.first)
+	h.compared.Add(1)
 	if errors.Is(err, rebuild.ErrGap) {
 		err = fmt.Errorf("%w: %w", subscriber.ErrDiverged, err)
 	}
@@ -208,6 +225,7 @@ func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 		case err != nil:
 			return err
 		}
+		h.compared.Add(1)
 		before, known := last[r.Instrument]
 		if known && r.Seq != before.Seq+1 {
 			return fmt.Errorf("%w: %s has seq %d with global_seq %d and then seq %d with global_seq %d",
@@ -267,6 +285,7 @@ func (h *History) compareLast(ctx context.Context, c *client.Client, stored stre
 		g.Go(func() error {
 			return c.Scan(ctx, end.Symbol, client.Range{FromSeq: end.Seq, ToSeq: end.Seq}, end.From, func(rs []record.Record) error {
 				last <- rs[0]
+				h.compared.Add(1)
 				return nil
 			})
 		})

@@ -3,6 +3,9 @@ package sleep
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -67,4 +70,34 @@ func (c *Crowd) Join(often, seldom time.Duration) (pause func(ctx context.Contex
 		c.scout.CompareAndSwap(own, nil)
 		close(*own)
 	}
+}
+
+// ErrStuck means that work made no progress.
+var ErrStuck = errors.New("no progress")
+
+// UnlessStuck calls do with a context that ends once progress has returned the same value for limit, or up to an eighth
+// longer. It is the timeout for work of unknown length. If do then fails, the error wraps ErrStuck and do's error.
+// Another goroutine calls progress, but not after UnlessStuck has returned.
+func UnlessStuck(ctx context.Context, limit time.Duration, progress func() uint64, do func(context.Context) error) error {
+	const looks = 8
+	ctx, cancel := context.WithCancelCause(ctx)
+	stuck := fmt.Errorf("%w for %v", ErrStuck, limit)
+	var watch sync.WaitGroup
+	watch.Go(func() {
+		// It counts looks, not time, so that a process that was frozen does not blame the work.
+		for last, same := progress(), 0; For(ctx, limit/looks); {
+			if now := progress(); now != last {
+				last, same = now, 0
+			} else if same++; same == looks {
+				cancel(stuck)
+			}
+		}
+	})
+	err := do(ctx)
+	cancel(nil)
+	watch.Wait()
+	if err != nil && errors.Is(context.Cause(ctx), stuck) {
+		return fmt.Errorf("%w: %w", stuck, err)
+	}
+	return err
 }

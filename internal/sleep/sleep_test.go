@@ -2,6 +2,9 @@ package sleep
 
 import (
 	"context"
+	"errors"
+	"io"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,6 +30,32 @@ func TestTogetherWakesAllAtTheSameTime(t *testing.T) {
 		cancel()
 		if Together(ctx, time.Hour) {
 			t.Error("the wait did not end with its context")
+		}
+	})
+}
+
+func TestUnlessStuck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var steps atomic.Uint64
+		began := time.Now()
+		err := UnlessStuck(t.Context(), 8*time.Second, steps.Load, func(ctx context.Context) error {
+			for steps.Load() < 3 && For(ctx, 7500*time.Millisecond) {
+				steps.Add(1)
+			}
+			<-ctx.Done()
+			return io.EOF
+		})
+		if took := time.Since(began); took != 31*time.Second || !errors.Is(err, ErrStuck) || !errors.Is(err, io.EOF) {
+			t.Errorf("after %v: %v", took, err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		err = UnlessStuck(ctx, time.Minute, steps.Load, func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrStuck) {
+			t.Errorf("the caller's deadline: %v", err)
 		}
 	})
 }
