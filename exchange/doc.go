@@ -33,9 +33,9 @@
 //   - The outbox is empty and Config.Init declares that this is the first start
 //     of the cluster, with nothing stored anywhere.
 //
-// In both cases Open waits only Config.OfflineAfter for the shards. When all of them are back, the exchange makes the
-// comparison of step 2 and opens every stream, before anything is delivered. It stops if it finds a difference, or if
-// another exchange opens the streams later; see Failed.
+// In both cases Open waits only Config.OfflineAfter for the shards, unless they fall silent during the comparison of
+// step 2. When all of them are back, the exchange makes that comparison and opens every stream, before anything is
+// delivered. It stops if it finds a difference, or if another exchange opens the streams later; see Failed.
 //
 // If the outbox is empty and the shards hold records, it replaces a lost outbox, and continues after the highest stored
 // global sequence number. If the outbox is behind the shards although the machine did not go down, the start fails:

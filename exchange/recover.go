@@ -313,7 +313,7 @@ func (r *recovery) compare(ctx context.Context) error {
 	stop := r.report(ctx, func() Progress { return Progress{Phase: PhaseCompare} })
 	defer stop()
 	err := r.history.Compare(ctx, r.client, r.stored, r.checkpointed, r.config.StorageWait)
-	if errors.Is(err, sleep.ErrStuck) {
+	if errors.Is(err, sleep.ErrStuck) || err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
 	return err

@@ -2,7 +2,9 @@ package exchange
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -124,4 +126,38 @@ func TestSlowCheckpointSource(t *testing.T) {
 	if config.fromArchives(bounded(t), 0) == nil {
 		t.Error("no checkpoint was fetched")
 	}
+}
+
+// Fencing many streams may outlast StorageWait, which limits each call.
+func TestSlowFence(t *testing.T) {
+	shards := testShards(1)
+	for i := range 2 * fenceParallel { // three rounds
+		shards[1].Instruments = append(shards[1].Instruments, fmt.Sprintf("X%d", i))
+	}
+	config := testConfig(t, startShards(t, shards).Map())
+	if r := open(t, slowed(t.Context(), config, slowWait*35/100, storagepb.Ingest_OpenStream_FullMethodName)).Recovery(); !r.Fenced {
+		t.Errorf("%+v", r)
+	}
+}
+
+// The search for the records that overlap a backlog may outlast StorageWait, too.
+func TestSlowComparison(t *testing.T) {
+	storage := startStorage(t, 1)
+	config := testConfig(t, storage.Map())
+	x := open(t, config)
+	fund(t, x)
+	up := down(t, storage, "s2")
+	trade(x, rand.New(rand.NewPCG(1, 2)), 1000)
+	delivered(t, x, 0)
+	x.config.CloseWait = time.Millisecond
+	closed, err := x.Close()
+	if err != nil {
+		t.Fatal(err)
+	}
+	up()
+	if err := storage.AwaitLeaders(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	x = open(t, slowed(t.Context(), config, slowWait/7, storagepb.Query_Scan_FullMethodName)) // a search takes about ten
+	mustEqual(t, "the state", closed.State, state(t, x))
 }

@@ -56,11 +56,7 @@ func (x *Exchange) fence(
 		// A stream can be opened with an incarnation's first session only once, so two exchanges can never both fence
 		// with the same incarnation.
 		incarnation = max(last, incarnationOf(stored)) + 1
-		other := uint64(0)
-		fenced, err := within(ctx, wait, func(ctx context.Context) (ends streams.Ends, err error) {
-			ends, other, err = openAll(ctx, x.client, incarnation)
-			return ends, err
-		})
+		fenced, other, err := openAll(ctx, x.client, incarnation, wait)
 		switch {
 		case err == nil && !fenced.Same(stored):
 			return incarnation, agree(ctx, fenced)
@@ -158,8 +154,8 @@ func (x *Exchange) behind(stored, own uint64, although string) error {
 }
 
 // openAll opens all streams with the first session of an incarnation, and returns their ends. If a stream is already
-// open under that or a later incarnation, it returns an error and the highest such incarnation.
-func openAll(ctx context.Context, c *client.Client, incarnation uint64) (ends streams.Ends, other uint64, err error) {
+// open under that or a later incarnation, it returns an error and the highest such incarnation. wait bounds each call.
+func openAll(ctx context.Context, c *client.Client, incarnation uint64, wait time.Duration) (ends streams.Ends, other uint64, err error) {
 	ends = make(streams.Ends)
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
@@ -167,6 +163,8 @@ func openAll(ctx context.Context, c *client.Client, incarnation uint64) (ends st
 	for _, shard := range c.Map().Shards {
 		for _, name := range shard.Instruments {
 			g.Go(func() error {
+				ctx, cancel := context.WithTimeout(ctx, wait)
+				defer cancel()
 				sym := record.MustSymbol(name)
 				res, err := openOwned(ctx, c, sym, subscriber.Epoch(incarnation, 0))
 				mu.Lock()

@@ -191,8 +191,7 @@ func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.
 
 // compareOverlap compares the undelivered records with everything stored from the first of them on.
 func (h *History) compareOverlap(ctx context.Context, c *client.Client, stored streams.Ends, waiting span) error {
-	overlap, err := stored.From(ctx, c, waiting.first)
-	h.compared.Add(1)
+	overlap, err := stored.From(ctx, c, waiting.first, func() { h.compared.Add(1) })
 	if errors.Is(err, rebuild.ErrGap) {
 		err = fmt.Errorf("%w: %w", subscriber.ErrDiverged, err)
 	}

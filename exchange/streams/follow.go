@@ -144,7 +144,7 @@ func (f *Follower) locate(ctx context.Context, ends Ends) error {
 		}
 		next[sym] = end.Seq + 1
 	}
-	parts, err := ends.From(ctx, f.client, f.through+1)
+	parts, err := ends.From(ctx, f.client, f.through+1, func() {})
 	if err != nil {
 		return err
 	}

@@ -279,8 +279,8 @@ func (s *streamSource) Next() (*record.Record, error) {
 }
 
 // From returns the untrimmed parts of the streams, starting at the global sequence number
-// first.
-func (e Ends) From(ctx context.Context, c *client.Client, first uint64) ([]Part, error) {
+// first. It searches each stream, and calls answered, from several goroutines, after each step.
+func (e Ends) From(ctx context.Context, c *client.Client, first uint64, answered func()) ([]Part, error) {
 	parts := make([]Part, 0, len(e))
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
@@ -290,7 +290,7 @@ func (e Ends) From(ctx context.Context, c *client.Client, first uint64) ([]Part,
 			continue
 		}
 		g.Go(func() error {
-			seq, err := end.seqFrom(ctx, c, first)
+			seq, err := end.seqFrom(ctx, c, first, answered)
 			mu.Lock()
 			defer mu.Unlock()
 			parts = append(parts, Part{End: end, First: seq})
@@ -302,13 +302,14 @@ func (e Ends) From(ctx context.Context, c *client.Client, first uint64) ([]Part,
 
 // seqFrom returns the seq of the stream's first record with a global sequence number of
 // at least first. The stream's last record must have one.
-func (e *End) seqFrom(ctx context.Context, c *client.Client, first uint64) (uint64, error) {
+func (e *End) seqFrom(ctx context.Context, c *client.Client, first uint64, answered func()) (uint64, error) {
 	low, high := e.Trimmed+1, e.Seq // the result is in low … high
 	for low < high {
 		middle := low + (high-low)/2
 		global := uint64(0)
 		err := c.Scan(ctx, e.Symbol, client.Range{FromSeq: middle, ToSeq: middle}, e.From, func(rs []record.Record) error {
 			global = rs[0].GlobalSeq
+			answered()
 			return nil
 		})
 		switch {
