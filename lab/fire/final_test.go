@@ -6,8 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"strings"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/record"
@@ -46,6 +50,30 @@ func (c *cluster) settle() (map[string]state, error) {
 		}
 	}
 	return nil, fmt.Errorf("without any fault the members do not agree within %s: %s%s", settleTimeout, why, k.statuses())
+}
+
+// finalStreams settles the shard and returns each instrument's records. A request whose client has given up may still
+// take effect after the members have agreed, and a connection may still break. Only then does it read again.
+func (c *cluster) finalStreams() (map[string][]byte, error) {
+	const tries = 3
+	var before map[string]state
+	var failed error
+	for range tries {
+		states, err := c.settle()
+		if err != nil {
+			return nil, errors.Join(failed, err)
+		}
+		if failed != nil && maps.Equal(states, before) && status.Code(failed) != codes.Unavailable {
+			break
+		}
+		finals, err := c.streams(states)
+		if err == nil {
+			return finals, nil
+		}
+		c.note(fmt.Sprintf("read in vain (%v)", err))
+		before, failed = states, err
+	}
+	return nil, failed
 }
 
 // retire stops members that are not in the leader's membership. One kind are new members

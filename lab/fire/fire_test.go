@@ -147,7 +147,7 @@ func (c *cluster) rivals(instrument string) {
 // checkAll waits until the shard is at rest and reads everything. Then it cuts the power
 // of all members, reads everything again, and checks the results of the run.
 func (c *cluster) checkAll(w *work) error {
-	states, err := c.settle()
+	finals, err := c.finalStreams()
 	c.note("settled")
 	if err != nil {
 		return err
@@ -157,10 +157,6 @@ func (c *cluster) checkAll(w *work) error {
 		k.readState(context.Background(), m)
 	}
 	k.close()
-	finals, err := c.streams(states)
-	if err != nil {
-		return err
-	}
 	errs := []error{c.judge(w, finals)}
 	c.note("judged")
 	errs = append(errs, c.checkPowerOff(finals))
@@ -195,11 +191,7 @@ func (c *cluster) judge(w *work, finals map[string][]byte) error {
 // checkPowerOff checks that the members still hold all records after a power failure.
 func (c *cluster) checkPowerOff(before map[string][]byte) error {
 	c.powerOff()
-	states, err := c.settle()
-	if err != nil {
-		return fmt.Errorf("after a power failure of all: %w", err)
-	}
-	after, err := c.streams(states)
+	after, err := c.finalStreams()
 	if err != nil {
 		return fmt.Errorf("after a power failure of all: %w", err)
 	}
@@ -240,6 +232,9 @@ func (c *cluster) summary() string {
 
 // keep saves disks, logs and the history, and returns where.
 func (c *cluster) keep(cause error) string {
+	if *flagKeep != "" {
+		_ = os.MkdirAll(*flagKeep, 0o755) // MkdirTemp reports the consequence
+	}
 	dir, err := os.MkdirTemp(*flagKeep, fmt.Sprintf("fire-seed-%d-", c.seed))
 	if err != nil {
 		return err.Error()
