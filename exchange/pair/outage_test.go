@@ -98,12 +98,16 @@ func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
 	awaitStandby(t, other)
 	heal := w.net.Impose(netfault.Fault{Blackhole: true}, append(netfault.Both(names[0], store), netfault.Both(names[1], store)...)...)
 	w.end[active]()
-	balance := int64(0)
+	balance, previous := int64(0), time.Now()
 	for i := range uint64(20) { // for longer than the other one needs to notice that nobody trades
+		began := time.Now()
 		r := x.Router().Deposit(1, 5, 77+i)
-		for end := time.Now().Add(10 * time.Second); r.Reason == risk.Unavailable && time.Now().Before(end); time.Sleep(time.Millisecond) {
-			r = x.Router().Deposit(1, 5, 77+i) // a stall of the machine lets the lease expire until the next heartbeat
+		// Only a stall of this process excuses a refusal: the lease then expires until the next heartbeat.
+		stalled := time.Since(previous) > 100*time.Millisecond
+		for end := time.Now().Add(10 * time.Second); stalled && r.Reason == risk.Unavailable && time.Now().Before(end); time.Sleep(time.Millisecond) {
+			r = x.Router().Deposit(1, 5, 77+i)
 		}
+		previous = began
 		if r.Reason != risk.OK {
 			t.Fatalf("deposit %d during the outage: %v", i, r.Reason)
 		}
