@@ -131,7 +131,7 @@ func (r *recovery) loadCheckpoint() error {
 
 // takeoverStart returns the global sequence number after which the outbox begins in a takeover.
 func (r *recovery) takeoverStart(ctx context.Context) (uint64, error) {
-	stored, err := within(ctx, r.config.StorageWait, func(ctx context.Context) (streams.Ends, error) { return streams.ReadEnds(ctx, r.client, nil) })
+	stored, err := readEnds(ctx, r.client, r.config.StorageWait)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrShards, err)
 	}
@@ -338,7 +338,7 @@ func (r *recovery) awaitRedelivery(ctx context.Context) error {
 		return r.delivery.WaitDurable(ctx, through)
 	})
 	if err == nil {
-		r.stored, err = within(ctx, r.config.StorageWait, r.readEnds)
+		r.stored, err = readEnds(ctx, r.client, r.config.StorageWait)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: they lack records that they had acknowledged, which are delivered again: %w", ErrShards, err)

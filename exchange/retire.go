@@ -12,7 +12,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/loss"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -46,7 +45,7 @@ func Succeeded(ctx context.Context, config Config) (yes bool, err error) {
 		return false, err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	stored, err := within(ctx, config.StorageWait, func(ctx context.Context) (streams.Ends, error) { return streams.ReadEnds(ctx, c, nil) })
+	stored, err := readEnds(ctx, c, config.StorageWait)
 	return incarnationOf(stored) > own, err
 }
 

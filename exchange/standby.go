@@ -137,14 +137,16 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	return s, nil
 }
 
-// begin loads the newest checkpoint, if there is one, and applies what the shards hold. If that
-// does not end in time, it is no error.
+// begin loads the newest checkpoint, if there is one, and applies what the shards hold. After
+// Config.OfflineAfter it returns without an error, and leaves the rest to run.
 func (s *Standby) begin(ctx context.Context, fetchNewer fetcher) (*streams.Follower, error) {
 	f, err := s.load(ctx, fetchNewer)
 	if err != nil {
 		return nil, err
 	}
-	_, err = within(ctx, s.config.OfflineAfter, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.read(ctx, f) })
+	reading, cancel := context.WithTimeout(ctx, s.config.OfflineAfter)
+	defer cancel()
+	err = s.read(reading, f)
 	if err != nil && ctx.Err() == nil && !permanent(err) {
 		s.config.Log.Warn("the standby has not caught up with the shards yet", "global_seq", s.lag.Published(), "error", err)
 		err = nil

@@ -46,7 +46,7 @@ func (x *Exchange) fence(
 ) (incarnation uint64, err error) {
 	for try := 1; ; try++ {
 		if stored == nil {
-			if stored, err = within(ctx, wait, x.readEnds); err != nil {
+			if stored, err = readEnds(ctx, x.client, wait); err != nil {
 				return 0, fmt.Errorf("%w: %w", ErrShards, err)
 			}
 		}
@@ -69,16 +69,11 @@ func (x *Exchange) fence(
 	}
 }
 
-// readEnds asks the leaders for the ends of all streams.
-func (x *Exchange) readEnds(ctx context.Context) (streams.Ends, error) {
-	return streams.ReadEnds(ctx, x.client, nil)
-}
-
-// within calls do with a context that ends after wait.
-func within[T any](ctx context.Context, wait time.Duration, do func(context.Context) (T, error)) (T, error) {
+// readEnds asks the leaders for the ends of all streams, and gives up after wait.
+func readEnds(ctx context.Context, c *client.Client, wait time.Duration) (streams.Ends, error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	return do(ctx)
+	return streams.ReadEnds(ctx, c, nil)
 }
 
 // fence fences all exchanges before this one. wait bounds each call to the shards.
@@ -234,7 +229,7 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	case err != nil:
 		return fmt.Errorf("%w: the outbox must be drained before it can continue after the stored records: %w", ErrShards, err)
 	}
-	if r.stored, err = within(ctx, r.config.StorageWait, r.readEnds); err != nil {
+	if r.stored, err = readEnds(ctx, r.client, r.config.StorageWait); err != nil {
 		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
 	return nil

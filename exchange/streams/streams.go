@@ -279,7 +279,7 @@ func (s *streamSource) Next() (*record.Record, error) {
 }
 
 // From returns the untrimmed parts of the streams, starting at the global sequence number
-// first. It searches each stream, and calls answered, from several goroutines, after each step.
+// first. It does a binary search in each stream, and calls answered after each probe, from several goroutines.
 func (e Ends) From(ctx context.Context, c *client.Client, first uint64, answered func()) ([]Part, error) {
 	parts := make([]Part, 0, len(e))
 	var mu sync.Mutex

@@ -79,16 +79,16 @@ var ErrStuck = errors.New("no progress")
 // longer. It is the timeout for work of unknown length. If do then fails, the error wraps ErrStuck and do's error.
 // Another goroutine calls progress, but not after UnlessStuck has returned.
 func UnlessStuck(ctx context.Context, limit time.Duration, progress func() uint64, do func(context.Context) error) error {
-	const looks = 8
+	const polls = 8
 	ctx, cancel := context.WithCancelCause(ctx)
 	stuck := fmt.Errorf("%w for %v", ErrStuck, limit)
 	var watch sync.WaitGroup
 	watch.Go(func() {
-		// It counts looks, not time, so that a process that was frozen does not blame the work.
-		for last, same := progress(), 0; For(ctx, limit/looks); {
+		// Count polls instead of elapsed time, so that a pause of the whole process does not cause a timeout.
+		for last, same := progress(), 0; For(ctx, limit/polls); {
 			if now := progress(); now != last {
 				last, same = now, 0
-			} else if same++; same == looks {
+			} else if same++; same == polls {
 				cancel(stuck)
 			}
 		}
