@@ -29,7 +29,7 @@ func copyOf(t *testing.T, c Config) Config {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "outbox")
 	for _, suffix := range []string{"", ".checkpoints"} {
-		if err := os.CopyFS(dir+suffix, os.DirFS(c.OutboxDir+suffix)); err != nil {
+		if err := copyFiles(dir+suffix, c.OutboxDir+suffix); err != nil {
 			t.Fatal(err)
 		}
 	}

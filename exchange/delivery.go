@@ -28,8 +28,7 @@ func (r *recovery) startDelivery() error {
 		return err
 	}
 	f, err := subscriber.NewFollower(subscriber.FollowerConfig{
-		OutboxDir: r.config.OutboxDir, Opening: r.outbox.Opening(), Shards: r.config.Shards,
-		Published: r.outbox.Published, Lost: r.lost, External: r.config.ExternalSubscriber, OnStop: r.senderStopped,
+		Outbox: r.outbox, Shards: r.config.Shards, Lost: r.lost, OnStop: r.deliveryStopped, Log: r.config.Log,
 	})
 	if err != nil {
 		return err
@@ -49,14 +48,11 @@ func (r *recovery) startDelivery() error {
 	return r.startSubscriber()
 }
 
-// startSubscriber starts a subscriber in this process. It is the same code as an external one, but notifies the
-// follower of its progress directly.
+// startSubscriber runs the subscriber as a goroutine.
 func (x *Exchange) startSubscriber() error {
 	p, err := subscriber.NewProcess(subscriber.ProcessConfig{
 		OutboxDir: x.config.OutboxDir, Shards: x.config.Shards, Storage: subscriber.FromClient(x.client),
-		Options: x.config.Delivery,
-		Hold:    x.hold, OnMoved: x.delivery.Poll, Grown: x.outbox.Grown, OnStop: x.delivery.Stopped, Lost: x.lost,
-		Waiting: x.delivery.Collector(), Log: x.config.Log,
+		Options: x.config.Delivery, Hold: x.hold, Lost: x.lost, Waiting: x.delivery.Collector(), Log: x.config.Log,
 	})
 	if err != nil {
 		return err
@@ -64,7 +60,7 @@ func (x *Exchange) startSubscriber() error {
 	x.subscriber = p
 	x.background.Go(func() {
 		if err := p.Run(x.alive); err != nil {
-			x.delivery.Stopped("", err)
+			x.delivery.Stopped(err)
 		}
 	})
 	return nil
@@ -92,7 +88,7 @@ func (x *Exchange) fenceLater(last uint64) {
 			x.config.Log.Info("the shards are back, and all earlier exchanges are fenced", "incarnation", incarnation)
 			return
 		case errors.Is(err, ErrDiverged):
-			x.delivery.Stopped("", err)
+			x.delivery.Stopped(err)
 			return
 		case x.alive.Err() == nil && time.Since(loggedAt) >= x.config.StorageWait:
 			loggedAt = time.Now()

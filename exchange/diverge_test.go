@@ -162,7 +162,7 @@ func TestOutboxBehindTheStores(t *testing.T) {
 	config := testConfig(t, storage.Map())
 	traded(t, config, 1)
 	behind := filepath.Join(t.TempDir(), "behind")
-	if err := os.CopyFS(behind, os.DirFS(config.OutboxDir)); err != nil {
+	if err := copyFiles(behind, config.OutboxDir); err != nil {
 		t.Fatal(err)
 	}
 	traded(t, config, 2)
@@ -184,7 +184,7 @@ func TestOutboxThatLostItsEnd(t *testing.T) {
 				traded(t, config, 1)
 			}
 			behind := filepath.Join(t.TempDir(), "behind")
-			if err := os.CopyFS(behind, os.DirFS(config.OutboxDir)); err != nil {
+			if err := copyFiles(behind, config.OutboxDir); err != nil {
 				t.Fatal(err)
 			}
 			last := traded(t, config, 2)

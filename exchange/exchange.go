@@ -227,9 +227,9 @@ func (x *Exchange) Err() error {
 	return x.cause
 }
 
-// senderStopped stops the exchange because a shard sender has stopped for good. Further trading would fill the outbox
+// deliveryStopped stops the exchange because delivery has stopped for good. Further trading would fill the outbox
 // with records that can never be delivered.
-func (x *Exchange) senderStopped(_ string, err error) {
+func (x *Exchange) deliveryStopped(err error) {
 	if errors.Is(err, subscriber.ErrMissing) {
 		err = fmt.Errorf("%w: %w", ErrDiverged, err)
 	}

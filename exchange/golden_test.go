@@ -46,7 +46,7 @@ func TestGoldenOutbox(t *testing.T) {
 		writeGoldenOutbox(t)
 	}
 	dir := filepath.Join(t.TempDir(), "outbox")
-	if err := os.CopyFS(dir, os.DirFS(goldenOutbox)); err != nil {
+	if err := copyFiles(dir, goldenOutbox); err != nil {
 		t.Fatal(err)
 	}
 	state, err := os.ReadFile(statefile.Path(goldenOutbox))

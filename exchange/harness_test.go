@@ -2,9 +2,11 @@ package exchange
 
 import (
 	"context"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -248,4 +250,14 @@ func needsShards(outboxDir string) *statefile.State {
 	s := statefile.New(outboxDir, "test")
 	s.NeedsShards = true
 	return s
+}
+
+// copyFiles copies a directory without its sockets.
+func copyFiles(to, from string) error { return os.CopyFS(to, withoutSockets{os.DirFS(from)}) }
+
+type withoutSockets struct{ fs.FS }
+
+func (w withoutSockets) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := fs.ReadDir(w.FS, name)
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Type() == fs.ModeSocket }), err
 }

@@ -232,7 +232,7 @@ func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
 	delivered(t, x, 0)
 	held := x.Stats().Outbox.Published
 	behind := filepath.Join(t.TempDir(), "behind")
-	if err := os.CopyFS(behind, os.DirFS(config.OutboxDir)); err != nil {
+	if err := copyFiles(behind, config.OutboxDir); err != nil {
 		t.Fatal(err)
 	}
 	trade(x, rng, 100)

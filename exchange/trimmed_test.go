@@ -132,7 +132,7 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	killed.OutboxDir = filepath.Join(t.TempDir(), "outbox")
 	for ctx, err := bounded(t), errors.New("not copied"); err != nil; { // again if the outbox's keeper has just renamed a file
 		if err = os.RemoveAll(killed.OutboxDir); err == nil {
-			err = os.CopyFS(killed.OutboxDir, os.DirFS(config.OutboxDir))
+			err = copyFiles(killed.OutboxDir, config.OutboxDir)
 		}
 		if err != nil && ctx.Err() != nil {
 			t.Fatal(err)
@@ -150,7 +150,7 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 
 	retired := killed
 	retired.OutboxDir = filepath.Join(t.TempDir(), "outbox")
-	if err := os.CopyFS(retired.OutboxDir, os.DirFS(killed.OutboxDir)); err != nil {
+	if err := copyFiles(retired.OutboxDir, killed.OutboxDir); err != nil {
 		t.Fatal(err)
 	}
 	killed.Archives = []checkpoint.Source{

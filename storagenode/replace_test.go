@@ -106,11 +106,6 @@ func newWrittenTo(t *testing.T, n int) *writtenTo {
 	t.Cleanup(func() { box.Close() })
 	if w.sub, err = subscriber.New(subscriber.Config{
 		OutboxDir: dir, Incarnation: 1, Shards: shards, Storage: subscriber.FromClient(w.client),
-		OnStop: func(_ string, err error) {
-			if err != nil {
-				t.Errorf("the subscriber stopped: %v", err)
-			}
-		},
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +113,9 @@ func newWrittenTo(t *testing.T, n int) *writtenTo {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = w.sub.Run(ctx)
+		if err := w.sub.Run(ctx); err != nil {
+			t.Errorf("the subscriber stopped: %v", err)
+		}
 	}()
 	t.Cleanup(func() {
 		cancel()

@@ -120,7 +120,7 @@ func openControl(dir string, prot int) (*control, error) {
 	path := filepath.Join(dir, controlName)
 	data, err := files.MapPath(path, pageBytes, prot, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("outbox %s: %w: no control file; no writer has opened it yet", dir, ErrNotFound)
+		return nil, errNoControl(dir)
 	}
 	if err != nil {
 		return nil, err
@@ -134,6 +134,10 @@ func openControl(dir string, prot int) (*control, error) {
 	// Published may be called after Close, so the page stays mapped while c is reachable.
 	runtime.AddCleanup(c, files.Unmap, data)
 	return c, nil
+}
+
+func errNoControl(dir string) error {
+	return fmt.Errorf("outbox %s: %w: no control file; no writer has opened it yet", dir, ErrNotFound)
 }
 
 func createControl(dir string, h header) error {

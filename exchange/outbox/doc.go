@@ -15,7 +15,7 @@
 //	cursor-<name>        one page per reader: everything up to here is done
 //	spare-<number>       a segment being created or recycled; safe to delete
 //
-// Package exchange/subscriber also keeps the files "grant" and "report" there.
+// Package exchange/subscriber also keeps the file "grant" and two sockets there.
 //
 // All integers are little-endian. A file whose length differs from that given here is damaged.
 //
@@ -73,7 +73,11 @@
 //	    80   48  zero
 //	   128    8  value B
 //	   136    8  check word of value B
-//	   144 3952  zero
+//	   144   48  zero
+//	   192    8  the opening that the note is for, 0 for none; stored last
+//	   200    4  length of the note
+//	   204    4  CRC32C of the note
+//	   208 3888  note: a message from the reader to the writer's process, see Reader.SetNote
 //
 // The two values are written in turn, without a sync, so one of them is always intact. The higher intact one counts. If
 // neither is intact, the cursor is damaged. It can be removed, and its reader then starts at the oldest record kept.

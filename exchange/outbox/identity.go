@@ -1,11 +1,11 @@
 package outbox
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
@@ -24,15 +24,22 @@ type Identity struct {
 // Identify reads the identity of the outbox in dir, with or without a writer. The
 // error wraps ErrNotFound while there is none.
 func Identify(dir string) (Identity, error) {
-	c, err := openControl(filepath.Clean(dir), unix.PROT_READ)
+	path := filepath.Join(dir, controlName)
+	page, err := files.ReadPage(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Identity{}, errNoControl(dir)
+	}
 	if err != nil {
 		return Identity{}, err
+	}
+	h, err := readHeader(page)
+	if err != nil {
+		return Identity{}, fmt.Errorf("outbox: %s: %w", path, err)
 	}
 	boot, err := kernel.BootID()
 	if err != nil {
 		return Identity{}, err
 	}
-	h := &c.header
 	return Identity{Cluster: h.cluster, Opening: h.opening, ThisBoot: h.bootID == boot}, nil
 }
 

@@ -126,5 +126,6 @@ func Remove(dir string) error {
 	if err := files.Rename(dir, aside); err != nil {
 		return err
 	}
+	_ = os.RemoveAll(aside) // fails if a subscriber is just creating its socket
 	return os.RemoveAll(aside)
 }

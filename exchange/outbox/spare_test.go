@@ -6,9 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 )
 
@@ -94,21 +92,5 @@ func TestASpareReplacesNoOutbox(t *testing.T) {
 	}
 	if n := readAll(t, openReader(t, dir, "a")); n != 5 {
 		t.Errorf("%d records are left", n)
-	}
-}
-
-func TestARecordFiresWatches(t *testing.T) {
-	dir := t.TempDir()
-	w := open(t, dir, small())
-	watch := dirwatch.New(dir, time.Hour)
-	defer watch.Close()
-	for range 3 {
-		next := watch.Next()
-		publish(t, w, 1)
-		select {
-		case <-next:
-		case <-time.After(time.Minute):
-			t.Fatal("the watch did not fire")
-		}
 	}
 }

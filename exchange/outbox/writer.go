@@ -9,7 +9,6 @@ import (
 	"unsafe"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/bell"
-	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/seal"
 	"github.com/countinghouse/countinghouse/record"
@@ -72,10 +71,7 @@ func Open(dir string, opts Options) (*Writer, error) {
 	return w, nil
 }
 
-func (w *Writer) start() {
-	go w.keeper.run(w.Grown)
-	go w.bell.Relay(w.Published(), RestAfter/4, func() { dirwatch.Fire(w.control.path) })
-}
+func (w *Writer) start() { go w.keeper.run(w.Grown) }
 
 // openWriter opens an outbox whose keeper does not run yet.
 func openWriter(dir string, opts Options) (*Writer, error) {
@@ -119,11 +115,10 @@ func (w *Writer) open() error {
 	return nil
 }
 
-// RestAfter is how long the outbox must be idle before a reader stops polling and waits for Grown or, in another
-// process, for a dirwatch.Watch.
+// RestAfter is how long the outbox must be idle before a reader stops polling and waits to be woken.
 const RestAfter = 100 * time.Millisecond
 
-// Grown is bell.Bell.After. Call it only after seeing no record for RestAfter.
+// Grown is bell.Bell.After. It slows down the next Commit, so call it only a few times per RestAfter.
 func (w *Writer) Grown(global uint64) <-chan struct{} { return w.bell.After(global) }
 
 // lockWriter takes the writer's lock.

@@ -4,40 +4,40 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
+	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // FollowerConfig configures a Follower.
 type FollowerConfig struct {
-	// OutboxDir is the outbox's directory; its writer has opened it and made the
-	// senders' cursors.
-	OutboxDir string
-	// Opening is outbox.Writer.Opening. Reports for another one are ignored.
-	Opening uint64
-	Shards  *client.Map
-	// Published returns the last published global sequence number.
-	Published func() uint64
+	// Outbox is the exchange's outbox, with a cursor for each shard.
+	Outbox *outbox.Writer
+	Shards *client.Map
 	// Lost is Config.Lost.
 	Lost func() uint64
-	// External means that another process delivers the records, so Run polls for its reports.
-	External bool
-	// OnStop, if set, is called once with what the other process reports.
-	OnStop func(shard string, err error)
+	// OnStop, if set, is called with the reason why delivery has stopped for good.
+	OnStop func(err error)
+	// Log receives messages for operators. Default: nothing is logged.
+	Log *slog.Logger
 }
 
-// Follower tells an exchange which records are durable, by reading the senders' memory-mapped
-// cursors. Its methods are safe for concurrent use; call Run only once.
+// Follower is the exchange's side of delivery. From the senders' memory-mapped cursors it learns which records are
+// durable, and why a sender has stopped. Its methods are safe for concurrent use; call Run exactly once.
 type Follower struct {
 	config  FollowerConfig
 	senders atomic.Pointer[[]senderView] // in the order of the shard map, then as added
+	socket  *wakeup.Socket
+	recheck time.Duration
 	whole   watermark
 	waits   chan struct{} // signalled when there is a new waiter
 	delay   atomic.Pointer[delay]
@@ -59,12 +59,19 @@ type delay struct {
 
 // NewFollower opens views of the senders' cursors.
 func NewFollower(c FollowerConfig) (*Follower, error) {
-	f := &Follower{config: c, waits: make(chan struct{}, 1)}
+	if c.Log == nil {
+		c.Log = slog.New(slog.DiscardHandler)
+	}
+	f := &Follower{config: c, recheck: recheckEvery, waits: make(chan struct{}, 1)}
 	f.senders.Store(new([]senderView))
 	for i := range c.Shards.Shards {
 		if err := f.Add(c.Shards.Shards[i].Name); err != nil {
 			return nil, err
 		}
+	}
+	var err error
+	if f.socket, err = wakeup.Open(c.Outbox.Dir(), exchangeSocket, subscriberSocket, c.Log); err != nil {
+		return nil, fmt.Errorf("subscriber: %w", err)
 	}
 	return f, nil
 }
@@ -79,7 +86,7 @@ func (f *Follower) Add(shard string) error {
 			return nil
 		}
 	}
-	v, err := outbox.ViewCursor(f.config.OutboxDir, CursorName(shard))
+	v, err := outbox.ViewCursor(f.config.Outbox.Dir(), CursorName(shard))
 	if err != nil {
 		return fmt.Errorf("subscriber: shard %s: %w", shard, err)
 	}
@@ -91,9 +98,8 @@ func (f *Follower) Add(shard string) error {
 	return nil
 }
 
-// Poll wakes the waiters whose records have become durable. Run polls it while there are
-// waiters; an in-process subscriber calls it whenever a cursor moves.
-func (f *Follower) Poll() {
+// poll wakes the waiters whose records have become durable.
+func (f *Follower) poll() {
 	senders := *f.senders.Load()
 	lowest := senders[0].cursor.GlobalSeq()
 	for _, sd := range senders[1:] {
@@ -102,71 +108,72 @@ func (f *Follower) Poll() {
 	f.whole.raise(lowest)
 }
 
-// Run follows the cursors until ctx is done. Without waiters it only polls for reports.
+// calmFor is how long a Follower without waiters ignores the senders after they have woken it. They move their cursors
+// thousands of times a second. A report is noticed at most this much later.
+const calmFor = 10 * time.Millisecond
+
+// Run follows the cursors, and wakes the subscriber for new records, until ctx is done.
 func (f *Follower) Run(ctx context.Context) {
 	defer f.whole.fail(ErrStopped)
-	next := func() <-chan struct{} { return nil }
-	if f.config.External {
-		changes := dirwatch.New(f.config.OutboxDir, recheckEvery)
-		defer changes.Close()
-		next = changes.Next
-	}
-	for changed := next(); ; {
-		select {
-		case <-ctx.Done():
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := f.follow(ctx); err != nil {
+			f.Stopped(err)
+		}
+	})
+	f.announce(ctx)
+	f.socket.Close()
+	running.Wait()
+}
+
+// announce wakes the subscriber for new records: at once after a pause, and otherwise often enough that no sender rests.
+// So a busy writer pays for no wake-up.
+func (f *Follower) announce(ctx context.Context) {
+	for {
+		published := f.config.Outbox.Published()
+		f.socket.Wake()
+		if !sleep.For(ctx, outbox.RestAfter/4) {
 			return
-		case <-changed:
-			if changed = next(); f.reported() {
+		}
+		for f.config.Outbox.Published() == published {
+			if !sleep.Until(ctx, f.config.Outbox.Grown(published)) {
 				return
 			}
-		case <-f.waits:
-			f.follow(ctx, changed)
 		}
 	}
 }
 
-// follow polls the cursors until no waiter is left or it is time to check for a report.
-func (f *Follower) follow(ctx context.Context, until <-chan struct{}) {
-	pause, last := pollMin, f.whole.load()
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	for f.whole.waited() {
-		select {
-		case <-ctx.Done():
-			return
-		case <-until:
-			f.wake()
-			return
-		case <-timer.C:
+// follow returns why delivery has stopped for good, or nil when ctx is done.
+func (f *Follower) follow(ctx context.Context) error {
+	opening := f.config.Outbox.Opening()
+	for woken := false; ctx.Err() == nil; woken = f.socket.Wait(f.recheck) {
+		f.poll()
+		for _, sd := range *f.senders.Load() {
+			if report := sd.cursor.Note(opening); len(report) > 0 {
+				return reportedError(report)
+			}
 		}
-		f.Poll()
-		if now := f.whole.load(); now > last {
-			pause, last = pollMin, now
-		} else {
-			pause = min(2*pause, pollMax)
+		if woken && f.whole.waiters() == 0 {
+			select {
+			case <-ctx.Done():
+			case <-f.waits:
+			case <-time.After(calmFor):
+			}
 		}
-		timer.Reset(pause)
 	}
+	return nil
 }
 
-func (f *Follower) wake() {
+// hurry is called for each new waiter. For a lone one it wakes the senders, whose next poll may be a millisecond away.
+// With more, the senders are busy anyway.
+func (f *Follower) hurry() {
+	if f.whole.waiters() == 1 {
+		f.socket.Wake()
+	}
 	select {
 	case f.waits <- struct{}{}:
 	default:
 	}
-}
-
-// reported looks for a report, and ends all waits if there is one.
-func (f *Follower) reported() bool {
-	if f.whole.failure() != nil {
-		return true
-	}
-	r, err := readReport(f.config.OutboxDir)
-	if err != nil || r.Opening != f.config.Opening {
-		return false // no report, or a stale or unreadable one; check again later
-	}
-	f.Stopped(r.Shard, r.cause())
-	return true
 }
 
 // Delayed records, for the statistics, why delivery cannot start yet and the time of each
@@ -184,35 +191,35 @@ func (f *Follower) Delayed(err error, oldest map[string]int64) {
 	f.delay.Store(d)
 }
 
-// Stopped fails all waits because a sender has stopped for good, and calls OnStop. Waits for records that are already
+// Stopped fails all waits because delivery has stopped for good, and calls OnStop. Waits for records that are already
 // durable succeed.
-func (f *Follower) Stopped(shard string, err error) {
-	f.Poll()
+func (f *Follower) Stopped(err error) {
+	f.poll()
 	f.whole.fail(err)
 	if f.config.OnStop != nil {
-		f.config.OnStop(shard, err)
+		f.config.OnStop(err)
 	}
 }
 
 // Durable returns the global sequence number up to which every record of every shard is
 // durable on a quorum.
 func (f *Follower) Durable() uint64 {
-	f.Poll()
+	f.poll()
 	return f.whole.load()
 }
 
 // OnDurable calls done once Durable reaches global, or with an error if it will not while
-// this exchange runs. The call may come up to a millisecond after the cursors have moved.
+// this exchange runs.
 func (f *Follower) OnDurable(global uint64, done func(error)) {
-	f.Poll()
+	f.poll()
 	f.whole.notify(global, done)
-	f.wake()
+	f.hurry()
 }
 
 // WaitDurable returns when OnDurable would call, or with an error when ctx ends.
 func (f *Follower) WaitDurable(ctx context.Context, global uint64) error {
-	f.Poll()
-	if err := f.whole.waitAnd(ctx, global, f.wake); err != nil {
+	f.poll()
+	if err := f.whole.waitAnd(ctx, global, f.hurry); err != nil {
 		return fmt.Errorf("subscriber: record %d: %w", global, err)
 	}
 	return nil
@@ -221,7 +228,7 @@ func (f *Follower) WaitDurable(ctx context.Context, global uint64) error {
 // WaitDrained returns when everything that was published before the call is
 // durable on a quorum of its shard, or with an error when ctx ends.
 func (f *Follower) WaitDrained(ctx context.Context) error {
-	return f.WaitDurable(ctx, f.config.Published())
+	return f.WaitDurable(ctx, f.config.Outbox.Published())
 }
 
 // Senders returns the cursor and lag of each sender.
@@ -230,7 +237,7 @@ func (f *Follower) Senders() []Stats {
 	all := make([]Stats, len(senders))
 	for i, sd := range senders {
 		s := Stats{Shard: sd.shard, State: StateExternal, Cursor: sd.cursor.GlobalSeq()}
-		if published := f.config.Published(); published > s.Cursor {
+		if published := f.config.Outbox.Published(); published > s.Cursor {
 			s.LagRecords = published - s.Cursor
 		}
 		if d := f.delay.Load(); d != nil {

@@ -4,25 +4,25 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// An exchange and its subscriber communicate through these files in the outbox's directory.
-// Both expire when a writer reopens the outbox, as it must after a reboot.
+// Names in the outbox's directory.
 const (
-	grantName      = "grant"
-	reportName     = "report"
-	handoverFormat = 1
+	grantName        = "grant"
+	exchangeSocket   = "wake-exchange"   // a cursor has moved, or has a report
+	subscriberSocket = "wake-subscriber" // there are new records
 )
+
+const grantFormat = 1
 
 // Grant states that an exchange has fenced all earlier writers, and that its outbox may be
 // delivered under its incarnation.
@@ -42,7 +42,7 @@ type Grant struct {
 
 // NewGrant returns the grant for an opening of an outbox.
 func NewGrant(m *client.Map, opening, incarnation uint64, known Known) *Grant {
-	return &Grant{Format: handoverFormat, Cluster: m.Cluster, Opening: opening, Incarnation: incarnation, Shards: streamsOf(m), Known: known}
+	return &Grant{Format: grantFormat, Cluster: m.Cluster, Opening: opening, Incarnation: incarnation, Shards: streamsOf(m), Known: known}
 }
 
 func streamsOf(m *client.Map) map[string][]string {
@@ -54,13 +54,32 @@ func streamsOf(m *client.Map) map[string][]string {
 }
 
 // Write puts the grant into the outbox's directory.
-func (g *Grant) Write(dir string) error { return replace(dir, grantName, g) }
+func (g *Grant) Write(dir string) error {
+	b, err := json.MarshalIndent(g, "", "  ")
+	if err == nil {
+		err = atomicfile.WriteUnsynced(filepath.Join(dir, grantName), append(b, '\n'), 0o644)
+	}
+	if err != nil {
+		return fmt.Errorf("subscriber: %s: %w", grantName, err)
+	}
+	return nil
+}
 
 // ReadGrant reads the grant in the outbox's directory. The error wraps
 // fs.ErrNotExist when there is none.
 func ReadGrant(dir string) (*Grant, error) {
-	g := &Grant{}
-	return g, load(dir, grantName, g, &g.Format)
+	path, g := filepath.Join(dir, grantName), &Grant{}
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("subscriber: %w", err)
+	}
+	if err := json.Unmarshal(b, g); err != nil {
+		return nil, fmt.Errorf("subscriber: %s: %w", path, err)
+	}
+	if g.Format != grantFormat {
+		return nil, fmt.Errorf("subscriber: %s: format %d; this build reads %d", path, g.Format, grantFormat)
+	}
+	return g, nil
 }
 
 // Fits returns an error if m assigns one of the exchange's streams to another shard or to none. m may
@@ -80,79 +99,32 @@ func (g *Grant) Fits(m *client.Map) error {
 // ErrOtherShards means that exchange and subscriber were given different maps.
 var ErrOtherShards = errors.New("the shard map is not the exchange's")
 
-// Report tells the exchange that a sender has stopped for good, so trading must stop.
-type Report struct {
-	Format  int       `json:"format"`  // 1
-	Opening uint64    `json:"opening"` // of the grant under which it happened
-	Shard   string    `json:"shard"`
-	Kind    string    `json:"kind"` // as in reportKinds
-	Error   string    `json:"error"`
-	Time    time.Time `json:"time"`
-}
+// A report tells the exchange that a sender has stopped for good, so trading must stop. It is the note in the sender's
+// cursor: one byte, whose bit i is set if the error wraps reportKinds[i], and the error's text.
+var reportKinds = [...]error{ErrFenced, ErrDiverged, ErrMissing, ErrOutbox, outbox.ErrDamaged}
 
-var reportKinds = map[string]error{"fenced": ErrFenced, "diverged": ErrDiverged, "missing": ErrMissing, "outbox": ErrOutbox}
-
-// newReport returns the report of an error, nil for one that is not the exchange's
-// concern.
-func newReport(opening uint64, shard string, err error) *Report {
-	for kind, target := range reportKinds {
-		if errors.Is(err, target) {
-			return &Report{Format: handoverFormat, Opening: opening, Shard: shard, Kind: kind, Error: err.Error(), Time: time.Now().UTC()}
+func encodeReport(err error) []byte {
+	var kinds byte
+	for i, kind := range reportKinds {
+		if errors.Is(err, kind) {
+			kinds |= 1 << i
 		}
 	}
-	return nil
+	text := err.Error()
+	if most := outbox.NoteMax - 1; len(text) > most { // keep the end, which has the remedy
+		const gap = " [...] "
+		half := (most - len(gap)) / 2
+		text = strings.ToValidUTF8(text[:half]+gap+text[len(text)-half:], "")
+	}
+	return append([]byte{kinds}, text...)
 }
 
-// cause returns the error that is reported.
-func (r *Report) cause() error {
-	kind := reportKinds[r.Kind]
-	if kind == nil {
-		kind = ErrOutbox
-	}
-	return reportedError{kind: kind, text: r.Error}
-}
+// reportedError is a report as an error. It is not empty.
+type reportedError string
 
-// reportedError carries the text of another process's error.
-type reportedError struct {
-	kind error
-	text string
-}
+func (e reportedError) Error() string { return string(e[1:]) }
 
-func (e reportedError) Error() string { return "the subscriber process reports: " + e.text }
-func (e reportedError) Unwrap() error { return e.kind }
-
-func (r *Report) write(dir string) error { return replace(dir, reportName, r) }
-
-func readReport(dir string) (*Report, error) {
-	r := &Report{}
-	return r, load(dir, reportName, r, &r.Format)
-}
-
-func replace(dir, name string, v any) error {
-	b, err := json.MarshalIndent(v, "", "  ")
-	if err != nil {
-		return fmt.Errorf("subscriber: %s: %w", name, err)
-	}
-	if err := atomicfile.WriteUnsynced(filepath.Join(dir, name), append(b, '\n'), 0o644); err != nil {
-		return fmt.Errorf("subscriber: %s: %w", name, err)
-	}
-	return nil
-}
-
-func load(dir, name string, v any, format *int) error {
-	path := filepath.Join(dir, name)
-	b, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err == nil {
-		err = json.Unmarshal(b, v)
-	}
-	if err == nil && *format != handoverFormat {
-		err = fmt.Errorf("format %d; this build reads %d", *format, handoverFormat)
-	}
-	if err != nil {
-		return fmt.Errorf("subscriber: %s: %w", path, err)
-	}
-	return nil
+func (e reportedError) Is(target error) bool {
+	i := slices.Index(reportKinds[:], target)
+	return i >= 0 && e[0]>>i&1 != 0
 }

@@ -255,38 +255,15 @@ func (sd *sender) rests(active time.Time) bool {
 		sd.reader.Position() == sd.reader.Published()
 }
 
-// rest blocks until there is a new record, or until the next check of the shard is due.
-func (sd *sender) rest(ctx context.Context) error {
-	grown := sd.grown(sd.reader.Position())
-	if sd.reader.Published() > sd.reader.Position() {
-		return nil
-	}
-	timer := time.NewTimer(time.Until(sd.lookAt))
-	defer timer.Stop()
-	var answers chan answer
-	if sd.link != nil {
-		answers = sd.link.answers // reports a broken stream
-	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case a := <-answers:
-		return sd.takeAnswer(a)
-	case <-grown:
-	case <-timer.C:
-	}
-	return nil
-}
-
-// wait blocks until an answer arrives, pause has passed or a group's linger time is over. If a
+// wait blocks until an answer arrives, grown is closed, pause has passed or a group's linger time is over. If a
 // full group is blocked, it waits only for an answer; the watch timer guarantees one.
-func (sd *sender) wait(ctx context.Context, pause time.Duration, blocked bool) error {
+func (sd *sender) wait(ctx context.Context, pause time.Duration, blocked bool, grown <-chan struct{}) error {
 	var answers chan answer
 	if sd.link != nil {
 		answers = sd.link.answers
 	}
 	if blocked {
-		pause = sd.options.AckTimeout
+		pause, grown = sd.options.AckTimeout, nil
 	}
 	if sd.inFlight() < sd.options.Window {
 		if d, ok := sd.batcher.untilDue(time.Now()); ok {
@@ -302,7 +279,8 @@ func (sd *sender) wait(ctx context.Context, pause time.Duration, blocked bool) e
 		err := sd.takeAnswer(a)
 		sd.moveCursor()
 		return err
+	case <-grown:
 	case <-timer.C:
-		return nil
 	}
+	return nil
 }

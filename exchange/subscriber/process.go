@@ -14,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
+	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -22,8 +23,8 @@ const (
 	// recheckEvery is how often a Process or Follower checks the outbox's directory and the shard map without a
 	// notification.
 	recheckEvery = time.Second
-	// cursorRetry is how long a Process waits for a cursor that somebody else has open.
-	cursorRetry = 50 * time.Millisecond
+	// retryPause is how long a Process waits after its senders could not start.
+	retryPause = 50 * time.Millisecond
 	// waitLogEvery is how often a waiting Process repeats its log message.
 	waitLogEvery = 30 * time.Second
 )
@@ -37,18 +38,13 @@ type ProcessConfig struct {
 	// Storage reaches the shards; see FromClient.
 	Storage Storage
 	Options Options
-	// Hold is the outbox's subscriber lock, if the exchange itself has taken it. Otherwise the
-	// Process takes it.
+	// Hold is the outbox's subscriber lock, if the caller has taken it already. The Process then serves no other
+	// outbox in that directory.
 	Hold *outbox.Hold
-	// OnMoved, Grown and Lost are those of Config.
-	OnMoved func()
-	Grown   func(global uint64) <-chan struct{}
-	Lost    func() uint64
+	// Lost is Config.Lost.
+	Lost func() uint64
 	// Waiting, if set, gives the metrics of the senders while there are none.
 	Waiting prometheus.Collector
-	// OnStop is called if a sender stops for good for a reason that must stop the exchange. By default the reason is
-	// written to the report file, which the exchange's Follower reads.
-	OnStop func(shard string, err error)
 	// Log receives messages for operators. Default: nothing is logged.
 	Log *slog.Logger
 }
@@ -59,13 +55,12 @@ type ProcessConfig struct {
 type Process struct {
 	config  ProcessConfig
 	changes *dirwatch.Watch // of the outbox; set by Run
+	recheck time.Duration
 	hold    *outbox.Hold
 	failed  outbox.Identity // the opening of the outbox in which the senders stopped for good
 	cause   error           // valid with failed
 
 	current atomic.Pointer[Subscriber] // nil while it waits, except after all senders have stopped for good
-
-	reporting sync.Mutex // held while a sender writes its report, since several stop at once
 
 	mu       sync.Mutex
 	reason   string // why it waits; empty while it delivers
@@ -81,7 +76,7 @@ func NewProcess(c ProcessConfig) (*Process, error) {
 	if err := probe.complete(); err != nil {
 		return nil, err
 	}
-	return &Process{config: c, hold: c.Hold, reason: "not started"}, nil
+	return &Process{config: c, recheck: recheckEvery, hold: c.Hold, reason: "not started"}, nil
 }
 
 // Run delivers records until ctx is done, and then returns nil. It fails if another process
@@ -89,7 +84,7 @@ func NewProcess(c ProcessConfig) (*Process, error) {
 // map belong to different exchanges (outbox.ErrWrongCluster, ErrOtherShards).
 func (p *Process) Run(ctx context.Context) error {
 	defer p.release()
-	p.changes = dirwatch.New(p.config.OutboxDir, recheckEvery)
+	p.changes = dirwatch.New(p.config.OutboxDir, p.recheck)
 	defer p.changes.Close()
 	for {
 		grant, err := p.await(ctx)
@@ -131,14 +126,10 @@ func (p *Process) await(ctx context.Context) (*Grant, error) {
 	}
 }
 
-// inside reports whether the exchange is in this process. It never reopens its outbox while it runs, so its grant does
-// not expire.
-func (p *Process) inside() bool { return p.config.Hold != nil }
-
 // look returns a usable grant, or the reason to keep waiting.
 func (p *Process) look() (grant *Grant, waits string, err error) {
 	dir := p.config.OutboxDir
-	if p.inside() && !p.hold.Valid() {
+	if lent := p.config.Hold; lent != nil && !lent.Valid() {
 		return nil, "", fmt.Errorf("%w: the directory %s is not the one that the exchange has opened", ErrOutbox, dir)
 	}
 	id, err := outbox.Identify(dir)
@@ -202,28 +193,32 @@ func (p *Process) Waits() string {
 func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	socket, err := wakeup.Open(p.config.OutboxDir, subscriberSocket, exchangeSocket, p.config.Log)
+	if err != nil {
+		return p.retry(ctx, err)
+	}
+	defer socket.Close()
+	socket.Wake() // an earlier process may have died between moving a cursor and saying so
 	c := Config{
 		OutboxDir: p.config.OutboxDir, Incarnation: grant.Incarnation, Shards: p.config.Storage.Shards(), Storage: p.config.Storage,
-		Options: p.config.Options, Known: grant.Known, OnMoved: p.config.OnMoved, Grown: p.config.Grown, Lost: p.config.Lost,
-		OnStop: func(shard string, err error) { p.senderStopped(grant, shard, err, cancel) }, Log: p.config.Log,
-	}
-	if c.Grown == nil && p.changes.Prompt() {
-		c.Grown = func(uint64) <-chan struct{} { return p.changes.Next() }
+		Options: p.config.Options, Known: grant.Known, OnMoved: func() { socket.Wake() }, Grown: socket.Next,
+		Lost: p.config.Lost, Log: p.config.Log,
+		onStop: func(sd *sender, err error) { p.senderStopped(grant, socket, sd, err, cancel) },
 	}
 	s, err := New(c)
-	switch {
-	case err != nil && p.inside() && !errors.Is(err, outbox.ErrCursorInUse):
-		return err
-	case err != nil: // for example, a starting or just killed exchange still holds a cursor
-		p.noteWaiting(err.Error())
-		sleep.For(ctx, cursorRetry)
-		return nil
+	if err != nil { // for example, a starting or just killed exchange still holds a cursor
+		return p.retry(ctx, err)
 	}
 	p.current.Store(s)
 	p.noteWaiting("")
 	p.config.Log.Info("delivering", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.senders[0].reader.Published())
 	var watching sync.WaitGroup
-	watching.Go(func() { p.watch(ctx, grant, len(c.Shards.Shards), cancel) })
+	watching.Go(func() { p.watch(ctx, grant, socket, len(c.Shards.Shards), cancel) })
+	watching.Go(func() {
+		for ctx.Err() == nil {
+			socket.Broadcast(p.recheck)
+		}
+	})
 	err = s.Run(ctx)
 	id, unknown := outbox.Identify(p.config.OutboxDir)
 	cause := context.Cause(ctx)
@@ -235,10 +230,18 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 		p.current.Store(nil)
 	}
 	cancel(nil)
+	socket.Close()
 	watching.Wait()
 	if errors.Is(cause, ErrSuperseded) {
 		return cause
 	}
+	return nil
+}
+
+// retry notes why the senders cannot start, and pauses.
+func (p *Process) retry(ctx context.Context, why error) error {
+	p.noteWaiting(why.Error())
+	sleep.For(ctx, retryPause)
 	return nil
 }
 
@@ -250,7 +253,7 @@ var (
 
 // watch stops delivery when the grant expires or a shard is added. Delivery then restarts with
 // a sender for each shard.
-func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel context.CancelCauseFunc) {
+func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket, shards int, cancel context.CancelCauseFunc) {
 	var changed <-chan struct{}
 	for ; ctx.Err() == nil; sleep.Until(ctx, changed) {
 		changed = p.changes.Next()
@@ -259,11 +262,7 @@ func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel co
 			cancel(errNewShard)
 			return
 		}
-		if p.inside() {
-			continue
-		}
-		id, err := outbox.Identify(p.config.OutboxDir)
-		if errors.Is(err, outbox.ErrNotFound) || err == nil && (id.Opening != grant.Opening || !p.hold.Valid()) {
+		if p.expired(grant, socket) {
 			p.config.Log.Info("the grant has expired: the exchange is restarting", "incarnation", grant.Incarnation)
 			cancel(errGrantVoid)
 			return
@@ -271,10 +270,20 @@ func (p *Process) watch(ctx context.Context, grant *Grant, shards int, cancel co
 	}
 }
 
-// senderStopped tells the exchange why a sender stopped for good, unless the exchange's own
-// restart fenced the sender.
-func (p *Process) senderStopped(grant *Grant, shard string, err error, cancel context.CancelCauseFunc) {
-	log := p.config.Log.With("shard", shard, "error", err)
+// expired reports whether the outbox was opened again, or is gone together with its exchange. If it was moved or deleted
+// under a running exchange, the senders deliver what they still can.
+func (p *Process) expired(grant *Grant, socket *wakeup.Socket) bool {
+	id, err := outbox.Identify(p.config.OutboxDir)
+	if errors.Is(err, outbox.ErrNotFound) || err == nil && !p.hold.Valid() {
+		return !socket.Wake()
+	}
+	return err == nil && id.Opening != grant.Opening
+}
+
+// senderStopped reports why a sender has stopped for good. If the exchange's own restart has fenced it, nobody reads the
+// report, because that is for an earlier opening.
+func (p *Process) senderStopped(grant *Grant, socket *wakeup.Socket, sd *sender, err error, cancel context.CancelCauseFunc) {
+	log := p.config.Log.With("shard", sd.shard, "error", err)
 	switch {
 	case errors.Is(err, ErrSuperseded):
 		cancel(err)
@@ -284,23 +293,13 @@ func (p *Process) senderStopped(grant *Grant, shard string, err error, cancel co
 		cancel(errNextTenure)
 		return
 	}
-	id, unknown := outbox.Identify(p.config.OutboxDir)
-	if !p.inside() && (unknown != nil || id.Opening != grant.Opening || !p.hold.Valid()) {
+	sd.reader.SetNote(grant.Opening, encodeReport(err))
+	socket.Wake()
+	if p.expired(grant, socket) {
 		log.Info("fenced by the exchange's start")
 		return
 	}
 	log.Error("the shard sender has stopped; the exchange is notified and stops too")
-	if p.config.OnStop != nil {
-		p.config.OnStop(shard, err)
-		return
-	}
-	p.reporting.Lock()
-	defer p.reporting.Unlock()
-	if r := newReport(grant.Opening, shard, err); r != nil {
-		if err := r.write(p.config.OutboxDir); err != nil {
-			log.Error("notifying the exchange failed", "because", err)
-		}
-	}
 }
 
 // Stats returns the statistics of all senders together, false while there are no senders.

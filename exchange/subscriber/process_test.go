@@ -9,15 +9,18 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -29,12 +32,15 @@ type running struct {
 	done   chan error
 }
 
-func (r *rig) carry() *running {
+func (r *rig) carry() *running { return r.carryRechecking(recheckEvery) }
+
+func (r *rig) carryRechecking(every time.Duration) *running {
 	r.t.Helper()
 	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: testMap(), Storage: r.fake, Options: r.options})
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	p.recheck = every
 	ctx, cancel := context.WithCancel(context.Background())
 	run := &running{t: r.t, p: p, cancel: cancel, done: make(chan error, 1)}
 	ended := make(chan struct{})
@@ -95,25 +101,44 @@ func (r *rig) grant(incarnation uint64) {
 	}
 }
 
-func (r *rig) follow(onStop func(string, error)) *Follower {
+func (r *rig) follow(onStop func(error)) *Follower { return r.followRechecking(recheckEvery, onStop) }
+
+func (r *rig) followRechecking(every time.Duration, onStop func(error)) *Follower {
 	r.t.Helper()
-	f, err := NewFollower(FollowerConfig{
-		OutboxDir: r.dir, Opening: r.writer.Opening(), Shards: testMap(), Published: r.writer.Published, External: true, OnStop: onStop,
-	})
+	if r.unfollow != nil { // an exchange has one follower
+		r.unfollow()
+	}
+	f, err := NewFollower(FollowerConfig{Outbox: r.writer, Shards: testMap(), OnStop: onStop})
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	f.recheck = every
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		f.Run(ctx)
 	}()
-	r.t.Cleanup(func() {
+	r.unfollow = func() {
 		cancel()
 		<-ended
-	})
+	}
+	r.t.Cleanup(r.unfollow)
 	return f
+}
+
+// mustHaveNoReport fails if a sender has left a report for the writer's opening.
+func (r *rig) mustHaveNoReport() {
+	r.t.Helper()
+	for _, name := range CursorNames(testMap()) {
+		v, err := outbox.ViewCursor(r.dir, name)
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		if report := v.Note(r.writer.Opening()); report != nil {
+			r.t.Errorf("%s has a report: %q", name, report)
+		}
+	}
 }
 
 func (r *rig) mustDrain(f *Follower) {
@@ -209,9 +234,7 @@ func TestALaterProcessFencesAnEarlierOne(t *testing.T) {
 	}
 	r.mustDrain(r.follow(nil))
 	r.compare()
-	if _, err := readReport(other.dir); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the exchange was told: %v", err)
-	}
+	other.mustHaveNoReport()
 	if err := late.stop(); err != nil {
 		t.Error(err)
 	}
@@ -259,7 +282,7 @@ func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 	r.fence(1)
 	r.grant(1)
 	reported := make(chan error, 1)
-	f := r.follow(func(_ string, err error) { reported <- err })
+	f := r.follow(func(err error) { reported <- err })
 	run := r.carry()
 	r.publish("A")
 	r.mustDrain(f)
@@ -269,7 +292,7 @@ func TestTheExchangeHearsThatItIsFenced(t *testing.T) {
 	if !errors.Is(err, ErrFenced) {
 		t.Fatalf("waiting for a fenced record ended with %v", err)
 	}
-	if err := <-reported; !errors.Is(err, ErrFenced) || !strings.Contains(err.Error(), "the subscriber process reports") {
+	if err := <-reported; !errors.Is(err, ErrFenced) || !strings.Contains(err.Error(), "it has incarnation 5") {
 		t.Errorf("the exchange was told %v", err)
 	}
 	if s := f.Stats(); s.State != StateFenced || s.LagRecords != 2 {
@@ -296,10 +319,8 @@ func TestTheOwnStartIsNoFence(t *testing.T) {
 	r.fence(2)
 	r.publish("A", "C")
 	r.grant(2)
-	r.mustDrain(r.follow(func(_ string, err error) { t.Errorf("told %v", err) }))
-	if _, err := readReport(r.dir); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("there is a report: %v", err)
-	}
+	r.mustDrain(r.follow(func(err error) { t.Errorf("told %v", err) }))
+	r.mustHaveNoReport()
 	r.compare()
 }
 
@@ -366,7 +387,7 @@ func TestTheNextTerm(t *testing.T) {
 
 func TestAFollowerEndsItsWaits(t *testing.T) {
 	r := newRig(t)
-	f, err := NewFollower(FollowerConfig{OutboxDir: r.dir, Opening: 1, Shards: testMap(), Published: r.writer.Published, Lost: func() uint64 { return 3 }})
+	f, err := NewFollower(FollowerConfig{Outbox: r.writer, Shards: testMap(), Lost: func() uint64 { return 3 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -426,30 +447,89 @@ func TestACursorIsReleasedLate(t *testing.T) {
 	}
 }
 
-// The exchange is told even if all senders are fenced at the same time.
-func TestSendersReportAtOnce(t *testing.T) {
+// The exchange is told even if no file can be created, and if nobody waits for a record.
+func TestAReportNeedsNoNewFile(t *testing.T) {
 	r := newRig(t)
-	var log strings.Builder
-	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: testMap(), Storage: r.fake, Log: slog.New(slog.NewTextHandler(&log, nil))})
-	if err != nil {
+	r.fence(1)
+	r.grant(1)
+	reported := make(chan error, 1)
+	f := r.follow(func(err error) { reported <- err })
+	r.carry()
+	r.publish("A", "C")
+	r.mustDrain(f)
+	before := r.fileNames()
+	r.fence(5)
+	r.publish("A", "C") // both senders stop at once
+	if err := <-reported; !errors.Is(err, ErrFenced) || errors.Is(err, ErrDiverged) {
+		t.Errorf("the exchange was told %v", err)
+	}
+	for _, name := range r.fileNames() {
+		if !slices.Contains(before, name) {
+			t.Errorf("%s is new", name)
+		}
+	}
+}
+
+// fileNames lists the outbox's directory, without the segments.
+func (r *rig) fileNames() []string {
+	r.t.Helper()
+	names, err := filepath.Glob(filepath.Join(r.dir, "[^s]*"))
+	if err != nil || len(names) == 0 {
+		r.t.Fatal(names, err)
+	}
+	return names
+}
+
+// Records, cursors and reports reach the other side without any timer.
+func TestBothSidesWakeEachOther(t *testing.T) {
+	const never = 1000 * time.Hour
+	r := newRig(t)
+	r.options.AckTimeout = time.Hour
+	r.fence(1)
+	r.grant(1)
+	reported := make(chan error, 1)
+	f := r.followRechecking(never, func(err error) { reported <- err })
+	r.carryRechecking(never)
+	for _, pause := range []time.Duration{0, calmFor / 2, outbox.RestAfter - time.Millisecond, outbox.RestAfter, 2 * outbox.RestAfter} {
+		time.Sleep(pause) // after RestAfter, the senders rest
+		r.publish("A")
+		r.mustDrain(f)
+	}
+	r.fence(5)
+	r.publish("A")
+	if err := <-reported; !errors.Is(err, ErrFenced) {
+		t.Errorf("the exchange was told %v", err)
+	}
+}
+
+func TestALongReportKeepsBothEnds(t *testing.T) {
+	report := encodeReport(fmt.Errorf("%w: %w: %s: restore the shard", ErrOutbox, outbox.ErrDamaged, strings.Repeat("é", 5000)))
+	var err error = reportedError(report)
+	if len(report) > outbox.NoteMax || !errors.Is(err, ErrOutbox) || !errors.Is(err, outbox.ErrDamaged) || errors.Is(err, ErrFenced) ||
+		!strings.HasPrefix(err.Error(), ErrOutbox.Error()) || !strings.HasSuffix(err.Error(), "restore the shard") || !utf8.ValidString(err.Error()) {
+		t.Errorf("%d bytes: %v", len(report), err)
+	}
+}
+
+// An outbox that is deleted under a running exchange is delivered as far as possible, and released when the exchange ends.
+func TestADeletedOutboxIsDeliveredWhileItsExchangeRuns(t *testing.T) {
+	r := newRig(t)
+	r.fence(1)
+	r.grant(1)
+	f := r.follow(nil)
+	run := r.carryRechecking(time.Millisecond)
+	r.publish("A", "C")
+	r.mustDrain(f)
+	if err := outbox.Remove(r.dir); err != nil {
 		t.Fatal(err)
 	}
-	defer p.release()
-	r.grant(1)
-	g, waits, err := p.look()
-	if g == nil {
-		t.Fatal(waits, err)
+	for range 50 {
+		r.publish("A", "C")
+		r.mustDrain(f)
 	}
-	var senders sync.WaitGroup
-	for i := range 16 {
-		senders.Go(func() {
-			p.senderStopped(g, "s1", fmt.Errorf("%w%s", ErrFenced, strings.Repeat(".", 500*i)), func(error) {})
-		})
-	}
-	senders.Wait()
-	if reported, err := readReport(r.dir); err != nil || !errors.Is(reported.cause(), ErrFenced) || strings.Contains(log.String(), "notifying the exchange failed") {
-		t.Errorf("the report is %.80v, %v; the log has %d failures", reported, err, strings.Count(log.String(), "notifying the exchange failed"))
-	}
+	r.compare()
+	r.unfollow()
+	run.awaitWord("has not created the outbox")
 }
 
 func TestHandoverFilesThatAreNone(t *testing.T) {
@@ -497,12 +577,13 @@ func TestTheFirstLookEndsWhereEverythingIsKnownToBeHeld(t *testing.T) {
 // An idle sender does not poll, and misses no record.
 func TestASenderRestsUntilThereIsARecord(t *testing.T) {
 	r := newRig(t)
-	rests := make(chan uint64, 1000)
+	r.options.AckTimeout = time.Hour
+	var polls atomic.Int64
 	s, err := New(Config{
 		OutboxDir: r.dir, Incarnation: 1, Shards: testMap(), Storage: r.fake, Options: r.options,
-		Grown: func(global uint64) <-chan struct{} {
-			rests <- global
-			return r.writer.Grown(global)
+		Grown: func() <-chan struct{} {
+			polls.Add(1)
+			return r.writer.Grown(r.writer.Published())
 		},
 	})
 	if err != nil {
@@ -511,8 +592,11 @@ func TestASenderRestsUntilThereIsARecord(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
-	for n := range uint64(3) {
-		for <-rests != n {
+	for range 3 {
+		for limit, last := bounded(t), int64(0); last == 0 || polls.Load() != last; time.Sleep(outbox.RestAfter) {
+			if last = polls.Load(); limit.Err() != nil {
+				t.Fatalf("the senders are still polling after %d polls", last)
+			}
 		}
 		r.publish("A")
 		r.drain(s)
@@ -520,9 +604,6 @@ func TestASenderRestsUntilThereIsARecord(t *testing.T) {
 	cancel()
 	if err := <-done; err != nil {
 		t.Error(err)
-	}
-	if n := len(rests); n > 20 {
-		t.Errorf("the senders woke up %d times without a record", n)
 	}
 }
 
@@ -552,6 +633,16 @@ func TestAnOutboxThatGoesWhileItIsOpenedIsWaitedFor(t *testing.T) {
 func TestNoReportToTheNextOutbox(t *testing.T) {
 	r := newRig(t)
 	r.grant(1)
+	reader, err := outbox.OpenReader(r.dir, CursorName("s1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	socket, err := wakeup.Open(r.dir, subscriberSocket, exchangeSocket, slog.Default())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
 	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: testMap(), Storage: r.fake})
 	if err != nil {
 		t.Fatal(err)
@@ -566,8 +657,6 @@ func TestNoReportToTheNextOutbox(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.openWriter(0)
-	p.senderStopped(g, "s1", ErrFenced, func(error) {})
-	if reported, err := readReport(r.dir); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("there is a report: %v, %v", reported, err)
-	}
+	p.senderStopped(g, socket, &sender{shard: "s1", reader: reader}, ErrFenced, func(error) {})
+	r.mustHaveNoReport()
 }

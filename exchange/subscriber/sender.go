@@ -63,8 +63,8 @@ type sender struct {
 	looking sync.WaitGroup
 
 	cursor watermark
-	moved  func()                              // called after each rise of cursor, and after its failure
-	grown  func(global uint64) <-chan struct{} // see Config
+	moved  func()                 // called after each rise of cursor
+	grown  func() <-chan struct{} // see Config
 	stats  senderStats
 	state  atomic.Int32
 }
@@ -106,7 +106,6 @@ func (sd *sender) run(ctx context.Context) error {
 func (sd *sender) stop(s State, err error) error {
 	sd.state.Store(int32(s))
 	sd.cursor.fail(err)
-	sd.moved()
 	if s == StateStopped {
 		return nil
 	}
@@ -165,6 +164,10 @@ func (sd *sender) runSession(ctx context.Context) error {
 		if err := sd.look(ctx); err != nil {
 			return err
 		}
+		var grown <-chan struct{} // taken before reading, so that no record is missed
+		if sd.grown != nil {
+			grown = sd.grown()
+		}
 		answered, err := sd.takeAnswers()
 		if err != nil {
 			return err
@@ -183,14 +186,12 @@ func (sd *sender) runSession(ctx context.Context) error {
 			continue
 		}
 		if sd.rests(active) {
-			err = sd.rest(ctx)
-		} else {
-			err = sd.wait(ctx, pause, blocked)
+			pause = time.Until(sd.lookAt)
 		}
-		if err != nil {
+		if err := sd.wait(ctx, pause, blocked, grown); err != nil {
 			return err
 		}
-		pause = min(2*pause, pollMax)
+		pause = min(max(2*pause, pollMin), pollMax)
 	}
 }
 

@@ -70,8 +70,8 @@ func (s *Subscriber) Run(ctx context.Context) error {
 	for i, sd := range s.senders {
 		wg.Go(func() {
 			errs[i] = sd.run(ctx)
-			if errs[i] != nil && s.config.OnStop != nil {
-				s.config.OnStop(sd.shard, errs[i])
+			if errs[i] != nil && s.config.onStop != nil {
+				s.config.onStop(sd, errs[i])
 			}
 		})
 	}

@@ -30,6 +30,7 @@ func testMap() *client.Map {
 
 // rig is an outbox, a fake cluster and what was published.
 type rig struct {
+	unfollow  func() // ends the last follower
 	t         *testing.T
 	dir       string
 	writer    *outbox.Writer

@@ -95,11 +95,11 @@ func (m *watermark) cancel(w *waiter) {
 	}
 }
 
-// waited reports whether anybody waits.
-func (m *watermark) waited() bool {
+// waiters returns how many are waiting.
+func (m *watermark) waiters() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.waiting) > 0
+	return len(m.waiting)
 }
 
 func (m *watermark) wait(ctx context.Context, at uint64) error {

@@ -84,20 +84,3 @@ func (b *Bell) listen(global uint64) {
 	close(b.next)
 	b.next = nil
 }
-
-// Relay calls wake for records after global: at once after a pause of at least every, and otherwise within every. The
-// writer pays for at most one wake-up per interval, and for none while it is busy. Relay returns when over is closed.
-func (b *Bell) Relay(global uint64, every time.Duration, wake func()) {
-	for {
-		select {
-		case <-b.After(global):
-		case <-b.over:
-			return
-		}
-		if now := b.published(); now > global {
-			global = now
-			wake()
-			time.Sleep(every)
-		}
-	}
-}

@@ -1,5 +1,5 @@
-// Package dirwatch lets an exchange and a subscriber in another process wait for each other without polling. They share only
-// the outbox's directory, so the kernel's notifications about it (inotify(7)) are their signal.
+// Package dirwatch lets a subscriber wait, without polling, for an exchange to create, open or remove its outbox. It uses
+// inotify(7).
 package dirwatch
 
 import (
@@ -22,7 +22,6 @@ const pollEvery = 50 * time.Millisecond
 type Watch struct {
 	events *os.File // nil without inotify
 	next   atomic.Pointer[chan struct{}]
-	prompt atomic.Bool
 	closed atomic.Bool
 }
 
@@ -61,27 +60,16 @@ func (w *Watch) subscribe(dir string) {
 	}
 	_ = raw.Control(func(fd uintptr) {
 		_, _ = unix.InotifyAddWatch(int(fd), filepath.Dir(dir), unix.IN_CREATE|unix.IN_DELETE|unix.IN_MOVE)
-		_, err := unix.InotifyAddWatch(int(fd), dir, unix.IN_CLOSE_WRITE|unix.IN_MOVED_TO)
-		w.prompt.Store(err == nil)
+		_, _ = unix.InotifyAddWatch(int(fd), dir, unix.IN_CLOSE_WRITE|unix.IN_MOVED_TO)
 	})
 }
 
 // Next returns a channel that is closed when the watch fires next. To miss nothing, call it before looking at the directory.
 func (w *Watch) Next() <-chan struct{} { return *w.next.Load() }
 
-// Prompt reports whether inotify watches the directory. If not, changes are noticed late.
-func (w *Watch) Prompt() bool { return w.prompt.Load() }
-
 // Close ends the watch.
 func (w *Watch) Close() {
 	if w.closed.Store(true); w.events != nil {
 		go w.events.Close() // takes about 10 ms, which would delay a handover
-	}
-}
-
-// Fire triggers the watches on the directory of the file at path. It changes nothing, so it never waits for a disk.
-func Fire(path string) {
-	if fd, err := unix.Open(path, unix.O_WRONLY|unix.O_CLOEXEC, 0); err == nil {
-		_ = unix.Close(fd)
 	}
 }

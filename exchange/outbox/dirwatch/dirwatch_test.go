@@ -28,7 +28,6 @@ func TestAWatchFollowsTheName(t *testing.T) {
 		other := t.TempDir()
 		fires("the directory appears", func() error { return os.Rename(other, dir) })
 		fires("a file is written", func() error { return os.WriteFile(file, nil, 0o644) })
-		fires("Fire", func() error { Fire(file); return nil })
 		fires("the directory goes", func() error { return os.Rename(dir, other) })
 	}
 }

@@ -1,0 +1,48 @@
+package outbox
+
+import (
+	"bytes"
+	"hash/crc32"
+	"runtime"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// Offsets in a cursor's file.
+const (
+	noteOpening = 192
+	noteSum     = 200 // length and checksum
+	noteText    = 208
+)
+
+// NoteMax is the maximum length of a note, in bytes.
+const NoteMax = pageBytes - noteText
+
+// SetNote leaves a message for the process that has the given opening of the outbox, and replaces any earlier one. It
+// keeps the first NoteMax bytes. The note is part of the cursor's file, so it can be written when the disk is full.
+func (r *Reader) SetNote(opening uint64, note []byte) {
+	page := r.cursor.data
+	note = note[:copy(page[noteText:], note)]
+	kernel.Word(page, noteSum).Store(sumNote(note))
+	kernel.Word(page, noteOpening).Store(opening)
+}
+
+// Note returns the reader's note for an opening. It returns nil, at the cost of one load, if there is none, and also if
+// the note is damaged or just being replaced.
+func (v *CursorView) Note(opening uint64) []byte {
+	defer runtime.KeepAlive(v) // its cleanup unmaps the page
+	if kernel.Word(v.page, noteOpening).Load() != opening {
+		return nil
+	}
+	sum := kernel.Word(v.page, noteSum).Load()
+	note := bytes.Clone(v.page[noteText:][:min(uint32(sum), NoteMax)])
+	if sumNote(note) != sum {
+		return nil
+	}
+	return note
+}
+
+func sumNote(note []byte) uint64 {
+	return uint64(len(note)) | uint64(crc32.Checksum(note, record.Castagnoli))<<32
+}
