@@ -21,6 +21,7 @@ const NoteMax = pageBytes - noteText
 
 // SetNote leaves a message for the process that has the given opening of the outbox, and replaces any earlier one. It
 // keeps the first NoteMax bytes. The note is part of the cursor's file, so it can be written when the disk is full.
+// One other goroutine may call SetNote while the reader is in use.
 func (r *Reader) SetNote(opening uint64, note []byte) {
 	page := r.cursor.data
 	note = note[:copy(page[noteText:], note)]

@@ -99,8 +99,8 @@ func (g *Grant) Fits(m *client.Map) error {
 // ErrOtherShards means that exchange and subscriber were given different maps.
 var ErrOtherShards = errors.New("the shard map is not the exchange's")
 
-// A report tells the exchange that a sender has stopped for good, so trading must stop. It is the note in the sender's
-// cursor: one byte, whose bit i is set if the error wraps reportKinds[i], and the error's text.
+// A report tells the exchange that a sender has stopped for good, so trading must stop. It is the note in the senders'
+// cursors: one byte, whose bit i is set if the error wraps reportKinds[i], and the error's text.
 var reportKinds = [...]error{ErrFenced, ErrDiverged, ErrMissing, ErrOutbox, outbox.ErrDamaged}
 
 func encodeReport(err error) []byte {

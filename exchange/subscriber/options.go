@@ -115,18 +115,10 @@ type Config struct {
 	// Lost, if set, returns how many records the exchange dropped because the outbox was full. It is only for
 	// statistics.
 	Lost func() uint64
-	// OnMoved, if set, is called after a sender's cursor has moved, from the sender's
-	// goroutine. It must not block.
-	OnMoved func()
-	// Grown, if set, returns a channel that is closed at the next record or sooner. Without it, idle senders poll.
-	Grown func() <-chan struct{}
 	// Known is what the shards held at some point. The first check for lost records starts there.
 	Known Known
 	// Log, if set, gets a warning when a shard has lost records.
 	Log *slog.Logger
-
-	// onStop, if set, is called once for each sender that stops for good, from the sender's goroutine.
-	onStop func(sd *sender, err error)
 }
 
 func (c *Config) complete() error {

@@ -38,8 +38,8 @@ type ProcessConfig struct {
 	// Storage reaches the shards; see FromClient.
 	Storage Storage
 	Options Options
-	// Hold is the outbox's subscriber lock, if the caller has taken it already. The Process then serves no other
-	// outbox in that directory.
+	// Hold is the outbox's subscriber lock, if the caller has taken it already. The Process then serves only this
+	// outbox: if it cannot be opened, Run fails instead of waiting for another.
 	Hold *outbox.Hold
 	// Lost is Config.Lost.
 	Lost func() uint64
@@ -193,22 +193,22 @@ func (p *Process) Waits() string {
 func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	socket, err := wakeup.Open(p.config.OutboxDir, subscriberSocket, exchangeSocket, p.config.Log)
-	if err != nil {
-		return p.retry(ctx, err)
-	}
-	defer socket.Close()
-	socket.Wake() // an earlier process may have died between moving a cursor and saying so
 	c := Config{
 		OutboxDir: p.config.OutboxDir, Incarnation: grant.Incarnation, Shards: p.config.Storage.Shards(), Storage: p.config.Storage,
-		Options: p.config.Options, Known: grant.Known, OnMoved: func() { socket.Wake() }, Grown: socket.Next,
-		Lost: p.config.Lost, Log: p.config.Log,
-		onStop: func(sd *sender, err error) { p.senderStopped(grant, socket, sd, err, cancel) },
+		Options: p.config.Options, Known: grant.Known, Lost: p.config.Lost, Log: p.config.Log,
 	}
-	s, err := New(c)
-	if err != nil { // for example, a starting or just killed exchange still holds a cursor
-		return p.retry(ctx, err)
+	s, socket, err := p.open(c)
+	switch {
+	case err != nil && p.config.Hold != nil && !errors.Is(err, outbox.ErrCursorInUse):
+		return err
+	case err != nil: // for example, a starting or just killed exchange still holds a cursor
+		p.noteWaiting(err.Error())
+		sleep.For(ctx, retryPause)
+		return nil
 	}
+	socket.Wake() // an earlier process may have died between moving a cursor and saying so
+	s.connect(func() { socket.Wake() }, socket.Next)
+	s.onStop = func(shard string, err error) { p.senderStopped(grant, s, socket, shard, err, cancel) }
 	p.current.Store(s)
 	p.noteWaiting("")
 	p.config.Log.Info("delivering", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.senders[0].reader.Published())
@@ -238,11 +238,21 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	return nil
 }
 
-// retry notes why the senders cannot start, and pauses.
-func (p *Process) retry(ctx context.Context, why error) error {
-	p.noteWaiting(why.Error())
-	sleep.For(ctx, retryPause)
-	return nil
+// open opens the cursors and the socket.
+func (p *Process) open(c Config) (*Subscriber, *wakeup.Socket, error) {
+	s, err := New(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	socket, err := wakeup.Open(c.OutboxDir, subscriberSocket, exchangeSocket, c.Log)
+	if err == nil && !p.hold.Valid() { // the grant is not for these cursors
+		socket.Close()
+		err = fmt.Errorf("%w: the directory %s was replaced", ErrOutbox, c.OutboxDir)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, s.closeReaders())
+	}
+	return s, socket, nil
 }
 
 var (
@@ -282,8 +292,8 @@ func (p *Process) expired(grant *Grant, socket *wakeup.Socket) bool {
 
 // senderStopped reports why a sender has stopped for good. If the exchange's own restart has fenced it, nobody reads the
 // report, because that is for an earlier opening.
-func (p *Process) senderStopped(grant *Grant, socket *wakeup.Socket, sd *sender, err error, cancel context.CancelCauseFunc) {
-	log := p.config.Log.With("shard", sd.shard, "error", err)
+func (p *Process) senderStopped(grant *Grant, s *Subscriber, socket *wakeup.Socket, shard string, err error, cancel context.CancelCauseFunc) {
+	log := p.config.Log.With("shard", shard, "error", err)
 	switch {
 	case errors.Is(err, ErrSuperseded):
 		cancel(err)
@@ -293,7 +303,7 @@ func (p *Process) senderStopped(grant *Grant, socket *wakeup.Socket, sd *sender,
 		cancel(errNextTenure)
 		return
 	}
-	sd.reader.SetNote(grant.Opening, encodeReport(err))
+	s.report(grant.Opening, err)
 	socket.Wake()
 	if p.expired(grant, socket) {
 		log.Info("fenced by the exchange's start")

@@ -19,10 +19,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
 	"github.com/countinghouse/countinghouse/record"
 )
+
+// never is a recheck that no test lives to see.
+const never = 1000 * time.Hour
 
 // running is a Process that runs inside the test.
 type running struct {
@@ -482,7 +486,6 @@ func (r *rig) fileNames() []string {
 
 // Records, cursors and reports reach the other side without any timer.
 func TestBothSidesWakeEachOther(t *testing.T) {
-	const never = 1000 * time.Hour
 	r := newRig(t)
 	r.options.AckTimeout = time.Hour
 	r.fence(1)
@@ -499,6 +502,42 @@ func TestBothSidesWakeEachOther(t *testing.T) {
 	r.publish("A")
 	if err := <-reported; !errors.Is(err, ErrFenced) {
 		t.Errorf("the exchange was told %v", err)
+	}
+}
+
+func TestALoneWaiterWakesTheSubscriber(t *testing.T) {
+	r := newRig(t)
+	socket, err := wakeup.Open(r.dir, subscriberSocket, exchangeSocket, slog.Default())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	f := r.follow(nil)
+	socket.Wait(never) // for the follower's start
+	f.OnDurable(1, func(error) {})
+	if !socket.Wait(time.Minute) {
+		t.Error("not woken")
+	}
+}
+
+// The exchange follows a new shard only once it lists one of its instruments.
+func TestTheExchangeHearsOfASenderThatItDoesNotFollow(t *testing.T) {
+	r := newRig(t)
+	r.fence(1)
+	r.grant(1)
+	if _, err := r.fake.OpenStream(t.Context(), record.MustSymbol("C"), Epoch(5, 0)); err != nil {
+		t.Fatal(err)
+	}
+	first, reported := testMap(), make(chan error, 1)
+	first.Shards = first.Shards[:1]
+	f, err := NewFollower(FollowerConfig{Outbox: r.writer, Shards: first, OnStop: func(err error) { reported <- err }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	go f.Run(t.Context())
+	r.carry()
+	if err := f.WaitDurable(bounded(t), 1); !errors.Is(err, ErrFenced) || !errors.Is(<-reported, ErrFenced) {
+		t.Errorf("the wait ended with %v", err)
 	}
 }
 
@@ -579,16 +618,14 @@ func TestASenderRestsUntilThereIsARecord(t *testing.T) {
 	r := newRig(t)
 	r.options.AckTimeout = time.Hour
 	var polls atomic.Int64
-	s, err := New(Config{
-		OutboxDir: r.dir, Incarnation: 1, Shards: testMap(), Storage: r.fake, Options: r.options,
-		Grown: func() <-chan struct{} {
-			polls.Add(1)
-			return r.writer.Grown(r.writer.Published())
-		},
-	})
+	s, err := New(Config{OutboxDir: r.dir, Incarnation: 1, Shards: testMap(), Storage: r.fake, Options: r.options})
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.connect(func() {}, func() <-chan struct{} {
+		polls.Add(1)
+		return r.writer.Grown(r.writer.Published())
+	})
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
@@ -628,21 +665,11 @@ func TestAnOutboxThatGoesWhileItIsOpenedIsWaitedFor(t *testing.T) {
 	}
 }
 
-// A subscriber that was frozen while its exchange handed over and took over again finds its senders fenced. That must not stop
-// the exchange, whose new outbox has the same incarnation as the old one.
+// A subscriber that was frozen while its exchange handed over and took over again has a stale grant. That must not stop
+// the exchange, whose new outbox has the same opening as the old one.
 func TestNoReportToTheNextOutbox(t *testing.T) {
 	r := newRig(t)
 	r.grant(1)
-	reader, err := outbox.OpenReader(r.dir, CursorName("s1"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer reader.Close()
-	socket, err := wakeup.Open(r.dir, subscriberSocket, exchangeSocket, slog.Default())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer socket.Close()
 	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: testMap(), Storage: r.fake})
 	if err != nil {
 		t.Fatal(err)
@@ -657,6 +684,12 @@ func TestNoReportToTheNextOutbox(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.openWriter(0)
-	p.senderStopped(g, socket, &sender{shard: "s1", reader: reader}, ErrFenced, func(error) {})
+	r.fence(2)
+	r.follow(nil)
+	p.changes = dirwatch.New(r.dir, recheckEvery)
+	defer p.changes.Close()
+	if err := p.deliver(bounded(t), g); err != nil {
+		t.Error(err)
+	}
 	r.mustHaveNoReport()
 }

@@ -64,7 +64,7 @@ type sender struct {
 
 	cursor watermark
 	moved  func()                 // called after each rise of cursor
-	grown  func() <-chan struct{} // see Config
+	grown  func() <-chan struct{} // nil to poll; see Subscriber.connect
 	stats  senderStats
 	state  atomic.Int32
 }

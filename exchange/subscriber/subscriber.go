@@ -17,6 +17,9 @@ import (
 type Subscriber struct {
 	config  Config
 	senders []*sender
+	// onStop, if set, is called once for each sender that stops for good, from the sender's goroutine.
+	onStop   func(shard string, err error)
+	reported sync.Once
 }
 
 // New opens the senders' cursors, which keep the outbox from recycling undelivered records. It does not connect to a
@@ -40,13 +43,10 @@ func (s *Subscriber) addSender(i int) error {
 	if err != nil {
 		return fmt.Errorf("subscriber: shard %s: %w", shard.Name, err)
 	}
-	o, moved := s.config.Options, s.config.OnMoved
-	if moved == nil {
-		moved = func() {}
-	}
+	o := s.config.Options
 	sd := &sender{
 		shard: shard.Name, incarnation: s.config.Incarnation, options: o, storage: s.config.Storage,
-		ahead: s.config.Ahead, moved: moved, grown: s.config.Grown, reader: reader, streams: map[record.Symbol]*stream{}, foreign: map[record.Symbol]bool{},
+		ahead: s.config.Ahead, moved: func() {}, reader: reader, streams: map[record.Symbol]*stream{}, foreign: map[record.Symbol]bool{},
 		batcher: batcher{size: o.BatchRecords, linger: o.Linger},
 		last:    math.MaxUint32,
 		known:   s.config.Known,
@@ -61,6 +61,24 @@ func (s *Subscriber) addSender(i int) error {
 	return nil
 }
 
+// connect has the senders call moved whenever a cursor has moved, and lets idle ones wait instead of polling. grown
+// returns a channel that is closed at the next record or sooner. Call connect before Run.
+func (s *Subscriber) connect(moved func(), grown func() <-chan struct{}) {
+	for _, sd := range s.senders {
+		sd.moved, sd.grown = moved, grown
+	}
+}
+
+// report leaves the first reason why a sender has stopped in all cursors, because the exchange may not follow a new
+// shard's cursor yet.
+func (s *Subscriber) report(opening uint64, err error) {
+	s.reported.Do(func() {
+		for _, sd := range s.senders {
+			sd.reader.SetNote(opening, encodeReport(err))
+		}
+	})
+}
+
 // Run delivers records until ctx ends. A sender that stops for good does not stop
 // the others; Run returns their errors, joined, when all have ended. What was
 // not acknowledged by then stays in the outbox for the next Subscriber.
@@ -70,8 +88,8 @@ func (s *Subscriber) Run(ctx context.Context) error {
 	for i, sd := range s.senders {
 		wg.Go(func() {
 			errs[i] = sd.run(ctx)
-			if errs[i] != nil && s.config.onStop != nil {
-				s.config.onStop(sd, errs[i])
+			if errs[i] != nil && s.onStop != nil {
+				s.onStop(sd.shard, errs[i])
 			}
 		})
 	}

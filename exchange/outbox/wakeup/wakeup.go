@@ -26,10 +26,10 @@ const pollEvery = time.Millisecond
 
 // Socket is one side's socket. Its methods are safe for concurrent use.
 type Socket struct {
-	log       *slog.Logger
-	own, peer string
-	in        *net.UnixConn // nil if the file system has no sockets
-	next      atomic.Pointer[chan struct{}]
+	log  *slog.Logger
+	peer string
+	in   *net.UnixConn // nil if the file system has no sockets
+	next atomic.Pointer[chan struct{}]
 
 	mu     sync.Mutex
 	dir    int // descriptor; −1 after Close
@@ -54,13 +54,13 @@ func Open(dir, own, peer string, log *slog.Logger) (*Socket, error) {
 	_ = unix.SetsockoptInt(s.out, unix.SOL_SOCKET, unix.SO_SNDBUF, 0) // the minimum: a few unread datagrams are enough
 
 	// These paths fit into the 108 bytes of a socket address, and never lead into a directory that has replaced dir.
-	s.own, s.peer = fmt.Sprintf("/proc/self/fd/%d/%s", s.dir, own), fmt.Sprintf("/proc/self/fd/%d/%s", s.dir, peer)
-	_ = unix.Unlink(s.own)
-	if s.in, err = net.ListenUnixgram("unixgram", &net.UnixAddr{Name: s.own}); err != nil {
+	own, s.peer = fmt.Sprintf("/proc/self/fd/%d/%s", s.dir, own), fmt.Sprintf("/proc/self/fd/%d/%s", s.dir, peer)
+	_ = unix.Unlink(own)
+	if s.in, err = net.ListenUnixgram("unixgram", &net.UnixAddr{Name: own}); err != nil {
 		s.log.Warn("cannot create a socket in the outbox; polling instead, which is slower and takes more processor time", "error", err)
 		return s, nil
 	}
-	_ = unix.Chmod(s.own, 0o666) // the peer may be another user; the directory's permissions keep strangers out
+	_ = unix.Chmod(own, 0o666) // the peer may be another user; the directory's permissions keep strangers out
 	return s, nil
 }
 
@@ -114,7 +114,7 @@ func (s *Socket) Broadcast(recheck time.Duration) {
 // Next returns the channel that Broadcast closes next. To miss nothing, call it before looking at the files.
 func (s *Socket) Next() <-chan struct{} { return *s.next.Load() }
 
-// Close removes the socket and ends a Wait. Further calls do nothing.
+// Close ends a Wait. It leaves the socket's file, because a handover must not wait for the disk. Further calls do nothing.
 func (s *Socket) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,7 +122,6 @@ func (s *Socket) Close() {
 		return
 	}
 	if s.in != nil {
-		_ = unix.Unlink(s.own)
 		_ = s.in.Close()
 	}
 	_, _ = unix.Close(s.out), unix.Close(s.dir)
