@@ -326,7 +326,7 @@ func (s *suite) active(t *testing.T) (active *corev1.Pod) {
 	await(t, readyWait, "one exchange takes requests, and one stands by", func(ctx context.Context) error {
 		for i := range 2 {
 			name := fmt.Sprintf("%s-%d", exchangeName, i)
-			covered, err := s.metric(ctx, name+":7071", "countinghouse_pair_covered")
+			covered, err := s.metric(ctx, name+":7071", "countinghouse_pair_standby_ready")
 			if err != nil {
 				return err
 			}

@@ -63,20 +63,20 @@ func TestAReaderThatTakesNothingLosesItsStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "it has begun", func() bool {
-		return value(t, m, "storagenode_server_queries")+value(t, m, "storagenode_server_readers_ended_total") > 0
+		return value(t, m, "countinghouse_node_queries")+value(t, m, "countinghouse_node_readers_ended_total") > 0
 	})
 	eventually(t, "its place is free", func() bool {
 		got, err := scan(t, m, &storagepb.ScanRequest{Instrument: "A", ToSeq: 1})
 		return err == nil && len(got) == 128
 	})
-	eventually(t, "the end of its stream is counted", func() bool { return value(t, m, "storagenode_server_readers_ended_total") == 1 })
+	eventually(t, "the end of its stream is counted", func() bool { return value(t, m, "countinghouse_node_readers_ended_total") == 1 })
 	for err == nil { // read what was in flight
 		_, err = stream.Recv()
 	}
 	wantRefusal(t, err, rpcerr.ErrOverloaded)
 	// A client that reads slowly keeps its stream. If the machine has stalled the client, it was right to end it.
 	eventually(t, "a slow client reads everything", func() bool {
-		if value(t, m, "storagenode_server_queries") > 0 {
+		if value(t, m, "countinghouse_node_queries") > 0 {
 			return false
 		}
 		longest, err := readSlowly(t, m, 20000*128)
@@ -123,7 +123,7 @@ func TestAWriterThatTakesNoAnswersLosesItsStream(t *testing.T) {
 		}
 		sent <- seq
 	}()
-	eventually(t, "its stream is ended", func() bool { return value(t, m, "storagenode_server_readers_ended_total") == 1 })
+	eventually(t, "its stream is ended", func() bool { return value(t, m, "countinghouse_node_readers_ended_total") == 1 })
 	for err == nil { // read what was in flight
 		_, err = stream.Recv()
 	}
@@ -140,7 +140,7 @@ func TestAppendStreamsAndConnectionsAreLimited(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the stream is open", func() bool { return value(t, m, "storagenode_server_append_streams") == 1 })
+	eventually(t, "the stream is open", func() bool { return value(t, m, "countinghouse_node_append_streams") == 1 })
 	second, err := m.ingest().Append(testContext(t))
 	if err == nil {
 		_, err = second.Recv()
@@ -149,7 +149,7 @@ func TestAppendStreamsAndConnectionsAreLimited(t *testing.T) {
 	if err := first.CloseSend(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "there is a place again", func() bool { return value(t, m, "storagenode_server_append_streams") == 0 })
+	eventually(t, "there is a place again", func() bool { return value(t, m, "countinghouse_node_append_streams") == 0 })
 
 	var conns []net.Conn
 	for range 6 {
@@ -160,14 +160,14 @@ func TestAppendStreamsAndConnectionsAreLimited(t *testing.T) {
 		defer conn.Close()
 		conns = append(conns, conn)
 	}
-	eventually(t, "connections are refused", func() bool { return value(t, m, "storagenode_server_connections_refused_total") > 0 })
-	if n := value(t, m, "storagenode_server_connections"); n > 3 {
+	eventually(t, "connections are refused", func() bool { return value(t, m, "countinghouse_node_connections_refused_total") > 0 })
+	if n := value(t, m, "countinghouse_node_connections"); n > 3 {
 		t.Errorf("%v connections are open", n)
 	}
 	for _, conn := range conns {
 		conn.Close()
 	}
-	eventually(t, "there is a place again", func() bool { return value(t, m, "storagenode_server_connections") <= 1 })
+	eventually(t, "there is a place again", func() bool { return value(t, m, "countinghouse_node_connections") <= 1 })
 	write(t, m, "B", 1, 10, 1)
 }
 
@@ -182,7 +182,7 @@ func TestAnIdleStreamGivesItsPlaceAway(t *testing.T) {
 		}
 		idle = append(idle, s)
 		// Open them one after another, so that the first has been idle longest.
-		eventually(t, "it is open", func() bool { return value(t, m, "storagenode_server_append_streams") == float64(i+1) })
+		eventually(t, "it is open", func() bool { return value(t, m, "countinghouse_node_append_streams") == float64(i+1) })
 	}
 	eventually(t, "a writer has a place", func() bool {
 		stream, err := m.ingest().Append(testContext(t))
@@ -215,7 +215,7 @@ func TestReadersThatNeverReadTakeBoundedMemory(t *testing.T) {
 	write(t, m, "A", 1, 20000, 1000)
 	conn := narrow(t, m)
 	dials := map[string]bool{}
-	for ended := 0.0; ended < 12; ended = value(t, m, "storagenode_server_readers_ended_total") {
+	for ended := 0.0; ended < 12; ended = value(t, m, "countinghouse_node_readers_ended_total") {
 		stream, err := storagepb.NewQueryClient(conn).Scan(testContext(t), &storagepb.ScanRequest{Instrument: "A"}, grpc.WaitForReady(true))
 		if err == nil {
 			_, err = stream.Header()
@@ -228,7 +228,7 @@ func TestReadersThatNeverReadTakeBoundedMemory(t *testing.T) {
 		}
 		before := ended
 		eventually(t, "its stream is ended, or its connection", func() bool {
-			return value(t, m, "storagenode_server_readers_ended_total") > before || stream.Context().Err() != nil
+			return value(t, m, "countinghouse_node_readers_ended_total") > before || stream.Context().Err() != nil
 		})
 	}
 	if len(dials) < 3 {

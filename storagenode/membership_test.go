@@ -213,7 +213,7 @@ func TestALearnerCatchesUpWithAShardThatIsWrittenTo(t *testing.T) {
 			_, err := leader.admin().Promote(testContext(t), &storagepb.PromoteRequest{Id: id})
 			return err == nil
 		})
-		return value(t, learner, "storagenode_raft_snapshot_resumed_bytes_total") > 0
+		return value(t, learner, "countinghouse_raft_snapshot_resumed_bytes_total") > 0
 	})
 	close(stop)
 	c.same("A", <-written)

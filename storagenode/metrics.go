@@ -24,7 +24,7 @@ type metrics struct {
 }
 
 func newMetrics() *metrics {
-	const namespace, subsystem = "storagenode", "server"
+	const namespace, subsystem = "countinghouse", "node"
 	return &metrics{
 		batches: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Subsystem: subsystem, Name: "batches_total", Help: "Batches answered, by result.",

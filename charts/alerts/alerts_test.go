@@ -29,8 +29,8 @@ const (
 // notation of Prometheus' own tests. The summary must contain says.
 var examples = map[string]struct{ bad, good, says string }{
 	"CountinghouseShardWithoutLeader": {
-		`storagenode_raft_leader{countinghouse_io_shard="s1",pod="s1-0"} 0; storagenode_raft_leader{countinghouse_io_shard="s1",pod="s1-1"} 0; storagenode_raft_leader{countinghouse_io_shard="s2",pod="s2-0"} 1`,
-		`storagenode_raft_leader{countinghouse_io_shard="s1",pod="s1-0"} 0; storagenode_raft_leader{countinghouse_io_shard="s1",pod="s1-1"} 1`,
+		`countinghouse_raft_leader{countinghouse_io_shard="s1",pod="s1-0"} 0; countinghouse_raft_leader{countinghouse_io_shard="s1",pod="s1-1"} 0; countinghouse_raft_leader{countinghouse_io_shard="s2",pod="s2-0"} 1`,
+		`countinghouse_raft_leader{countinghouse_io_shard="s1",pod="s1-0"} 0; countinghouse_raft_leader{countinghouse_io_shard="s1",pod="s1-1"} 1`,
 		"Shard s1 has no leader",
 	},
 	"CountinghouseShardUnavailable": {
@@ -50,15 +50,15 @@ var examples = map[string]struct{ bad, good, says string }{
 			`countinghouse_shard_condition{namespace="b",operator="y",condition="Available"} 1x500 _x220; countinghouse_operator_working{operator="y"} 1`,
 		"No operator manages the shards in a,",
 	},
-	"CountinghouseMemberDamaged": {`countinghouse_store_poisoned{pod="s1-0"} 1`, `storagenode_raft_damaged 0; countinghouse_store_poisoned 0; countinghouse_wal_out_of_service 0`, "Member s1-0"},
+	"CountinghouseMemberDamaged": {`countinghouse_store_failed{pod="s1-0"} 1`, `countinghouse_raft_damaged 0; countinghouse_store_failed 0; countinghouse_wal_failed 0`, "Member s1-0"},
 	"CountinghouseCorruptReads":  {`countinghouse_store_corrupt_reads_total{pod="s1-0"} 0x700 1x20`, `countinghouse_store_corrupt_reads_total 3`, "Member s1-0"},
-	"CountinghouseDiskFull":      {`storagenode_raft_disk_full{pod="s1-0"} 1`, `storagenode_raft_disk_full 0`, "Member s1-0"},
+	"CountinghouseDiskFull":      {`countinghouse_raft_disk_full{pod="s1-0"} 1`, `countinghouse_raft_disk_full 0`, "Member s1-0"},
 	"CountinghouseMemberLags": {
-		`storagenode_raft_member_lag_entries{countinghouse_io_shard="s1",member="s1-2"} 1234567`, `storagenode_raft_member_lag_entries{member="s1-2"} 9000`, "Member s1-2 of shard s1 lacks 1.235M log",
+		`countinghouse_raft_member_lag_entries{countinghouse_io_shard="s1",member="s1-2"} 1234567`, `countinghouse_raft_member_lag_entries{member="s1-2"} 9000`, "Member s1-2 of shard s1 lacks 1.235M log",
 	},
-	"CountinghouseSlowDisk":           {`storagenode_replica_slow_disk_writes_total{pod="s1-0"} 0+1x720`, `storagenode_replica_slow_disk_writes_total 0x700 2x20`, "disk of s1-0"},
-	"CountinghouseMemberRestartsRaft": {`storagenode_replica_raft_restarts_total{pod="s1-0"} 0x600 5x120`, `storagenode_replica_raft_restarts_total 0x600 1x120`, "Member s1-0"},
-	"CountinghouseCallsRefused":       {`storagenode_server_append_streams_refused_total{pod="s1-0"} 0x700 1x20`, `storagenode_server_connections_refused_total 7`, "Member s1-0"},
+	"CountinghouseSlowDisk":           {`countinghouse_replica_slow_disk_writes_total{pod="s1-0"} 0+1x720`, `countinghouse_replica_slow_disk_writes_total 0x700 2x20`, "disk of s1-0"},
+	"CountinghouseMemberRestartsRaft": {`countinghouse_replica_raft_restarts_total{pod="s1-0"} 0x600 5x120`, `countinghouse_replica_raft_restarts_total 0x600 1x120`, "Member s1-0"},
+	"CountinghouseCallsRefused":       {`countinghouse_node_append_streams_refused_total{pod="s1-0"} 0x700 1x20`, `countinghouse_node_connections_refused_total 7`, "Member s1-0"},
 	"CountinghouseExchangeSilent":     {`countinghouse_exchange_started{pod="x-0"} 1x500 _x220`, `countinghouse_exchange_started{pod="x-0"} 0`, "exchange x-0"},
 	"CountinghouseExchangeNotStarted": {`countinghouse_exchange_started{pod="x-0"} 0`, `countinghouse_exchange_started{pod="x-0"} 1`, "exchange x-0"},
 	"CountinghouseDeliveryLags":       {`countinghouse_subscriber_lag_age_seconds{shard="s1"} 12.3456789`, `countinghouse_subscriber_lag_age_seconds{shard="s1"} 9`, "shard s1 have waited 12.35s"},
@@ -68,7 +68,7 @@ var examples = map[string]struct{ bad, good, says string }{
 	},
 	"CountinghouseOrdersRefused":      {`countinghouse_exchange_backlog_refused_total{pod="x-0"} 0x710 1x10`, `countinghouse_exchange_backlog_refused_total 5`, "exchange x-0"},
 	"CountinghouseRecordsDropped":     {`countinghouse_exchange_dropped_records_total{pod="x-0"} 1`, `countinghouse_exchange_dropped_records_total 0`, "exchange x-0"},
-	"CountinghouseNoStandby":          {`countinghouse_pair_covered{pod="x-0"} 0; countinghouse_pair_active{pod="x-0"} 1`, `countinghouse_pair_covered{pod="x-0"} 0; countinghouse_pair_active{pod="x-0"} 0`, "from x-0"},
+	"CountinghouseNoStandby":          {`countinghouse_pair_standby_ready{pod="x-0"} 0; countinghouse_pair_active{pod="x-0"} 1`, `countinghouse_pair_standby_ready{pod="x-0"} 0; countinghouse_pair_active{pod="x-0"} 0`, "from x-0"},
 	"CountinghouseCheckpointOld":      {`countinghouse_exchange_unsaved_records{pod="x-0"} 12345678`, `countinghouse_exchange_unsaved_records 9e6`, "replay 12.35M records"},
 	"CountinghouseCheckpointFalse":    {`countinghouse_exchange_checkpoint_mismatches_total{pod="x-0"} 1`, `countinghouse_exchange_checkpoint_mismatches_total 0`, "accounts of x-0"},
 	"CountinghouseDeliveryStopped":    {`countinghouse_subscriber_state{shard="s1",state="fenced"} 1`, `countinghouse_subscriber_state{shard="s1",state="fenced"} 0; countinghouse_subscriber_state{shard="s1",state="sending"} 1`, "shard s1 has stopped for good (fenced)"},

@@ -218,8 +218,8 @@ data:
               "type": "prometheus",
               "uid": "${datasource}"
             },
-            "query": "label_values(storagenode_raft_leader, namespace)",
-            "definition": "label_values(storagenode_raft_leader, namespace)",
+            "query": "label_values(countinghouse_raft_leader, namespace)",
+            "definition": "label_values(countinghouse_raft_leader, namespace)",
             "refresh": 2,
             "includeAll": true,
             "multi": true,
@@ -237,8 +237,8 @@ data:
               "type": "prometheus",
               "uid": "${datasource}"
             },
-            "query": "label_values(storagenode_raft_leader{namespace=~\"$namespace\"}, countinghouse_io_shard)",
-            "definition": "label_values(storagenode_raft_leader{namespace=~\"$namespace\"}, countinghouse_io_shard)",
+            "query": "label_values(countinghouse_raft_leader{namespace=~\"$namespace\"}, countinghouse_io_shard)",
+            "definition": "label_values(countinghouse_raft_leader{namespace=~\"$namespace\"}, countinghouse_io_shard)",
             "refresh": 2,
             "includeAll": true,
             "multi": true,
@@ -862,7 +862,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "sum by (pod) (storagenode_raft_leader{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"})",
+              "expr": "sum by (pod) (countinghouse_raft_leader{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"})",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -900,7 +900,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "sum by (countinghouse_io_shard) (rate(storagenode_server_records_acknowledged_total{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[1m]))",
+              "expr": "sum by (countinghouse_io_shard) (rate(countinghouse_node_records_acknowledged_total{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[1m]))",
               "legendFormat": "{{countinghouse_io_shard}}"
             }
           ]
@@ -938,7 +938,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "histogram_quantile(0.99, sum by (le, countinghouse_io_shard) (rate(storagenode_server_append_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[1m])))",
+              "expr": "histogram_quantile(0.99, sum by (le, countinghouse_io_shard) (rate(countinghouse_node_append_seconds_bucket{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}[1m])))",
               "legendFormat": "p99 {{countinghouse_io_shard}}"
             }
           ]
@@ -976,7 +976,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "storagenode_raft_member_lag_entries{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_member_lag_entries{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "{{member}}"
             }
           ]
@@ -1052,7 +1052,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "storagenode_raft_disk_free_bytes{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_disk_free_bytes{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -1090,7 +1090,7 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "storagenode_raft_term{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_term{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "{{pod}}"
             }
           ]
@@ -1166,12 +1166,12 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "storagenode_raft_damaged{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_damaged{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "damaged {{pod}}"
             },
             {
               "refId": "B",
-              "expr": "storagenode_raft_disk_full{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
+              "expr": "countinghouse_raft_disk_full{namespace=~\"$namespace\",countinghouse_io_shard=~\"$shard\"}",
               "legendFormat": "full {{pod}}"
             }
           ]
@@ -2868,7 +2868,7 @@ spec:
     - name: countinghouse-storage
       rules:
         - alert: CountinghouseShardWithoutLeader
-          expr: max by (namespace, countinghouse_io_shard) (storagenode_raft_leader) == 0
+          expr: max by (namespace, countinghouse_io_shard) (countinghouse_raft_leader) == 0
           for: 30s
           labels: {severity: critical}
           annotations:
@@ -2905,7 +2905,7 @@ spec:
             summary: No operator manages the shards in {{ $labels.namespace }}, and their status is outdated.
             runbook: docs/alerts.md#countinghouseoperatorsilent
         - alert: CountinghouseMemberDamaged
-          expr: storagenode_raft_damaged == 1 or countinghouse_store_poisoned == 1 or countinghouse_wal_out_of_service == 1
+          expr: countinghouse_raft_damaged == 1 or countinghouse_store_failed == 1 or countinghouse_wal_failed == 1
           labels: {severity: critical}
           annotations:
             summary: Member {{ $labels.pod }} has found damage in its data, or its disk has failed.
@@ -2917,35 +2917,35 @@ spec:
             summary: Member {{ $labels.pod }} found corrupt data while serving a read.
             runbook: docs/alerts.md#countinghousecorruptreads
         - alert: CountinghouseDiskFull
-          expr: storagenode_raft_disk_full == 1
+          expr: countinghouse_raft_disk_full == 1
           for: 1m
           labels: {severity: critical}
           annotations:
             summary: Member {{ $labels.pod }} refuses appends, since its volume is nearly full.
             runbook: docs/alerts.md#countinghousediskfull
         - alert: CountinghouseMemberLags
-          expr: storagenode_raft_member_lag_entries > 10000
+          expr: countinghouse_raft_member_lag_entries > 10000
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.member }} of shard {{ $labels.countinghouse_io_shard }} lacks {{ $value | humanize }} log entries.
             runbook: docs/alerts.md#countinghousememberlags
         - alert: CountinghouseSlowDisk
-          expr: increase(storagenode_replica_slow_disk_writes_total[10m]) > 3
+          expr: increase(countinghouse_replica_slow_disk_writes_total[10m]) > 3
           labels: {severity: warning}
           annotations:
             summary: The disk of {{ $labels.pod }} is so slow that it causes needless elections.
             runbook: docs/alerts.md#countinghouseslowdisk
         - alert: CountinghouseMemberRestartsRaft
-          expr: increase(storagenode_replica_raft_restarts_total[1h]) > 2
+          expr: increase(countinghouse_replica_raft_restarts_total[1h]) > 2
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.pod }} restarts its Raft instance again and again.
             runbook: docs/alerts.md#countinghousememberrestartsraft
         - alert: CountinghouseCallsRefused
           expr: >-
-            increase(storagenode_server_connections_refused_total[10m]) > 0
-            or increase(storagenode_server_append_streams_refused_total[10m]) > 0
+            increase(countinghouse_node_connections_refused_total[10m]) > 0
+            or increase(countinghouse_node_append_streams_refused_total[10m]) > 0
           labels: {severity: warning}
           annotations:
             summary: Member {{ $labels.pod }} refuses connections or streams, since there are too many.
@@ -2997,7 +2997,7 @@ spec:
             summary: The exchange {{ $labels.pod }} has dropped records; it can not be restarted or rebuilt.
             runbook: docs/alerts.md#countinghouserecordsdropped
         - alert: CountinghouseNoStandby
-          expr: countinghouse_pair_covered < countinghouse_pair_active
+          expr: countinghouse_pair_standby_ready < countinghouse_pair_active
           for: 2m
           labels: {severity: warning}
           annotations:

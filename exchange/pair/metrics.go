@@ -14,7 +14,7 @@ func desc(name, help string) *prometheus.Desc {
 
 var (
 	activeDesc   = desc("active", "1 while this exchange is the active one of its pair.")
-	coveredDesc  = desc("covered", "1 while the other exchange is the standby and less than a million records behind.")
+	coveredDesc  = desc("standby_ready", "1 while the other exchange is the standby and less than a million records behind.")
 	takeoverDesc = desc("takeover_seconds", "Duration of the last takeover, from the old active exchange's last heartbeat until requests were accepted; 0 if there was none.")
 	lostDesc     = desc("lost_records_total", "Records that only this exchange had when the other one took over.")
 )

@@ -57,7 +57,7 @@ var metricSections = []struct {
 	{"Two exchanges", "An exchange with `--partner` has the first ones, and one that stands by the others.", []string{"countinghouse_pair_", "countinghouse_standby_"}},
 	{"Gateway", "", []string{"countinghouse_gateway_"}},
 	{"Operator", "Beside those of controller-runtime.", []string{"countinghouse_shard_", "countinghouse_operator_"}},
-	{"Storage node", "", []string{"storagenode_"}},
+	{"Storage node", "", []string{"countinghouse_node_", "countinghouse_replica_", "countinghouse_raft_"}},
 	{"Storage node: log on disk", "", []string{"countinghouse_wal_"}},
 	{"Storage node: store", "", []string{"countinghouse_store_"}},
 	{"Certificates", "Servers with `--tls-dir` have these.", []string{"countinghouse_tls_"}},

@@ -102,7 +102,7 @@ func allMetrics(t *testing.T) map[string]metric {
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
 var (
-	ourMetric  = regexp.MustCompile(`\b(?:countinghouse|storagenode)_[a-z_]+\b`)
+	ourMetric  = regexp.MustCompile(`\bcountinghouse_[a-z_]+\b`)
 	partOfHist = regexp.MustCompile(`_(bucket|sum|count)$`)
 )
 
@@ -194,7 +194,7 @@ func kindByName(name string) string {
 	return "gauge"
 }
 
-var exposed = regexp.MustCompile(`(?m)^# HELP ((?:countinghouse|storagenode)_\w+) (.*)\n# TYPE \w+ (\w+)\n\w+(?:\{([^}]*)\})?`)
+var exposed = regexp.MustCompile(`(?m)^# HELP (countinghouse_\w+) (.*)\n# TYPE \w+ (\w+)\n\w+(?:\{([^}]*)\})?`)
 
 // read notes the metrics that a server exposes.
 func read(t *testing.T, from http.Handler, into map[string]metric) {

@@ -11,7 +11,7 @@ import (
 var (
 	namePattern = regexp.MustCompile("`([^`]+)`")
 	goName      = regexp.MustCompile(`^[a-z][a-z0-9]*(\.\w+)+$`)
-	metricName  = regexp.MustCompile(`^(countinghouse|storagenode)_[a-z_]+$`)
+	metricName  = regexp.MustCompile(`^countinghouse_[a-z_]+$`)
 	blank       = regexp.MustCompile(`<[^>]*>`) // as in segment-<number>
 	claim       = regexp.MustCompile("`([^`]+)` = ([0-9][0-9,]*)( (?:KiB|MiB|GiB|ms|s|min)\\b)?")
 )

@@ -83,12 +83,12 @@ func New(o Options) *Disk {
 	d := &Disk{
 		o: o, calls: make(map[uint64]call), stop: make(chan struct{}),
 		writeSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Namespace: "storagenode", Subsystem: "replica", Name: "disk_write_seconds",
+			Namespace: "countinghouse", Subsystem: "replica", Name: "disk_write_seconds",
 			Help:    "Duration of the writes of the log and of term and vote, fsync included.",
 			Buckets: prometheus.ExponentialBuckets(50e-6, 2, 18),
 		}),
 		slowWrites: prometheus.NewCounter(prometheus.CounterOpts{
-			Namespace: "storagenode", Subsystem: "replica", Name: "slow_disk_writes_total",
+			Namespace: "countinghouse", Subsystem: "replica", Name: "slow_disk_writes_total",
 			Help: "Writes of the log and of term and vote that took more than half the heartbeat timeout.",
 		}),
 	}

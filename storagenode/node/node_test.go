@@ -209,7 +209,7 @@ func TestMetricsAreServed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"storagenode_raft_leader 0", "storagenode_server_append_seconds", "storagenode_replica_disk_write_seconds", "go_goroutines"} {
+	for _, want := range []string{"countinghouse_raft_leader 0", "countinghouse_node_append_seconds", "countinghouse_replica_disk_write_seconds", "go_goroutines"} {
 		if !bytes.Contains(body, []byte(want)) {
 			t.Errorf("no %s in the metrics", want)
 		}

@@ -73,7 +73,7 @@ func New(logs raft.LogStore, d *disk.Disk, onLoss func(error)) *Log {
 	l := &Log{
 		store: &store{LogStore: logs, disk: d}, waitingBytesMax: waitingBytesMax, onLoss: onLoss,
 		waitingBytes: prometheus.NewGauge(prometheus.GaugeOpts{
-			Namespace: "storagenode", Subsystem: "replica", Name: "log_waiting_bytes",
+			Namespace: "countinghouse", Subsystem: "replica", Name: "log_waiting_bytes",
 			Help: "Bytes of entries that wait to be written to the log.",
 		}),
 		changed: make(chan struct{}), wake: make(chan struct{}, 1), stopped: make(chan struct{}),

@@ -169,7 +169,7 @@ func TestCheckedBatchesAreLetGo(t *testing.T) {
 	if _, err := r.ProposeBatch(t.Context(), testBatch(t, 1, last+1, 1)).Wait(); err == nil {
 		t.Error("a closed replica took a batch")
 	}
-	if n := metric(t, r.machine, "storagenode_replica_checked_batches"); n != 0 {
+	if n := metric(t, r.machine, "countinghouse_replica_checked_batches"); n != 0 {
 		t.Errorf("%v batches are kept", n)
 	}
 }

@@ -65,7 +65,7 @@ func TestADamagedSnapshotIsNotSentAgain(t *testing.T) {
 	if r.Status().Damage == "" || r.Ready() {
 		t.Errorf("status %q, ready %t", r.Status().Damage, r.Ready())
 	}
-	if n := testutil.CollectAndCount(r, "storagenode_raft_damaged"); n != 1 {
+	if n := testutil.CollectAndCount(r, "countinghouse_raft_damaged"); n != 1 {
 		t.Errorf("%d metrics of the damage", n)
 	}
 	// The next snapshot does not count as damaged. If the store is damaged too, reads

@@ -98,7 +98,7 @@ func TestAReplicaWatchesItsWrites(t *testing.T) {
 
 func slowWrites(t *testing.T, r *Replica) float64 {
 	t.Helper()
-	return metric(t, r.disk, "storagenode_replica_slow_disk_writes_total")
+	return metric(t, r.disk, "countinghouse_replica_slow_disk_writes_total")
 }
 
 // metric returns the value of a metric without labels.

@@ -6,7 +6,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 )
 
-const namespace = "storagenode"
+const namespace = "countinghouse"
 
 // metrics are the replica's own. The log and the store have theirs.
 type metrics struct {

@@ -153,7 +153,7 @@ func TestATransferGoesOnWhereItWasCutOff(t *testing.T) {
 	if err != nil || len(names) != 1 {
 		t.Errorf("the snapshots' directory holds %v, %v", names, err)
 	}
-	if got := metric(t, follower.transport, "storagenode_raft_snapshot_resumed_bytes_total"); got < float64(heldBytes(source)) {
+	if got := metric(t, follower.transport, "countinghouse_raft_snapshot_resumed_bytes_total"); got < float64(heldBytes(source)) {
 		t.Errorf("%v bytes are counted as resumed, %d were", got, heldBytes(source))
 	}
 }

@@ -79,14 +79,14 @@ type metrics struct {
 
 func newMetrics(checked *checkedBatches) metrics {
 	counter := func(name, help string) prometheus.Counter {
-		return prometheus.NewCounter(prometheus.CounterOpts{Namespace: "storagenode", Subsystem: "replica", Name: name, Help: help})
+		return prometheus.NewCounter(prometheus.CounterOpts{Namespace: "countinghouse", Subsystem: "replica", Name: name, Help: help})
 	}
 	return metrics{
 		records:   counter("applied_records_total", "Records of batches that were applied, replays included."),
 		snapshots: counter("snapshots_total", "Snapshots taken of this member's store."),
 		restores:  counter("snapshots_restored_total", "Snapshots received from a leader and made live."),
 		checked: prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Namespace: "storagenode", Subsystem: "replica", Name: "checked_batches", Help: "Batches that were checked and wait to be applied.",
+			Namespace: "countinghouse", Subsystem: "replica", Name: "checked_batches", Help: "Batches that were checked and wait to be applied.",
 		}, checked.count),
 	}
 }

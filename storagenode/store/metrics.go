@@ -47,7 +47,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("countinghouse_store_"+name, help, labels, nil)
 }
 
-var refusalsDesc = desc("refusals_total", "Refused writes and reads, by code.", "code")
+var errorsDesc = desc("errors_total", "Refused writes and reads, by code.", "code")
 
 var samples = []struct {
 	desc  *prometheus.Desc
@@ -81,7 +81,7 @@ var samples = []struct {
 	{desc("instruments", "Instruments owned."), prometheus.GaugeValue, func(s *Shard) float64 { return float64(len(s.owned.Load().sorted)) }},
 	{desc("applied_index", "Raft index applied last."), prometheus.GaugeValue, func(s *Shard) float64 { return float64(s.AppliedIndex()) }},
 	{desc("durable_index", "Raft index up to which the log is not needed."), prometheus.GaugeValue, func(s *Shard) float64 { return float64(s.DurableIndex()) }},
-	{desc("poisoned", "1 after a fatal error, when the store accepts no more writes."), prometheus.GaugeValue, func(s *Shard) float64 {
+	{desc("failed", "1 after a fatal error, when the store accepts no more writes."), prometheus.GaugeValue, func(s *Shard) float64 {
 		if s.poison.Load() != nil {
 			return 1
 		}
@@ -110,7 +110,7 @@ func seconds(field func(*metrics) *atomic.Uint64) func(*Shard) float64 {
 
 // Describe implements prometheus.Collector.
 func (s *Shard) Describe(ch chan<- *prometheus.Desc) {
-	ch <- refusalsDesc
+	ch <- errorsDesc
 	for i := range samples {
 		ch <- samples[i].desc
 	}
@@ -126,7 +126,7 @@ func (s *Shard) Collect(ch chan<- prometheus.Metric) {
 			continue
 		}
 		if n := s.metrics.refusals[code].Load(); n > 0 {
-			ch <- prometheus.MustNewConstMetric(refusalsDesc, prometheus.CounterValue, float64(n), name)
+			ch <- prometheus.MustNewConstMetric(errorsDesc, prometheus.CounterValue, float64(n), name)
 		}
 	}
 }

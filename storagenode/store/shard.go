@@ -120,7 +120,7 @@ func (s *Shard) fail(err error) {
 	go s.opts.OnFatal(err)
 }
 
-// writable returns an error once the shard is poisoned.
+// writable returns an error once the shard has failed.
 func (s *Shard) writable() error {
 	if p := s.poison.Load(); p != nil {
 		return fmt.Errorf("store %s: %w: %w", s.dir, ErrPoisoned, *p)

@@ -92,7 +92,7 @@ func TestRefusals(t *testing.T) {
 	if err != nil || res.Epoch != 6 || res.LastSeq != 10 || *res.LastRecord != makeRecord(sym, 10) {
 		t.Errorf("open: %+v, %v", res, err)
 	}
-	if n := testutil.CollectAndCount(s, "countinghouse_store_refusals_total"); n != 5 {
+	if n := testutil.CollectAndCount(s, "countinghouse_store_errors_total"); n != 5 {
 		t.Errorf("%d codes counted, want 5", n)
 	}
 }

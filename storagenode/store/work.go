@@ -112,7 +112,7 @@ func (w *work) madeRoom() { w.wakeAll() }
 
 // waitForRoom blocks while the memtables hold twice their limit or more. It returns
 // false if Interrupt ended the wait. After a fatal error it returns true, and the
-// caller finds the shard poisoned.
+// caller finds that the shard has failed.
 func (w *work) waitForRoom(s *Shard) bool {
 	start := time.Now()
 	s.metrics.stalls.Add(1)
@@ -147,7 +147,7 @@ func (w *work) runFlushes(s *Shard) {
 				return
 			}
 		} else if err != nil {
-			return // poisoned
+			return // the shard has failed
 		}
 	}
 }

@@ -5,11 +5,11 @@ import "github.com/prometheus/client_golang/prometheus"
 // metrics returns the metrics of the running snapshot transfers.
 func (t *transferTable) metrics() []prometheus.Collector {
 	gauge := func(name, help string, read func() int64) prometheus.Collector {
-		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "storagenode", Subsystem: "raft", Name: name, Help: help},
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "countinghouse", Subsystem: "raft", Name: name, Help: help},
 			func() float64 { return float64(read()) })
 	}
 	counter := func(name, help string, read func() int64) prometheus.Collector {
-		return prometheus.NewCounterFunc(prometheus.CounterOpts{Namespace: "storagenode", Subsystem: "raft", Name: name, Help: help},
+		return prometheus.NewCounterFunc(prometheus.CounterOpts{Namespace: "countinghouse", Subsystem: "raft", Name: name, Help: help},
 			func() float64 { return float64(read()) })
 	}
 	received := func(of func(*transfer) int64) func() int64 {

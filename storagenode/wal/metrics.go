@@ -59,7 +59,7 @@ func newMetrics(labels prometheus.Labels) *metrics {
 	m.tornBytesCut = counter("torn_bytes_cut_total", "Bytes of unfinished writes that were cut off when the log was opened.")
 	m.firstIndex = gauge("first_index", "Index of the first entry, 0 for none.")
 	m.lastIndex = gauge("last_index", "Index of the last entry, 0 for none.")
-	m.outOfService = gauge("out_of_service", "1 after an I/O error took the log out of service.")
+	m.outOfService = gauge("failed", "1 after an I/O error took the log out of service.")
 	return m
 }
 

@@ -361,7 +361,7 @@ func TestMetrics(t *testing.T) {
 	want := map[string]float64{
 		"countinghouse_wal_entries_total": 50, "countinghouse_wal_cache_hits_total": 50, "countinghouse_wal_cache_misses_total": 50,
 		"countinghouse_wal_segments": 5, "countinghouse_wal_fsync_seconds": 6, "countinghouse_wal_last_index": 50,
-		"countinghouse_wal_out_of_service": 0, "countinghouse_wal_torn_bytes_cut_total": 0,
+		"countinghouse_wal_failed": 0, "countinghouse_wal_torn_bytes_cut_total": 0,
 	}
 	for name, v := range want {
 		if got[name] != v {

@@ -2,7 +2,7 @@ groups:
   - name: countinghouse-storage
     rules:
       - alert: CountinghouseShardWithoutLeader
-        expr: max by (namespace, countinghouse_io_shard) (storagenode_raft_leader) == 0
+        expr: max by (namespace, countinghouse_io_shard) (countinghouse_raft_leader) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -39,7 +39,7 @@ groups:
           summary: No operator manages the shards in {{ $labels.namespace }}, and their status is outdated.
           runbook: docs/alerts.md#countinghouseoperatorsilent
       - alert: CountinghouseMemberDamaged
-        expr: storagenode_raft_damaged == 1 or countinghouse_store_poisoned == 1 or countinghouse_wal_out_of_service == 1
+        expr: countinghouse_raft_damaged == 1 or countinghouse_store_failed == 1 or countinghouse_wal_failed == 1
         labels: {severity: critical}
         annotations:
           summary: Member {{ $labels.pod }} has found damage in its data, or its disk has failed.
@@ -51,35 +51,35 @@ groups:
           summary: Member {{ $labels.pod }} found corrupt data while serving a read.
           runbook: docs/alerts.md#countinghousecorruptreads
       - alert: CountinghouseDiskFull
-        expr: storagenode_raft_disk_full == 1
+        expr: countinghouse_raft_disk_full == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Member {{ $labels.pod }} refuses appends, since its volume is nearly full.
           runbook: docs/alerts.md#countinghousediskfull
       - alert: CountinghouseMemberLags
-        expr: storagenode_raft_member_lag_entries > 10000
+        expr: countinghouse_raft_member_lag_entries > 10000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Member {{ $labels.member }} of shard {{ $labels.countinghouse_io_shard }} lacks {{ $value | humanize }} log entries.
           runbook: docs/alerts.md#countinghousememberlags
       - alert: CountinghouseSlowDisk
-        expr: increase(storagenode_replica_slow_disk_writes_total[10m]) > 3
+        expr: increase(countinghouse_replica_slow_disk_writes_total[10m]) > 3
         labels: {severity: warning}
         annotations:
           summary: The disk of {{ $labels.pod }} is so slow that it causes needless elections.
           runbook: docs/alerts.md#countinghouseslowdisk
       - alert: CountinghouseMemberRestartsRaft
-        expr: increase(storagenode_replica_raft_restarts_total[1h]) > 2
+        expr: increase(countinghouse_replica_raft_restarts_total[1h]) > 2
         labels: {severity: warning}
         annotations:
           summary: Member {{ $labels.pod }} restarts its Raft instance again and again.
           runbook: docs/alerts.md#countinghousememberrestartsraft
       - alert: CountinghouseCallsRefused
         expr: >-
-          increase(storagenode_server_connections_refused_total[10m]) > 0
-          or increase(storagenode_server_append_streams_refused_total[10m]) > 0
+          increase(countinghouse_node_connections_refused_total[10m]) > 0
+          or increase(countinghouse_node_append_streams_refused_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: Member {{ $labels.pod }} refuses connections or streams, since there are too many.
@@ -131,7 +131,7 @@ groups:
           summary: The exchange {{ $labels.pod }} has dropped records; it can not be restarted or rebuilt.
           runbook: docs/alerts.md#countinghouserecordsdropped
       - alert: CountinghouseNoStandby
-        expr: countinghouse_pair_covered < countinghouse_pair_active
+        expr: countinghouse_pair_standby_ready < countinghouse_pair_active
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -112,7 +112,7 @@ var (
 	outboxUsedDesc   = desc("outbox_used_bytes", "Size of the outbox's files.")
 	outboxFilesDesc  = desc("outbox_segments", "Number of the outbox's segment files.")
 	quotaRefusedDesc = desc("outbox_quota_refused_total", "Reservations refused because of the quota.")
-	roomRefusedDesc  = desc("outbox_room_refused_total", "Reservations refused because the next file was not ready.")
+	roomRefusedDesc  = desc("outbox_not_ready_refused_total", "Reservations refused because the next file was not ready.")
 	accountsDesc     = desc("accounts", "Accounts that are open.")
 	stoppedDesc      = desc("stopped_accounts", "Accounts that may send no orders, or only closing ones.")
 	instrumentsDesc  = desc("instruments", "Instruments that are listed.")
