@@ -124,8 +124,8 @@ func TestShardWithCertificates(t *testing.T) {
 	c, ca := newClusterTLS(t, 3, nil)
 	leader := c.leader()
 	open(t, leader, "A", 1)
-	if got := send(t, leader, batch(t, "A", 1, 1, 10)); got[0].Refusal != nil {
-		t.Error(got[0].Refusal)
+	if got := send(t, leader, batch(t, "A", 1, 1, 10)); got[0].Error != nil {
+		t.Error(got[0].Error)
 	}
 	for _, m := range c.members {
 		st, err := m.admin().Status(testContext(t), &storagepb.StatusRequest{})

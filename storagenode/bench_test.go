@@ -37,7 +37,7 @@ func BenchmarkCommit(b *testing.B) {
 				if err := stream.Send(&storagepb.AppendRequest{Batch: batch(b, "A", 1, seq, size)}); err != nil {
 					b.Fatal(err)
 				}
-				if r, err := stream.Recv(); err != nil || r.Refusal != nil {
+				if r, err := stream.Recv(); err != nil || r.Error != nil {
 					b.Fatal(r, err)
 				}
 				seq += uint64(size)
@@ -88,7 +88,7 @@ func benchmarkAppendTo(b *testing.B, c *cluster) {
 	}()
 	for range b.N {
 		r, err := stream.Recv()
-		if err != nil || r.Refusal != nil {
+		if err != nil || r.Error != nil {
 			b.Fatal(r, err)
 		}
 	}

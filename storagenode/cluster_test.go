@@ -348,8 +348,8 @@ func send(t testing.TB, m *member, batches ...[]byte) []*storagepb.AppendRespons
 func stored(t testing.TB, answers []*storagepb.AppendResponse) {
 	t.Helper()
 	for i, a := range answers {
-		if a.Refusal != nil {
-			t.Fatalf("batch %d from seq %d: %s %s", i, a.FirstSeq, a.Refusal.Code, a.Refusal.Message)
+		if a.Error != nil {
+			t.Fatalf("batch %d from seq %d: %s %s", i, a.FirstSeq, a.Error.Code, a.Error.Message)
 		}
 	}
 }
@@ -384,8 +384,8 @@ func write(t testing.TB, m *member, name string, epoch uint64, n, size int) (las
 
 func firstRefusal(answers []*storagepb.AppendResponse) *rpcerr.Error {
 	for _, a := range answers {
-		if a.Refusal != nil {
-			return rpcerr.FromProto(a.Refusal)
+		if a.Error != nil {
+			return rpcerr.FromProto(a.Error)
 		}
 	}
 	return nil

@@ -88,8 +88,8 @@ func (w *writer) session(stop <-chan struct{}, epoch uint64) error {
 		if err != nil {
 			return err
 		}
-		if a.Refusal != nil {
-			return rpcerr.FromProto(a.Refusal)
+		if a.Error != nil {
+			return rpcerr.FromProto(a.Error)
 		}
 		w.mu.Lock()
 		w.acked = a.LastSeq

@@ -156,7 +156,7 @@ func (i *ingest) take(ctx context.Context, req *storagepb.AppendRequest) *pendin
 		if errors.Is(err, record.ErrVersion) {
 			code = storagepb.Code_CODE_UNKNOWN_VERSION
 		}
-		p.answer.Refusal = rpcerr.New(code, "%v", err).Proto()
+		p.answer.Error = rpcerr.New(code, "%v", err).Proto()
 		return p
 	}
 	p.answer.Instrument, p.answer.Epoch, p.answer.FirstSeq = batch.Instrument.String(), batch.Epoch, batch.FirstSeq
@@ -193,12 +193,12 @@ func (i *ingest) complete(p *pendingBatch) {
 		p.answer.LastSeq = last
 		if err != nil {
 			e := asRefusal(err)
-			p.answer.Refusal, p.answer.LastSeq = e.Proto(), e.LastSeq
+			p.answer.Error, p.answer.LastSeq = e.Proto(), e.LastSeq
 		}
 	}
 	m.appendSeconds.Observe(time.Since(p.arrived).Seconds())
-	if p.answer.Refusal != nil {
-		m.batches.WithLabelValues(p.answer.Refusal.Code.String()).Inc()
+	if p.answer.Error != nil {
+		m.batches.WithLabelValues(p.answer.Error.Code.String()).Inc()
 		return
 	}
 	m.batches.WithLabelValues("stored").Inc()

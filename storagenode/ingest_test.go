@@ -31,7 +31,7 @@ func TestAppendIsExactlyOnce(t *testing.T) {
 		{"not owner", batch(t, "Z", 1, 1, 1), storagepb.Code_CODE_NOT_OWNER, 0, 0},
 		{"not opened", batch(t, "B", 1, 1, 1), storagepb.Code_CODE_FENCED, 0, 0},
 	} {
-		got := send(t, leader, a.batch)[0].Refusal
+		got := send(t, leader, a.batch)[0].Error
 		if got == nil || got.Code != a.code || a.want != 0 && got.ExpectedSeq != a.want || a.last != 0 && got.LastSeq != a.last {
 			t.Errorf("%s: got %v, want %s", a.name, got, a.code)
 		}
@@ -40,7 +40,7 @@ func TestAppendIsExactlyOnce(t *testing.T) {
 	if r.LastSeq != 15 || string(r.LastRecord) != string(records("A", 15, 1)[0].Bytes()) {
 		t.Fatalf("opened again: %+v", r)
 	}
-	if got := send(t, leader, batch(t, "A", 1, 16, 1))[0].Refusal; got.GetCode() != storagepb.Code_CODE_FENCED || got.Epoch != 3 {
+	if got := send(t, leader, batch(t, "A", 1, 16, 1))[0].Error; got.GetCode() != storagepb.Code_CODE_FENCED || got.Epoch != 3 {
 		t.Errorf("an older epoch: got %v, want FENCED by 3", got)
 	}
 	_, err := leader.ingest().OpenStream(testContext(t), &storagepb.OpenStreamRequest{Instrument: "A", Epoch: 2})
@@ -66,8 +66,8 @@ func TestABadBatchLeavesTheStreamOpen(t *testing.T) {
 		t.Fatalf("%d answers, want %d", len(got), len(want))
 	}
 	for i, code := range want {
-		if got[i].Refusal.GetCode() != code {
-			t.Errorf("batch %d: got %v, want %s", i, got[i].Refusal, code)
+		if got[i].Error.GetCode() != code {
+			t.Errorf("batch %d: got %v, want %s", i, got[i].Error, code)
 		}
 	}
 	c.same("A", 2)
@@ -110,7 +110,7 @@ func TestPackedBatchesAreTaken(t *testing.T) {
 			t.Fatal(err)
 		}
 		answer, err := stream.Recv()
-		if err != nil || answer.Refusal.GetCode() != step.code {
+		if err != nil || answer.Error.GetCode() != step.code {
 			t.Errorf("request %d: %v, %v", i, answer, err)
 		}
 	}
@@ -131,7 +131,7 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 	leader := c.leader()
 	follower := c.followers()[0]
 	eventually(t, "the follower knows the leader", func() bool { return status(t, follower).LeaderId == leader.id })
-	got := rpcerr.FromProto(send(t, follower, batch(t, "A", 1, 1, 1))[0].Refusal)
+	got := rpcerr.FromProto(send(t, follower, batch(t, "A", 1, 1, 1))[0].Error)
 	if got == nil || got.Code != storagepb.Code_CODE_NOT_LEADER || got.LeaderID != leader.id || got.LeaderAddress != leader.address || got.Term == 0 {
 		t.Fatalf("got %+v, want NOT_LEADER that names %s", got, leader.id)
 	}

@@ -194,7 +194,7 @@ func TestAnIdleStreamGivesItsPlaceAway(t *testing.T) {
 			return false
 		}
 		a, err := stream.Recv()
-		return err == nil && a.Refusal != nil
+		return err == nil && a.Error != nil
 	})
 	ended := 0
 	for _, s := range idle[:1] {

@@ -57,7 +57,7 @@ func TestTenThousandInstrumentsReachALearner(t *testing.T) {
 		batches[i] = batch(t, name, 1, 1, 1)
 	}
 	for i, a := range send(t, leader, batches...) {
-		if a.Refusal != nil || a.LastSeq != 1 {
+		if a.Error != nil || a.LastSeq != 1 {
 			t.Fatalf("%s: %v", names[i], a)
 		}
 	}

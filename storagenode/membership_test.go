@@ -198,7 +198,7 @@ func TestALearnerCatchesUpWithAShardThatIsWrittenTo(t *testing.T) {
 				return
 			default:
 			}
-			if a := send(t, leader, batch(t, "A", epoch, seq+1, 1))[0]; a.Refusal == nil {
+			if a := send(t, leader, batch(t, "A", epoch, seq+1, 1))[0]; a.Error == nil {
 				seq++
 			}
 		}

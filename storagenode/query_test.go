@@ -220,7 +220,7 @@ func TestLinearizableReadsSeeEveryAcknowledgement(t *testing.T) {
 	epoch := open(t, m, "A", 1).Epoch
 	reads := 0
 	for acked := uint64(0); acked < 50; {
-		if a := send(t, m, batch(t, "A", epoch, acked+1, 1))[0]; a.Refusal == nil {
+		if a := send(t, m, batch(t, "A", epoch, acked+1, 1))[0]; a.Error == nil {
 			acked++
 		} else {
 			m = c.leader()

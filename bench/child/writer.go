@@ -133,8 +133,8 @@ func receive(appender *client.Appender, l Load, way <-chan sent) error {
 		if err != nil {
 			return err
 		}
-		if ack.Refusal != nil {
-			return fmt.Errorf("append: %w", ack.Refusal)
+		if ack.Error != nil {
+			return fmt.Errorf("append: %w", ack.Error)
 		}
 		if ack.LastSeq != s.last {
 			return fmt.Errorf("append: acknowledged up to %d, sent up to %d", ack.LastSeq, s.last)

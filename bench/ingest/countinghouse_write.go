@@ -57,8 +57,8 @@ func (w *houseStream) receive() {
 		ack, err := w.appender.Recv()
 		switch {
 		case err != nil:
-		case ack.Refusal != nil:
-			err = ack.Refusal
+		case ack.Error != nil:
+			err = ack.Error
 		case ack.LastSeq != p.lastSeq:
 			err = fmt.Errorf("acknowledged up to seq %d, not %d", ack.LastSeq, p.lastSeq)
 		default:

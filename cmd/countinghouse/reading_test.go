@@ -98,7 +98,7 @@ func fill(t *testing.T, m *client.Map) {
 	if err := a.Send(batch); err != nil {
 		t.Fatal(err)
 	}
-	if ack, err := a.Recv(); err != nil || ack.Refusal != nil || ack.LastSeq != testRecords {
+	if ack, err := a.Recv(); err != nil || ack.Error != nil || ack.LastSeq != testRecords {
 		t.Fatalf("%+v, %v", ack, err)
 	}
 	for _, member := range m.Shards[0].Members { // tests read from followers too

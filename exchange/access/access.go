@@ -57,10 +57,10 @@ var Methods = identity.Access{
 	pb.Control_State_FullMethodName:  {identity.Reader, identity.Operator},
 	pb.Control_Role_FullMethodName:   {identity.Reader, identity.Operator},
 
-	pb.Pair_Confirm_FullMethodName:        {identity.Exchange},
-	pb.Pair_KeepConfirming_FullMethodName: {identity.Exchange},
-	pb.Pair_Checkpoint_FullMethodName:     {identity.Exchange},
-	pb.Pair_Handover_FullMethodName:       operators,
+	pb.Pair_Heartbeat_FullMethodName:  {identity.Exchange},
+	pb.Pair_Heartbeats_FullMethodName: {identity.Exchange},
+	pb.Pair_Checkpoint_FullMethodName: {identity.Exchange},
+	pb.Pair_Handover_FullMethodName:   operators,
 
 	grpc_health_v1.Health_Check_FullMethodName: anyone,
 	grpc_health_v1.Health_List_FullMethodName:  anyone,

@@ -51,10 +51,10 @@ func Write(to io.Writer, cluster string, s *core.Snapshot) error {
 	_, w.err = w.w.Write(append(head, 0, 0, 0, 0))
 	w.part.Head = &pb.Head{
 		Cluster: cluster, GlobalSeq: s.GlobalSeq, Time: s.Time, LastOrderId: s.LastOrderID, LastTradeId: s.LastTradeID, Orders: s.Orders, Trades: s.Trades,
-		AccountSeq: s.AccountSeq, Day: s.Day, Currency: s.Money.Name.String(), CurrencyDecimals: uint32(s.Money.Decimals), Former: make(map[string]*pb.Former, len(s.Former)),
+		AccountSeq: s.AccountSeq, Day: s.Day, Currency: s.Money.Name.String(), CurrencyDecimals: uint32(s.Money.Decimals), Delisted: make(map[string]*pb.Delisted, len(s.Former)),
 	}
 	for sym, f := range s.Former {
-		w.part.Head.Former[sym.String()] = &pb.Former{Seq: f.Seq, TickValue: f.TickValue, TickSize: f.TickSize, Decimals: uint32(f.Decimals), Pair: encodePair(&f.Pair)}
+		w.part.Head.Delisted[sym.String()] = &pb.Delisted{Seq: f.Seq, TickValue: f.TickValue, TickSize: f.TickSize, Decimals: uint32(f.Decimals), Pair: encodePair(&f.Pair)}
 	}
 	for i := range s.Accounts {
 		w.part.Accounts = append(w.part.Accounts, &pb.Account{Id: s.Accounts[i].ID, Balance: s.Accounts[i].Balance, Participant: s.Participant(i).String()})
@@ -224,7 +224,7 @@ func encodeOrder(market uint32, o *order.Stop) *pb.Order {
 
 func encodeStop(market uint32, s *order.Stop) *pb.Order {
 	o := encodeOrder(market, s)
-	o.Waits = &pb.Waits{Trigger: uint32(s.Trigger), TriggerPrice: s.TriggerPrice, CancelOwn: s.CancelOwn, Elected: s.Elected}
+	o.StopTrigger = &pb.StopTrigger{Trigger: uint32(s.Trigger), TriggerPrice: s.TriggerPrice, CancelOwn: s.CancelOwn, Elected: s.Elected}
 	return o
 }
 
@@ -333,13 +333,13 @@ func (r *reader) take() error {
 		r.cluster = h.Cluster
 		r.s = core.Snapshot{
 			GlobalSeq: h.GlobalSeq, Time: h.Time, LastOrderID: h.LastOrderId, LastTradeID: h.LastTradeId, Orders: h.Orders, Trades: h.Trades,
-			AccountSeq: h.AccountSeq, Day: h.Day, Former: make(map[record.Symbol]core.Former, len(h.Former)),
+			AccountSeq: h.AccountSeq, Day: h.Day, Former: make(map[record.Symbol]core.Former, len(h.Delisted)),
 		}
 		var err error
 		if r.s.Money, err = decodeAsset(h.Currency, h.CurrencyDecimals); err != nil {
 			return fmt.Errorf("%w: currency: %w", record.ErrCorrupt, err)
 		}
-		for name, f := range h.Former {
+		for name, f := range h.Delisted {
 			sym, err := record.MakeSymbol(name)
 			pair, err2 := decodePair(f.Pair)
 			if err = errors.Join(err, err2); err != nil {
@@ -528,7 +528,7 @@ func (r *reader) order(o *pb.Order) error {
 		Price: o.Price, Volume: o.Volume, Remaining: o.Remaining, FrozenMargin: o.FrozenMargin, FrozenFee: o.FrozenFee,
 	}
 	iceberg := order.Iceberg{Display: o.Display, Visible: o.Visible}
-	if w := o.Waits; w != nil {
+	if w := o.StopTrigger; w != nil {
 		if w.Trigger > 0xff {
 			return fmt.Errorf("%w: order %d waits for trigger %d", record.ErrCorrupt, o.Id, w.Trigger)
 		}

@@ -1792,8 +1792,8 @@ func (x *LiveOrdersResponse) GetMore() bool {
 	return false
 }
 
-// Refusal is the gRPC status detail of a rejected request other than an order, cancel or amend.
-type Refusal struct {
+// ErrorDetail is the gRPC status detail of a rejected request other than an order, cancel or amend.
+type ErrorDetail struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of a documented reason.
 	Reason        string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -1802,20 +1802,20 @@ type Refusal struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Refusal) Reset() {
-	*x = Refusal{}
+func (x *ErrorDetail) Reset() {
+	*x = ErrorDetail{}
 	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Refusal) String() string {
+func (x *ErrorDetail) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Refusal) ProtoMessage() {}
+func (*ErrorDetail) ProtoMessage() {}
 
-func (x *Refusal) ProtoReflect() protoreflect.Message {
+func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1827,19 +1827,19 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
-func (*Refusal) Descriptor() ([]byte, []int) {
+// Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
+func (*ErrorDetail) Descriptor() ([]byte, []int) {
 	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{11}
 }
 
-func (x *Refusal) GetReason() string {
+func (x *ErrorDetail) GetReason() string {
 	if x != nil {
 		return x.Reason
 	}
 	return ""
 }
 
-func (x *Refusal) GetMessage() string {
+func (x *ErrorDetail) GetMessage() string {
 	if x != nil {
 		return x.Message
 	}
@@ -5299,7 +5299,7 @@ func (x *HandoverResponse) GetMilliseconds() float64 {
 	return 0
 }
 
-type ConfirmRequest struct {
+type HeartbeatRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	Role    PairRole               `protobuf:"varint,2,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
@@ -5317,20 +5317,20 @@ type ConfirmRequest struct {
 	sizeCache      protoimpl.SizeCache
 }
 
-func (x *ConfirmRequest) Reset() {
-	*x = ConfirmRequest{}
+func (x *HeartbeatRequest) Reset() {
+	*x = HeartbeatRequest{}
 	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ConfirmRequest) String() string {
+func (x *HeartbeatRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ConfirmRequest) ProtoMessage() {}
+func (*HeartbeatRequest) ProtoMessage() {}
 
-func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
+func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -5342,54 +5342,54 @@ func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ConfirmRequest.ProtoReflect.Descriptor instead.
-func (*ConfirmRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
+func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
 	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{55}
 }
 
-func (x *ConfirmRequest) GetCluster() string {
+func (x *HeartbeatRequest) GetCluster() string {
 	if x != nil {
 		return x.Cluster
 	}
 	return ""
 }
 
-func (x *ConfirmRequest) GetRole() PairRole {
+func (x *HeartbeatRequest) GetRole() PairRole {
 	if x != nil {
 		return x.Role
 	}
 	return PairRole_PAIR_ROLE_UNSPECIFIED
 }
 
-func (x *ConfirmRequest) GetDraw() uint64 {
+func (x *HeartbeatRequest) GetDraw() uint64 {
 	if x != nil {
 		return x.Draw
 	}
 	return 0
 }
 
-func (x *ConfirmRequest) GetTakeoverAfter() int64 {
+func (x *HeartbeatRequest) GetTakeoverAfter() int64 {
 	if x != nil {
 		return x.TakeoverAfter
 	}
 	return 0
 }
 
-func (x *ConfirmRequest) GetBacklogThrough() uint64 {
+func (x *HeartbeatRequest) GetBacklogThrough() uint64 {
 	if x != nil {
 		return x.BacklogThrough
 	}
 	return 0
 }
 
-func (x *ConfirmRequest) GetDurableThrough() uint64 {
+func (x *HeartbeatRequest) GetDurableThrough() uint64 {
 	if x != nil {
 		return x.DurableThrough
 	}
 	return 0
 }
 
-type ConfirmResponse struct {
+type HeartbeatResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Role  PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
 	Draw  uint64                 `protobuf:"varint,2,opt,name=draw,proto3" json:"draw,omitempty"`
@@ -5399,20 +5399,20 @@ type ConfirmResponse struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ConfirmResponse) Reset() {
-	*x = ConfirmResponse{}
+func (x *HeartbeatResponse) Reset() {
+	*x = HeartbeatResponse{}
 	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ConfirmResponse) String() string {
+func (x *HeartbeatResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ConfirmResponse) ProtoMessage() {}
+func (*HeartbeatResponse) ProtoMessage() {}
 
-func (x *ConfirmResponse) ProtoReflect() protoreflect.Message {
+func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -5424,26 +5424,26 @@ func (x *ConfirmResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ConfirmResponse.ProtoReflect.Descriptor instead.
-func (*ConfirmResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
+func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
 	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{56}
 }
 
-func (x *ConfirmResponse) GetRole() PairRole {
+func (x *HeartbeatResponse) GetRole() PairRole {
 	if x != nil {
 		return x.Role
 	}
 	return PairRole_PAIR_ROLE_UNSPECIFIED
 }
 
-func (x *ConfirmResponse) GetDraw() uint64 {
+func (x *HeartbeatResponse) GetDraw() uint64 {
 	if x != nil {
 		return x.Draw
 	}
 	return 0
 }
 
-func (x *ConfirmResponse) GetGlobalSeq() uint64 {
+func (x *HeartbeatResponse) GetGlobalSeq() uint64 {
 	if x != nil {
 		return x.GlobalSeq
 	}
@@ -5566,8 +5566,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x11client_order_text\x18\x12 \x01(\tR\x0fclientOrderText\"f\n" +
 	"\x12LiveOrdersResponse\x12<\n" +
 	"\x06orders\x18\x01 \x03(\v2$.countinghouse.exchange.v1.LiveOrderR\x06orders\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\";\n" +
-	"\aRefusal\x12\x16\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"?\n" +
+	"\vErrorDetail\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\"\xb5\x02\n" +
 	"\x0eSessionRequest\x12\x1d\n" +
@@ -5885,15 +5885,15 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\acontent\x18\x01 \x01(\fR\acontent\"\x11\n" +
 	"\x0fHandoverRequest\"6\n" +
 	"\x10HandoverResponse\x12\"\n" +
-	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xf0\x01\n" +
-	"\x0eConfirmRequest\x12\x18\n" +
+	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xf2\x01\n" +
+	"\x10HeartbeatRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x127\n" +
 	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x12\n" +
 	"\x04draw\x18\x03 \x01(\x04R\x04draw\x12%\n" +
 	"\x0etakeover_after\x18\x04 \x01(\x03R\rtakeoverAfter\x12'\n" +
 	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12'\n" +
-	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\"}\n" +
-	"\x0fConfirmResponse\x127\n" +
+	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\"\x7f\n" +
+	"\x11HeartbeatResponse\x127\n" +
 	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x12\n" +
 	"\x04draw\x18\x02 \x01(\x04R\x04draw\x12\x1d\n" +
 	"\n" +
@@ -6014,10 +6014,11 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x06Settle\x12(.countinghouse.exchange.v1.SettleRequest\x1a).countinghouse.exchange.v1.SettleResponse\"\x1a\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/v1/settlements\x12m\n" +
 	"\x05State\x12'.countinghouse.exchange.v1.StateRequest\x1a(.countinghouse.exchange.v1.StateResponse\"\x11\x82\xd3\xe4\x93\x02\v\x12\t/v1/state\x12i\n" +
 	"\x04Role\x12&.countinghouse.exchange.v1.RoleRequest\x1a'.countinghouse.exchange.v1.RoleResponse\"\x10\x82\xd3\xe4\x93\x02\n" +
-	"\x12\b/v1/role2\xa3\x03\n" +
-	"\x04Pair\x12`\n" +
-	"\aConfirm\x12).countinghouse.exchange.v1.ConfirmRequest\x1a*.countinghouse.exchange.v1.ConfirmResponse\x12k\n" +
-	"\x0eKeepConfirming\x12).countinghouse.exchange.v1.ConfirmRequest\x1a*.countinghouse.exchange.v1.ConfirmResponse(\x010\x01\x12c\n" +
+	"\x12\b/v1/role2\xa9\x03\n" +
+	"\x04Pair\x12f\n" +
+	"\tHeartbeat\x12+.countinghouse.exchange.v1.HeartbeatRequest\x1a,.countinghouse.exchange.v1.HeartbeatResponse\x12k\n" +
+	"\n" +
+	"Heartbeats\x12+.countinghouse.exchange.v1.HeartbeatRequest\x1a,.countinghouse.exchange.v1.HeartbeatResponse(\x010\x01\x12c\n" +
 	"\bHandover\x12*.countinghouse.exchange.v1.HandoverRequest\x1a+.countinghouse.exchange.v1.HandoverResponse\x12g\n" +
 	"\n" +
 	"Checkpoint\x12,.countinghouse.exchange.v1.CheckpointRequest\x1a).countinghouse.exchange.v1.CheckpointPart0\x01B<Z:github.com/countinghouse/countinghouse/exchange/exchangepbb\x06proto3"
@@ -6059,7 +6060,7 @@ var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(*LiveOrdersRequest)(nil),    // 19: countinghouse.exchange.v1.LiveOrdersRequest
 	(*LiveOrder)(nil),            // 20: countinghouse.exchange.v1.LiveOrder
 	(*LiveOrdersResponse)(nil),   // 21: countinghouse.exchange.v1.LiveOrdersResponse
-	(*Refusal)(nil),              // 22: countinghouse.exchange.v1.Refusal
+	(*ErrorDetail)(nil),          // 22: countinghouse.exchange.v1.ErrorDetail
 	(*SessionRequest)(nil),       // 23: countinghouse.exchange.v1.SessionRequest
 	(*SessionResponse)(nil),      // 24: countinghouse.exchange.v1.SessionResponse
 	(*InstrumentsRequest)(nil),   // 25: countinghouse.exchange.v1.InstrumentsRequest
@@ -6103,8 +6104,8 @@ var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(*CheckpointPart)(nil),       // 63: countinghouse.exchange.v1.CheckpointPart
 	(*HandoverRequest)(nil),      // 64: countinghouse.exchange.v1.HandoverRequest
 	(*HandoverResponse)(nil),     // 65: countinghouse.exchange.v1.HandoverResponse
-	(*ConfirmRequest)(nil),       // 66: countinghouse.exchange.v1.ConfirmRequest
-	(*ConfirmResponse)(nil),      // 67: countinghouse.exchange.v1.ConfirmResponse
+	(*HeartbeatRequest)(nil),     // 66: countinghouse.exchange.v1.HeartbeatRequest
+	(*HeartbeatResponse)(nil),    // 67: countinghouse.exchange.v1.HeartbeatResponse
 	nil,                          // 68: countinghouse.exchange.v1.SettleRequest.PricesEntry
 }
 var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
@@ -6161,8 +6162,8 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	48, // 50: countinghouse.exchange.v1.RestrictionsResponse.restrictions:type_name -> countinghouse.exchange.v1.Restriction
 	52, // 51: countinghouse.exchange.v1.CloseOutsResponse.accounts:type_name -> countinghouse.exchange.v1.CloseOut
 	68, // 52: countinghouse.exchange.v1.SettleRequest.prices:type_name -> countinghouse.exchange.v1.SettleRequest.PricesEntry
-	10, // 53: countinghouse.exchange.v1.ConfirmRequest.role:type_name -> countinghouse.exchange.v1.PairRole
-	10, // 54: countinghouse.exchange.v1.ConfirmResponse.role:type_name -> countinghouse.exchange.v1.PairRole
+	10, // 53: countinghouse.exchange.v1.HeartbeatRequest.role:type_name -> countinghouse.exchange.v1.PairRole
+	10, // 54: countinghouse.exchange.v1.HeartbeatResponse.role:type_name -> countinghouse.exchange.v1.PairRole
 	11, // 55: countinghouse.exchange.v1.OrderEntry.Submit:input_type -> countinghouse.exchange.v1.SubmitRequest
 	12, // 56: countinghouse.exchange.v1.OrderEntry.Cancel:input_type -> countinghouse.exchange.v1.CancelRequest
 	13, // 57: countinghouse.exchange.v1.OrderEntry.Amend:input_type -> countinghouse.exchange.v1.AmendRequest
@@ -6186,8 +6187,8 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	58, // 75: countinghouse.exchange.v1.Control.Settle:input_type -> countinghouse.exchange.v1.SettleRequest
 	60, // 76: countinghouse.exchange.v1.Control.State:input_type -> countinghouse.exchange.v1.StateRequest
 	54, // 77: countinghouse.exchange.v1.Control.Role:input_type -> countinghouse.exchange.v1.RoleRequest
-	66, // 78: countinghouse.exchange.v1.Pair.Confirm:input_type -> countinghouse.exchange.v1.ConfirmRequest
-	66, // 79: countinghouse.exchange.v1.Pair.KeepConfirming:input_type -> countinghouse.exchange.v1.ConfirmRequest
+	66, // 78: countinghouse.exchange.v1.Pair.Heartbeat:input_type -> countinghouse.exchange.v1.HeartbeatRequest
+	66, // 79: countinghouse.exchange.v1.Pair.Heartbeats:input_type -> countinghouse.exchange.v1.HeartbeatRequest
 	64, // 80: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
 	62, // 81: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
 	14, // 82: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
@@ -6213,8 +6214,8 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	59, // 102: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
 	61, // 103: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
 	55, // 104: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
-	67, // 105: countinghouse.exchange.v1.Pair.Confirm:output_type -> countinghouse.exchange.v1.ConfirmResponse
-	67, // 106: countinghouse.exchange.v1.Pair.KeepConfirming:output_type -> countinghouse.exchange.v1.ConfirmResponse
+	67, // 105: countinghouse.exchange.v1.Pair.Heartbeat:output_type -> countinghouse.exchange.v1.HeartbeatResponse
+	67, // 106: countinghouse.exchange.v1.Pair.Heartbeats:output_type -> countinghouse.exchange.v1.HeartbeatResponse
 	65, // 107: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
 	63, // 108: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
 	82, // [82:109] is the sub-list for method output_type

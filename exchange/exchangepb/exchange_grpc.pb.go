@@ -1277,10 +1277,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Pair_Confirm_FullMethodName        = "/countinghouse.exchange.v1.Pair/Confirm"
-	Pair_KeepConfirming_FullMethodName = "/countinghouse.exchange.v1.Pair/KeepConfirming"
-	Pair_Handover_FullMethodName       = "/countinghouse.exchange.v1.Pair/Handover"
-	Pair_Checkpoint_FullMethodName     = "/countinghouse.exchange.v1.Pair/Checkpoint"
+	Pair_Heartbeat_FullMethodName  = "/countinghouse.exchange.v1.Pair/Heartbeat"
+	Pair_Heartbeats_FullMethodName = "/countinghouse.exchange.v1.Pair/Heartbeats"
+	Pair_Handover_FullMethodName   = "/countinghouse.exchange.v1.Pair/Handover"
+	Pair_Checkpoint_FullMethodName = "/countinghouse.exchange.v1.Pair/Checkpoint"
 )
 
 // PairClient is the client API for Pair service.
@@ -1289,11 +1289,11 @@ const (
 //
 // Pair is the protocol between a cluster's active exchange and its standby.
 type PairClient interface {
-	// Confirm is the heartbeat, and returns the callee's role. A standby that answers an active exchange promises not to
+	// Heartbeat returns the callee's role. A standby that answers an active exchange promises not to
 	// take over for takeover_after, counted from the call.
-	Confirm(ctx context.Context, in *ConfirmRequest, opts ...grpc.CallOption) (*ConfirmResponse, error)
-	// KeepConfirming answers each request as Confirm does. The active exchange calls it.
-	KeepConfirming(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConfirmRequest, ConfirmResponse], error)
+	Heartbeat(ctx context.Context, in *HeartbeatRequest, opts ...grpc.CallOption) (*HeartbeatResponse, error)
+	// Heartbeats answers each request as Heartbeat does. The active exchange calls it.
+	Heartbeats(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[HeartbeatRequest, HeartbeatResponse], error)
 	// Handover swaps the roles of the active exchange and the standby. It returns when the new active exchange accepts
 	// requests.
 	Handover(ctx context.Context, in *HandoverRequest, opts ...grpc.CallOption) (*HandoverResponse, error)
@@ -1309,28 +1309,28 @@ func NewPairClient(cc grpc.ClientConnInterface) PairClient {
 	return &pairClient{cc}
 }
 
-func (c *pairClient) Confirm(ctx context.Context, in *ConfirmRequest, opts ...grpc.CallOption) (*ConfirmResponse, error) {
+func (c *pairClient) Heartbeat(ctx context.Context, in *HeartbeatRequest, opts ...grpc.CallOption) (*HeartbeatResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ConfirmResponse)
-	err := c.cc.Invoke(ctx, Pair_Confirm_FullMethodName, in, out, cOpts...)
+	out := new(HeartbeatResponse)
+	err := c.cc.Invoke(ctx, Pair_Heartbeat_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
 	return out, nil
 }
 
-func (c *pairClient) KeepConfirming(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConfirmRequest, ConfirmResponse], error) {
+func (c *pairClient) Heartbeats(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[HeartbeatRequest, HeartbeatResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Pair_ServiceDesc.Streams[0], Pair_KeepConfirming_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Pair_ServiceDesc.Streams[0], Pair_Heartbeats_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
-	x := &grpc.GenericClientStream[ConfirmRequest, ConfirmResponse]{ClientStream: stream}
+	x := &grpc.GenericClientStream[HeartbeatRequest, HeartbeatResponse]{ClientStream: stream}
 	return x, nil
 }
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Pair_KeepConfirmingClient = grpc.BidiStreamingClient[ConfirmRequest, ConfirmResponse]
+type Pair_HeartbeatsClient = grpc.BidiStreamingClient[HeartbeatRequest, HeartbeatResponse]
 
 func (c *pairClient) Handover(ctx context.Context, in *HandoverRequest, opts ...grpc.CallOption) (*HandoverResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -1367,11 +1367,11 @@ type Pair_CheckpointClient = grpc.ServerStreamingClient[CheckpointPart]
 //
 // Pair is the protocol between a cluster's active exchange and its standby.
 type PairServer interface {
-	// Confirm is the heartbeat, and returns the callee's role. A standby that answers an active exchange promises not to
+	// Heartbeat returns the callee's role. A standby that answers an active exchange promises not to
 	// take over for takeover_after, counted from the call.
-	Confirm(context.Context, *ConfirmRequest) (*ConfirmResponse, error)
-	// KeepConfirming answers each request as Confirm does. The active exchange calls it.
-	KeepConfirming(grpc.BidiStreamingServer[ConfirmRequest, ConfirmResponse]) error
+	Heartbeat(context.Context, *HeartbeatRequest) (*HeartbeatResponse, error)
+	// Heartbeats answers each request as Heartbeat does. The active exchange calls it.
+	Heartbeats(grpc.BidiStreamingServer[HeartbeatRequest, HeartbeatResponse]) error
 	// Handover swaps the roles of the active exchange and the standby. It returns when the new active exchange accepts
 	// requests.
 	Handover(context.Context, *HandoverRequest) (*HandoverResponse, error)
@@ -1387,11 +1387,11 @@ type PairServer interface {
 // pointer dereference when methods are called.
 type UnimplementedPairServer struct{}
 
-func (UnimplementedPairServer) Confirm(context.Context, *ConfirmRequest) (*ConfirmResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Confirm not implemented")
+func (UnimplementedPairServer) Heartbeat(context.Context, *HeartbeatRequest) (*HeartbeatResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Heartbeat not implemented")
 }
-func (UnimplementedPairServer) KeepConfirming(grpc.BidiStreamingServer[ConfirmRequest, ConfirmResponse]) error {
-	return status.Error(codes.Unimplemented, "method KeepConfirming not implemented")
+func (UnimplementedPairServer) Heartbeats(grpc.BidiStreamingServer[HeartbeatRequest, HeartbeatResponse]) error {
+	return status.Error(codes.Unimplemented, "method Heartbeats not implemented")
 }
 func (UnimplementedPairServer) Handover(context.Context, *HandoverRequest) (*HandoverResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Handover not implemented")
@@ -1420,30 +1420,30 @@ func RegisterPairServer(s grpc.ServiceRegistrar, srv PairServer) {
 	s.RegisterService(&Pair_ServiceDesc, srv)
 }
 
-func _Pair_Confirm_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ConfirmRequest)
+func _Pair_Heartbeat_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(HeartbeatRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(PairServer).Confirm(ctx, in)
+		return srv.(PairServer).Heartbeat(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: Pair_Confirm_FullMethodName,
+		FullMethod: Pair_Heartbeat_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PairServer).Confirm(ctx, req.(*ConfirmRequest))
+		return srv.(PairServer).Heartbeat(ctx, req.(*HeartbeatRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Pair_KeepConfirming_Handler(srv interface{}, stream grpc.ServerStream) error {
-	return srv.(PairServer).KeepConfirming(&grpc.GenericServerStream[ConfirmRequest, ConfirmResponse]{ServerStream: stream})
+func _Pair_Heartbeats_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(PairServer).Heartbeats(&grpc.GenericServerStream[HeartbeatRequest, HeartbeatResponse]{ServerStream: stream})
 }
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Pair_KeepConfirmingServer = grpc.BidiStreamingServer[ConfirmRequest, ConfirmResponse]
+type Pair_HeartbeatsServer = grpc.BidiStreamingServer[HeartbeatRequest, HeartbeatResponse]
 
 func _Pair_Handover_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(HandoverRequest)
@@ -1482,8 +1482,8 @@ var Pair_ServiceDesc = grpc.ServiceDesc{
 	HandlerType: (*PairServer)(nil),
 	Methods: []grpc.MethodDesc{
 		{
-			MethodName: "Confirm",
-			Handler:    _Pair_Confirm_Handler,
+			MethodName: "Heartbeat",
+			Handler:    _Pair_Heartbeat_Handler,
 		},
 		{
 			MethodName: "Handover",
@@ -1492,8 +1492,8 @@ var Pair_ServiceDesc = grpc.ServiceDesc{
 	},
 	Streams: []grpc.StreamDesc{
 		{
-			StreamName:    "KeepConfirming",
-			Handler:       _Pair_KeepConfirming_Handler,
+			StreamName:    "Heartbeats",
+			Handler:       _Pair_Heartbeats_Handler,
 			ServerStreams: true,
 			ClientStreams: true,
 		},

@@ -37,7 +37,7 @@ func (n *Node) awaitsBacklog(applied uint64) bool {
 	}
 	n.wait.waited += n.sleepMin()
 	if applied == n.backlog {
-		return n.wait.waited < n.config.TakeoverAfter/4 // for records published after the last Confirm
+		return n.wait.waited < n.config.TakeoverAfter/4 // for records published after the last Heartbeat
 	}
 	return n.wait.waited < backlogTimeout
 }

@@ -3,12 +3,12 @@
 //
 // # Why both are never active at once
 //
-// The active exchange accepts requests only while its router.Lease is valid. It sends the standby heartbeats (Confirm),
+// The active exchange accepts requests only while its router.Lease is valid. It sends the standby heartbeats,
 // and each answer extends the lease to Config.TakeoverAfter from when the heartbeat was sent. If the standby does not
 // answer, the active exchange asks the shards whether it has been fenced. If not, it extends the lease by a third of
 // that time. So it keeps trading while it reaches either the standby or the shards.
 //
-// The standby takes over when it has had no heartbeat for Config.TakeoverAfter. From then on it confirms none. It opens
+// The standby takes over when it has had no heartbeat for Config.TakeoverAfter. From then on it answers none. It opens
 // all streams in the shards, which fences the other exchange. It accepts no request until every lease that it or the
 // shards may have extended has expired. Both exchanges use their monotonic clocks, whose rates may differ by 5 %.
 //
@@ -100,12 +100,12 @@ type Node struct {
 	left      bool      // the partner was active and has ended its lease
 	fenced    int       // how often the partner has recently fenced this exchange
 	fencedAt  time.Time // the last time
-	backlog   uint64    // ConfirmRequest.BacklogThrough of the active exchange, whichever that is
+	backlog   uint64    // HeartbeatRequest.BacklogThrough of the active exchange, whichever that is
 	wait      backlogWait
 	standby   *exchange.Standby
 	active    *exchange.Exchange // while it is open
 
-	durable    uint64    // ConfirmRequest.DurableThrough of the active exchange, whichever that is
+	durable    uint64    // HeartbeatRequest.DurableThrough of the active exchange, whichever that is
 	mark       uint64    // the next value of durable; see noteDurable
 	lacksSince time.Time // see lacksDurable
 
@@ -128,7 +128,7 @@ var errHandover = errors.New("handed over")
 // errSuperseded means that another exchange has written records since this one stopped.
 var errSuperseded = errors.New("another exchange has taken over since")
 
-// New returns a node, which answers Confirm at once. Call Run once, and Close after it.
+// New returns a node, which answers Heartbeat at once. Call Run once, and Close after it.
 func New(c Config) (*Node, error) {
 	if c.TakeoverAfter == 0 {
 		c.TakeoverAfter = 600 * time.Millisecond
@@ -245,9 +245,9 @@ func (n *Node) partnerTakes(ctx context.Context) bool {
 // Close ends the connection to the partner.
 func (n *Node) Close() error { return n.conn.Close() }
 
-// Confirm answers the partner's heartbeat with this exchange's role. A standby that answers an active partner promises
+// Heartbeat answers the partner with this exchange's role. A standby that answers an active partner promises
 // not to take over for TakeoverAfter.
-func (n *Node) Confirm(_ context.Context, r *pb.ConfirmRequest) (*pb.ConfirmResponse, error) {
+func (n *Node) Heartbeat(_ context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
 	switch {
 	case r.Cluster != n.config.Cluster:
 		return nil, status.Errorf(codes.FailedPrecondition, "this is an exchange of cluster %q, not %q", n.config.Cluster, r.Cluster)
@@ -256,7 +256,7 @@ func (n *Node) Confirm(_ context.Context, r *pb.ConfirmRequest) (*pb.ConfirmResp
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	out := &pb.ConfirmResponse{Role: n.role, Draw: n.draw}
+	out := &pb.HeartbeatResponse{Role: n.role, Draw: n.draw}
 	if n.standby != nil {
 		out.GlobalSeq = n.standby.Published()
 	}
@@ -289,23 +289,23 @@ func signal(c chan<- struct{}) {
 }
 
 // ask sends the partner a heartbeat with this exchange's role, and returns the partner's.
-func (n *Node) ask(ctx context.Context, role pb.PairRole) (*pb.ConfirmResponse, error) {
+func (n *Node) ask(ctx context.Context, role pb.PairRole) (*pb.HeartbeatResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/3)
 	defer cancel()
-	answer, err := n.partner.Confirm(ctx, n.request(role))
+	answer, err := n.partner.Heartbeat(ctx, n.request(role))
 	n.noteRefusal(err)
 	return answer, err
 }
 
-func (n *Node) request(role pb.PairRole) *pb.ConfirmRequest {
+func (n *Node) request(role pb.PairRole) *pb.HeartbeatRequest {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return &pb.ConfirmRequest{
+	return &pb.HeartbeatRequest{
 		Cluster: n.config.Cluster, Role: role, Draw: n.draw, TakeoverAfter: int64(n.config.TakeoverAfter), BacklogThrough: n.backlog, DurableThrough: n.durable,
 	}
 }
 
-// noteRefusal logs once that the partner refuses this exchange, if the error of a confirmation says so.
+// noteRefusal logs once that the partner refuses this exchange, if the error of a heartbeat says so.
 func (n *Node) noteRefusal(err error) {
 	if refused := status.Code(err) == codes.FailedPrecondition; refused != n.refused.Swap(refused) && refused {
 		n.log.Error("the other exchange rejects this one as its partner", "because", status.Convert(err).Message())
@@ -550,7 +550,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 			// that only it has.
 			continue
 		}
-		confirmed, left, yes := n.claimIfSilent()
+		confirmed, left, yes := n.activateIfSilent()
 		if !yes {
 			continue
 		}
@@ -656,9 +656,9 @@ func (n *Node) sleepFor() time.Duration {
 
 func (n *Node) sleepMin() time.Duration { return n.config.TakeoverAfter / 20 }
 
-// claimIfSilent makes this exchange the active one if the partner is silent. From then on it extends no lease of the
+// activateIfSilent makes this exchange the active one if the partner is silent. From then on it extends no lease of the
 // partner. confirmed is when it last did, and left means that the partner has given up its lease.
-func (n *Node) claimIfSilent() (confirmed time.Time, left, yes bool) {
+func (n *Node) activateIfSilent() (confirmed time.Time, left, yes bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !n.silentLocked() {
@@ -800,7 +800,7 @@ const behindMax = 1_000_000
 func (n *Node) sendHeartbeats(ctx context.Context) {
 	// All timers here are multiples of every. The runtime wakes up for a timer even if it was stopped.
 	every := n.config.TakeoverAfter / 4
-	standby := confirmations{partner: n.partner}
+	standby := heartbeats{partner: n.partner}
 	defer standby.close()
 	for due := uint64(0); ctx.Err() == nil; {
 		n.mu.Lock()
@@ -817,7 +817,7 @@ func (n *Node) sendHeartbeats(ctx context.Context) {
 		due = n.noteBacklog(due)
 		n.noteDurable()
 		asked := time.Now()
-		answer, err := standby.confirm(ctx, n.request(pb.PairRole_PAIR_ROLE_ACTIVE), 2*every)
+		answer, err := standby.send(ctx, n.request(pb.PairRole_PAIR_ROLE_ACTIVE), 2*every)
 		n.noteRefusal(err)
 		standsBy := err == nil && answer.Role == pb.PairRole_PAIR_ROLE_STANDBY
 		if standsBy {

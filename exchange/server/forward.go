@@ -106,7 +106,7 @@ func refusedBy(out proto.Message) bool {
 // isUnavailable reports whether an exchange has rejected a call with the reason Unavailable.
 func isUnavailable(err error) bool {
 	for _, d := range status.Convert(err).Details() {
-		if r, ok := d.(*pb.Refusal); ok {
+		if r, ok := d.(*pb.ErrorDetail); ok {
 			return r.Reason == risk.Unavailable.String()
 		}
 	}

@@ -159,7 +159,7 @@ func refused(t *testing.T, err error, code codes.Code, reason, word string) {
 		return
 	}
 	for _, d := range status.Convert(err).Details() {
-		if r, ok := d.(*pb.Refusal); ok && r.Reason == reason {
+		if r, ok := d.(*pb.ErrorDetail); ok && r.Reason == reason {
 			return
 		}
 	}

@@ -53,7 +53,7 @@ func invalid(field, format string, args ...any) error {
 
 func statusOf(code codes.Code, reason, message string) error {
 	st := status.New(code, reason+": "+message)
-	if detailed, err := st.WithDetails(&pb.Refusal{Reason: reason, Message: message}); err == nil {
+	if detailed, err := st.WithDetails(&pb.ErrorDetail{Reason: reason, Message: message}); err == nil {
 		st = detailed
 	}
 	return st.Err()

@@ -238,8 +238,8 @@ func (s *fakeStream) handle(bytes []byte) bool {
 	}
 	a := client.Ack{Instrument: b.Instrument, Epoch: b.Epoch, FirstSeq: b.FirstSeq, LastSeq: b.LastSeq()}
 	if f.chance("disk full", 40) {
-		a.Refusal = rpcerr.New(storagepb.Code_CODE_DISK_FULL, "the fake's disk is full")
-	} else if a.Refusal = f.store(s.shard, &b); a.Refusal == nil && f.chance("answer lost", 40) {
+		a.Error = rpcerr.New(storagepb.Code_CODE_DISK_FULL, "the fake's disk is full")
+	} else if a.Error = f.store(s.shard, &b); a.Error == nil && f.chance("answer lost", 40) {
 		s.kill(errors.New("connection lost"))
 		return false
 	}

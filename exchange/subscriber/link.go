@@ -227,7 +227,7 @@ func (sd *sender) answerError(err error) error {
 // refused returns an error unless ack confirms the batch head. A duplicate counts as
 // confirmed: the shard has the batch.
 func (sd *sender) refused(ack client.Ack, head sent) error {
-	r := ack.Refusal
+	r := ack.Error
 	switch {
 	case r != nil && !errors.Is(r, rpcerr.ErrDuplicate):
 		return sd.refusal(r)

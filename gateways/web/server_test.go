@@ -497,7 +497,7 @@ func TestABrokenConnectionIsExplained(t *testing.T) {
 	if got := status.Convert(withRemedy(status.Error(codes.Unavailable, "EOF"))); got.Code() != codes.Unavailable || !strings.Contains(got.Message(), "resend") {
 		t.Errorf("%v", got)
 	}
-	refused, err := status.New(codes.Unavailable, "stands by").WithDetails(&pb.Refusal{Reason: "unavailable"})
+	refused, err := status.New(codes.Unavailable, "stands by").WithDetails(&pb.ErrorDetail{Reason: "unavailable"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -266,12 +266,12 @@ func (s *session) take(o *op, answer *storagepb.AppendResponse) bool {
 		s.w.c.find(fmt.Errorf("answer %v to %s", answer, o))
 		return false
 	}
-	if answer.Refusal == nil {
+	if answer.Error == nil {
 		o.outcome, o.gotLast = done, answer.LastSeq
 		s.w.c.history.end(o)
 		return true
 	}
-	r := rpcerr.FromProto(answer.Refusal)
+	r := rpcerr.FromProto(answer.Error)
 	o.setError(r, r)
 	s.w.c.history.end(o)
 	// The error of a deliberately wrong batch does not end the stream.

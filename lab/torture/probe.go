@@ -58,7 +58,7 @@ func (s *appending) wrongBatch(p probe) ([]byte, expectation, error) {
 }
 
 func (s *appending) refused(e expectation, ack client.Ack) error {
-	r := ack.Refusal
+	r := ack.Error
 	want := map[probe]storagepb.Code{
 		probeAgain: storagepb.Code_CODE_DUPLICATE, probeGap: storagepb.Code_CODE_GAP,
 		probeOldEpoch: storagepb.Code_CODE_FENCED, probeCorrupt: storagepb.Code_CODE_CORRUPT,
@@ -104,7 +104,7 @@ func (w *writer) sendWhileFenced(ctx context.Context) {
 		return
 	}
 	ack, err := a.Recv()
-	if err == nil && ack.Refusal == nil {
+	if err == nil && ack.Error == nil {
 		w.t.found.add(broken, 1, "%s: seq %d of %s was acknowledged although the writer was fenced", w.name(), seq, l.sym)
 	}
 	w.t.counts.provoked.Add(1)

@@ -281,7 +281,7 @@ func (s *appending) answer(e expectation, ack client.Ack) error {
 	if e.probe != probeNone {
 		return s.refused(e, ack)
 	}
-	if r := ack.Refusal; r != nil {
+	if r := ack.Error; r != nil {
 		if errors.Is(r, rpcerr.ErrFenced) {
 			e.ledger.fenced(s.epoch, r.Epoch)
 			if r.Epoch>>32 > s.w.incarnation {

@@ -141,8 +141,8 @@ func (s *Shards) storeFrom(sym record.Symbol, rs []record.Record) error {
 		if err != nil {
 			return err
 		}
-		if ack.Refusal != nil {
-			return ack.Refusal
+		if ack.Error != nil {
+			return ack.Error
 		}
 		rs = rs[n:]
 	}

@@ -166,8 +166,8 @@ func (sd *sender) answered(a answer) error {
 		return a.err
 	case len(sd.sent) == 0:
 		return errors.New("an answer came without a batch")
-	case a.Refusal != nil && (a.Refusal.Code != storagepb.Code_CODE_DUPLICATE || a.LastSeq < sd.sent[0].last):
-		return a.Refusal
+	case a.Error != nil && (a.Error.Code != storagepb.Code_CODE_DUPLICATE || a.LastSeq < sd.sent[0].last):
+		return a.Error
 	}
 	sd.sent, sd.moved = sd.sent[1:], time.Now()
 	return nil

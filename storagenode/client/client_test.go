@@ -317,10 +317,10 @@ func TestAppender(t *testing.T) {
 		}
 	}
 	ack, err := a.Recv()
-	if err != nil || ack.Refusal != nil || ack.FirstSeq != 1 || ack.LastSeq != 3 || ack.Epoch != 6 || ack.Instrument != testSymbol {
+	if err != nil || ack.Error != nil || ack.FirstSeq != 1 || ack.LastSeq != 3 || ack.Epoch != 6 || ack.Instrument != testSymbol {
 		t.Errorf("first answer %+v, %v", ack, err)
 	}
-	if ack, err = a.Recv(); err != nil || !errors.Is(ack.Refusal, rpcerr.ErrCorrupt) {
+	if ack, err = a.Recv(); err != nil || !errors.Is(ack.Error, rpcerr.ErrCorrupt) {
 		t.Errorf("second answer %+v, %v", ack, err)
 	}
 	g.mu.Lock()
@@ -333,7 +333,7 @@ func TestAppender(t *testing.T) {
 	if err := a.Send(batch); err != nil {
 		t.Fatal(err)
 	}
-	if ack, err = a.Recv(); err != nil || !errors.Is(ack.Refusal, rpcerr.ErrNotLeader) {
+	if ack, err = a.Recv(); err != nil || !errors.Is(ack.Error, rpcerr.ErrNotLeader) {
 		t.Errorf("after the change %+v, %v", ack, err)
 	}
 	b, err := c.Append(bounded(t), "s1")

@@ -207,7 +207,7 @@ func (f *fake) Append(stream grpc.BidiStreamingServer[storagepb.AppendRequest, s
 			err = rpcerr.New(storagepb.Code_CODE_CORRUPT, "%v", err)
 		}
 		if err != nil {
-			answer.Refusal = rpcerr.FromError(err).Proto()
+			answer.Error = rpcerr.FromError(err).Proto()
 		} else {
 			answer.Epoch, answer.FirstSeq, answer.LastSeq = batch.Epoch, batch.FirstSeq, batch.LastSeq()
 		}

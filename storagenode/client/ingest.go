@@ -70,10 +70,10 @@ type Ack struct {
 	Instrument record.Symbol
 	Epoch      uint64
 	FirstSeq   uint64
-	// LastSeq is the batch's last record, now durable on a quorum, if Refusal is nil. With CODE_DUPLICATE it is the
+	// LastSeq is the batch's last record, now durable on a quorum, if Error is nil. With CODE_DUPLICATE it is the
 	// stream's last record.
 	LastSeq uint64
-	Refusal *rpcerr.Error
+	Error   *rpcerr.Error
 }
 
 // Appender is a stream of batches to a shard's leader. Send and Recv may each be
@@ -158,15 +158,15 @@ func (a *Appender) Recv() (Ack, error) {
 		return Ack{}, typed(err)
 	}
 	sym, err := record.MakeSymbol(answer.Instrument)
-	if err != nil && answer.Refusal == nil { // the answer to a corrupt batch names no instrument
+	if err != nil && answer.Error == nil { // the answer to a corrupt batch names no instrument
 		return Ack{}, fmt.Errorf("append: answer: %w", err)
 	}
 	ack := Ack{
 		Instrument: sym, Epoch: answer.Epoch, FirstSeq: answer.FirstSeq, LastSeq: answer.LastSeq,
-		Refusal: rpcerr.FromProto(answer.Refusal),
+		Error: rpcerr.FromProto(answer.Error),
 	}
-	if ack.Refusal != nil && errors.Is(ack.Refusal, rpcerr.ErrNotLeader) {
-		a.shard.notLeader(a.address, ack.Refusal)
+	if ack.Error != nil && errors.Is(ack.Error, rpcerr.ErrNotLeader) {
+		a.shard.notLeader(a.address, ack.Error)
 	}
 	return ack, nil
 }

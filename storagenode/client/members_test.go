@@ -57,7 +57,7 @@ func appendOne(t *testing.T, a *Appender, seq uint64) {
 	if err := a.Send(batch); err != nil {
 		t.Fatal(err)
 	}
-	if ack, err := a.Recv(); err != nil || ack.Refusal != nil || ack.LastSeq != seq {
+	if ack, err := a.Recv(); err != nil || ack.Error != nil || ack.LastSeq != seq {
 		t.Fatalf("seq %d: %+v, %v", seq, ack, err)
 	}
 }

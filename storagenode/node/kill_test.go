@@ -160,8 +160,8 @@ func (a *appender) session(ctx context.Context, n *process, epoch uint64) error 
 		if err != nil {
 			return err
 		}
-		if r.Refusal != nil {
-			return rpcerr.FromProto(r.Refusal)
+		if r.Error != nil {
+			return rpcerr.FromProto(r.Error)
 		}
 		a.acked.Store(r.LastSeq)
 	}

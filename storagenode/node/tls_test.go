@@ -299,8 +299,8 @@ func (w *writer) stream(ctx context.Context, epoch, next uint64) error {
 		if err != nil {
 			return err
 		}
-		if ack.Refusal != nil {
-			return ack.Refusal
+		if ack.Error != nil {
+			return ack.Error
 		}
 		w.acked.Store(ack.LastSeq)
 		<-window

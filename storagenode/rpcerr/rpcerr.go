@@ -13,7 +13,7 @@ import (
 )
 
 // Error is a refused request as a Go error. Which fields are set depends on Code; see
-// the comments of storagepb.Refusal.
+// the comments of storagepb.ErrorDetail.
 type Error struct {
 	Code          storagepb.Code
 	Message       string
@@ -94,8 +94,8 @@ func New(code storagepb.Code, format string, args ...any) *Error {
 }
 
 // Proto returns e as a protobuf message.
-func (e *Error) Proto() *storagepb.Refusal {
-	return &storagepb.Refusal{
+func (e *Error) Proto() *storagepb.ErrorDetail {
+	return &storagepb.ErrorDetail{
 		Code: e.Code, Message: e.Message, Instrument: e.Instrument,
 		ExpectedSeq: e.ExpectedSeq, LastSeq: e.LastSeq, Epoch: e.Epoch,
 		LeaderId: e.LeaderID, LeaderAddress: e.LeaderAddress, Term: e.Term,
@@ -104,7 +104,7 @@ func (e *Error) Proto() *storagepb.Refusal {
 }
 
 // FromProto returns p as an Error, or nil if p is nil.
-func FromProto(p *storagepb.Refusal) *Error {
+func FromProto(p *storagepb.ErrorDetail) *Error {
 	if p == nil {
 		return nil
 	}
@@ -141,7 +141,7 @@ func FromError(err error) *Error {
 		return nil
 	}
 	for _, d := range st.Details() {
-		if p, ok := d.(*storagepb.Refusal); ok {
+		if p, ok := d.(*storagepb.ErrorDetail); ok {
 			return FromProto(p)
 		}
 	}

@@ -29,7 +29,7 @@ type Code int32
 
 const (
 	Code_CODE_UNSPECIFIED Code = 0
-	// The node does not lead the shard; Refusal names the leader, if known.
+	// The node does not lead the shard; ErrorDetail names the leader, if known.
 	Code_CODE_NOT_LEADER Code = 1
 	// The shard does not own the instrument.
 	Code_CODE_NOT_OWNER Code = 2
@@ -130,9 +130,9 @@ func (Code) EnumDescriptor() ([]byte, []int) {
 	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{0}
 }
 
-// Refusal is the typed reason of an error: inside an AppendResponse, or as a
+// ErrorDetail is the typed reason of an error: inside an AppendResponse, or as a
 // detail of a gRPC status.
-type Refusal struct {
+type ErrorDetail struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Code       Code                   `protobuf:"varint,1,opt,name=code,proto3,enum=countinghouse.storage.v1.Code" json:"code,omitempty"`
 	Message    string                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
@@ -154,20 +154,20 @@ type Refusal struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Refusal) Reset() {
-	*x = Refusal{}
+func (x *ErrorDetail) Reset() {
+	*x = ErrorDetail{}
 	mi := &file_storagenode_storagepb_storage_proto_msgTypes[0]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Refusal) String() string {
+func (x *ErrorDetail) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Refusal) ProtoMessage() {}
+func (*ErrorDetail) ProtoMessage() {}
 
-func (x *Refusal) ProtoReflect() protoreflect.Message {
+func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 	mi := &file_storagenode_storagepb_storage_proto_msgTypes[0]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -179,82 +179,82 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
-func (*Refusal) Descriptor() ([]byte, []int) {
+// Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
+func (*ErrorDetail) Descriptor() ([]byte, []int) {
 	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{0}
 }
 
-func (x *Refusal) GetCode() Code {
+func (x *ErrorDetail) GetCode() Code {
 	if x != nil {
 		return x.Code
 	}
 	return Code_CODE_UNSPECIFIED
 }
 
-func (x *Refusal) GetMessage() string {
+func (x *ErrorDetail) GetMessage() string {
 	if x != nil {
 		return x.Message
 	}
 	return ""
 }
 
-func (x *Refusal) GetInstrument() string {
+func (x *ErrorDetail) GetInstrument() string {
 	if x != nil {
 		return x.Instrument
 	}
 	return ""
 }
 
-func (x *Refusal) GetExpectedSeq() uint64 {
+func (x *ErrorDetail) GetExpectedSeq() uint64 {
 	if x != nil {
 		return x.ExpectedSeq
 	}
 	return 0
 }
 
-func (x *Refusal) GetLastSeq() uint64 {
+func (x *ErrorDetail) GetLastSeq() uint64 {
 	if x != nil {
 		return x.LastSeq
 	}
 	return 0
 }
 
-func (x *Refusal) GetEpoch() uint64 {
+func (x *ErrorDetail) GetEpoch() uint64 {
 	if x != nil {
 		return x.Epoch
 	}
 	return 0
 }
 
-func (x *Refusal) GetLeaderId() string {
+func (x *ErrorDetail) GetLeaderId() string {
 	if x != nil {
 		return x.LeaderId
 	}
 	return ""
 }
 
-func (x *Refusal) GetLeaderAddress() string {
+func (x *ErrorDetail) GetLeaderAddress() string {
 	if x != nil {
 		return x.LeaderAddress
 	}
 	return ""
 }
 
-func (x *Refusal) GetTerm() uint64 {
+func (x *ErrorDetail) GetTerm() uint64 {
 	if x != nil {
 		return x.Term
 	}
 	return 0
 }
 
-func (x *Refusal) GetFirstSeq() uint64 {
+func (x *ErrorDetail) GetFirstSeq() uint64 {
 	if x != nil {
 		return x.FirstSeq
 	}
 	return 0
 }
 
-func (x *Refusal) GetWhere() string {
+func (x *ErrorDetail) GetWhere() string {
 	if x != nil {
 		return x.Where
 	}
@@ -440,7 +440,7 @@ type AppendResponse struct {
 	// CODE_DUPLICATE, of the stream.
 	LastSeq uint64 `protobuf:"varint,4,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
 	// Absent when the batch was stored.
-	Refusal       *Refusal `protobuf:"bytes,5,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	Error         *ErrorDetail `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -503,9 +503,9 @@ func (x *AppendResponse) GetLastSeq() uint64 {
 	return 0
 }
 
-func (x *AppendResponse) GetRefusal() *Refusal {
+func (x *AppendResponse) GetError() *ErrorDetail {
 	if x != nil {
-		return x.Refusal
+		return x.Error
 	}
 	return nil
 }
@@ -2525,8 +2525,8 @@ var File_storagenode_storagepb_storage_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
-	"#storagenode/storagepb/storage.proto\x12\x18countinghouse.storage.v1\"\xd6\x02\n" +
-	"\aRefusal\x122\n" +
+	"#storagenode/storagepb/storage.proto\x12\x18countinghouse.storage.v1\"\xda\x02\n" +
+	"\vErrorDetail\x122\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x1e.countinghouse.storage.v1.CodeR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1e\n" +
 	"\n" +
@@ -2561,7 +2561,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x1b\n" +
 	"\tfirst_seq\x18\x03 \x01(\x04R\bfirstSeq\x12\x19\n" +
 	"\blast_seq\x18\x04 \x01(\x04R\alastSeq\x12;\n" +
-	"\arefusal\x18\x05 \x01(\v2!.countinghouse.storage.v1.RefusalR\arefusal\"B\n" +
+	"\x05error\x18\x05 \x01(\v2%.countinghouse.storage.v1.ErrorDetailR\x05error\"B\n" +
 	"\aRecords\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12#\n" +
 	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\"\xc3\x01\n" +
@@ -2790,7 +2790,7 @@ var file_storagenode_storagepb_storage_proto_enumTypes = make([]protoimpl.EnumIn
 var file_storagenode_storagepb_storage_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_storagenode_storagepb_storage_proto_goTypes = []any{
 	(Code)(0),                          // 0: countinghouse.storage.v1.Code
-	(*Refusal)(nil),                    // 1: countinghouse.storage.v1.Refusal
+	(*ErrorDetail)(nil),                // 1: countinghouse.storage.v1.ErrorDetail
 	(*OpenStreamRequest)(nil),          // 2: countinghouse.storage.v1.OpenStreamRequest
 	(*OpenStreamResponse)(nil),         // 3: countinghouse.storage.v1.OpenStreamResponse
 	(*AppendRequest)(nil),              // 4: countinghouse.storage.v1.AppendRequest
@@ -2826,8 +2826,8 @@ var file_storagenode_storagepb_storage_proto_goTypes = []any{
 	(*VerifyResponse)(nil),             // 34: countinghouse.storage.v1.VerifyResponse
 }
 var file_storagenode_storagepb_storage_proto_depIdxs = []int32{
-	0,  // 0: countinghouse.storage.v1.Refusal.code:type_name -> countinghouse.storage.v1.Code
-	1,  // 1: countinghouse.storage.v1.AppendResponse.refusal:type_name -> countinghouse.storage.v1.Refusal
+	0,  // 0: countinghouse.storage.v1.ErrorDetail.code:type_name -> countinghouse.storage.v1.Code
+	1,  // 1: countinghouse.storage.v1.AppendResponse.error:type_name -> countinghouse.storage.v1.ErrorDetail
 	12, // 2: countinghouse.storage.v1.InstrumentsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
 	15, // 3: countinghouse.storage.v1.Member.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
 	14, // 4: countinghouse.storage.v1.StatusResponse.members:type_name -> countinghouse.storage.v1.Member

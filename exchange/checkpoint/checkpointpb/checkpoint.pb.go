@@ -230,9 +230,9 @@ type Head struct {
 	// The last settled day, yyyymmdd.
 	Day uint32 `protobuf:"varint,7,opt,name=day,proto3" json:"day,omitempty"`
 	// Delisted instruments, by name.
-	Former map[string]*Former `protobuf:"bytes,8,rep,name=former,proto3" json:"former,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Orders uint64             `protobuf:"varint,9,opt,name=orders,proto3" json:"orders,omitempty"`
-	Trades uint64             `protobuf:"varint,10,opt,name=trades,proto3" json:"trades,omitempty"`
+	Delisted map[string]*Delisted `protobuf:"bytes,8,rep,name=delisted,proto3" json:"delisted,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Orders   uint64               `protobuf:"varint,9,opt,name=orders,proto3" json:"orders,omitempty"`
+	Trades   uint64               `protobuf:"varint,10,opt,name=trades,proto3" json:"trades,omitempty"`
 	// Of all accounts, empty if there are none.
 	Currency         string `protobuf:"bytes,11,opt,name=currency,proto3" json:"currency,omitempty"`
 	CurrencyDecimals uint32 `protobuf:"varint,12,opt,name=currency_decimals,json=currencyDecimals,proto3" json:"currency_decimals,omitempty"`
@@ -319,9 +319,9 @@ func (x *Head) GetDay() uint32 {
 	return 0
 }
 
-func (x *Head) GetFormer() map[string]*Former {
+func (x *Head) GetDelisted() map[string]*Delisted {
 	if x != nil {
-		return x.Former
+		return x.Delisted
 	}
 	return nil
 }
@@ -703,7 +703,8 @@ func (x *Pair) GetQuoteDecimals() uint32 {
 	return 0
 }
 
-type Former struct {
+// Delisted is what is kept of a delisted instrument.
+type Delisted struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The last seq of the stream.
 	Seq uint64 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
@@ -716,20 +717,20 @@ type Former struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Former) Reset() {
-	*x = Former{}
+func (x *Delisted) Reset() {
+	*x = Delisted{}
 	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Former) String() string {
+func (x *Delisted) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Former) ProtoMessage() {}
+func (*Delisted) ProtoMessage() {}
 
-func (x *Former) ProtoReflect() protoreflect.Message {
+func (x *Delisted) ProtoReflect() protoreflect.Message {
 	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -741,40 +742,40 @@ func (x *Former) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Former.ProtoReflect.Descriptor instead.
-func (*Former) Descriptor() ([]byte, []int) {
+// Deprecated: Use Delisted.ProtoReflect.Descriptor instead.
+func (*Delisted) Descriptor() ([]byte, []int) {
 	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{6}
 }
 
-func (x *Former) GetSeq() uint64 {
+func (x *Delisted) GetSeq() uint64 {
 	if x != nil {
 		return x.Seq
 	}
 	return 0
 }
 
-func (x *Former) GetTickValue() int64 {
+func (x *Delisted) GetTickValue() int64 {
 	if x != nil {
 		return x.TickValue
 	}
 	return 0
 }
 
-func (x *Former) GetTickSize() uint32 {
+func (x *Delisted) GetTickSize() uint32 {
 	if x != nil {
 		return x.TickSize
 	}
 	return 0
 }
 
-func (x *Former) GetDecimals() uint32 {
+func (x *Delisted) GetDecimals() uint32 {
 	if x != nil {
 		return x.Decimals
 	}
 	return 0
 }
 
-func (x *Former) GetPair() *Pair {
+func (x *Delisted) GetPair() *Pair {
 	if x != nil {
 		return x.Pair
 	}
@@ -1118,7 +1119,7 @@ type Order struct {
 	FrozenFee    int64  `protobuf:"varint,11,opt,name=frozen_fee,json=frozenFee,proto3" json:"frozen_fee,omitempty"`
 	Kind         uint32 `protobuf:"varint,12,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Of an order that is not in the book yet.
-	Waits *Waits `protobuf:"bytes,13,opt,name=waits,proto3" json:"waits,omitempty"`
+	StopTrigger *StopTrigger `protobuf:"bytes,13,opt,name=stop_trigger,json=stopTrigger,proto3" json:"stop_trigger,omitempty"`
 	// 0 for GFD.
 	TimeInForce uint32 `protobuf:"varint,14,opt,name=time_in_force,json=timeInForce,proto3" json:"time_in_force,omitempty"`
 	ValidUntil  uint32 `protobuf:"varint,15,opt,name=valid_until,json=validUntil,proto3" json:"valid_until,omitempty"`
@@ -1245,9 +1246,9 @@ func (x *Order) GetKind() uint32 {
 	return 0
 }
 
-func (x *Order) GetWaits() *Waits {
+func (x *Order) GetStopTrigger() *StopTrigger {
 	if x != nil {
-		return x.Waits
+		return x.StopTrigger
 	}
 	return nil
 }
@@ -1287,8 +1288,8 @@ func (x *Order) GetName() string {
 	return ""
 }
 
-// Waits holds a stop order's trigger, as in the record's fields of these names.
-type Waits struct {
+// StopTrigger holds a stop order's trigger, as in the record's fields of these names.
+type StopTrigger struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Trigger      uint32                 `protobuf:"varint,1,opt,name=trigger,proto3" json:"trigger,omitempty"`
 	TriggerPrice int64                  `protobuf:"zigzag64,2,opt,name=trigger_price,json=triggerPrice,proto3" json:"trigger_price,omitempty"`
@@ -1299,20 +1300,20 @@ type Waits struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Waits) Reset() {
-	*x = Waits{}
+func (x *StopTrigger) Reset() {
+	*x = StopTrigger{}
 	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Waits) String() string {
+func (x *StopTrigger) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Waits) ProtoMessage() {}
+func (*StopTrigger) ProtoMessage() {}
 
-func (x *Waits) ProtoReflect() protoreflect.Message {
+func (x *StopTrigger) ProtoReflect() protoreflect.Message {
 	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1324,33 +1325,33 @@ func (x *Waits) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Waits.ProtoReflect.Descriptor instead.
-func (*Waits) Descriptor() ([]byte, []int) {
+// Deprecated: Use StopTrigger.ProtoReflect.Descriptor instead.
+func (*StopTrigger) Descriptor() ([]byte, []int) {
 	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{11}
 }
 
-func (x *Waits) GetTrigger() uint32 {
+func (x *StopTrigger) GetTrigger() uint32 {
 	if x != nil {
 		return x.Trigger
 	}
 	return 0
 }
 
-func (x *Waits) GetTriggerPrice() int64 {
+func (x *StopTrigger) GetTriggerPrice() int64 {
 	if x != nil {
 		return x.TriggerPrice
 	}
 	return 0
 }
 
-func (x *Waits) GetCancelOwn() bool {
+func (x *StopTrigger) GetCancelOwn() bool {
 	if x != nil {
 		return x.CancelOwn
 	}
 	return false
 }
 
-func (x *Waits) GetElected() bool {
+func (x *StopTrigger) GetElected() bool {
 	if x != nil {
 		return x.Elected
 	}
@@ -1378,7 +1379,7 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bdecimals\x18\x02 \x01(\rR\bdecimals\x12\x18\n" +
 	"\aaccount\x18\x03 \x03(\rR\aaccount\x12\x18\n" +
-	"\abalance\x18\x04 \x03(\x03R\abalance\"\xee\x03\n" +
+	"\abalance\x18\x04 \x03(\x03R\abalance\"\xf8\x03\n" +
 	"\x04Head\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1388,16 +1389,16 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\rlast_trade_id\x18\x05 \x01(\x04R\vlastTradeId\x12\x1f\n" +
 	"\vaccount_seq\x18\x06 \x01(\x04R\n" +
 	"accountSeq\x12\x10\n" +
-	"\x03day\x18\a \x01(\rR\x03day\x12E\n" +
-	"\x06former\x18\b \x03(\v2-.countinghouse.checkpoint.v1.Head.FormerEntryR\x06former\x12\x16\n" +
+	"\x03day\x18\a \x01(\rR\x03day\x12K\n" +
+	"\bdelisted\x18\b \x03(\v2/.countinghouse.checkpoint.v1.Head.DelistedEntryR\bdelisted\x12\x16\n" +
 	"\x06orders\x18\t \x01(\x04R\x06orders\x12\x16\n" +
 	"\x06trades\x18\n" +
 	" \x01(\x04R\x06trades\x12\x1a\n" +
 	"\bcurrency\x18\v \x01(\tR\bcurrency\x12+\n" +
-	"\x11currency_decimals\x18\f \x01(\rR\x10currencyDecimals\x1a^\n" +
-	"\vFormerEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x129\n" +
-	"\x05value\x18\x02 \x01(\v2#.countinghouse.checkpoint.v1.FormerR\x05value:\x028\x01\"U\n" +
+	"\x11currency_decimals\x18\f \x01(\rR\x10currencyDecimals\x1ab\n" +
+	"\rDelistedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12;\n" +
+	"\x05value\x18\x02 \x01(\v2%.countinghouse.checkpoint.v1.DelistedR\x05value:\x028\x01\"U\n" +
 	"\aAccount\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\abalance\x18\x02 \x01(\x12R\abalance\x12 \n" +
@@ -1434,8 +1435,8 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\rbase_decimals\x18\x02 \x01(\rR\fbaseDecimals\x12\x19\n" +
 	"\bbase_lot\x18\x03 \x01(\x03R\abaseLot\x12\x14\n" +
 	"\x05quote\x18\x04 \x01(\tR\x05quote\x12%\n" +
-	"\x0equote_decimals\x18\x05 \x01(\rR\rquoteDecimals\"\xa9\x01\n" +
-	"\x06Former\x12\x10\n" +
+	"\x0equote_decimals\x18\x05 \x01(\rR\rquoteDecimals\"\xab\x01\n" +
+	"\bDelisted\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1d\n" +
 	"\n" +
 	"tick_value\x18\x02 \x01(\x03R\ttickValue\x12\x1b\n" +
@@ -1478,7 +1479,7 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"instrument\x12\x1a\n" +
 	"\bturnover\x18\f \x03(\x03R\bturnover\x12\x12\n" +
 	"\x04fees\x18\r \x03(\x03R\x04fees\x12\x14\n" +
-	"\x05names\x18\x0e \x03(\tR\x05names\"\x88\x04\n" +
+	"\x05names\x18\x0e \x03(\tR\x05names\"\x9b\x04\n" +
 	"\x05Order\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x0fclient_order_id\x18\x02 \x01(\x04R\rclientOrderId\x12\x16\n" +
@@ -1493,15 +1494,15 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	" \x01(\x03R\ffrozenMargin\x12\x1d\n" +
 	"\n" +
 	"frozen_fee\x18\v \x01(\x03R\tfrozenFee\x12\x12\n" +
-	"\x04kind\x18\f \x01(\rR\x04kind\x128\n" +
-	"\x05waits\x18\r \x01(\v2\".countinghouse.checkpoint.v1.WaitsR\x05waits\x12\"\n" +
+	"\x04kind\x18\f \x01(\rR\x04kind\x12K\n" +
+	"\fstop_trigger\x18\r \x01(\v2(.countinghouse.checkpoint.v1.StopTriggerR\vstopTrigger\x12\"\n" +
 	"\rtime_in_force\x18\x0e \x01(\rR\vtimeInForce\x12\x1f\n" +
 	"\vvalid_until\x18\x0f \x01(\rR\n" +
 	"validUntil\x12\x18\n" +
 	"\adisplay\x18\x10 \x01(\x03R\adisplay\x12\x18\n" +
 	"\avisible\x18\x11 \x01(\x03R\avisible\x12\x12\n" +
-	"\x04name\x18\x12 \x01(\tR\x04name\"\x7f\n" +
-	"\x05Waits\x12\x18\n" +
+	"\x04name\x18\x12 \x01(\tR\x04name\"\x85\x01\n" +
+	"\vStopTrigger\x12\x18\n" +
 	"\atrigger\x18\x01 \x01(\rR\atrigger\x12#\n" +
 	"\rtrigger_price\x18\x02 \x01(\x12R\ftriggerPrice\x12\x1d\n" +
 	"\n" +
@@ -1522,19 +1523,19 @@ func file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP() []byte
 
 var file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_exchange_checkpoint_checkpointpb_checkpoint_proto_goTypes = []any{
-	(*Part)(nil),     // 0: countinghouse.checkpoint.v1.Part
-	(*Asset)(nil),    // 1: countinghouse.checkpoint.v1.Asset
-	(*Head)(nil),     // 2: countinghouse.checkpoint.v1.Head
-	(*Account)(nil),  // 3: countinghouse.checkpoint.v1.Account
-	(*Market)(nil),   // 4: countinghouse.checkpoint.v1.Market
-	(*Pair)(nil),     // 5: countinghouse.checkpoint.v1.Pair
-	(*Former)(nil),   // 6: countinghouse.checkpoint.v1.Former
-	(*Position)(nil), // 7: countinghouse.checkpoint.v1.Position
-	(*Leg)(nil),      // 8: countinghouse.checkpoint.v1.Leg
-	(*Answers)(nil),  // 9: countinghouse.checkpoint.v1.Answers
-	(*Order)(nil),    // 10: countinghouse.checkpoint.v1.Order
-	(*Waits)(nil),    // 11: countinghouse.checkpoint.v1.Waits
-	nil,              // 12: countinghouse.checkpoint.v1.Head.FormerEntry
+	(*Part)(nil),        // 0: countinghouse.checkpoint.v1.Part
+	(*Asset)(nil),       // 1: countinghouse.checkpoint.v1.Asset
+	(*Head)(nil),        // 2: countinghouse.checkpoint.v1.Head
+	(*Account)(nil),     // 3: countinghouse.checkpoint.v1.Account
+	(*Market)(nil),      // 4: countinghouse.checkpoint.v1.Market
+	(*Pair)(nil),        // 5: countinghouse.checkpoint.v1.Pair
+	(*Delisted)(nil),    // 6: countinghouse.checkpoint.v1.Delisted
+	(*Position)(nil),    // 7: countinghouse.checkpoint.v1.Position
+	(*Leg)(nil),         // 8: countinghouse.checkpoint.v1.Leg
+	(*Answers)(nil),     // 9: countinghouse.checkpoint.v1.Answers
+	(*Order)(nil),       // 10: countinghouse.checkpoint.v1.Order
+	(*StopTrigger)(nil), // 11: countinghouse.checkpoint.v1.StopTrigger
+	nil,                 // 12: countinghouse.checkpoint.v1.Head.DelistedEntry
 }
 var file_exchange_checkpoint_checkpointpb_checkpoint_proto_depIdxs = []int32{
 	2,  // 0: countinghouse.checkpoint.v1.Part.head:type_name -> countinghouse.checkpoint.v1.Head
@@ -1545,17 +1546,17 @@ var file_exchange_checkpoint_checkpointpb_checkpoint_proto_depIdxs = []int32{
 	9,  // 5: countinghouse.checkpoint.v1.Part.answers:type_name -> countinghouse.checkpoint.v1.Answers
 	9,  // 6: countinghouse.checkpoint.v1.Part.cash:type_name -> countinghouse.checkpoint.v1.Answers
 	1,  // 7: countinghouse.checkpoint.v1.Part.assets:type_name -> countinghouse.checkpoint.v1.Asset
-	12, // 8: countinghouse.checkpoint.v1.Head.former:type_name -> countinghouse.checkpoint.v1.Head.FormerEntry
+	12, // 8: countinghouse.checkpoint.v1.Head.delisted:type_name -> countinghouse.checkpoint.v1.Head.DelistedEntry
 	5,  // 9: countinghouse.checkpoint.v1.Market.pair:type_name -> countinghouse.checkpoint.v1.Pair
-	5,  // 10: countinghouse.checkpoint.v1.Former.pair:type_name -> countinghouse.checkpoint.v1.Pair
+	5,  // 10: countinghouse.checkpoint.v1.Delisted.pair:type_name -> countinghouse.checkpoint.v1.Pair
 	8,  // 11: countinghouse.checkpoint.v1.Position.long_today:type_name -> countinghouse.checkpoint.v1.Leg
 	8,  // 12: countinghouse.checkpoint.v1.Position.long_history:type_name -> countinghouse.checkpoint.v1.Leg
 	8,  // 13: countinghouse.checkpoint.v1.Position.short_today:type_name -> countinghouse.checkpoint.v1.Leg
 	8,  // 14: countinghouse.checkpoint.v1.Position.short_history:type_name -> countinghouse.checkpoint.v1.Leg
 	8,  // 15: countinghouse.checkpoint.v1.Position.long_opened:type_name -> countinghouse.checkpoint.v1.Leg
 	8,  // 16: countinghouse.checkpoint.v1.Position.short_opened:type_name -> countinghouse.checkpoint.v1.Leg
-	11, // 17: countinghouse.checkpoint.v1.Order.waits:type_name -> countinghouse.checkpoint.v1.Waits
-	6,  // 18: countinghouse.checkpoint.v1.Head.FormerEntry.value:type_name -> countinghouse.checkpoint.v1.Former
+	11, // 17: countinghouse.checkpoint.v1.Order.stop_trigger:type_name -> countinghouse.checkpoint.v1.StopTrigger
+	6,  // 18: countinghouse.checkpoint.v1.Head.DelistedEntry.value:type_name -> countinghouse.checkpoint.v1.Delisted
 	19, // [19:19] is the sub-list for method output_type
 	19, // [19:19] is the sub-list for method input_type
 	19, // [19:19] is the sub-list for extension type_name

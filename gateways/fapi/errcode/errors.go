@@ -70,8 +70,8 @@ func Of(err error) *Failure {
 		return own
 	}
 	st := status.Convert(err)
-	if i := slices.IndexFunc(st.Details(), func(d any) bool { _, is := d.(*pb.Refusal); return is }); i >= 0 {
-		r := st.Details()[i].(*pb.Refusal)
+	if i := slices.IndexFunc(st.Details(), func(d any) bool { _, is := d.(*pb.ErrorDetail); return is }); i >= 0 {
+		r := st.Details()[i].(*pb.ErrorDetail)
 		return Refused(r.Reason, r.Message)
 	}
 	switch st.Code() {

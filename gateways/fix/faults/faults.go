@@ -46,7 +46,7 @@ func Of(err error) *Fault {
 	}
 	st := status.Convert(err)
 	for _, d := range st.Details() {
-		if r, is := d.(*pb.Refusal); is && st.Code() != codes.Unavailable {
+		if r, is := d.(*pb.ErrorDetail); is && st.Code() != codes.Unavailable {
 			return &Fault{Reason: r.Reason, Text: r.Reason + ": " + r.Message}
 		}
 	}

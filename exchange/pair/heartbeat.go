@@ -12,10 +12,10 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
-// KeepConfirming answers each request of the stream as Confirm does, until Run has returned.
-func (n *Node) KeepConfirming(stream pb.Pair_KeepConfirmingServer) error {
+// Heartbeats answers each request of the stream as Heartbeat does, until Run has returned.
+func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error {
 	ctx := stream.Context()
-	requests, broken := make(chan *pb.ConfirmRequest), make(chan error, 1)
+	requests, broken := make(chan *pb.HeartbeatRequest), make(chan error, 1)
 	go func() {
 		for {
 			r, err := stream.Recv()
@@ -34,7 +34,7 @@ func (n *Node) KeepConfirming(stream pb.Pair_KeepConfirmingServer) error {
 	for {
 		select {
 		case r := <-requests:
-			answer, err := n.Confirm(ctx, r)
+			answer, err := n.Heartbeat(ctx, r)
 			if err == nil {
 				err = stream.Send(answer)
 			}
@@ -52,17 +52,17 @@ func (n *Node) KeepConfirming(stream pb.Pair_KeepConfirmingServer) error {
 	}
 }
 
-// confirmations is the active exchange's stream to the standby. Opening a call for each
-// confirmation would be most of the work of an idle pair. One goroutine uses it.
-type confirmations struct {
+// heartbeats is the active exchange's stream to the standby. Opening a call for each
+// heartbeat would be most of the work of an idle pair. One goroutine uses it.
+type heartbeats struct {
 	partner pb.PairClient
-	stream  pb.Pair_KeepConfirmingClient // nil before the first request, and after an error
+	stream  pb.Pair_HeartbeatsClient // nil before the first request, and after an error
 	cancel  context.CancelFunc
 }
 
-// confirm sends a request and returns its answer. An error or a timeout ends the stream, so a
+// send sends a request and returns its answer. An error or a timeout ends the stream, so a
 // late answer is never taken for that of a later request, which would extend the lease too far.
-func (c *confirmations) confirm(ctx context.Context, r *pb.ConfirmRequest, timeout time.Duration) (answer *pb.ConfirmResponse, err error) {
+func (c *heartbeats) send(ctx context.Context, r *pb.HeartbeatRequest, timeout time.Duration) (answer *pb.HeartbeatResponse, err error) {
 	if c.stream == nil {
 		ctx, c.cancel = context.WithCancel(ctx)
 	}
@@ -73,7 +73,7 @@ func (c *confirmations) confirm(ctx context.Context, r *pb.ConfirmRequest, timeo
 		}
 	}()
 	if c.stream == nil {
-		if c.stream, err = c.partner.KeepConfirming(ctx); err != nil {
+		if c.stream, err = c.partner.Heartbeats(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -83,7 +83,7 @@ func (c *confirmations) confirm(ctx context.Context, r *pb.ConfirmRequest, timeo
 	return c.stream.Recv()
 }
 
-func (c *confirmations) close() {
+func (c *heartbeats) close() {
 	if c.cancel != nil {
 		c.cancel()
 	}

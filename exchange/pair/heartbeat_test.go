@@ -12,7 +12,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
-func TestConfirmations(t *testing.T) {
+func TestHeartbeats(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -29,12 +29,12 @@ func TestConfirmations(t *testing.T) {
 	pb.RegisterPairServer(s, standby)
 	go func() { _ = s.Serve(l) }()
 	defer s.Stop()
-	c := confirmations{partner: active.partner}
+	c := heartbeats{partner: active.partner}
 	defer c.close()
 	request := active.request(pb.PairRole_PAIR_ROLE_ACTIVE)
 	expect := func(role pb.PairRole) {
 		t.Helper()
-		if answer, err := c.confirm(t.Context(), request, time.Minute); answer.GetRole() != role {
+		if answer, err := c.send(t.Context(), request, time.Minute); answer.GetRole() != role {
 			t.Fatalf("%v, %v; want %v", answer, err, role)
 		}
 	}
@@ -48,7 +48,7 @@ func TestConfirmations(t *testing.T) {
 	}
 
 	standby.mu.Lock() // it is frozen
-	answer, err := c.confirm(t.Context(), request, 10*time.Millisecond)
+	answer, err := c.send(t.Context(), request, 10*time.Millisecond)
 	standby.mu.Unlock()
 	if err == nil || c.stream != nil {
 		t.Fatalf("%v, %v: the next request would get this one's late answer", answer, err)
@@ -56,7 +56,7 @@ func TestConfirmations(t *testing.T) {
 	standby.become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
 	expect(pb.PairRole_PAIR_ROLE_ACTIVE)
 
-	if _, err := c.confirm(t.Context(), &pb.ConfirmRequest{Cluster: "other"}, time.Minute); status.Code(err) != codes.FailedPrecondition {
+	if _, err := c.send(t.Context(), &pb.HeartbeatRequest{Cluster: "other"}, time.Minute); status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("an exchange of another cluster: %v", err)
 	}
 
