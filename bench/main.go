@@ -34,15 +34,11 @@ import (
 	"github.com/countinghouse/countinghouse/bench/recovery"
 	"github.com/countinghouse/countinghouse/bench/results"
 	"github.com/countinghouse/countinghouse/bench/waiting"
+	"github.com/countinghouse/countinghouse/internal/program"
 )
 
 // suites in the order in which they run.
 var suites = []measure.Suite{handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), protocols.Suite(), waiting.Suite()}
-
-const (
-	exitFailed = 1
-	exitUsage  = 2
-)
 
 func main() {
 	child.Main()
@@ -50,7 +46,7 @@ func main() {
 		if was, err := runChild(); was {
 			if err != nil {
 				fmt.Fprintln(os.Stderr, "bench:", err)
-				os.Exit(exitFailed)
+				os.Exit(program.ExitFailed)
 			}
 			return
 		}
@@ -58,18 +54,11 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
-	switch {
-	case err == nil || errors.Is(err, flag.ErrHelp):
-	case errors.Is(err, errUsage):
+	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(exitUsage)
-	default:
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(exitFailed)
+		os.Exit(program.ExitCode(err))
 	}
 }
-
-var errUsage = errors.New("wrong usage")
 
 type options struct {
 	quick bool
@@ -96,7 +85,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		if errors.Is(err, flag.ErrHelp) {
 			return err
 		}
-		return fmt.Errorf("%w: %w", errUsage, err)
+		return fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
 	chosen, err := choose(flags.Args())
 	if err != nil {
@@ -127,7 +116,7 @@ func choose(names []string) ([]measure.Suite, error) {
 			}
 		}
 		if !found {
-			return nil, fmt.Errorf("%w: no suite %q: bench -help lists them", errUsage, name)
+			return nil, fmt.Errorf("%w: no suite %q: bench -help lists them", program.ErrUsage, name)
 		}
 	}
 	return out, nil

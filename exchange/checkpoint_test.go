@@ -176,13 +176,13 @@ func TestCheckpointsAreProved(t *testing.T) {
 	x := open(t, config)
 	fund(t, x)
 	rng := rand.New(rand.NewPCG(3, 1))
-	for end := time.Now().Add(30 * time.Second); x.Stats().Checkpoint.Proved == 0; time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(30 * time.Second); x.Stats().Checkpoint.Verified == 0; time.Sleep(5 * time.Millisecond) {
 		trade(x, rng, 20)
 		if time.Now().After(end) {
 			t.Fatalf("%+v", x.Stats().Checkpoint)
 		}
 	}
-	if n := x.Stats().Checkpoint.False; n != 0 {
+	if n := x.Stats().Checkpoint.Mismatches; n != 0 {
 		t.Errorf("%d checkpoints are false", n)
 	}
 	closeDrained(t, x)
@@ -195,11 +195,11 @@ func TestCheckpointsAreProved(t *testing.T) {
 	}
 	from := x.Recovery().Checkpoint
 	to, _ := x.Router().Snapshot()
-	if err := x.prove(t.Context(), from, to); err != nil {
+	if err := x.verify(t.Context(), from, to); err != nil {
 		t.Fatal(err)
 	}
 	to.Accounts[3].Balance++
-	if err := x.prove(t.Context(), from, to); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "account 4 balance") {
+	if err := x.verify(t.Context(), from, to); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "account 4 balance") {
 		t.Errorf("a state with another balance: %v", err)
 	}
 }

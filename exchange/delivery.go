@@ -78,7 +78,7 @@ func (x *Exchange) grant(incarnation uint64) error {
 func (x *Exchange) fenceLater(last uint64) {
 	loggedAt := time.Time{}
 	for pause := fencePauseMin; x.alive.Err() == nil; pause = min(2*pause, fencePauseMax) {
-		incarnation, oldest, err := x.claim(x.alive, last)
+		incarnation, oldest, err := x.tryFence(x.alive, last)
 		if err == nil {
 			err = x.grant(incarnation)
 		}

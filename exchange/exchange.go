@@ -59,9 +59,9 @@ type Exchange struct {
 	checkpointed subscriber.Known // the stream ends of the checkpoint that the start used; zero for none
 	saved        checkpoint.Newest
 	phases       phases.Keeper
-	proving      atomic.Bool
-	proved       atomic.Uint64 // global sequence number of the last verified checkpoint
-	disproved    atomic.Uint64 // checkpoints that failed verification
+	verifying    atomic.Bool
+	verified     atomic.Uint64 // global sequence number of the last verified checkpoint
+	mismatches   atomic.Uint64 // checkpoints that failed verification
 
 	alive      context.Context // for the background goroutines
 	end        context.CancelFunc
@@ -306,10 +306,10 @@ type Stats struct {
 
 // Checkpoints identifies checkpoints by their global sequence numbers; 0 means none.
 type Checkpoints struct {
-	Newest uint64 // the next start replays what follows
-	Time   int64  // of the newest one, Unix nanoseconds
-	Proved uint64 // the last one verified by a replay from its predecessor
-	False  uint64 // how many failed that verification
+	Newest     uint64 // the next start replays what follows
+	Time       int64  // of the newest one, Unix nanoseconds
+	Verified   uint64 // the last one verified by a replay from its predecessor
+	Mismatches uint64 // how many failed that verification
 }
 
 // Stats reads the numbers; it is meant for a metrics scrape or a progress line.
@@ -323,7 +323,7 @@ func (x *Exchange) Stats() Stats {
 
 func (x *Exchange) checkpointStats() Checkpoints {
 	c := Checkpoints{Newest: x.saved.GlobalSeq(), Time: x.saved.Time()}
-	c.Proved, c.False = x.proved.Load(), x.disproved.Load()
+	c.Verified, c.Mismatches = x.verified.Load(), x.mismatches.Load()
 	return c
 }
 

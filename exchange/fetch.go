@@ -40,9 +40,9 @@ func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.
 }
 
 // errTrimmedStart returns the error for a start whose first records were trimmed, and that has no checkpoint.
-func errTrimmedStart(own checkpoint.Dir, left error) error {
+func errTrimmedStart(own checkpoint.Dir, trimmed error) error {
 	return fmt.Errorf("%w: %w. No checkpoint covers them: restore the files of %s, or fetch a checkpoint from an exporter with --checkpoints-from",
-		ErrNoCheckpoint, left, own.Path)
+		ErrNoCheckpoint, trimmed, own.Path)
 }
 
 // ErrNoCheckpoint means that records were trimmed from the shards, and no checkpoint covers them.
@@ -53,11 +53,11 @@ func (r *recovery) reach(ctx context.Context) error {
 	if r.stored == nil {
 		return nil
 	}
-	left := r.stored.Left(nil)
+	trimmed := r.stored.CheckTrimmed(nil)
 	if r.base != nil {
-		left = r.stored.Left(r.base.LastSeqs())
+		trimmed = r.stored.CheckTrimmed(r.base.LastSeqs())
 	}
-	if left == nil {
+	if trimmed == nil {
 		return nil
 	}
 	s, err := r.earlier()
@@ -65,8 +65,8 @@ func (r *recovery) reach(ctx context.Context) error {
 		return err
 	}
 	if s == nil {
-		if s = r.config.fromArchives(ctx, 0); s == nil || r.stored.Left(s.LastSeqs()) != nil {
-			return errTrimmedStart(r.checkpoints, left)
+		if s = r.config.fromArchives(ctx, 0); s == nil || r.stored.CheckTrimmed(s.LastSeqs()) != nil {
+			return errTrimmedStart(r.checkpoints, trimmed)
 		}
 		if err := errors.Join(r.checkpoints.Remove(), r.checkpoints.Save(s)); err != nil { // the older ones are useless
 			return err
@@ -87,7 +87,7 @@ func (r *recovery) earlier() (*core.Snapshot, error) {
 		return nil, nil
 	}
 	s, _, err := r.checkpoints.Newest()
-	if err != nil || s == nil || r.stored.Left(s.LastSeqs()) != nil {
+	if err != nil || s == nil || r.stored.CheckTrimmed(s.LastSeqs()) != nil {
 		return nil, err
 	}
 	if _, err := r.stored.After(s.LastSeqs()); err != nil {

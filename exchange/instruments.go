@@ -97,7 +97,7 @@ func (x *Exchange) follow(wanted []order.Instrument) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(x.alive, claimTimeout)
+	ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
 	defer cancel()
 	var waits []error
 	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {

@@ -93,7 +93,7 @@ func (x *Exchange) save(s *core.Snapshot) time.Duration {
 	if err := x.saveCheckpoint(s); err != nil {
 		x.config.Log.Warn("writing a checkpoint failed", "error", err)
 	} else {
-		x.proveLater(before, s)
+		x.verifyLater(before, s)
 	}
 	return time.Since(began)
 }

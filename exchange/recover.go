@@ -14,7 +14,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/exchange/replay"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/streams"
@@ -26,7 +25,7 @@ import (
 // Cursors that keep the outbox from recycling records while a start reads them.
 const (
 	recoveryCursor = "recovery"
-	claimCursor    = "claim"
+	fenceCursor    = "claim"
 )
 
 // Recovery says how an exchange got its state.
@@ -166,7 +165,7 @@ func (r *recovery) openOutbox(startGlobal uint64) (err error) {
 		if r.outbox, err = outbox.Open(dir, o); err != nil {
 			return err
 		}
-		if err := errors.Join(held.DropCursor(dir, claimCursor), held.DropCursor(dir, recoveryCursor)); err != nil {
+		if err := errors.Join(held.DropCursor(dir, fenceCursor), held.DropCursor(dir, recoveryCursor)); err != nil {
 			return err
 		}
 	}
@@ -324,7 +323,7 @@ func (r *recovery) awaitRedelivery(ctx context.Context) error {
 	if r.stored == nil {
 		return nil
 	}
-	through := r.history.Again
+	through := r.history.RedeliverThrough
 	if r.base != nil {
 		if _, err := r.stored.After(r.base.LastSeqs()); err != nil { // an earlier start was interrupted during the redelivery
 			through = max(through, min(r.base.GlobalSeq(), r.outbox.Published()))
@@ -380,7 +379,7 @@ func (r *recovery) replayCounting(ctx context.Context, replayed *atomic.Uint64) 
 	if r.config.AcceptLoss {
 		known = nil // its state may include lost records
 	}
-	run := replay.Replay{After: r.base, Total: max(r.outbox.Published(), r.after()) - r.after(), Known: known, Progress: func(done, total uint64) {
+	run := replayRun{After: r.base, Total: max(r.outbox.Published(), r.after()) - r.after(), Known: known, Progress: func(done, total uint64) {
 		replayed.Store(done)
 		if time.Since(reportedAt) >= progressEvery {
 			reportedAt = time.Now()

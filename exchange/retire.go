@@ -105,7 +105,7 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 
 // firstMissing returns the global sequence number of the first record that its shard lacks, or 0.
 func firstMissing(ctx context.Context, c *client.Client, h *held.History) (first uint64, err error) {
-	src, err := h.Undelivered(0, h.Began)
+	src, err := h.Undelivered(0, h.CursorsAtOpen)
 	if err != nil {
 		return 0, err
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
-	"github.com/countinghouse/countinghouse/exchange/replay"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/record"
@@ -44,7 +43,7 @@ func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt,
 	}
 	src := streams.Open(ctx, c, ends.All())
 	defer src.Close()
-	run := replay.Replay{Total: ends.Records(), Progress: o.Progress}
+	run := replayRun{Total: ends.Records(), Progress: o.Progress}
 	b, err := run.Run(ctx, src)
 	if err != nil {
 		return nil, err

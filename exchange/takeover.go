@@ -25,8 +25,8 @@ const (
 	fenceTriesMax = 8
 	// fenceParallel is how many streams are opened at a time.
 	fenceParallel = 64
-	// claimTimeout is how long claim waits for an answer before it notes the error and retries.
-	claimTimeout = 5 * time.Second
+	// fenceTimeout is how long tryFence waits for an answer before it notes the error and retries.
+	fenceTimeout = 5 * time.Second
 	// notOwnedPause is how long a start waits before it asks a shard again that does
 	// not know one of its instruments yet.
 	notOwnedPause = 50 * time.Millisecond
@@ -125,15 +125,15 @@ func writes(streams []*storagepb.InstrumentStats, own uint64) error {
 	return err
 }
 
-// claim makes one attempt to fence all earlier exchanges after a start without the shards. Nothing is delivered until
+// tryFence makes one attempt to fence all earlier exchanges after a start without the shards. Nothing is delivered until
 // it succeeds. oldest is for the statistics; see subscriber.Follower.Delayed.
-func (x *Exchange) claim(ctx context.Context, last uint64) (incarnation uint64, oldest map[string]int64, err error) {
-	h, err := held.Open(x.config.OutboxDir, claimCursor, x.config.Shards)
+func (x *Exchange) tryFence(ctx context.Context, last uint64) (incarnation uint64, oldest map[string]int64, err error) {
+	h, err := held.Open(x.config.OutboxDir, fenceCursor, x.config.Shards)
 	if err != nil {
 		return 0, nil, err
 	}
 	defer func() { err = errors.Join(err, h.Close()) }()
-	incarnation, err = x.fence(ctx, claimTimeout, last, nil, func(ctx context.Context, stored streams.Ends) error {
+	incarnation, err = x.fence(ctx, fenceTimeout, last, nil, func(ctx context.Context, stored streams.Ends) error {
 		if own := x.outbox.Published(); stored.GlobalSeq() > own {
 			return x.behind(stored.GlobalSeq(), own, "")
 		}

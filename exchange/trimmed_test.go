@@ -17,8 +17,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// leave trims all records up to the given last seqs from the shards.
-func leave(t *testing.T, m *client.Map, last map[record.Symbol]uint64) {
+// trim trims all records up to the given last seqs from the shards.
+func trim(t *testing.T, m *client.Map, last map[record.Symbol]uint64) {
 	t.Helper()
 	c, err := client.New(m, client.Options{})
 	if err != nil {
@@ -70,7 +70,7 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 	x = open(t, config)
 	trade(x, rng, 2000)
 	last := closeDrained(t, x)
-	leave(t, storage.Map(), old.LastSeqs())
+	trim(t, storage.Map(), old.LastSeqs())
 
 	after := func(what string, c Config, checkpoint uint64) {
 		t.Helper()
@@ -146,7 +146,7 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	if err != nil || s == nil || s.GlobalSeq != last.GlobalSeq {
 		t.Fatal(s, err)
 	}
-	leave(t, storage.Map(), s.LastSeqs())
+	trim(t, storage.Map(), s.LastSeqs())
 
 	retired := killed
 	retired.OutboxDir = filepath.Join(t.TempDir(), "outbox")

@@ -61,7 +61,7 @@ type InstrumentShardStatus struct {
 	// +listType=set
 	Instruments []string `json:"instruments,omitempty"`
 
-	// RefusedInstruments are those that the spec names and another shard owns.
+	// RefusedInstruments are named in the spec, but another shard owns them.
 	//
 	// +listType=map
 	// +listMapKey=name

@@ -37,7 +37,7 @@ type way interface {
 	close() error
 }
 
-// opener opens a way for so many producers. dir is empty and on the disk that is
+// opener opens a channel for the given number of producers. dir is empty and on the disk that is
 // measured.
 type opener func(dir string, producers int) (way, error)
 
@@ -48,7 +48,7 @@ type publication struct {
 	mode      readerMode
 }
 
-// outcome is what a publication came to.
+// outcome is the result of one run.
 type outcome struct {
 	elapsed time.Duration
 	lost    int64 // records that found no place

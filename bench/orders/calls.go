@@ -25,7 +25,7 @@ type callSizes struct {
 	requestsMax              int   // of one run; 0: 200,000
 }
 
-// warmCalls go ahead of those that are measured, to bring the connection up.
+// warmCalls precede the measured calls, to bring the connection up.
 const warmCalls = 500
 
 func compareCalls(ctx context.Context, b *measure.Bench, c callSizes) error {
@@ -136,7 +136,7 @@ func (c *call) fill(id uint64, r *request) {
 // refused that was not when it was drawn.
 func failed(_ *pb.OrderResponse, err error) error { return err }
 
-// split returns the calls ahead and those that are measured, as many as a rate
+// split returns the warm-up calls and the measured ones, as many as a rate
 // allows.
 func split(calls []call, most int) (ahead, measured []call) {
 	return calls[:warmCalls], calls[warmCalls:min(len(calls), warmCalls+most)]

@@ -32,7 +32,7 @@ func atRate(s system, requests []request, perSecond int) *measure.Histogram {
 type trial struct {
 	flow     *flow
 	open     opener
-	requests int // the first so many of the flow's
+	requests int // how many of the flow to send
 	rate     int // requests per second; 0: as fast as they are answered
 	// each: what is measured is the time of a request, in ns, not how many are answered in a second.
 	each bool

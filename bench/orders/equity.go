@@ -28,12 +28,12 @@ const (
 	equityIOC     = 0.15 // are immediate or cancel
 	equityMeets   = 0.15 // of these are at a price at which others stand
 	equityAmended = 0.20 // of those that rest are amended once, half of them to another price
-	// Half of the orders that rest are cancelled soon, the others later: after so many messages on average.
+	// The mean lifetimes of resting orders, in messages. Half of the orders have each.
 	equitySoon, equityLate = 100.0, 10_000.0
 	// The chance that an order is farther than d ticks from the middle is d to the power of -equityDepth.
 	equityDepth    = 0.6
 	equityFarthest = 1_000
-	// The middle moves by a tick in one of so many messages. A crash takes it down by equityCrash ticks within
+	// The middle moves by a tick once in equityMoves messages. A crash takes it down by equityCrash ticks within
 	// a fiftieth of the flow, and up again in as many messages.
 	equityMoves = 10_000
 	equityCrash = 1_000
@@ -53,7 +53,7 @@ type equity struct {
 	orders, filled int
 }
 
-// plan is a cancel or an amend that is to be sent after so many messages.
+// plan is a cancel or an amend that is sent as message number at.
 type plan struct {
 	at int
 	r  request

@@ -26,7 +26,7 @@ func readRuntime() runtimeCounts {
 }
 
 // since returns, as further figures of a sample, what was counted between before
-// and c while so many orders were carried out.
+// and c while the given number of orders were carried out.
 func (c runtimeCounts) since(before runtimeCounts, orders int) map[string]float64 {
 	return map[string]float64{
 		"allocations/order":     float64(c.mallocs-before.mallocs) / float64(orders),

@@ -23,7 +23,7 @@ type remote struct {
 	epoch   uint64 // of the latest writer
 }
 
-// startRemote fills a node with so many records of each stream.
+// startRemote fills a node with the given number of records of each stream.
 func startRemote(ctx context.Context, dir string, streams []history.Stream, records uint64) (*remote, error) {
 	n, err := child.Start(ctx, dir, streams)
 	if err != nil {

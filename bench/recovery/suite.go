@@ -110,7 +110,7 @@ func (m *member) write(ctx context.Context, l child.Load) error {
 	return err
 }
 
-// fill writes so many bytes of records.
+// fill writes the given number of bytes of records.
 func (m *member) fill(ctx context.Context, bytes int64) error {
 	return m.write(ctx, child.Load{Batch: fillBatch, Batches: child.BatchesFor(bytes, fillBatch)})
 }

@@ -1864,8 +1864,8 @@ spec:
                 - token
                 type: object
               refusedInstruments:
-                description: RefusedInstruments are those that the spec names and
-                  another shard owns.
+                description: RefusedInstruments are named in the spec, but another
+                  shard owns them.
                 items:
                   description: RefusedInstrument is an instrument that another shard
                     owns.

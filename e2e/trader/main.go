@@ -27,6 +27,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/countinghouse/countinghouse/internal/program"
 )
 
 type config struct {
@@ -55,13 +57,13 @@ func main() {
 	pflag.Parse()
 	if c.exchange == "" || c.accounts < 2 || c.accounts%2 != 0 || c.rate <= 0 {
 		fmt.Fprintln(os.Stderr, "trader: --exchange, an even number of --accounts and a --rate above 0 are needed")
-		os.Exit(2)
+		os.Exit(program.ExitUsage)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	if err := run(ctx, c); err != nil && ctx.Err() == nil {
 		fmt.Fprintln(os.Stderr, "trader:", err)
-		os.Exit(1)
+		os.Exit(program.ExitFailed)
 	}
 }
 

@@ -32,7 +32,7 @@ func (l *Ledger) Refreeze(instrument int, o *order.Order, margin, fee int64) {
 	o.FrozenMargin, o.FrozenFee = margin, fee
 }
 
-// reserve adds to the lots, margin and fee that o holds of its account. Negative amounts release.
+// reserve freezes more lots, margin and fee in o's account. Negative amounts release.
 func (l *Ledger) reserve(instrument int, o *order.Order, lots, margin, fee int64) {
 	b, i, side := &l.books[instrument], o.AccountIndex, o.Side
 	if b.base != nil {

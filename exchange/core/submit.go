@@ -218,7 +218,7 @@ func (e *Exchange) run(now int64, m *market.Market, o *order.Order, res *Result)
 }
 
 // book enters the fills of taker into records and accounts, and forgets filled makers.
-// open is what taker had open before. It returns the turnover in ticks × lots, and taker's fees.
+// open is taker.Remaining before matching. It returns the turnover in ticks × lots, and taker's fees.
 func (e *Exchange) book(now int64, m *market.Market, taker *order.Order, open int64) (turnover, fees int64) {
 	e.transaction++
 	e.touched = e.touched[:0]
@@ -234,7 +234,7 @@ func (e *Exchange) book(now int64, m *market.Market, taker *order.Order, open in
 	return turnover, fees
 }
 
-// fill enters a trade into records and accounts, and returns the taker's fee. open is what the taker had open before.
+// fill enters a trade into records and accounts, and returns the taker's fee. open is the taker's open lots before it.
 func (e *Exchange) fill(now int64, m *market.Market, t *gateway.Trade, open int64) (fee int64) {
 	e.lastTradeID = max(e.lastTradeID+1, e.firstID)
 	e.trades++

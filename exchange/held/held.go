@@ -26,11 +26,11 @@ type History struct {
 	cursor string
 	Reader *outbox.Reader
 	owner  map[record.Symbol]string // shard by stream
-	// Began has each shard's cursor from when the history was opened. Comparisons use it, because an external
+	// CursorsAtOpen has each shard's cursor from when the history was opened. Comparisons use it, because an external
 	// subscriber may since have delivered more than the shards held when they were asked.
-	Began map[string]uint64
-	// Again is the global sequence number up to which records that the shards have lost are redelivered; 0 for none.
-	Again uint64
+	CursorsAtOpen map[string]uint64
+	// RedeliverThrough is the global sequence number up to which records that the shards have lost are redelivered; 0 for none.
+	RedeliverThrough uint64
 
 	compared atomic.Uint64 // grows while a comparison advances
 }
@@ -48,7 +48,7 @@ func Open(dir, cursor string, m *client.Map) (*History, error) {
 			h.owner[record.MustSymbol(name)] = m.Shards[i].Name
 		}
 	}
-	if h.Began, err = h.Delivered(m); err != nil {
+	if h.CursorsAtOpen, err = h.Delivered(m); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
 	return h, nil
@@ -86,10 +86,10 @@ func (h *History) Delivered(m *client.Map) (map[string]uint64, error) {
 	return cursors, nil
 }
 
-// Oldest returns, for each shard that lags, the time of the first record after its cursor in Began.
+// Oldest returns, for each shard that lags, the time of the first record after its cursor in CursorsAtOpen.
 func (h *History) Oldest() map[string]int64 {
-	times := make(map[string]int64, len(h.Began))
-	for shard, global := range h.Began {
+	times := make(map[string]int64, len(h.CursorsAtOpen))
+	for shard, global := range h.CursorsAtOpen {
 		if r, ok := h.Reader.At(global + 1); ok {
 			times[shard] = r.Time
 		}
@@ -172,7 +172,7 @@ func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.
 	// A shard that was restored from a backup gets the last records again, if the outbox still has them.
 	var again uint64
 	err := step(func(ctx context.Context) (err error) {
-		again, err = subscriber.RewindAll(ctx, h.dir, c.Map(), h.Began, stored.LastSeqs(), known)
+		again, err = subscriber.RewindAll(ctx, h.dir, c.Map(), h.CursorsAtOpen, stored.LastSeqs(), known)
 		return err
 	})
 	if errors.Is(err, subscriber.ErrMissing) {
@@ -181,8 +181,8 @@ func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.
 	if err != nil {
 		return err
 	}
-	h.Again = again
-	waiting, err := h.waiting(stored, h.Began)
+	h.RedeliverThrough = again
+	waiting, err := h.waiting(stored, h.CursorsAtOpen)
 	if err != nil || waiting == (span{}) {
 		return err
 	}
@@ -198,7 +198,7 @@ func (h *History) compareOverlap(ctx context.Context, c *client.Client, stored s
 	if err != nil {
 		return err
 	}
-	own, err := h.Undelivered(0, h.Began)
+	own, err := h.Undelivered(0, h.CursorsAtOpen)
 	if err != nil {
 		return err
 	}

@@ -87,13 +87,13 @@ func After(s *core.Snapshot) (*Rebuilder, error) {
 // the last complete transaction. After any other error its state is unusable.
 func Run(ctx context.Context, src Source) (*Rebuilder, error) {
 	b := New()
-	if err := b.AddAll(ctx, src, func(*record.Record) error { return nil }); err != nil {
+	if err := b.AddAll(ctx, src, nil); err != nil {
 		return b, err
 	}
 	return b, b.End()
 }
 
-// AddAll adds the records of src, and calls added after each. It stops at the first error, which leaves the rebuilder
+// AddAll adds the records of src, and calls added, unless it is nil, after each. It stops at the first error, which leaves the rebuilder
 // unusable. It does not call End.
 func (b *Rebuilder) AddAll(ctx context.Context, src Source, added func(*record.Record) error) error {
 	for n := 0; ; n++ {
@@ -109,6 +109,9 @@ func (b *Rebuilder) AddAll(ctx context.Context, src Source, added func(*record.R
 		}
 		if err := b.Add(r); err != nil {
 			return err
+		}
+		if added == nil {
+			continue
 		}
 		if err := added(r); err != nil {
 			return err

@@ -56,7 +56,7 @@ func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type)
 		return nil, err
 	}
 	if r.Durable {
-		if !a.claim() {
+		if !a.reserveWait() {
 			return nil, refusal(risk.Overloaded, "")
 		}
 		defer a.durableWaits.Add(-1)

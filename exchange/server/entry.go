@@ -138,9 +138,9 @@ func waits(r *request, out *pb.OrderResponse) bool {
 	return r.durable && out.State != pb.OrderState_ORDER_STATE_REJECTED
 }
 
-// claim reserves a slot for a request that waits for durability. It returns false if
+// reserveWait takes a slot for a request that waits for durability. It returns false if
 // none is free.
-func (s *Server) claim() bool {
+func (s *Server) reserveWait() bool {
 	if s.durableWaits.Add(1) > int64(s.options.DurableWaitsMax) {
 		s.durableWaits.Add(-1)
 		return false
@@ -150,7 +150,7 @@ func (s *Server) claim() bool {
 
 // whenDurable calls done once the records of the answered request are durable on a
 // quorum, or once it is known that they will not be while the exchange runs. It
-// releases the slot that claim reserved.
+// releases the slot that reserveWait reserved.
 func (s *Server) whenDurable(out *pb.OrderResponse, done func()) {
 	finish := func(err error) {
 		s.durableWaits.Add(-1)
@@ -183,7 +183,7 @@ func (e *orderEntry) unary(ctx context.Context, r request) (*pb.OrderResponse, e
 	if !r.durable {
 		return e.run(ctx, callerOf(ctx), &r), nil
 	}
-	if !e.claim() {
+	if !e.reserveWait() {
 		return e.refused(&r, risk.Overloaded), nil
 	}
 	out := e.run(ctx, callerOf(ctx), &r)

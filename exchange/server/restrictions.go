@@ -81,7 +81,7 @@ const storedMax = time.Second
 // stored reports whether a record becomes durable within storedMax. It returns false at once if too many requests are
 // waiting.
 func (s *Server) stored(ctx context.Context, global uint64) bool {
-	if !s.claim() {
+	if !s.reserveWait() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, storedMax)

@@ -158,7 +158,7 @@ func (s *session) take(in *pb.SessionRequest) error {
 	case !r.durable:
 		answer.Response = s.e.run(s.stream.Context(), s.who, &r)
 		s.put(answer)
-	case !s.claim():
+	case !s.reserveWait():
 		answer.Response = s.e.refused(&r, risk.Overloaded)
 		s.put(answer)
 	default:
@@ -173,7 +173,7 @@ func (s *session) take(in *pb.SessionRequest) error {
 	return nil
 }
 
-// takeDurable runs a request for which claim has reserved a slot.
+// takeDurable runs a request for which reserveWait has reserved a slot.
 func (s *session) takeDurable(r *request, answer *pb.SessionResponse) {
 	answer.Response = s.e.run(s.stream.Context(), s.who, r)
 	if !waits(r, answer.Response) {
@@ -184,12 +184,12 @@ func (s *session) takeDurable(r *request, answer *pb.SessionResponse) {
 	s.e.whenDurable(answer.Response, func() { s.settle(answer) })
 }
 
-// claim reserves a slot for a request that waits for durability: one of the session's
+// reserveWait takes a slot for a request that waits for durability: one of the session's
 // and one of the server's.
-func (s *session) claim() bool {
+func (s *session) reserveWait() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.waiting >= s.e.options.SessionDurableWaitsMax || !s.e.claim() {
+	if s.waiting >= s.e.options.SessionDurableWaitsMax || !s.e.reserveWait() {
 		return false
 	}
 	s.waiting++

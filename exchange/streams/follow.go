@@ -140,7 +140,7 @@ func (f *Follower) locate(ctx context.Context, ends Ends) error {
 	next := make(map[record.Symbol]uint64, len(ends))
 	for sym, end := range ends {
 		if end.TrimmedGlobalSeq > f.through {
-			return end.left()
+			return end.errTrimmed()
 		}
 		next[sym] = end.Seq + 1
 	}

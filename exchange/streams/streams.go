@@ -34,8 +34,8 @@ type End struct {
 	Where            string // where the records up to Trimmed are
 }
 
-// left returns the error for trimmed records.
-func (e *End) left() error {
+// errTrimmed returns the error for trimmed records.
+func (e *End) errTrimmed() error {
 	return rpcerr.New(storagepb.Code_CODE_TRIMMED, "the records of %s up to seq %d were trimmed from the shards and are in %s", e.Symbol, e.Trimmed, e.Where)
 }
 
@@ -51,7 +51,7 @@ func ReadEnds(ctx context.Context, c *client.Client, from func(shard string) cli
 	return readEnds(ctx, c.Map().Shards, from, c.Instruments)
 }
 
-// asker asks a shard what it holds, as Client.Instruments does.
+// asker has the signature of Client.Instruments.
 type asker func(ctx context.Context, shard string, from client.Replica) (*storagepb.InstrumentsResponse, error)
 
 func readEnds(ctx context.Context, shards []client.Shard, from func(shard string) client.Replica, ask asker) (Ends, error) {
@@ -162,11 +162,11 @@ func (e Ends) All() []Part {
 	return parts
 }
 
-// Left returns rpcerr.ErrTrimmed if any stream was trimmed beyond its seq in last.
-func (e Ends) Left(last map[record.Symbol]uint64) error {
+// CheckTrimmed returns rpcerr.ErrTrimmed if any stream was trimmed beyond its seq in last.
+func (e Ends) CheckTrimmed(last map[record.Symbol]uint64) error {
 	for _, end := range e {
 		if end.Trimmed > last[end.Symbol] {
-			return end.left()
+			return end.errTrimmed()
 		}
 	}
 	return nil

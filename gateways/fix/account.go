@@ -132,7 +132,7 @@ func (s *Server) unfollow(a *account) {
 	}
 }
 
-// load learns the orders that rest.
+// load fetches the account's resting orders.
 func (a *account) load() {
 	var cut []*state
 	defer func() {

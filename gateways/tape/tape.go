@@ -60,7 +60,7 @@ func New(storage *client.Client, instrument string, last uint64, log *slog.Logge
 	return &Tape{storage: storage, name: instrument, last: last, log: log, ready: make(chan struct{}), changed: make(chan struct{})}
 }
 
-// Ready is closed once the tape has what was traded before it began.
+// Ready is closed once the tape has loaded the trades from before its start.
 func (t *Tape) Ready() <-chan struct{} { return t.ready }
 
 // Run follows the instrument until ctx ends.

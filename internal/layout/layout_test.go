@@ -109,7 +109,6 @@ var allowed = map[string][]string{
 	"exchange/loss":      {"record", "storagenode/client", "storagenode/rpcerr"},
 	"exchange/statefile": {"internal/atomicfile", "record", "exchange/rebuild"},
 	"exchange/streams":   {"record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
-	"exchange/replay":    {"record", "exchange/rebuild", "exchange/statefile"},
 	"exchange/subscriber": {
 		"internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},

@@ -17,7 +17,7 @@ var (
 	// ErrEmpty means that the lake holds no records.
 	ErrEmpty = errors.New("the lake holds no records")
 	// ErrOutside means that a point in the history is outside the lake.
-	ErrOutside = errors.New("the lake does not reach there")
+	ErrOutside = errors.New("the lake does not cover that point")
 	// ErrMissingRecords means that records are missing although no file is.
 	ErrMissingRecords = errors.New("the lake lacks records")
 )

@@ -17,7 +17,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"slices"
@@ -161,8 +160,8 @@ func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err 
 // stream is a stream of a shard, and how far it was read back.
 type stream struct {
 	readback.Stream
-	shard string
-	left  uint64 // seq up to which the shard is already trimmed
+	shard   string
+	trimmed uint64 // seq up to which the shard is already trimmed
 }
 
 func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
@@ -181,7 +180,7 @@ func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
 			}
 			held[sym] = &stream{
 				Stream: readback.Stream{Seq: s.TrimmedSeq, GlobalSeq: s.TrimmedGlobalSeq, Chain: s.TrimmedChain},
-				shard:  shard.Name, left: s.TrimmedSeq,
+				shard:  shard.Name, trimmed: s.TrimmedSeq,
 			}
 		}
 	}
@@ -206,7 +205,7 @@ func (t *Trimmer) base(ctx context.Context, held map[record.Symbol]*stream) (*re
 		}
 		trimmed := true
 		for sym, seq := range s.LastSeqs() {
-			trimmed = trimmed && held[sym] != nil && held[sym].left >= seq
+			trimmed = trimmed && held[sym] != nil && held[sym].trimmed >= seq
 		}
 		if trimmed {
 			return rebuild.After(s)
@@ -239,7 +238,7 @@ func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuil
 			return fmt.Errorf("no shard has %s: correct the shard map", rs[0].Instrument)
 		}
 		for i := range rs {
-			if rs[i].Seq <= s.left {
+			if rs[i].Seq <= s.trimmed {
 				continue
 			}
 			if err := s.Add(&rs[i]); err != nil {
@@ -252,17 +251,8 @@ func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuil
 		return err
 	}
 	defer in.Close()
-	for {
-		r, err := in.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err == nil {
-			err = b.Add(r)
-		}
-		if err != nil {
-			return err
-		}
+	if err := b.AddAll(ctx, in, nil); err != nil {
+		return err
 	}
 	if err := b.End(); err != nil {
 		return err
@@ -297,7 +287,7 @@ func (t *Trimmer) save(ctx context.Context, s *core.Snapshot) error {
 func (t *Trimmer) trim(ctx context.Context, held map[record.Symbol]*stream) error {
 	byShard := make(map[string][]*storagepb.StreamTrim)
 	for _, sym := range slices.SortedFunc(maps.Keys(held), record.Symbol.Compare) {
-		if s := held[sym]; s.Seq > s.left {
+		if s := held[sym]; s.Seq > s.trimmed {
 			byShard[s.shard] = append(byShard[s.shard], &storagepb.StreamTrim{Instrument: sym.String(), ThroughSeq: s.Seq, Chain: s.Chain, Where: t.Lake.Root()})
 		}
 	}

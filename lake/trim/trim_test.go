@@ -51,15 +51,15 @@ func trimmer(t *testing.T, s *laketest.Shards, l *warehouse.Lake) *Trimmer {
 	return New(Config{Client: s.Client, Lake: l, KeepHot: time.Hour, Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
 }
 
-// left returns how many records were trimmed from the shards.
-func left(t *testing.T, x *Trimmer) (n uint64) {
+// trimmedCount returns how many records were trimmed from the shards.
+func trimmedCount(t *testing.T, x *Trimmer) (n uint64) {
 	t.Helper()
 	held, err := x.held(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range held {
-		n += s.left
+		n += s.trimmed
 	}
 	return n
 }
@@ -80,7 +80,7 @@ func TestOldRecordsLeave(t *testing.T) {
 	first, second := parts(records)
 	bring(t, s, l, first)
 	x := trimmer(t, s, l)
-	if through, err := x.Once(t.Context(), time.Unix(0, first[0].Time)); through != 0 || err != nil || left(t, x) != 0 {
+	if through, err := x.Once(t.Context(), time.Unix(0, first[0].Time)); through != 0 || err != nil || trimmedCount(t, x) != 0 {
 		t.Fatalf("records were trimmed up to %d, %v, although all are new", through, err)
 	}
 	bring(t, s, l, second)
@@ -90,8 +90,8 @@ func TestOldRecordsLeave(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if through < end.GlobalSeq-100 || left(t, x) != through {
-			t.Errorf("%d records were trimmed up to %d, want %d", left(t, x), through, end.GlobalSeq)
+		if through < end.GlobalSeq-100 || trimmedCount(t, x) != through {
+			t.Errorf("%d records were trimmed up to %d, want %d", trimmedCount(t, x), through, end.GlobalSeq)
 		}
 		got, err := x.load(t.Context(), through)
 		if err != nil {
@@ -180,8 +180,8 @@ func TestNothingLeavesWithoutAWholeLake(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if _, err := x.Once(t.Context(), later); err == nil || !strings.Contains(err.Error(), filepath.Base(path)) || left(t, x) != 0 {
-			t.Errorf("%s: %d records were trimmed: %v", name, left(t, x), err)
+		if _, err := x.Once(t.Context(), later); err == nil || !strings.Contains(err.Error(), filepath.Base(path)) || trimmedCount(t, x) != 0 {
+			t.Errorf("%s: %d records were trimmed: %v", name, trimmedCount(t, x), err)
 		}
 		if err := os.WriteFile(path, whole, 0o600); err != nil {
 			t.Fatal(err)
@@ -191,8 +191,8 @@ func TestNothingLeavesWithoutAWholeLake(t *testing.T) {
 	foreign := openLake(t)
 	bring(t, laketest.StartShards(t, 1), foreign, others)
 	x.Lake = foreign
-	if _, err := x.Once(t.Context(), later); err == nil || !errors.Is(err, history.ErrOtherExchange) || left(t, x) != 0 {
-		t.Errorf("%d records were trimmed: %v", left(t, x), err)
+	if _, err := x.Once(t.Context(), later); err == nil || !errors.Is(err, history.ErrOtherExchange) || trimmedCount(t, x) != 0 {
+		t.Errorf("%d records were trimmed: %v", trimmedCount(t, x), err)
 	}
 	x.Lake = l
 	if through, err := x.Once(t.Context(), later); err != nil || through < uint64(len(records)-100) {
@@ -211,7 +211,7 @@ func TestRoundsAreRepeated(t *testing.T) {
 		t.Fatal(err)
 	}
 	// An exchange that starts from the previous checkpoint gets time to read the records after it.
-	before := left(t, x)
+	before := trimmedCount(t, x)
 	patient, ended := trimmer(t, s, l), make(chan error)
 	patient.Grace = time.Hour
 	ctx, cancel := context.WithCancel(t.Context())
@@ -229,8 +229,8 @@ func TestRoundsAreRepeated(t *testing.T) {
 		}
 	}
 	cancel()
-	if err := <-ended; !errors.Is(err, context.Canceled) || left(t, x) != before {
-		t.Errorf("%d records were trimmed, and %d before: %v", left(t, x), before, err)
+	if err := <-ended; !errors.Is(err, context.Canceled) || trimmedCount(t, x) != before {
+		t.Errorf("%d records were trimmed, and %d before: %v", trimmedCount(t, x), before, err)
 	}
 	held, err := x.held(t.Context())
 	if err != nil {
@@ -256,8 +256,8 @@ func TestRoundsAreRepeated(t *testing.T) {
 		t.Fatal(err)
 	}
 	through, err := x.Once(t.Context(), at(3*len(records)/4))
-	if err != nil || left(t, x) != through {
-		t.Fatalf("%d of %d records were trimmed: %v", left(t, x), through, err)
+	if err != nil || trimmedCount(t, x) != through {
+		t.Fatalf("%d of %d records were trimmed: %v", trimmedCount(t, x), through, err)
 	}
 	globals, err := l.Checkpoints(t.Context())
 	if err != nil {
@@ -269,8 +269,8 @@ func TestRoundsAreRepeated(t *testing.T) {
 		}
 	}
 	through, err = x.Once(t.Context(), at(len(records)-1))
-	if err != nil || through < uint64(len(records)-100) || left(t, x) != through {
-		t.Errorf("without checkpoints, %d of %d records were trimmed: %v", left(t, x), through, err)
+	if err != nil || through < uint64(len(records)-100) || trimmedCount(t, x) != through {
+		t.Errorf("without checkpoints, %d of %d records were trimmed: %v", trimmedCount(t, x), through, err)
 	}
 }
 

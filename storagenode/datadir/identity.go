@@ -108,9 +108,9 @@ func ReadIdentity(fs vfs.FS, dir string) (Identity, error) {
 	return id, nil
 }
 
-// Claim checks that the directory belongs to the member want. If the directory is
-// empty, Claim assigns it to the member. It reports whether the directory was empty.
-func Claim(fs vfs.FS, dir string, want Identity) (fresh bool, err error) {
+// Assign checks that the directory belongs to the member want. If the directory is
+// empty, Assign gives it to the member. It reports whether the directory was empty.
+func Assign(fs vfs.FS, dir string, want Identity) (fresh bool, err error) {
 	got, err := ReadIdentity(fs, dir)
 	switch {
 	case errors.Is(err, os.ErrNotExist):

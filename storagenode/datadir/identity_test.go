@@ -21,7 +21,7 @@ func TestDataDirSurvivesAPowerFailure(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := Identity{Cluster: "c", Shard: "s", ID: "m"}
-		if _, err := Claim(fs, dir, want); err != nil {
+		if _, err := Assign(fs, dir, want); err != nil {
 			t.Fatal(err)
 		}
 		after := fs.CrashClone(vfs.CrashCloneCfg{})

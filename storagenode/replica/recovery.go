@@ -23,7 +23,7 @@ const probeTimeout = 2 * time.Second
 
 // ErrNoRecovery means that this member must not or cannot become its shard's only voter.
 // The error says why.
-var ErrNoRecovery = errors.New("not recovered")
+var ErrNoRecovery = errors.New("recovery refused")
 
 // recover makes this member its shard's only voter, if the configuration says so and the token is new. It is called
 // while no Raft instance runs, after the store and the log were found intact.

@@ -139,7 +139,7 @@ func (r *Replica) openFiles() error {
 		return err
 	}
 	r.closers = append(r.closers, lock)
-	if _, err := datadir.Claim(r.fs, r.cfg.DataDir, r.identity()); err != nil {
+	if _, err := datadir.Assign(r.fs, r.cfg.DataDir, r.identity()); err != nil {
 		return err
 	}
 	r.disk.Check()

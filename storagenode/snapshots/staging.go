@@ -74,7 +74,7 @@ func (g *staging) stage(r io.Reader, size int64, want func(held []Held, size int
 			g.busy.Unlock()
 		}
 	}()
-	g.claim()
+	g.pin()
 	h, err := g.head(r, size)
 	if err != nil {
 		return nil, nil, err
@@ -99,8 +99,8 @@ func (g *staging) stage(r io.Reader, size int64, want func(held []Held, size int
 	return []byte(g.token), g.release, nil
 }
 
-// claim makes sure that nobody adopts or deletes the staged files.
-func (g *staging) claim() {
+// pin makes sure that nobody adopts or deletes the staged files.
+func (g *staging) pin() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.token = ""
@@ -130,7 +130,7 @@ func (g *staging) expire(after time.Duration) {
 
 // stop cancels the expiry timer for good.
 func (g *staging) stop() {
-	g.claim()
+	g.pin()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.closed = true
@@ -139,7 +139,7 @@ func (g *staging) stop() {
 // release ends a complete transfer. If its files were not adopted, they stay for a while,
 // so that the leader's next attempt need not send them again.
 func (g *staging) release() {
-	g.claim()
+	g.pin()
 	g.expire(stagingKept)
 	g.busy.Unlock()
 }

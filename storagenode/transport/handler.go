@@ -77,7 +77,7 @@ func (c Candidate) Precedes(other Candidate) bool {
 }
 
 // ErrObjection is the answer of a voter that opposes a candidate's fast failover.
-var ErrObjection = errors.New("another voter finds the leader alive, or stands itself")
+var ErrObjection = errors.New("another voter still reaches the leader, or is a candidate itself")
 
 // AskToYield asks a voter whether c may replace the leader of a term. It returns nil if the voter agrees and
 // ErrObjection if it objects. Any other error means that the voter does not know or did not answer in time.

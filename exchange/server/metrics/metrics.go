@@ -105,8 +105,8 @@ var (
 	droppedDesc      = desc("dropped_records_total", "Records lost under the policy drop.")
 	replayDesc       = desc("unsaved_records", "Records since the newest checkpoint, which the next start replays.")
 	ageDesc          = desc("checkpoint_age_seconds", "Age of the newest checkpoint; 0 before the first.")
-	unprovedDesc     = desc("unverified_records", "Records since the newest checkpoint that a replay has confirmed.")
-	falseDesc        = desc("checkpoint_mismatches_total", "Checkpoints that differ from a replay of their records.")
+	unverifiedDesc   = desc("unverified_records", "Records since the newest checkpoint that a replay has confirmed.")
+	mismatchesDesc   = desc("checkpoint_mismatches_total", "Checkpoints that differ from a replay of their records.")
 	backlogDesc      = desc("backlog_refused_total", "Requests refused because the outbox had no room.")
 	outboxFreeDesc   = desc("outbox_free_records", "Records that fit before the outbox's quota is used up.")
 	outboxUsedDesc   = desc("outbox_used_bytes", "Size of the outbox's files.")
@@ -127,7 +127,7 @@ func (x Exchange) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		ordersDesc, tradesDesc, publishedDesc, droppedDesc, backlogDesc, outboxFreeDesc, outboxUsedDesc,
 		outboxFilesDesc, quotaRefusedDesc, roomRefusedDesc, waitsDesc, subscribersDesc,
-		accountsDesc, stoppedDesc, instrumentsDesc, liveOrdersDesc, waitingDesc, replayDesc, ageDesc, unprovedDesc, falseDesc,
+		accountsDesc, stoppedDesc, instrumentsDesc, liveOrdersDesc, waitingDesc, replayDesc, ageDesc, unverifiedDesc, mismatchesDesc,
 	} {
 		ch <- d
 	}
@@ -158,8 +158,8 @@ func (x Exchange) Collect(ch chan<- prometheus.Metric) {
 		{waitingDesc, prometheus.GaugeValue, float64(st.Core.Waiting)},
 		{replayDesc, prometheus.GaugeValue, float64(st.Outbox.Published - min(st.Outbox.Published, st.Checkpoint.Newest))},
 		{ageDesc, prometheus.GaugeValue, CheckpointAge(&st)},
-		{unprovedDesc, prometheus.GaugeValue, float64(st.Outbox.Published - min(st.Outbox.Published, st.Checkpoint.Proved))},
-		{falseDesc, prometheus.CounterValue, float64(st.Checkpoint.False)},
+		{unverifiedDesc, prometheus.GaugeValue, float64(st.Outbox.Published - min(st.Outbox.Published, st.Checkpoint.Verified))},
+		{mismatchesDesc, prometheus.CounterValue, float64(st.Checkpoint.Mismatches)},
 		{waitsDesc, prometheus.GaugeValue, float64(x.Waits())},
 		{subscribersDesc, prometheus.GaugeValue, float64(x.Subscribers())},
 	} {

@@ -12,7 +12,7 @@ const RetryFor = time.Minute
 // ordersMax bounds the orders that are remembered.
 const ordersMax = 10_000
 
-// Orders are those that could not be read, and when. The zero value has none. It is safe for concurrent use.
+// Orders remembers which orders could not be read, and when. The zero value has none. It is safe for concurrent use.
 type Orders struct {
 	mu sync.Mutex
 	at map[uint64]time.Time // guarded by mu

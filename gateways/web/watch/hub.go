@@ -25,7 +25,7 @@ import (
 type Config struct {
 	// Exchange answers queries. It may be the active exchange or the standby.
 	Exchange grpc.ClientConnInterface
-	// Exchanges are all of them by address, each with a connection of its own.
+	// Exchanges lists the active exchange and the standby, each with its own connection.
 	Exchanges []Exchange
 	// Storage reads the shards.
 	Storage *client.Client

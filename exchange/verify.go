@@ -10,18 +10,17 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/exchange/replay"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-// proveDivisor throttles the verification of a checkpoint to 1/proveDivisor of one processor.
-const proveDivisor = 4
+// verifyDivisor throttles the verification of a checkpoint to 1/verifyDivisor of one processor.
+const verifyDivisor = 4
 
-// prove verifies that replaying the stored records from one checkpoint gives a later one. By induction, each checkpoint
+// verify checks that replaying the stored records from one checkpoint gives a later one. By induction, each checkpoint
 // equals a replay of the whole history, which no start does any more. It returns ErrDiverged on a mismatch, and other
 // errors if it could not find out.
-func (x *Exchange) prove(ctx context.Context, from uint64, to *core.Snapshot) error {
+func (x *Exchange) verify(ctx context.Context, from uint64, to *core.Snapshot) error {
 	before, err := x.checkpoints.Load(from)
 	if err != nil {
 		return err
@@ -37,8 +36,8 @@ func (x *Exchange) prove(ctx context.Context, from uint64, to *core.Snapshot) er
 	src := streams.Open(ctx, x.client, parts)
 	defer src.Close()
 	worked := time.Now()
-	run := replay.Replay{After: b, Progress: func(uint64, uint64) {
-		sleep.For(ctx, (proveDivisor-1)*time.Since(worked))
+	run := replayRun{After: b, Progress: func(uint64, uint64) {
+		sleep.For(ctx, (verifyDivisor-1)*time.Since(worked))
 		worked = time.Now()
 	}}
 	if b, err = run.Run(ctx, src); err != nil {
@@ -59,20 +58,20 @@ func digest(s *core.Snapshot) (sum [sha256.Size]byte) {
 	return sum
 }
 
-// proveLater verifies a checkpoint in the background, unless an earlier verification is still running. A checkpoint
+// verifyLater checks a checkpoint in the background, unless an earlier verification is still running. A checkpoint
 // that fails is removed, so that the next start finds the mismatch too.
-func (x *Exchange) proveLater(from uint64, to *core.Snapshot) {
-	if from == 0 || !x.proving.CompareAndSwap(false, true) {
+func (x *Exchange) verifyLater(from uint64, to *core.Snapshot) {
+	if from == 0 || !x.verifying.CompareAndSwap(false, true) {
 		return
 	}
 	x.background.Go(func() {
-		defer x.proving.Store(false)
-		err := x.prove(x.alive, from, to)
+		defer x.verifying.Store(false)
+		err := x.verify(x.alive, from, to)
 		switch {
 		case err == nil:
-			x.proved.Store(to.GlobalSeq)
+			x.verified.Store(to.GlobalSeq)
 		case errors.Is(err, ErrDiverged):
-			x.disproved.Add(1)
+			x.mismatches.Add(1)
 			x.config.Log.Error("the exchange's state differs from a replay of its records; restart it at a quiet time to find out more", "checkpoint", to.GlobalSeq, "error", err)
 			if err := x.checkpoints.RemoveOne(to.GlobalSeq); err != nil {
 				x.config.Log.Error("removing the wrong checkpoint failed", "error", err)

@@ -1,5 +1,4 @@
-// Package replay reconstructs an exchange from its records.
-package replay
+package exchange
 
 import (
 	"context"
@@ -9,20 +8,20 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Replay drives a rebuild.
-type Replay struct {
+// replayRun is one rebuild, with progress reports and a check against the known state.
+type replayRun struct {
 	After    *rebuild.Rebuilder       // the state to start from; nil for an empty exchange
 	Total    uint64                   // records expected, for progress
 	Progress func(done, total uint64) // nil for none
 	Known    *statefile.State         // checked when the replay passes it; nil for none
 }
 
-// chunkRecords is how many records are applied between two progress reports.
-const chunkRecords = 1 << 14
+// progressRecords is how many records are applied between two progress reports.
+const progressRecords = 1 << 14
 
 // Run replays src to its end. If records are missing, the error wraps rebuild.ErrGap or
 // rebuild.ErrTorn, and the rebuilder stays at the last complete transaction.
-func (p *Replay) Run(ctx context.Context, src rebuild.Source) (*rebuild.Rebuilder, error) {
+func (p *replayRun) Run(ctx context.Context, src rebuild.Source) (*rebuild.Rebuilder, error) {
 	b, err := p.begin()
 	if err != nil {
 		return nil, err
@@ -30,7 +29,7 @@ func (p *Replay) Run(ctx context.Context, src rebuild.Source) (*rebuild.Rebuilde
 	done := uint64(0)
 	p.report(done)
 	err = b.AddAll(ctx, src, func(r *record.Record) error {
-		if done++; done%chunkRecords == 0 {
+		if done++; done%progressRecords == 0 {
 			p.report(done)
 		}
 		if p.Known != nil && r.GlobalSeq == p.Known.GlobalSeq {
@@ -44,7 +43,7 @@ func (p *Replay) Run(ctx context.Context, src rebuild.Source) (*rebuild.Rebuilde
 	return b, b.End()
 }
 
-func (p *Replay) begin() (*rebuild.Rebuilder, error) {
+func (p *replayRun) begin() (*rebuild.Rebuilder, error) {
 	if p.After == nil {
 		return rebuild.New(), nil
 	}
@@ -54,7 +53,7 @@ func (p *Replay) begin() (*rebuild.Rebuilder, error) {
 	return p.After, nil
 }
 
-func (p *Replay) report(done uint64) {
+func (p *replayRun) report(done uint64) {
 	if p.Progress != nil {
 		p.Progress(done, p.Total)
 	}
