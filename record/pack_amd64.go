@@ -22,15 +22,25 @@ var toWords, fromWords = func() (to, from [256][16]byte) {
 	return to, from
 }()
 
+// hasAVX512 reports whether the processor can compress and expand bytes, as AMD's can since Zen 4 and Intel's since Ice Lake.
+var hasAVX512 = cpu.X86.HasAVX512VBMI2 && cpu.X86.HasAVX512VBMI && cpu.X86.HasAVX512BW && cpu.X86.HasAVX512CD && cpu.X86.HasAVX512VL &&
+	cpu.X86.HasBMI2
+
 func pack(h *history, rs []Record, out []byte) (done, used int, odd uint64) {
-	if cpu.X86.HasAVX2 {
+	switch {
+	case hasAVX512:
+		return packAVX512(h, rs, out)
+	case cpu.X86.HasAVX2:
 		return packAVX2(h, rs, out)
 	}
 	return packPortable(h, rs, out)
 }
 
 func unpack(h *history, rs []Record, in []byte) (done, used int, odd uint64) {
-	if cpu.X86.HasAVX2 {
+	switch {
+	case hasAVX512:
+		return unpackAVX512(h, rs, in)
+	case cpu.X86.HasAVX2:
 		return unpackAVX2(h, rs, in)
 	}
 	return unpackPortable(h, rs, in)
@@ -45,3 +55,13 @@ func packAVX2(h *history, rs []Record, out []byte) (done, used int, odd uint64)
 //
 //go:noescape
 func unpackAVX2(h *history, rs []Record, in []byte) (done, used int, odd uint64)
+
+// packAVX512 does what packPortable does.
+//
+//go:noescape
+func packAVX512(h *history, rs []Record, out []byte) (done, used int, odd uint64)
+
+// unpackAVX512 does what unpackAVX2 does.
+//
+//go:noescape
+func unpackAVX512(h *history, rs []Record, in []byte) (done, used int, odd uint64)

@@ -33,12 +33,20 @@ func bothWays(t *testing.T, data []byte, count int) {
 	if !cpu.X86.HasAVX2 {
 		t.Skip("no AVX2")
 	}
+	agree(t, packAVX2, unpackAVX2, data, count)
+	if hasAVX512 {
+		agree(t, packAVX512, unpackAVX512, data, count)
+	}
+}
+
+func agree(t *testing.T, pack, unpack func(*history, []Record, []byte) (int, int, uint64), data []byte, count int) {
+	t.Helper()
 	var fast, plain history
 	fast.begin(MustSymbol("IF2501"), 7)
 	plain = fast
 	got, _ := View(guarded(t, make([]byte, count*Size)))
 	want := make([]Record, count)
-	done, used, odd := unpackAVX2(&fast, got, guarded(t, data))
+	done, used, odd := unpack(&fast, got, guarded(t, data))
 	wantDone, wantUsed, wantOdd := unpackPortable(&plain, want, data)
 	if done != wantDone || used != wantUsed || odd != wantOdd || odd == 0 && (fast != plain || !slices.Equal(got, want)) {
 		t.Fatalf("unpack %x: %d records, %d bytes, odd %x; in Go %d, %d, %x", data, done, used, odd, wantDone, wantUsed, wantOdd)
@@ -52,7 +60,7 @@ func bothWays(t *testing.T, data []byte, count int) {
 	fast.begin(rs[0].Instrument, rs[0].Seq)
 	plain = fast
 	out, wantOut := guarded(t, make([]byte, 17*count)), make([]byte, 17*count)
-	done, used, odd = packAVX2(&fast, rs, out)
+	done, used, odd = pack(&fast, rs, out)
 	wantDone, wantUsed, wantOdd = packPortable(&plain, rs, wantOut)
 	if done != wantDone || odd != wantOdd || fast != plain || !bytes.Equal(out[:used], wantOut[:wantUsed]) {
 		t.Fatalf("pack %x: %d records, %d bytes, odd %x; in Go %d, %d, %x", data, done, used, odd, wantDone, wantUsed, wantOdd)
