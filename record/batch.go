@@ -176,6 +176,9 @@ func checkRun(rs []Record, instrument Symbol, first uint64) error {
 	}
 	for i := range rs {
 		r := &rs[i]
+		if r.validHeader() && r.Instrument == instrument && r.Seq == first+uint64(i) {
+			continue
+		}
 		if err := r.checkHeader(); err != nil {
 			return err
 		}

@@ -135,6 +135,11 @@ func (r *Record) Check() error {
 	return r.Instrument.Check()
 }
 
+// validHeader reports whether checkHeader returns nil. It is inlined.
+func (r *Record) validHeader() bool {
+	return r.Version == Version && r.Type.Known() && r.Flags&^knownFlags == 0 && r.Seq != 0 && r.GlobalSeq != 0
+}
+
 // checkHeader is Check without the instrument.
 func (r *Record) checkHeader() error {
 	switch {

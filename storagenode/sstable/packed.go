@@ -46,15 +46,6 @@ func (t *Table) checkPages() error {
 	return nil
 }
 
-// packPage appends a page of records to dst. If they cannot be packed, it appends them as they are, and unpackPage
-// detects that from the length.
-func packPage(dst []byte, rs []record.Record) []byte {
-	if out, ok := record.PackRecords(dst, rs); ok {
-		return out
-	}
-	return append(dst, record.SliceBytes(rs)...)
-}
-
 // unpackPage fills rs with the first records of a page. count is the number of records
 // in the page.
 func (t *Table) unpackPage(page, count int, rs []record.Record, packed []byte) error {

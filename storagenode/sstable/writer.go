@@ -96,10 +96,16 @@ func (w *Writer) addPage(rs []record.Record) error {
 	if w.foot.blocks == maxBlocks {
 		return fmt.Errorf("table %s: more than %d blocks", w.path(), maxBlocks)
 	}
-	if err := w.checkRun(rs); err != nil {
+	// Packing succeeds only for consecutive records of one instrument, so then it is enough to check the first.
+	b, unchecked := record.SliceBytes(rs), rs[:1]
+	packed, ok := record.PackRecords(w.packed[:0], rs)
+	if w.packed = packed; !ok {
+		w.packed, unchecked = append(w.packed, b...), rs // unpackPage tells from the length
+	}
+	if err := w.checkRun(unchecked); err != nil {
 		return err
 	}
-	b := record.SliceBytes(rs)
+	w.next += uint64(len(rs))
 	crc := crc32.Checksum(b, record.Castagnoli)
 	w.pages = binary.LittleEndian.AppendUint32(w.pages, crc)
 	w.pages = binary.LittleEndian.AppendUint32(w.pages, uint32(w.foot.idsOff))
@@ -107,7 +113,6 @@ func (w *Writer) addPage(rs []record.Record) error {
 	w.addTimes(rs)
 	w.ids.add(rs)
 	w.foot.LastGlobalSeq = rs[len(rs)-1].GlobalSeq
-	w.packed = packPage(w.packed[:0], rs)
 	w.foot.idsOff += uint64(len(w.packed))
 	if err := w.put(w.packed); err != nil {
 		return err
@@ -132,11 +137,9 @@ func (w *Writer) endBlock() {
 
 func (w *Writer) checkRun(rs []record.Record) error {
 	for i := range rs {
-		r := &rs[i]
-		if r.Seq != w.next || r.Instrument != w.foot.Instrument {
-			return fmt.Errorf("table %s: %w: got record %s seq %d, want %s seq %d", w.path(), record.ErrCorrupt, r.Instrument, r.Seq, w.foot.Instrument, w.next)
+		if r, want := &rs[i], w.next+uint64(i); r.Seq != want || r.Instrument != w.foot.Instrument {
+			return fmt.Errorf("table %s: %w: got record %s seq %d, want %s seq %d", w.path(), record.ErrCorrupt, r.Instrument, r.Seq, w.foot.Instrument, want)
 		}
-		w.next++
 	}
 	return nil
 }
