@@ -1,8 +1,8 @@
-// Package atomicfile replaces files atomically. Two users cannot call package os directly, because their crash tests
-// intercept every system call: storage nodes have package durable, and the outbox has package files.
+// Package atomicfile replaces files atomically.
 package atomicfile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,33 +10,77 @@ import (
 	"path/filepath"
 )
 
-// Write replaces a file atomically and durably. After any crash, the file has either its old or its new content.
-func Write(path string, content []byte) error {
-	return WriteFrom(path, func(w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	})
+// FS is what Replace needs of a file system. Storage nodes and the outbox bring their own, so that their crash tests can
+// intercept every call.
+type FS interface {
+	// Create creates or truncates a file.
+	Create(path string) (File, error)
+	Rename(from, to string) error
+	Remove(path string) error
+	// SyncDir makes the names in a directory durable.
+	SyncDir(dir string) error
 }
 
-// WriteFrom is Write with the content that write writes.
-func WriteFrom(path string, write func(io.Writer) error) error {
-	temporary := path + ".tmp"
-	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
+// File is a file that is open for writing.
+type File interface {
+	io.WriteCloser
+	Sync() error
+}
+
+// Replace replaces the file at path, atomically and durably, with what write writes. After any crash, the file has either
+// its old or its new content, and temporary, a path in the same directory, may be left over.
+func Replace(fs FS, path, temporary string, write func(io.Writer) error) error {
+	if err := Create(fs, temporary, write); err != nil {
 		return err
+	}
+	if err := fs.Rename(temporary, path); err != nil {
+		_ = fs.Remove(temporary)
+		return fmt.Errorf("file %s: %w", path, err)
+	}
+	return fs.SyncDir(filepath.Dir(path))
+}
+
+// Create creates a file with what write writes, and syncs it. It does not make the file's name durable. After an error it
+// removes the file, which frees the space on a full disk.
+func Create(fs FS, path string, write func(io.Writer) error) error {
+	f, err := fs.Create(path)
+	if err != nil {
+		return fmt.Errorf("file %s: create: %w", path, err)
 	}
 	if err = write(f); err == nil {
 		err = f.Sync()
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(temporary, path)
+	if err = errors.Join(err, f.Close()); err != nil {
+		_ = fs.Remove(path)
+		return fmt.Errorf("file %s: write: %w", path, err)
 	}
-	if err != nil {
-		_ = os.Remove(temporary)
+	return nil
+}
+
+// Bytes returns a function that writes content, for Replace and Create.
+func Bytes(content []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := bytes.NewReader(content).WriteTo(w) // which detects a short write
 		return err
 	}
-	return SyncDir(filepath.Dir(path))
 }
+
+// Write is Replace on the operating system's files.
+func Write(path string, content []byte) error { return WriteFrom(path, Bytes(content)) }
+
+// WriteFrom is Write with the content that write writes.
+func WriteFrom(path string, write func(io.Writer) error) error {
+	return Replace(osFS{}, path, path+".tmp", write)
+}
+
+type osFS struct{}
+
+func (osFS) Create(path string) (File, error) {
+	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+}
+func (osFS) Rename(from, to string) error { return os.Rename(from, to) }
+func (osFS) Remove(path string) error     { return os.Remove(path) }
+func (osFS) SyncDir(dir string) error     { return SyncDir(dir) }
 
 // WriteUnsynced is Write without syncs, for a file that is irrelevant after a machine crash.
 func WriteUnsynced(path string, content []byte, mode os.FileMode) error {

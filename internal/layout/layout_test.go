@@ -46,7 +46,7 @@ var allowed = map[string][]string{
 	"storagenode/rpcerr":         {"storagenode/storagepb"},
 	"storagenode/codec":          {"record", "storagenode/storagepb"},
 	"storagenode/hosts":          {},
-	"storagenode/durable":        {"record"},
+	"storagenode/durable":        {"internal/atomicfile", "record"},
 	"storagenode/directio":       {},
 	"storagenode/wal":            {"record", "storagenode/directio"},
 	"storagenode/stablestore":    {"record", "internal/atomicfile"},

@@ -1,5 +1,4 @@
-// Package durable writes small files atomically, so that after a crash they have either
-// the old content or the new. It also reads whole files.
+// Package durable writes and reads a storage node's small files on a vfs.FS, and tells a failed sync from other errors.
 package durable
 
 import (
@@ -11,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/internal/atomicfile"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -26,37 +26,34 @@ const DirMode = 0o755
 // later successful fsync proves nothing.
 var ErrSyncFailed = errors.New("sync failed, what the disk holds is unknown")
 
-// ReplaceFile atomically replaces the content of a file. After a crash the file has
-// either the new content or the old.
+// ReplaceFile is atomicfile.Replace on fs. The error of a failed sync wraps ErrSyncFailed.
 func ReplaceFile(fs vfs.FS, path string, content []byte) error {
-	if err := WriteFile(fs, path+TempSuffix, content); err != nil {
-		return err
-	}
-	if err := fs.Rename(path+TempSuffix, path); err != nil {
-		return fmt.Errorf("file %s: rename: %w", path, err)
-	}
-	return SyncDir(fs, fs.PathDir(path))
+	return atomicfile.Replace(syncingFS{fs}, path, path+TempSuffix, cloned(content))
 }
 
-// WriteFile creates a file with the content and syncs it. It does not make the file's
-// name durable.
+// WriteFile is atomicfile.Create on fs. The error of a failed sync wraps ErrSyncFailed.
 func WriteFile(fs vfs.FS, path string, content []byte) error {
-	f, err := fs.Create(path, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return fmt.Errorf("file %s: create: %w", path, err)
-	}
-	n, err := f.Write(slices.Clone(content)) // Write may change its argument
-	if err == nil && n < len(content) {
-		err = io.ErrShortWrite
-	}
-	if err == nil {
-		if err = f.Sync(); err != nil {
-			err = fmt.Errorf("%w: %w", ErrSyncFailed, err)
-		}
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		_ = fs.Remove(path) // frees the space on a full disk
-		return fmt.Errorf("file %s: write: %w", path, err)
+	return atomicfile.Create(syncingFS{fs}, path, cloned(content))
+}
+
+// cloned writes a copy of content, because a vfs.File may change what it is given.
+func cloned(content []byte) func(io.Writer) error { return atomicfile.Bytes(slices.Clone(content)) }
+
+// syncingFS is an atomicfile.FS that marks failed syncs.
+type syncingFS struct{ vfs.FS }
+
+func (s syncingFS) SyncDir(dir string) error { return SyncDir(s.FS, dir) }
+
+func (s syncingFS) Create(path string) (atomicfile.File, error) {
+	f, err := s.FS.Create(path, vfs.WriteCategoryUnspecified)
+	return syncingFile{f}, err
+}
+
+type syncingFile struct{ vfs.File }
+
+func (f syncingFile) Sync() error {
+	if err := f.File.Sync(); err != nil {
+		return fmt.Errorf("%w: %w", ErrSyncFailed, err)
 	}
 	return nil
 }

@@ -3,16 +3,19 @@
 package files
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
+	"github.com/countinghouse/countinghouse/internal/atomicfile"
 )
 
 // ErrDamaged means that a file is corrupt.
@@ -110,37 +113,13 @@ func Lock(path string) (*os.File, error) {
 
 // WriteWhole replaces the file at path atomically and durably.
 func WriteWhole(path string, data []byte) error {
-	if err := calling(StepCreate, path); err != nil {
-		return fmt.Errorf("outbox: %w", err)
-	}
-	f, err := os.CreateTemp(dirOf(path), "spare-tmp-*")
-	if err != nil {
-		return fmt.Errorf("outbox: %w", err)
-	}
-	if err = calling(StepWrite, f.Name()); err == nil {
-		_, err = f.Write(data)
-	}
-	if err == nil {
-		err = syncFile(f)
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = Remove(f.Name()) // if this fails, recovery removes the spare
-	} else {
-		err = SyncDir(dirOf(path))
-	}
-	if err != nil {
+	// Recovery removes spares. The name is random because several processes may create a cursor.
+	temporary := filepath.Join(filepath.Dir(path), "spare-tmp-"+rand.Text())
+	if err := atomicfile.Replace(steppedFS{}, path, temporary, atomicfile.Bytes(data)); err != nil {
 		return fmt.Errorf("outbox: write %s: %w", path, err)
 	}
 	return nil
 }
-
-func dirOf(path string) string { return path[:strings.LastIndexByte(path, os.PathSeparator)+1] }
 
 // ReadPage reads a file that must be exactly one page long.
 func ReadPage(path string) ([]byte, error) {

@@ -154,11 +154,37 @@ func SyncMap(path string, data []byte) error {
 	return nil
 }
 
-func syncFile(f *os.File) error {
-	if err := calling(StepSync, f.Name()); err != nil {
+// steppedFS is an atomicfile.FS whose calls are steps.
+type steppedFS struct{}
+
+func (steppedFS) Rename(from, to string) error { return Rename(from, to) }
+func (steppedFS) Remove(path string) error     { return Remove(path) }
+func (steppedFS) SyncDir(dir string) error     { return SyncDir(dir) }
+
+func (steppedFS) Create(path string) (atomicfile.File, error) {
+	if err := calling(StepCreate, path); err != nil {
+		return nil, err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	return steppedFile{f}, err
+}
+
+type steppedFile struct{ f *os.File }
+
+func (s steppedFile) Close() error { return s.f.Close() }
+
+func (s steppedFile) Write(b []byte) (int, error) {
+	if err := calling(StepWrite, s.f.Name()); err != nil {
+		return 0, err
+	}
+	return s.f.Write(b)
+}
+
+func (s steppedFile) Sync() error {
+	if err := calling(StepSync, s.f.Name()); err != nil {
 		return err
 	}
-	return f.Sync()
+	return s.f.Sync()
 }
 
 // SyncDir makes the names in a directory durable.
