@@ -183,7 +183,7 @@ func TestCheckpointsAreProved(t *testing.T) {
 		}
 	}
 	if n := x.Stats().Checkpoint.Mismatches; n != 0 {
-		t.Errorf("%d checkpoints are false", n)
+		t.Errorf("%d checkpoints differ from a replay", n)
 	}
 	closeDrained(t, x)
 

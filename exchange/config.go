@@ -55,7 +55,7 @@ type Config struct {
 	HeadroomRecords int
 
 	// ExternalSubscriber leaves the delivery of records to another process; see subscriber.Process. The exchange then
-	// writes to the shards only at its start, to open their streams before it gives that process a grant.
+	// writes to the shards only at its start: it opens their streams, and drains an outbox that is behind them.
 	ExternalSubscriber bool
 	// Delivery tunes the subscriber.
 	Delivery subscriber.Options

@@ -27,7 +27,7 @@ func (r *recovery) startDelivery() error {
 	if err := r.known.Store(); err != nil {
 		return err
 	}
-	f, err := subscriber.NewFollower(subscriber.FollowerConfig{
+	f, err := subscriber.NewTracker(subscriber.TrackerConfig{
 		Outbox: r.outbox, Shards: r.config.Shards, Lost: r.lost, OnStop: r.deliveryStopped, Log: r.config.Log,
 	})
 	if err != nil {

@@ -45,9 +45,9 @@ type Exchange struct {
 	config     Config
 	client     *client.Client
 	outbox     *outbox.Writer
-	delivery   *subscriber.Follower // knows what is durable
-	hold       *outbox.Hold         // nil with an external subscriber
-	subscriber *subscriber.Process  // nil with an external subscriber
+	delivery   *subscriber.Tracker // knows what is durable
+	hold       *outbox.Hold        // nil with an external subscriber
+	subscriber *subscriber.Process // nil with an external subscriber
 	router     *router.Router
 	gateway    atomic.Pointer[gateway.Gateway]
 	recovery   Recovery
@@ -155,7 +155,7 @@ func (x *Exchange) release() error {
 // exchange stops, it answers with risk.Unavailable.
 func (x *Exchange) Router() *router.Router { return x.router }
 
-// Fanout returns the fanout to local subscribers. It also works during and after shutdown.
+// Fanout returns the fanout to local listeners. It also works during and after shutdown.
 func (x *Exchange) Fanout() *gateway.Fanout { return x.gateway.Load().Fanout() }
 
 // Client returns the client of the storage nodes, for reading.
@@ -327,7 +327,7 @@ func (x *Exchange) checkpointStats() Checkpoints {
 	return c
 }
 
-// stats returns the subscriber's statistics, or only the follower's view of them.
+// stats returns the subscriber's statistics, or only the tracker's view of them.
 func (x *Exchange) stats() subscriber.Stats {
 	if x.subscriber != nil {
 		if s, ok := x.subscriber.Stats(); ok {

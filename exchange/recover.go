@@ -25,7 +25,7 @@ import (
 // Cursors that keep the outbox from recycling records while a start reads them.
 const (
 	recoveryCursor = "recovery"
-	fenceCursor    = "claim"
+	fenceCursor    = "fence"
 )
 
 // Recovery says how an exchange got its state.

@@ -126,7 +126,7 @@ func writes(streams []*storagepb.InstrumentStats, own uint64) error {
 }
 
 // tryFence makes one attempt to fence all earlier exchanges after a start without the shards. Nothing is delivered until
-// it succeeds. oldest is for the statistics; see subscriber.Follower.Delayed.
+// it succeeds. oldest is for the statistics; see subscriber.Tracker.Delayed.
 func (x *Exchange) tryFence(ctx context.Context, last uint64) (incarnation uint64, oldest map[string]int64, err error) {
 	h, err := held.Open(x.config.OutboxDir, fenceCursor, x.config.Shards)
 	if err != nil {

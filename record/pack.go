@@ -36,7 +36,7 @@ const (
 	packedHeadBytes = 8
 	packedHeadBits  = 8 + 4*packedDiffs // bits that may be set
 	// packedWindow is how many bytes from a record's start a reader may touch, whatever
-	// lengths the head states. It reads up to 16 bytes at once.
+	// lengths the head states. AVX2 reads 16 bytes from the last pair, AVX-512 64 from the fifth difference.
 	packedWindow = packedHeadBytes + 0xf*packedDiffs + 8
 )
 

@@ -24,7 +24,7 @@ var toWords, fromWords = func() (to, from [256][16]byte) {
 
 // hasAVX512 reports whether the processor can compress and expand bytes, as AMD's can since Zen 4 and Intel's since Ice Lake.
 var hasAVX512 = cpu.X86.HasAVX512VBMI2 && cpu.X86.HasAVX512VBMI && cpu.X86.HasAVX512BW && cpu.X86.HasAVX512CD && cpu.X86.HasAVX512VL &&
-	cpu.X86.HasBMI2
+	cpu.X86.HasAVX2 && cpu.X86.HasBMI2 && cpu.X86.HasPOPCNT
 
 func pack(h *history, rs []Record, out []byte) (done, used int, odd uint64) {
 	switch {

@@ -13,8 +13,8 @@
 //	SI   the packed record, R11 the last address that has a whole window behind it
 //	R8   the shuffles (AVX2 only)
 //	R9   the history, CX its body for the record's type
-//	R12  a constant: the low four bits of six bytes
-//	R13  a constant: 1 in six bytes
+//	R12  a constant: the low four bits of six bytes; of eight in packAVX512
+//	R13  a constant: 1 in six bytes; in eight in unpackAVX512
 //	X12  the history's words 0 and 1: version and seq
 //	X13  its words 2 and 3: GlobalSeq and Time
 //	X14  its words 4 and 5: the instrument

@@ -28,7 +28,7 @@ const (
 	equityIOC     = 0.15 // are immediate or cancel
 	equityMeets   = 0.15 // of these are at a price at which others stand
 	equityAmended = 0.20 // of those that rest are amended once, half of them to another price
-	// The mean lifetimes of resting orders, in messages. Half of the orders have each.
+	// The mean lifetimes of resting orders, in messages. Half get the first, half the second.
 	equitySoon, equityLate = 100.0, 10_000.0
 	// The chance that an order is farther than d ticks from the middle is d to the power of -equityDepth.
 	equityDepth    = 0.6

@@ -22,7 +22,7 @@ func (e *Exchange) wait(now int64, m *market.Market, n *NewOrder, d *order.Order
 	e.orders++
 	s.ID = e.lastOrderID
 	m.Stops.Add(s)
-	e.gw.Stop(&m.Stream, now, record.TypeOrderInsert, s)
+	e.gw.Extended(&m.Stream, now, record.TypeOrderInsert, s)
 	res := Result{OrderID: s.ID, ClientOrderID: s.ClientOrderID, Status: Waiting, Remaining: s.Remaining}
 	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
 	terms := e.answers.TermsOf(&n.Instrument, d, s.Trigger, s.TriggerPrice, s.ValidUntil, s.Display)
@@ -126,7 +126,7 @@ func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
 	*o = d.Order
 	m.Keep(o, s)
 	e.ledger.Freeze(m.Index, o)
-	e.gw.Stop(&m.Stream, now, record.TypeOrderTriggered, &d)
+	e.gw.Extended(&m.Stream, now, record.TypeOrderTriggered, &d)
 	e.run(now, m, o, new(Result))
 	m.Elect(e.fills)
 	return true

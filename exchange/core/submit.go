@@ -58,7 +58,7 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 	} else {
 		stated := order.Stop{Order: *o, ValidUntil: n.ValidUntil, Name: n.Name, Iceberg: order.Iceberg{Display: n.Display}}
 		m.Keep(o, &stated)
-		e.gw.Stop(&m.Stream, now, record.TypeOrderInsert, &stated)
+		e.gw.Extended(&m.Stream, now, record.TypeOrderInsert, &stated)
 	}
 	e.run(now, m, o, &res)
 	if n.ClientOrderID != 0 {
@@ -174,7 +174,7 @@ func (e *Exchange) explain(res *Result, m *market.Market, d, old *order.Order, v
 // begin starts the transaction of an order that is about to be matched, with room for cancelling the orders in own.
 // fills is an upper bound of its fills.
 func (e *Exchange) begin(m *market.Market, o *order.Order, own []*order.Order, fills int, class gateway.Class) risk.Reason {
-	if e.sweeping { // any room is for the cancels of stopped accounts first
+	if e.sweeping { // reject orders until the stopped accounts' orders are cancelled
 		return risk.BacklogFull
 	}
 	if e.gw.TryBegin(len(own)+request.RecordsMax(fills), class) {

@@ -106,7 +106,7 @@ func New(sink Sink, opts Options) *Gateway {
 	return g
 }
 
-// Fanout returns the fanout to local subscribers.
+// Fanout returns the fanout to local listeners.
 func (g *Gateway) Fanout() *Fanout { return &g.fan }
 
 // Money returns the currency of all accounts.

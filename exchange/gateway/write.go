@@ -32,9 +32,9 @@ func state(b *record.OrderInsert, o *order.Order) {
 	b.Side, b.Offset, b.Kind, b.TimeInForce = o.Side, o.Offset, o.Kind, o.TimeInForce
 }
 
-// Stop writes an order with all its extra fields. With typ OrderInsert it is Inserted for stop orders, icebergs, and
+// Extended writes an order with all its extra fields. With typ OrderInsert it is Inserted for stop orders, icebergs, and
 // orders with a last day or a name. With OrderTriggered it records that a waiting order enters matching.
-func (g *Gateway) Stop(s *Stream, now int64, typ record.Type, o *order.Stop) {
+func (g *Gateway) Extended(s *Stream, now int64, typ record.Type, o *order.Stop) {
 	g.Named(s, now, &o.Order, o.Name)
 	r := g.next(s, typ, now)
 	b := r.OrderInsert()

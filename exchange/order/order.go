@@ -6,9 +6,9 @@ package order
 import "github.com/countinghouse/countinghouse/record"
 
 // Order is a live order. Matching lowers Remaining, and the ledger lowers the frozen
-// amounts. The order router sets all other fields; only an amend changes them.
+// amounts. Package core sets all other fields; only an amend changes them.
 type Order struct {
-	ID            uint64 // assigned by the order router, from 1, ascending
+	ID            uint64 // assigned on acceptance, from 1, ascending
 	ClientOrderID uint64 // 0 if the client gave none
 	Account       uint64 // the account's id
 	AccountIndex  uint32 // dense index of the account inside the process; not persisted

@@ -118,7 +118,8 @@ func (w *Writer) open() error {
 // RestAfter is how long the outbox must be idle before a reader stops polling and waits to be woken.
 const RestAfter = 100 * time.Millisecond
 
-// Grown is bell.Bell.After. It slows down the next Commit, so call it only a few times per RestAfter.
+// Grown returns a channel that is closed at the first record after global, or a little earlier. It slows down the next
+// Commit, so call it only a few times per RestAfter.
 func (w *Writer) Grown(global uint64) <-chan struct{} { return w.bell.After(global) }
 
 // lockWriter takes the writer's lock.

@@ -434,7 +434,7 @@ func (r *Router) Totals() (t core.Totals) {
 	return t
 }
 
-// Fanout returns the exchange's fanout to local subscribers; nil without an exchange.
+// Fanout returns the exchange's fanout to local listeners; nil without an exchange.
 func (r *Router) Fanout() (f *gateway.Fanout) {
 	r.do(func(_ int64, e *core.Exchange) { f = e.Gateway().Fanout() })
 	return f

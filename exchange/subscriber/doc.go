@@ -36,7 +36,7 @@
 // releases its cursors and waits for the next grant. Until it notices, it may still deliver
 // records. They belong to the same history, and the new exchange's fence stops them.
 //
-// The exchange has a Follower, which reads the senders' memory-mapped cursors. They say what is durable, and why a
+// The exchange has a Tracker, which reads the senders' memory-mapped cursors. They say what is durable, and why a
 // sender has stopped for good. The two sides wake each other through package wakeup.
 package subscriber
 

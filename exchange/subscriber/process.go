@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// recheckEvery is how often a Process or Follower checks the outbox's directory and the shard map without a
+	// recheckEvery is how often a Process or Tracker checks the outbox's directory and the shard map without a
 	// notification.
 	recheckEvery = time.Second
 	// retryPause is how long a Process waits after its senders could not start.
@@ -41,7 +41,7 @@ type ProcessConfig struct {
 	// Hold is the outbox's subscriber lock, if the caller has taken it already. The Process then serves only this
 	// outbox: if it cannot be opened, Run fails instead of waiting for another.
 	Hold *outbox.Hold
-	// Lost is Config.Lost.
+	// Lost, if set, returns how many records the exchange has dropped.
 	Lost func() uint64
 	// Waiting, if set, gives the metrics of the senders while there are none.
 	Waiting prometheus.Collector
@@ -223,7 +223,7 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	id, unknown := outbox.Identify(p.config.OutboxDir)
 	cause := context.Cause(ctx)
 	switch {
-	case errors.Is(cause, context.Canceled): // by the owner, who may still ask for the statistics
+	case errors.Is(cause, context.Canceled): // the caller has cancelled; keep the statistics readable
 	case unknown == nil && id.Opening == grant.Opening && cause == nil:
 		p.failed, p.cause = id, err // every sender stopped for good; keep showing that in the metrics
 	default:

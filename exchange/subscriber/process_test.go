@@ -105,14 +105,14 @@ func (r *rig) grant(incarnation uint64) {
 	}
 }
 
-func (r *rig) follow(onStop func(error)) *Follower { return r.followRechecking(recheckEvery, onStop) }
+func (r *rig) follow(onStop func(error)) *Tracker { return r.followRechecking(recheckEvery, onStop) }
 
-func (r *rig) followRechecking(every time.Duration, onStop func(error)) *Follower {
+func (r *rig) followRechecking(every time.Duration, onStop func(error)) *Tracker {
 	r.t.Helper()
-	if r.unfollow != nil { // an exchange has one follower
+	if r.unfollow != nil { // an exchange has one tracker
 		r.unfollow()
 	}
-	f, err := NewFollower(FollowerConfig{Outbox: r.writer, Shards: testMap(), OnStop: onStop})
+	f, err := NewTracker(TrackerConfig{Outbox: r.writer, Shards: testMap(), OnStop: onStop})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func (r *rig) mustHaveNoReport() {
 	}
 }
 
-func (r *rig) mustDrain(f *Follower) {
+func (r *rig) mustDrain(f *Tracker) {
 	r.t.Helper()
 	if err := f.WaitDrained(bounded(r.t)); err != nil {
 		r.t.Fatal(err)
@@ -169,7 +169,7 @@ func TestAProcessCarriesUnderAGrantOnly(t *testing.T) {
 		t.Errorf("statistics %+v, %t", s, ok)
 	}
 	if f.Durable() != 2 {
-		t.Errorf("the follower sees %d", f.Durable())
+		t.Errorf("the tracker sees %d", f.Durable())
 	}
 	if err := run.stop(); err != nil {
 		t.Error(err)
@@ -389,9 +389,9 @@ func TestTheNextTerm(t *testing.T) {
 	r.compare()
 }
 
-func TestAFollowerEndsItsWaits(t *testing.T) {
+func TestATrackerEndsItsWaits(t *testing.T) {
 	r := newRig(t)
-	f, err := NewFollower(FollowerConfig{Outbox: r.writer, Shards: testMap(), Lost: func() uint64 { return 3 }})
+	f, err := NewTracker(TrackerConfig{Outbox: r.writer, Shards: testMap(), Lost: func() uint64 { return 3 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -513,7 +513,7 @@ func TestALoneWaiterWakesTheSubscriber(t *testing.T) {
 	}
 	defer socket.Close()
 	f := r.follow(nil)
-	socket.Wait(never) // for the follower's start
+	socket.Wait(never) // for the tracker's start
 	f.OnDurable(1, func(error) {})
 	if !socket.Wait(time.Minute) {
 		t.Error("not woken")
@@ -530,7 +530,7 @@ func TestTheExchangeHearsOfASenderThatItDoesNotFollow(t *testing.T) {
 	}
 	first, reported := testMap(), make(chan error, 1)
 	first.Shards = first.Shards[:1]
-	f, err := NewFollower(FollowerConfig{Outbox: r.writer, Shards: first, OnStop: func(err error) { reported <- err }})
+	f, err := NewTracker(TrackerConfig{Outbox: r.writer, Shards: first, OnStop: func(err error) { reported <- err }})
 	if err != nil {
 		t.Fatal(err)
 	}

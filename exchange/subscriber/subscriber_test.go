@@ -30,7 +30,7 @@ func testMap() *client.Map {
 
 // rig is an outbox, a fake cluster and what was published.
 type rig struct {
-	unfollow  func() // ends the last follower
+	unfollow  func() // ends the last tracker
 	t         *testing.T
 	dir       string
 	writer    *outbox.Writer

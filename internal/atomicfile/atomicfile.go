@@ -13,7 +13,7 @@ import (
 // FS is what Replace needs of a file system. Storage nodes and the outbox bring their own, so that their crash tests can
 // intercept every call.
 type FS interface {
-	// Create creates or truncates a file.
+	// Create creates a file. It truncates or refuses one that exists.
 	Create(path string) (File, error)
 	Rename(from, to string) error
 	Remove(path string) error
@@ -35,7 +35,7 @@ func Replace(fs FS, path, temporary string, write func(io.Writer) error) error {
 	}
 	if err := fs.Rename(temporary, path); err != nil {
 		_ = fs.Remove(temporary)
-		return fmt.Errorf("file %s: %w", path, err)
+		return fmt.Errorf("file %s: rename: %w", path, err)
 	}
 	return fs.SyncDir(filepath.Dir(path))
 }

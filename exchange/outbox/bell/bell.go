@@ -28,7 +28,7 @@ func (b *Bell) Hang(published func() uint64, over <-chan struct{}) {
 	b.published, b.over, b.rung = published, over, make(chan struct{}, 1)
 }
 
-// Ring is called after each record. While nobody waits it costs a load.
+// Ring is called after each transaction. While nobody waits it costs a load.
 func (b *Bell) Ring() {
 	if b.awaited.Load() {
 		b.wake()

@@ -86,7 +86,7 @@ func (s *Socket) Wake() (listening bool) {
 }
 
 func (s *Socket) send() error {
-	if _, err := unix.Write(s.out, nil); !errors.Is(err, unix.EAGAIN) { // unread datagrams do as well
+	if _, err := unix.Write(s.out, nil); !errors.Is(err, unix.EAGAIN) { // a full queue means that a wake-up is pending
 		return err
 	}
 	return nil
