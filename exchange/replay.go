@@ -17,7 +17,7 @@ type replayRun struct {
 }
 
 // progressRecords is how many records are applied between two progress reports.
-const progressRecords = 1 << 14
+const progressRecords = 1 << 10
 
 // Run replays src to its end. If records are missing, the error wraps rebuild.ErrGap or
 // rebuild.ErrTorn, and the rebuilder stays at the last complete transaction.

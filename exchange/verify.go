@@ -17,6 +17,9 @@ import (
 // verifyDivisor throttles the verification of a checkpoint to 1/verifyDivisor of one processor.
 const verifyDivisor = 4
 
+// verifyTurn is how long a verification works between two pauses.
+const verifyTurn = 4 * time.Millisecond
+
 // verify checks that replaying the stored records from one checkpoint gives a later one. By induction, each checkpoint
 // equals a replay of the whole history, which no start does any more. It returns ErrDiverged on a mismatch, and other
 // errors if it could not find out.
@@ -37,8 +40,10 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to *core.Snapshot) e
 	defer src.Close()
 	worked := time.Now()
 	run := replayRun{After: b, Progress: func(uint64, uint64) {
-		sleep.For(ctx, (verifyDivisor-1)*time.Since(worked))
-		worked = time.Now()
+		if d := time.Since(worked); d >= verifyTurn {
+			sleep.For(ctx, (verifyDivisor-1)*d)
+			worked = time.Now()
+		}
 	}}
 	if b, err = run.Run(ctx, src); err != nil {
 		return diverged(err)

@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/pair"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 	"github.com/countinghouse/countinghouse/version"
@@ -75,8 +76,11 @@ func New() *cobra.Command {
 	return cmd
 }
 
-// flagError turns an error in the exchange's configuration into a usage error, and returns any other unchanged.
+// flagError turns an error in the exchange's configuration into a usage error, and names the flag behind a timeout.
 func flagError(err error) error {
+	if errors.Is(err, sleep.ErrStuck) {
+		return fmt.Errorf("%w; if the shards are only slow, raise --storage-wait", err)
+	}
 	if !errors.Is(err, exchange.ErrConfig) {
 		return err
 	}
