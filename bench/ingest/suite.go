@@ -31,15 +31,18 @@ func Suite() measure.Suite {
 var systems = []system{floor, overGRPC, inProcess, raftOnBolt, raftOnWAL, boatOnTan, jetStream, etcdKV}
 
 const (
-	// Who keeps tables has begun to write them by the end of the warm-up, and heaps have
-	// grown to their size: what is measured could go on like that.
+	// By the end of the warm-up, tables are being written. With large batches it takes longer until heaps stop growing
+	// and logs reuse their files.
 	warmTime        = 1500 * time.Millisecond
+	warmTimeLarge   = 7500 * time.Millisecond
+	largeRecords    = 1000
 	warmTimeFast    = 750 * time.Millisecond
 	measureTime     = 2 * time.Second
 	measureTimeFast = 1500 * time.Millisecond
 
-	// Three replicas write what they are given once or twice: at most 12 GB a run.
-	bytesMax = 2 << 30
+	// Three replicas write what they are given once or twice: a peer at a million records a second, up to 8 GB a run.
+	// Only the floor, which overwrites its files, comes near this bound.
+	bytesMax = 16 << 30
 )
 
 type shape struct{ records, window, shards int }
@@ -70,6 +73,9 @@ func run(ctx context.Context, b *measure.Bench) error {
 		l := load{
 			shards: s.shards, window: s.window, records: s.records,
 			warmBatches: math.MaxInt, warmTime: warm, measureTime: t, bytesMax: bytesMax,
+		}
+		if s.records >= largeRecords && !b.Quick {
+			l.warmTime = warmTimeLarge
 		}
 		var contestants []measure.Contestant
 		for _, sys := range systems {
