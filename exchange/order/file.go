@@ -1,12 +1,10 @@
 package order
 
 import (
-	"bytes"
 	_ "embed" // the default set
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"math/big"
@@ -14,10 +12,8 @@ import (
 	"slices"
 	"time"
 
-	yamlv2 "go.yaml.in/yaml/v2"
-	"sigs.k8s.io/yaml"
-
 	"github.com/countinghouse/countinghouse/exchange/calendar"
+	"github.com/countinghouse/countinghouse/internal/yamlfile"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -165,28 +161,14 @@ func ParseSet(b []byte) (Set, error) {
 	if len(b) > maxFileBytes {
 		return Set{}, fmt.Errorf("%w: %d bytes; at most %d are read", ErrFile, len(b), maxFileBytes)
 	}
-	if err := yaml.UnmarshalStrict(b, &f); err != nil {
+	if err := yamlfile.Decode(b, &f); err != nil {
 		return Set{}, fmt.Errorf("%w: %w", ErrFile, err)
-	}
-	if !oneDocument(b) {
-		return Set{}, fmt.Errorf("%w: more than one YAML document: take out the line \"---\" and what follows it, or put that into a file of its own", ErrFile)
 	}
 	set, err := f.set()
 	if err != nil {
 		return Set{}, fmt.Errorf("%w: %w", ErrFile, err)
 	}
 	return set, nil
-}
-
-// oneDocument reports whether b has only one YAML document. UnmarshalStrict reads only
-// the first.
-func oneDocument(b []byte) bool {
-	d := yamlv2.NewDecoder(bytes.NewReader(b))
-	var document any
-	if d.Decode(&document) != nil {
-		return true
-	}
-	return errors.Is(d.Decode(&document), io.EOF)
 }
 
 func (f *fileSet) set() (Set, error) {

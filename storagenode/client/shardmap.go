@@ -1,16 +1,14 @@
 package client
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 
-	yamlv2 "go.yaml.in/yaml/v2"
 	"sigs.k8s.io/yaml"
 
+	"github.com/countinghouse/countinghouse/internal/yamlfile"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -50,24 +48,10 @@ func LoadMap(path string) (*Map, error) {
 // ParseMap parses and checks a Map in YAML. A field it does not know is an error.
 func ParseMap(b []byte) (*Map, error) {
 	m := &Map{}
-	if err := yaml.UnmarshalStrict(b, m); err != nil {
+	if err := yamlfile.Decode(b, m); err != nil {
 		return nil, fmt.Errorf("shard map: %w", err)
 	}
-	if !oneDocument(b) {
-		return nil, errors.New("shard map: more than one YAML document: take out the line \"---\" and what is behind it")
-	}
 	return m, m.Check()
-}
-
-// oneDocument reports whether nothing comes after the first YAML document, which
-// is all that UnmarshalStrict reads.
-func oneDocument(b []byte) bool {
-	d := yamlv2.NewDecoder(bytes.NewReader(b))
-	var document any
-	if d.Decode(&document) != nil {
-		return true
-	}
-	return errors.Is(d.Decode(&document), io.EOF)
 }
 
 // YAML returns the map in the form that ParseMap reads.

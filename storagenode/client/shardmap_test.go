@@ -50,6 +50,7 @@ func TestMapRoundTrip(t *testing.T) {
 func TestBadMapsAreNamed(t *testing.T) {
 	for want, change := range map[string][2]string{
 		"cluster is empty":            {"cluster: demo", "cluster: ''"},
+		`members[0]: expected the`:    {`{id: s1-0, address: "127.0.0.1:7001"}`, "a:1"},
 		`unknown field "shard"`:       {"shards:", "shard:"},
 		"shards[1].name":              {"name: s2", "name: s1"},
 		"IF2501 is listed in shards":  {"[IC2501]", "[IF2501]"},

@@ -1,0 +1,114 @@
+// Package yamlfile reads the YAML files that people write, with errors in the file's own terms.
+package yamlfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	yamlv2 "go.yaml.in/yaml/v2"
+	"sigs.k8s.io/yaml"
+)
+
+// Decode reads one YAML document into a pointer to a struct with JSON tags. Unknown or repeated fields and further
+// documents are errors. An error names the field, as in "shards[0].members", and says what belongs there.
+func Decode(b []byte, into any) error {
+	if err := yaml.UnmarshalStrict(b, into); err != nil {
+		// The library's error names Go types, and no position in a list.
+		var document any
+		if syntax := yaml.UnmarshalStrict(b, &document); syntax != nil {
+			return fmt.Errorf("not YAML: %s", strings.Join(strings.Fields(strings.TrimPrefix(syntax.Error(), "error converting YAML to JSON: yaml:")), " "))
+		}
+		if plain := mismatch("", document, reflect.TypeOf(into)); plain != nil {
+			return plain
+		}
+		return err
+	}
+	d := yamlv2.NewDecoder(bytes.NewReader(b))
+	if d.Decode(new(any)) == nil && !errors.Is(d.Decode(new(any)), io.EOF) {
+		return errors.New(`more than one YAML document: take out the line "---" and what follows it`)
+	}
+	return nil
+}
+
+// mismatch describes the first part of the value at path that does not fit into a t. It returns nil if all parts fit.
+func mismatch(path string, value any, t reflect.Type) error {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	text, _ := yaml.Marshal(value) // it came from YAML
+	if yaml.UnmarshalStrict(text, reflect.New(t).Interface()) == nil {
+		return nil
+	}
+	switch parts := value.(type) {
+	case []any:
+		for i := 0; t.Kind() == reflect.Slice && i < len(parts); i++ {
+			if err := mismatch(fmt.Sprintf("%s[%d]", path, i), parts[i], t.Elem()); err != nil {
+				return err
+			}
+		}
+	case map[string]any:
+		if t.Kind() == reflect.Struct || t.Kind() == reflect.Map {
+			return fieldMismatch(path, parts, t)
+		}
+	}
+	found, _ := json.Marshal(value)
+	return errorAt(path, "expected %s, not %.60s", expected(t), found)
+}
+
+// fieldMismatch is mismatch for a struct or a map.
+func fieldMismatch(path string, values map[string]any, t reflect.Type) error {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		var field reflect.Type
+		if t.Kind() == reflect.Map {
+			field = t.Elem()
+		} else if field = fields(t)[strings.ToLower(name)]; field == nil {
+			return errorAt(path, "unknown field %q: expected %s", name, expected(t))
+		}
+		if err := mismatch(strings.TrimPrefix(path+"."+name, "."), values[name], field); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func errorAt(path, format string, args ...any) error {
+	if path == "" {
+		return fmt.Errorf(format, args...)
+	}
+	return fmt.Errorf("%s: %s", path, fmt.Sprintf(format, args...))
+}
+
+// fields returns the types of a struct's fields by their names in the file.
+func fields(t reflect.Type) map[string]reflect.Type {
+	types := map[string]reflect.Type{}
+	for _, f := range reflect.VisibleFields(t) {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
+			types[name] = f.Type
+		}
+	}
+	return types
+}
+
+func expected(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.Struct:
+		return "the fields " + strings.Join(slices.Sorted(maps.Keys(fields(t))), ", ")
+	case reflect.Map:
+		return `lines of "name: value"`
+	case reflect.Slice:
+		return "a list"
+	case reflect.String:
+		return "text"
+	case reflect.Bool:
+		return "true or false"
+	default:
+		return "a whole number"
+	}
+}
