@@ -170,6 +170,9 @@ func (x *Exchange) Recovery() Recovery { return x.recovery }
 // Published returns the global sequence number of the last published record. It does not wait for a running request.
 func (x *Exchange) Published() uint64 { return x.outbox.Published() }
 
+// Grown returns a channel that is closed when a record after global is published, or a little earlier.
+func (x *Exchange) Grown(global uint64) <-chan struct{} { return x.outbox.Grown(global) }
+
 // Durable returns the global sequence number up to which all records are durable.
 func (x *Exchange) Durable() uint64 { return x.delivery.Durable() }
 

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 // Heartbeats answers each request of the stream as Heartbeat does, until Run has returned.
@@ -50,6 +51,80 @@ func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error {
 			return status.Error(codes.Unavailable, "this exchange has ended")
 		}
 	}
+}
+
+// behindMax is how many records a standby may lag behind and still take over in about a second.
+const behindMax = 1_000_000
+
+// interval is the time between heartbeats.
+func (n *Node) interval() time.Duration { return n.config.TakeoverAfter / 4 }
+
+// idleInterval is the time between heartbeats that have no news. They are most of what an idle pair does. By default
+// it divides a second, so the process's other timers cost no wake-up of their own.
+func (n *Node) idleInterval() time.Duration { return n.config.TakeoverAfter / 3 }
+
+// sendHeartbeats sends heartbeats to the standby while this exchange is active or starting as active. The answers
+// extend the lease.
+func (n *Node) sendHeartbeats(ctx context.Context) {
+	standby := heartbeats{partner: n.partner}
+	defer standby.close()
+	// All timers here are multiples of every. The runtime wakes up for a timer even if it was stopped.
+	for due, every := uint64(0), n.interval(); ctx.Err() == nil; {
+		n.mu.Lock()
+		active := n.role == pb.PairRole_PAIR_ROLE_ACTIVE
+		n.mu.Unlock()
+		if !active {
+			standby.close()
+			select {
+			case <-n.acts:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		due = n.noteBacklog(due)
+		n.noteDurable()
+		asked := time.Now()
+		answer, err := standby.send(ctx, n.request(pb.PairRole_PAIR_ROLE_ACTIVE), 2*every)
+		n.noteRefusal(err)
+		standsBy := err == nil && answer.Role == pb.PairRole_PAIR_ROLE_STANDBY
+		var traded <-chan struct{}
+		if every = n.interval(); standsBy {
+			if traded = n.idleUntil(answer.GlobalSeq); traded != nil {
+				every = n.idleInterval()
+			}
+			n.lease.Extend(asked.Add(n.config.TakeoverAfter))
+			n.scheduleRenewal(every)
+		}
+		n.covered.Store(standsBy && n.published() < answer.GlobalSeq+behindMax)
+		if !awaitTick(ctx, every, traded) {
+			every = n.interval()
+			sleep.For(ctx, every-time.Since(asked))
+		}
+	}
+}
+
+// idleUntil returns a channel that is closed by the next record. It returns nil unless the pair is idle: the standby has
+// applied all records, and has been told that they are durable.
+func (n *Node) idleUntil(applied uint64) <-chan struct{} {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.active == nil || n.backlog != 0 || n.durable != applied || n.active.Published() != applied {
+		return nil
+	}
+	return n.active.Grown(applied)
+}
+
+// awaitTick is sleep.Together, but returns false as soon as ctx ends or event is closed.
+func awaitTick(ctx context.Context, every time.Duration, event <-chan struct{}) bool {
+	timer := time.NewTimer(sleep.Left(every))
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-event:
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // heartbeats is the active exchange's stream to the standby. Opening a call for each

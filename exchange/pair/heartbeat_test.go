@@ -1,7 +1,9 @@
 package pair
 
 import (
+	"context"
 	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -10,6 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 func TestHeartbeats(t *testing.T) {
@@ -64,5 +68,52 @@ func TestHeartbeats(t *testing.T) {
 	close(standby.ended)
 	if _, err := c.stream.Recv(); status.Code(err) != codes.Unavailable {
 		t.Errorf("the stream to an exchange that has ended: %v", err)
+	}
+}
+
+// Fewer heartbeats are sent only while they would have no news, and the shards still renew the lease in time.
+func TestAnIdlePair(t *testing.T) {
+	w := newWorld(t, 1)
+	w.takeoverAfter = 3 * time.Second
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	w.start(ctx, &running)
+	x := w.fund()
+	active, _, _ := w.connect(x)
+	n := w.nodes[active]
+	awaitIdle := func() <-chan struct{} {
+		t.Helper()
+		for sleep.For(ctx, time.Millisecond) {
+			if traded := n.idleUntil(x.Published()); traded != nil {
+				return traded
+			}
+		}
+		t.Fatalf("the pair never becomes idle:\n%s\n%s", w.logs[0], w.logs[1])
+		return nil
+	}
+
+	traded, before := awaitIdle(), x.Published()
+	if n.idleUntil(before-1) != nil {
+		t.Error("idle although the standby is behind")
+	}
+	if r := x.Router().Deposit(1, 1, 0); r.Reason != risk.OK {
+		t.Fatal(r.Reason)
+	}
+	if awaitTick(ctx, 1000*time.Hour, traded) || ctx.Err() != nil {
+		t.Fatal("a record does not end the wait")
+	}
+	if n.idleUntil(before) != nil {
+		t.Error("idle although the standby has not heard of the record")
+	}
+
+	awaitIdle()
+	sleep.For(ctx, n.idleInterval()) // until a heartbeat has set the timers of an idle pair
+	w.end[1-active]()
+	for gone := time.Now(); time.Since(gone) < w.takeoverAfter+n.interval(); time.Sleep(time.Millisecond) {
+		if !n.lease.Holds() {
+			t.Fatalf("no lease %v after the standby has gone:\n%s", time.Since(gone), w.logs[active])
+		}
 	}
 }

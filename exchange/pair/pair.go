@@ -576,8 +576,7 @@ func (n *Node) reachesShards(ctx context.Context, s *exchange.Standby) bool {
 }
 
 // silent reports whether the active exchange has left, or has been silent for too long. The standby itself may have
-// been frozen, so it must have been awake for the last third of TakeoverAfter. That is longer than the heartbeat
-// interval.
+// been frozen, so it must have been awake for longer than the longest heartbeat interval.
 func (n *Node) silent() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -595,7 +594,7 @@ func (n *Node) listens() bool { return n.noticed.After(n.confirmed) }
 // untilDue returns the time until the standby must notice the silence or, if it has, until it may take over. The caller
 // holds mu.
 func (n *Node) untilDue() time.Duration {
-	listen := n.config.TakeoverAfter / 3
+	listen := n.idleInterval() + n.config.TakeoverAfter/20
 	if n.listens() {
 		return listen - time.Since(n.noticed)
 	}
@@ -687,7 +686,7 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	if err == nil && n.config.OnActive != nil {
 		n.config.OnActive(x)
 	}
-	n.scheduleRenewal()
+	n.scheduleRenewal(n.interval())
 	for err == nil && ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
@@ -698,7 +697,7 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 			err = errHandover
 		case <-n.unsure.C:
 			err = n.renewLease(ctx, x)
-			n.scheduleRenewal()
+			n.scheduleRenewal(n.interval())
 		}
 	}
 	if err == nil {
@@ -746,10 +745,10 @@ func (n *Node) awaitSuccessor(x *exchange.Exchange) error {
 	}
 }
 
-// scheduleRenewal runs renewLease when half of the lease is left. The shards extend it for a third of TakeoverAfter, so
-// asking them earlier gains nothing.
-func (n *Node) scheduleRenewal() {
-	n.unsure.Reset(max(n.lease.Left()-n.config.TakeoverAfter/2, n.config.TakeoverAfter/12))
+// scheduleRenewal runs renewLease when the lease is two heartbeat intervals old, so that a third of TakeoverAfter or
+// more is left. The shards extend it for a third, so asking them earlier gains nothing.
+func (n *Node) scheduleRenewal(interval time.Duration) {
+	n.unsure.Reset(max(n.lease.Left()-n.config.TakeoverAfter+2*interval, n.config.TakeoverAfter/12))
 }
 
 // renewLease extends the lease through the shards, unless the standby has done so lately. It fails if another exchange has
@@ -790,41 +789,4 @@ func (n *Node) published() uint64 {
 		return 0
 	}
 	return n.active.Published()
-}
-
-// behindMax is how many records a standby may lag behind and still take over in about a second.
-const behindMax = 1_000_000
-
-// sendHeartbeats sends heartbeats to the standby while this exchange is active or starting as active. The answers
-// extend the lease.
-func (n *Node) sendHeartbeats(ctx context.Context) {
-	// All timers here are multiples of every. The runtime wakes up for a timer even if it was stopped.
-	every := n.config.TakeoverAfter / 4
-	standby := heartbeats{partner: n.partner}
-	defer standby.close()
-	for due := uint64(0); ctx.Err() == nil; {
-		n.mu.Lock()
-		active := n.role == pb.PairRole_PAIR_ROLE_ACTIVE
-		n.mu.Unlock()
-		if !active {
-			standby.close()
-			select {
-			case <-n.acts:
-			case <-ctx.Done():
-			}
-			continue
-		}
-		due = n.noteBacklog(due)
-		n.noteDurable()
-		asked := time.Now()
-		answer, err := standby.send(ctx, n.request(pb.PairRole_PAIR_ROLE_ACTIVE), 2*every)
-		n.noteRefusal(err)
-		standsBy := err == nil && answer.Role == pb.PairRole_PAIR_ROLE_STANDBY
-		if standsBy {
-			n.lease.Extend(asked.Add(n.config.TakeoverAfter))
-			n.scheduleRenewal()
-		}
-		n.covered.Store(standsBy && n.published() < answer.GlobalSeq+behindMax)
-		sleep.Together(ctx, every)
-	}
 }

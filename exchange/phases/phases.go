@@ -93,6 +93,6 @@ func (k *Keeper) follow(e *core.Exchange, now int64, instrument record.Symbol) (
 
 // Run begins the phases when they are due, until ctx ends.
 func (k *Keeper) Run(ctx context.Context, r *router.Router) {
-	for sleep.For(ctx, k.Follow(r)) {
+	for sleep.For(ctx, min(k.Follow(r), sleep.Left(retryEvery))) {
 	}
 }
