@@ -134,8 +134,9 @@ type matchingSystem struct {
 
 func openMatching(f *flow, _ string) (system, error) {
 	s := &matchingSystem{books: map[record.Symbol]*matching.Book{}}
+	arena := matching.NewArena()
 	for _, t := range f.terms {
-		s.books[t.Symbol] = matching.New()
+		s.books[t.Symbol] = arena.NewBook()
 	}
 	for i := range f.warm {
 		s.do(&f.warm[i])

@@ -19,6 +19,7 @@ type Exchange struct {
 	ledger   *account.Ledger
 	markets  []*market.Market // in the order of listing
 	bySymbol market.Index
+	books    *matching.Arena
 	accounts gateway.Stream // the account stream
 	marks    []int64        // ticks, by market: last trade or settlement price, 0 before the first
 
@@ -67,6 +68,7 @@ func empty() *Exchange {
 	return &Exchange{
 		ledger:   account.NewLedger(),
 		bySymbol: market.NewIndex(),
+		books:    matching.NewArena(),
 		former:   make(map[record.Symbol]Former),
 		accounts: gateway.Stream{Symbol: accountSymbol}, calendars: calendar.None{},
 
@@ -129,7 +131,7 @@ func (e *Exchange) list(terms order.Instrument) *market.Market {
 		e.pool(m)
 		return m
 	}
-	m := market.New(&terms, e.former[terms.Symbol].Seq)
+	m := market.New(&terms, e.former[terms.Symbol].Seq, e.books)
 	delete(e.former, terms.Symbol)
 	m.Index = e.ledger.AddInstrument(&m.Terms)
 	e.markets = append(e.markets, m)

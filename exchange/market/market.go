@@ -38,9 +38,9 @@ type Market struct {
 }
 
 // New returns an empty market whose stream continues after seq.
-func New(terms *order.Instrument, seq uint64) *Market {
+func New(terms *order.Instrument, seq uint64, books *matching.Arena) *Market {
 	return &Market{
-		Terms: *terms, Book: matching.New(), Until: make(map[uint64]uint32), Names: make(map[uint64]string),
+		Terms: *terms, Book: books.NewBook(), Until: make(map[uint64]uint32), Names: make(map[uint64]string),
 		Stream: gateway.Stream{Symbol: terms.Symbol, Seq: seq},
 	}
 }

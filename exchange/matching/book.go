@@ -11,8 +11,7 @@ import (
 // int64.
 type Book struct {
 	halves   [2]half // buy, sell
-	ids      ids
-	pool     pool
+	arena    *Arena
 	collects bool // see Collect
 
 	icebergs map[*node]order.Iceberg // from SetIceberg to Release
@@ -51,18 +50,22 @@ type level struct {
 // from Acquire is cast back to its node.
 //
 // Invariant: level is nil while the order is its caller's, &pooled while it is in
-// the pool, otherwise the level in whose queue it stands.
+// a free list, otherwise the level in whose queue it stands.
 type node struct {
 	order.Order
 	next, prev *node
 	level      *level
 	sameBucket *node    // see ids
-	_          [24]byte // to 128 bytes, so that a node takes two cache lines and not three
+	book       *Book    // that acquired it last
+	_          [16]byte // to 128 bytes, so that a node takes two cache lines and not three
 }
 
-// New returns an empty book.
-func New() *Book {
-	b := &Book{ids: newIDs(idBucketsMin)}
+// New returns an empty book with an arena of its own.
+func New() *Book { return NewArena().NewBook() }
+
+// NewBook returns an empty book. To give its memory back, release its orders.
+func (a *Arena) NewBook() *Book {
+	b := &Book{arena: a}
 	b.half(record.Buy).flip = -1
 	return b
 }
@@ -95,19 +98,20 @@ func (b *Book) Rest(o *order.Order) {
 	lv.orders++
 	lv.volume += n.Remaining
 	h.orders++
-	if b.ids.full() {
-		b.ids.grow()
+	ids := &b.arena.ids
+	if ids.count >= ids.limit {
+		ids.grow()
 	}
-	b.ids.add(n)
+	ids.add(ids.bucket(n.ID), n)
 	if len(b.icebergs) > 0 {
 		b.hide(n)
 	}
 }
 
 func (b *Book) addLevel(h *half, rank int64) *level {
-	lv := b.pool.level()
+	lv := b.arena.level()
 	lv.rank = rank
-	lv.better = h.index.add(&b.pool, lv)
+	lv.better = h.index.add(b.arena, lv)
 	if lv.better == nil {
 		lv.worse, h.best = h.best, lv
 	} else {
@@ -144,7 +148,8 @@ func (b *Book) Remove(o *order.Order) {
 	lv.orders--
 	lv.volume -= n.Remaining
 	h.orders--
-	b.ids.remove(n)
+	ids := &b.arena.ids
+	ids.remove(ids.bucket(n.ID), n)
 	if lv.head == nil {
 		b.dropLevel(h, lv)
 	}
@@ -159,8 +164,8 @@ func (b *Book) dropLevel(h *half, lv *level) {
 	if lv.worse != nil {
 		lv.worse.better = lv.better
 	}
-	h.index.remove(&b.pool, lv)
-	b.pool.putLevel(lv)
+	h.index.remove(b.arena, lv)
+	b.arena.putLevel(lv)
 }
 
 // Amend changes the price and the open lots of the resting order o, and its Volume by as

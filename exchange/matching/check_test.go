@@ -29,17 +29,21 @@ func (b *Book) check() error {
 }
 
 func (b *Book) checkIDs() error {
-	chained := 0
-	for i := range b.ids.buckets {
-		for n := b.ids.buckets[i]; n != nil; n = n.sameBucket {
-			if n.level == nil || n.level == &pooled || b.ids.bucket(n.ID) != &b.ids.buckets[i] {
-				return fmt.Errorf("order %d does not belong in bucket %d", n.ID, i)
+	x, chained, own := &b.arena.ids, 0, 0
+	for _, buckets := range [][]*node{x.table.buckets, x.old.buckets} {
+		for i := range buckets {
+			for n := buckets[i]; n != nil; n = n.sameBucket {
+				if n.level == nil || n.level == &pooled || x.bucket(n.ID) != &buckets[i] {
+					return fmt.Errorf("order %d does not belong in bucket %d", n.ID, i)
+				}
+				if chained++; n.book == b {
+					own++
+				}
 			}
-			chained++
 		}
 	}
-	if resting := b.Orders(record.Buy) + b.Orders(record.Sell); chained != resting || b.Len() != resting {
-		return fmt.Errorf("%d orders rest, the table of ids holds %d and counts %d", resting, chained, b.Len())
+	if own != b.Len() || chained != x.count || 2*chained > len(x.table.buckets) {
+		return fmt.Errorf("%d orders rest; the table of ids holds %d of them, %d in all, and counts %d in %d buckets", b.Len(), own, chained, x.count, len(x.table.buckets))
 	}
 	return nil
 }

@@ -2,7 +2,7 @@
 // it by price-time priority.
 //
 // A Book is a plain data structure for one goroutine. It reads no clock and does no
-// I/O. Once its pools have grown to what the instrument needs, it allocates nothing.
+// I/O. Once its Arena has grown to what the books need, it allocates nothing.
 // The same calls in the same order give the same fills everywhere. Rebuilding the
 // exchange from its records depends on this.
 //
@@ -12,7 +12,7 @@
 //	        │                     │ head … tail
 //	        │                     └─► node ─next─► node ─► …   orders in time priority
 //	        └── index: rank ─► level                           32-way trie of bitmaps, see index.go
-//	ids: order id ─► node                                      hash table, see ids.go
+//	ids: order id ─► node                                      hash table for all books of an arena, see ids.go
 //
 // Matching walks the two lists and never uses the index. The index finds the level for
 // an order that comes to rest, and the place in the list for a new level.

@@ -7,37 +7,57 @@ import (
 )
 
 // ids finds resting orders by id. It is a hash table whose chains run through the nodes themselves, so adding an order
-// never probes.
+// never probes. It grows in steps, because moving millions of orders at once would stop trading for a second.
 //
-// Invariant: there are at least twice as many buckets as orders.
+// Invariant: table has at least twice as many buckets as there are orders.
 type ids struct {
-	buckets []*node // a power of two; chains are linked by sameBucket
-	bits    uint8   // log2(len(buckets))
-	count   int
+	table table
+	count int
+	limit int // the count at which grow has work to do
+
+	old   table  // what table replaces; empty once all its buckets are moved
+	moved uint64 // buckets of old
 }
 
-const idBucketsMin = 1 << 6
-
-func newIDs(buckets int) ids {
-	return ids{buckets: make([]*node, buckets), bits: uint8(bits.TrailingZeros(uint(buckets)))}
+// table is a power of two of chains, which are linked by sameBucket.
+type table struct {
+	buckets []*node
+	bits    uint8 // log2(len(buckets))
 }
 
-// bucket gives consecutive ids consecutive buckets, so recent orders share cache lines and never collide. Each lap
-// around the table starts at a scattered offset. Otherwise a book that gets every 64th order would use few buckets.
+const (
+	idBucketsMin = 1 << 6
+	// idBucketsMoved is how many buckets one step moves. Growth is complete long before the new table is half full.
+	idBucketsMoved = 32
+)
+
+func newTable(buckets int) table {
+	return table{buckets: make([]*node, buckets), bits: uint8(bits.TrailingZeros(uint(buckets)))}
+}
+
+// index gives consecutive ids consecutive buckets, so recent orders share cache lines and never collide. Each lap
+// around the table starts at a scattered offset. Otherwise orders with every 64th id would use few buckets.
+func (t *table) index(id uint64) uint64 {
+	return (id + id>>(t.bits&63)*0x9E3779B97F4A7C15>>32) & uint64(len(t.buckets)-1)
+}
+
 func (x *ids) bucket(id uint64) **node {
-	lap := id >> (x.bits & 63)
-	return &x.buckets[(id+lap*0x9E3779B97F4A7C15>>32)&uint64(len(x.buckets)-1)]
+	if x.old.buckets != nil {
+		if i := x.old.index(id); i >= x.moved {
+			return &x.old.buckets[i]
+		}
+	}
+	return &x.table.buckets[x.table.index(id)]
 }
 
-func (x *ids) add(n *node) {
-	first := x.bucket(n.ID)
-	n.sameBucket, *first = *first, n
+// add puts n into its bucket. The caller looks that up, so that both calls are inlined.
+func (x *ids) add(bucket **node, n *node) {
+	n.sameBucket, *bucket = *bucket, n
 	x.count++
 }
 
-// remove takes out n, which must be in the table.
-func (x *ids) remove(n *node) {
-	link := x.bucket(n.ID)
+// remove takes n out of its bucket.
+func (x *ids) remove(link **node, n *node) {
 	for *link != n {
 		link = &(*link).sameBucket
 	}
@@ -45,24 +65,30 @@ func (x *ids) remove(n *node) {
 	x.count--
 }
 
-func (x *ids) full() bool { return x.count*2 >= len(x.buckets) }
-
+// grow does the next step of growth. Call it before add, if count has reached limit.
 func (x *ids) grow() {
-	old := x.buckets
-	*x = newIDs(2 * len(old))
-	for _, n := range old {
+	if x.old.buckets == nil {
+		x.old, x.table, x.moved, x.limit = x.table, newTable(2*len(x.table.buckets)), 0, 0
+	}
+	for range idBucketsMoved {
+		n := x.old.buckets[x.moved]
+		x.old.buckets[x.moved] = nil
+		x.moved++
 		for n != nil {
-			next := n.sameBucket
-			x.add(n)
+			next, first := n.sameBucket, &x.table.buckets[x.table.index(n.ID)]
+			n.sameBucket, *first = *first, n
 			n = next
 		}
+	}
+	if x.moved == uint64(len(x.old.buckets)) {
+		x.old, x.limit = table{}, len(x.table.buckets)/2
 	}
 }
 
 // Find returns the resting order with an id, or nil.
 func (b *Book) Find(id uint64) *order.Order {
-	for n := *b.ids.bucket(id); n != nil; n = n.sameBucket {
-		if n.ID == id {
+	for n := *b.arena.ids.bucket(id); n != nil; n = n.sameBucket {
+		if n.ID == id && n.book == b {
 			return &n.Order
 		}
 	}
@@ -70,4 +96,4 @@ func (b *Book) Find(id uint64) *order.Order {
 }
 
 // Len returns the number of resting orders.
-func (b *Book) Len() int { return b.ids.count }
+func (b *Book) Len() int { return b.halves[0].orders + b.halves[1].orders }

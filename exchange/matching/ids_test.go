@@ -2,6 +2,7 @@ package matching
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -57,7 +58,7 @@ func TestFindIsAMap(t *testing.T) {
 	}
 }
 
-// A book's ids may have any stride, because all books share one sequence.
+// The ids of the orders that stay in the books may have any stride.
 func TestIDsSpread(t *testing.T) {
 	const orders = 10_000
 	for _, stride := range []uint64{1, 2, 3, 64, 300, 1 << 10, 1 << 15, 1<<15 + 1, 1 << 20, 1 << 36} {
@@ -65,7 +66,7 @@ func TestIDsSpread(t *testing.T) {
 		for i := range uint64(orders) {
 			restWithID(b, 1+i*stride)
 		}
-		for _, n := range b.ids.buckets {
+		for _, n := range slices.Concat(b.arena.ids.table.buckets, b.arena.ids.old.buckets) {
 			for depth := 0; n != nil; n, depth = n.sameBucket, depth+1 {
 				steps += depth
 			}
@@ -73,5 +74,33 @@ func TestIDsSpread(t *testing.T) {
 		if steps > 2*orders {
 			t.Errorf("stride %d: finding %d orders passes %d others", stride, orders, steps)
 		}
+	}
+}
+
+// No order waits until the whole table has moved, and each is found at every step.
+func TestTheTableOfIDsGrowsInSteps(t *testing.T) {
+	b, steps := New(), 0
+	x := &b.arena.ids
+	for id := uint64(1); id <= 3000; id++ {
+		restWithID(b, id*7)
+		if x.old.buckets == nil {
+			continue
+		}
+		steps++
+		if o := b.Find(id / 2 * 7); o != nil {
+			b.Remove(o)
+			b.Rest(o)
+		}
+		for earlier := uint64(1); earlier <= id; earlier++ {
+			if o := b.Find(earlier * 7); o == nil || o.ID != earlier*7 {
+				t.Fatalf("of %d orders, number %d is found as %v", id, earlier, o)
+			}
+		}
+		if err := b.check(); err != nil {
+			t.Fatalf("%d orders: %v", id, err)
+		}
+	}
+	if steps < 100 || x.old.buckets != nil {
+		t.Errorf("%d steps, and %d old buckets are left", steps, len(x.old.buckets))
 	}
 }

@@ -76,16 +76,16 @@ func (x *index) find(rank int64) *level {
 
 // add adds lv, whose rank must not be in the index, and returns the level with the next
 // smaller rank, or nil.
-func (x *index) add(pool *pool, lv *level) *level {
+func (x *index) add(a *Arena, lv *level) *level {
 	key := keyOf(lv.rank)
-	leaf := x.leafFor(pool, key)
+	leaf := x.leafFor(a, key)
 	leaf.put(leaf.slot(key), unsafe.Pointer(lv))
 	lv.leaf, x.near[leaf.prefix%nearLeaves] = leaf, leaf
 	return leaf.before(key)
 }
 
 // leafFor returns the leaf that covers key, and creates it if necessary.
-func (x *index) leafFor(pool *pool, key uint64) *page {
+func (x *index) leafFor(a *Arena, key uint64) *page {
 	if p := x.near[key>>pageBits%nearLeaves]; p != nil && p.covers(key) {
 		return p
 	}
@@ -97,20 +97,20 @@ func (x *index) leafFor(pool *pool, key uint64) *page {
 		}
 		parent, p = p, (*page)(p.slots[p.slot(key)])
 	}
-	leaf := pool.page(key>>pageBits, 0)
+	leaf := a.page(key>>pageBits, 0)
 	if p != nil {
 		// p is where key should go, but covers other keys. Put both below a new page at
 		// the highest group of bits in which they differ.
-		parent = x.fork(pool, parent, p, key)
+		parent = x.fork(a, parent, p, key)
 	}
 	x.hang(parent, leaf, key)
 	return leaf
 }
 
 // fork puts a page between parent and p that covers p and key, and returns it.
-func (x *index) fork(pool *pool, parent, p *page, key uint64) *page {
+func (x *index) fork(a *Arena, parent, p *page, key uint64) *page {
 	differ := uint8(bits.Len64(key^p.firstKey())-1) / pageBits * pageBits
-	forked := pool.page(key>>(differ+pageBits), differ)
+	forked := a.page(key>>(differ+pageBits), differ)
 	x.hang(parent, forked, key)
 	x.hang(forked, p, p.firstKey())
 	return forked
@@ -152,7 +152,7 @@ func (p *page) last(among uint32) *level {
 }
 
 // remove removes lv and the pages that become unnecessary.
-func (x *index) remove(pool *pool, lv *level) {
+func (x *index) remove(a *Arena, lv *level) {
 	key := keyOf(lv.rank)
 	leaf := lv.leaf
 	leaf.clear(leaf.slot(key))
@@ -163,22 +163,22 @@ func (x *index) remove(pool *pool, lv *level) {
 		*near = nil
 	}
 	parent := leaf.parent
-	pool.putPage(leaf)
+	a.putPage(leaf)
 	if parent == nil {
 		x.root = nil
 		return
 	}
 	parent.clear(parent.slot(key))
 	if parent.used&(parent.used-1) == 0 {
-		x.splice(pool, parent, key)
+		x.splice(a, parent, key)
 	}
 }
 
 // splice replaces p, which has one child left, with that child.
-func (x *index) splice(pool *pool, p *page, key uint64) {
+func (x *index) splice(a *Arena, p *page, key uint64) {
 	slot := uint(bits.TrailingZeros32(p.used))
 	child := (*page)(p.slots[slot&slotMask])
 	p.clear(slot)
 	x.hang(p.parent, child, key)
-	pool.putPage(p)
+	a.putPage(p)
 }

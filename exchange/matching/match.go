@@ -46,7 +46,7 @@ func (b *Book) Match(o *order.Order, fills []Fill) []Fill {
 
 // take fills o from the head of one level's queue.
 func (b *Book) take(h *half, lv *level, o *order.Order, fills []Fill) []Fill {
-	price := h.priceOf(lv)
+	price, ids := h.priceOf(lv), &b.arena.ids
 	for n := lv.head; n != nil && o.Remaining > 0; n = lv.head {
 		volume := min(n.Remaining, o.Remaining)
 		n.Remaining -= volume
@@ -55,7 +55,7 @@ func (b *Book) take(h *half, lv *level, o *order.Order, fills []Fill) []Fill {
 		done := n.Remaining == 0
 		if done {
 			h.popHead(lv, n)
-			b.ids.remove(n)
+			ids.remove(ids.bucket(n.ID), n)
 		}
 		fills = append(fills, Fill{Maker: &n.Order, Price: price, Volume: volume, MakerDone: done})
 	}

@@ -77,20 +77,37 @@ func (b *Book) Within(lower, upper int64) bool {
 	return (!bids || bid <= upper) && (!asks || ask >= lower)
 }
 
-// Of returns the resting orders that whose selects, ascending by id. It stops after n. It scans the orders in memory
-// order, which in a large book is many times faster than following the queues.
+// scanFaster is how many nodes can be read in memory order in the time that following a queue takes for one.
+const scanFaster = 8
+
+// Of returns the resting orders that whose selects, ascending by id. There must be at most n.
 func (b *Book) Of(n int, whose func(*order.Order) bool) (own []*order.Order) {
-search:
-	for _, slab := range b.pool.slabs {
-		for i := range slab {
-			if len(own) >= n {
-				break search
-			}
-			if o := &slab[i]; whose(&o.Order) && o.level != nil && o.level != &pooled {
-				own = append(own, &o.Order)
-			}
+	collect := func(o *order.Order) bool {
+		if whose(o) {
+			own = append(own, o)
+		}
+		return len(own) < n
+	}
+	switch {
+	case n == 0:
+	case b.Len()*scanFaster >= len(b.arena.slabs)*slabOrders:
+		b.scan(collect)
+	default:
+		if b.Each(record.Buy, collect); len(own) < n {
+			b.Each(record.Sell, collect)
 		}
 	}
 	slices.SortFunc(own, func(x, y *order.Order) int { return cmp.Compare(x.ID, y.ID) })
 	return own
+}
+
+// scan yields the resting orders in memory order, until yield returns false.
+func (b *Book) scan(yield func(*order.Order) bool) {
+	for _, slab := range b.arena.slabs {
+		for i := range slab {
+			if n := &slab[i]; n.book == b && n.level != nil && n.level != &pooled && !yield(&n.Order) {
+				return
+			}
+		}
+	}
 }

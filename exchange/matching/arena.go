@@ -1,0 +1,110 @@
+package matching
+
+import (
+	"unsafe"
+
+	"github.com/countinghouse/countinghouse/exchange/order"
+)
+
+// Orders, levels and pages are allocated in slabs and reused through free lists. So an arena is as large as the maximum
+// that was in use at one time. It never shrinks; the caller bounds it by limiting the open orders.
+const (
+	slabOrders = 512
+	slabLevels = 512 // 32 KiB, from which size on Go aligns memory to pages
+	slabPages  = 16
+)
+
+// pooled marks the nodes that are in a free list.
+var pooled level
+
+// Arena is the memory that the books of one exchange share. A new order takes the node that any book released last,
+// and the id bucket after that of the previous order. Both are still in the processor's cache, however many books
+// there are. One goroutine uses an Arena and all its books.
+type Arena struct {
+	nodes  *node  // linked by next
+	levels *level // linked by worse
+	pages  *page  // linked by parent
+	ids    ids
+	slabs  [][]node // all nodes, in use or not
+}
+
+// NewArena returns an arena without books.
+func NewArena() *Arena {
+	return &Arena{ids: ids{table: newTable(idBucketsMin), limit: idBucketsMin / 2}}
+}
+
+// Acquire returns a zeroed order from the arena. It belongs to the caller until
+// Release. While it rests, only the book's methods may change Side, Price, Volume or
+// Remaining.
+func (b *Book) Acquire() *order.Order {
+	n := b.arena.nodes
+	if n == nil {
+		n = b.arena.growNodes()
+	}
+	b.arena.nodes = n.next
+	*n = node{}
+	n.book = b
+	return &n.Order
+}
+
+// Release returns o to the arena. o must be from Acquire of this book and must not rest.
+// Release ignores an order that rests or was released already.
+func (b *Book) Release(o *order.Order) {
+	n := nodeOf(o)
+	if n.level != nil {
+		return
+	}
+	if len(b.icebergs) > 0 {
+		delete(b.icebergs, n)
+	}
+	n.level, n.next, b.arena.nodes = &pooled, b.arena.nodes, n
+}
+
+func nodeOf(o *order.Order) *node { return (*node)(unsafe.Pointer(o)) }
+
+// The cast in nodeOf needs the order at the node's start.
+var _ = [1]struct{}{}[unsafe.Offsetof(node{}.Order)]
+
+func (a *Arena) growNodes() *node {
+	slab := make([]node, slabOrders)
+	for i := range slab {
+		slab[i].level = &pooled
+		if i+1 < len(slab) {
+			slab[i].next = &slab[i+1]
+		}
+	}
+	a.slabs = append(a.slabs, slab)
+	return &slab[0]
+}
+
+func (a *Arena) level() *level {
+	if a.levels == nil {
+		slab := make([]level, slabLevels)
+		for i := range slab {
+			a.putLevel(&slab[i])
+		}
+	}
+	lv := a.levels
+	a.levels = lv.worse
+	*lv = level{}
+	return lv
+}
+
+func (a *Arena) putLevel(lv *level) { lv.worse, a.levels = a.levels, lv }
+
+// page returns an empty index page for the given prefix and shift.
+func (a *Arena) page(prefix uint64, shift uint8) *page {
+	if a.pages == nil {
+		slab := make([]page, slabPages)
+		for i := range slab {
+			a.putPage(&slab[i])
+		}
+	}
+	pg := a.pages
+	a.pages, pg.parent = pg.parent, nil
+	pg.prefix, pg.shift = prefix, shift
+	return pg
+}
+
+// putPage takes back a page whose slots are all empty.
+func (a *Arena) putPage(pg *page) { pg.parent, a.pages = a.pages, pg }
