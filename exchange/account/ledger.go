@@ -115,10 +115,6 @@ type Position struct {
 	Fees     int64 // total fees paid in minor units; saturates
 }
 
-// Prefetch starts to load what an opening order on a side will change. With hundreds of instruments, the positions do
-// not fit into the processor's cache.
-func (p *Position) Prefetch(side record.Side) { prefetch.Line(unsafe.Pointer(p.Quotes(side))) }
-
 // Quotes sums up an account's resting orders on one side of a book. With it, most
 // orders need no search for a self-trade.
 //
@@ -311,6 +307,13 @@ func (l *Ledger) Account(i uint32) *Account { return &l.accounts[i] }
 // Position returns an account's position; the pointer is valid until the next Open.
 func (l *Ledger) Position(instrument int, i uint32) *Position {
 	return &l.books[instrument].positions[i]
+}
+
+// Prefetch starts to load an account's position into the processor's cache. It is no method of Position, because the
+// compiler would read the position to check for nil, and so wait for it.
+func (l *Ledger) Prefetch(instrument int, i uint32) {
+	p := unsafe.Pointer(&l.books[instrument].positions[i])
+	prefetch.Lines(p, unsafe.Add(p, 64), unsafe.Add(p, 128), unsafe.Add(p, unsafe.Sizeof(Position{})-1))
 }
 
 // IDs returns the ids of all accounts, by their indexes.

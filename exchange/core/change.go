@@ -71,7 +71,16 @@ func (e *Exchange) find(c *change) (*market.Market, *order.Order, risk.Reason) {
 	if m == nil {
 		return nil, nil, risk.UnknownInstrument
 	}
+	large := e.outgrowsCache()
+	if large {
+		if i, ok := e.ledger.Find(c.Account); ok {
+			e.ledger.Prefetch(m.Index, i)
+		}
+	}
 	o := m.Book.Find(c.OrderID)
+	if large && o != nil {
+		m.Book.PrefetchQueue(o)
+	}
 	if s := m.Stops.Get(c.OrderID); s != nil {
 		o = &s.Order
 	}

@@ -88,9 +88,16 @@ func (e *Exchange) draft(n *NewOrder, d *order.Order) (*market.Market, risk.Reas
 		return nil, risk.UnknownAccount
 	}
 	d.AccountIndex = i
-	e.ledger.Position(m.Index, i).Prefetch(d.Side)
+	if e.outgrowsCache() {
+		e.ledger.Prefetch(m.Index, i)
+		m.Book.PrefetchPlace(d)
+	}
 	return m, risk.OK
 }
+
+// outgrowsCache reports whether there are too many positions for a core's cache; 4,096 take 0.7 MB. A request then
+// spends most of its time waiting for memory, and prefetching lets those waits overlap.
+func (e *Exchange) outgrowsCache() bool { return len(e.markets)*e.ledger.Len() > 4096 }
 
 // mustClose reports whether a net order is acceptable only as a closing order: its account may not open that many lots,
 // but holds enough to close. An account must always be able to reduce a position.

@@ -50,11 +50,13 @@ func TestBooksOfAnArenaAreIndependent(t *testing.T) {
 // toggle cancels the order with o's id, or submits o if there is none. It returns the orders that it cancelled or met.
 func toggle(b *Book, o order.Order) (met []order.Order) {
 	if found := b.Find(o.ID); found != nil {
+		b.PrefetchQueue(found)
 		met = append(met, *found)
 		b.Remove(found)
 		b.Release(found)
 		return met
 	}
+	b.PrefetchPlace(&o)
 	taker := b.Acquire()
 	*taker = o
 	for _, f := range b.Match(taker, nil) {

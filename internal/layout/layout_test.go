@@ -75,7 +75,7 @@ var allowed = map[string][]string{
 	"exchange/venues":          {},
 	"exchange/calendar":        {"record"},
 	"exchange/order":           {"internal/yamlfile", "record", "exchange/calendar"},
-	"exchange/matching":        {"record", "exchange/order"},
+	"exchange/matching":        {"record", "exchange/order", "internal/prefetch"},
 	"exchange/account":         {"record", "exchange/order", "internal/prefetch"},
 	"exchange/risk":            {"record", "exchange/order", "exchange/account"},
 	"exchange/frozen":          {"exchange/account", "exchange/matching", "exchange/order"},

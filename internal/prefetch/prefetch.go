@@ -10,3 +10,8 @@ import "unsafe"
 //
 //go:noescape
 func Line(p unsafe.Pointer)
+
+// Lines is Line for four addresses, at the cost of one call. A nil pointer is harmless, but slow.
+//
+//go:noescape
+func Lines(a, b, c, d unsafe.Pointer)
