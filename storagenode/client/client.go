@@ -51,9 +51,11 @@ type Options struct {
 	// TLS holds the client's certificate and the authorities that it trusts. The client then talks only to nodes with a
 	// certificate of the intended shard. If TLS is nil, connections are not encrypted. The caller must call TLS.Run.
 	TLS *identity.Source
-	// LookAhead makes the client resolve the names of all members in advance and keep them fresh, so that it can reach
-	// a new leader during a DNS outage. Set it for long-lived clients.
-	LookAhead bool
+	// LookAhead prepares the client for the loss of a leader; set it for long-lived clients. The client resolves the
+	// names of all members in advance, for a DNS outage. It also asks each leader for its members every MembersEvery,
+	// default 10 s, so it keeps up with a shard whose members are all replaced while the shard map stays the same.
+	LookAhead    bool
+	MembersEvery time.Duration
 	// Lookup, if set, is used instead of DNS.
 	Lookup hosts.LookupFunc
 	// Dial holds further gRPC options.
@@ -64,6 +66,7 @@ const (
 	defaultAttemptTimeout = 5 * time.Second
 	defaultRetryPauseMin  = 10 * time.Millisecond
 	defaultRetryPauseMax  = 500 * time.Millisecond
+	defaultMembersEvery   = 10 * time.Second
 
 	connectTimeout    = time.Second
 	reconnectPauseMin = 20 * time.Millisecond
@@ -81,7 +84,7 @@ type Client struct {
 	m     atomic.Pointer[Map]
 	o     Options
 	hosts *hosts.Book
-	end   context.CancelFunc // of the goroutine that looks ahead
+	end   context.CancelFunc // of the goroutines that look ahead
 
 	mu     sync.RWMutex // held for writing while m and shards grow
 	shards map[string]*shard
@@ -102,6 +105,7 @@ func New(m *Map, o Options) (*Client, error) {
 	setDefault(&o.AttemptTimeout, defaultAttemptTimeout)
 	setDefault(&o.RetryPauseMin, defaultRetryPauseMin)
 	setDefault(&o.RetryPauseMax, defaultRetryPauseMax)
+	setDefault(&o.MembersEvery, defaultMembersEvery)
 	c := &Client{o: o, shards: make(map[string]*shard, len(m.Shards)), hosts: hosts.New(nil, o.Lookup)}
 	c.m.Store(m)
 	for i := range m.Shards {
@@ -112,6 +116,7 @@ func New(m *Map, o Options) (*Client, error) {
 	if o.LookAhead {
 		c.lookAhead()
 		go c.hosts.Run(ctx)
+		go c.followMembers(ctx)
 	}
 	return c, nil
 }
@@ -120,20 +125,6 @@ func (c *Client) add(def *Shard) {
 	s := newShard(c.Map().Cluster, def, c.hosts.Dial)
 	s.options = c.dialOptions(s)
 	c.shards[def.Name] = s
-}
-
-// lookAhead resolves the names of the current members and keeps connections to them.
-func (c *Client) lookAhead() {
-	var addresses []string
-	for _, s := range c.Map().Shards {
-		for _, m := range c.Members(s.Name) {
-			addresses = append(addresses, m.Address)
-			if shard, err := c.shardByName(s.Name); err == nil && hosts.Named(m.Address) {
-				shard.keepConnected(m.Address)
-			}
-		}
-	}
-	c.hosts.Watch(addresses)
 }
 
 func setDefault(d *time.Duration, value time.Duration) {
@@ -203,39 +194,6 @@ func (c *Client) extend(newer *Map) bool {
 		c.m.Store(m)
 	}
 	return added > 0
-}
-
-// Members returns a shard's present members, nil for a shard that is not in the
-// map. The caller may change the slice.
-func (c *Client) Members(shardName string) []Member {
-	s, err := c.shardByName(shardName)
-	if err != nil {
-		return nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.members)
-}
-
-// SetMembers replaces a shard's members while the client is in use. Running calls and streams
-// continue; retries and new calls use the new members. Connections to removed members close
-// once idle. On error nothing changes.
-func (c *Client) SetMembers(shardName string, members []Member) error {
-	s, err := c.shardByName(shardName)
-	if err != nil {
-		return err
-	}
-	def := Shard{Name: shardName, Members: slices.Clone(members)}
-	if err := def.checkMembers(make(map[string]bool), make(map[string]bool)); err != nil {
-		return err
-	}
-	if err := s.setMembers(def.Members); err != nil {
-		return err
-	}
-	if c.o.LookAhead {
-		c.lookAhead()
-	}
-	return nil
 }
 
 // Close ends all connections and every call that uses them.

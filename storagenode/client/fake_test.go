@@ -21,6 +21,7 @@ import (
 type group struct {
 	mu      sync.Mutex
 	leader  *fake
+	members []*fake // that the leader reports
 	records []record.Record
 	epoch   uint64
 	grown   chan struct{} // closed and replaced when records or the leader change
@@ -229,6 +230,9 @@ func (f *fake) Status(ctx context.Context, _ *storagepb.StatusRequest) (*storage
 	}
 	if f.g.leader == f {
 		st.State = StateLeader
+		for _, m := range f.g.members {
+			st.Members = append(st.Members, &storagepb.Member{Id: m.id, Address: m.address})
+		}
 	}
 	return st, nil
 }

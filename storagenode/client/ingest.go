@@ -113,21 +113,26 @@ func (c *Client) Append(ctx context.Context, shardName string) (*Appender, error
 	return a, nil
 }
 
-// askForLeader returns nil if the node leads its shard, else a refusal that names the
-// leader it knows.
+// askForLeader returns nil if the node leads its shard, and is no abandoned member.
 func (c *Client) askForLeader(ctx context.Context, s *shard, conn *grpc.ClientConn) error {
-	ctx, cancel := c.attempt(ctx)
-	defer cancel()
-	st, err := storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{})
+	st, err := c.leaderStatus(ctx, s, conn)
 	if err != nil {
 		return err
 	}
-	if st.State == StateLeader {
-		return s.met(st)
+	return s.met(st)
+}
+
+// leaderStatus returns the status of a node that leads its shard, or else an error that names the leader it knows.
+func (c *Client) leaderStatus(ctx context.Context, s *shard, conn *grpc.ClientConn) (*storagepb.StatusResponse, error) {
+	ctx, cancel := c.attempt(ctx)
+	defer cancel()
+	st, err := storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{})
+	if err != nil || st.State == StateLeader {
+		return st, err
 	}
 	r := rpcerr.New(storagepb.Code_CODE_NOT_LEADER, "%s does not lead shard %s", st.Id, s.def.Name)
 	r.LeaderID, r.LeaderAddress, r.Term = st.LeaderId, st.LeaderAddress, st.Term
-	return r
+	return nil, r
 }
 
 // StateLeader is the value of StatusResponse.State on a leader.

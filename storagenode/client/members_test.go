@@ -7,11 +7,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
 	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -221,5 +223,42 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 		if conn := c.shards["s1"].linkTo(gone.address); conn != nil {
 			t.Errorf("a connection to %s is left", gone.id)
 		}
+	}
+}
+
+// The shard map's members are only addresses to begin with. All of them are replaced, twice, and nobody tells the client.
+func TestMembersAreLearnedFromTheLeader(t *testing.T) {
+	g, fakes, listed := startGroup(t, 1)
+	c, err := New(listed.Map(), Options{LookAhead: true, MembersEvery: time.Millisecond})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	s, old := c.shards["s1"], fakes[0]
+	report := func(want []Member, reported ...*fake) {
+		t.Helper()
+		g.mu.Lock()
+		g.members = reported
+		g.mu.Unlock()
+		for ctx := bounded(t); !slices.Equal(s.allMembers(), want); {
+			if !sleep.For(ctx, time.Millisecond) {
+				t.Fatalf("members are %v, want %v", s.allMembers(), want)
+			}
+		}
+	}
+	for i, id := range []string{"b", "c"} {
+		joined := g.start(t, id, ports.For(t))
+		report(members(slices.Compact([]*fake{fakes[0], old, joined})...), old, joined)
+		old.server.Stop() // so it can give no hint
+		g.lead(joined)
+		if _, err := c.OpenStream(bounded(t), testSymbol, uint64(i+1)); err != nil {
+			t.Fatalf("after %s has replaced %s: %v", id, old.id, err)
+		}
+		old = joined
+	}
+	// Members that have left are forgotten, and the map's address of a member counts.
+	report(members(fakes[0], old), &fake{id: fakes[0].id, address: "elsewhere:1"}, old)
+	if got := c.Members("s1"); !slices.Equal(got, members(fakes[0])) {
+		t.Errorf("the shard map's members are %v", got)
 	}
 }

@@ -32,7 +32,8 @@ type shard struct {
 	timeline atomic.Uint64 // the highest that a leader has reported
 
 	mu      sync.Mutex
-	members []Member         // never empty
+	members []Member         // those of the shard map, never empty; then those that only the leader has named
+	listed  int              // how many of members are from the shard map
 	links   map[string]*link // by address
 	leader  string           // address of the last known leader, or empty
 	next    int              // member that is asked next when no leader is known
@@ -50,7 +51,7 @@ type link struct {
 func newShard(cluster string, def *Shard, connect hosts.DialFunc) *shard {
 	return &shard{
 		cluster: cluster, def: def, connect: connect,
-		members: slices.Clone(def.Members), links: make(map[string]*link),
+		members: slices.Clone(def.Members), listed: len(def.Members), links: make(map[string]*link),
 	}
 }
 
@@ -104,7 +105,7 @@ func (s *shard) setMembers(members []Member) error {
 	if s.closed {
 		return ErrClosed
 	}
-	s.members = members
+	s.members, s.listed = members, len(members)
 	if !s.has(s.leader) {
 		s.leader = ""
 	}

@@ -227,7 +227,7 @@ func pause(ctx context.Context) error {
 var (
 	ignoredDesc = prometheus.NewDesc("countinghouse_shards_ignored_instruments",
 		"Instruments that were moved or removed in the shard map. The change takes effect at the next start.", nil, nil)
-	membersDesc = prometheus.NewDesc("countinghouse_shards_members", "Members of a shard that the client knows.", []string{"shard"}, nil)
+	membersDesc = prometheus.NewDesc("countinghouse_shards_members", "Members of a shard in the shard map.", []string{"shard"}, nil)
 )
 
 // Describe implements prometheus.Collector.

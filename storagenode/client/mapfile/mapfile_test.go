@@ -154,7 +154,7 @@ func TestFollow(t *testing.T) {
 	want := `# HELP countinghouse_shards_ignored_instruments Instruments that were moved or removed in the shard map. The change takes effect at the next start.
 # TYPE countinghouse_shards_ignored_instruments gauge
 countinghouse_shards_ignored_instruments 0
-# HELP countinghouse_shards_members Members of a shard that the client knows.
+# HELP countinghouse_shards_members Members of a shard in the shard map.
 # TYPE countinghouse_shards_members gauge
 countinghouse_shards_members{shard="s1"} 2
 countinghouse_shards_members{shard="s2"} 1
