@@ -309,11 +309,12 @@ func (l *Ledger) Position(instrument int, i uint32) *Position {
 	return &l.books[instrument].positions[i]
 }
 
-// Prefetch starts to load an account's position into the processor's cache. It is no method of Position, because the
+// Prefetch starts to load an account's position into the processor's cache. It is not a method of Position, because the
 // compiler would read the position to check for nil, and so wait for it.
 func (l *Ledger) Prefetch(instrument int, i uint32) {
 	p := unsafe.Pointer(&l.books[instrument].positions[i])
-	prefetch.Lines(p, unsafe.Add(p, 64), unsafe.Add(p, 128), unsafe.Add(p, unsafe.Sizeof(Position{})-1))
+	const last = unsafe.Sizeof(Position{}) - 1
+	prefetch.Lines(p, unsafe.Add(p, last/3), unsafe.Add(p, last*2/3), unsafe.Add(p, last))
 }
 
 // IDs returns the ids of all accounts, by their indexes.

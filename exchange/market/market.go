@@ -141,7 +141,7 @@ func (m *Market) Carry(o *order.Order) {
 	m.Stops.Add(&s)
 }
 
-// Release gives an order that is done back to the book's pool.
+// Release gives an order that is done back to the arena.
 func (m *Market) Release(o *order.Order) {
 	if o.TimeInForce == record.GTD {
 		delete(m.Until, o.ID)

@@ -12,14 +12,14 @@ import (
 // Books in one arena behave like books with an arena each, even if their ids overlap. The first book has most orders,
 // so that Of takes both of its ways.
 func TestBooksOfAnArenaAreIndependent(t *testing.T) {
-	const books, steps = 12, 60_000
+	const books, steps = 4, 60_000
 	rng, arena := rand.New(rand.NewPCG(1, 2)), NewArena()
 	var shared, alone [books]*Book
 	for i := range books {
 		shared[i], alone[i] = arena.NewBook(), New()
 	}
 	for step := range steps {
-		i := max(0, rng.IntN(3*books)-2*books)
+		i := max(0, rng.IntN(10*books)-9*books)
 		o := order.Order{ID: 1 + rng.Uint64N(4000), AccountIndex: rng.Uint32N(5), Side: record.Side(1 + rng.IntN(2)), Volume: 1 + rng.Int64N(5)}
 		if o.Remaining, o.Price = o.Volume, rng.Int64N(200)-3; o.Side == record.Buy {
 			o.Price = -o.Price

@@ -34,7 +34,7 @@ type half struct {
 
 // level is the queue of the orders at one price. 64 bytes: one cache line.
 //
-// Invariants: volume is the sum of the orders' Remaining; orders is their number, and icebergs that of those
+// Invariants: volume is the sum of the orders' Remaining; orders counts the orders, and icebergs counts the ones
 // in Book.icebergs.
 type level struct {
 	rank          int64

@@ -9,7 +9,7 @@ import (
 )
 
 // PrefetchPlace starts to load what an incoming order needs first: the best levels, and the index entry for its price.
-// It changes nothing. The addresses are calculated by hand, because a check for nil would wait for the memory.
+// It does nothing for a price far from those of recent orders. The addresses are calculated by hand, because a check for nil would wait for the memory.
 func (b *Book) PrefetchPlace(o *order.Order) {
 	own, other := b.half(o.Side), b.half(o.Side.Opposite())
 	key := keyOf(own.rankOf(o.Price))
@@ -25,4 +25,10 @@ func (b *Book) PrefetchQueue(o *order.Order) {
 	const links = unsafe.Offsetof(n.next)
 	level, prev, next := unsafe.Pointer(n.level), unsafe.Pointer(cmp.Or(n.prev, n)), unsafe.Pointer(cmp.Or(n.next, n))
 	prefetch.Lines(level, level, unsafe.Add(prev, links), unsafe.Add(next, links))
+}
+
+// prefetchNode starts to load both cache lines of n.
+func prefetchNode(n *node) {
+	prefetch.Line(unsafe.Pointer(n))
+	prefetch.Line(unsafe.Add(unsafe.Pointer(n), unsafe.Offsetof(n.next)))
 }

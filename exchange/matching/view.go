@@ -77,10 +77,11 @@ func (b *Book) Within(lower, upper int64) bool {
 	return (!bids || bid <= upper) && (!asks || ask >= lower)
 }
 
-// scanFaster is how many nodes can be read in memory order in the time that following a queue takes for one.
-const scanFaster = 8
+// scanFaster is how many nodes scan reads in the time that walk takes for one.
+const scanFaster = 3
 
-// Of returns the resting orders that whose selects, ascending by id. There must be at most n.
+// Of returns the resting orders that whose selects, ascending by id. It stops after n, so if more match, it is not
+// defined which ones it returns.
 func (b *Book) Of(n int, whose func(*order.Order) bool) (own []*order.Order) {
 	collect := func(o *order.Order) bool {
 		if whose(o) {
@@ -93,9 +94,7 @@ func (b *Book) Of(n int, whose func(*order.Order) bool) (own []*order.Order) {
 	case b.Len()*scanFaster >= len(b.arena.slabs)*slabOrders:
 		b.scan(collect)
 	default:
-		if b.Each(record.Buy, collect); len(own) < n {
-			b.Each(record.Sell, collect)
-		}
+		b.walk(collect)
 	}
 	slices.SortFunc(own, func(x, y *order.Order) int { return cmp.Compare(x.ID, y.ID) })
 	return own
@@ -107,6 +106,30 @@ func (b *Book) scan(yield func(*order.Order) bool) {
 		for i := range slab {
 			if n := &slab[i]; n.book == b && n.level != nil && n.level != &pooled && !yield(&n.Order) {
 				return
+			}
+		}
+	}
+}
+
+// walk yields the resting orders until yield returns false. It follows several queues in turns, so that their cache
+// misses overlap.
+func (b *Book) walk(yield func(*order.Order) bool) {
+	queues := make([]*node, 0, 32)
+	for i := range b.halves {
+		for lv := b.halves[i].best; lv != nil || len(queues) > 0; {
+			for ; lv != nil && len(queues) < cap(queues); lv = lv.worse {
+				queues = append(queues, lv.head)
+			}
+			turn := queues
+			queues = queues[:0]
+			for _, n := range turn {
+				if !yield(&n.Order) {
+					return
+				}
+				if n.next != nil {
+					queues = append(queues, n.next)
+					prefetchNode(n.next)
+				}
 			}
 		}
 	}
