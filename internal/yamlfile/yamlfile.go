@@ -22,8 +22,10 @@ func Decode(b []byte, into any) error {
 	if err := yaml.UnmarshalStrict(b, into); err != nil {
 		// The library's error names Go types, and no position in a list.
 		var document any
-		if syntax := yaml.UnmarshalStrict(b, &document); syntax != nil {
-			return fmt.Errorf("not YAML: %s", strings.Join(strings.Fields(strings.TrimPrefix(syntax.Error(), "error converting YAML to JSON: yaml:")), " "))
+		exact := func(d *json.Decoder) *json.Decoder { d.UseNumber(); return d }
+		if syntax := yaml.UnmarshalStrict(b, &document, exact); syntax != nil {
+			why := strings.NewReplacer("error converting YAML to JSON:", "", "yaml:", "", "json:", "").Replace(syntax.Error())
+			return fmt.Errorf("invalid YAML: %s", strings.Join(strings.Fields(why), " "))
 		}
 		if plain := mismatch("", document, reflect.TypeOf(into)); plain != nil {
 			return plain
@@ -42,7 +44,7 @@ func mismatch(path string, value any, t reflect.Type) error {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	text, _ := yaml.Marshal(value) // it came from YAML
+	text, _ := json.Marshal(value) // it came from JSON, which is also YAML
 	if yaml.UnmarshalStrict(text, reflect.New(t).Interface()) == nil {
 		return nil
 	}
@@ -58,8 +60,7 @@ func mismatch(path string, value any, t reflect.Type) error {
 			return fieldMismatch(path, parts, t)
 		}
 	}
-	found, _ := json.Marshal(value)
-	return errorAt(path, "expected %s, not %.60s", expected(t), found)
+	return errorAt(path, "expected %s, not %.60s", expected(t), text)
 }
 
 // fieldMismatch is mismatch for a struct or a map.
@@ -109,6 +110,6 @@ func expected(t reflect.Type) string {
 	case reflect.Bool:
 		return "true or false"
 	default:
-		return "a whole number"
+		return "a whole number of up to 18 digits"
 	}
 }
