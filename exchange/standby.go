@@ -308,8 +308,8 @@ func (s *Standby) Published() uint64 { return s.lag.Published() }
 // Config returns the configuration with its defaults filled in.
 func (s *Standby) Config() Config { return s.config }
 
-// Shards returns the current shard map, including instruments added since the start.
-func (s *Standby) Shards() *client.Map { return s.client.Map() }
+// Shards returns the current shard map, including instruments and members added since the start.
+func (s *Standby) Shards() *client.Map { return s.client.CurrentMap() }
 
 // Fanout returns a fanout that never has events.
 func (s *Standby) Fanout() *gateway.Fanout { return s.gateway.Fanout() }

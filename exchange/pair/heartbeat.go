@@ -59,8 +59,8 @@ const behindMax = 1_000_000
 // interval is the time between heartbeats.
 func (n *Node) interval() time.Duration { return n.config.TakeoverAfter / 4 }
 
-// idleInterval is the time between heartbeats that have no news. They are most of what an idle pair does. By default
-// it divides a second, so the process's other timers cost no wake-up of their own.
+// idleInterval is the time between heartbeats that have no news. They are most of what an idle pair does. It is 200 ms
+// by default, so every fifth heartbeat wakes the process together with its one-second timers.
 func (n *Node) idleInterval() time.Duration { return n.config.TakeoverAfter / 3 }
 
 // sendHeartbeats sends heartbeats to the standby while this exchange is active or starting as active. The answers
@@ -68,7 +68,7 @@ func (n *Node) idleInterval() time.Duration { return n.config.TakeoverAfter / 3 
 func (n *Node) sendHeartbeats(ctx context.Context) {
 	standby := heartbeats{partner: n.partner}
 	defer standby.close()
-	// All timers here are multiples of every. The runtime wakes up for a timer even if it was stopped.
+	// The timers of an idle pair are multiples of every. The runtime wakes up for a timer even if it was stopped.
 	for due, every := uint64(0), n.interval(); ctx.Err() == nil; {
 		n.mu.Lock()
 		active := n.role == pb.PairRole_PAIR_ROLE_ACTIVE

@@ -556,7 +556,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		}
 		began := time.Now()
 		n.log.Warn("taking over", "left", left, "silence", time.Since(confirmed))
-		n.base.Shards = s.Shards() // they may have new instruments
+		n.base.Shards = s.Shards() // they may have new instruments and members
 		x, err := s.TakeOver(ctx, n.settings(confirmed, left))
 		if err == nil {
 			n.lease.Extend(began.Add(n.config.TakeoverAfter / 3)) // opening the streams proves that nobody has fenced this exchange
@@ -706,7 +706,7 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	n.failed.Store(err != nil && !errors.Is(err, errHandover))
 	n.use(nil)
 	closed, closeErr := x.Close()
-	n.base.Shards = x.Client().Map() // they may have new instruments
+	n.base.Shards = x.Client().CurrentMap() // they may have new instruments and members
 	n.log.Info("stopped", "global_seq", closed.State.GlobalSeq, "everything_delivered", closed.Drained)
 	return errors.Join(err, closeErr)
 }
@@ -745,8 +745,8 @@ func (n *Node) awaitSuccessor(x *exchange.Exchange) error {
 	}
 }
 
-// scheduleRenewal runs renewLease when the lease is two heartbeat intervals old, so that a third of TakeoverAfter or
-// more is left. The shards extend it for a third, so asking them earlier gains nothing.
+// scheduleRenewal runs renewLease when the lease is two heartbeat intervals old. By then a heartbeat is overdue, and a
+// third of TakeoverAfter or more is left to ask the shards.
 func (n *Node) scheduleRenewal(interval time.Duration) {
 	n.unsure.Reset(max(n.lease.Left()-n.config.TakeoverAfter+2*interval, n.config.TakeoverAfter/12))
 }

@@ -54,6 +54,7 @@ var names = [2]string{"a", "b"}
 type world struct {
 	t       *testing.T
 	net     *netfault.Network
+	cluster *localcluster.Cluster
 	direct  *client.Map // bypasses the faults
 	shards  *client.Map // subject to the faults
 	current [2]atomic.Pointer[exchange.Exchange]
@@ -65,6 +66,8 @@ type world struct {
 	closeWait time.Duration
 	// takeoverAfter is Config.TakeoverAfter.
 	takeoverAfter time.Duration
+	// membersEvery is client.Options.MembersEvery.
+	membersEvery time.Duration
 	// external is exchange.Config.ExternalSubscriber.
 	external bool
 	// set and follow are exchange.Config.Instruments and Follow.
@@ -94,7 +97,7 @@ func newWorldOf(t *testing.T, seed uint64, shards ...localcluster.Shard) *world 
 	if err := c.AwaitLeaders(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	w := &world{t: t, net: netfault.New(seed), direct: c.Map(), logs: [2]*testlog.Buffer{{}, {}}, closeWait: 500 * time.Millisecond}
+	w := &world{t: t, net: netfault.New(seed), cluster: c, direct: c.Map(), logs: [2]*testlog.Buffer{{}, {}}, closeWait: 500 * time.Millisecond}
 	w.takeoverAfter = 300 * time.Millisecond
 	t.Cleanup(w.net.Close)
 	if w.set, err = order.DefaultSet(); err != nil {
@@ -163,7 +166,7 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 				Shards: w.shards, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20,
 				ExternalSubscriber: w.external, Follow: w.follow,
 				StorageWait: 3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait, CheckpointEvery: 100 * time.Millisecond,
-				Client: client.Options{AttemptTimeout: 300 * time.Millisecond, RetryPauseMax: 50 * time.Millisecond, Dial: options}, Log: logger,
+				Client: client.Options{AttemptTimeout: 300 * time.Millisecond, RetryPauseMax: 50 * time.Millisecond, MembersEvery: w.membersEvery, Dial: options}, Log: logger,
 			}, s)
 			if err != nil && !errors.Is(err, context.Canceled) {
 				t.Errorf("exchange %s: %v", name, err)

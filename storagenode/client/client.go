@@ -86,6 +86,8 @@ type Client struct {
 	hosts *hosts.Book
 	end   context.CancelFunc // of the goroutines that look ahead
 
+	lookingAhead sync.Mutex // so that an older list of addresses never replaces a newer one
+
 	mu     sync.RWMutex // held for writing while m and shards grow
 	shards map[string]*shard
 	closed bool
@@ -157,7 +159,7 @@ func (c *Client) dialOptions(s *shard) []grpc.DialOption {
 }
 
 // Map returns the shard map given to New, plus additions by Extend. Its member lists may be
-// stale; see Members.
+// stale; see CurrentMap.
 func (c *Client) Map() *Map { return c.m.Load() }
 
 // Extend adds the new shards and instruments of a newer map. It ignores moves and removals.

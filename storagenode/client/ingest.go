@@ -113,7 +113,7 @@ func (c *Client) Append(ctx context.Context, shardName string) (*Appender, error
 	return a, nil
 }
 
-// askForLeader returns nil if the node leads its shard, and is no abandoned member.
+// askForLeader returns nil if the node leads its shard, and is not an abandoned member.
 func (c *Client) askForLeader(ctx context.Context, s *shard, conn *grpc.ClientConn) error {
 	st, err := c.leaderStatus(ctx, s, conn)
 	if err != nil {

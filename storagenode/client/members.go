@@ -25,6 +25,20 @@ func (c *Client) Members(shardName string) []Member {
 	return slices.Clone(s.members[:s.listed])
 }
 
+// CurrentMap is Map with the members that the client knows now. Give it to a client that succeeds this one.
+func (c *Client) CurrentMap() *Map {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	m := &Map{Cluster: c.Map().Cluster, Shards: slices.Clone(c.Map().Shards)}
+	for i := range m.Shards {
+		def, s := &m.Shards[i], c.shards[m.Shards[i].Name]
+		s.mu.Lock()
+		def.Members, def.learned = slices.Clone(s.members[:s.listed]), append([]Member(nil), s.members[s.listed:]...)
+		s.mu.Unlock()
+	}
+	return m
+}
+
 // SetMembers replaces a shard's members while the client is in use. Running calls and streams
 // continue; retries and new calls use the new members. Connections to removed members close
 // once idle, and members that only the leader has named are forgotten. On error nothing changes.
@@ -48,6 +62,8 @@ func (c *Client) SetMembers(shardName string, members []Member) error {
 
 // lookAhead resolves the names of the current members and keeps connections to them.
 func (c *Client) lookAhead() {
+	c.lookingAhead.Lock()
+	defer c.lookingAhead.Unlock()
 	var addresses []string
 	for _, s := range c.allShards() {
 		for _, m := range s.allMembers() {
@@ -85,14 +101,20 @@ func (c *Client) followMembers(ctx context.Context) {
 
 // askForMembers learns a shard's members from its leader. If there is none, the members stay as they are.
 func (c *Client) askForMembers(ctx context.Context, s *shard) {
-	ctx, cancel := c.attempt(ctx)
+	ctx, cancel := context.WithTimeout(ctx, 2*c.o.AttemptTimeout) // enough to pass a member that hangs
 	defer cancel()
 	_ = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) error {
 		st, err := c.leaderStatus(ctx, s, conn)
-		if err == nil && st.Timeline >= s.timeline.Load() && s.learn(st.Members) {
+		if err != nil {
+			return err
+		}
+		if highest := s.timeline.Load(); st.Timeline < highest {
+			return s.abandoned(st, highest)
+		}
+		if s.learn(st.Members) {
 			c.lookAhead()
 		}
-		return err
+		return nil
 	})
 }
 

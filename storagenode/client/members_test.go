@@ -261,4 +261,13 @@ func TestMembersAreLearnedFromTheLeader(t *testing.T) {
 	if got := c.Members("s1"); !slices.Equal(got, members(fakes[0])) {
 		t.Errorf("the shard map's members are %v", got)
 	}
+
+	next, err := New(c.CurrentMap(), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer next.Close()
+	if _, err := next.OpenStream(bounded(t), testSymbol, 3); err != nil || !slices.Equal(next.Members("s1"), members(fakes[0])) {
+		t.Errorf("a successor with the members %v: %v", next.Members("s1"), err)
+	}
 }

@@ -22,7 +22,7 @@ import (
 )
 
 // shard holds the connections to one Raft group. def's name and instruments are constant;
-// SetMembers replaces the members.
+// SetMembers and learn change the members.
 type shard struct {
 	cluster string
 	def     *Shard
@@ -51,7 +51,7 @@ type link struct {
 func newShard(cluster string, def *Shard, connect hosts.DialFunc) *shard {
 	return &shard{
 		cluster: cluster, def: def, connect: connect,
-		members: slices.Clone(def.Members), listed: len(def.Members), links: make(map[string]*link),
+		members: slices.Concat(def.Members, def.learned), listed: len(def.Members), links: make(map[string]*link),
 	}
 }
 
@@ -157,12 +157,16 @@ func (s *shard) met(st *storagepb.StatusResponse) error {
 		case st.Timeline < highest && slices.Contains(st.Instruments, record.RestoreStream): // a new shard
 			s.timeline.CompareAndSwap(highest, st.Timeline)
 		case st.Timeline < highest:
-			return rpcerr.New(storagepb.Code_CODE_ABANDONED, "%s leads timeline %d of shard %s, which was recovered without it and is in timeline %d",
-				st.Id, st.Timeline, s.def.Name, highest)
+			return s.abandoned(st, highest)
 		case st.Timeline == highest || s.timeline.CompareAndSwap(highest, st.Timeline):
 			return nil
 		}
 	}
+}
+
+func (s *shard) abandoned(st *storagepb.StatusResponse, highest uint64) error {
+	return rpcerr.New(storagepb.Code_CODE_ABANDONED, "%s leads timeline %d of shard %s, which was recovered without it and is in timeline %d",
+		st.Id, st.Timeline, s.def.Name, highest)
 }
 
 // on runs call on the connection to an address.

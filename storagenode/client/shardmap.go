@@ -24,6 +24,8 @@ type Shard struct {
 	Name        string   `json:"name"`
 	Instruments []string `json:"instruments"`
 	Members     []Member `json:"members"`
+	// learned are further members that the leader has named; see Client.CurrentMap.
+	learned []Member
 }
 
 // Member is one replica of a shard.
