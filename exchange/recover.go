@@ -438,6 +438,9 @@ func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 
 // diverged wraps replay errors that mean an inconsistent history in ErrDiverged.
 func diverged(err error) error {
+	if errors.Is(err, outbox.ErrDamaged) { // a bad file says nothing about the history
+		return err
+	}
 	for _, target := range []error{rebuild.ErrGap, rebuild.ErrDuplicate, rebuild.ErrTorn, core.ErrReplay, record.ErrCorrupt, statefile.ErrDiffers} {
 		if errors.Is(err, target) && !errors.Is(err, ErrDiverged) {
 			return fmt.Errorf("%w: %w", ErrDiverged, err)

@@ -219,7 +219,7 @@ func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil
-		case errors.Is(err, record.ErrCorrupt):
+		case errors.Is(err, record.ErrCorrupt) && !errors.Is(err, outbox.ErrDamaged):
 			return fmt.Errorf("%w: %w: another exchange has written since; move the outbox %s away to continue from the shards", subscriber.ErrDiverged, err, h.dir)
 		case err != nil:
 			return err
@@ -235,7 +235,7 @@ func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 			return subscriber.Differ(h.owner[r.Instrument], r, own)
 		}
 		if r.Type == record.TypeHistoryCut && r.HistoryCut().From < waiting.last && r.HistoryCut().To >= waiting.first {
-			return fmt.Errorf("%w: another exchange has given up records %d to %d, of which the outbox %s still holds some; move it away to continue from the shards",
+			return fmt.Errorf("%w: another exchange has voided records %d to %d, of which the outbox %s still holds some; move it away to continue from the shards",
 				subscriber.ErrDiverged, r.HistoryCut().From+1, r.HistoryCut().To, h.dir)
 		}
 	}

@@ -98,7 +98,7 @@ var (
 	ErrSubscribed = errors.New("another process is the subscriber")
 	// ErrWrongCluster means that the outbox belongs to another exchange.
 	ErrWrongCluster = errors.New("belongs to another cluster")
-	// ErrDamaged means that a file is corrupt.
+	// ErrDamaged wraps record.ErrCorrupt, and means that the fault is in a file of the outbox.
 	ErrDamaged = files.ErrDamaged
 	// ErrVersion means that a file was written by a later version.
 	ErrVersion = record.ErrVersion

@@ -21,7 +21,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/stablestore"
@@ -159,7 +158,10 @@ func TestLaterVote(t *testing.T) {
 		return binary.LittleEndian.AppendUint32(later, crc32.Checksum(later, record.Castagnoli))
 	})
 	_, err = stablestore.Open(path)
-	refused(t, err, record.ErrCorrupt, "version 2", "version 1")
+	refused(t, err, record.ErrVersion, "version 2", "version 1")
+	if errors.Is(err, record.ErrCorrupt) || strings.Contains(err.Error(), "replace") {
+		t.Errorf("a newer file is called corrupt: %v", err)
+	}
 }
 
 func TestLaterTable(t *testing.T) {
@@ -227,7 +229,7 @@ func TestLaterIdentityAndMeta(t *testing.T) {
 	identity := filepath.Join(dir, "IDENTITY")
 	later(identity, `"format": 1`, `"format": 2`)
 	_, err = oneNode(t, dir)
-	refused(t, err, datadir.ErrFormat, identity, "2", "this build knows 1")
+	refused(t, err, record.ErrVersion, identity, "2", "this build knows 1")
 }
 
 // awaitLead returns once the node leads and its instruments can be written.

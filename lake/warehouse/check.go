@@ -13,10 +13,12 @@ import (
 	"gocloud.dev/blob"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
+
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // ErrDamaged means that data files of the lake were removed or changed.
-var ErrDamaged = errors.New("files of the lake are damaged: put them back from a copy, or export to a new lake, which gets all records that are still in the shards")
+var ErrDamaged = fmt.Errorf("files of the lake are %w: put them back from a copy, or export to a new lake, which gets all records that are still in the shards", record.ErrCorrupt)
 
 // Damage describes a damaged data file.
 type Damage struct {

@@ -42,8 +42,6 @@ var (
 	ErrLocked = errors.New("data directory is in use by another process")
 	// ErrIdentity means that the data directory belongs to another member.
 	ErrIdentity = errors.New("data directory belongs to another member")
-	// ErrFormat means that a newer build wrote the data directory.
-	ErrFormat = errors.New("data directory has a newer format")
 )
 
 // Lock locks the data directory, and creates it if it does not exist. The error matches
@@ -103,7 +101,7 @@ func ReadIdentity(fs vfs.FS, dir string) (Identity, error) {
 		return id, fmt.Errorf("%s: not readable: %w: restore the file from another copy of the directory", name, err)
 	}
 	if id.Format > FormatVersion {
-		return id, fmt.Errorf("%s: %w: %d, this build knows %d: use the newer build", name, ErrFormat, id.Format, FormatVersion)
+		return id, fmt.Errorf("%s: %w: %d, this build knows %d: use the newer build", name, record.ErrVersion, id.Format, FormatVersion)
 	}
 	return id, nil
 }

@@ -78,7 +78,7 @@ func ReadRecoveries(fs vfs.FS, dir string) ([]Recovery, error) {
 		return nil, fmt.Errorf("%s: %w: %w: replace the member", name, record.ErrCorrupt, err)
 	}
 	if c.Format > RecoveryVersion {
-		return nil, fmt.Errorf("%s: %w: %d, this build knows %d: use the newer build", name, ErrFormat, c.Format, RecoveryVersion)
+		return nil, fmt.Errorf("%s: %w: %d, this build knows %d: use the newer build", name, record.ErrVersion, c.Format, RecoveryVersion)
 	}
 	return c.Recoveries, nil
 }

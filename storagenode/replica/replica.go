@@ -81,7 +81,7 @@ type Replica struct {
 // replica's Transport with the gRPC server that serves cfg.Address.
 //
 // Errors name the remedy. Some match datadir.ErrLocked, datadir.ErrIdentity,
-// datadir.ErrFormat or record.ErrCorrupt.
+// record.ErrVersion or record.ErrCorrupt.
 func Open(cfg Config) (*Replica, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func examine(path string) (latest state, err error) {
 	}
 	latest = scan(content)
 	if latest.serial < stored.serial {
-		return latest, fmt.Errorf("stable store %s: %w: state %d is read, and the file has none later than %d: replace the member",
+		return latest, fmt.Errorf("stable store %s: %w: bbolt returns state %d, but the newest state found in the file is %d: replace the member",
 			path, record.ErrCorrupt, stored.serial, latest.serial)
 	}
 	return latest, nil
@@ -82,7 +82,7 @@ func stored(path string) (st state, err error) {
 	switch {
 	case err == nil:
 		return st, nil
-	case errors.As(err, &io) || errors.Is(err, bolterrors.ErrTimeout):
+	case errors.As(err, &io) || errors.Is(err, bolterrors.ErrTimeout) || errors.Is(err, record.ErrVersion):
 		return st, fmt.Errorf("stable store %s: %w", path, err)
 	}
 	return st, fmt.Errorf("stable store %s: %w: replace the member", path, errors.Join(record.ErrCorrupt, err))

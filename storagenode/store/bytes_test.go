@@ -69,7 +69,7 @@ func checkFlipped(t *testing.T, fs vfs.FS, path string, i int) {
 	t.Helper()
 	note := func(err error) {
 		t.Helper()
-		if !errors.Is(err, ErrCorrupt) && !errors.Is(err, record.ErrVersion) || !strings.Contains(err.Error(), path) {
+		if !errors.Is(err, record.ErrCorrupt) && !errors.Is(err, record.ErrVersion) || !strings.Contains(err.Error(), path) {
 			t.Fatalf("%s, byte %d: %v", path, i, err)
 		}
 	}
@@ -142,7 +142,7 @@ func TestVerifyLive(t *testing.T) {
 	}
 	fatal := make(chan error, 1)
 	s.opts.OnFatal = func(err error) { fatal <- err }
-	if err := s.Flush(); !errors.Is(err, ErrCorrupt) {
+	if err := s.Flush(); !errors.Is(err, record.ErrCorrupt) {
 		t.Errorf("a record that changed in memory was flushed: %v", err)
 	}
 	if err := <-fatal; !strings.Contains(err.Error(), "changed in memory") {
@@ -235,7 +235,7 @@ func TestDamageIsRemembered(t *testing.T) {
 				t.Fatalf("before: %v", err)
 			}
 			meet(s)
-			if err := s.Damage(); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), path) {
+			if err := s.Damage(); !errors.Is(err, record.ErrCorrupt) || !strings.Contains(err.Error(), path) {
 				t.Errorf("after: %v", err)
 			}
 		})

@@ -80,7 +80,7 @@ func (s *Shard) compactInstrument(in *instrument) {
 		switch {
 		case errors.Is(err, errClosed):
 			return
-		case errors.Is(err, ErrCorrupt), noRoom(err):
+		case errors.Is(err, record.ErrCorrupt), noRoom(err):
 			// This loses nothing. A damaged table stays in place: readers get an error
 			// for the damaged part, and Verify reports it. If the disk is full, the
 			// parts stay until the next flush triggers a compaction.
@@ -118,7 +118,7 @@ func (s *Shard) compactTables(in *instrument, parts []*table) (sharddir.Table, e
 		return sharddir.Table{}, err
 	}
 	if want := parts[len(parts)-1].meta.Chain; info.ChainAfter != want {
-		return sharddir.Table{}, fmt.Errorf("compacted table of seq %d to %d: %w: its chain is %08x, its parts end with %08x", first, last, ErrCorrupt, info.ChainAfter, want)
+		return sharddir.Table{}, fmt.Errorf("compacted table of seq %d to %d: %w: its chain is %08x, its parts end with %08x", first, last, record.ErrCorrupt, info.ChainAfter, want)
 	}
 	s.metrics.compactions.Add(1)
 	s.metrics.compactionBytes.Add(uint64(info.Size))
@@ -181,7 +181,7 @@ func (s *Shard) installCompacted(in *instrument, parts []*table, meta sharddir.T
 // gaveUp counts an abandoned compaction, and notes the damage if that was the reason.
 func (s *Shard) gaveUp(err error) {
 	s.metrics.compactionFailures.Add(1)
-	if errors.Is(err, ErrCorrupt) {
+	if errors.Is(err, record.ErrCorrupt) {
 		s.noteDamage(err)
 	}
 }

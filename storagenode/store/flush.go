@@ -144,7 +144,7 @@ func writeTable(s *Shard, dir string, in *instrument, v *view, from uint64, chai
 	}
 	if info.ChainAfter != v.chain || info.LastSeq != v.lastSeq {
 		return sharddir.Table{}, fmt.Errorf("table of seq %d to %d: %w: its chain is %08x, the writers' batches make %08x; records changed in memory",
-			info.FirstSeq, info.LastSeq, ErrCorrupt, info.ChainAfter, v.chain)
+			info.FirstSeq, info.LastSeq, record.ErrCorrupt, info.ChainAfter, v.chain)
 	}
 	return sharddir.TableOf(&info), nil
 }

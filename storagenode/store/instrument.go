@@ -129,7 +129,7 @@ func (in *instrument) append(index uint64, b *record.Batch) (before, after *view
 // the stored records came from another log. Skipping the entry like any other replay would let this replica diverge.
 func (in *instrument) otherEntry(v *view, format string, args ...any) error {
 	return fmt.Errorf("instrument %s: %w: the log's entry %d is %s, but the store holds the effect of another one there, of epoch %d up to seq %d: replace the member",
-		in.sym, ErrCorrupt, v.index, fmt.Sprintf(format, args...), v.epoch, v.lastSeq)
+		in.sym, record.ErrCorrupt, v.index, fmt.Sprintf(format, args...), v.epoch, v.lastSeq)
 }
 
 func (v *view) withBatch(index uint64, b *record.Batch) *view {

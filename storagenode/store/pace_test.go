@@ -39,7 +39,7 @@ func TestNobodyWaitsForThePace(t *testing.T) {
 		"a flush that was asked for":     func(s *Shard) { s.work.hurried.Add(1) },
 		"memtables are over their bound": func(s *Shard) { s.memBytes.Store(s.opts.MemtableTotalBytesMax) },
 		"the node ends":                  func(s *Shard) { s.Interrupt() },
-		"the shard is out of service":    func(s *Shard) { s.fail(ErrCorrupt) },
+		"the shard is out of service":    func(s *Shard) { s.fail(record.ErrCorrupt) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := smallOptions(t)

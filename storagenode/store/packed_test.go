@@ -76,7 +76,7 @@ func TestPackedBatchThatChangedInMemoryIsNotFlushed(t *testing.T) {
 			if _, err := s.Verify(t.Context(), func(f sharddir.Finding) { found = append(found, f) }, nil); err != nil || len(found) != 1 || !strings.Contains(found[0].What, "in memory") {
 				t.Errorf("%+v, %v", found, err)
 			}
-			if err := s.Flush(); !errors.Is(err, ErrCorrupt) {
+			if err := s.Flush(); !errors.Is(err, record.ErrCorrupt) {
 				t.Fatalf("flush: %v", err)
 			}
 			if err := <-fatal; !strings.Contains(err.Error(), "changed in memory") {

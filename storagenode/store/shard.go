@@ -15,9 +15,6 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
-// ErrCorrupt means that stored bytes differ from what was written. It is never retried.
-var ErrCorrupt = record.ErrCorrupt
-
 // ErrPoisoned is wrapped by the error of every write after the first fatal error.
 var ErrPoisoned = errors.New("shard takes no more writes after an error")
 

@@ -169,7 +169,7 @@ func TestReplayOfAnotherLogIsRefused(t *testing.T) {
 			if last, err := s.Append(4, other); err != nil || last != 15 {
 				t.Errorf("the same entry: %d, %v", last, err)
 			}
-			if err := replay(s); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "entry 4") {
+			if err := replay(s); !errors.Is(err, record.ErrCorrupt) || !strings.Contains(err.Error(), "entry 4") {
 				t.Errorf("got %v", err)
 			}
 		})

@@ -224,7 +224,7 @@ func (s *Shard) trimInstrument(in *instrument) {
 		if s.work.pause(s.opts.FullDiskRetry) {
 			s.work.compact(in)
 		}
-	case errors.Is(err, ErrCorrupt): // the tables stay
+	case errors.Is(err, record.ErrCorrupt): // the tables stay
 		s.noteDamage(err)
 	default:
 		s.fail(fmt.Errorf("instrument %s: trim: %w", in.sym, err))
@@ -244,7 +244,7 @@ func (s *Shard) deleteTrimmed(in *instrument) error {
 		return err
 	case chain != trim.Chain:
 		return fmt.Errorf("instrument %s: %w: the records up to seq %d have chain %08x here, and %08x on the member that compared them with %s: they stay here; replace this member",
-			in.sym, ErrCorrupt, trim.Seq, chain, trim.Chain, trim.Where)
+			in.sym, record.ErrCorrupt, trim.Seq, chain, trim.Chain, trim.Where)
 	}
 	in.diskMu.Lock()
 	defer in.diskMu.Unlock()

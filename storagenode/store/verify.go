@@ -16,7 +16,7 @@ func (s *Shard) Verify(ctx context.Context, report func(sharddir.Finding), progr
 	c := &sharddir.Checker{
 		FS: s.fs,
 		Report: func(f sharddir.Finding) {
-			s.noteDamage(fmt.Errorf("%s at offset %d: %w: %s", f.File, f.Offset, ErrCorrupt, f.What))
+			s.noteDamage(fmt.Errorf("%s at offset %d: %w: %s", f.File, f.Offset, record.ErrCorrupt, f.What))
 			report(f)
 		},
 		Progress: func(sum sharddir.Summary) error {
@@ -70,7 +70,7 @@ func (in *instrument) verifyMemtable(c *sharddir.Checker, v *view, chain uint32)
 		chain = crc32.Update(chain, record.Castagnoli, record.SliceBytes(rs))
 		return c.Checked(len(rs))
 	})
-	if errors.Is(err, ErrCorrupt) {
+	if errors.Is(err, record.ErrCorrupt) {
 		c.Found(in.dir, 0, "%v", err)
 		return nil
 	}

@@ -16,10 +16,11 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/record"
 )
 
-// ErrDamaged means that a file is corrupt.
-var ErrDamaged = errors.New("damaged")
+// ErrDamaged is record.ErrCorrupt for a file of an outbox.
+var ErrDamaged = fmt.Errorf("%w", record.ErrCorrupt)
 
 // Allocate reserves size bytes on disk for f, so that a store to its mapping cannot fail for lack of space.
 func Allocate(f *os.File, size int64) error {

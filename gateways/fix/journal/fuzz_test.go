@@ -8,7 +8,7 @@ import (
 
 // A session that can be loaded is the same after its file is rewritten.
 func FuzzLoad(f *testing.F) {
-	f.Add([]byte(`{"Boot":"a"}
+	f.Add([]byte(`{"Version":1,"Boot":"a"}
 {"Now":{"In":1,"Out":1000,"Cursors":{"1 IF2501":3}}}
 {"Sent":{"Kind":"8","Number":2,"Body":"NTg9YQE=","Stream":"1 IF2501","Seq":7}}
 {"Note":"1 2 3"}

@@ -26,6 +26,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // Message is one that was sent to a client.
@@ -62,14 +63,18 @@ type State struct {
 	Sent      []Message         `json:"-"`          // those that can be sent again, ascending
 }
 
-// line is a line of a session's file. One of its fields is set.
+// version is that of the files' format.
+const version = 1
+
+// line is a line of a session's file. The first has Version and Boot, and each further one has one other field.
 type line struct {
-	Boot string   `json:",omitempty"` // the kernel's boot id
-	Now  *State   `json:",omitempty"`
-	Sent *Message `json:",omitempty"`
-	In   int64    `json:",omitempty"`
-	Out  int64    `json:",omitempty"`
-	Note string   `json:",omitempty"`
+	Version int      `json:",omitempty"`
+	Boot    string   `json:",omitempty"` // the kernel's boot id
+	Now     *State   `json:",omitempty"`
+	Sent    *Message `json:",omitempty"`
+	In      int64    `json:",omitempty"`
+	Out     int64    `json:",omitempty"`
+	Note    string   `json:",omitempty"`
 }
 
 const (
@@ -117,11 +122,23 @@ func openOn(boot, path string, kept time.Duration, most int, log *slog.Logger) (
 	return d, nil
 }
 
+// checkVersion checks the first line of a file.
+func checkVersion(first []byte) error {
+	var l line
+	if err := json.Unmarshal(first, &l); err != nil {
+		return err
+	}
+	if l.Version != version {
+		return fmt.Errorf("%w: version %d; this build reads version %d", record.ErrVersion, l.Version, version)
+	}
+	return nil
+}
+
 // adopt takes over the files of other boots if the directory was closed, and removes them otherwise.
 func (d *Dir) adopt() error {
 	closed := filepath.Join(d.path, closedName)
 	_, notClosed := os.Stat(closed)
-	own, err := json.Marshal(line{Boot: d.boot})
+	own, err := json.Marshal(line{Version: version, Boot: d.boot})
 	if err != nil {
 		return err
 	}
@@ -131,13 +148,13 @@ func (d *Dir) adopt() error {
 		if bytes.Equal(first, own) {
 			return nil
 		}
-		if err = cmp.Or(err, notClosed); err == nil {
+		if err = cmp.Or(err, checkVersion(first), notClosed); err == nil {
 			err = rewrite(name, slices.Concat(own, content[len(first):]))
 		}
 		if err == nil {
 			return nil
 		}
-		d.log.Warn("a FIX session from another boot or machine is reset", "file", name, "error", err)
+		d.log.Warn("a FIX session from another boot, machine or version is reset", "file", name, "error", err)
 		return os.Remove(name)
 	})
 	if err != nil {
@@ -268,7 +285,7 @@ func (f *File) Replace(s *State) {
 	f.close()
 	var b bytes.Buffer
 	out := json.NewEncoder(&b)
-	err := errors.Join(out.Encode(line{Boot: f.dir.boot}), out.Encode(line{Now: s}))
+	err := errors.Join(out.Encode(line{Version: version, Boot: f.dir.boot}), out.Encode(line{Now: s}))
 	for i := range s.Sent {
 		err = errors.Join(err, out.Encode(line{Sent: &s.Sent[i]}))
 	}

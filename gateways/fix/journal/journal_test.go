@@ -159,3 +159,21 @@ func TestAnotherMachine(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherVersionIsNotRead(t *testing.T) {
+	path := t.TempDir()
+	d := open(t, path)
+	f := d.File("one")
+	f.Replace(&State{In: 5})
+	d.Close()
+	content, err := os.ReadFile(f.path)
+	if err == nil {
+		err = os.WriteFile(f.path, []byte(strings.Replace(string(content), `"Version":1`, `"Version":2`, 1)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := open(t, path).File("one").Load(); s != nil {
+		t.Errorf("version 2 is read as %+v", s)
+	}
+}
