@@ -68,7 +68,7 @@ func (x *Exchange) startSubscriber() error {
 
 // grant lets a subscriber deliver.
 func (x *Exchange) grant(incarnation uint64) error {
-	g := subscriber.NewGrant(x.config.Shards, x.outbox.Opening(), incarnation, x.checkpointed)
+	g := subscriber.NewGrant(x.config.Shards, x.outbox.OpenCount(), incarnation, x.checkpointed)
 	x.incarnation.Store(incarnation)
 	return g.Write(x.config.OutboxDir)
 }

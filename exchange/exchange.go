@@ -58,7 +58,7 @@ type Exchange struct {
 	checkpoints  checkpoint.Dir
 	checkpointed subscriber.Known // the stream ends of the checkpoint that the start used; zero for none
 	saved        checkpoint.Newest
-	phases       phases.Keeper
+	phases       phases.Scheduler
 	verifying    atomic.Bool
 	verified     atomic.Uint64 // global sequence number of the last verified checkpoint
 	mismatches   atomic.Uint64 // checkpoints that failed verification
@@ -170,8 +170,8 @@ func (x *Exchange) Recovery() Recovery { return x.recovery }
 // Published returns the global sequence number of the last published record. It does not wait for a running request.
 func (x *Exchange) Published() uint64 { return x.outbox.Published() }
 
-// Grown returns a channel that is closed when a record after global is published, or a little earlier.
-func (x *Exchange) Grown(global uint64) <-chan struct{} { return x.outbox.Grown(global) }
+// Grown returns a channel that is closed when a record after globalSeq is published, or a little earlier.
+func (x *Exchange) Grown(globalSeq uint64) <-chan struct{} { return x.outbox.Grown(globalSeq) }
 
 // Durable returns the global sequence number up to which all records are durable.
 func (x *Exchange) Durable() uint64 { return x.delivery.Durable() }
@@ -185,16 +185,18 @@ func (x *Exchange) Backlog(due uint64) uint64 {
 	return 0
 }
 
-// WaitDurable blocks until every record up to global is on disk on a quorum of its shard. It fails with ctx's error, or
+// WaitDurable blocks until every record up to globalSeq is on disk on a quorum of its shard. It fails with ctx's error, or
 // with subscriber.ErrStopped if the exchange stops. A rebuild needs the earlier records of all instruments, so the
 // slowest shard decides.
-func (x *Exchange) WaitDurable(ctx context.Context, global uint64) error {
-	return x.delivery.WaitDurable(ctx, global)
+func (x *Exchange) WaitDurable(ctx context.Context, globalSeq uint64) error {
+	return x.delivery.WaitDurable(ctx, globalSeq)
 }
 
 // OnDurable calls done once, when WaitDurable would return. done must not block. Each outstanding call takes memory, so
 // the caller must bound their number.
-func (x *Exchange) OnDurable(global uint64, done func(error)) { x.delivery.OnDurable(global, done) }
+func (x *Exchange) OnDurable(globalSeq uint64, done func(error)) {
+	x.delivery.OnDurable(globalSeq, done)
+}
 
 // WaitDrained returns when everything that is published at the time of the call
 // is on disk on a quorum of its shard.

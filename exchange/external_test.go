@@ -99,22 +99,22 @@ func TestExternalDurability(t *testing.T) {
 	config := external(testConfig(t, startStorage(t, 1).Map()))
 	x := open(t, config)
 	fund(t, x)
-	global := x.Stats().Outbox.Published
+	globalSeq := x.Stats().Outbox.Published
 	short, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	if err := x.WaitDurable(short, global); !errors.Is(err, context.DeadlineExceeded) {
+	if err := x.WaitDurable(short, globalSeq); !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("nobody carries, and the wait ended with %v", err)
 	}
-	if s := x.Stats().Subscriber; s.State != subscriber.StateExternal || s.LagRecords != global {
+	if s := x.Stats().Subscriber; s.State != subscriber.StateExternal || s.LagRecords != globalSeq {
 		t.Errorf("statistics %+v", s)
 	}
 	reported := make(chan error, 1)
-	x.OnDurable(global, func(err error) { reported <- err })
+	x.OnDurable(globalSeq, func(err error) { reported <- err })
 	carry(t, config)
 	if err := <-reported; err != nil {
 		t.Error(err)
 	}
-	if err := x.WaitDurable(t.Context(), global); err != nil {
+	if err := x.WaitDurable(t.Context(), globalSeq); err != nil {
 		t.Error(err)
 	}
 }

@@ -40,7 +40,7 @@ func (x *Exchange) keepState() {
 	if every > 0 {
 		pause = min(pause, every)
 	}
-	last, global := time.Now(), x.saved.GlobalSeq()
+	last, globalSeq := time.Now(), x.saved.GlobalSeq()
 	earliest := last
 	// copied becomes a checkpoint once all its records are on a quorum. So a later start finds them in the shards,
 	// whatever the machine loses.
@@ -54,8 +54,8 @@ func (x *Exchange) keepState() {
 			copied = nil
 		}
 		published := x.outbox.Published()
-		if now := time.Now(); every < 0 || published == global || now.Before(earliest) ||
-			now.Sub(last) < every && published-global < checkpointRecords {
+		if now := time.Now(); every < 0 || published == globalSeq || now.Before(earliest) ||
+			now.Sub(last) < every && published-globalSeq < checkpointRecords {
 			continue
 		}
 		last = time.Now()
@@ -66,7 +66,7 @@ func (x *Exchange) keepState() {
 		if err := x.note(copied.State()); err != nil {
 			x.config.Log.Warn("writing the state file failed", "error", err)
 		}
-		global, earliest = copied.GlobalSeq, last.Add(max(copyDivisor*copying, checkpointDivisor*time.Since(last)))
+		globalSeq, earliest = copied.GlobalSeq, last.Add(max(copyDivisor*copying, checkpointDivisor*time.Since(last)))
 	}
 }
 

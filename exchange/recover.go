@@ -153,11 +153,11 @@ func (c *Config) outboxOptions() outbox.Options {
 }
 
 // openOutbox opens the outbox for writing, and for reading the records it holds.
-func (r *recovery) openOutbox(startGlobal uint64) (err error) {
+func (r *recovery) openOutbox(startGlobalSeq uint64) (err error) {
 	dir, o := r.config.OutboxDir, r.config.outboxOptions()
-	o.StartGlobalSeq, o.BootChanged = startGlobal, r.noteBoot
+	o.StartGlobalSeq, o.BootChanged = startGlobalSeq, r.noteBoot
 	if spare := r.standby.takeSpare(); spare != nil {
-		if r.outbox, err = spare.Open(startGlobal, o.Cursors); err != nil { // for example, the directory is not empty
+		if r.outbox, err = spare.Open(startGlobalSeq, o.Cursors); err != nil { // for example, the directory is not empty
 			r.config.Log.Warn("the spare outbox cannot be used, so the takeover takes longer", "error", err)
 		}
 	}
@@ -172,7 +172,7 @@ func (r *recovery) openOutbox(startGlobal uint64) (err error) {
 	if err := r.holdDelivery(); err != nil {
 		return err
 	}
-	if startGlobal == 0 {
+	if startGlobalSeq == 0 {
 		r.recovery.Outbox = r.outbox.Recovery()
 	}
 	r.history, err = held.Open(dir, recoveryCursor, r.config.Shards)
@@ -450,15 +450,15 @@ func diverged(err error) error {
 }
 
 // checkEnd checks that the replay ended where the outbox ends, and not before the last known state.
-func (r *recovery) checkEnd(global uint64) error {
+func (r *recovery) checkEnd(globalSeq uint64) error {
 	if !r.config.AcceptLoss {
-		if err := r.known.Reached(global); err != nil {
+		if err := r.known.Reached(globalSeq); err != nil {
 			return diverged(err)
 		}
 		r.recovery.StateChecked = r.known.Checked()
 	}
-	if published := r.outbox.Published(); global != published {
-		return fmt.Errorf("%w: the records end with global sequence number %d, the outbox with %d", ErrDiverged, global, published)
+	if published := r.outbox.Published(); globalSeq != published {
+		return fmt.Errorf("%w: the records end with global sequence number %d, the outbox with %d", ErrDiverged, globalSeq, published)
 	}
 	return nil
 }

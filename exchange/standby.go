@@ -53,16 +53,16 @@ type Standby struct {
 
 // lag tracks a standby's position. It is also the gateway.Sink of the standby's exchange, and never has room.
 type lag struct {
-	mu      sync.Mutex
-	global  uint64    // of the last record that was applied
-	stored  uint64    // the shards' highest global sequence number when they last answered
-	current time.Time // when they last answered
+	mu        sync.Mutex
+	globalSeq uint64    // of the last record that was applied
+	stored    uint64    // the shards' highest global sequence number when they last answered
+	current   time.Time // when they last answered
 }
 
-func (l *lag) set(global uint64) {
+func (l *lag) set(globalSeq uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.global = global
+	l.globalSeq = globalSeq
 }
 
 // heard notes that the shards have answered.
@@ -85,7 +85,7 @@ func (l *lag) Commit() {}
 func (l *lag) Published() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.global
+	return l.globalSeq
 }
 
 // Follow starts a standby. It loads the newest checkpoint beside Config.OutboxDir, which nobody else may use, and
@@ -330,11 +330,11 @@ func (s *Standby) State() (core.State, error) {
 // Subscriber.LagRecords how far the shards were ahead when they last answered.
 func (s *Standby) Stats() Stats {
 	s.lag.mu.Lock()
-	global, stored := s.lag.global, s.lag.stored
+	globalSeq, stored := s.lag.globalSeq, s.lag.stored
 	s.lag.mu.Unlock()
 	out := Stats{Core: s.router.Totals(), Checkpoint: Checkpoints{Newest: s.saved.GlobalSeq(), Time: s.saved.Time()}}
-	out.Outbox.Published, out.Subscriber.Cursor = global, global
-	out.Subscriber.LagRecords = max(stored, global) - global
+	out.Outbox.Published, out.Subscriber.Cursor = globalSeq, globalSeq
+	out.Subscriber.LagRecords = max(stored, globalSeq) - globalSeq
 	return out
 }
 
@@ -360,9 +360,9 @@ func (s *Standby) Reaches(ctx context.Context, d time.Duration) bool {
 	return true
 }
 
-// Need tells the standby that a takeover waits for the records up to global, which are durable. If it is stuck at a
+// Need tells the standby that a takeover waits for the records up to globalSeq, which are durable. If it is stuck at a
 // missing record, it looks for a history cut at once instead of after its pause.
-func (s *Standby) Need(global uint64) { s.needed.Store(global) }
+func (s *Standby) Need(globalSeq uint64) { s.needed.Store(globalSeq) }
 
 // Failed is closed when the standby can not follow any more. Err then says why.
 func (s *Standby) Failed() <-chan struct{} { return s.failed }
@@ -394,7 +394,7 @@ func (c standbyCollector) Describe(ch chan<- *prometheus.Desc) {
 
 func (c standbyCollector) Collect(ch chan<- prometheus.Metric) {
 	c.s.lag.mu.Lock()
-	behind := max(c.s.lag.stored, c.s.lag.global) - c.s.lag.global
+	behind := max(c.s.lag.stored, c.s.lag.globalSeq) - c.s.lag.globalSeq
 	c.s.lag.mu.Unlock()
 	ch <- prometheus.MustNewConstMetric(standbyLagDesc, prometheus.GaugeValue, float64(behind))
 	ch <- prometheus.MustNewConstMetric(standbyAgeDesc, prometheus.GaugeValue, c.s.Silence().Seconds())

@@ -32,11 +32,11 @@ func follow(t *testing.T, c Config) *Standby {
 }
 
 // caughtUp waits until the standby has applied a record.
-func caughtUp(t *testing.T, s *Standby, global uint64) core.State {
+func caughtUp(t *testing.T, s *Standby, globalSeq uint64) core.State {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); s.Stats().Outbox.Published < global; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(20 * time.Second); s.Stats().Outbox.Published < globalSeq; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("the standby is at %+v, not at %d", s.Stats(), global)
+			t.Fatalf("the standby is at %+v, not at %d", s.Stats(), globalSeq)
 		}
 	}
 	got, err := s.State()

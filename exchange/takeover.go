@@ -34,7 +34,7 @@ const (
 
 // lastIncarnation returns the highest known incarnation.
 func (r *recovery) lastIncarnation() uint64 {
-	return max(r.outbox.Opening(), r.known.Incarnation, incarnationOf(r.stored))
+	return max(r.outbox.OpenCount(), r.known.Incarnation, incarnationOf(r.stored))
 }
 
 // fence opens every stream of every shard, so that no earlier exchange can write any more. That would also stop an

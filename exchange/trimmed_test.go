@@ -130,7 +130,7 @@ func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	}
 	killed := config
 	killed.OutboxDir = filepath.Join(t.TempDir(), "outbox")
-	for ctx, err := bounded(t), errors.New("not copied"); err != nil; { // again if the outbox's keeper has just renamed a file
+	for ctx, err := bounded(t), errors.New("not copied"); err != nil; { // again if the outbox's preallocator has just renamed a file
 		if err = os.RemoveAll(killed.OutboxDir); err == nil {
 			err = copyFiles(killed.OutboxDir, config.OutboxDir)
 		}

@@ -26,11 +26,11 @@ import (
 type words [Size / 8]uint64
 
 const (
-	wordSeq    = 1
-	wordGlobal = 2
-	wordTime   = 3
-	wordName   = 4 // two of them
-	wordBody   = HeaderSize / 8
+	wordSeq       = 1
+	wordGlobalSeq = 2
+	wordTime      = 3
+	wordName      = 4 // two of them
+	wordBody      = HeaderSize / 8
 
 	packedDiffs     = 2 + BodySize/8
 	packedHeadBytes = 8
@@ -132,7 +132,7 @@ func packRecord(h *history, r *words, out *[packedWindow]byte) int {
 		at += n
 	}
 	body := &h.bodies[head%uint64(len(h.bodies))]
-	put(8, r[wordGlobal], &h.header[wordGlobal])
+	put(8, r[wordGlobalSeq], &h.header[wordGlobalSeq])
 	put(12, r[wordTime], &h.header[wordTime])
 	put(16, r[wordBody], &body[0])
 	put(20, r[wordBody+1], &body[1])
@@ -225,7 +225,7 @@ func unpackRecord(h *history, r *words, in *[packedWindow]byte, head uint64) int
 		return *last
 	}
 	body := &h.bodies[head%uint64(len(h.bodies))]
-	r[wordGlobal] = next(8, &h.header[wordGlobal])
+	r[wordGlobalSeq] = next(8, &h.header[wordGlobalSeq])
 	r[wordTime] = next(12, &h.header[wordTime])
 	r[wordBody] = next(16, &body[0])
 	r[wordBody+1] = next(20, &body[1])

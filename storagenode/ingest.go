@@ -192,7 +192,7 @@ func (i *ingest) complete(p *pendingBatch) {
 		last, err := p.proposal.Wait()
 		p.answer.LastSeq = last
 		if err != nil {
-			e := asRefusal(err)
+			e := asRPCError(err)
 			p.answer.Error, p.answer.LastSeq = e.Proto(), e.LastSeq
 		}
 	}
@@ -205,9 +205,9 @@ func (i *ingest) complete(p *pendingBatch) {
 	m.records.Add(float64(p.records))
 }
 
-// asRefusal turns any error of a proposal into a refusal, because an answer can carry no
+// asRPCError turns any error of a proposal into an *rpcerr.Error, because an answer can carry no
 // other error.
-func asRefusal(err error) *rpcerr.Error {
+func asRPCError(err error) *rpcerr.Error {
 	if e := rpcerr.FromError(err); e != nil {
 		return e
 	}

@@ -172,9 +172,9 @@ func (o *outboxSender) send(now int64) error {
 		runtime.Gosched()
 	}
 	slot := o.w.Next()
-	global := slot.GlobalSeq
+	globalSeq := slot.GlobalSeq
 	*slot = o.record
-	slot.GlobalSeq, slot.Time = global, now
+	slot.GlobalSeq, slot.Time = globalSeq, now
 	o.w.Commit()
 	return nil
 }

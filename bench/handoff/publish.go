@@ -110,7 +110,7 @@ func (p publication) measure(w way) outcome {
 	return o
 }
 
-// warmUp goes once around what is reused, so that every page has been touched.
+// warmUp fills the reused buffer once, so that every page has been touched.
 func (p publication) warmUp(w way) {
 	if p.mode == stopped {
 		return

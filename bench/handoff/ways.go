@@ -56,9 +56,9 @@ func (o *outboxWay) publish(r *record.Record) bool {
 		return false
 	}
 	slot := o.w.Next()
-	global := slot.GlobalSeq
+	globalSeq := slot.GlobalSeq
 	*slot = *r
-	slot.GlobalSeq = global
+	slot.GlobalSeq = globalSeq
 	o.w.Commit()
 	return true
 }

@@ -21,7 +21,7 @@ func Suite() measure.Suite {
 	return measure.Suite{
 		Name:  "ingest",
 		About: "records/s acknowledged as durable on 3 replicas, one machine and disk; latency of a batch from hand-over to acknowledgement; GOMAXPROCS is two above the cores",
-		// As package node does it, but for everybody: it helps whoever writes to files.
+		// Raise GOMAXPROCS for every system, as package node does. It helps those that block on file writes.
 		MoreProcessors: 2,
 		Run:            run,
 	}

@@ -13,7 +13,7 @@ type Neighbour struct {
 	System string
 	Ours   bool
 	Note   string
-	// Start begins the work, and returns what ends it. nil: there is none.
+	// Start begins the work, and returns a function that stops it. A nil Start means no background work.
 	Start func(ctx context.Context) (stop func() error, err error)
 }
 

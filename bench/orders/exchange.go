@@ -110,18 +110,18 @@ func startExchange(f *flow, sink gateway.Sink, end func() error) (*exchangeSyste
 
 // blindSink hands out the same few slots again and again.
 type blindSink struct {
-	slots  [64]record.Record
-	global uint64
+	slots     [64]record.Record
+	globalSeq uint64
 }
 
 func (b *blindSink) Reserve(int) bool  { return true }
 func (b *blindSink) Commit()           {}
-func (b *blindSink) Published() uint64 { return b.global }
+func (b *blindSink) Published() uint64 { return b.globalSeq }
 
 func (b *blindSink) Next() *record.Record {
-	b.global++
-	r := &b.slots[b.global%uint64(len(b.slots))]
-	r.GlobalSeq = b.global
+	b.globalSeq++
+	r := &b.slots[b.globalSeq%uint64(len(b.slots))]
+	r.GlobalSeq = b.globalSeq
 	return r
 }
 

@@ -12,7 +12,7 @@ import (
 // outboxState is what verify says of an outbox beyond its findings.
 type outboxState struct {
 	Published uint64            `json:"published"`
-	Opening   uint64            `json:"opening"`
+	OpenCount uint64            `json:"open_count"`
 	Cursors   map[string]uint64 `json:"cursors"` // those that can be read
 	Good      []seqRange        `json:"good"`    // intact records, ascending
 }
@@ -42,7 +42,7 @@ func verifyOutbox(dir string) verdict {
 		v.Findings = append(v.Findings, finding{p.File, p.Offset, p.What, p.Harmless})
 		v.OK = v.OK && p.Harmless
 	}
-	v.Outbox = &outboxState{Published: info.Published, Opening: info.Opening, Cursors: map[string]uint64{}, Good: []seqRange{}}
+	v.Outbox = &outboxState{Published: info.Published, OpenCount: info.OpenCount, Cursors: map[string]uint64{}, Good: []seqRange{}}
 	for _, c := range info.Cursors {
 		v.Outbox.Cursors[c.Name] = c.GlobalSeq
 	}

@@ -144,8 +144,8 @@ func TestKilledTwentyTimes(t *testing.T) {
 			p.kill()
 		}
 		p := mustStart(t, args...)
-		if records, global := mustEqualReplay(t, c, p); records != global {
-			t.Fatalf("%d records up to global %d", records, global)
+		if records, globalSeq := mustEqualReplay(t, c, p); records != globalSeq {
+			t.Fatalf("%d records up to global %d", records, globalSeq)
 		}
 		if round == kills {
 			if code := p.terminate(t); code != program.ExitOK {
@@ -228,7 +228,7 @@ func answered(t *testing.T, list ...*trader) {
 
 // mustEqualReplay compares a freshly started exchange with an independent replay of the shards. It returns
 // the number of records that are not void.
-func mustEqualReplay(t *testing.T, c *client.Client, p *process) (records, global uint64) {
+func mustEqualReplay(t *testing.T, c *client.Client, p *process) (records, globalSeq uint64) {
 	t.Helper()
 	control := pb.NewControlClient(p.dial(t))
 	reached := uint64(0) // by the shards

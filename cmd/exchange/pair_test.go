@@ -169,11 +169,11 @@ func testPair(t *testing.T, external bool) {
 func mustCount(t *testing.T, c *client.Client, acks map[ack]bool) {
 	t.Helper()
 	type span struct{ from, to uint64 }
-	cuts, globals := map[span]bool{}, map[string]uint64{}
+	cuts, globalSeqs := map[span]bool{}, map[string]uint64{}
 	for name := range stored(t, c) {
 		err := c.Scan(t.Context(), record.MustSymbol(name), client.Range{}, client.Replica{}, func(rs []record.Record) error {
 			for i := range rs {
-				globals[fmt.Sprint(name, rs[i].Seq)] = rs[i].GlobalSeq
+				globalSeqs[fmt.Sprint(name, rs[i].Seq)] = rs[i].GlobalSeq
 				if rs[i].Type == record.TypeHistoryCut {
 					cuts[span{rs[i].HistoryCut().From, rs[i].HistoryCut().To}] = true
 				}
@@ -185,13 +185,13 @@ func mustCount(t *testing.T, c *client.Client, acks map[ack]bool) {
 		}
 	}
 	for a := range acks {
-		global := globals[fmt.Sprint(a.instrument, a.seq)]
-		if global == 0 {
+		globalSeq := globalSeqs[fmt.Sprint(a.instrument, a.seq)]
+		if globalSeq == 0 {
 			t.Errorf("order %d was called durable at %s seq %d, which is not stored", a.orderID, a.instrument, a.seq)
 		}
 		for cut := range cuts {
-			if global > cut.from && global <= cut.to {
-				t.Errorf("order %d was called durable at record %d, and %v were given up", a.orderID, global, cut)
+			if globalSeq > cut.from && globalSeq <= cut.to {
+				t.Errorf("order %d was called durable at record %d, and %v were given up", a.orderID, globalSeq, cut)
 			}
 		}
 	}

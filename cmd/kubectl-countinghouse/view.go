@@ -114,9 +114,9 @@ func (s *session) look(ctx context.Context, shard *v1.InstrumentShard) (*view, e
 	return v, nil
 }
 
-// operatorSilent returns since when no operator has looked after a shard, or zero. The lease
-// tells that within seconds. The age of the status also tells it to users who may not read
-// the lease, and of an operator that runs but does not store this status.
+// operatorSilent returns when an operator last handled the shard, or zero if one is active. The lease shows that within
+// seconds. The age of the status is the fallback, for users who may not read the lease, and for an operator that runs but
+// fails to write the status.
 func (s *session) operatorSilent(ctx context.Context, shard *v1.InstrumentShard) time.Time {
 	if namespace, name, _ := strings.Cut(shard.Status.Operator, "/"); name != "" {
 		lease := new(coordinationv1.Lease)

@@ -1,5 +1,5 @@
-// Package departure tells the readers of shards that the operator has stopped. Only an operator
-// writes their conditions, so they would otherwise claim forever what it saw last.
+// Package departure marks the conditions of shards as unknown when the operator stops. Nobody else writes them, so they
+// would go stale.
 package departure
 
 import (
@@ -73,8 +73,8 @@ func hasSuccessor(ctx context.Context, c client.Reader, lease string) bool {
 	return false
 }
 
-// forget removes from a status what only a working operator can know, and reports whether there
-// was any. A hibernated shard does not change by itself.
+// forget removes from a status what only a working operator can know, and reports whether it
+// changed the status. A hibernated shard does not change by itself.
 func forget(s *v1.InstrumentShard) bool {
 	st := &s.Status
 	if c := meta.FindStatusCondition(st.Conditions, v1.ConditionAvailable); c == nil || c.Reason == v1.ReasonHibernated || c.Reason == v1.ReasonOperatorStopped {

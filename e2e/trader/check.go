@@ -41,7 +41,7 @@ func (t *trader) check(ctx context.Context, m *client.Map) (*Verdict, error) {
 		return nil, err
 	}
 	defer c.Close()
-	k := &checker{c: c, responses: t.responses(), globals: map[uint64]string{}, found: map[uint64]int{}, orders: map[uint64]int{}, cancels: map[uint64]int{}, cuts: map[span]bool{}}
+	k := &checker{c: c, responses: t.responses(), globalSeqs: map[uint64]string{}, found: map[uint64]int{}, orders: map[uint64]int{}, cancels: map[uint64]int{}, cuts: map[span]bool{}}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 	for _, shard := range m.Shards {
@@ -52,7 +52,7 @@ func (t *trader) check(ctx context.Context, m *client.Map) (*Verdict, error) {
 		}
 	}
 	k.compare()
-	v := &Verdict{OK: len(k.problems) == 0, Records: uint64(len(k.globals)), Orders: len(k.responses.placed), Unknown: k.unknown, Members: k.members, Problems: k.problems}
+	v := &Verdict{OK: len(k.problems) == 0, Records: uint64(len(k.globalSeqs)), Orders: len(k.responses.placed), Unknown: k.unknown, Members: k.members, Problems: k.problems}
 	if len(v.Problems) > 20 {
 		v.Problems = append(v.Problems[:20:20], words(v.Problems[20:]))
 	}
@@ -89,16 +89,16 @@ func (t *trader) responses() responses {
 type span struct{ from, to uint64 }
 
 type checker struct {
-	c         *client.Client
-	responses responses
-	globals   map[uint64]string // where a global sequence number was found
-	found     map[uint64]int    // inserts, by client order id
-	orders    map[uint64]int    // inserts, by order id
-	cancels   map[uint64]int    // by order id
-	cuts      map[span]bool
-	unknown   int
-	members   int
-	problems  []string
+	c          *client.Client
+	responses  responses
+	globalSeqs map[uint64]string // where a global sequence number was found
+	found      map[uint64]int    // inserts, by client order id
+	orders     map[uint64]int    // inserts, by order id
+	cancels    map[uint64]int    // by order id
+	cuts       map[span]bool
+	unknown    int
+	members    int
+	problems   []string
 }
 
 func (k *checker) problem(format string, args ...any) {
@@ -192,10 +192,10 @@ func (k *checker) read(ctx context.Context, sym record.Symbol, shard client.Shar
 
 func (k *checker) count(r *record.Record) {
 	at := fmt.Sprintf("%s/%d", r.Instrument, r.Seq)
-	if other, twice := k.globals[r.GlobalSeq]; twice {
+	if other, twice := k.globalSeqs[r.GlobalSeq]; twice {
 		k.problem("global number %d is on %s and on %s", r.GlobalSeq, other, at)
 	}
-	k.globals[r.GlobalSeq] = at
+	k.globalSeqs[r.GlobalSeq] = at
 	switch r.Type {
 	case record.TypeOrderCancel:
 		k.cancels[r.OrderCancel().OrderID]++
@@ -215,9 +215,9 @@ func (k *checker) count(r *record.Record) {
 	}
 }
 
-func (k *checker) voided(global uint64) bool {
+func (k *checker) voided(globalSeq uint64) bool {
 	for cut := range k.cuts {
-		if global > cut.from && global <= cut.to {
+		if globalSeq > cut.from && globalSeq <= cut.to {
 			return true
 		}
 	}
@@ -226,9 +226,9 @@ func (k *checker) voided(global uint64) bool {
 
 // compare checks the stored records against the exchange's responses.
 func (k *checker) compare() {
-	last := slices.Max(append(slices.Collect(maps.Keys(k.globals)), 0))
+	last := slices.Max(append(slices.Collect(maps.Keys(k.globalSeqs)), 0))
 	for n := uint64(1); n <= last; n++ {
-		if _, ok := k.globals[n]; !ok && !k.voided(n) {
+		if _, ok := k.globalSeqs[n]; !ok && !k.voided(n) {
 			k.problem("global number %d is on no record, of %d", n, last)
 			break
 		}
@@ -238,9 +238,9 @@ func (k *checker) compare() {
 		if n := k.cancels[p.order]; n > 1 || p.canceled && n == 0 {
 			k.problem("order %d was cancelled %d times; the answer to its cancel says %t", p.order, n, p.canceled)
 		}
-		if k.found[id] == 0 || k.voided(p.global) {
+		if k.found[id] == 0 || k.voided(p.globalSeq) {
 			if lost++; lost <= 3 {
-				k.problem("order %d (%s, seq %d, global %d) was accepted and is not stored", p.order, p.instrument, p.seq, p.global)
+				k.problem("order %d (%s, seq %d, global %d) was accepted and is not stored", p.order, p.instrument, p.seq, p.globalSeq)
 			}
 		}
 	}

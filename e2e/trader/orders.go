@@ -41,7 +41,7 @@ type placed struct {
 	instrument string
 	order      uint64
 	seq        uint64
-	global     uint64
+	globalSeq  uint64
 	canceled   bool // and that it was cancelled
 }
 
@@ -279,7 +279,7 @@ func (t *trader) submit(ctx context.Context, random *rand.Rand, due time.Time) {
 		t.steps.rejected(a.RejectReason)
 	default:
 		t.steps.answered(time.Since(due))
-		t.placed[id] = placed{instrument: r.Instrument, order: a.OrderId, seq: a.Seq, global: a.GlobalSeq}
+		t.placed[id] = placed{instrument: r.Instrument, order: a.OrderId, seq: a.Seq, globalSeq: a.GlobalSeq}
 		if a.Remaining > 0 {
 			t.resting = append(t.resting, resting{r.Instrument, r.Account, a.OrderId, id})
 		}
@@ -299,7 +299,7 @@ func (t *trader) cancel(ctx context.Context, o resting, due time.Time) {
 	default:
 		t.steps.answered(time.Since(due))
 		p := t.placed[o.client]
-		p.canceled, p.global, p.seq = true, max(p.global, a.GlobalSeq), a.Seq
+		p.canceled, p.globalSeq, p.seq = true, max(p.globalSeq, a.GlobalSeq), a.Seq
 		t.placed[o.client] = p
 	}
 }
@@ -320,7 +320,7 @@ func (t *trader) state() state {
 	defer t.mu.Unlock()
 	s := state{Accepted: len(t.placed), Unknown: len(t.unknown), Rejected: len(t.rejected), Resting: len(t.resting), Paused: t.paused.Load(), Reasons: map[string]int{}}
 	for _, p := range t.placed {
-		s.GlobalSeq = max(s.GlobalSeq, p.global)
+		s.GlobalSeq = max(s.GlobalSeq, p.globalSeq)
 	}
 	for _, reason := range t.rejected {
 		s.Reasons[reason]++

@@ -36,12 +36,12 @@ func (d Dir) Save(s *core.Snapshot) error {
 	if err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
-	globals, err := d.list()
+	globalSeqs, err := d.list()
 	if err != nil {
 		return err
 	}
-	for _, global := range globals[min(kept, len(globals)):] {
-		if err := os.Remove(d.file(global)); err != nil {
+	for _, globalSeq := range globalSeqs[min(kept, len(globalSeqs)):] {
+		if err := os.Remove(d.file(globalSeq)); err != nil {
 			return fmt.Errorf("checkpoint: %w", err)
 		}
 	}
@@ -49,8 +49,8 @@ func (d Dir) Save(s *core.Snapshot) error {
 }
 
 // file names a checkpoint so that names sort like numbers.
-func (d Dir) file(global uint64) string {
-	return filepath.Join(d.Path, fmt.Sprintf("%020d%s", global, suffix))
+func (d Dir) file(globalSeq uint64) string {
+	return filepath.Join(d.Path, fmt.Sprintf("%020d%s", globalSeq, suffix))
 }
 
 // list returns the global sequence numbers of the checkpoints, the newest first.
@@ -59,32 +59,32 @@ func (d Dir) list() ([]uint64, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("checkpoint: %w", err)
 	}
-	var globals []uint64
+	var globalSeqs []uint64
 	for _, e := range entries {
 		digits, ok := strings.CutSuffix(e.Name(), suffix)
-		if global, err := strconv.ParseUint(digits, 10, 64); ok && err == nil {
-			globals = append(globals, global)
+		if globalSeq, err := strconv.ParseUint(digits, 10, 64); ok && err == nil {
+			globalSeqs = append(globalSeqs, globalSeq)
 		}
 	}
-	slices.Sort(globals)
-	slices.Reverse(globals)
-	return globals, nil
+	slices.Sort(globalSeqs)
+	slices.Reverse(globalSeqs)
+	return globalSeqs, nil
 }
 
 // Newest returns the newest intact checkpoint, or nil. damaged holds the errors of newer ones.
 // A checkpoint of another cluster is an error.
 func (d Dir) Newest() (s *core.Snapshot, damaged []error, err error) {
-	globals, err := d.list()
+	globalSeqs, err := d.list()
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, global := range globals {
-		cluster, s, err := d.load(global)
+	for _, globalSeq := range globalSeqs {
+		cluster, s, err := d.load(globalSeq)
 		switch {
 		case err != nil:
-			damaged = append(damaged, fmt.Errorf("checkpoint %s: %w", d.file(global), err))
+			damaged = append(damaged, fmt.Errorf("checkpoint %s: %w", d.file(globalSeq), err))
 		case cluster != d.Cluster:
-			return nil, damaged, fmt.Errorf("checkpoint %s belongs to cluster %q, this is %q: name another outbox directory", d.file(global), cluster, d.Cluster)
+			return nil, damaged, fmt.Errorf("checkpoint %s belongs to cluster %q, this is %q: name another outbox directory", d.file(globalSeq), cluster, d.Cluster)
 		default:
 			return s, damaged, nil
 		}
@@ -96,11 +96,11 @@ func (d Dir) Newest() (s *core.Snapshot, damaged []error, err error) {
 // Unlike the other methods, it may be called concurrently.
 func (d Dir) Open(after uint64) (io.ReadCloser, error) {
 	for {
-		globals, err := d.list()
-		if err != nil || len(globals) == 0 || globals[0] <= after {
+		globalSeqs, err := d.list()
+		if err != nil || len(globalSeqs) == 0 || globalSeqs[0] <= after {
 			return nil, err
 		}
-		f, err := os.Open(d.file(globals[0]))
+		f, err := os.Open(d.file(globalSeqs[0]))
 		if err == nil {
 			return f, nil
 		}
@@ -111,16 +111,16 @@ func (d Dir) Open(after uint64) (io.ReadCloser, error) {
 }
 
 // Load returns the checkpoint of a global sequence number.
-func (d Dir) Load(global uint64) (*core.Snapshot, error) {
-	_, s, err := d.load(global)
+func (d Dir) Load(globalSeq uint64) (*core.Snapshot, error) {
+	_, s, err := d.load(globalSeq)
 	if err != nil {
-		return nil, fmt.Errorf("checkpoint %s: %w", d.file(global), err)
+		return nil, fmt.Errorf("checkpoint %s: %w", d.file(globalSeq), err)
 	}
 	return s, nil
 }
 
-func (d Dir) load(global uint64) (string, *core.Snapshot, error) {
-	f, err := os.Open(d.file(global))
+func (d Dir) load(globalSeq uint64) (string, *core.Snapshot, error) {
+	f, err := os.Open(d.file(globalSeq))
 	if err != nil {
 		return "", nil, err
 	}
@@ -129,8 +129,8 @@ func (d Dir) load(global uint64) (string, *core.Snapshot, error) {
 }
 
 // RemoveOne removes the checkpoint of a global sequence number.
-func (d Dir) RemoveOne(global uint64) error {
-	if err := os.Remove(d.file(global)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+func (d Dir) RemoveOne(globalSeq uint64) error {
+	if err := os.Remove(d.file(globalSeq)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
 	return nil

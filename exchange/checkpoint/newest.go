@@ -7,22 +7,22 @@ import (
 )
 
 // Newest tracks the newest checkpoint. It is safe for concurrent use.
-type Newest struct{ global, time atomic.Int64 }
+type Newest struct{ globalSeq, time atomic.Int64 }
 
 // Note records that s was saved as a checkpoint.
 func (n *Newest) Note(s *core.Snapshot) {
-	n.global.Store(int64(s.GlobalSeq))
+	n.globalSeq.Store(int64(s.GlobalSeq))
 	n.time.Store(s.Time)
 }
 
 // Copy copies the values of from.
 func (n *Newest) Copy(from *Newest) {
-	n.global.Store(from.global.Load())
+	n.globalSeq.Store(from.globalSeq.Load())
 	n.time.Store(from.time.Load())
 }
 
 // GlobalSeq returns the global sequence number of the last record that the checkpoint reflects, 0 if there is none.
-func (n *Newest) GlobalSeq() uint64 { return uint64(n.global.Load()) }
+func (n *Newest) GlobalSeq() uint64 { return uint64(n.globalSeq.Load()) }
 
 // Time returns when it was taken, in Unix nanoseconds.
 func (n *Newest) Time() int64 { return n.time.Load() }

@@ -27,8 +27,8 @@ func (e *Exchange) OpenAccountOf(now int64, id uint64, participant record.Symbol
 	}
 	e.money = e.gw.Money()
 	e.gw.Opened(&e.accounts, now, id, participant)
-	global := e.gw.End()
-	return Receipt{Seq: e.accounts.Seq, GlobalSeq: global}
+	globalSeq := e.gw.End()
+	return Receipt{Seq: e.accounts.Seq, GlobalSeq: globalSeq}
 }
 
 func (e *Exchange) checkOpen(id uint64) risk.Reason {

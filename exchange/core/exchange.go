@@ -119,8 +119,8 @@ func (e *Exchange) ListInstrument(now int64, terms order.Instrument) (Receipt, e
 	if m.State() != before {
 		e.gw.Stated(&m.Stream, now, m.State())
 	}
-	global := e.gw.End()
-	return Receipt{Seq: m.Stream.Seq, GlobalSeq: global}, nil
+	globalSeq := e.gw.End()
+	return Receipt{Seq: m.Stream.Seq, GlobalSeq: globalSeq}, nil
 }
 
 // list applies a listing that has been checked.

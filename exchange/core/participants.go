@@ -34,7 +34,7 @@ func (e *Exchange) Restrict(now int64, participant record.Symbol, account uint64
 	case e.sweeping && state.Trading() != record.Allowed:
 		res.Reason = risk.BacklogFull
 	case account != 0 && e.participants.Trading(i) > state.Trading():
-		res.Reason = e.refusal(i, record.Open)
+		res.Reason = e.restriction(i, record.Open)
 	}
 	res.Seq, res.GlobalSeq = e.accounts.Seq, e.gw.Published()
 	return res, canceled
@@ -52,8 +52,8 @@ func (e *Exchange) known(participant record.Symbol, account uint64) (i uint32, w
 	return i, risk.OK
 }
 
-// refusal returns the reason for rejecting an order of a restricted account: who restricted it.
-func (e *Exchange) refusal(i uint32, offset record.Offset) risk.Reason {
+// restriction returns the reason for rejecting an order of a restricted account: who restricted it.
+func (e *Exchange) restriction(i uint32, offset record.Offset) risk.Reason {
 	if e.participants.ByOperator(i, offset) {
 		return risk.StoppedByOperator
 	}

@@ -26,8 +26,8 @@ var ErrReplay = errors.New("record contradicts the state before it")
 //
 // After an error the state is unusable.
 type Replayer struct {
-	e      *Exchange
-	global uint64
+	e         *Exchange
+	globalSeq uint64
 
 	// incoming is the order that the current transaction inserted or moved. It enters the
 	// book only when the transaction ends.
@@ -46,7 +46,7 @@ type Replayer struct {
 func NewReplayer() *Replayer { return &Replayer{e: empty()} }
 
 // GlobalSeq returns the global sequence number of the last record applied.
-func (p *Replayer) GlobalSeq() uint64 { return p.global }
+func (p *Replayer) GlobalSeq() uint64 { return p.globalSeq }
 
 // Money is Exchange.Money.
 func (p *Replayer) Money() order.Asset { return p.e.money }
@@ -57,7 +57,7 @@ func (p *Replayer) State() State { return p.Snapshot().State() }
 
 // Snapshot returns a copy of the exchange after the applied records. The last of them must
 // have ended a transaction.
-func (p *Replayer) Snapshot() *Snapshot { return p.e.snapshot(p.global) }
+func (p *Replayer) Snapshot() *Snapshot { return p.e.snapshot(p.globalSeq) }
 
 // Apply applies the next record. The caller must have checked its header, and that it
 // is next in its stream and in the global sequence. Errors wrap ErrReplay.
@@ -65,7 +65,7 @@ func (p *Replayer) Apply(r *record.Record) error {
 	if err := p.apply(r); err != nil {
 		return fmt.Errorf("%w: %w", ErrReplay, err)
 	}
-	p.global = r.GlobalSeq
+	p.globalSeq = r.GlobalSeq
 	if r.Flags&record.FlagLast == 0 {
 		return nil
 	}
@@ -98,8 +98,8 @@ func (p *Replayer) Finish(gw *gateway.Gateway) (*Exchange, error) {
 	if p.incoming != nil {
 		return nil, fmt.Errorf("%w: the transaction of order %d has no end", ErrReplay, p.incoming.ID)
 	}
-	if at := gw.Published(); at != p.global {
-		return nil, fmt.Errorf("%w: the outbox continues after record %d, the replay ends with %d", ErrReplay, at, p.global)
+	if at := gw.Published(); at != p.globalSeq {
+		return nil, fmt.Errorf("%w: the outbox continues after record %d, the replay ends with %d", ErrReplay, at, p.globalSeq)
 	}
 	p.e.gw = gw
 	return p.e, nil

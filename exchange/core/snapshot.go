@@ -25,9 +25,9 @@ type (
 // Snapshot copies the exchange.
 func (e *Exchange) Snapshot() *Snapshot { return e.snapshot(e.published()) }
 
-func (e *Exchange) snapshot(global uint64) *Snapshot {
+func (e *Exchange) snapshot(globalSeq uint64) *Snapshot {
 	s := &Snapshot{
-		GlobalSeq: global, LastOrderID: e.lastOrderID, LastTradeID: e.lastTradeID, Orders: e.orders, Trades: e.trades, AccountSeq: e.accounts.Seq,
+		GlobalSeq: globalSeq, LastOrderID: e.lastOrderID, LastTradeID: e.lastTradeID, Orders: e.orders, Trades: e.trades, AccountSeq: e.accounts.Seq,
 		Day: e.day, Money: e.money, Accounts: e.ledger.Accounts(), Assets: e.ledger.Assets(), Participants: e.participants.All(), States: e.participants.States(), Markets: make([]Market, 0, len(e.markets)), Former: maps.Clone(e.former),
 		Answers: e.answers.Chunks(), Cash: e.cash.Chunks(),
 	}
@@ -84,7 +84,7 @@ func Restore(s *Snapshot) (*Replayer, error) {
 			*e.cash.Add(chunk[i].Account, chunk[i].ID) = chunk[i]
 		}
 	}
-	return &Replayer{e: e, global: s.GlobalSeq}, nil
+	return &Replayer{e: e, globalSeq: s.GlobalSeq}, nil
 }
 
 func (e *Exchange) restore(s *Market) error {

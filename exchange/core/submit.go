@@ -27,7 +27,7 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 			draft.Offset = m.Terms.Closes(record.CloseAny)
 		}
 		if e.participants.Refuses(draft.AccountIndex, draft.Offset) {
-			return e.Refuse(now, n, e.refusal(draft.AccountIndex, draft.Offset))
+			return e.Refuse(now, n, e.restriction(draft.AccountIndex, draft.Offset))
 		}
 		if n.Trigger != 0 {
 			return e.wait(now, m, n, &draft)

@@ -5304,8 +5304,8 @@ type HeartbeatRequest struct {
 	Cluster string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	Role    PairRole               `protobuf:"varint,2,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
 	// The sender's last incarnation in the upper 32 bits, and random lower bits. If both exchanges are starting, the one
-	// with the higher draw becomes active.
-	Draw uint64 `protobuf:"varint,3,opt,name=draw,proto3" json:"draw,omitempty"`
+	// with the higher priority becomes active.
+	Priority uint64 `protobuf:"varint,3,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Nanoseconds; must be the same for both.
 	TakeoverAfter int64 `protobuf:"varint,4,opt,name=takeover_after,json=takeoverAfter,proto3" json:"takeover_after,omitempty"`
 	// The sender's last record, if a subscriber in another process is late with the delivery; else 0.
@@ -5361,9 +5361,9 @@ func (x *HeartbeatRequest) GetRole() PairRole {
 	return PairRole_PAIR_ROLE_UNSPECIFIED
 }
 
-func (x *HeartbeatRequest) GetDraw() uint64 {
+func (x *HeartbeatRequest) GetPriority() uint64 {
 	if x != nil {
-		return x.Draw
+		return x.Priority
 	}
 	return 0
 }
@@ -5390,9 +5390,9 @@ func (x *HeartbeatRequest) GetDurableThrough() uint64 {
 }
 
 type HeartbeatResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	Role  PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
-	Draw  uint64                 `protobuf:"varint,2,opt,name=draw,proto3" json:"draw,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Role     PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
+	Priority uint64                 `protobuf:"varint,2,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Global sequence number of the last record that the standby has applied.
 	GlobalSeq     uint64 `protobuf:"varint,3,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5436,9 +5436,9 @@ func (x *HeartbeatResponse) GetRole() PairRole {
 	return PairRole_PAIR_ROLE_UNSPECIFIED
 }
 
-func (x *HeartbeatResponse) GetDraw() uint64 {
+func (x *HeartbeatResponse) GetPriority() uint64 {
 	if x != nil {
-		return x.Draw
+		return x.Priority
 	}
 	return 0
 }
@@ -5885,17 +5885,17 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\acontent\x18\x01 \x01(\fR\acontent\"\x11\n" +
 	"\x0fHandoverRequest\"6\n" +
 	"\x10HandoverResponse\x12\"\n" +
-	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xf2\x01\n" +
+	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xfa\x01\n" +
 	"\x10HeartbeatRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x127\n" +
-	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x12\n" +
-	"\x04draw\x18\x03 \x01(\x04R\x04draw\x12%\n" +
+	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
+	"\bpriority\x18\x03 \x01(\x04R\bpriority\x12%\n" +
 	"\x0etakeover_after\x18\x04 \x01(\x03R\rtakeoverAfter\x12'\n" +
 	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12'\n" +
-	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\"\x7f\n" +
+	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\"\x87\x01\n" +
 	"\x11HeartbeatResponse\x127\n" +
-	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x12\n" +
-	"\x04draw\x18\x02 \x01(\x04R\x04draw\x12\x1d\n" +
+	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
+	"\bpriority\x18\x02 \x01(\x04R\bpriority\x12\x1d\n" +
 	"\n" +
 	"global_seq\x18\x03 \x01(\x04R\tglobalSeq*9\n" +
 	"\x04Side\x12\x14\n" +

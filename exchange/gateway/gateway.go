@@ -161,7 +161,7 @@ func (g *Gateway) TryBegin(worst int, class Class) bool {
 
 // End publishes the transaction and returns the global sequence number of its last
 // record. It returns 0 if the transaction is empty or its records were dropped.
-func (g *Gateway) End() (global uint64) {
+func (g *Gateway) End() (globalSeq uint64) {
 	n := uint64(g.written)
 	if g.dropping {
 		g.dropped.Add(n)
@@ -188,10 +188,10 @@ func (g *Gateway) next(s *Stream, t record.Type, now int64) *record.Record {
 		*r = record.Record{}
 	} else {
 		r = g.sink.Next()
-		global := r.GlobalSeq
+		globalSeq := r.GlobalSeq
 		*r = record.Record{}
 		s.Seq++
-		r.Seq, r.GlobalSeq, g.last = s.Seq, global, global
+		r.Seq, r.GlobalSeq, g.last = s.Seq, globalSeq, globalSeq
 	}
 	r.Begin(t)
 	r.Time = now

@@ -18,11 +18,11 @@ type dirty struct{ *Memory }
 
 func (d dirty) Next() *record.Record {
 	r := d.Memory.Next()
-	global := r.GlobalSeq
+	globalSeq := r.GlobalSeq
 	for i := range r.Bytes() {
 		r.Bytes()[i] = 0xEE
 	}
-	r.GlobalSeq = global
+	r.GlobalSeq = globalSeq
 	return r
 }
 
@@ -38,8 +38,8 @@ func TestTransaction(t *testing.T) {
 	if n := len(sink.Records()); n != 0 {
 		t.Fatalf("%d records are visible before the end", n)
 	}
-	if global := g.End(); global != 43 || s.Seq != 8 {
-		t.Fatalf("global %d, seq %d; want 43, 8", global, s.Seq)
+	if globalSeq := g.End(); globalSeq != 43 || s.Seq != 8 {
+		t.Fatalf("global %d, seq %d; want 43, 8", globalSeq, s.Seq)
 	}
 	for i := range sink.Records() {
 		r := &sink.Records()[i]

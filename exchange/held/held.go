@@ -89,8 +89,8 @@ func (h *History) Delivered(m *client.Map) (map[string]uint64, error) {
 // Oldest returns, for each shard that lags, the time of the first record after its cursor in CursorsAtOpen.
 func (h *History) Oldest() map[string]int64 {
 	times := make(map[string]int64, len(h.CursorsAtOpen))
-	for shard, global := range h.CursorsAtOpen {
-		if r, ok := h.Reader.At(global + 1); ok {
+	for shard, globalSeq := range h.CursorsAtOpen {
+		if r, ok := h.Reader.At(globalSeq + 1); ok {
 			times[shard] = r.Time
 		}
 	}
@@ -108,8 +108,8 @@ func (h *History) Records(after uint64, cursors map[string]uint64) (rebuild.Sour
 // Undelivered returns the undelivered records after a global sequence number.
 func (h *History) Undelivered(after uint64, cursors map[string]uint64) (rebuild.Source, error) {
 	lowest := h.Reader.Published()
-	for _, global := range cursors {
-		lowest = min(lowest, global)
+	for _, globalSeq := range cursors {
+		lowest = min(lowest, globalSeq)
 	}
 	return h.Records(max(after, lowest), cursors)
 }

@@ -18,7 +18,7 @@ import (
 // shard, and the later ones that its successor voided.
 type Loss struct {
 	Records uint64
-	Orders  uint64 // that were accepted, among them
+	Orders  uint64 // accepted orders among the records
 	// Sample has the client order ids of up to 100 of these orders.
 	Sample []uint64
 	// Money describes up to 100 of the deposits and withdrawals among them.

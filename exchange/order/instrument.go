@@ -221,8 +221,8 @@ func (t *Instrument) Closes(asked record.Offset) record.Offset {
 	return asked
 }
 
-// Commits returns the offset to use in risk checks. It is record.Open for all orders that exchange assets, because
-// their worth counts until they are done, like that of opening orders. Otherwise it is offset.
+// Commits returns the offset to use in risk checks. An order that exchanges assets ties up its value until it is
+// done, so it counts as record.Open. For other orders Commits returns offset unchanged.
 func (t *Instrument) Commits(offset record.Offset) record.Offset {
 	if t.Paired() {
 		return record.Open

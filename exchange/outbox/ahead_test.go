@@ -44,7 +44,7 @@ func await(t *testing.T, what string, is func() bool) {
 	}
 }
 
-// The keeper's file system calls hang. Publishing continues for the prepared segments, a quarter of the quota, and to
+// The preallocator's file system calls hang. Publishing continues for the prepared segments, a quarter of the quota, and to
 // the end of the quota once the calls return.
 func TestPublishGoesOnWhileTheFileSystemHangs(t *testing.T) {
 	const segments, ahead, n = 40, 10, 32
@@ -54,7 +54,7 @@ func TestPublishGoesOnWhileTheFileSystemHangs(t *testing.T) {
 			Cluster: "test", SegmentRecords: n, QuotaBytes: segments * segmentBytes(n), BootID: testBoot, Cursors: []string{"r"},
 		})
 		must(t, err)
-		await(t, "segments ahead", func() bool { return w.keeper.segments.Load() == ahead+1 })
+		await(t, "segments ahead", func() bool { return w.preallocator.segments.Load() == ahead+1 })
 		h.on.Store(true)
 		for w.Published() < (ahead+1)*n {
 			if !w.Reserve(1) {
@@ -96,7 +96,7 @@ func TestSegmentsAheadAreAQuarterOfTheQuota(t *testing.T) {
 	}
 }
 
-// The kernel write-protects pages when it writes them back. After the keeper has refreshed the pages ahead of the
+// The kernel write-protects pages when it writes them back. After the preallocator has refreshed the pages ahead of the
 // writer, a store does not fault.
 func TestPagesAheadOfTheWriterAreKept(t *testing.T) {
 	const n = 2048
@@ -105,7 +105,7 @@ func TestPagesAheadOfTheWriterAreKept(t *testing.T) {
 	})
 	must(t, err)
 	defer stop(t, w)
-	k := w.keeper
+	k := w.preallocator
 	for _, records := range []int{freshRecords/2 + 5, freshRecords / 2, freshRecords / 2} {
 		if !k.prepare() {
 			t.Fatal(k.lastError())
@@ -130,7 +130,7 @@ func TestPagesAheadOfTheWriterAreKept(t *testing.T) {
 }
 
 // faultsOf counts the page faults caused by storing to the slots first to last and to their check words.
-func faultsOf(t *testing.T, k *keeper, first, last uint64) int64 {
+func faultsOf(t *testing.T, k *preallocator, first, last uint64) int64 {
 	t.Helper()
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -154,14 +154,14 @@ func TestAnErrorOfThePagesAheadIsNoted(t *testing.T) {
 	defer stop(t, w)
 	for _, at := range []int{1, 2} { // the records' pages, and those of the check words
 		publish(t, w, 1)
-		w.keeper.freshSince = w.keeper.freshSince.Add(-freshFor)
+		w.preallocator.freshSince = w.preallocator.freshSince.Add(-freshFor)
 		f := &fault{at: at, err: unix.EIO}
 		stepping(func() {
-			if w.keeper.refresh() || !errors.Is(w.Stats().LastError, unix.EIO) {
+			if w.preallocator.refresh() || !errors.Is(w.Stats().LastError, unix.EIO) {
 				t.Errorf("call %d fails, and what is noted is: %v", at, w.Stats().LastError)
 			}
 		}, f.before)
-		if !w.keeper.refresh() || w.Stats().LastError != nil {
+		if !w.preallocator.refresh() || w.Stats().LastError != nil {
 			t.Errorf("call %d does not fail any more, and what is noted is: %v", at, w.Stats().LastError)
 		}
 	}
@@ -187,29 +187,29 @@ func TestOpenFailsWithoutThePagesAhead(t *testing.T) {
 	}
 }
 
-// The keeper polls about four times while the writer uses up the prepared slots, and never less often than when idle.
+// The preallocator polls about four times while the writer uses up the prepared slots, and never less often than when idle.
 func TestTheKeeperLooksAsOftenAsTheWriterNeeds(t *testing.T) {
 	for _, c := range []struct {
 		tick      time.Duration
 		published uint64 // during it
 		want      time.Duration
 	}{
-		{keeperTickMin, 0, keeperTickMax},
-		{keeperTickMax, 50, keeperTickMax},                   // 10,000 records a second
-		{keeperTickMax, freshRecords / 2, keeperTickMax / 2}, // 3 million
-		{keeperTickMax / 2, freshRecords / 4, keeperTickMax / 2},
-		{keeperTickMax, 20 * freshRecords, keeperTickMin},
-		{keeperRetry, 50, keeperTickMax}, // after an error
+		{preallocateTickMin, 0, preallocateTickMax},
+		{preallocateTickMax, 50, preallocateTickMax},                   // 10,000 records a second
+		{preallocateTickMax, freshRecords / 2, preallocateTickMax / 2}, // 3 million
+		{preallocateTickMax / 2, freshRecords / 4, preallocateTickMax / 2},
+		{preallocateTickMax, 20 * freshRecords, preallocateTickMin},
+		{preallocateRetry, 50, preallocateTickMax}, // after an error
 	} {
-		k := &keeper{h: &header{segmentRecords: 65536}, ahead: AheadMin, public: new(atomic.Uint64)}
+		k := &preallocator{h: &header{segmentRecords: 65536}, ahead: AheadMin, public: new(atomic.Uint64)}
 		k.public.Store(100 + c.published)
 		if got, last := k.nextTick(c.tick, 100, true); got != c.want || last != 100+c.published {
 			t.Errorf("%d records in %v: looks again after %v, want %v; last %d", c.published, c.tick, got, c.want, last)
 		}
 	}
-	k := &keeper{h: &header{segmentRecords: 32}, ahead: AheadMin, public: new(atomic.Uint64)}
+	k := &preallocator{h: &header{segmentRecords: 32}, ahead: AheadMin, public: new(atomic.Uint64)}
 	k.public.Store(64)
-	if got, _ := k.nextTick(keeperTickMax, 0, true); got != keeperTickMax/4 {
-		t.Errorf("all of what lies ready in %v: looks again after %v", keeperTickMax, got)
+	if got, _ := k.nextTick(preallocateTickMax, 0, true); got != preallocateTickMax/4 {
+		t.Errorf("all of what lies ready in %v: looks again after %v", preallocateTickMax, got)
 	}
 }

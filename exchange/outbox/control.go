@@ -32,7 +32,7 @@ const (
 type header struct {
 	segmentRecords uint64
 	generation     uint64
-	opening        uint64
+	openCount      uint64
 	base           uint64
 	bootID         string
 	cluster        string
@@ -44,7 +44,7 @@ func (h *header) encode() []byte {
 	binary.LittleEndian.PutUint32(b[8:], formatVersion)
 	binary.LittleEndian.PutUint32(b[12:], uint32(h.segmentRecords))
 	binary.LittleEndian.PutUint64(b[16:], h.generation)
-	binary.LittleEndian.PutUint64(b[24:], h.opening)
+	binary.LittleEndian.PutUint64(b[24:], h.openCount)
 	binary.LittleEndian.PutUint64(b[32:], h.base)
 	copy(b[40:40+bootIDBytes], h.bootID)
 	copy(b[80:80+clusterBytes], h.cluster)
@@ -67,7 +67,7 @@ func decodeHeader(b []byte) (header, error) {
 	h := header{
 		segmentRecords: uint64(binary.LittleEndian.Uint32(b[12:])),
 		generation:     binary.LittleEndian.Uint64(b[16:]),
-		opening:        binary.LittleEndian.Uint64(b[24:]),
+		openCount:      binary.LittleEndian.Uint64(b[24:]),
 		base:           binary.LittleEndian.Uint64(b[32:]),
 		bootID:         unpad(b[40 : 40+bootIDBytes]),
 		cluster:        unpad(b[80 : 80+clusterBytes]),
@@ -90,10 +90,10 @@ func readHeader(page []byte) (header, error) {
 	case errA != nil && errB != nil:
 		return header{}, fmt.Errorf("%w: both copies of the header: offset 0: %w; offset %d: %w", ErrDamaged, errA, headerCopyB, errB)
 	case errA != nil:
-		b.opening += skipOver(page[:headerBytes])
+		b.openCount += skipOver(page[:headerBytes])
 		return b, nil
 	case errB != nil:
-		a.opening += skipOver(page[headerCopyB : headerCopyB+headerBytes])
+		a.openCount += skipOver(page[headerCopyB : headerCopyB+headerBytes])
 		return a, nil
 	case b.generation > a.generation:
 		return b, nil
@@ -167,14 +167,14 @@ func (c *control) storeHeader(h header) {
 func (c *control) sync() error { return files.SyncMap(c.path, c.data) }
 
 // publish sets the counter outside of the trading path.
-func (c *control) publish(global uint64) {
+func (c *control) publish(globalSeq uint64) {
 	files.Storing(files.StepPublish)
-	c.published.Store(global)
+	c.published.Store(globalSeq)
 }
 
 // number returns the segment of a global sequence number, and slot its index in that segment.
-func (h *header) number(global uint64) uint64 { return (global - h.base - 1) / h.segmentRecords }
-func (h *header) slot(global uint64) uint64   { return (global - h.base - 1) % h.segmentRecords }
+func (h *header) number(globalSeq uint64) uint64 { return (globalSeq - h.base - 1) / h.segmentRecords }
+func (h *header) slot(globalSeq uint64) uint64   { return (globalSeq - h.base - 1) % h.segmentRecords }
 
 // first and last return the global sequence numbers of a segment's first and last slot.
 func (h *header) first(number uint64) uint64 { return h.base + number*h.segmentRecords + 1 }

@@ -76,7 +76,7 @@ func childWriter() {
 	if err != nil {
 		childFail(err)
 	}
-	fmt.Println("ready", w.Published(), w.Opening())
+	fmt.Println("ready", w.Published(), w.OpenCount())
 	for {
 		n := 1 + rng.IntN(txRecordsMax)
 		for !w.Reserve(n) {
@@ -97,14 +97,14 @@ func writeTx(w *Writer, n int) {
 
 // txChecker checks that records form whole transactions without gaps.
 type txChecker struct {
-	global uint64
-	left   int // records left in the current transaction
+	globalSeq uint64
+	left      int // records left in the current transaction
 }
 
 func (c *txChecker) take(r *record.Record) error {
-	c.global++
-	if r.GlobalSeq != c.global {
-		return fmt.Errorf("global %d where %d is expected", r.GlobalSeq, c.global)
+	c.globalSeq++
+	if r.GlobalSeq != c.globalSeq {
+		return fmt.Errorf("global %d where %d is expected", r.GlobalSeq, c.globalSeq)
 	}
 	n, i := int(r.Time>>32), int(r.Time&0xffffffff)
 	if c.left == 0 {
@@ -125,7 +125,7 @@ func (c *txChecker) take(r *record.Record) error {
 // reaches reports whether a restart may find the counter at published. It may cover what was read, plus one transaction if the
 // writer was killed just before it updated the counter.
 func (c *txChecker) reaches(published uint64) bool {
-	return published >= c.global && published <= c.global+txRecordsMax
+	return published >= c.globalSeq && published <= c.globalSeq+txRecordsMax
 }
 
 // follow checks everything published so far and releases half of it.
@@ -142,7 +142,7 @@ func (c *txChecker) follow(r *Reader) error {
 		}
 	}
 	if c.left != 0 {
-		return fmt.Errorf("%d is published and a transaction is cut after global %d", r.Published(), c.global)
+		return fmt.Errorf("%d is published and a transaction is cut after global %d", r.Published(), c.globalSeq)
 	}
 	return r.Err()
 }
@@ -167,9 +167,9 @@ func TestKilledWriterLeavesWholeTransactions(t *testing.T) {
 		}
 		line, err := bufio.NewReader(out).ReadString('\n')
 		var published uint64
-		var opening int
-		if _, scanErr := fmt.Sscanf(line, "ready %d %d\n", &published, &opening); err != nil || scanErr != nil || opening != round+1 || !check.reaches(published) {
-			t.Fatalf("round %d: %v: child says %q, %d were read", round, err, line, check.global)
+		var openCount int
+		if _, scanErr := fmt.Sscanf(line, "ready %d %d\n", &published, &openCount); err != nil || scanErr != nil || openCount != round+1 || !check.reaches(published) {
+			t.Fatalf("round %d: %v: child says %q, %d were read", round, err, line, check.globalSeq)
 		}
 		if r == nil {
 			r = openReader(t, dir, "check")
@@ -188,14 +188,14 @@ func TestKilledWriterLeavesWholeTransactions(t *testing.T) {
 			t.Fatalf("round %d, killed: %v", round, err)
 		}
 	}
-	if check.global == 0 {
+	if check.globalSeq == 0 {
 		t.Fatal("nothing was published")
 	}
 	w := open(t, dir, crashOptions())
 	if rep := w.Recovery(); rep.BootChanged || rep.CutRecords != 0 || !check.reaches(rep.Published) {
-		t.Fatalf("%+v, read up to %d", rep, check.global)
+		t.Fatalf("%+v, read up to %d", rep, check.globalSeq)
 	}
-	t.Logf("%d records in 20 rounds", check.global)
+	t.Logf("%d records in 20 rounds", check.globalSeq)
 }
 
 func childLock() {
@@ -234,9 +234,9 @@ func childEcho() {
 				time.Sleep(10 * time.Microsecond)
 			}
 			g := w.Next()
-			global := g.GlobalSeq
+			globalSeq := g.GlobalSeq
 			*g = rs[i]
-			g.GlobalSeq = global
+			g.GlobalSeq = globalSeq
 			w.Commit()
 		}
 		r.Advance(len(rs))

@@ -47,13 +47,13 @@ func checkCursorName(name string) error {
 	return nil
 }
 
-func encodeCursor(global uint64) []byte {
+func encodeCursor(globalSeq uint64) []byte {
 	page := make([]byte, pageBytes)
 	copy(page, cursorMagic)
 	binary.LittleEndian.PutUint32(page[8:], formatVersion)
 	for _, off := range []int{cursorA, cursorB} {
-		binary.LittleEndian.PutUint64(page[off:], global)
-		binary.LittleEndian.PutUint64(page[off+8:], seal.Number(global))
+		binary.LittleEndian.PutUint64(page[off:], globalSeq)
+		binary.LittleEndian.PutUint64(page[off+8:], seal.Number(globalSeq))
 	}
 	return page
 }
@@ -226,23 +226,23 @@ func mapCursor(f *os.File) (*openCursor, error) {
 	return c, nil
 }
 
-func (c *openCursor) set(global uint64) {
+func (c *openCursor) set(globalSeq uint64) {
 	off := cursorA
 	if c.turn {
 		off = cursorB
 	}
 	files.Storing(files.StepCursor)
-	kernel.Word(c.data, off).Store(global)
+	kernel.Word(c.data, off).Store(globalSeq)
 	files.Storing(files.StepCursorCheck)
-	kernel.Word(c.data, off+8).Store(seal.Number(global))
-	c.turn, c.value = !c.turn, global
+	kernel.Word(c.data, off+8).Store(seal.Number(globalSeq))
+	c.turn, c.value = !c.turn, globalSeq
 }
 
 // back moves the cursor backwards. The higher intact value counts, so both are replaced. A crash in between leaves the
 // cursor where it was.
-func (c *openCursor) back(global uint64) {
-	c.set(global)
-	c.set(global)
+func (c *openCursor) back(globalSeq uint64) {
+	c.set(globalSeq)
+	c.set(globalSeq)
 }
 
 func (c *openCursor) close() error {
@@ -280,17 +280,17 @@ func ViewCursor(dir, name string) (*CursorView, error) {
 // GlobalSeq returns the cursor's position. It may be one step behind, as the reader itself may be after a restart.
 func (v *CursorView) GlobalSeq() uint64 {
 	for range cursorReadAttempts {
-		if global, err := decodeCursor(v.page); err == nil {
-			v.raise(global)
+		if globalSeq, err := decodeCursor(v.page); err == nil {
+			v.raise(globalSeq)
 			break
 		}
 	}
 	return v.highest.Load()
 }
 
-func (v *CursorView) raise(global uint64) {
-	for seen := v.highest.Load(); global > seen; seen = v.highest.Load() {
-		if v.highest.CompareAndSwap(seen, global) {
+func (v *CursorView) raise(globalSeq uint64) {
+	for seen := v.highest.Load(); globalSeq > seen; seen = v.highest.Load() {
+		if v.highest.CompareAndSwap(seen, globalSeq) {
 			return
 		}
 	}

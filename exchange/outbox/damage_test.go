@@ -46,7 +46,7 @@ func atRest(t *testing.T) *original {
 	s.setCursor("a", 100)
 	s.setCursor("b", 118)
 	s.publish(20)
-	o.published, o.inc = s.writer.Published(), s.writer.Opening()
+	o.published, o.inc = s.writer.Published(), s.writer.OpenCount()
 	s.close()
 	o.image, o.expect = capture(t, o.dir), s.expect.clone()
 	numbers, err := listSegments(o.dir)
@@ -168,8 +168,8 @@ func (o *original) start(t *testing.T, file string) string {
 		}
 		return "refused"
 	}
-	if got := w.Published(); got != o.published || w.Opening() <= o.inc {
-		t.Fatalf("%v: published %d in opening %d, it was %d in %d", o, got, w.Opening(), o.published, o.inc)
+	if got := w.Published(); got != o.published || w.OpenCount() <= o.inc {
+		t.Fatalf("%v: published %d in opening %d, it was %d in %d", o, got, w.OpenCount(), o.published, o.inc)
 	}
 	if got, err := o.read(t); err != nil || got != o.published {
 		t.Fatalf("%v: read up to %d of %d: %v", o, got, o.published, err)

@@ -10,7 +10,7 @@
 //	LOCK                 flock'ed by the writer; its pid in decimal
 //	LOCK.cursors         flock'ed while cursors or segments are added or removed
 //	LOCK.subscriber      flock'ed by the subscriber; its pid in decimal
-//	control              one page: identity, opening, published counter
+//	control              one page: identity, open count, published counter
 //	segment-<number>     records; number counts from 0, 20 decimal digits
 //	cursor-<name>        one page per reader: everything up to here is done
 //	spare-<number>       a segment being created or recycled; safe to delete
@@ -30,7 +30,7 @@
 //	  1032 3064  zero
 //
 // Each Open writes the next generation over the older copy, and syncs it before it writes a record. If one copy is
-// damaged, the other counts and the opening number rises by one, because the damaged copy may have been newer. Every
+// damaged, the other counts and the open count rises by one, because the damaged copy may have been newer. Every
 // commit stores published, without a sync or a checksum. Open checks it against the records.
 //
 // # Header, 256 bytes
@@ -40,7 +40,7 @@
 //	     8    4  version, 1
 //	    12    4  records per segment
 //	    16    8  generation of this copy, from 1
-//	    24    8  opening: how many times a writer opened the outbox
+//	    24    8  open count: how many times a writer opened the outbox
 //	    32    8  base: the global sequence number before the first slot of segment 0
 //	    40   40  boot id of the machine when it was last opened, zero-padded
 //	    80   64  cluster, zero-padded
@@ -74,7 +74,7 @@
 //	   128    8  value B
 //	   136    8  check word of value B
 //	   144   48  zero
-//	   192    8  the opening that the note is for, 0 for none; stored last
+//	   192    8  the open count that the note is for, 0 for none; stored last
 //	   200    4  length of the note
 //	   204    4  CRC32C of the note
 //	   208 3888  note: a message from the reader to the writer's process, see Reader.SetNote

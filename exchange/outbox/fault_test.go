@@ -143,7 +143,7 @@ func TestReaderWithAnErrorAtEveryCall(t *testing.T) {
 	}
 }
 
-// desk is an exchange on an outbox whose keeper the test runs by hand.
+// desk is an exchange on an outbox whose preallocator the test runs by hand.
 type desk struct {
 	t        *testing.T
 	writer   *Writer
@@ -194,10 +194,10 @@ func (d *desk) submit(n int) {
 	}
 }
 
-// keep runs one iteration of the keeper's loop.
+// keep runs one iteration of the preallocator's loop.
 func (d *desk) keep() {
-	d.writer.keeper.prepare()
-	d.writer.keeper.trim()
+	d.writer.preallocator.prepare()
+	d.writer.preallocator.trim()
 }
 
 // mustEqualRebuilt checks that an exchange rebuilt from the outbox's records equals the live one.
@@ -229,9 +229,9 @@ func (d *desk) drain(f *fault, history []record.Record) []record.Record {
 	return history
 }
 
-// Each of the keeper's calls fails in turn, once or permanently, while orders arrive. Orders are refused when the outbox is full,
+// Each of the preallocator's calls fails in turn, once or permanently, while orders arrive. Orders are refused when the outbox is full,
 // and none is lost or duplicated. When the error goes away, orders are accepted again.
-func TestOrdersWithAnErrorAtEveryCallOfTheKeeper(t *testing.T) {
+func TestOrdersWithAnErrorAtEveryCallOfThePreallocator(t *testing.T) {
 	base := memoryDir(t)
 	steps, refused := map[files.Step]bool{}, 0
 	n := 0

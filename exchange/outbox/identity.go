@@ -11,11 +11,11 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 )
 
-// Identity distinguishes one opening of an outbox from the next.
+// Identity distinguishes one Open of an outbox from the next.
 type Identity struct {
 	Cluster string
-	// Opening is how many times a writer opened the outbox.
-	Opening uint64
+	// OpenCount is how many times a writer opened the outbox.
+	OpenCount uint64
 	// ThisBoot is true if the machine has not rebooted since a writer last opened the outbox. Published records may
 	// then be read without waiting for a recovery.
 	ThisBoot bool
@@ -40,7 +40,7 @@ func Identify(dir string) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	return Identity{Cluster: h.cluster, Opening: h.opening, ThisBoot: h.bootID == boot}, nil
+	return Identity{Cluster: h.cluster, OpenCount: h.openCount, ThisBoot: h.bootID == boot}, nil
 }
 
 // Hold is the subscriber's lock on an outbox. One process has it at a time.

@@ -21,8 +21,8 @@ func TestIdentify(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := Identity{Cluster: "test", Opening: uint64(n + 1), ThisBoot: boot == ""}
-		if id, err := Identify(dir); err != nil || id != want || id.Opening != w.Opening() {
+		want := Identity{Cluster: "test", OpenCount: uint64(n + 1), ThisBoot: boot == ""}
+		if id, err := Identify(dir); err != nil || id != want || id.OpenCount != w.OpenCount() {
 			t.Errorf("opening %d: %+v, %v", n+1, id, err)
 		}
 		if err := w.Close(); err != nil {
@@ -96,8 +96,8 @@ func TestViewsOfAMovingCursor(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for global := uint64(1); global <= last; global++ {
-			r.SetCursor(global)
+		for globalSeq := uint64(1); globalSeq <= last; globalSeq++ {
+			r.SetCursor(globalSeq)
 		}
 	}()
 	var seen, listed uint64

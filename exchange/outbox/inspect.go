@@ -21,7 +21,7 @@ import (
 type Info struct {
 	Dir            string
 	Cluster        string
-	Opening        uint64
+	OpenCount      uint64
 	BootID         string
 	SegmentRecords uint64
 	Base           uint64 // the global sequence number before the first slot
@@ -73,7 +73,7 @@ func Inspect(dir string) (*Info, error) {
 	}
 	h := &c.header
 	info := &Info{
-		Dir: dir, Cluster: h.cluster, Opening: h.opening, BootID: h.bootID,
+		Dir: dir, Cluster: h.cluster, OpenCount: h.openCount, BootID: h.bootID,
 		SegmentRecords: h.segmentRecords, Base: h.base, Published: c.published.Load(), WriterPID: lastWriter(dir),
 	}
 	info.First = info.Published + 1
@@ -129,21 +129,21 @@ func (info *Info) checkCursors(dir string) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // removed since
 		}
-		var global uint64
+		var globalSeq uint64
 		if err == nil {
-			global, err = decodeCursor(page)
+			globalSeq, err = decodeCursor(page)
 		}
 		if err != nil {
 			info.problem(cursorPath(dir, name), 0, false, "%v", err)
 			continue
 		}
-		if len(info.Cursors) == 0 || global < info.oldest {
-			info.oldest = global
+		if len(info.Cursors) == 0 || globalSeq < info.oldest {
+			info.oldest = globalSeq
 		}
-		info.Cursors = append(info.Cursors, Cursor{name, global})
+		info.Cursors = append(info.Cursors, Cursor{name, globalSeq})
 		for _, off := range []int{cursorA, cursorB} {
 			if !wholeCursor(page, off) {
-				info.problem(cursorPath(dir, name), int64(off), true, "one of the two values is damaged; the other is %d", global)
+				info.problem(cursorPath(dir, name), int64(off), true, "one of the two values is damaged; the other is %d", globalSeq)
 			}
 		}
 	}

@@ -66,7 +66,7 @@ func TestWhatIsKeptGoesWhenTheDiskIsFull(t *testing.T) {
 	defer stop(t, w)
 	r := openReader(t, w.Dir(), "r")
 	full := func(s files.Step, _, _ string) error {
-		if s == files.StepAllocate && w.keeper.segments.Load() >= 6 {
+		if s == files.StepAllocate && w.preallocator.segments.Load() >= 6 {
 			return unix.ENOSPC
 		}
 		return nil
@@ -80,7 +80,7 @@ func TestWhatIsKeptGoesWhenTheDiskIsFull(t *testing.T) {
 			w.Commit()
 		}
 		r.SetCursor(w.Published())
-		stepping(func() { w.keeper.prepare() }, full)
+		stepping(func() { w.preallocator.prepare() }, full)
 	}
 	if s := w.Stats(); s.LastError != nil || s.Segments > 6 {
 		t.Errorf("%+v", s)

@@ -11,29 +11,29 @@ import (
 
 // Offsets in a cursor's file.
 const (
-	noteOpening = 192
-	noteSum     = 200 // length and checksum
-	noteText    = 208
+	noteOpenCount = 192
+	noteSum       = 200 // length and checksum
+	noteText      = 208
 )
 
 // NoteMax is the maximum length of a note, in bytes.
 const NoteMax = pageBytes - noteText
 
-// SetNote leaves a message for the process that has the given opening of the outbox, and replaces any earlier one. It
+// SetNote leaves a message for the writer with the given OpenCount, and replaces any earlier one. It
 // keeps the first NoteMax bytes. The note is part of the cursor's file, so it can be written when the disk is full.
 // One other goroutine may call SetNote while the reader is in use.
-func (r *Reader) SetNote(opening uint64, note []byte) {
+func (r *Reader) SetNote(openCount uint64, note []byte) {
 	page := r.cursor.data
 	note = note[:copy(page[noteText:], note)]
 	kernel.Word(page, noteSum).Store(sumNote(note))
-	kernel.Word(page, noteOpening).Store(opening)
+	kernel.Word(page, noteOpenCount).Store(openCount)
 }
 
-// Note returns the reader's note for an opening. It returns nil, at the cost of one load, if there is none, and also if
+// Note returns the reader's note for an OpenCount. It returns nil, at the cost of one load, if there is none, and also if
 // the note is damaged or just being replaced.
-func (v *CursorView) Note(opening uint64) []byte {
+func (v *CursorView) Note(openCount uint64) []byte {
 	defer runtime.KeepAlive(v) // its cleanup unmaps the page
-	if kernel.Word(v.page, noteOpening).Load() != opening {
+	if kernel.Word(v.page, noteOpenCount).Load() != openCount {
 		return nil
 	}
 	sum := kernel.Word(v.page, noteSum).Load()

@@ -31,7 +31,7 @@ func TestANoteIsForOneOpening(t *testing.T) {
 			t.Errorf("%d bytes come back as %d, and as %d for the next opening", len(text), len(got), len(v.Note(2)))
 		}
 	}
-	for at := noteOpening; at < noteText+len("short"); at++ {
+	for at := noteOpenCount; at < noteText+len("short"); at++ {
 		r.cursor.data[at] ^= 0x80
 		if note := v.Note(1); note != nil {
 			t.Errorf("with byte %d flipped, the note is %q", at, note)

@@ -65,7 +65,7 @@ func checkFilled(r *record.Record, g uint64) error {
 	return nil
 }
 
-// waitReserve retries Reserve until the keeper has made room.
+// waitReserve retries Reserve until the preallocator has made room.
 func waitReserve(t testing.TB, w *Writer, n int) {
 	t.Helper()
 	for end := time.Now().Add(5 * time.Second); !w.Reserve(n); time.Sleep(100 * time.Microsecond) {
@@ -182,7 +182,7 @@ func TestQuotaHolds(t *testing.T) {
 	if w.Reserve(1) || w.Next() != nil {
 		t.Fatal("the quota is used up")
 	}
-	// The keeper finds out within its tick that the quota is the reason.
+	// The preallocator finds out within its tick that the quota is the reason.
 	for end := time.Now().Add(5 * time.Second); w.Stats().RefusedQuota == 0 && time.Now().Before(end); time.Sleep(time.Millisecond) {
 		w.Reserve(1)
 	}

@@ -26,12 +26,12 @@ func (r *recovered) raise() error {
 	return r.fillVoids(published, to)
 }
 
-// rebase makes an outbox with no unread records continue after global. It can be interrupted at any point; the next
+// rebase makes an outbox with no unread records continue after globalSeq. It can be interrupted at any point; the next
 // raise finishes it.
-func (r *recovered) rebase(global uint64) error {
+func (r *recovered) rebase(globalSeq uint64) error {
 	for _, c := range r.cursors {
-		if c.GlobalSeq < global {
-			if err := r.moveCursor(c.Name, global); err != nil {
+		if c.GlobalSeq < globalSeq {
+			if err := r.moveCursor(c.Name, globalSeq); err != nil {
 				return err
 			}
 		}
@@ -48,22 +48,22 @@ func (r *recovered) rebase(global uint64) error {
 	}
 	// After a crash between these two steps, trust finds published below the base and no segment.
 	h := r.control.header
-	h.base = global
+	h.base = globalSeq
 	if err := r.control.writeHeader(h); err != nil {
 		return err
 	}
-	r.control.publish(global)
+	r.control.publish(globalSeq)
 	return nil
 }
 
 // moveCursor sets a cursor that no reader has open.
-func (r *recovered) moveCursor(name string, global uint64) error {
+func (r *recovered) moveCursor(name string, globalSeq uint64) error {
 	f, err := holdCursor(r.dir, name)
 	if err != nil {
 		return fmt.Errorf("%w; stop that reader, then open the outbox again", err)
 	}
 	defer f.Close()
-	return files.WriteWhole(cursorPath(r.dir, name), encodeCursor(global))
+	return files.WriteWhole(cursorPath(r.dir, name), encodeCursor(globalSeq))
 }
 
 // fillVoids publishes a void for each sequence number in (from, to]. A rebase is not possible, because earlier records

@@ -104,13 +104,13 @@ func (r *Reader) damaged(s *segment, err error) error {
 }
 
 // At returns the published record with that global sequence number, if it is intact and the cursor has not passed it.
-func (r *Reader) At(global uint64) (*record.Record, bool) {
-	if global <= r.cursor.value || global > r.control.published.Load() || r.err != nil {
+func (r *Reader) At(globalSeq uint64) (*record.Record, bool) {
+	if globalSeq <= r.cursor.value || globalSeq > r.control.published.Load() || r.err != nil {
 		return nil, false
 	}
-	s, err := r.segment(r.h.number(global))
+	s, err := r.segment(r.h.number(globalSeq))
 	if err == nil {
-		if damage := s.checkWhole(r.h.slot(global), global); damage != nil {
+		if damage := s.checkWhole(r.h.slot(globalSeq), globalSeq); damage != nil {
 			err = r.damaged(s, damage)
 		}
 	}
@@ -118,7 +118,7 @@ func (r *Reader) At(global uint64) (*record.Record, bool) {
 		r.err = err
 		return nil, false
 	}
-	return &s.slots[r.h.slot(global)], true
+	return &s.slots[r.h.slot(globalSeq)], true
 }
 
 // segment returns a mapped segment at or after the cursor's.
@@ -158,25 +158,25 @@ func (r *Reader) Cursor() uint64 { return r.cursor.value }
 // Advance moves the position n records on; they must have been peeked.
 func (r *Reader) Advance(n int) { r.position += uint64(n) }
 
-// Seek sets the position, so that global+1 is read next. global must be between the cursor and Published.
-func (r *Reader) Seek(global uint64) error {
-	if published := r.Published(); global < r.cursor.value || global > published {
-		return fmt.Errorf("outbox %s: seek to %d: the cursor is at %d and %d is published", r.dir, global, r.cursor.value, published)
+// Seek sets the position, so that globalSeq+1 is read next. globalSeq must be between the cursor and Published.
+func (r *Reader) Seek(globalSeq uint64) error {
+	if published := r.Published(); globalSeq < r.cursor.value || globalSeq > published {
+		return fmt.Errorf("outbox %s: seek to %d: the cursor is at %d and %d is published", r.dir, globalSeq, r.cursor.value, published)
 	}
-	r.position, r.checked = global, global
+	r.position, r.checked = globalSeq, globalSeq
 	return nil
 }
 
-// SetCursor marks all records up to global as done, so that their segments can be recycled. The cursor survives the
+// SetCursor marks all records up to globalSeq as done, so that their segments can be recycled. The cursor survives the
 // process. A value that is lower than the cursor or not yet published is ignored. The position follows if it was
 // behind.
-func (r *Reader) SetCursor(global uint64) {
-	if global <= r.cursor.value || global > r.Published() {
+func (r *Reader) SetCursor(globalSeq uint64) {
+	if globalSeq <= r.cursor.value || globalSeq > r.Published() {
 		return
 	}
-	r.cursor.set(global)
-	r.position = max(r.position, global)
-	r.unmapBefore(r.h.number(global + 1))
+	r.cursor.set(globalSeq)
+	r.position = max(r.position, globalSeq)
+	r.unmapBefore(r.h.number(globalSeq + 1))
 }
 
 // Rewind moves cursor and position back to before the earliest retained record for which wanted returns yes; see

@@ -151,7 +151,7 @@ func (r *recovered) recover() error {
 	return r.begin()
 }
 
-// begin counts this opening, and syncs the count before any record is written.
+// begin counts this Open, and syncs the count before any record is written.
 func (r *recovered) begin() error {
 	for _, name := range r.options.Cursors {
 		if err := ensureCursor(r.dir, name, &r.control.header); err != nil {
@@ -164,7 +164,7 @@ func (r *recovered) begin() error {
 		}
 	}
 	h := r.control.header
-	h.opening++
+	h.openCount++
 	h.bootID = r.options.BootID
 	if err := r.control.writeHeader(h); err != nil {
 		return err

@@ -198,7 +198,7 @@ func TestRandomPageLoss(t *testing.T) {
 }
 
 // A cursor has passed records that the outbox lost. Their sequence numbers are not reused.
-func TestGlobalsKnownElsewhereAreNotUsedAgain(t *testing.T) {
+func TestGlobalSeqsKnownElsewhereAreNotUsedAgain(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	w := open(t, dir, wide())
 	for range 20 {
@@ -251,7 +251,7 @@ func TestStartGlobalSeq(t *testing.T) {
 	// With no backlog, the outbox jumps to the higher number without voids.
 	o.StartGlobalSeq = 9_000_000
 	w = open(t, dir, o)
-	if w.Published() != 9_000_000 || w.Opening() != 2 {
+	if w.Published() != 9_000_000 || w.OpenCount() != 2 {
 		t.Fatalf("published %d", w.Published())
 	}
 	publish(t, w, 2)
@@ -330,10 +330,10 @@ func TestOpeningRisesAlsoWhenAHeaderCopyIsDamaged(t *testing.T) {
 	last := uint64(0)
 	for i := range 6 {
 		w := open(t, dir, small())
-		if w.Opening() <= last {
-			t.Fatalf("opening %d after %d", w.Opening(), last)
+		if w.OpenCount() <= last {
+			t.Fatalf("opening %d after %d", w.OpenCount(), last)
 		}
-		last = w.Opening()
+		last = w.OpenCount()
 		w.Close()
 		if i%2 == 1 { // the current copy
 			off := int64(0)

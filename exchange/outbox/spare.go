@@ -13,7 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 )
 
-// spareSuffix is appended to the outbox's directory to name that of a Spare.
+// spareSuffix turns the outbox's path into its Spare's.
 const spareSuffix = ".spare"
 
 // Spare is an empty outbox that a standby creates in advance, beside the directory where it will be needed. Creating an
@@ -21,7 +21,7 @@ const spareSuffix = ".spare"
 // Call either Open or Discard, once.
 type Spare struct {
 	dir     string
-	w       *Writer // its keeper does not run
+	w       *Writer // its preallocator does not run
 	filling sync.WaitGroup
 }
 
@@ -39,24 +39,24 @@ func NewSpare(dir string, opts Options) (*Spare, error) {
 		return nil, err
 	}
 	s := &Spare{dir: dir, w: w}
-	s.filling.Go(func() { w.keeper.prepare() }) // the keeper creates whatever is still missing once it runs
+	s.filling.Go(func() { w.preallocator.prepare() }) // the preallocator creates whatever is still missing once it runs
 	return s, nil
 }
 
 // stopFilling waits for the segment that is being made.
 func (s *Spare) stopFilling() {
-	close(s.w.keeper.stop)
+	close(s.w.preallocator.stop)
 	s.filling.Wait()
-	s.w.keeper.stop = make(chan struct{})
+	s.w.preallocator.stop = make(chan struct{})
 }
 
-// Open turns the spare into the outbox, whose first record follows startGlobal. cursors are added to Options.Cursors. The
+// Open turns the spare into the outbox, whose first record follows startGlobalSeq. cursors are added to Options.Cursors. The
 // outbox's directory must be empty or absent. Its name is durable once the caller has synced the parent directory; until
 // then a crash of the machine may leave no outbox, but never a damaged one. After an error the spare is gone.
-func (s *Spare) Open(startGlobal uint64, cursors []string) (*Writer, error) {
+func (s *Spare) Open(startGlobalSeq uint64, cursors []string) (*Writer, error) {
 	s.stopFilling()
-	w, k := s.w, s.w.keeper
-	err := s.renumber(startGlobal, cursors)
+	w, k := s.w, s.w.preallocator
+	err := s.renumber(startGlobalSeq, cursors)
 	if err == nil {
 		_ = files.Remove(s.dir) // if it is not empty, Rename says so
 		err = files.Rename(w.dir, s.dir)
@@ -65,13 +65,13 @@ func (s *Spare) Open(startGlobal uint64, cursors []string) (*Writer, error) {
 		return nil, errors.Join(fmt.Errorf("outbox %s: %w", s.dir, err), s.Discard())
 	}
 	w.dir, k.dir, w.control.path = s.dir, s.dir, filepath.Join(s.dir, controlName)
-	w.global, w.committed, w.room = startGlobal, startGlobal, k.room.Load()
+	w.globalSeq, w.committed, w.room = startGlobalSeq, startGlobalSeq, k.room.Load()
 	k.freshSince = time.Time{} // the kernel may have written the pages back since
 	w.start()
 	return w, nil
 }
 
-// renumber changes the base of the empty outbox. The order of its steps is free: only the later rename commits them.
+// renumber changes the base of the empty outbox. Its steps may run in any order: only the later rename commits them.
 func (s *Spare) renumber(base uint64, cursors []string) error {
 	w, h := s.w, s.w.control.header
 	h.base = base
@@ -84,9 +84,9 @@ func (s *Spare) renumber(base uint64, cursors []string) error {
 	if err := errors.Join(w.control.writeHeader(h), syncs.Wait()); err != nil {
 		return err
 	}
-	for _, seg := range w.keeper.live {
+	for _, seg := range w.preallocator.live {
 		encodeSegmentHeader(seg.data, &h, seg.number)
-		w.keeper.offer(seg)
+		w.preallocator.offer(seg)
 	}
 	for _, name := range cursors {
 		if err := ensureCursor(w.dir, name, &h); err != nil {
@@ -97,7 +97,7 @@ func (s *Spare) renumber(base uint64, cursors []string) error {
 }
 
 // overwriteCursor sets a cursor in place, which needs no commit of the file system's journal.
-func overwriteCursor(dir, name string, global uint64) error {
+func overwriteCursor(dir, name string, globalSeq uint64) error {
 	f, err := holdCursor(dir, name)
 	if err != nil {
 		return err
@@ -106,14 +106,14 @@ func overwriteCursor(dir, name string, global uint64) error {
 	if err != nil {
 		return errors.Join(err, f.Close())
 	}
-	c.back(global)
+	c.back(globalSeq)
 	return errors.Join(files.SyncMap(f.Name(), c.data), c.close())
 }
 
 // Discard removes the spare.
 func (s *Spare) Discard() error {
 	s.stopFilling()
-	s.w.keeper.unmapAll()
+	s.w.preallocator.unmapAll()
 	return errors.Join(s.w.lock.Close(), os.RemoveAll(s.w.dir))
 }
 

@@ -155,7 +155,7 @@ func (e *expectation) check(r *record.Record, g uint64) error {
 	return checkFilled(r, g)
 }
 
-// script runs a writer and two readers deterministically. It calls the keeper itself, between their steps.
+// script runs a writer and two readers deterministically. It calls the preallocator itself, between their steps.
 type script struct {
 	t       testing.TB
 	dir     string
@@ -188,8 +188,8 @@ func (s *script) open() {
 	w, err := openWriter(s.dir, o)
 	s.check(err)
 	s.writer = w
-	close(w.keeper.done) // it does not run
-	w.keeper.freshFor = time.Hour
+	close(w.preallocator.done) // it does not run
+	w.preallocator.freshFor = time.Hour
 	for name := range s.expect.cursors {
 		r, err := OpenReader(s.dir, name)
 		s.check(err)
@@ -213,20 +213,20 @@ func (s *script) leave(n int) {
 }
 
 func (s *script) publish(n int) {
-	s.writer.keeper.prepare()
+	s.writer.preallocator.prepare()
 	if !s.writer.Reserve(n) {
 		s.t.Fatalf("no room for %d records: %+v", n, s.writer.Stats())
 	}
 	s.leave(n)
-	s.expect.open = s.writer.global
+	s.expect.open = s.writer.globalSeq
 	s.writer.Commit()
-	s.expect.ends, s.expect.open = append(s.expect.ends, s.writer.global), 0
+	s.expect.ends, s.expect.open = append(s.expect.ends, s.writer.globalSeq), 0
 }
 
-func (s *script) setCursor(name string, global uint64) {
-	s.expect.cursors[name] = append(s.expect.cursors[name], global)
-	s.readers[name].SetCursor(global)
-	s.expect.cursors[name] = []uint64{global}
+func (s *script) setCursor(name string, globalSeq uint64) {
+	s.expect.cursors[name] = append(s.expect.cursors[name], globalSeq)
+	s.readers[name].SetCursor(globalSeq)
+	s.expect.cursors[name] = []uint64{globalSeq}
 }
 
 // run plays a writer's whole life: creation, transactions within and across segments, recycling, trimming, a torn tail, a reboot,
@@ -246,7 +246,7 @@ func (s *script) run() {
 	}
 	s.setCursor("a", 190)
 	s.setCursor("b", 209)
-	s.writer.keeper.trim()
+	s.writer.preallocator.trim()
 	s.publish(3)
 	s.leave(28) // over the segment's end
 	s.close()
@@ -355,10 +355,10 @@ func (m *moment) completed(t *testing.T) Options {
 	return o
 }
 
-// stop closes a writer whose keeper does not run.
+// stop closes a writer whose preallocator does not run.
 func stop(t testing.TB, w *Writer) {
 	t.Helper()
-	close(w.keeper.done)
+	close(w.preallocator.done)
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -22,12 +22,12 @@ const (
 // Writer publishes records. Reserve, Next and Commit are for one goroutine. They neither allocate nor enter the kernel,
 // except when Commit wakes a waiter of Grown. The other methods are safe for concurrent use.
 type Writer struct {
-	// Invariant: committed ≤ global ≤ room, and slots[at] is the slot of
-	// global+1 unless at == len(slots): then that is in segment current+1.
+	// Invariant: committed ≤ globalSeq ≤ room, and slots[at] is the slot of
+	// globalSeq+1 unless at == len(slots): then that is in segment current+1.
 	slots     []record.Record // of the segment being written
 	checks    []uint64
 	at        int
-	global    uint64 // last handed out by Next
+	globalSeq uint64 // last handed out by Next
 	room      uint64 // last sequence number with a prepared slot; may be stale
 	committed uint64
 	published *atomic.Uint64
@@ -37,13 +37,13 @@ type Writer struct {
 
 	refusedQuota, refusedRoom atomic.Uint64
 
-	dir     string
-	options Options
-	control *control
-	keeper  *keeper
-	lock    *os.File
-	report  RecoveryReport
-	closed  atomic.Bool
+	dir          string
+	options      Options
+	control      *control
+	preallocator *preallocator
+	lock         *os.File
+	report       RecoveryReport
+	closed       atomic.Bool
 }
 
 // part is a run of slots that ends with its segment.
@@ -71,9 +71,9 @@ func Open(dir string, opts Options) (*Writer, error) {
 	return w, nil
 }
 
-func (w *Writer) start() { go w.keeper.run(w.Grown) }
+func (w *Writer) start() { go w.preallocator.run(w.Grown) }
 
-// openWriter opens an outbox whose keeper does not run yet.
+// openWriter opens an outbox whose preallocator does not run yet.
 func openWriter(dir string, opts Options) (*Writer, error) {
 	if err := files.MakeDir(dir); err != nil {
 		return nil, err
@@ -96,31 +96,31 @@ func (w *Writer) open() error {
 		return err
 	}
 	w.control, w.report = rec.control, rec.report
-	w.keeper, err = newKeeper(w.dir, &w.options, rec)
+	w.preallocator, err = newPreallocator(w.dir, &w.options, rec)
 	if err != nil {
 		return err
 	}
 	h := &w.control.header
 	w.published = w.control.published
 	w.committed = w.published.Load()
-	w.global = w.committed
-	w.current = h.number(w.global+1) - 1 // wraps before segment 0
-	if at := int(h.slot(w.global + 1)); at > 0 {
-		seg := w.keeper.ready(w.current + 1)
+	w.globalSeq = w.committed
+	w.current = h.number(w.globalSeq+1) - 1 // wraps before segment 0
+	if at := int(h.slot(w.globalSeq + 1)); at > 0 {
+		seg := w.preallocator.ready(w.current + 1)
 		w.slots, w.checks, w.at = seg.slots, seg.checks, at
 		w.current++
 	}
-	w.room = w.keeper.room.Load()
-	w.bell.Hang(w.Published, w.keeper.done)
+	w.room = w.preallocator.room.Load()
+	w.bell.Hang(w.Published, w.preallocator.done)
 	return nil
 }
 
 // RestAfter is how long the outbox must be idle before a reader stops polling and waits to be woken.
 const RestAfter = 100 * time.Millisecond
 
-// Grown returns a channel that is closed at the first record after global, or a little earlier. It slows down the next
+// Grown returns a channel that is closed at the first record after globalSeq, or a little earlier. It slows down the next
 // Commit, so call it only a few times per RestAfter.
-func (w *Writer) Grown(global uint64) <-chan struct{} { return w.bell.After(global) }
+func (w *Writer) Grown(globalSeq uint64) <-chan struct{} { return w.bell.After(globalSeq) }
 
 // lockWriter takes the writer's lock.
 func lockWriter(dir string) (*os.File, error) {
@@ -135,24 +135,24 @@ func lockWriter(dir string) (*os.File, error) {
 // next segment is not ready; Stats counts both. It never blocks. Reservations do not add up: n counts from the last
 // Next.
 func (w *Writer) Reserve(n int) bool {
-	need := w.global + uint64(n)
+	need := w.globalSeq + uint64(n)
 	return need <= w.room || w.look(need)
 }
 
-// look is the slow path of Reserve: it reloads room from the keeper. It is not inlined, so that Reserve is.
+// look is the slow path of Reserve: it reloads room from the preallocator. It is not inlined, so that Reserve is.
 //
 //go:noinline
 func (w *Writer) look(need uint64) bool {
-	w.room = w.keeper.room.Load()
+	w.room = w.preallocator.room.Load()
 	if need <= w.room {
 		return true
 	}
-	if w.keeper.full.Load() {
+	if w.preallocator.full.Load() {
 		w.refusedQuota.Add(1)
 	} else {
 		w.refusedRoom.Add(1)
 	}
-	w.keeper.wake()
+	w.preallocator.wake()
 	return false
 }
 
@@ -162,9 +162,9 @@ func (w *Writer) Next() *record.Record {
 	if w.at == len(w.slots) && !w.turn() {
 		return nil
 	}
-	r, g := &w.slots[w.at], w.global+1
+	r, g := &w.slots[w.at], w.globalSeq+1
 	w.at++
-	w.global = g
+	w.globalSeq = g
 	files.Storing(files.StepRecord)
 	r.GlobalSeq = g
 	return r
@@ -172,23 +172,23 @@ func (w *Writer) Next() *record.Record {
 
 // turn goes on to the next segment, if that is ready.
 func (w *Writer) turn() bool {
-	seg := w.keeper.ready(w.current + 1)
+	seg := w.preallocator.ready(w.current + 1)
 	if seg == nil {
 		return false
 	}
-	if n := min(int(w.global-w.committed), w.at); n > 0 {
+	if n := min(int(w.globalSeq-w.committed), w.at); n > 0 {
 		w.earlier = append(w.earlier, part{w.slots[w.at-n:], w.checks[w.at-n:]})
 	}
 	w.current++
 	w.slots, w.checks, w.at = seg.slots, seg.checks, 0
-	w.keeper.writing.Store(w.current)
+	w.preallocator.writing.Store(w.current)
 	return true
 }
 
 // Commit publishes, in one step, every slot handed out since the last Commit,
 // as one transaction: its last record gets FlagLast. Without any it does nothing.
 func (w *Writer) Commit() {
-	n := int(w.global - w.committed)
+	n := int(w.globalSeq - w.committed)
 	if n == 0 {
 		return
 	}
@@ -200,9 +200,9 @@ func (w *Writer) Commit() {
 	}
 	files.Storing(files.StepCheck)
 	w.checks[last] = seal.Word(&w.slots[last])
-	w.committed = w.global
+	w.committed = w.globalSeq
 	files.Storing(files.StepPublish)
-	seal.Release(w.published, w.global, w.ahead(n), min(n, prefetchAhead))
+	seal.Release(w.published, w.globalSeq, w.ahead(n), min(n, prefetchAhead))
 	w.bell.Ring()
 }
 
@@ -218,7 +218,7 @@ func (w *Writer) sealBefore(end, n int) {
 	}
 }
 
-// prefetchAhead is how many slots ahead the writer prefetches. The slots are in the cache of the keeper's core, which
+// prefetchAhead is how many slots ahead the writer prefetches. The slots are in the cache of the preallocator's core, which
 // cleared them, and the hardware prefetcher stops at every page boundary.
 const prefetchAhead = 16
 
@@ -244,9 +244,9 @@ func (w *Writer) sealEarlier() (n int) {
 // Published returns the global sequence number of the last published record.
 func (w *Writer) Published() uint64 { return w.published.Load() }
 
-// Opening returns how many times the outbox was opened, including this time. It is higher than at any earlier Open,
+// OpenCount returns how many times the outbox was opened, including this time. It is higher than at any earlier Open,
 // even after a machine crash.
-func (w *Writer) Opening() uint64 { return w.control.header.opening }
+func (w *Writer) OpenCount() uint64 { return w.control.header.openCount }
 
 // Recovery returns what Open found.
 func (w *Writer) Recovery() RecoveryReport { return w.report }
@@ -260,7 +260,7 @@ func (w *Writer) Close() error {
 	if w.closed.Swap(true) {
 		return fmt.Errorf("outbox %s: %w", w.dir, ErrClosed)
 	}
-	w.keeper.close()
+	w.preallocator.close()
 	return w.lock.Close()
 }
 
@@ -287,10 +287,10 @@ func (w *Writer) Stats() Stats {
 		QuotaSegments: w.options.quotaSegments(),
 		RefusedQuota:  w.refusedQuota.Load(),
 		RefusedRoom:   w.refusedRoom.Load(),
-		Created:       w.keeper.created.Load(),
-		Recycled:      w.keeper.recycled.Load(),
-		Segments:      int(w.keeper.segments.Load()),
-		LastError:     w.keeper.lastError(),
+		Created:       w.preallocator.created.Load(),
+		Recycled:      w.preallocator.recycled.Load(),
+		Segments:      int(w.preallocator.segments.Load()),
+		LastError:     w.preallocator.lastError(),
 	}
 	s.SegmentBytes = int64(s.Segments) * w.options.segmentBytes()
 	oldest, err := oldestCursor(w.dir)
@@ -298,6 +298,6 @@ func (w *Writer) Stats() Stats {
 		s.LastError = err
 	}
 	s.OldestCursor = oldest
-	s.FreeRecords = w.keeper.free(oldest, s.Published)
+	s.FreeRecords = w.preallocator.free(oldest, s.Published)
 	return s
 }

@@ -14,9 +14,9 @@ func (n *Node) noteDurable() {
 	published, durable := n.active.Published(), n.active.Durable()
 	switch {
 	case durable >= published:
-		n.durable, n.mark = published, published
-	case durable >= n.mark:
-		n.durable, n.mark = n.mark, published
+		n.durable, n.pendingDurable = published, published
+	case durable >= n.pendingDurable:
+		n.durable, n.pendingDurable = n.pendingDurable, published
 	}
 }
 

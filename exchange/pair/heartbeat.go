@@ -85,7 +85,7 @@ func (n *Node) sendHeartbeats(ctx context.Context) {
 		n.noteDurable()
 		asked := time.Now()
 		answer, err := standby.send(ctx, n.request(pb.PairRole_PAIR_ROLE_ACTIVE), 2*every)
-		n.noteRefusal(err)
+		n.noteRejected(err)
 		standsBy := err == nil && answer.Role == pb.PairRole_PAIR_ROLE_STANDBY
 		var traded <-chan struct{}
 		if every = n.interval(); standsBy {

@@ -36,13 +36,13 @@ func TestAnExchangeThatIsSetUpOtherwiseGoesOn(t *testing.T) {
 	}
 	defer n.Close()
 	trades.SetServingStatus(server.ActiveService, grpc_health_v1.HealthCheckResponse_SERVING)
-	for began := time.Now(); n.startsActive(t.Context(), 1<<drawBits); {
+	for began := time.Now(); n.startsActive(t.Context(), 1<<priorityRandomBits); {
 		if time.Since(began) > 10*time.Second { // a busy machine answers late
 			t.Fatal("an exchange that trades would be interrupted")
 		}
 	}
 	trades.SetServingStatus(server.ActiveService, grpc_health_v1.HealthCheckResponse_NOT_SERVING)
-	if !n.startsActive(t.Context(), 1<<drawBits) {
+	if !n.startsActive(t.Context(), 1<<priorityRandomBits) {
 		t.Error("neither would trade")
 	}
 }

@@ -91,7 +91,7 @@ type Node struct {
 	lease   router.Lease
 
 	mu        sync.Mutex
-	draw      uint64 // decides who starts as active: the last incarnation, then 32 random bits
+	priority  uint64 // decides who starts as active: the last incarnation, then 32 random bits
 	role      pb.PairRole
 	confirmed time.Time // when this standby last answered a heartbeat, or heard that the partner leaves
 	noticed   time.Time // when the standby last noticed a silence; see silent
@@ -105,9 +105,9 @@ type Node struct {
 	standby   *exchange.Standby
 	active    *exchange.Exchange // while it is open
 
-	durable    uint64    // HeartbeatRequest.DurableThrough of the active exchange, whichever that is
-	mark       uint64    // the next value of durable; see noteDurable
-	lacksSince time.Time // see lacksDurable
+	durable        uint64    // HeartbeatRequest.DurableThrough of the active exchange, whichever that is
+	pendingDurable uint64    // replaces durable once its records are durable; see noteDurable
+	lacksSince     time.Time // see lacksDurable
 
 	checkpoints atomic.Pointer[checkpoint.Dir] // nil before Run
 	refused     atomic.Bool                    // the partner rejects this exchange, because their settings differ
@@ -256,7 +256,7 @@ func (n *Node) Heartbeat(_ context.Context, r *pb.HeartbeatRequest) (*pb.Heartbe
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	out := &pb.HeartbeatResponse{Role: n.role, Draw: n.draw}
+	out := &pb.HeartbeatResponse{Role: n.role, Priority: n.priority}
 	if n.standby != nil {
 		out.GlobalSeq = n.standby.Published()
 	}
@@ -271,7 +271,7 @@ func (n *Node) Heartbeat(_ context.Context, r *pb.HeartbeatRequest) (*pb.Heartbe
 			n.backlog, n.wait, n.durable = r.BacklogThrough, backlogWait{}, cmp.Or(r.DurableThrough, n.durable)
 			n.lacksSince = time.Time{}
 		case pb.PairRole_PAIR_ROLE_STARTING:
-			n.away = r.Draw>>drawBits == 0 // a partner with an outbox resumes from it
+			n.away = r.Priority>>priorityRandomBits == 0 // a partner with an outbox resumes from it
 		}
 		if n.away {
 			signal(n.hurry)
@@ -293,7 +293,7 @@ func (n *Node) ask(ctx context.Context, role pb.PairRole) (*pb.HeartbeatResponse
 	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/3)
 	defer cancel()
 	answer, err := n.partner.Heartbeat(ctx, n.request(role))
-	n.noteRefusal(err)
+	n.noteRejected(err)
 	return answer, err
 }
 
@@ -301,12 +301,12 @@ func (n *Node) request(role pb.PairRole) *pb.HeartbeatRequest {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return &pb.HeartbeatRequest{
-		Cluster: n.config.Cluster, Role: role, Draw: n.draw, TakeoverAfter: int64(n.config.TakeoverAfter), BacklogThrough: n.backlog, DurableThrough: n.durable,
+		Cluster: n.config.Cluster, Role: role, Priority: n.priority, TakeoverAfter: int64(n.config.TakeoverAfter), BacklogThrough: n.backlog, DurableThrough: n.durable,
 	}
 }
 
-// noteRefusal logs once that the partner refuses this exchange, if the error of a heartbeat says so.
-func (n *Node) noteRefusal(err error) {
+// noteRejected logs once that the partner refuses this exchange, if the error of a heartbeat says so.
+func (n *Node) noteRejected(err error) {
 	if refused := status.Code(err) == codes.FailedPrecondition; refused != n.refused.Swap(refused) && refused {
 		n.log.Error("the other exchange rejects this one as its partner", "because", status.Convert(err).Message())
 	}
@@ -316,7 +316,7 @@ func (n *Node) become(role pb.PairRole, s *exchange.Standby) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.take(role)
-	n.backlog, n.durable, n.mark = 0, 0, 0
+	n.backlog, n.durable, n.pendingDurable = 0, 0, 0
 	n.standby, n.confirmed, n.known, n.away, n.left = s, time.Now(), false, false, false
 }
 
@@ -349,9 +349,9 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 		return err
 	}
 	n.mu.Lock()
-	n.draw = last<<drawBits | uint64(rand.Uint32())
+	n.priority = last<<priorityRandomBits | uint64(rand.Uint32())
 	n.mu.Unlock()
-	first := n.startsActive(ctx, n.draw)
+	first := n.startsActive(ctx, n.priority)
 	for ctx.Err() == nil {
 		var x *exchange.Exchange
 		var err error
@@ -375,7 +375,7 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 			n.log.Warn("this exchange can not start yet", "because", err)
 			n.become(pb.PairRole_PAIR_ROLE_STARTING, nil)
 			sleep.For(ctx, 2*n.config.TakeoverAfter)
-			first = n.startsActive(ctx, n.draw)
+			first = n.startsActive(ctx, n.priority)
 		case errors.Is(err, errSuperseded) || errors.Is(err, subscriber.ErrFenced) || errors.Is(err, exchange.ErrShards):
 			if errors.Is(err, subscriber.ErrFenced) {
 				n.noteFenced()
@@ -389,26 +389,26 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 }
 
 const (
-	// drawBits are the random bits of a draw.
-	drawBits = 32
+	// priorityRandomBits are the random bits of a priority.
+	priorityRandomBits = 32
 	// patience is how long a starting exchange waits for its partner's answer, in multiples of TakeoverAfter. Taking
 	// over from a partner that is merely slow would interrupt trading.
 	patience = 8
 )
 
 // startsActive reports whether this exchange should start as the active one. It does if the partner does not answer, if
-// it was active before and the partner has not taken over, or if both are starting and it has the higher draw.
-func (n *Node) startsActive(ctx context.Context, draw uint64) bool {
+// it was active before and the partner has not taken over, or if both are starting and it has the higher priority.
+func (n *Node) startsActive(ctx context.Context, priority uint64) bool {
 	for end := time.Now().Add(patience * n.config.TakeoverAfter); time.Now().Before(end) && ctx.Err() == nil; n.pause(ctx) {
 		answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_STARTING)
 		switch {
 		case n.partnerIsActive(ctx, err):
 			return false
-		case err != nil || answer.Draw == 0: // the partner is not up yet
+		case err != nil || answer.Priority == 0: // the partner is not up yet
 		case answer.Role == pb.PairRole_PAIR_ROLE_STANDBY:
-			return draw>>drawBits > 0
+			return priority>>priorityRandomBits > 0
 		default:
-			return answer.Role == pb.PairRole_PAIR_ROLE_STARTING && answer.Draw < draw
+			return answer.Role == pb.PairRole_PAIR_ROLE_STARTING && answer.Priority < priority
 		}
 	}
 	return true
@@ -580,22 +580,22 @@ func (n *Node) reachesShards(ctx context.Context, s *exchange.Standby) bool {
 func (n *Node) silent() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !n.listens() && n.untilDue() <= 0 {
+	if !n.noticedSilence() && n.untilDue() <= 0 {
 		n.noticed = time.Now()
 	}
 	return n.silentLocked()
 }
 
-func (n *Node) silentLocked() bool { return n.away || n.listens() && n.untilDue() <= 0 }
+func (n *Node) silentLocked() bool { return n.away || n.noticedSilence() && n.untilDue() <= 0 }
 
-// listens reports whether the standby has noticed the present silence. The caller holds mu.
-func (n *Node) listens() bool { return n.noticed.After(n.confirmed) }
+// noticedSilence reports whether the standby has noticed the present silence. The caller holds mu.
+func (n *Node) noticedSilence() bool { return n.noticed.After(n.confirmed) }
 
 // untilDue returns the time until the standby must notice the silence or, if it has, until it may take over. The caller
 // holds mu.
 func (n *Node) untilDue() time.Duration {
 	listen := n.idleInterval() + n.config.TakeoverAfter/20
-	if n.listens() {
+	if n.noticedSilence() {
 		return listen - time.Since(n.noticed)
 	}
 	return n.silenceMax() - listen - time.Since(n.confirmed)
@@ -664,7 +664,7 @@ func (n *Node) activateIfSilent() (confirmed time.Time, left, yes bool) {
 		return n.confirmed, false, false
 	}
 	n.take(pb.PairRole_PAIR_ROLE_ACTIVE)
-	n.backlog, n.durable, n.mark = 0, 0, 0
+	n.backlog, n.durable, n.pendingDurable = 0, 0, 0
 	return n.confirmed, n.left, true
 }
 

@@ -19,8 +19,8 @@ import (
 // Calendars has the calendar of each instrument that does not trade at all times.
 type Calendars = map[record.Symbol]*calendar.Calendar
 
-// Keeper begins the phases when they are due. Call Set and Begin first; then it is safe for concurrent use.
-type Keeper struct {
+// Scheduler begins the phases when they are due. Call Set and Begin first; then it is safe for concurrent use.
+type Scheduler struct {
 	calendars atomic.Pointer[Calendars]
 	log       *slog.Logger
 }
@@ -35,7 +35,7 @@ const pauseMin = time.Millisecond
 
 // Begin moves all instruments to their phase at a time in Unix nanoseconds, before requests
 // are accepted. It catches up on changes that fell due while no exchange was active.
-func (k *Keeper) Begin(e *core.Exchange, now int64, log *slog.Logger) {
+func (k *Scheduler) Begin(e *core.Exchange, now int64, log *slog.Logger) {
 	k.log = log
 	for _, v := range e.Instruments() {
 		k.follow(e, now, v.Terms.Symbol) // Run retries those that fail
@@ -43,20 +43,20 @@ func (k *Keeper) Begin(e *core.Exchange, now int64, log *slog.Logger) {
 }
 
 // Set replaces the calendars.
-func (k *Keeper) Set(c Calendars) { k.calendars.Store(&c) }
+func (k *Scheduler) Set(c Calendars) { k.calendars.Store(&c) }
 
 // At returns the phase of an instrument at a time in Unix nanoseconds.
-func (k *Keeper) At(instrument record.Symbol, now int64) calendar.Phase {
+func (k *Scheduler) At(instrument record.Symbol, now int64) calendar.Phase {
 	return (*k.calendars.Load())[instrument].At(now)
 }
 
 // DayAfter returns the trading day of an instrument after a date, both yyyymmdd.
-func (k *Keeper) DayAfter(instrument record.Symbol, day uint32) uint32 {
+func (k *Scheduler) DayAfter(instrument record.Symbol, day uint32) uint32 {
 	return (*k.calendars.Load())[instrument].DayAfter(day)
 }
 
 // Follow moves all instruments to their current phase. It returns the delay until the next call.
-func (k *Keeper) Follow(r *router.Router) (next time.Duration) {
+func (k *Scheduler) Follow(r *router.Router) (next time.Duration) {
 	next = retryEvery
 	for _, v := range r.Instruments() {
 		if v.Expired || v.Phase == (calendar.Phase{}) && (*k.calendars.Load())[v.Terms.Symbol] == nil {
@@ -77,7 +77,7 @@ func (k *Keeper) Follow(r *router.Router) (next time.Duration) {
 
 // follow moves an instrument to its phase at a time, through any phases that it must not skip. It returns when
 // to check again. No other request runs meanwhile, so it never applies a replaced calendar.
-func (k *Keeper) follow(e *core.Exchange, now int64, instrument record.Symbol) (res core.Receipt, left time.Duration) {
+func (k *Scheduler) follow(e *core.Exchange, now int64, instrument record.Symbol) (res core.Receipt, left time.Duration) {
 	for {
 		v, _ := e.Instrument(instrument)
 		to := (*k.calendars.Load())[instrument].After(v.Phase, now)
@@ -92,7 +92,7 @@ func (k *Keeper) follow(e *core.Exchange, now int64, instrument record.Symbol) (
 }
 
 // Run begins the phases when they are due, until ctx ends.
-func (k *Keeper) Run(ctx context.Context, r *router.Router) {
+func (k *Scheduler) Run(ctx context.Context, r *router.Router) {
 	for sleep.For(ctx, min(k.Follow(r), sleep.Left(retryEvery))) {
 	}
 }

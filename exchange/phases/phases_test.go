@@ -15,12 +15,12 @@ import (
 
 // kept is an exchange with one instrument, which follows a calendar: an auction from 09:00 to 09:10, and trading until 15:00.
 type kept struct {
-	t      *testing.T
-	keeper Keeper
-	router *router.Router
-	sink   *gateway.Memory
-	terms  order.Instrument
-	now    int64
+	t         *testing.T
+	scheduler Scheduler
+	router    *router.Router
+	sink      *gateway.Memory
+	terms     order.Instrument
+	now       int64
 }
 
 func at(day, hour, minute int) int64 {
@@ -39,10 +39,10 @@ func keep(t *testing.T, now int64) *kept {
 		t.Fatal(err)
 	}
 	k := &kept{t: t, sink: gateway.NewMemory(1<<10, 0), terms: set.Instruments[0], now: now}
-	k.keeper.Set(Calendars{k.terms.Symbol: c})
+	k.scheduler.Set(Calendars{k.terms.Symbol: c})
 	ex := core.New(gateway.New(k.sink, gateway.Options{HeadroomRecords: 8}))
-	ex.Follow(&k.keeper)
-	k.keeper.Begin(ex, now, slog.New(slog.DiscardHandler))
+	ex.Follow(&k.scheduler)
+	k.scheduler.Begin(ex, now, slog.New(slog.DiscardHandler))
 	k.router = router.New(func() int64 { return k.now })
 	k.router.Start(ex)
 	if _, err := k.router.ListInstrument(k.terms); err != nil {
@@ -79,7 +79,7 @@ func (k *kept) replayed() {
 	}
 }
 
-// An instrument that is listed outside trading hours takes no order, even before the keeper first runs.
+// An instrument that is listed outside trading hours takes no order, even before the scheduler first runs.
 func TestListedInItsPhase(t *testing.T) {
 	k := keep(t, at(2, 8, 0))
 	if k.phase() != record.Closed || k.order(1, record.Buy).Status != core.Refused {
@@ -97,8 +97,8 @@ func TestNoAuctionIsMissed(t *testing.T) {
 		}
 	}
 	k.now = at(3, 9, 5)
-	if left := k.keeper.Follow(k.router); left != retryEvery {
-		t.Errorf("the keeper looks again after %s", left)
+	if left := k.scheduler.Follow(k.router); left != retryEvery {
+		t.Errorf("the scheduler looks again after %s", left)
 	}
 	view, _ := k.router.Instrument(k.terms.Symbol)
 	if view.Volume != 1 || view.Phase.Now != record.Auction || view.Phase.Ends != at(3, 9, 10) {
@@ -107,10 +107,10 @@ func TestNoAuctionIsMissed(t *testing.T) {
 	k.replayed()
 }
 
-// The exchange's clock stands still after the system clock is set back. The keeper must not spin meanwhile.
+// The exchange's clock stands still after the system clock is set back. The scheduler must not spin meanwhile.
 func TestNoBusyLoop(t *testing.T) {
 	k := keep(t, at(2, 9, 10)-1)
-	if left := k.keeper.Follow(k.router); left < time.Millisecond {
-		t.Errorf("the keeper looks again after %s", left)
+	if left := k.scheduler.Follow(k.router); left < time.Millisecond {
+		t.Errorf("the scheduler looks again after %s", left)
 	}
 }

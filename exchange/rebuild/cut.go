@@ -35,8 +35,8 @@ func (v *void) add(r *record.Record) {
 
 // noteGap reports whether no global sequence number up to r is missing.
 func (b *Rebuilder) noteGap(r *record.Record) (whole bool) {
-	if b.void.cause == nil && r.GlobalSeq != b.global+1 && r.Type != record.TypeHistoryCut {
-		b.void.cause = fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.global, ErrGap)
+	if b.void.cause == nil && r.GlobalSeq != b.globalSeq+1 && r.Type != record.TypeHistoryCut {
+		b.void.cause = fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.globalSeq, ErrGap)
 	}
 	return b.void.cause == nil
 }
@@ -77,7 +77,7 @@ func (b *Rebuilder) addCut(r *record.Record) error {
 }
 
 // Taken returns the global sequence number of the last record added, even if it is voided.
-func (b *Rebuilder) Taken() uint64 { return b.global }
+func (b *Rebuilder) Taken() uint64 { return b.globalSeq }
 
 // Cut returns a transaction of HistoryCuts that excludes everything after the last
 // complete transaction, or nil if End returns no error. The caller must append it to
@@ -100,11 +100,11 @@ func (b *Rebuilder) Cut(now int64) []record.Record {
 	for i, sym := range symbols {
 		r := &cut[i]
 		r.Header = record.Header{
-			Version: record.Version, Type: record.TypeHistoryCut, Seq: *b.seqs[sym] + 1, GlobalSeq: b.global + 1 + uint64(i),
+			Version: record.Version, Type: record.TypeHistoryCut, Seq: *b.seqs[sym] + 1, GlobalSeq: b.globalSeq + 1 + uint64(i),
 			Time: now, Instrument: sym,
 		}
 		body := r.HistoryCut()
-		body.From, body.To, body.Records = b.replay.GlobalSeq(), b.global, v.records[sym]
+		body.From, body.To, body.Records = b.replay.GlobalSeq(), b.globalSeq, v.records[sym]
 		body.LastOrderID, body.LastTradeID = v.orders, v.trades
 	}
 	cut[len(cut)-1].Flags = record.FlagLast

@@ -57,21 +57,21 @@ func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type)
 	}
 	if r.Durable {
 		if !a.reserveWait() {
-			return nil, refusal(risk.Overloaded, "")
+			return nil, statusOf(risk.Overloaded, "")
 		}
 		defer a.durableWaits.Add(-1)
 	}
 	res, view := a.x.Router().AccountRequest(r.Account, do)
 	if r.Durable && res.Reason == risk.OK {
 		if res.GlobalSeq == 0 {
-			return nil, refusal(risk.Uncertain, errDropped.Error())
+			return nil, statusOf(risk.Uncertain, errDropped.Error())
 		}
 		stored := make(chan error, 1)
 		a.x.OnDurable(res.GlobalSeq, func(err error) { stored <- err })
 		select {
 		case err := <-stored:
 			if err != nil {
-				return nil, refusal(risk.Uncertain, err.Error())
+				return nil, statusOf(risk.Uncertain, err.Error())
 			}
 		case <-ctx.Done():
 			return nil, status.FromContextError(ctx.Err()).Err()
@@ -98,7 +98,7 @@ func (a *accounts) movement(r *pb.CashRequest, typ record.Type) (func(int64, *co
 	case r.Instrument != "":
 		sym, terms, bad := a.termsOf(r.Instrument)
 		if bad != nil {
-			return nil, refusal(bad.why, bad.message)
+			return nil, statusOf(bad.why, bad.message)
 		}
 		if terms.Paired() {
 			return nil, invalid("instrument", "%s exchanges %s, which has one balance for all instruments; set asset to %[2]s and money to the amount", r.Instrument, terms.Base.Name)
@@ -123,9 +123,9 @@ func (a *accounts) assetMovement(r *pb.CashRequest, typ record.Type) (func(int64
 	asset := a.assetOf(r.Asset)
 	switch {
 	case asset == nil && a.closed():
-		return nil, refusal(risk.Unavailable, "")
+		return nil, statusOf(risk.Unavailable, "")
 	case asset == nil:
-		return nil, refusal(risk.NotAnAsset, "asset: "+r.Asset)
+		return nil, statusOf(risk.NotAnAsset, "asset: "+r.Asset)
 	}
 	amount, err := a.amountOf(r, asset.Format, asset.Parse)
 	return func(now int64, e *core.Exchange) core.Receipt {
@@ -196,7 +196,7 @@ func (a *accounts) answer(id uint64, asset string, res core.Receipt, view core.A
 			who += fmt.Sprintf(" has %s available", a.available(&now, asset))
 		}
 	}
-	if err := refusal(res.Reason, who); err != nil {
+	if err := statusOf(res.Reason, who); err != nil {
 		return nil, err
 	}
 	out := a.account(&view)
@@ -260,13 +260,13 @@ type control struct {
 func (c *control) Halt(_ context.Context, r *pb.HaltRequest) (*pb.HaltResponse, error) {
 	sym, _, bad := c.termsOf(r.Instrument)
 	if bad != nil {
-		return nil, refusal(bad.why, bad.message)
+		return nil, statusOf(bad.why, bad.message)
 	}
 	act := c.x.Router().Resume
 	if r.Halt {
 		act = c.x.Router().Halt
 	}
-	if err := refusal(act(sym).Reason, "instrument: "+r.Instrument); err != nil {
+	if err := statusOf(act(sym).Reason, "instrument: "+r.Instrument); err != nil {
 		return nil, err
 	}
 	return &pb.HaltResponse{}, nil
@@ -278,17 +278,17 @@ func (c *control) Settle(_ context.Context, r *pb.SettleRequest) (*pb.SettleResp
 		field := fmt.Sprintf("prices[%q]", name)
 		price, bad := c.settlementPrice(r.Day, name, r.Prices[name])
 		if bad != nil {
-			return nil, refusal(bad.why, field+": "+bad.message)
+			return nil, statusOf(bad.why, field+": "+bad.message)
 		}
 		prices = append(prices, price)
 	}
 	if !r.Unusual {
 		if typo := typos.Find(r.Day, c.x.Router().Day(), c.x.Config().Instruments.Calendars, c.x.Router().Instruments(), prices); typo != nil {
-			return nil, refusal(risk.BadPrices, typo.Error()+"; if it is right, set unusual")
+			return nil, statusOf(risk.BadPrices, typo.Error()+"; if it is right, set unusual")
 		}
 	}
 	res := c.x.Router().Settle(r.Day, prices)
-	if err := refusal(res.Reason, res.Detail); err != nil {
+	if err := statusOf(res.Reason, res.Detail); err != nil {
 		return nil, err
 	}
 	out := &pb.SettleResponse{CloseOut: res.CloseOut, OrdersCanceled: uint64(res.OrdersCanceled), UpdatesLate: uint64(res.UpdatesLate)}
@@ -321,7 +321,7 @@ func (c *control) settlementPrice(day uint32, name, text string) (p core.Settlem
 func (c *control) Role(context.Context, *pb.RoleRequest) (*pb.RoleResponse, error) {
 	now := c.x.Load()
 	if now == nil {
-		return nil, refusal(risk.Unavailable, "")
+		return nil, statusOf(risk.Unavailable, "")
 	}
 	stats := now.backend.Stats()
 	out := &pb.RoleResponse{
@@ -339,7 +339,7 @@ func (c *control) Role(context.Context, *pb.RoleRequest) (*pb.RoleResponse, erro
 func (c *control) State(context.Context, *pb.StateRequest) (*pb.StateResponse, error) {
 	state, err := c.x.State()
 	if err != nil {
-		return nil, refusal(risk.Unavailable, "")
+		return nil, statusOf(risk.Unavailable, "")
 	}
 	stats := c.x.Stats()
 	return &pb.StateResponse{

@@ -115,7 +115,7 @@ func answerQuery[T any](s *Server, current bool, query func() (T, error)) (T, er
 	out, err := query()
 	if current && (!before.active || s.x.Load() != before || !before.backend.Router().Takes()) {
 		var none T
-		return none, refusal(risk.Unavailable, "")
+		return none, statusOf(risk.Unavailable, "")
 	}
 	return out, err
 }

@@ -16,7 +16,7 @@ import (
 func (m *marketData) Executions(r *pb.ExecutionsRequest, stream grpc.ServerStreamingServer[pb.Execution]) error {
 	if r.Instrument != "" {
 		if _, _, bad := m.termsOf(r.Instrument); bad != nil {
-			return refusal(bad.why, bad.message)
+			return statusOf(bad.why, bad.message)
 		}
 	}
 	if r.Account != 0 {

@@ -224,7 +224,7 @@ func (e *orderEntry) Cancel(ctx context.Context, r *pb.CancelRequest) (*pb.Order
 func (e *orderEntry) CancelAll(ctx context.Context, r *pb.CancelAllRequest) (*pb.CancelAllResponse, error) {
 	if who := callerOf(ctx); who.trader {
 		if bad := e.checkRate(who, r.Account, true); bad != nil {
-			return nil, statusOf(codes.ResourceExhausted, bad.why.String(), bad.message)
+			return nil, newStatus(codes.ResourceExhausted, bad.why.String(), bad.message)
 		}
 	}
 	return e.cancelAll(ctx, r)
@@ -245,7 +245,7 @@ func (e *orderEntry) cancelAll(ctx context.Context, r *pb.CancelAllRequest) (*pb
 		out.Canceled += uint64(n)
 		if why != risk.OK && (why != risk.UnknownInstrument || r.Instrument != "") { // it may have been delisted meanwhile
 			e.metrics.Called("cancel_all", why.String(), time.Since(began))
-			return nil, refusal(why, fmt.Sprintf("%d orders were cancelled", out.Canceled))
+			return nil, statusOf(why, fmt.Sprintf("%d orders were cancelled", out.Canceled))
 		}
 	}
 	e.metrics.CanceledAll("cancel_all", time.Since(began))

@@ -60,12 +60,12 @@ func (s *Server) forward(ctx context.Context, method string, in, out proto.Messa
 		case err != nil && reached.Addr != nil && !isUnavailable(err) && !interrupted(err):
 			return err
 		case err != nil && reached.Addr != nil && !isUnavailable(err) && !idempotent[method] && !queries[method]:
-			return refusal(risk.Uncertain, "") // it may have been executed
+			return statusOf(risk.Uncertain, "") // it may have been executed
 		case here():
 			return nil
 		}
 		if !pause(ctx) {
-			return refusal(risk.Unavailable, fmt.Sprintf("waited %v", forwardWaitMax))
+			return statusOf(risk.Unavailable, fmt.Sprintf("waited %v", forwardWaitMax))
 		}
 	}
 }
@@ -166,7 +166,7 @@ func (s *Server) forwardStream(stream grpc.ServerStream, method string) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil && stream.Context().Err() == nil && ctx.Err() != nil:
-			return refusal(risk.Unavailable, "another exchange has taken over: subscribe again")
+			return statusOf(risk.Unavailable, "another exchange has taken over: subscribe again")
 		case err != nil:
 			return err
 		}

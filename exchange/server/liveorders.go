@@ -85,11 +85,11 @@ func (e *orderEntry) orderStatus(r *pb.OrderStatusRequest) (*pb.OrderStatusRespo
 	}
 	id, _, bad := clientID(r.ClientOrderId, r.ClientOrderText)
 	if bad != nil {
-		return nil, refusal(bad.why, bad.message)
+		return nil, statusOf(bad.why, bad.message)
 	}
 	answer, ok := router.Answer(r.Account, id)
 	if !ok {
-		return nil, statusOf(codes.NotFound, risk.UnknownOrder.String(), fmt.Sprintf(
+		return nil, newStatus(codes.NotFound, risk.UnknownOrder.String(), fmt.Sprintf(
 			"client_order_id: no accepted request of account %d had %d among the last %d: it did not arrive, was refused or was lost; send it again with resend",
 			r.Account, id, answers.Kept))
 	}
@@ -108,13 +108,13 @@ func (s *Server) symbols(name string) ([]record.Symbol, error) {
 	if name != "" {
 		sym, _, bad := s.termsOf(name)
 		if bad != nil {
-			return nil, refusal(bad.why, bad.message)
+			return nil, statusOf(bad.why, bad.message)
 		}
 		return []record.Symbol{sym}, nil
 	}
 	views := s.x.Router().Instruments()
 	if views == nil {
-		return nil, refusal(risk.Unavailable, "")
+		return nil, statusOf(risk.Unavailable, "")
 	}
 	symbols := make([]record.Symbol, 0, len(views))
 	for i := range views {
@@ -127,9 +127,9 @@ func (s *Server) symbols(name string) ([]record.Symbol, error) {
 // is closed.
 func (s *Server) unknownAccount(id uint64) error {
 	if s.closed() {
-		return refusal(risk.Unavailable, "")
+		return statusOf(risk.Unavailable, "")
 	}
-	return refusal(risk.UnknownAccount, fmt.Sprintf("account: %d", id))
+	return statusOf(risk.UnknownAccount, fmt.Sprintf("account: %d", id))
 }
 
 func liveOrder(sym record.Symbol, tick *order.Instrument, seq uint64, o *order.Stop) *pb.LiveOrder {

@@ -40,7 +40,7 @@ func (m *marketData) Instruments(_ context.Context, r *pb.InstrumentsRequest) (*
 func (m *marketData) instruments() (*pb.InstrumentsResponse, error) {
 	views := m.x.Router().Instruments()
 	if views == nil {
-		return nil, refusal(risk.Unavailable, "")
+		return nil, statusOf(risk.Unavailable, "")
 	}
 	set := m.money()
 	out := &pb.InstrumentsResponse{Currency: set.Currency}
@@ -81,7 +81,7 @@ func (m *marketData) instruments() (*pb.InstrumentsResponse, error) {
 func (m *marketData) bookOf(r *pb.BookRequest) (sym record.Symbol, depth int, tick *order.Instrument, err error) {
 	sym, tick, bad := m.termsOf(r.Instrument)
 	if bad != nil {
-		return sym, 0, nil, refusal(bad.why, bad.message)
+		return sym, 0, nil, statusOf(bad.why, bad.message)
 	}
 	if r.NumbersOnly {
 		tick = nil
@@ -111,7 +111,7 @@ func (m *marketData) Book(_ context.Context, r *pb.BookRequest) (*pb.BookSnapsho
 func (m *marketData) view(sym record.Symbol, depth int) (core.BookView, error) {
 	view, ok := m.x.Router().Book(sym, depth)
 	if !ok {
-		return view, refusal(risk.Unavailable, "")
+		return view, statusOf(risk.Unavailable, "")
 	}
 	return view, nil
 }
@@ -144,7 +144,7 @@ func levels(in []matching.Level, tick *order.Instrument) []*pb.Level {
 func (s *Server) subscribe(topics gateway.Topics) (*gateway.Subscription, func(), error) {
 	if s.subscribers.Add(1) > int64(s.options.SubscribersMax) {
 		s.subscribers.Add(-1)
-		return nil, nil, statusOf(codes.ResourceExhausted, risk.Overloaded.String(), "too many Books and Executions streams; try again later")
+		return nil, nil, newStatus(codes.ResourceExhausted, risk.Overloaded.String(), "too many Books and Executions streams; try again later")
 	}
 	sub := s.x.Fanout().Subscribe(topics, s.options.SubscriberEventsMax)
 	return sub, func() {
@@ -228,5 +228,5 @@ func streamEnd(stream context.Context) error {
 	if err := stream.Err(); err != nil {
 		return status.FromContextError(err).Err()
 	}
-	return refusal(risk.Unavailable, "")
+	return statusOf(risk.Unavailable, "")
 }

@@ -70,7 +70,7 @@ func (s *Server) notYours(ctx context.Context, account uint64) error {
 	if s.owns(callerOf(ctx), account) {
 		return nil
 	}
-	return refusal(risk.NotYourAccount, "")
+	return statusOf(risk.NotYourAccount, "")
 }
 
 // own clears the fields of a drop copy event that belong to other participants. It returns false if nothing is left.

@@ -85,7 +85,7 @@ func (s *Server) checkQueryRate(who caller) error {
 	}
 	of, _ := record.MakeSymbol(who.participant)
 	if p := (*rateLimits)[of]; p != nil && !p.queries.Allow() {
-		return refusal(risk.TooManyRequests, fmt.Sprintf("%s may send %d queries a second", of, uint64(p.requests)*queriesPerOrder))
+		return statusOf(risk.TooManyRequests, fmt.Sprintf("%s may send %d queries a second", of, uint64(p.requests)*queriesPerOrder))
 	}
 	return nil
 }

@@ -31,8 +31,8 @@ var grpcCodes = map[risk.Reason]codes.Code{
 	risk.Uncertain:            codes.Unknown,
 }
 
-// refusal returns the status of a refused request, nil for risk.OK.
-func refusal(why risk.Reason, detail string) error {
+// statusOf returns the status of a refused request, nil for risk.OK.
+func statusOf(why risk.Reason, detail string) error {
 	if why == risk.OK {
 		return nil
 	}
@@ -44,14 +44,14 @@ func refusal(why risk.Reason, detail string) error {
 	if detail != "" {
 		message = detail + ": " + message
 	}
-	return statusOf(code, why.String(), message)
+	return newStatus(code, why.String(), message)
 }
 
 func invalid(field, format string, args ...any) error {
-	return statusOf(codes.InvalidArgument, risk.Malformed.String(), field+": "+fmt.Sprintf(format, args...))
+	return newStatus(codes.InvalidArgument, risk.Malformed.String(), field+": "+fmt.Sprintf(format, args...))
 }
 
-func statusOf(code codes.Code, reason, message string) error {
+func newStatus(code codes.Code, reason, message string) error {
 	st := status.New(code, reason+": "+message)
 	if detailed, err := st.WithDetails(&pb.ErrorDetail{Reason: reason, Message: message}); err == nil {
 		st = detailed

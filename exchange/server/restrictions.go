@@ -32,7 +32,7 @@ func (s *restrictions) SetTrading(ctx context.Context, r *pb.SetTradingRequest) 
 	trading, now := record.Trading(r.Trading-pb.Trading_TRADING_ALLOWED), record.ParticipantState{}
 	if who.trader && trading != record.Stopped { // the kill switch is never rate-limited
 		if bad := s.checkRate(who, r.Account, false); bad != nil {
-			return nil, statusOf(codes.ResourceExhausted, bad.why.String(), bad.message)
+			return nil, newStatus(codes.ResourceExhausted, bad.why.String(), bad.message)
 		}
 	}
 	res, canceled := s.x.Router().Restrict(name, r.Account, func(state *record.ParticipantState) {
@@ -45,13 +45,13 @@ func (s *restrictions) SetTrading(ctx context.Context, r *pb.SetTradingRequest) 
 	})
 	switch {
 	case res.Reason == risk.BacklogFull && res.GlobalSeq > 0:
-		return nil, refusal(res.Reason, fmt.Sprintf("the restriction is in force, but only %d orders are cancelled so far; the rest will be cancelled before anything trades", canceled))
+		return nil, statusOf(res.Reason, fmt.Sprintf("the restriction is in force, but only %d orders are cancelled so far; the rest will be cancelled before anything trades", canceled))
 	case res.Reason != risk.OK && res.GlobalSeq > 0 && r.Account != 0:
-		return nil, refusal(res.Reason, fmt.Sprintf("account %d is updated, but its participant is stopped, which takes precedence", r.Account))
+		return nil, statusOf(res.Reason, fmt.Sprintf("account %d is updated, but its participant is stopped, which takes precedence", r.Account))
 	case res.Reason != risk.OK:
-		return nil, refusal(res.Reason, "")
+		return nil, statusOf(res.Reason, "")
 	case who.trader && trading < now.Operator:
-		return nil, refusal(risk.StoppedByOperator, "")
+		return nil, statusOf(risk.StoppedByOperator, "")
 	}
 	return &pb.SetTradingResponse{Restriction: s.restriction(&now), Canceled: uint64(canceled), Durable: s.stored(ctx, res.GlobalSeq)}, nil
 }
@@ -65,12 +65,12 @@ func (s *restrictions) subject(who caller, participant string, account uint64) (
 	case participant != "" && account != 0:
 		return name, invalid("participant, account", "both are set; set one")
 	case account != 0 && !s.owns(who, account), participant != "" && who.trader && who.participant != participant:
-		return name, refusal(risk.NotYourAccount, "")
+		return name, statusOf(risk.NotYourAccount, "")
 	case account != 0:
 		return name, nil
 	}
 	if name, err = record.MakeSymbol(participant); err != nil {
-		return name, refusal(risk.UnknownParticipant, "participant: "+participant)
+		return name, statusOf(risk.UnknownParticipant, "participant: "+participant)
 	}
 	return name, nil
 }
@@ -80,14 +80,14 @@ const storedMax = time.Second
 
 // stored reports whether a record becomes durable within storedMax. It returns false at once if too many requests are
 // waiting.
-func (s *Server) stored(ctx context.Context, global uint64) bool {
+func (s *Server) stored(ctx context.Context, globalSeq uint64) bool {
 	if !s.reserveWait() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, storedMax)
 	defer cancel()
 	stored := make(chan error, 1)
-	s.x.OnDurable(global, func(err error) {
+	s.x.OnDurable(globalSeq, func(err error) {
 		s.durableWaits.Add(-1)
 		stored <- err
 	})
@@ -134,7 +134,7 @@ func (s *restrictions) SetLimits(ctx context.Context, r *pb.SetLimitsRequest) (*
 	})
 	s.x.Load().loadRateLimits() // even if the outcome is uncertain
 	if res.Reason != risk.OK {
-		return nil, refusal(res.Reason, "")
+		return nil, statusOf(res.Reason, "")
 	}
 	return &pb.SetLimitsResponse{Restriction: s.restriction(&now), Durable: s.stored(ctx, res.GlobalSeq)}, nil
 }

@@ -38,7 +38,7 @@ import (
 type Backend interface {
 	Router() *router.Router
 	Fanout() *gateway.Fanout
-	OnDurable(global uint64, done func(error))
+	OnDurable(globalSeq uint64, done func(error))
 	State() (core.State, error)
 	Stats() exchange.Stats
 	Config() exchange.Config
@@ -223,11 +223,11 @@ func (s *Server) admit(method string) error {
 	}
 	switch t := s.x.Load(); {
 	case t == nil:
-		return refusal(risk.Unavailable, "")
+		return statusOf(risk.Unavailable, "")
 	case t.active || queries[method] || service == pb.OrderEntry_ServiceDesc.ServiceName && s.options.Partner != nil:
 		return nil
 	}
-	return refusal(risk.Unavailable, "this exchange stands by")
+	return statusOf(risk.Unavailable, "this exchange stands by")
 }
 
 func (s *Server) admitUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {

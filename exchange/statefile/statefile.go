@@ -123,11 +123,11 @@ func (s *State) Compare(b *rebuild.Rebuilder) error {
 	return nil
 }
 
-// Reached returns an error if a replay that ended at global did not reach the known state.
-func (s *State) Reached(global uint64) error {
-	if global >= s.GlobalSeq {
+// Reached returns an error if a replay that ended at globalSeq did not reach the known state.
+func (s *State) Reached(globalSeq uint64) error {
+	if globalSeq >= s.GlobalSeq {
 		return nil
 	}
 	return fmt.Errorf("%w: %s knows the state after record %d, but the records end with %d: %d are lost; "+
-		"if that is so and must be accepted, remove the file", ErrDiffers, s.path, s.GlobalSeq, global, s.GlobalSeq-global)
+		"if that is so and must be accepted, remove the file", ErrDiffers, s.path, s.GlobalSeq, globalSeq, s.GlobalSeq-globalSeq)
 }

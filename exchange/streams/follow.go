@@ -71,7 +71,7 @@ func (f *Follower) Through() uint64 { return f.through }
 
 // Missing returns the global sequence number of a record that is missing although later
 // ones are stored, and since when; 0 for none.
-func (f *Follower) Missing() (global uint64, since time.Time) { return f.missing, f.missingSince }
+func (f *Follower) Missing() (globalSeq uint64, since time.Time) { return f.missing, f.missingSince }
 
 // Lost reports whether, at the last Read, a stream was shorter than before, as after a restore. An exchange that still
 // has the records redelivers them.

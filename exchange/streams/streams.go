@@ -306,18 +306,18 @@ func (e *End) seqFrom(ctx context.Context, c *client.Client, first uint64, answe
 	low, high := e.Trimmed+1, e.Seq // the result is in low … high
 	for low < high {
 		middle := low + (high-low)/2
-		global := uint64(0)
+		globalSeq := uint64(0)
 		err := c.Scan(ctx, e.Symbol, client.Range{FromSeq: middle, ToSeq: middle}, e.From, func(rs []record.Record) error {
-			global = rs[0].GlobalSeq
+			globalSeq = rs[0].GlobalSeq
 			answered()
 			return nil
 		})
 		switch {
 		case err != nil:
 			return 0, err
-		case global == 0:
+		case globalSeq == 0:
 			return 0, fmt.Errorf("the shard of %s ends with seq %d and lacks seq %d: %w: restore the shard's data", e.Symbol, e.Seq, middle, rebuild.ErrGap)
-		case global < first:
+		case globalSeq < first:
 			low = middle + 1
 		default:
 			high = middle

@@ -28,16 +28,16 @@ func taken(t *testing.T, rs ...record.Record) (out []int) {
 	return out
 }
 
-func plain(global uint64, last bool) record.Record {
-	r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeTradeExecuted, GlobalSeq: global}}
+func plain(globalSeq uint64, last bool) record.Record {
+	r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeTradeExecuted, GlobalSeq: globalSeq}}
 	if last {
 		r.Flags = record.FlagLast
 	}
 	return r
 }
 
-func cut(global, from, to uint64, last bool) record.Record {
-	r := plain(global, last)
+func cut(globalSeq, from, to uint64, last bool) record.Record {
+	r := plain(globalSeq, last)
 	r.Type = record.TypeHistoryCut
 	r.HistoryCut().From, r.HistoryCut().To = from, to
 	return r

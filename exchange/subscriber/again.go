@@ -28,8 +28,8 @@ type Known struct {
 }
 
 // NewKnown returns a Known for streams that ended at lastSeqs at a global sequence number.
-func NewKnown(global uint64, lastSeqs map[record.Symbol]uint64) Known {
-	k := Known{GlobalSeq: global, LastSeqs: make(map[string]uint64, len(lastSeqs))}
+func NewKnown(globalSeq uint64, lastSeqs map[record.Symbol]uint64) Known {
+	k := Known{GlobalSeq: globalSeq, LastSeqs: make(map[string]uint64, len(lastSeqs))}
 	for sym, seq := range lastSeqs {
 		k.LastSeqs[sym.String()] = seq
 	}
@@ -107,8 +107,8 @@ func waiting(r *outbox.Reader, held map[record.Symbol]client.OpenResult, acked, 
 			wanted++
 		}
 	}
-	for global := r.Cursor() + 1; wanted > 0; global++ {
-		own, ok := r.At(global)
+	for globalSeq := r.Cursor() + 1; wanted > 0; globalSeq++ {
+		own, ok := r.At(globalSeq)
 		if !ok {
 			return
 		}

@@ -8,7 +8,7 @@
 // After any error the sender ends its session: it drops all batches and goes back to its
 // cursor. It reopens each stream with the next epoch when it reads that stream's next record,
 // and skips the records that the shard already has. The upper 32 bits of an epoch are the
-// exchange's incarnation, the lower 32 the session.
+// exchange's incarnation, the next 16 the tenure (see below), and the lowest 16 count its sessions.
 //
 // The cursor is the global sequence number up to which every record of the shard is durable on
 // a quorum. Memory is bounded by (instruments + window) × batch size; while a shard is down,
@@ -21,12 +21,12 @@
 // Three rules decide who may write:
 //
 //   - The exchange fences. At its start it opens all streams with an incarnation above
-//     all earlier ones. Only then does it write a Grant: the incarnation, and the opening of
+//     all earlier ones. Only then does it write a Grant: the incarnation, and the open count of
 //     the outbox for which the grant holds. A Process never takes an incarnation by
 //     itself. Otherwise the Process of an exchange that was replaced could take the
 //     streams back.
-//   - Each sender takes a tenure of the incarnation before it delivers. The upper 16 bits of
-//     a session's number are the tenure. The sender opens all streams of its shard in a tenure
+//   - Each sender takes a tenure of the incarnation before it delivers.
+//     The sender opens all streams of its shard in a tenure
 //     above the one that refuses it. The sender of an earlier Process is refused from then
 //     on and ends with ErrSuperseded. Tenures need no file.
 //   - A lock in the outbox's directory, see outbox.HoldSubscriber, keeps a second Process

@@ -10,11 +10,11 @@ import (
 // group collects one instrument's records for a batch. Each record is copied once, directly
 // into the send buffer.
 type group struct {
-	buffer      []byte // header, then room for the batch's records; nil when empty
-	count       int
-	firstSeq    uint64
-	firstGlobal uint64
-	since       time.Time // when the first record came
+	buffer         []byte // header, then room for the batch's records; nil when empty
+	count          int
+	firstSeq       uint64
+	firstGlobalSeq uint64
+	since          time.Time // when the first record came
 }
 
 // batcher holds a sender's groups and decides which are due. It uses neither the clock nor the network.
@@ -48,7 +48,7 @@ func (b *batcher) full(s *stream) bool { return s.group.count == b.size }
 func (b *batcher) add(s *stream, r *record.Record, now time.Time) {
 	g := &s.group
 	if g.count == 0 {
-		*g = group{buffer: b.takeBuffer(), firstSeq: r.Seq, firstGlobal: r.GlobalSeq, since: now}
+		*g = group{buffer: b.takeBuffer(), firstSeq: r.Seq, firstGlobalSeq: r.GlobalSeq, since: now}
 		b.order = append(b.order, s)
 	}
 	copy(g.buffer[record.BatchHeaderSize+g.count*record.Size:], r.Bytes())
@@ -106,7 +106,7 @@ func (b *batcher) clear() {
 func (b *batcher) oldest() (uint64, bool) {
 	lowest, found := uint64(0), false
 	for _, s := range b.order {
-		if g := s.group.firstGlobal; !found || g < lowest {
+		if g := s.group.firstGlobalSeq; !found || g < lowest {
 			lowest, found = g, true
 		}
 	}

@@ -29,9 +29,9 @@ const grantFormat = 1
 type Grant struct {
 	Format  int    `json:"format"` // 1
 	Cluster string `json:"cluster"`
-	// Opening is the opening of the outbox for which the grant holds: it is void as
+	// OpenCount is the outbox's when the grant was written. The grant is void as
 	// soon as a writer has opened the outbox again.
-	Opening uint64 `json:"opening"`
+	OpenCount uint64 `json:"open_count"`
 	// Incarnation is the exchange's incarnation when it opened the streams.
 	Incarnation uint64 `json:"incarnation"`
 	// Shards are the streams of each shard, by name.
@@ -40,9 +40,9 @@ type Grant struct {
 	Known Known `json:"known"`
 }
 
-// NewGrant returns the grant for an opening of an outbox.
-func NewGrant(m *client.Map, opening, incarnation uint64, known Known) *Grant {
-	return &Grant{Format: grantFormat, Cluster: m.Cluster, Opening: opening, Incarnation: incarnation, Shards: streamsOf(m), Known: known}
+// NewGrant returns the grant for an outbox with the given open count.
+func NewGrant(m *client.Map, openCount, incarnation uint64, known Known) *Grant {
+	return &Grant{Format: grantFormat, Cluster: m.Cluster, OpenCount: openCount, Incarnation: incarnation, Shards: streamsOf(m), Known: known}
 }
 
 func streamsOf(m *client.Map) map[string][]string {

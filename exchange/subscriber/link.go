@@ -31,11 +31,11 @@ type link struct {
 }
 
 type sent struct {
-	stream      *stream
-	firstSeq    uint64
-	lastSeq     uint64
-	firstGlobal uint64
-	batch       []byte
+	stream         *stream
+	firstSeq       uint64
+	lastSeq        uint64
+	firstGlobalSeq uint64
+	batch          []byte
 }
 
 type answer struct {
@@ -96,7 +96,7 @@ func (k *link) close() {
 func (k *link) oldest() (uint64, bool) {
 	lowest, found := uint64(0), false
 	for i := range k.flight {
-		if g := k.flight[i].firstGlobal; !found || g < lowest {
+		if g := k.flight[i].firstGlobalSeq; !found || g < lowest {
 			lowest, found = g, true
 		}
 	}
@@ -141,7 +141,7 @@ func (sd *sender) send(ctx context.Context, s *stream) error {
 	k := sd.link
 	k.flight = append(k.flight, sent{
 		stream: s, firstSeq: g.firstSeq, lastSeq: g.firstSeq + uint64(g.count) - 1,
-		firstGlobal: g.firstGlobal, batch: batch,
+		firstGlobalSeq: g.firstGlobalSeq, batch: batch,
 	})
 	sd.stats.inFlight.Store(int64(len(k.flight)))
 	if len(k.flight) == 1 {
@@ -219,7 +219,7 @@ func (sd *sender) answerError(err error) error {
 		return fmt.Errorf("no answer within %v: %w", sd.link.timeout, err)
 	}
 	if r := rpcerr.FromError(err); r != nil {
-		return sd.refusal(r)
+		return sd.explain(r)
 	}
 	return fmt.Errorf("append: %w", err)
 }
@@ -230,7 +230,7 @@ func (sd *sender) refused(ack client.Ack, head sent) error {
 	r := ack.Error
 	switch {
 	case r != nil && !errors.Is(r, rpcerr.ErrDuplicate):
-		return sd.refusal(r)
+		return sd.explain(r)
 	case ack.Instrument != head.stream.sym || ack.FirstSeq != head.firstSeq || ack.LastSeq < head.lastSeq:
 		return fmt.Errorf("answer for %s seq %d to %d: expected %s seq %d to %d", ack.Instrument, ack.FirstSeq, ack.LastSeq,
 			head.stream.sym, head.firstSeq, head.lastSeq)
@@ -238,7 +238,7 @@ func (sd *sender) refused(ack client.Ack, head sent) error {
 	return nil
 }
 
-func (sd *sender) refusal(r *rpcerr.Error) error {
+func (sd *sender) explain(r *rpcerr.Error) error {
 	if errors.Is(r, rpcerr.ErrFenced) && sd.superseded(r.Epoch) {
 		return fmt.Errorf("%w: shard %s: %w", ErrSuperseded, sd.shard, r)
 	}

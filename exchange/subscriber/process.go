@@ -57,7 +57,7 @@ type Process struct {
 	changes *dirwatch.Watch // of the outbox; set by Run
 	recheck time.Duration
 	hold    *outbox.Hold
-	failed  outbox.Identity // the opening of the outbox in which the senders stopped for good
+	failed  outbox.Identity // of the outbox when the senders stopped for good
 	cause   error           // valid with failed
 
 	current atomic.Pointer[Subscriber] // nil while it waits, except after all senders have stopped for good
@@ -158,7 +158,7 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 		return nil, "the machine went down since the exchange ran; its start recovers the outbox", nil
 	case p.cause != nil && id == p.failed:
 		return nil, "delivery has failed; waiting for the exchange to restart: " + p.cause.Error(), nil
-	case errors.Is(err, fs.ErrNotExist), err == nil && g.Opening != id.Opening:
+	case errors.Is(err, fs.ErrNotExist), err == nil && g.OpenCount != id.OpenCount:
 		return nil, "the exchange has not fenced earlier writers yet", nil
 	case err != nil:
 		return nil, err.Error(), nil
@@ -224,7 +224,7 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	cause := context.Cause(ctx)
 	switch {
 	case errors.Is(cause, context.Canceled): // the caller has cancelled; keep the statistics readable
-	case unknown == nil && id.Opening == grant.Opening && cause == nil:
+	case unknown == nil && id.OpenCount == grant.OpenCount && cause == nil:
 		p.failed, p.cause = id, err // every sender stopped for good; keep showing that in the metrics
 	default:
 		p.current.Store(nil)
@@ -287,11 +287,11 @@ func (p *Process) expired(grant *Grant, socket *wakeup.Socket) bool {
 	if errors.Is(err, outbox.ErrNotFound) || err == nil && !p.hold.Valid() {
 		return !socket.Wake()
 	}
-	return err == nil && id.Opening != grant.Opening
+	return err == nil && id.OpenCount != grant.OpenCount
 }
 
 // senderStopped reports why a sender has stopped for good. If the exchange's own restart has fenced it, nobody reads the
-// report, because that is for an earlier opening.
+// report, because that is for an earlier open count.
 func (p *Process) senderStopped(grant *Grant, s *Subscriber, socket *wakeup.Socket, shard string, err error, cancel context.CancelCauseFunc) {
 	log := p.config.Log.With("shard", shard, "error", err)
 	switch {
@@ -303,7 +303,7 @@ func (p *Process) senderStopped(grant *Grant, s *Subscriber, socket *wakeup.Sock
 		cancel(errNextTenure)
 		return
 	}
-	s.report(grant.Opening, err)
+	s.report(grant.OpenCount, err)
 	socket.Wake()
 	if p.expired(grant, socket) {
 		log.Info("fenced by the exchange's start")

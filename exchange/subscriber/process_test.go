@@ -100,7 +100,7 @@ func (r *rig) fence(incarnation uint64) {
 // grant lets the subscriber deliver under the incarnation.
 func (r *rig) grant(incarnation uint64) {
 	r.t.Helper()
-	if err := NewGrant(testMap(), r.writer.Opening(), incarnation, Known{}).Write(r.dir); err != nil {
+	if err := NewGrant(testMap(), r.writer.OpenCount(), incarnation, Known{}).Write(r.dir); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -131,7 +131,7 @@ func (r *rig) followRechecking(every time.Duration, onStop func(error)) *Tracker
 	return f
 }
 
-// mustHaveNoReport fails if a sender has left a report for the writer's opening.
+// mustHaveNoReport fails if a sender has left a report for the writer's open count.
 func (r *rig) mustHaveNoReport() {
 	r.t.Helper()
 	for _, name := range CursorNames(testMap()) {
@@ -139,7 +139,7 @@ func (r *rig) mustHaveNoReport() {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		if report := v.Note(r.writer.Opening()); report != nil {
+		if report := v.Note(r.writer.OpenCount()); report != nil {
 			r.t.Errorf("%s has a report: %q", name, report)
 		}
 	}
@@ -347,7 +347,7 @@ func TestAnotherMapOrClusterEndsTheProcess(t *testing.T) {
 	r := newRig(t)
 	m := testMap()
 	m.Shards[0].Instruments, m.Shards[1].Instruments = []string{"A", record.AccountStream}, []string{"B", "C", "D"} // B has moved
-	if err := NewGrant(m, r.writer.Opening(), 1, Known{}).Write(r.dir); err != nil {
+	if err := NewGrant(m, r.writer.OpenCount(), 1, Known{}).Write(r.dir); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.carry().ended(); !errors.Is(err, ErrOtherShards) || !strings.Contains(err.Error(), "shard s2 has the streams [C D], but [B C D]") {
@@ -598,7 +598,7 @@ func TestTheFirstLookEndsWhereEverythingIsKnownToBeHeld(t *testing.T) {
 		r.forget("A", 2)
 		r.fence(2)
 		held := map[record.Symbol]uint64{record.MustSymbol("A"): known, record.MustSymbol("B"): 1}
-		if err := NewGrant(testMap(), r.writer.Opening(), 2, NewKnown(r.writer.Published(), held)).Write(r.dir); err != nil {
+		if err := NewGrant(testMap(), r.writer.OpenCount(), 2, NewKnown(r.writer.Published(), held)).Write(r.dir); err != nil {
 			t.Fatal(err)
 		}
 		r.publish("B")
@@ -666,7 +666,7 @@ func TestAnOutboxThatGoesWhileItIsOpenedIsWaitedFor(t *testing.T) {
 }
 
 // A subscriber that was frozen while its exchange handed over and took over again has a stale grant. That must not stop
-// the exchange, whose new outbox has the same opening as the old one.
+// the exchange, whose new outbox has the same open count as the old one.
 func TestNoReportToTheNextOutbox(t *testing.T) {
 	r := newRig(t)
 	r.grant(1)

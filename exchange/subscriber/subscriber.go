@@ -71,10 +71,10 @@ func (s *Subscriber) connect(moved func(), grown func() <-chan struct{}) {
 
 // report leaves the first reason why a sender has stopped in all cursors, because the exchange may not follow a new
 // shard's cursor yet.
-func (s *Subscriber) report(opening uint64, err error) {
+func (s *Subscriber) report(openCount uint64, err error) {
 	s.reported.Do(func() {
 		for _, sd := range s.senders {
-			sd.reader.SetNote(opening, encodeReport(err))
+			sd.reader.SetNote(openCount, encodeReport(err))
 		}
 	})
 }

@@ -145,11 +145,11 @@ func (t *Tracker) announce(ctx context.Context) {
 
 // follow returns why delivery has stopped for good, or nil when ctx is done.
 func (t *Tracker) follow(ctx context.Context) error {
-	opening := t.config.Outbox.Opening()
+	openCount := t.config.Outbox.OpenCount()
 	for woken := false; ctx.Err() == nil; woken = t.socket.Wait(t.recheck) {
 		t.poll()
 		for _, sd := range *t.senders.Load() {
-			if report := sd.cursor.Note(opening); len(report) > 0 {
+			if report := sd.cursor.Note(openCount); len(report) > 0 {
 				return reportedError(report)
 			}
 		}
@@ -208,19 +208,19 @@ func (t *Tracker) Durable() uint64 {
 	return t.whole.load()
 }
 
-// OnDurable calls done once Durable reaches global, or with an error if it will not while
+// OnDurable calls done once Durable reaches globalSeq, or with an error if it will not while
 // this exchange runs.
-func (t *Tracker) OnDurable(global uint64, done func(error)) {
+func (t *Tracker) OnDurable(globalSeq uint64, done func(error)) {
 	t.poll()
-	t.whole.notify(global, done)
+	t.whole.notify(globalSeq, done)
 	t.hurry()
 }
 
 // WaitDurable returns when OnDurable would call, or with an error when ctx ends.
-func (t *Tracker) WaitDurable(ctx context.Context, global uint64) error {
+func (t *Tracker) WaitDurable(ctx context.Context, globalSeq uint64) error {
 	t.poll()
-	if err := t.whole.waitAnd(ctx, global, t.hurry); err != nil {
-		return fmt.Errorf("subscriber: record %d: %w", global, err)
+	if err := t.whole.waitAnd(ctx, globalSeq, t.hurry); err != nil {
+		return fmt.Errorf("subscriber: record %d: %w", globalSeq, err)
 	}
 	return nil
 }

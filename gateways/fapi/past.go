@@ -78,7 +78,7 @@ func (s *Server) recall(ctx context.Context, account uint64, o *state) *state {
 	}
 }
 
-// learn adds an order's past to what is known of it.
+// learn merges an order's stored history into its cached state.
 func (a *traders) learn(account uint64, o, was *state) *state {
 	a.mu.Lock()
 	t := a.known[account]

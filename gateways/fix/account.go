@@ -54,7 +54,7 @@ type account struct {
 	done     []uint64               // ids of finished orders, oldest first
 
 	sendMu  sync.Mutex       // taken with mu or records.mu held, and only for a moment
-	clients map[*trader]bool // guarded by telling
+	clients map[*trader]bool // guarded by sendMu
 }
 
 // takes returns the lock that is held while a record of an instrument is applied. That may wait for the instrument's
@@ -188,8 +188,8 @@ func (a *account) resting(ctx context.Context) (all []*state, err error) {
 // recallMax bounds how long a response waits for an order's fill prices.
 const recallMax = 300 * time.Millisecond
 
-// recall reads the prices of an order's fills from before it was listed. o must be the caller's own copy. With retry
-// it retries, because a report made from a record must be the same every time. It returns false if the shard does not
+// recall reads the prices of an order's fills from before it was listed. o must be the caller's own copy. If retry is
+// set, it keeps trying, because a report made from a record must be the same every time. It returns false if the shard does not
 // answer.
 func (a *account) recall(o *state, retry bool) bool {
 	if !o.Owed {
@@ -312,7 +312,7 @@ func (a *account) take(in *instrument, id uint64, r *record.Record, name names.N
 	a.sendReport(in, r, o.Report(e))
 }
 
-// late reports a record that an order reflects already.
+// late sends the report for a record that is already part of the order's state.
 func (a *account) late(in *instrument, id uint64, r *record.Record, name names.Name) {
 	was := &state{In: in}
 	if r.Type != record.TypeOrderInsert {

@@ -15,7 +15,7 @@ func newMetrics(s *Server) metrics {
 	m := metrics{refused: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "countinghouse_gateway_fix_refused_total", Help: "FIX clients that were turned away or logged out, and messages beyond the rate, by reason.",
 	}, []string{"reason"})}
-	for _, reason := range append([]string{"flood"}, session.Refusals...) {
+	for _, reason := range append([]string{"flood"}, session.RejectReasons...) {
 		m.refused.WithLabelValues(reason)
 	}
 	m.all = []prometheus.Collector{

@@ -94,7 +94,7 @@ func (k kind) String() string { return [...]string{"calls", "streams", "pages"}[
 const clientsKept = 4096
 
 // enter lets a client's request in, or says why not. The caller must call leave.
-func (m *clients) enter(name string, as kind) (leave func(), refusal string) {
+func (m *clients) enter(name string, as kind) (leave func(), reason string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c := m.known[name]

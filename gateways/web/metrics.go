@@ -15,8 +15,8 @@ type metrics struct {
 	seconds  prometheus.Histogram
 }
 
-// refusals are the reasons for which a gateway turns clients away.
-var refusals = []string{"body", "certificate", "connection", "flood", "origin", "watchers"}
+// rejectReasons are the reasons for which a gateway turns clients away.
+var rejectReasons = []string{"body", "certificate", "connection", "flood", "origin", "watchers"}
 
 func newMetrics(s *Server) metrics {
 	m := metrics{
@@ -31,7 +31,7 @@ func newMetrics(s *Server) metrics {
 			Name: "countinghouse_gateway_call_seconds", Help: "Duration of unary calls, including the time in the exchange.", Buckets: prometheus.ExponentialBuckets(0.0001, 2, 18),
 		}),
 	}
-	for _, reason := range refusals {
+	for _, reason := range rejectReasons {
 		m.refused.WithLabelValues(reason)
 	}
 	m.registry.MustRegister(m.requests, m.refused, m.seconds,

@@ -199,12 +199,12 @@ func (a *auditor) count(s Stream, first, last uint64, rs []record.Record) {
 	}
 }
 
-func (a *auditor) mark(global uint64) {
-	if global == 0 || global > a.last {
+func (a *auditor) mark(globalSeq uint64) {
+	if globalSeq == 0 || globalSeq > a.last {
 		a.result.Beyond++
 		return
 	}
-	word, bit := &a.seen[global/64], uint64(1)<<(global%64)
+	word, bit := &a.seen[globalSeq/64], uint64(1)<<(globalSeq%64)
 	if *word&bit != 0 {
 		a.result.Duplicated++
 	}

@@ -184,18 +184,18 @@ func TestVoidedIsCountedOnce(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		last := 1 + rng.Uint64N(300)
 		a := &auditor{seen: make([]uint64, last/64+1), last: last, cuts: map[cut]bool{}}
-		for global := uint64(1); global <= last; global++ {
-			a.seen[global/64] |= rng.Uint64N(2) << (global % 64)
+		for globalSeq := uint64(1); globalSeq <= last; globalSeq++ {
+			a.seen[globalSeq/64] |= rng.Uint64N(2) << (globalSeq % 64)
 		}
 		for range rng.IntN(5) {
 			first := 1 + rng.Uint64N(last+10)
 			a.cuts[cut{first, first + rng.Uint64N(100)}] = true
 		}
 		want := uint64(0)
-		for global := uint64(1); global <= last; global++ {
+		for globalSeq := uint64(1); globalSeq <= last; globalSeq++ {
 			for c := range a.cuts {
-				if c.first <= global && global <= c.last {
-					want += 1 - a.seen[global/64]>>(global%64)&1
+				if c.first <= globalSeq && globalSeq <= c.last {
+					want += 1 - a.seen[globalSeq/64]>>(globalSeq%64)&1
 					break
 				}
 			}

@@ -87,9 +87,9 @@ func checkOnce(t testing.TB, l *warehouse.Lake, last int, what string) {
 			}
 		}
 	}
-	for global, n := range times[1:] {
+	for globalSeq, n := range times[1:] {
 		if n != 1 {
-			t.Errorf("%s: record %d is there %d times", what, global+1, n)
+			t.Errorf("%s: record %d is there %d times", what, globalSeq+1, n)
 		}
 	}
 }

@@ -175,9 +175,9 @@ func (c *Contents) Cut(ctx context.Context, at Point) (Cut, error) {
 // time. Cut.GlobalSeq is 0 if there is none.
 func (c *Contents) cutIn(ctx context.Context, group []file, through uint64, by int64) (cut Cut, err error) {
 	stream := ""
-	take := func(global uint64, instrument string, time int64) {
-		if global > cut.GlobalSeq && global <= through && (by == 0 || time <= by) {
-			cut.GlobalSeq, cut.Time, stream = global, time, instrument
+	take := func(globalSeq uint64, instrument string, time int64) {
+		if globalSeq > cut.GlobalSeq && globalSeq <= through && (by == 0 || time <= by) {
+			cut.GlobalSeq, cut.Time, stream = globalSeq, time, instrument
 		}
 	}
 	for _, f := range group {

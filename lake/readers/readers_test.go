@@ -45,8 +45,8 @@ type found map[string]readers
 // expected computes the same sums from the records.
 func expected(records []record.Record) found {
 	type total struct {
-		rows, global, volume int64
-		price                *big.Rat
+		rows, globalSeq, volume int64
+		price                   *big.Rat
 	}
 	tick := make(map[record.Symbol]*big.Rat)
 	totals := make(map[*tables.Table]*total)
@@ -58,7 +58,7 @@ func expected(records []record.Record) found {
 		}
 		t := totals[of]
 		t.rows++
-		t.global += int64(r.GlobalSeq)
+		t.globalSeq += int64(r.GlobalSeq)
 		switch r.Type {
 		case record.TypeInstrumentListed:
 			terms := r.InstrumentListed()
@@ -73,7 +73,7 @@ func expected(records []record.Record) found {
 	want := make(found)
 	for of, t := range totals {
 		both := readers{}
-		both.Icebird = sums{Rows: int(t.rows), GlobalSeq: strconv.FormatInt(t.global, 10)}
+		both.Icebird = sums{Rows: int(t.rows), GlobalSeq: strconv.FormatInt(t.globalSeq, 10)}
 		if of == tables.Trades {
 			both.Icebird.Volume = strconv.FormatInt(t.volume, 10)
 		}

@@ -112,8 +112,8 @@ func (h *Handler) namespace(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func completeUpTo(global uint64) map[string]string {
-	return map[string]string{completeProperty: strconv.FormatUint(global, 10)}
+func completeUpTo(globalSeq uint64) map[string]string {
+	return map[string]string{completeProperty: strconv.FormatUint(globalSeq, 10)}
 }
 
 func (h *Handler) namespaceExists(w http.ResponseWriter, r *http.Request) error {

@@ -298,14 +298,14 @@ func TestDamagedLake(t *testing.T) {
 		if len(stored(t, shards.Client)) > 0 && name != "changed" {
 			t.Errorf("%s: records were stored although it could be known before", name)
 		}
-		byGlobal := stored(t, shards.Client)
+		byGlobalSeq := stored(t, shards.Client)
 		for _, r := range records {
-			if got, ok := byGlobal[r.GlobalSeq]; ok && got != r {
+			if got, ok := byGlobalSeq[r.GlobalSeq]; ok && got != r {
 				t.Fatalf("%s: record %d is false", name, r.GlobalSeq)
 			}
 		}
-		if _, err := exchange.Rebuild(t.Context(), shards.Client, exchange.RebuildOptions{}); err == nil && len(byGlobal) > 0 {
-			t.Errorf("%s: an exchange starts on %d of %d records", name, len(byGlobal), len(records))
+		if _, err := exchange.Rebuild(t.Context(), shards.Client, exchange.RebuildOptions{}); err == nil && len(byGlobalSeq) > 0 {
+			t.Errorf("%s: an exchange starts on %d of %d records", name, len(byGlobalSeq), len(records))
 		}
 		fresh := laketest.StartShards(t, 1)
 		cut, err := run(t, l, fresh.Client, readback.Point{GlobalSeq: damaged.Before})

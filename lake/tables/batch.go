@@ -111,7 +111,7 @@ func (b *Batch) Has(t *Table) bool {
 func (b *Batch) Groups(t *Table, after uint64, scale func(record.Symbol) (Scale, error)) ([]Group, error) {
 	var out []Group
 	for sym, r := range b.rows[t] {
-		first, _ := slices.BinarySearchFunc(r.records, after+1, func(r *record.Record, global uint64) int { return cmp.Compare(r.GlobalSeq, global) })
+		first, _ := slices.BinarySearchFunc(r.records, after+1, func(r *record.Record, globalSeq uint64) int { return cmp.Compare(r.GlobalSeq, globalSeq) })
 		if first == len(r.records) {
 			continue
 		}

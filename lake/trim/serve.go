@@ -42,15 +42,15 @@ func NewServer(l *warehouse.Lake, tls *identity.Source) *grpc.Server {
 
 // Checkpoint sends the newest intact checkpoint, if it is newer than the caller's.
 func (c *checkpoints) Checkpoint(r *pb.CheckpointRequest, to grpc.ServerStreamingServer[pb.CheckpointPart]) error {
-	globals, err := c.lake.Checkpoints(to.Context())
+	globalSeqs, err := c.lake.Checkpoints(to.Context())
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())
 	}
-	for _, global := range globals {
-		if global <= r.After {
+	for _, globalSeq := range globalSeqs {
+		if globalSeq <= r.After {
 			return nil
 		}
-		content, err := c.lake.Get(to.Context(), c.lake.CheckpointPath(global))
+		content, err := c.lake.Get(to.Context(), c.lake.CheckpointPath(globalSeq))
 		if err == nil {
 			_, _, err = checkpoint.Read(bytes.NewReader(content))
 		}

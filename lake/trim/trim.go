@@ -190,12 +190,12 @@ func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
 // base returns a rebuilder that starts from the newest checkpoint up to which all shards are trimmed, or from the
 // beginning.
 func (t *Trimmer) base(ctx context.Context, held map[record.Symbol]*stream) (*rebuild.Rebuilder, error) {
-	globals, err := t.Lake.Checkpoints(ctx)
+	globalSeqs, err := t.Lake.Checkpoints(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, global := range globals {
-		s, err := t.load(ctx, global)
+	for _, globalSeq := range globalSeqs {
+		s, err := t.load(ctx, globalSeq)
 		if errors.Is(err, record.ErrCorrupt) {
 			t.Log.Warn("skipping a damaged checkpoint", "error", err)
 			continue
@@ -214,8 +214,8 @@ func (t *Trimmer) base(ctx context.Context, held map[record.Symbol]*stream) (*re
 	return rebuild.New(), nil
 }
 
-func (t *Trimmer) load(ctx context.Context, global uint64) (*core.Snapshot, error) {
-	path := t.Lake.CheckpointPath(global)
+func (t *Trimmer) load(ctx context.Context, globalSeq uint64) (*core.Snapshot, error) {
+	path := t.Lake.CheckpointPath(globalSeq)
 	content, err := t.Lake.Get(ctx, path)
 	if err != nil {
 		return nil, err
@@ -309,15 +309,15 @@ func (t *Trimmer) trim(ctx context.Context, held map[record.Symbol]*stream) erro
 // one, which a retry needs. Newer ones stay: rounds start over for a restored shard, but an
 // exchange still needs the checkpoint up to which the other shards are trimmed.
 func (t *Trimmer) removeOthers(ctx context.Context, begin, end uint64) error {
-	globals, err := t.Lake.Checkpoints(ctx)
+	globalSeqs, err := t.Lake.Checkpoints(ctx)
 	if err != nil {
 		return err
 	}
-	for _, global := range globals {
-		if global == begin || global >= end {
+	for _, globalSeq := range globalSeqs {
+		if globalSeq == begin || globalSeq >= end {
 			continue
 		}
-		if err := t.Lake.Remove(ctx, t.Lake.CheckpointPath(global)); err != nil {
+		if err := t.Lake.Remove(ctx, t.Lake.CheckpointPath(globalSeq)); err != nil {
 			return err
 		}
 	}

@@ -109,18 +109,18 @@ func TestOldRecordsLeave(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	globals, err := l.Checkpoints(t.Context())
-	if err != nil || len(globals) != 2 {
-		t.Fatalf("checkpoints %v, %v", globals, err)
+	globalSeqs, err := l.Checkpoints(t.Context())
+	if err != nil || len(globalSeqs) != 2 {
+		t.Fatalf("checkpoints %v, %v", globalSeqs, err)
 	}
-	want, err := l.Get(t.Context(), l.CheckpointPath(globals[0]))
+	want, err := l.Get(t.Context(), l.CheckpointPath(globalSeqs[0]))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := served(t, l, globals[0]-1); !bytes.Equal(got, want) {
+	if got := served(t, l, globalSeqs[0]-1); !bytes.Equal(got, want) {
 		t.Errorf("%d bytes are served, want %d", len(got), len(want))
 	}
-	if got := served(t, l, globals[0]); len(got) > 0 {
+	if got := served(t, l, globalSeqs[0]); len(got) > 0 {
 		t.Errorf("%d bytes are served to one who has the newest", len(got))
 	}
 }
@@ -220,11 +220,11 @@ func TestRoundsAreRepeated(t *testing.T) {
 		ended <- err
 	}()
 	for {
-		globals, err := l.Checkpoints(t.Context())
+		globalSeqs, err := l.Checkpoints(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(globals) == 2 {
+		if len(globalSeqs) == 2 {
 			break
 		}
 	}
@@ -259,12 +259,12 @@ func TestRoundsAreRepeated(t *testing.T) {
 	if err != nil || trimmedCount(t, x) != through {
 		t.Fatalf("%d of %d records were trimmed: %v", trimmedCount(t, x), through, err)
 	}
-	globals, err := l.Checkpoints(t.Context())
+	globalSeqs, err := l.Checkpoints(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, global := range globals {
-		if err := os.WriteFile(strings.TrimPrefix(l.CheckpointPath(global), "file://"), []byte("CHCHECK1"), 0o600); err != nil {
+	for _, globalSeq := range globalSeqs {
+		if err := os.WriteFile(strings.TrimPrefix(l.CheckpointPath(globalSeq), "file://"), []byte("CHCHECK1"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -295,7 +295,7 @@ func TestCheckpointStaysWhenAShardIsRestored(t *testing.T) {
 	if err != nil || through == 0 || through >= needed {
 		t.Fatal(through, err)
 	}
-	if globals, err := l.Checkpoints(t.Context()); err != nil || len(globals) == 0 || globals[0] != needed {
-		t.Errorf("checkpoints %v, %v: records up to %d were trimmed from a shard", globals, err, needed)
+	if globalSeqs, err := l.Checkpoints(t.Context()); err != nil || len(globalSeqs) == 0 || globalSeqs[0] != needed {
+		t.Errorf("checkpoints %v, %v: records up to %d were trimmed from a shard", globalSeqs, err, needed)
 	}
 }

@@ -15,8 +15,8 @@ const checkpointSuffix = ".checkpoint"
 
 // CheckpointPath returns where the lake has the exchange's checkpoint of a global sequence
 // number.
-func (l *Lake) CheckpointPath(global uint64) string {
-	return fmt.Sprintf("%s/checkpoints/%020d%s", l.root, global, checkpointSuffix)
+func (l *Lake) CheckpointPath(globalSeq uint64) string {
+	return fmt.Sprintf("%s/checkpoints/%020d%s", l.root, globalSeq, checkpointSuffix)
 }
 
 // Checkpoints returns the global sequence numbers of the lake's checkpoints, the newest
@@ -30,24 +30,24 @@ func (l *Lake) Checkpoints(ctx context.Context) ([]uint64, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the checkpoints of lake %s: %w", l.root, err)
 	}
-	var globals []uint64
+	var globalSeqs []uint64
 	for _, name := range names {
 		digits, ok := strings.CutSuffix(name, checkpointSuffix)
-		if global, err := strconv.ParseUint(digits, 10, 64); ok && err == nil {
-			globals = append(globals, global)
+		if globalSeq, err := strconv.ParseUint(digits, 10, 64); ok && err == nil {
+			globalSeqs = append(globalSeqs, globalSeq)
 		}
 	}
-	slices.SortFunc(globals, func(a, b uint64) int { return cmp.Compare(b, a) })
-	return globals, nil
+	slices.SortFunc(globalSeqs, func(a, b uint64) int { return cmp.Compare(b, a) })
+	return globalSeqs, nil
 }
 
 // PutCheckpoint writes a checkpoint atomically. It never overwrites one.
-func (l *Lake) PutCheckpoint(ctx context.Context, global uint64, content []byte) error {
+func (l *Lake) PutCheckpoint(ctx context.Context, globalSeq uint64, content []byte) error {
 	to, err := l.open(ctx)
 	if err != nil {
 		return err
 	}
-	if err := create(ctx, to, l.CheckpointPath(global), content); !errors.Is(err, fs.ErrExist) {
+	if err := create(ctx, to, l.CheckpointPath(globalSeq), content); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return nil

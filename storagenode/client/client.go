@@ -351,7 +351,7 @@ type errOnce struct{ error }
 
 func (e errOnce) Unwrap() error { return e.error }
 
-// once wraps err in errOnce, unless it is a refusal: a refused call has had no effect.
+// once wraps err in errOnce, unless it is an *rpcerr.Error: such a call has had no effect.
 func once(err error) error {
 	if err == nil || rpcerr.FromError(err) != nil {
 		return err

@@ -186,7 +186,7 @@ func (r *Replica) awaitLive(index uint64) error {
 		return err
 	}
 	applied, _ := r.machine.Applied()
-	err := fmt.Errorf("the snapshot at %d is there, and the store shows entries up to %d only: the next start adopts it", index, applied)
+	err := fmt.Errorf("snapshot %d was received, but the store has applied only up to entry %d: restart to load it", index, applied)
 	r.fatal(err)
 	return err
 }

@@ -41,7 +41,7 @@ func (r *Replica) members(ctx context.Context) ([]raft.Server, uint64, error) {
 	index := r.machine.Membership().Index
 	f := r.raft().GetConfiguration()
 	if err := f.Error(); err != nil {
-		return nil, 0, r.refusalOf(err)
+		return nil, 0, r.rpcErrorOf(err)
 	}
 	return f.Configuration().Servers, index, nil
 }

@@ -13,7 +13,7 @@ type metrics struct {
 	raftRestarts  prometheus.Counter
 	abandoned     prometheus.Counter
 	failovers     prometheus.Counter
-	refusals      *prometheus.CounterVec
+	errorsByCode  *prometheus.CounterVec
 	proposals     prometheus.Gauge
 	inFlightBytes prometheus.Gauge
 }
@@ -29,7 +29,7 @@ func newMetrics() *metrics {
 		raftRestarts: counter("raft_restarts_total", "Restarts of the Raft instance to get out of a state that it can not leave."),
 		abandoned:    counter("refused_abandoned_messages_total", "Messages of abandoned members that this member refused."),
 		failovers:    counter("fast_failovers_total", "Elections called at once because the leader's process had ended."),
-		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
+		errorsByCode: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Subsystem: "replica", Name: "refused_proposals_total", Help: "Proposals refused, by reason.",
 		}, []string{"code"}),
 		proposals:     gauge("proposals_in_flight", "Proposals that Raft has not answered."),
@@ -40,7 +40,7 @@ func newMetrics() *metrics {
 func (m *metrics) all() []prometheus.Collector {
 	return []prometheus.Collector{
 		m.raftRestarts, m.abandoned, m.failovers,
-		m.refusals, m.proposals, m.inFlightBytes,
+		m.errorsByCode, m.proposals, m.inFlightBytes,
 	}
 }
 

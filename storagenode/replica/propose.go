@@ -33,20 +33,20 @@ type Proposal struct {
 func (p *Proposal) wait() (any, error) {
 	defer p.r.machine.Forget(p.data) // in case it was not applied
 	if p.err != nil {
-		p.r.countRefusal(p.err)
+		p.r.countError(p.err)
 		return nil, p.err
 	}
 	err := p.via.await(p.future)
 	p.r.answered(p.bytes)
 	if err != nil {
-		err = p.r.refusalOf(err)
-		p.r.countRefusal(err)
+		err = p.r.rpcErrorOf(err)
+		p.r.countError(err)
 		return nil, err
 	}
 	p.r.transferStuck.Store(nil)
 	response := p.future.Response()
 	if err, ok := response.(error); ok {
-		p.r.countRefusal(err)
+		p.r.countError(err)
 		return nil, err
 	}
 	return response, nil
@@ -188,9 +188,9 @@ func (r *Replica) notLeader() *rpcerr.Error {
 	return e
 }
 
-// refusalOf turns an error of the Raft library into a refusal that tells the caller what
+// rpcErrorOf turns an error of the Raft library into an *rpcerr.Error that tells the caller what
 // to do.
-func (r *Replica) refusalOf(err error) error {
+func (r *Replica) rpcErrorOf(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipLost):
 		return r.notLeader()
@@ -220,10 +220,10 @@ func (r *Replica) noteTransferStuck() {
 	}
 }
 
-func (r *Replica) countRefusal(err error) {
+func (r *Replica) countError(err error) {
 	code := storagepb.Code_CODE_UNSPECIFIED
 	if e := rpcerr.FromError(err); e != nil {
 		code = e.Code
 	}
-	r.metrics.refusals.WithLabelValues(code.String()).Inc()
+	r.metrics.errorsByCode.WithLabelValues(code.String()).Inc()
 }

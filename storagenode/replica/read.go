@@ -133,7 +133,7 @@ func (r *Replica) verifyLead() error {
 		err := i.await(barrier)
 		r.pending.Add(-1)
 		if err != nil {
-			return r.refusalOf(err)
+			return r.rpcErrorOf(err)
 		}
 		r.check.term.Store(term)
 	}
@@ -141,7 +141,7 @@ func (r *Replica) verifyLead() error {
 	// VerifyLeader alone proves too little: it counts learners, and answers to requests that were sent before the read.
 	for began := time.Now(); r.raft().CurrentTerm() == term; {
 		if err := i.await(ra.VerifyLeader()); err != nil {
-			return r.refusalOf(err)
+			return r.rpcErrorOf(err)
 		}
 		if r.followedSince(began) {
 			return nil

@@ -599,7 +599,7 @@ func TestAStuckTransferRestartsRaft(t *testing.T) {
 	fill(t, r, 1, 5)
 	before := r.current.Load()
 	await(t, "raft is restarted", func() bool {
-		if err := r.refusalOf(raft.ErrLeadershipTransferInProgress); !errors.Is(err, rpcerr.ErrUnavailable) {
+		if err := r.rpcErrorOf(raft.ErrLeadershipTransferInProgress); !errors.Is(err, rpcerr.ErrUnavailable) {
 			t.Fatalf("got %v", err)
 		}
 		return r.current.Load() != before

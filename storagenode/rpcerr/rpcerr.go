@@ -116,7 +116,7 @@ func FromProto(p *storagepb.ErrorDetail) *Error {
 	}
 }
 
-// GRPCStatus lets grpc-go send e as a status that has the refusal as a detail.
+// GRPCStatus lets grpc-go send e as a status that has an ErrorDetail.
 func (e *Error) GRPCStatus() *status.Status {
 	code, ok := grpcCodes[e.Code]
 	if !ok {

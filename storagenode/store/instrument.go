@@ -135,7 +135,7 @@ func (in *instrument) otherEntry(v *view, format string, args ...any) error {
 func (v *view) withBatch(index uint64, b *record.Batch) *view {
 	next := *v
 	first, last := b.Ends()
-	next.index, next.lastSeq, next.lastGlobal, next.lastTime, next.lastRecord = index, last.Seq, last.GlobalSeq, last.Time, last
+	next.index, next.lastSeq, next.lastGlobalSeq, next.lastTime, next.lastRecord = index, last.Seq, last.GlobalSeq, last.Time, last
 	if v.lastSeq == 0 {
 		next.firstTime = first.Time
 	}

@@ -15,7 +15,7 @@ import (
 // many thousands of instruments.
 type metrics struct {
 	records, batches, replayed                       atomic.Uint64
-	refusals                                         [32]atomic.Uint64 // by code
+	errorsByCode                                     [32]atomic.Uint64 // by code
 	stalls, stallNanos                               atomic.Uint64
 	flushes, flushNanos, flushBytes                  atomic.Uint64
 	compactions, compactionBytes, compactionFailures atomic.Uint64
@@ -26,8 +26,8 @@ type metrics struct {
 }
 
 func (m *metrics) refused(code storagepb.Code) {
-	if int(code) < len(m.refusals) {
-		m.refusals[code].Add(1)
+	if int(code) < len(m.errorsByCode) {
+		m.errorsByCode[code].Add(1)
 	}
 }
 
@@ -122,10 +122,10 @@ func (s *Shard) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(samples[i].desc, samples[i].kind, samples[i].value(s))
 	}
 	for code, name := range storagepb.Code_name {
-		if int(code) >= len(s.metrics.refusals) {
+		if int(code) >= len(s.metrics.errorsByCode) {
 			continue
 		}
-		if n := s.metrics.refusals[code].Load(); n > 0 {
+		if n := s.metrics.errorsByCode[code].Load(); n > 0 {
 			ch <- prometheus.MustNewConstMetric(errorsDesc, prometheus.CounterValue, float64(n), name)
 		}
 	}

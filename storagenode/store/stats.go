@@ -26,7 +26,7 @@ func (in *instrument) stats() Stats {
 	v := in.view.Load()
 	st := Stats{
 		Instrument: in.sym, Epoch: v.epoch, LastSeq: v.lastSeq, Tables: len(v.tables), Chain: v.chain,
-		FirstTime: v.firstTime, LastTime: v.lastTime, LastGlobalSeq: v.lastGlobal, Index: v.index,
+		FirstTime: v.firstTime, LastTime: v.lastTime, LastGlobalSeq: v.lastGlobalSeq, Index: v.index,
 		TrimmedSeq: v.trimmed(), MemtableRecords: v.lastSeq - max(v.flushedSeq, v.trimmed()),
 	}
 	st.TableRecords = v.lastSeq - st.TrimmedSeq - st.MemtableRecords

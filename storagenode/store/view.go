@@ -15,15 +15,15 @@ import (
 // Invariant: tables and mem hold every record from trimmed()+1 to lastSeq exactly once, in this order. The
 // tables may also begin with trimmed records, which readers must skip.
 type view struct {
-	epoch      uint64
-	index      uint64 // Raft index of the last entry that changed the instrument
-	lastSeq    uint64
-	lastGlobal uint64
-	firstTime  int64
-	lastTime   int64
-	chain      uint32
-	lastRecord *record.Record // nil when lastSeq is 0
-	trim       *sharddir.Trim // nil if nothing was trimmed
+	epoch         uint64
+	index         uint64 // Raft index of the last entry that changed the instrument
+	lastSeq       uint64
+	lastGlobalSeq uint64
+	firstTime     int64
+	lastTime      int64
+	chain         uint32
+	lastRecord    *record.Record // nil when lastSeq is 0
+	trim          *sharddir.Trim // nil if nothing was trimmed
 
 	flushedSeq   uint64 // the last record that was written to a table; the memtable has the others
 	flushedChain uint32 // up to flushedSeq
@@ -61,14 +61,14 @@ func (v *view) tableOf(seq uint64) int {
 // records.
 func (v *view) manifest(sym record.Symbol, tables []sharddir.Table) *sharddir.Manifest {
 	return &sharddir.Manifest{
-		Instrument: sym, Index: v.index, Epoch: v.epoch, LastSeq: v.lastSeq, LastGlobalSeq: v.lastGlobal,
+		Instrument: sym, Index: v.index, Epoch: v.epoch, LastSeq: v.lastSeq, LastGlobalSeq: v.lastGlobalSeq,
 		FirstTime: v.firstTime, LastTime: v.lastTime, Chain: v.chain, LastRecord: v.lastRecord, Trim: v.trim, Tables: tables,
 	}
 }
 
 func viewOf(m *sharddir.Manifest, tables []*table) *view {
 	return &view{
-		epoch: m.Epoch, index: m.Index, lastSeq: m.LastSeq, lastGlobal: m.LastGlobalSeq,
+		epoch: m.Epoch, index: m.Index, lastSeq: m.LastSeq, lastGlobalSeq: m.LastGlobalSeq,
 		firstTime: m.FirstTime, lastTime: m.LastTime, chain: m.Chain, lastRecord: m.LastRecord, trim: m.Trim,
 		flushedSeq: m.LastSeq, flushedChain: m.Chain, tables: tables,
 	}

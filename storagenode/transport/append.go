@@ -250,7 +250,7 @@ func (t *Transport) idleEnded() <-chan struct{} {
 // block until it ends.
 const idleWaitDivisor = 2
 
-// idleWaitFactor is the factor by which idle waits after the first are longer, while the log does not grow.
+// While the log does not grow, each idle wait after the first lasts idleWaitFactor times as long as the first.
 const idleWaitFactor = 6
 
 // Consumer implements raft.AppendPipeline.

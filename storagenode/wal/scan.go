@@ -18,7 +18,7 @@ type scan struct {
 // not of the expected group. So the frames from frameStart to scan.end are good and
 // contiguous, and their indexes have no gap. It passes the entries to k, which may be
 // nil.
-func scanFrames(l *load, h *segmentHeader, k *keeper) scan {
+func scanFrames(l *load, h *segmentHeader, k *cacheLoader) scan {
 	s := scan{end: frameStart, groupStart: frameStart, next: h.firstIndex, complete: true}
 	if h.firstIndex == 0 {
 		return s // the header is written with the first group, so none was acknowledged
@@ -29,7 +29,7 @@ func scanFrames(l *load, h *segmentHeader, k *keeper) scan {
 }
 
 // step reads the frame at s.end and reports whether it continues the scan.
-func (s *scan) step(l *load, salt uint64, k *keeper) bool {
+func (s *scan) step(l *load, salt uint64, k *cacheLoader) bool {
 	if !l.upTo(s.end + frameHeaderSize) {
 		return false
 	}

@@ -46,29 +46,29 @@ func (b *Bell) wake() {
 	}
 }
 
-// After returns a channel that is closed when a record after global is published, or spuriously a little earlier. It
+// After returns a channel that is closed when a record after globalSeq is published, or spuriously a little earlier. It
 // stays open once over is closed. It costs the next Ring a few microseconds.
-func (b *Bell) After(global uint64) <-chan struct{} {
+func (b *Bell) After(globalSeq uint64) <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.published() > global {
+	if b.published() > globalSeq {
 		now := make(chan struct{})
 		close(now)
 		return now
 	}
 	if b.next == nil {
 		b.next = make(chan struct{})
-		go b.listen(global)
+		go b.listen(globalSeq)
 	}
 	return b.next
 }
 
-// listen wakes all waiters as soon as there is a record after global.
-func (b *Bell) listen(global uint64) {
+// listen wakes all waiters as soon as there is a record after globalSeq.
+func (b *Bell) listen(globalSeq uint64) {
 	b.awaited.Store(true)
 	look := time.NewTimer(settle) // started after the store, so that it never fires too early
 	defer look.Stop()
-	for b.published() <= global {
+	for b.published() <= globalSeq {
 		select {
 		case <-b.rung: // perhaps for an earlier wait
 			b.awaited.Store(true)

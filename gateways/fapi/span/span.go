@@ -44,7 +44,7 @@ func Of(v params.Values, account uint64) (p *Trades, err error) {
 	return p, err
 }
 
-// Take adds a trade if it is asked for.
+// Take adds a trade if it matches the query.
 func (p *Trades) Take(e *record.TradeExecuted) {
 	switch order := uint64(p.Order); {
 	case e.Time < p.From || e.Time > p.To || int64(e.TradeID) < p.First:

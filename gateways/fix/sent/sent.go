@@ -21,7 +21,7 @@ type Request struct {
 // lostAfter is how long to wait for a record before asking the exchange whether it still knows the request.
 const lostAfter = 5 * time.Second
 
-// List has requests. The zero value is empty. It may be used by several goroutines.
+// List holds the requests whose records have not arrived yet. The zero value is empty. It may be used by several goroutines.
 type List struct {
 	mu       sync.Mutex
 	requests map[uint64][]*Request // by their numbers

@@ -65,14 +65,14 @@ type Config struct {
 	Begin func(*Session) Application
 	// Sessions stores sessions across restarts. It may be nil.
 	Sessions *journal.Dir
-	// Refused counts a rejected client or message. reason is one of Refusals.
+	// Refused counts a rejected client or message. reason is one of RejectReasons.
 	Refused func(reason string)
 	Log     *slog.Logger
 }
 
-// Refusals are the reasons with which Config.Refused is called: bytes that are no message, a logon that failed, a
+// RejectReasons are the reasons with which Config.Refused is called: bytes that are no message, a logon that failed, a
 // sequence number that was too low, a client that does not read.
-var Refusals = []string{"malformed", "logon", "sequence", "slow"}
+var RejectReasons = []string{"malformed", "logon", "sequence", "slow"}
 
 // Application takes the messages of one session.
 type Application interface {

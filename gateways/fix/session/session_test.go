@@ -61,7 +61,7 @@ func start(t *testing.T) *end {
 func startWith(t *testing.T, kept *journal.Dir) *end {
 	t.Helper()
 	e := &end{t: t, refused: map[string]*atomic.Int64{}, taken: make(chan string, 1000)}
-	for _, reason := range Refusals {
+	for _, reason := range RejectReasons {
 		e.refused[reason] = new(atomic.Int64)
 	}
 	e.Server = New(Config{

@@ -185,8 +185,8 @@ func (p *point) Type() string { return "point" }
 
 // Set parses the flag's value.
 func (p *point) Set(s string) error {
-	if global, err := strconv.ParseUint(s, 10, 64); err == nil && global > 0 {
-		p.Point = readback.Point{GlobalSeq: global}
+	if globalSeq, err := strconv.ParseUint(s, 10, 64); err == nil && globalSeq > 0 {
+		p.Point = readback.Point{GlobalSeq: globalSeq}
 		return nil
 	}
 	t, err := time.Parse(time.RFC3339Nano, s)

@@ -33,7 +33,7 @@ export const clock = ms => new Date(ms).toLocaleTimeString('en-GB')
 // grouped puts commas into the whole part of a decimal, which may be longer than a number holds.
 export const grouped = decimal => decimal.replace('-', '−').replace(/\d+/, whole => whole.replace(/\B(?=(\d{3})+$)/g, ','))
 
-// call calls the gateway. It fails with the message of a refusal.
+// call calls the gateway. It fails with the gateway's error message.
 export async function call(path, options) {
   const answer = await fetch(path, options).catch(() => { throw new Error('The gateway does not answer.') })
   const body = await answer.json().catch(() => ({}))

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	keeperTickMin   = 500 * time.Microsecond // while many records are published
-	keeperTickMax   = 5 * time.Millisecond   // while few or none are
-	keeperTrimEvery = 200 * time.Millisecond
-	keeperRetry     = 100 * time.Millisecond // after an error
-	spareSegments   = 2                      // kept for recycling beyond those ahead
+	preallocateTickMin = 500 * time.Microsecond // while many records are published
+	preallocateTickMax = 5 * time.Millisecond   // while few or none are
+	trimEvery          = 200 * time.Millisecond
+	preallocateRetry   = 100 * time.Millisecond // after an error
+	spareSegments      = 2                      // kept for recycling beyond those ahead
 
 	// freshRecords is how many slots ahead of the writer are kept writable. It lasts a few milliseconds at the highest
 	// rate.
@@ -28,14 +28,14 @@ const (
 	freshFor = time.Second
 )
 
-// keeper prepares segments before the writer needs them. Its goroutine does everything that can block in the kernel.
-type keeper struct {
+// preallocator prepares segments before the writer needs them. Its goroutine does everything that can block in the kernel.
+type preallocator struct {
 	dir    string
 	h      *header
 	ahead  uint64
 	quota  int
 	keep   int        // segments kept after every cursor has passed them; see Options.Keep
-	live   []*segment // by number without gaps; only run and newKeeper touch it
+	live   []*segment // by number without gaps; only run and newPreallocator touch it
 	ring   []atomic.Pointer[segment]
 	public *atomic.Uint64 // published
 
@@ -58,8 +58,8 @@ type keeper struct {
 	kick, stop, done chan struct{}
 }
 
-func newKeeper(dir string, o *Options, rec *recovered) (*keeper, error) {
-	k := &keeper{
+func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, error) {
+	k := &preallocator{
 		freshFor: freshFor, dir: dir, h: &rec.control.header, ahead: uint64(o.AheadSegments), quota: o.quotaSegments(), keep: o.keepSegments(),
 		live: rec.segments, public: rec.control.published, freshAt: rec.control.published.Load(),
 		ring: make([]atomic.Pointer[segment], o.AheadSegments+2),
@@ -84,7 +84,7 @@ func newKeeper(dir string, o *Options, rec *recovered) (*keeper, error) {
 }
 
 // ready returns the segment of that number, or nil when it is not ready.
-func (k *keeper) ready(number uint64) *segment {
+func (k *preallocator) ready(number uint64) *segment {
 	s := k.ring[number%uint64(len(k.ring))].Load()
 	if s == nil || s.number != number {
 		return nil
@@ -92,12 +92,12 @@ func (k *keeper) ready(number uint64) *segment {
 	return s
 }
 
-func (k *keeper) offer(s *segment) {
+func (k *preallocator) offer(s *segment) {
 	k.ring[s.number%uint64(len(k.ring))].Store(s)
 	k.room.Store(k.h.last(s.number))
 }
 
-func (k *keeper) wake() {
+func (k *preallocator) wake() {
 	select {
 	case k.kick <- struct{}{}:
 	default:
@@ -105,9 +105,9 @@ func (k *keeper) wake() {
 }
 
 // run maintains the segments until close. When idle, it waits on grown; see Writer.Grown.
-func (k *keeper) run(grown func(uint64) <-chan struct{}) {
+func (k *preallocator) run(grown func(uint64) <-chan struct{}) {
 	defer close(k.done)
-	tick, last, trimmed := keeperTickMin, k.public.Load(), time.Now()
+	tick, last, trimmed := preallocateTickMin, k.public.Load(), time.Now()
 	timer := time.NewTimer(tick)
 	defer timer.Stop()
 	used := time.Now() // when the counter was last seen to move
@@ -121,7 +121,7 @@ func (k *keeper) run(grown func(uint64) <-chan struct{}) {
 		case <-k.stop:
 			return
 		case <-k.kick:
-			time.Sleep(keeperTickMin) // refused orders may come by the million
+			time.Sleep(preallocateTickMin) // refused orders may come by the million
 		case <-next:
 		case <-timer.C:
 		}
@@ -130,7 +130,7 @@ func (k *keeper) run(grown func(uint64) <-chan struct{}) {
 		}
 		ok := k.refresh()
 		ok = k.prepare() && ok
-		if now := time.Now(); now.Sub(trimmed) >= keeperTrimEvery {
+		if now := time.Now(); now.Sub(trimmed) >= trimEvery {
 			k.trim()
 			trimmed = now
 		}
@@ -139,30 +139,30 @@ func (k *keeper) run(grown func(uint64) <-chan struct{}) {
 	}
 }
 
-// settled reports whether the keeper has nothing to do until a record follows published.
-func (k *keeper) settled(published uint64) bool {
+// settled reports whether the preallocator has nothing to do until a record follows published.
+func (k *preallocator) settled(published uint64) bool {
 	return k.freshAt == published && !k.full.Load() && k.lastError() == nil && k.room.Load() >= k.h.last(k.writing.Load()+k.ahead) && !k.surplus()
 }
 
 // nextTick returns the next polling interval and the current published counter. tick is the previous interval, and last
-// the counter before it. The keeper polls about four times while the writer uses up the prepared slots, and no more,
+// the counter before it. The preallocator polls about four times while the writer uses up the prepared slots, and no more,
 // because a wake-up may take the core from the trading path.
-func (k *keeper) nextTick(tick time.Duration, last uint64, ok bool) (time.Duration, uint64) {
+func (k *preallocator) nextTick(tick time.Duration, last uint64, ok bool) (time.Duration, uint64) {
 	p := k.public.Load()
 	if !ok && k.lastError() != nil {
-		return keeperRetry, p
+		return preallocateRetry, p
 	}
 	quarter := min(freshRecords, k.ahead*k.h.segmentRecords) / 4
 	tick = time.Duration(uint64(tick) * quarter / max(p-last, 1))
-	return min(max(tick, keeperTickMin), keeperTickMax), p
+	return min(max(tick, preallocateTickMin), preallocateTickMax), p
 }
 
 // prepare creates segments until k.ahead of them are ready, and reports whether it got there.
-func (k *keeper) prepare() bool { return k.prepareUpTo(k.ahead) }
+func (k *preallocator) prepare() bool { return k.prepareUpTo(k.ahead) }
 
-// prepareUpTo creates segments until ahead of them are ready, or the keeper stops. Between segments it refreshes the
+// prepareUpTo creates segments until ahead of them are ready, or the preallocator stops. Between segments it refreshes the
 // pages in front of the writer.
-func (k *keeper) prepareUpTo(ahead uint64) bool {
+func (k *preallocator) prepareUpTo(ahead uint64) bool {
 	for !k.stopping() {
 		next := k.writing.Load()
 		if n := len(k.live); n > 0 {
@@ -186,7 +186,7 @@ func (k *keeper) prepareUpTo(ahead uint64) bool {
 	return false
 }
 
-func (k *keeper) stopping() bool {
+func (k *preallocator) stopping() bool {
 	select {
 	case <-k.stop:
 		return true
@@ -198,7 +198,7 @@ func (k *keeper) stopping() bool {
 // obtain recycles the oldest segment if every cursor has passed it, or else creates one if the quota allows. It returns
 // nil, nil if neither is possible. Segments retained for Options.Keep are recycled only when the quota or the disk is
 // full.
-func (k *keeper) obtain(number uint64) (*segment, error) {
+func (k *preallocator) obtain(number uint64) (*segment, error) {
 	s, err := k.recycle(number)
 	if s != nil || err != nil {
 		return s, err
@@ -215,7 +215,7 @@ func (k *keeper) obtain(number uint64) (*segment, error) {
 	return s, err
 }
 
-func (k *keeper) recycle(number uint64) (*segment, error) {
+func (k *preallocator) recycle(number uint64) (*segment, error) {
 	if len(k.live) == 0 || k.live[0].number >= k.writing.Load() {
 		return nil, nil
 	}
@@ -242,7 +242,7 @@ func (k *keeper) recycle(number uint64) (*segment, error) {
 
 // refresh calls freshen if the writer has moved since the last time, and either far or long ago. It returns false if
 // that fails.
-func (k *keeper) refresh() bool {
+func (k *preallocator) refresh() bool {
 	p := k.public.Load()
 	if p == k.freshAt || p < k.freshAt+freshRecords/2 && time.Since(k.freshSince) < k.freshFor {
 		return true
@@ -253,7 +253,7 @@ func (k *keeper) refresh() bool {
 // freshen prefaults the pages of the slots after published. They were writable when their segment was prepared, but the
 // kernel write-protects pages when it writes them back. The writer's next store would then fault, and could block on a
 // busy file system.
-func (k *keeper) freshen(published uint64) bool {
+func (k *preallocator) freshen(published uint64) bool {
 	var err error
 	for g, last := published+1, published+freshRecords; g <= last && err == nil; g = k.h.last(k.h.number(g)) + 1 {
 		s := k.ready(k.h.number(g))
@@ -272,7 +272,7 @@ func (k *keeper) freshen(published uint64) bool {
 
 // passed returns how many of the oldest segments no reader needs. Without a
 // cursor all are needed. The caller holds the cursor lock.
-func (k *keeper) passed() (int, error) {
+func (k *preallocator) passed() (int, error) {
 	oldest, err := oldestCursor(k.dir)
 	if err != nil || oldest.Name == "" {
 		return 0, err
@@ -286,7 +286,7 @@ func (k *keeper) passed() (int, error) {
 }
 
 // trim deletes passed segments beyond those needed for recycling, which frees the disk space of a past backlog.
-func (k *keeper) trim() {
+func (k *preallocator) trim() {
 	if !k.surplus() {
 		return
 	}
@@ -313,29 +313,29 @@ func (k *keeper) trim() {
 }
 
 // surplus reports whether there are more segments than a drained outbox keeps.
-func (k *keeper) surplus() bool { return len(k.live) > int(k.ahead)+1+max(spareSegments, k.keep) }
+func (k *preallocator) surplus() bool { return len(k.live) > int(k.ahead)+1+max(spareSegments, k.keep) }
 
-func (k *keeper) drop(n int) {
+func (k *preallocator) drop(n int) {
 	rest := copy(k.live, k.live[n:])
 	clear(k.live[rest:])
 	k.live = k.live[:rest]
 	k.segments.Store(int64(rest))
 }
 
-func (k *keeper) setError(which *error, err error) {
+func (k *preallocator) setError(which *error, err error) {
 	k.mu.Lock()
 	*which = err
 	k.mu.Unlock()
 }
 
-func (k *keeper) lastError() error {
+func (k *preallocator) lastError() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return cmp.Or(k.prepareErr, k.freshErr, k.trimErr)
 }
 
 // free returns how many records fit before the quota is used up.
-func (k *keeper) free(oldest Cursor, published uint64) uint64 {
+func (k *preallocator) free(oldest Cursor, published uint64) uint64 {
 	kept := k.h.base + 1 // the first record that is still needed
 	if oldest.Name != "" {
 		kept = max(kept, oldest.GlobalSeq+1)
@@ -345,13 +345,13 @@ func (k *keeper) free(oldest Cursor, published uint64) uint64 {
 	return end - min(end, published)
 }
 
-func (k *keeper) close() {
+func (k *preallocator) close() {
 	close(k.stop)
 	<-k.done
 	k.unmapAll()
 }
 
-func (k *keeper) unmapAll() {
+func (k *preallocator) unmapAll() {
 	for _, s := range k.live {
 		files.Unmap(s.data)
 	}

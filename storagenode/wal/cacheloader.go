@@ -6,17 +6,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The scanner hands frames to the keeper in chunks of keepFrames frames, or fewer once
-// they have keepBytes bytes. It may be keepBacklog chunks ahead.
+// The scanner hands frames to the cache loader in chunks of chunkFrames frames, or fewer once
+// they have chunkBytes bytes. It may be backlogChunks chunks ahead.
 const (
-	keepFrames  = 64
-	keepBytes   = 256 << 10
-	keepBacklog = 16
+	chunkFrames   = 64
+	chunkBytes    = 256 << 10
+	backlogChunks = 16
 )
 
-// keeper copies the newest entries of a segment, as many as fit, while the segment is
+// cacheLoader copies the newest entries of a segment, as many as fit, while the segment is
 // scanned. It has its own goroutine.
-type keeper struct {
+type cacheLoader struct {
 	cache cache
 	from  uint64 // entries before this index are skipped
 	ext   []byte // the last entry's extensions; most entries have the same
@@ -34,33 +34,33 @@ type foundFrame struct {
 	bytes  []byte // starting with the frame
 }
 
-// newKeeper returns nil if there is no room for any entry.
-func newKeeper(bytesMax int64, from uint64) *keeper {
+// newCacheLoader returns nil if there is no room for any entry.
+func newCacheLoader(bytesMax int64, from uint64) *cacheLoader {
 	if bytesMax <= 0 {
 		return nil
 	}
-	k := &keeper{
+	k := &cacheLoader{
 		cache: cache{bytesMax: bytesMax}, from: from,
-		frames: make(chan []foundFrame, keepBacklog), done: make(chan struct{}),
+		frames: make(chan []foundFrame, backlogChunks), done: make(chan struct{}),
 	}
 	go k.run()
 	return k
 }
 
 // take adds the entry whose frame, already checked, is at the start of b.
-func (k *keeper) take(b []byte, h *frameHeader) {
+func (k *cacheLoader) take(b []byte, h *frameHeader) {
 	if k == nil || h.index < k.from {
 		return
 	}
 	k.found = append(k.found, foundFrame{*h, b})
 	k.bytes += h.size()
-	if len(k.found) == keepFrames || k.bytes >= keepBytes {
+	if len(k.found) == chunkFrames || k.bytes >= chunkBytes {
 		k.frames <- k.found
-		k.found, k.bytes = make([]foundFrame, 0, keepFrames), 0
+		k.found, k.bytes = make([]foundFrame, 0, chunkFrames), 0
 	}
 }
 
-func (k *keeper) run() {
+func (k *cacheLoader) run() {
 	defer close(k.done)
 	for found := range k.frames {
 		for i := range found {
@@ -72,7 +72,7 @@ func (k *keeper) run() {
 
 // copy returns the entry in memory of its own, because the segment's buffer is reused.
 // Data begins at a multiple of 8.
-func (k *keeper) copy(f *foundFrame) raft.Log {
+func (k *cacheLoader) copy(f *foundFrame) raft.Log {
 	var l raft.Log
 	f.header.entry(f.bytes, &l)
 	l.Data = append([]byte(nil), l.Data...)
@@ -83,8 +83,8 @@ func (k *keeper) copy(f *foundFrame) raft.Log {
 	return l
 }
 
-// finish waits until the keeper has read everything and returns the entries.
-func (k *keeper) finish() cache {
+// finish waits until the cache loader has read everything and returns the entries.
+func (k *cacheLoader) finish() cache {
 	if k == nil {
 		return cache{}
 	}
