@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"github.com/countinghouse/countinghouse/exchange/outbox/seal"
+	"github.com/countinghouse/countinghouse/internal/kernel"
 )
 
 const (

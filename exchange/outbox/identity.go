@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
+	"github.com/countinghouse/countinghouse/internal/kernel"
 )
 
 // Identity distinguishes one Open of an outbox from the next.

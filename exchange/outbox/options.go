@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
+	"github.com/countinghouse/countinghouse/internal/kernel"
 )
 
 // ErrOptions means that Options cannot be used; the error names the field.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
+	"github.com/countinghouse/countinghouse/internal/kernel"
 
 	"github.com/countinghouse/countinghouse/record"
 )

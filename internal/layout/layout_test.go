@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"go/parser"
-	"go/token"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -79,13 +76,13 @@ var allowed = map[string][]string{
 	"exchange/account":         {"record", "exchange/order", "internal/prefetch"},
 	"exchange/risk":            {"record", "exchange/order", "exchange/account"},
 	"exchange/frozen":          {"exchange/account", "exchange/matching", "exchange/order"},
-	"exchange/outbox/files":    {"record", "internal/atomicfile", "exchange/outbox/kernel"},
-	"exchange/outbox":          {"record", "exchange/outbox/files", "exchange/outbox/bell", "exchange/outbox/kernel", "exchange/outbox/seal"},
+	"exchange/outbox/files":    {"record", "internal/atomicfile", "internal/kernel"},
+	"exchange/outbox":          {"record", "exchange/outbox/files", "exchange/outbox/bell", "internal/kernel", "exchange/outbox/seal"},
 	"exchange/outbox/seal":     {"record"},
 	"exchange/outbox/dirwatch": {},
 	"exchange/outbox/wakeup":   {},
 	"exchange/outbox/bell":     {},
-	"exchange/outbox/kernel":   {},
+	"internal/kernel":          {},
 	"exchange/gateway":         {"record", "exchange/calendar", "exchange/order"},
 	"exchange/answers":         {"record", "exchange/order", "internal/prefetch"},
 	"exchange/connect":         {"identity", "storagenode/hosts"},
@@ -146,7 +143,7 @@ var allowed = map[string][]string{
 	"gateways/fix/session":    {"gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},
 	"gateways/fix/tags":       {},
 	"gateways/fix/sent":       {},
-	"gateways/fix/journal":    {"record", "exchange/outbox/kernel", "gateways/fix/wire", "internal/atomicfile"},
+	"gateways/fix/journal":    {"record", "internal/kernel", "gateways/fix/wire", "internal/atomicfile"},
 	"gateways/fix/unread":     {},
 	"gateways/fix/books":      {"exchange/exchangepb"},
 	"gateways/fix/faults":     {"exchange/exchangepb"},
@@ -189,7 +186,33 @@ var allowed = map[string][]string{
 
 	"charts": {},
 
-	// Test tools. The product must not import them, except localcluster for the flag --data-dir.
+	"lake/":                 {},
+	"lake/tables":           {"record"},
+	"lake/warehouse":        {"internal/atomicfile", "lake/tables", "record"},
+	"lake/warehouse/s3test": {"internal/ports"},
+	"lake/history":          {"exchange/streams", "lake/tables", "record", "storagenode/client"},
+	"lake/readback":         {"exchange/rebuild", "lake/tables", "lake/warehouse", "record"},
+	"lake/restcatalog":      {"lake/metrics", "lake/tables", "lake/warehouse"},
+	"lake/export":           {"exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client"},
+	"lake/query":            {"exchange/order", "exchange/streams", "lake/history", "lake/metrics", "lake/query/sqltext", "lake/tables", "lake/warehouse", "record", "storagenode/client"},
+	"lake/pgserver/access":  {"identity"},
+	"lake/pgserver":         {"lake/metrics", "lake/pgserver/access", "lake/query", "lake/query/sqltext", "lake/tables"},
+	"lake/flightserver":     {"lake/metrics", "lake/pgserver/access", "lake/query"},
+	"lake/reach":            {"exchange/streams", "identity", "internal/program", "lab/localcluster", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
+	"lake/restore":          {"exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"lake/restore/command":  {"internal/output", "internal/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "storagenode/client"},
+	"lake/trim": {
+		"exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "lake/history", "lake/metrics", "lake/readback",
+		"lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+	},
+	"lake/cmd/": {
+		"identity", "internal/output", "internal/program", "lake/export", "lake/flightserver", "lake/pgserver", "lake/pgserver/access", "lake/query", "lake/query/sqltext",
+		"lake/reach", "lake/restcatalog", "lake/restore/command", "lake/tables", "lake/trim", "lake/warehouse", "storagenode/client", "version",
+	},
+
+	// Test tools. Only cmd/countinghouse imports them, for commands such as demo, torture and verify, and the lake's
+	// programs import localcluster for the flag --data-dir.
+	"lake/laketest":          {"exchange/", "lab/", "record", "storagenode/client", "storagenode/node"},
 	"lab/":                   {"lab/", "internal/atomicfile", "internal/output", "internal/program", "record", "exchange", "exchange/", "storagenode/", "version"},
 	"lab/diskfault":          {},
 	"lab/netfault":           {},
@@ -245,31 +268,6 @@ func TestLakeIsAModuleOfItsOwn(t *testing.T) {
 		if strings.Contains(string(file), of) {
 			t.Errorf("go.mod requires %s: only lake/go.mod may", of)
 		}
-	}
-}
-
-// The table covers only this module, so the lake's imports are read from its files.
-func TestTheLakeImportsNoTestTools(t *testing.T) {
-	files := 0
-	err := filepath.WalkDir("../../lake", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "/laketest/") {
-			return err
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ImportsOnly)
-		if err != nil {
-			return err
-		}
-		files++
-		for _, imp := range file.Imports {
-			name := strings.TrimPrefix(strings.Trim(imp.Path.Value, `"`), module)
-			if name == "lake/laketest" || strings.HasPrefix(name, "lab/") && name != "lab/localcluster" {
-				t.Errorf("%s must not import %s", path, name)
-			}
-		}
-		return nil
-	})
-	if err != nil || files == 0 {
-		t.Fatalf("%d files read: %v", files, err)
 	}
 }
 
@@ -333,9 +331,15 @@ type listed struct {
 	GoFiles, CgoFiles, IgnoredGoFiles []string
 }
 
+// listPackages returns the packages of this module and of the lake.
 func listPackages(t *testing.T) []listed {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Dir,Imports,GoFiles,CgoFiles,IgnoredGoFiles", module+"...").Output()
+	return slices.Concat(listModule(t, "../.."), listModule(t, "../../lake"))
+}
+
+func listModule(t *testing.T, dir string) []listed {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), "go", "-C", dir, "list", "-json=ImportPath,Dir,Imports,GoFiles,CgoFiles,IgnoredGoFiles", "./...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

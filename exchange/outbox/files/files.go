@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/countinghouse/countinghouse/exchange/outbox/kernel"
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/kernel"
 	"github.com/countinghouse/countinghouse/record"
 )
 

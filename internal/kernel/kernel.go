@@ -1,4 +1,4 @@
-// Package kernel wraps the Linux calls that an outbox needs, with fallbacks for older kernels.
+// Package kernel wraps Linux calls for mapped files and the boot id, with fallbacks for older kernels.
 package kernel
 
 import (
