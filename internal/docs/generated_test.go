@@ -172,8 +172,8 @@ func (f boundFlag) byDefault() string {
 		return ""
 	case f.binds == "DurationVar":
 		return "`" + shortDuration(time.Duration(n)) + "`"
-	case n >= 1<<20 && strings.Contains(f.name, "bytes"):
-		return fmt.Sprintf("`%d`: %d MiB", n, n>>20)
+	case f.binds == "BytesVar" && n%(1<<20) == 0:
+		return fmt.Sprintf("`%dMiB`", n>>20)
 	}
 	return "`" + s + "`"
 }

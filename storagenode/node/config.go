@@ -101,17 +101,18 @@ func (c *Config) bindTimeouts(fs *pflag.FlagSet) {
 }
 
 func (c *Config) bindBounds(fs *pflag.FlagSet) {
-	fs.Int64Var(&c.MemtableBytes, "memtable-bytes", 64<<20, "size of an instrument's memtable at which it is flushed")
-	fs.Int64Var(&c.SegmentBytes, "segment-bytes", 64<<20, "size of a log segment, a multiple of 4096")
-	fs.Int64Var(&c.LogCacheBytes, "log-cache-bytes", 64<<20, "memory for recent log entries")
+	sizes := program.Sizes{FlagSet: fs}
+	sizes.BytesVar(&c.MemtableBytes, "memtable-bytes", 64<<20, "size of an instrument's memtable at which it is flushed")
+	sizes.BytesVar(&c.SegmentBytes, "segment-bytes", 64<<20, "size of a log segment, a multiple of 4096")
+	sizes.BytesVar(&c.LogCacheBytes, "log-cache-bytes", 64<<20, "memory for recent log entries")
 	fs.Uint64Var(&c.SnapshotEntries, "snapshot-entries", 16384, "log entries after which a snapshot is taken")
-	fs.Int64Var(&c.SnapshotBytes, "snapshot-bytes", 512<<20, "bytes of unpacked batches after which a snapshot is taken")
-	fs.Int64Var(&c.SnapshotSendBytes, "snapshot-send-bytes-per-second", 100<<20,
+	sizes.BytesVar(&c.SnapshotBytes, "snapshot-bytes", 512<<20, "bytes of unpacked batches after which a snapshot is taken")
+	sizes.BytesVar(&c.SnapshotSendBytes, "snapshot-send-bytes-per-second", 100<<20,
 		"bytes per second for sending snapshots, to all members together; negative: no bound")
 	fs.Uint64Var(&c.TrailingEntries, "trailing-entries", 1024, "log entries kept after a snapshot, for followers that lag")
-	fs.Int64Var(&c.InFlightBytes, "in-flight-bytes", 64<<20, "maximum bytes of batches that are proposed but not yet applied")
-	fs.Int64Var(&c.DiskReserveBytes, "disk-reserve-bytes", 256<<20, "free disk space below which appends are refused; negative: no check")
-	fs.Int64Var(&c.BallastBytes, "ballast-bytes", 16<<20, "size of a file that is deleted when the disk is full; negative: none")
+	sizes.BytesVar(&c.InFlightBytes, "in-flight-bytes", 64<<20, "maximum bytes of batches that are proposed but not yet applied")
+	sizes.BytesVar(&c.DiskReserveBytes, "disk-reserve-bytes", 256<<20, "free disk space below which appends are refused; negative: no check")
+	sizes.BytesVar(&c.BallastBytes, "ballast-bytes", 16<<20, "size of a file that is deleted when the disk is full; negative: none")
 	fs.IntVar(&c.AppendWindow, "append-window", 64, "maximum unanswered batches per append stream")
 	fs.IntVar(&c.QueriesMax, "queries-max", 256, "maximum concurrent queries")
 	fs.IntVar(&c.AppendStreamsMax, "append-streams-max", 256, "maximum open append streams")
