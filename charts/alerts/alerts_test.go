@@ -79,7 +79,7 @@ var examples = map[string]struct{ bad, good, says string }{
 	},
 	"CountinghouseExportsFail":   {`countinghouse_exporter_failures_total{pod="h-0"} 0+1x720`, `countinghouse_exporter_failures_total 0x700 2x20`, "exporter h-0"},
 	"CountinghouseLakeDamaged":   {`countinghouse_exporter_damaged_files 3`, `countinghouse_exporter_damaged_files 0`, "lake in trading has 3 files"},
-	"CountinghouseRecordsStay":   {`countinghouse_exporter_last_trim_time_seconds 100`, `countinghouse_exporter_last_trim_time_seconds 10000`, "for 2h 58m 20s"},
+	"CountinghouseRecordsStay":   {`countinghouse_exporter_last_trim_timestamp_seconds 100`, `countinghouse_exporter_last_trim_timestamp_seconds 10000`, "for 2h 58m 20s"},
 	"CountinghouseRecordMissing": {`countinghouse_exporter_missing_seconds 312.34`, `countinghouse_exporter_missing_seconds 100`, "for 5m 12s"},
 	"CountinghouseOperatorFails": {
 		`controller_runtime_reconcile_errors_total{controller="instrumentshard"} 0+1x720`, `controller_runtime_reconcile_errors_total{controller="other"} 0+1x720`, "operator",

@@ -318,7 +318,7 @@ data:
           },
           "fieldConfig": {
             "defaults": {
-              "unit": "ns",
+              "unit": "s",
               "min": 0
             },
             "overrides": []
@@ -335,12 +335,12 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "histogram_quantile(0.5, sum by (le) (rate(countinghouse_exchange_request_latency_nanoseconds_bucket{namespace=~\"$namespace\"}[1m])))",
+              "expr": "histogram_quantile(0.5, sum by (le) (rate(countinghouse_exchange_request_latency_seconds_bucket{namespace=~\"$namespace\"}[1m])))",
               "legendFormat": "p50"
             },
             {
               "refId": "B",
-              "expr": "histogram_quantile(0.99, sum by (le) (rate(countinghouse_exchange_request_latency_nanoseconds_bucket{namespace=~\"$namespace\"}[1m])))",
+              "expr": "histogram_quantile(0.99, sum by (le) (rate(countinghouse_exchange_request_latency_seconds_bucket{namespace=~\"$namespace\"}[1m])))",
               "legendFormat": "p99"
             }
           ]
@@ -361,7 +361,7 @@ data:
           },
           "fieldConfig": {
             "defaults": {
-              "unit": "ns",
+              "unit": "s",
               "min": 0
             },
             "overrides": []
@@ -378,12 +378,12 @@ data:
           "targets": [
             {
               "refId": "A",
-              "expr": "histogram_quantile(0.5, sum by (le) (rate(countinghouse_exchange_durable_wait_nanoseconds_bucket{namespace=~\"$namespace\"}[1m])))",
+              "expr": "histogram_quantile(0.5, sum by (le) (rate(countinghouse_exchange_durable_wait_seconds_bucket{namespace=~\"$namespace\"}[1m])))",
               "legendFormat": "p50"
             },
             {
               "refId": "B",
-              "expr": "histogram_quantile(0.99, sum by (le) (rate(countinghouse_exchange_durable_wait_nanoseconds_bucket{namespace=~\"$namespace\"}[1m])))",
+              "expr": "histogram_quantile(0.99, sum by (le) (rate(countinghouse_exchange_durable_wait_seconds_bucket{namespace=~\"$namespace\"}[1m])))",
               "legendFormat": "p99"
             }
           ]
@@ -3054,7 +3054,7 @@ spec:
             summary: The lake in {{ $labels.namespace }} has {{ $value }} files that are missing or cut off.
             runbook: docs/alerts.md#countinghouselakedamaged
         - alert: CountinghouseRecordsStay
-          expr: time() - max by (namespace) (countinghouse_exporter_last_trim_time_seconds) > 7200
+          expr: time() - max by (namespace) (countinghouse_exporter_last_trim_timestamp_seconds) > 7200
           labels: {severity: warning}
           annotations:
             summary: Old records in {{ $labels.namespace }} have not been trimmed from the shards for {{ $value | humanizeDuration }}, and the disks fill up.

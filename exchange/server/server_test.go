@@ -435,7 +435,7 @@ func TestMetrics(t *testing.T) {
 	for _, want := range []string{
 		`countinghouse_exchange_requests_total{request="submit",result="resting"} 1`,
 		`countinghouse_exchange_requests_total{request="submit",result="bad-volume"} 1`,
-		`countinghouse_exchange_request_latency_nanoseconds_count{request="submit"} 2`,
+		`countinghouse_exchange_request_latency_seconds_count{request="submit"} 2`,
 		`countinghouse_exchange_orders_accepted_total 1`, `countinghouse_exchange_started 1`,
 		`countinghouse_exchange_outbox_free_records `, `countinghouse_subscriber_lag_records{shard="s1"} `, `go_goroutines `,
 	} {

@@ -20,7 +20,7 @@ func newMeters() *meters {
 	m.through = s.Gauge("exported_global_seq", "Global sequence number up to which the lake is complete.")
 	m.stored = s.Gauge("stored_global_seq", "Highest global sequence number in the shards.")
 	m.stuck = s.Gauge("missing_seconds", "How long the export has waited for a missing record while later ones are stored; 0 if none is missing.")
-	m.lastTime = s.Gauge("last_commit_time_seconds", "Unix time of the last commit that advanced the lake.")
+	m.lastTime = s.Gauge("last_commit_timestamp_seconds", "Unix time of the last commit that advanced the lake.")
 	m.damaged = s.Gauge("damaged_files", "Data files of the lake that are missing or have the wrong size, checked every ten minutes.")
 	m.records = s.Counter("records_total", "Records exported to the lake.")
 	m.bytes = s.Counter("written_bytes_total", "Bytes of data files written, compactions included.")

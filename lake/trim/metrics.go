@@ -17,7 +17,7 @@ func newMeters() *meters {
 	s := metrics.New("exporter")
 	m := &meters{Set: s}
 	m.through = s.Gauge("trimmed_global_seq", "Global sequence number up to which this exporter has trimmed the shards; 0 if it has not since its start.")
-	m.lastTime = s.Gauge("last_trim_time_seconds", "Unix time of the last trim round that succeeded or had nothing to do.")
+	m.lastTime = s.Gauge("last_trim_timestamp_seconds", "Unix time of the last trim round that succeeded or had nothing to do.")
 	m.failures = s.Counter("trim_failures_total", "Trim rounds that failed.")
 	return m
 }

@@ -188,7 +188,7 @@ groups:
           summary: The lake in {{ $labels.namespace }} has {{ $value }} files that are missing or cut off.
           runbook: docs/alerts.md#countinghouselakedamaged
       - alert: CountinghouseRecordsStay
-        expr: time() - max by (namespace) (countinghouse_exporter_last_trim_time_seconds) > 7200
+        expr: time() - max by (namespace) (countinghouse_exporter_last_trim_timestamp_seconds) > 7200
         labels: {severity: warning}
         annotations:
           summary: Old records in {{ $labels.namespace }} have not been trimmed from the shards for {{ $value | humanizeDuration }}, and the disks fill up.

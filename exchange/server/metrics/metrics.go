@@ -31,14 +31,14 @@ func NewServer() *Server {
 			Help: "Orders, cancels and amends by result: the order's state, or the reason for the rejection.",
 		}, []string{"request", "result"}),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name:    "countinghouse_exchange_request_latency_nanoseconds",
+			Name:    "countinghouse_exchange_request_latency_seconds",
 			Help:    "Time from a decoded request to its result, without the wait for durability.",
-			Buckets: prometheus.ExponentialBuckets(250, 2, 20), // 250 ns to 131 ms
+			Buckets: prometheus.ExponentialBuckets(250e-9, 2, 20), // 250 ns to 131 ms
 		}, []string{"request"}),
 		durables: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name:    "countinghouse_exchange_durable_wait_nanoseconds",
+			Name:    "countinghouse_exchange_durable_wait_seconds",
 			Help:    "Time that durable requests waited for a quorum after they were executed.",
-			Buckets: prometheus.ExponentialBuckets(100_000, 2, 18), // 100 µs to 13 s
+			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 18), // 100 µs to 13 s
 		}),
 		Sessions: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "countinghouse_exchange_sessions", Help: "Order entry sessions that are open.",
@@ -81,11 +81,11 @@ func (m *Server) CanceledAll(name string, took time.Duration) {
 // Called counts a request by its result, and how long it took.
 func (m *Server) Called(name, result string, took time.Duration) {
 	m.requests.WithLabelValues(name, result).Inc()
-	m.latency.WithLabelValues(name).Observe(float64(took.Nanoseconds()))
+	m.latency.WithLabelValues(name).Observe(took.Seconds())
 }
 
 // Durable counts a wait for durability.
-func (m *Server) Durable(took time.Duration) { m.durables.Observe(float64(took.Nanoseconds())) }
+func (m *Server) Durable(took time.Duration) { m.durables.Observe(took.Seconds()) }
 
 // Exchange reads its metrics from an exchange on every scrape.
 type Exchange struct {
