@@ -32,6 +32,9 @@ func mustRefuse(t *testing.T, config Config, kind error, words ...string) {
 	if kind != nil && !errors.Is(err, kind) {
 		t.Errorf("got %v, want %v", err, kind)
 	}
+	if errors.Is(err, outbox.ErrDamaged) && errors.Is(err, ErrDiverged) {
+		t.Errorf("a damaged file is taken for another history: %v", err)
+	}
 	for _, word := range words {
 		if !strings.Contains(err.Error(), word) {
 			t.Errorf("%q does not mention %q", err, word)
