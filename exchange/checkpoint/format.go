@@ -38,8 +38,8 @@ import (
 const (
 	magic     = "CHCHECK1"
 	version   = 1
-	partItems = 1 << 12 // accounts, positions or orders in one part
-	partBytes = 1 << 22 // maximum; the largest that is written has some 400 KB
+	partItems = 1 << 12 // accounts, positions, lots or orders after which a part ends
+	partBytes = 1 << 22 // maximum; a full part has less than 1 MB
 )
 
 var le = binary.LittleEndian
@@ -129,7 +129,7 @@ type writer struct {
 
 // item counts one item of the part, and writes the part when it is full.
 func (w *writer) item() {
-	if w.items++; w.items == partItems {
+	if w.items++; w.items >= partItems {
 		w.flush()
 	}
 }
@@ -139,6 +139,9 @@ func (w *writer) flush() {
 		return
 	}
 	w.text, w.err = proto.MarshalOptions{Deterministic: true}.MarshalAppend(w.text[:0], &w.part)
+	if w.err == nil && len(w.text) > partBytes { // the file would replace a checkpoint that can be read
+		w.err = fmt.Errorf("checkpoint: a part has %d bytes, and at most %d can be read back", len(w.text), partBytes)
+	}
 	if w.err != nil {
 		return
 	}
@@ -151,7 +154,7 @@ func (w *writer) flush() {
 	w.items = 0
 }
 
-// asset writes all balances of an asset, in as many messages as there are parts.
+// asset writes all balances of an asset. If they span several parts, each part gets its own pb.Asset.
 func (w *writer) asset(x *account.Asset) {
 	var to *pb.Asset
 	begin := func() {
@@ -178,12 +181,14 @@ func (w *writer) holdings(market uint32, positions []account.Position, opened ac
 		if p.Empty() && p.Realised == 0 && p.Fees == 0 {
 			continue
 		}
-		w.part.Positions = append(w.part.Positions, &pb.Position{
+		encoded := &pb.Position{
 			Market: market, Account: uint32(i), Realised: p.Realised, Fees: p.Fees,
 			LongToday: encodeLeg(&p.Long.Today), LongHistory: encodeLeg(&p.Long.History),
 			ShortToday: encodeLeg(&p.Short.Today), ShortHistory: encodeLeg(&p.Short.History),
 			LongOpened: encodeLots(opened, i, record.Buy), ShortOpened: encodeLots(opened, i, record.Sell),
-		})
+		}
+		w.part.Positions = append(w.part.Positions, encoded)
+		w.items += len(encoded.LongOpened) + len(encoded.ShortOpened)
 		w.item()
 	}
 }
@@ -252,8 +257,7 @@ func (w *writer) answer(to *pb.Answers, a *answers.Answer) {
 	to.Instrument, to.Turnover, to.Fees = append(to.Instrument, name), append(to.Turnover, a.Turnover), append(to.Fees, a.Fees)
 }
 
-// Read reads a checkpoint. Errors wrap record.ErrCorrupt or record.ErrVersion, or are the
-// reader's.
+// Read reads a checkpoint. Errors wrap record.ErrCorrupt or record.ErrVersion, or come from the io.Reader.
 func Read(from io.Reader) (cluster string, s *core.Snapshot, err error) {
 	r := &reader{r: bufio.NewReaderSize(from, 1<<18)}
 	if err := r.begin(); err != nil {
@@ -293,7 +297,7 @@ func (r *reader) begin() error {
 	return nil
 }
 
-// full fills b. The end of the file is damage.
+// full fills b. It reports an early end of file as record.ErrCorrupt.
 func (r *reader) full(b []byte) error {
 	_, err := io.ReadFull(r.r, b)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {

@@ -5,10 +5,14 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"reflect"
+	"slices"
+	"strconv"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/countinghouse/countinghouse/exchange/account"
 	pb "github.com/countinghouse/countinghouse/exchange/checkpoint/checkpointpb"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
@@ -77,5 +81,35 @@ func TestALaterVersionIsRefused(t *testing.T) {
 	whole[8]++
 	if _, _, err := Read(bytes.NewReader(whole)); err == nil || !bytes.Contains([]byte(err.Error()), []byte("version 2")) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// Whatever Write accepts can be read: with FIFO costing, one position has thousands of lots.
+func TestLargeContentIsReadBackOrRefused(t *testing.T) {
+	_, s, err := Read(bytes.NewReader(small(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, lots := &s.Markets[0], slices.Repeat([]account.Lots{{Volume: 1, Cost: 1 << 40}}, 1<<13)
+	m.Opened = account.Opened{}
+	for i := uint32(1); i <= 60; i++ {
+		s.Accounts = append(s.Accounts, account.Account{ID: 100 + uint64(i)})
+		m.Positions = append(m.Positions, account.Position{Long: account.Holding{Today: account.Leg{Volume: 1 << 13, Cost: 1 << 53}}})
+		m.Opened[account.Holder{Account: i, Side: record.Buy}] = lots
+	}
+	var out bytes.Buffer
+	if err := Write(&out, "test", s); err != nil || out.Len() <= partBytes {
+		t.Fatalf("%d bytes: %v", out.Len(), err)
+	}
+	if _, back, err := Read(&out); err != nil || !reflect.DeepEqual(back.Markets[0].Opened, m.Opened) {
+		t.Errorf("the lots do not come back: %v", err)
+	}
+
+	s.Former = map[record.Symbol]core.Former{}
+	for i := range 150_000 {
+		s.Former[record.MustSymbol("DELISTED"+strconv.Itoa(i))] = core.Former{Seq: 1 << 40, TickValue: 1 << 20, TickSize: 1}
+	}
+	if err := Write(&out, "test", s); err == nil {
+		t.Error("a head that is too large to read was written")
 	}
 }
