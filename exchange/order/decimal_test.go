@@ -72,6 +72,9 @@ func BenchmarkFormatPrice(b *testing.B) {
 
 // MulDiv agrees with big.Int.
 func TestMulDiv(t *testing.T) {
+	if q, ok := MulDiv(31, 1190112520884487201, 2, Up); ok { // rounds up to 2^64
+		t.Errorf("2^64 is %d", q)
+	}
 	rng := rand.New(rand.NewPCG(1, 1))
 	draw := func() int64 { return rng.Int64() >> rng.IntN(63) }
 	for range 50_000 {

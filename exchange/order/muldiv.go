@@ -37,7 +37,7 @@ func MulDiv(a, b, c int64, r Rounding) (quotient int64, ok bool) {
 	}
 	q, rem := bits.Div64(hi, lo, uint64(c))
 	if r == Up && rem > 0 || r == Nearest && rem >= uint64(c)-rem {
-		q++
+		q = max(q, q+1) // it must not wrap to 0
 	}
 	return int64(q), q <= 1<<63-1
 }
@@ -53,8 +53,8 @@ func Part(a, b, c int64) int64 {
 	return part
 }
 
-// share returns a × b / c if the quotient is known to fit. Terms that passed Check
-// guarantee it: amounts stay below MaxAmount, rates below one.
+// share is MulDiv for a quotient that is known to fit. Terms that passed Check guarantee that: amounts stay below
+// MaxAmount, rates below one.
 func share(a, b, c int64, r Rounding) int64 {
 	q, ok := MulDiv(a, b, c, r)
 	if !ok {
@@ -64,7 +64,7 @@ func share(a, b, c int64, r Rounding) int64 {
 }
 
 // atRate returns (|amount| × rate + bias) / of, for rate ≤ of ≤ billion. A bias of of−1 rounds up, and of/2 to the
-// nearest. It needs no 128-bit division, and is small enough to be inlined, which makes of a constant divisor.
+// nearest. It needs no 128-bit division, and is small enough to be inlined, so the divisor becomes a constant.
 func atRate(amount int64, rate, of, bias uint64) int64 {
 	a := uint64(abs(amount))
 	return int64(a/of*rate + (a%of*rate+bias)/of)
