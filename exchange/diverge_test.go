@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -310,6 +311,26 @@ func TestMachineThatWentDownIsNotForgotten(t *testing.T) {
 	for range 2 {
 		mustRefuse(t, config, ErrShards, "machine went down")
 	}
+}
+
+// An exchange of a pair may try to retire its outbox, and then start from it after all.
+func TestRetireDoesNotHideThatTheMachineWentDown(t *testing.T) {
+	config := storageless(testConfig(t, noStorage()))
+	config.StorageWait = 200 * time.Millisecond
+	traded(t, config, 1)
+	w, err := outbox.Open(config.OutboxDir, outbox.Options{Cluster: "test", BootID: "another boot"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), config.StorageWait)
+	defer cancel()
+	if _, err := Retire(ctx, config); err == nil {
+		t.Fatal("retired without the shards")
+	}
+	mustRefuse(t, config, ErrShards, "machine went down")
 }
 
 // A start does not replay a damaged record.

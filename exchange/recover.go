@@ -155,7 +155,7 @@ func (c *Config) outboxOptions() outbox.Options {
 // openOutbox opens the outbox for writing, and for reading the records it holds.
 func (r *recovery) openOutbox(startGlobalSeq uint64) (err error) {
 	dir, o := r.config.OutboxDir, r.config.outboxOptions()
-	o.StartGlobalSeq, o.BootChanged = startGlobalSeq, r.noteBoot
+	o.StartGlobalSeq, o.BootChanged = startGlobalSeq, func() error { return noteBoot(r.known) }
 	if spare := r.standby.takeSpare(); spare != nil {
 		if r.outbox, err = spare.Open(startGlobalSeq, o.Cursors); err != nil { // for example, the directory is not empty
 			r.config.Log.Warn("the spare outbox cannot be used, so the takeover takes longer", "error", err)
@@ -193,9 +193,9 @@ func (r *recovery) holdDelivery() (err error) {
 
 // noteBoot persists that the machine went down, before the outbox stores the new boot id. Otherwise a crash in between
 // would let the next start skip the shards.
-func (r *recovery) noteBoot() error {
-	r.known.NeedsShards = true
-	return r.known.Store()
+func noteBoot(known *statefile.State) error {
+	known.NeedsShards = true
+	return known.Store()
 }
 
 // empty reports whether the outbox never held a record.

@@ -30,8 +30,8 @@ func LastIncarnation(config Config) (uint64, error) {
 	return max(known.Incarnation, 1), nil
 }
 
-// Succeeded reports whether another exchange has taken over since the last use of
-// Config.OutboxDir. It also does if there is no outbox.
+// Succeeded reports whether another exchange has taken over since the last use of Config.OutboxDir. It also returns
+// true if there is no outbox.
 func Succeeded(ctx context.Context, config Config) (yes bool, err error) {
 	if err := config.complete(); err != nil {
 		return false, err
@@ -66,6 +66,9 @@ func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
 		} else {
 			err = outbox.Remove(dir)
 		}
+		if outbox.Is(dir) { // it must not stay without its state file
+			return lost, err
+		}
 	}
 	if removeErr := os.Remove(statefile.Path(dir)); !errors.Is(removeErr, os.ErrNotExist) {
 		err = errors.Join(err, removeErr)
@@ -78,6 +81,13 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 	w, err := outbox.Open(config.OutboxDir, outbox.Options{
 		// No SegmentRecords: the outbox is only read, and the setting may have changed.
 		Cluster: config.Shards.Cluster, QuotaBytes: config.QuotaBytes, Cursors: subscriber.CursorNames(config.Shards),
+		BootChanged: func() error { // the exchange may yet start from this outbox
+			known, err := statefile.Load(config.OutboxDir, config.Shards.Cluster)
+			if err != nil {
+				return err
+			}
+			return noteBoot(known)
+		},
 	})
 	if err != nil {
 		return lost, err
