@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -55,9 +56,10 @@ func (l *Loss) Add(r *record.Record) {
 
 // Prune removes the oldest outboxes with lost records.
 func Prune(dir string) error {
-	all, err := filepath.Glob(dir + ".lost-*") // sorted, and so by time
+	all, err := os.ReadDir(filepath.Dir(dir)) // sorted, and so by time
+	all = slices.DeleteFunc(all, func(e os.DirEntry) bool { return !strings.HasPrefix(e.Name(), filepath.Base(dir)+".lost-") })
 	for ; err == nil && len(all) > kept; all = all[1:] {
-		err = os.RemoveAll(all[0])
+		err = os.RemoveAll(filepath.Join(filepath.Dir(dir), all[0].Name()))
 	}
 	return err
 }
@@ -85,7 +87,7 @@ func FirstMissing(ctx context.Context, c *client.Client, rs []record.Record) (ui
 	return 0, err
 }
 
-// firstMissingAfter is FirstMissing for a stream that was trimmed before seq kept.
+// firstMissingAfter is FirstMissing for a trimmed stream. kept is the first seq that the shard still has.
 func firstMissingAfter(ctx context.Context, c *client.Client, rs []record.Record, kept uint64) (uint64, error) {
 	rest := rs[min(uint64(len(rs)), kept-rs[0].Seq):]
 	missing, err := FirstMissing(ctx, c, rest)

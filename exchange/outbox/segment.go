@@ -235,12 +235,12 @@ func listSegments(dir string) ([]uint64, error) {
 
 // removeSpares deletes what an interrupted create or recycle left behind.
 func removeSpares(dir string) error {
-	paths, err := filepath.Glob(filepath.Join(dir, sparePrefix+"*"))
+	names, err := fs.Glob(os.DirFS(dir), sparePrefix+"*") // dir itself is no pattern
 	if err != nil {
 		return fmt.Errorf("outbox: %w", err)
 	}
-	for _, p := range paths {
-		if err := files.Remove(p); err != nil {
+	for _, name := range names {
+		if err := files.Remove(filepath.Join(dir, name)); err != nil {
 			return fmt.Errorf("outbox: %w", err)
 		}
 	}

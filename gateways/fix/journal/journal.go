@@ -14,6 +14,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -29,7 +30,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Message is one that was sent to a client.
+// Message is a message that was sent to a client.
 type Message struct {
 	Kind   string // MsgType
 	Number int64
@@ -40,7 +41,7 @@ type Message struct {
 	Seq    uint64 `json:",omitempty"` // its position in Stream
 }
 
-// Advance moves the cursor of the message's stream, and returns the cursors. They may be nil at first.
+// Advance moves the cursor of the message's stream, and returns the cursors. It allocates the map if needed.
 func (m *Message) Advance(cursors map[string]uint64) map[string]uint64 {
 	if m.Stream == "" {
 		return cursors
@@ -58,15 +59,15 @@ type State struct {
 	In        int64             // number of the next message from the client
 	Out       int64             // exceeds every outgoing number used so far
 	Forgotten int64             `json:",omitempty"` // highest number of a message that can not be sent again
-	Notes     []string          `json:",omitempty"` // the application's
+	Notes     []string          `json:",omitempty"` // stored for the application
 	Cursors   map[string]uint64 `json:",omitempty"` // by Stream: Seq of the last message, even if that can not be sent again
-	Sent      []Message         `json:"-"`          // those that can be sent again, ascending
+	Sent      []Message         `json:"-"`          // the messages that can be resent, ascending
 }
 
-// version is that of the files' format.
+// version is the version of the file format.
 const version = 1
 
-// line is a line of a session's file. The first has Version and Boot, and each further one has one other field.
+// line is a line of a session's file. The first line sets Version and Boot. Each later line sets one other field.
 type line struct {
 	Version int      `json:",omitempty"`
 	Boot    string   `json:",omitempty"` // the kernel's boot id
@@ -92,7 +93,7 @@ type Dir struct {
 }
 
 // Open opens or creates a directory, and locks it against other processes. It deletes sessions that were last written
-// more than kept ago, and keeps at most the newest most sessions.
+// more than kept ago. If more than most sessions remain, it deletes the oldest.
 func Open(path string, kept time.Duration, most int, log *slog.Logger) (*Dir, error) {
 	boot, err := kernel.BootID()
 	if err != nil {
@@ -172,9 +173,18 @@ func rewrite(name string, content []byte) error {
 	return errors.Join(atomicfile.Write(name, content), os.Chmod(name, was.Mode()), os.Chtimes(name, time.Time{}, was.ModTime()))
 }
 
+// glob returns the paths of the files whose names match. The directory's own path is not a pattern.
+func (d *Dir) glob(pattern string) ([]string, error) {
+	names, err := fs.Glob(os.DirFS(d.path), pattern)
+	for i := range names {
+		names[i] = filepath.Join(d.path, names[i])
+	}
+	return names, err
+}
+
 // each calls do with the path of each session's file.
 func (d *Dir) each(do func(name string) error) error {
-	names, err := filepath.Glob(filepath.Join(d.path, "*"+suffix))
+	names, err := d.glob("*" + suffix)
 	for _, name := range names {
 		err = errors.Join(err, do(name))
 	}
@@ -182,7 +192,7 @@ func (d *Dir) each(do func(name string) error) error {
 }
 
 func (d *Dir) clean(kept time.Duration, most int) error {
-	names, err := filepath.Glob(filepath.Join(d.path, "*"+suffix+"*")) // including temporary files
+	names, err := d.glob("*" + suffix + "*") // including temporary files
 	if err != nil {
 		return err
 	}
@@ -230,8 +240,8 @@ func (d *Dir) File(session string) *File {
 	return &File{dir: d, path: filepath.Join(d.path, hex.EncodeToString(name[:16])+suffix)}
 }
 
-// File keeps a session. A nil one keeps nothing. If it can not be written, it is removed, and the session will not outlive the process.
-// It is not safe for concurrent use.
+// File stores a session. A nil File stores nothing. If a write fails, the file is removed, and the session will not
+// outlive the process. A File is not safe for concurrent use.
 type File struct {
 	dir   *Dir
 	path  string
@@ -317,7 +327,7 @@ func (f *File) In(number int64) { f.add(line{In: number}) }
 // Out reserves the outgoing numbers below number.
 func (f *File) Out(number int64) { f.add(line{Out: number}) }
 
-// Note adds a note of the application's.
+// Note stores a note for the application.
 func (f *File) Note(note string) { f.add(line{Note: note}) }
 
 func (f *File) add(l line) {

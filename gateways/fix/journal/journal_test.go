@@ -71,7 +71,7 @@ func TestKilledAtAnyByte(t *testing.T) {
 }
 
 func TestWhatIsForgotten(t *testing.T) {
-	path := t.TempDir()
+	path := t.TempDir() + "/no[pattern]"
 	d := open(t, path)
 	if _, err := Open(path, time.Hour, 3, quiet); err == nil || !strings.Contains(err.Error(), "another gateway") {
 		t.Errorf("a second process: %v", err)
