@@ -104,6 +104,28 @@ func TestAClientTrades(t *testing.T) {
 	b.next("35=8|97=|150=0|11=last|")
 }
 
+// A client that gets full refreshes must also learn that the book has become empty.
+func TestTheLastLevelLeavesTheSnapshot(t *testing.T) {
+	f := start(t)
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("several", g.Addr().String())
+	b.send("35=V|262=m|263=1|264=5|265=0|267=1|269=0|146=1|55=IF2501|")
+	b.next("35=W|262=m|268=0|")
+	for _, step := range []struct{ request, levels string }{
+		{limit + "1=1|11=one|38=2|", "1"},
+		{"35=F|1=1|55=IF2501|54=1|11=two|41=one|38=2|", "0"},
+	} {
+		b.send(step.request)
+		m := b.next("49=COUNTINGHOUSE|")
+		for field(m, "35") != "W" {
+			m = b.next("49=COUNTINGHOUSE|")
+		}
+		if field(m, "268") != step.levels {
+			t.Fatalf("after %s: %s", step.request, m)
+		}
+	}
+}
+
 func TestAClientFollowsTheMarket(t *testing.T) {
 	f := start(t)
 	g, _ := f.serve(ports.For(t))

@@ -87,21 +87,22 @@ func (v *View) Run(ctx context.Context) {
 // tradesMax bounds the trades in one message.
 const tradesMax = 500
 
-// entry is one of a market data message.
+// entry is an MDEntry of a market data message.
 type entry struct {
 	action, kind, id string
 	price, volume    int64
 	orders           int32
-	at               int64 // of a trade
+	at               int64 // time of a trade, in Unix nanoseconds
 }
 
 // sendUpdate sends a snapshot, or what has changed since the last message.
 func (v *View) sendUpdate(now *pb.BookSnapshot, trades []record.TradeExecuted) {
 	whole := v.Whole || !v.begun
 	if !v.begun {
-		trades = trades[max(0, len(trades)-1):] // the last one
+		trades = trades[max(0, len(trades)-1):] // the first snapshot has only the latest trade
 	}
 	var all []entry
+	shown := len(v.bids)+len(v.asks) > 0
 	if v.Entries["0"] {
 		all = v.levels(all, "0", now.Bids, &v.bids, whole)
 	}
@@ -113,7 +114,7 @@ func (v *View) sendUpdate(now *pb.BookSnapshot, trades []record.TradeExecuted) {
 		all = append(all, entry{"0", "2", strconv.FormatUint(e.TradeID, 10), e.Price, e.Volume, 0, e.Time})
 		v.trade = e.Seq
 	}
-	if len(all) == 0 && v.begun {
+	if len(all) == 0 && v.begun && (!whole || !shown) { // an empty snapshot says that the last level has gone
 		return
 	}
 	v.begun = true
