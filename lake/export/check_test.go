@@ -68,3 +68,33 @@ func TestDamagedFilesAreFound(t *testing.T) {
 		}
 	}
 }
+
+// A compaction would give damaged content a new, valid checksum.
+func TestADamagedFileIsNotCompacted(t *testing.T) {
+	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())
+	x := newExporter(s, l)
+	for _, part := range laketest.Parts(laketest.Day(t, 5, 1000), 2) {
+		s.Store(t, part)
+		if _, err := x.Once(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files, err := l.Files(t.Context(), tables.OrderEvents)
+	if err != nil || len(files) != 2 {
+		t.Fatalf("%d files, %v", len(files), err)
+	}
+	u, err := url.Parse(files[0].Path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	content, err := os.ReadFile(u.Path)
+	if err == nil { // Parquet has no checksum for its footer, which names the writer
+		err = os.WriteFile(u.Path, []byte(strings.Replace(string(content), "countinghouse", "kountinghouse", 1)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n, err := x.Compact(t.Context(), tables.OrderEvents); n != 0 || !errors.As(err, new(warehouse.Damage)) {
+		t.Errorf("%d files were compacted: %v", n, err)
+	}
+}

@@ -192,9 +192,8 @@ func hasAll(files, group []warehouse.File) bool {
 	return !slices.ContainsFunc(group, func(f warehouse.File) bool { return !paths[f.Path] })
 }
 
-// smallFiles returns files of one day to compact, nil for none. For today these are at
-// least compactionFiles files of about the same size, for earlier days all files that fit
-// into one.
+// smallFiles picks files of one day to compact, or returns nil. For today it needs at least compactionFiles files of
+// about the same size. For an earlier day it takes as many small files as fit into one compacted file.
 func smallFiles(files []warehouse.File, today int64) []warehouse.File {
 	byDay := make(map[int32][]warehouse.File)
 	for _, f := range files {
@@ -241,7 +240,7 @@ func fitting(files []warehouse.File) []warehouse.File {
 func (x *Exporter) compactGroup(ctx context.Context, t *tables.Table, group []warehouse.File) error {
 	var inputs []*parquet.File
 	for _, f := range group {
-		b, err := x.Lake.Get(ctx, f.Path)
+		b, err := x.Lake.ReadFile(ctx, f)
 		if err != nil {
 			return err
 		}

@@ -45,7 +45,7 @@ type cut struct {
 	live     []*ownFile
 	copies   []*ownFile
 	decimals int // the most decimals that any instrument's prices have
-	users    int // sessions; guarded by the engine's mutex
+	users    int // connections, sessions and the engine itself; guarded by the engine's mutex
 }
 
 // lakeState is what was last loaded from the lake.
@@ -54,7 +54,7 @@ type lakeState struct {
 	loaded   time.Time
 	checked  time.Time // when metadata was last confirmed as the newest
 	complete uint64
-	last     string // identifies the record with the number complete
+	last     string // identifies the last record up to which the lake is complete
 	files    map[*tables.Table][]string
 }
 
@@ -268,7 +268,7 @@ func (e *Engine) fetch(ctx context.Context, files map[string]warehouse.File) err
 			continue
 		}
 		e.Progress("fetching the lake's files: %.1f of %.1f MB", float64(fetched)/1e6, float64(missing)/1e6)
-		b, err := e.Lake.Get(ctx, f.Path)
+		b, err := e.Lake.ReadFile(ctx, f)
 		if err != nil {
 			return err
 		}

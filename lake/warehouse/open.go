@@ -66,6 +66,15 @@ func (l *Lake) OpenFile(ctx context.Context, f File) (*Opened, error) {
 	return out, nil
 }
 
+// ReadFile returns the content of a data file. If its size or checksum is wrong, the error is a Damage.
+func (l *Lake) ReadFile(ctx context.Context, f File) ([]byte, error) {
+	b, err := l.Get(ctx, f.Path)
+	if err != nil {
+		return nil, err
+	}
+	return b, f.check(int64(len(b)), crc32.Checksum(b, record.Castagnoli))
+}
+
 // check compares what was read with what was written.
 func (f *File) check(bytes int64, sum uint32) error {
 	if bytes != f.Bytes {
