@@ -358,6 +358,25 @@ func testCursorsOfSQL(t *testing.T, e *query.Engine) {
 	if r := conn.ExecPrepared(t.Context(), "commit", nil, nil, nil).Read(); r.Err != nil || r.CommandTag.String() != "ROLLBACK" || conn.TxStatus() != idle {
 		t.Errorf("COMMIT of a failed transaction: %v, %v, state %c", r.CommandTag, r.Err, conn.TxStatus())
 	}
+	// A FETCH that was prepared once, as drivers do, reads the present cursor of its name.
+	for i, step := range []struct{ query, want string }{{"SELECT 1 AS n", "1"}, {"SELECT 2 AS n", "2"}, {"SELECT 'x' AS n", featureNotSupported}} {
+		err := errors.Join(conn.Exec(t.Context(), "BEGIN").Close(), conn.Exec(t.Context(), "DECLARE c CURSOR FOR "+step.query).Close())
+		if err == nil && i == 0 {
+			_, err = conn.Prepare(t.Context(), "fetch", "FETCH 10 FROM c", nil)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, got := conn.ExecPrepared(t.Context(), "fetch", nil, nil, nil).Read(), ""
+		if r.Err != nil {
+			got, _, _ = strings.Cut(failureText(r.Err), " ")
+		} else if len(r.Rows) == 1 {
+			got = string(r.Rows[0][0])
+		}
+		if err := conn.Exec(t.Context(), "ROLLBACK").Close(); err != nil || got != step.want {
+			t.Errorf("%s: %q, want %q; %v, %v", step.query, got, step.want, r.Err, err)
+		}
+	}
 	cmd := psql(t, t.Context(), url(address), "SELECT range FROM range(5)")
 	cmd.Args = append(cmd.Args, "-At", "-v", "FETCH_COUNT=2")
 	if out, err := cmd.CombinedOutput(); err != nil || string(out) != "0\n1\n2\n3\n4\n" {

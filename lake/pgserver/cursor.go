@@ -2,12 +2,14 @@ package pgserver
 
 import (
 	"math"
+	"reflect"
+	"slices"
 	"strconv"
 
 	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
-// A cursor of SQL is a portal with a name, which stays open until it is closed or the transaction ends.
+// An SQL cursor is a named portal. It stays open until it is closed or the transaction ends.
 
 // declare handles DECLARE name … CURSOR … FOR query.
 func (c *session) declare(tokens []sqltext.Token) (*command, error) {
@@ -55,7 +57,8 @@ func (c *session) fetch(tokens []sqltext.Token) (*command, error) {
 	if c.state == failed {
 		return nil, errFailed
 	}
-	p, err := c.portal(tokens[len(tokens)-1].Name())
+	name := tokens[len(tokens)-1].Name()
+	p, err := c.portal(name)
 	if err != nil {
 		return nil, err
 	}
@@ -72,6 +75,13 @@ func (c *session) fetch(tokens []sqltext.Token) (*command, error) {
 	}
 	k := &command{columns: p.columns(), formats: p.formats}
 	k.run = func() error {
+		p, err := c.portal(name) // a prepared FETCH outlives its cursor
+		if err != nil {
+			return err
+		}
+		if !reflect.DeepEqual(p.columns(), k.columns) || !slices.Equal(p.formats, k.formats) {
+			return &failure{code: featureNotSupported, message: "cursor " + quoteName(name) + " has other columns than when FETCH was prepared", hint: "Prepare it again."}
+		}
 		sent, err := p.fetch(rows)
 		k.tag = "FETCH " + strconv.Itoa(sent)
 		return err
