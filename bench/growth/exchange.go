@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/countinghouse/countinghouse/bench/measure"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
@@ -18,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -185,23 +188,31 @@ func idle(ctx context.Context, dir string, shards int, d time.Duration) (out mea
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
 	before := memory()
-	s, err := subscriber.New(subscriber.Config{OutboxDir: dir, Incarnation: 1, Shards: m, Storage: still{m}})
+	p, err := subscriber.NewProcess(subscriber.ProcessConfig{OutboxDir: dir, Shards: m, Storage: still{m}})
+	if err != nil {
+		return out, err
+	}
+	tracker, err := subscriber.NewTracker(subscriber.TrackerConfig{Outbox: w, Shards: m})
 	if err != nil {
 		return out, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
+	var running errgroup.Group
+	running.Go(func() error { return p.Run(ctx) })
+	running.Go(func() error { tracker.Run(ctx); return nil })
 	defer func() {
 		cancel()
-		if runErr := <-ended; !errors.Is(runErr, context.Canceled) {
-			err = errors.Join(err, runErr)
-		}
+		err = errors.Join(err, running.Wait())
 	}()
-	if err := s.WaitDrained(ctx); err != nil {
+	if err := subscriber.NewGrant(m, w.OpenCount(), 1, subscriber.Known{}).Write(dir); err != nil {
 		return out, err
 	}
-	time.Sleep(d / 10) // the senders settle
+	for p.Waits() != "" {
+		if !sleep.For(ctx, time.Millisecond) {
+			return out, ctx.Err()
+		}
+	}
+	time.Sleep(2 * outbox.RestAfter) // the senders settle
 	bytes := memory() - before
 	cpu, err := processorTime()
 	if err != nil {

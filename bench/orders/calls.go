@@ -20,8 +20,8 @@ type callSizes struct {
 	warm                     int // requests carried out in process beforehand
 	seconds                  float64
 	unaryRates, sessionRates []int // calls or requests per second
-	unaryCallers             []int // that each wait for an answer before the next call
-	sessionWindows           []int // requests that may wait for their answers
+	unaryCallers             []int // concurrent callers; each waits for an answer before its next call
+	sessionWindows           []int // limits on the unanswered requests of a session
 	requestsMax              int   // of one run; 0: 200,000
 }
 
@@ -96,7 +96,7 @@ type call struct {
 	send    func(ctx context.Context, to pb.OrderEntryClient) error
 }
 
-// translate makes calls of requests.
+// translate converts requests to gRPC calls.
 func translate(requests []request) []call {
 	out := make([]call, len(requests))
 	for i := range requests {
@@ -132,12 +132,11 @@ func (c *call) fill(id uint64, r *request) {
 	}
 }
 
-// failed drops an answer: calls may overtake each other, so that a request may be
-// refused that was not when it was drawn.
+// failed ignores the response and returns only the error. Calls may overtake each other, so the exchange may reject a
+// request that it accepted when the flow was generated.
 func failed(_ *pb.OrderResponse, err error) error { return err }
 
-// split returns the warm-up calls and the measured ones, as many as a rate
-// allows.
+// split returns the warm-up calls and the measured calls. The argument most limits the measured ones.
 func split(calls []call, most int) (ahead, measured []call) {
 	return calls[:warmCalls], calls[warmCalls:min(len(calls), warmCalls+most)]
 }
@@ -151,8 +150,8 @@ func sendAll(ctx context.Context, s *service, calls []call) error {
 	return nil
 }
 
-// unaryWorkers are the most calls at a time at a fixed rate; if all are under way,
-// those that are due wait, which their latency includes.
+// unaryWorkers limits the concurrent calls at a fixed rate. If all workers are busy, a due call waits, and the wait
+// counts towards its latency.
 const unaryWorkers = 256
 
 func unaryAtRate(calls []call, rate int, c callSizes) callTrial {
@@ -162,7 +161,7 @@ func unaryAtRate(calls []call, rate int, c callSizes) callTrial {
 			return measure.Sample{}, err
 		}
 		due := make(chan int, len(measured))
-		took := make([]time.Duration, len(measured)) // each call's own
+		took := make([]time.Duration, len(measured)) // by call
 		before := readRuntime()
 		clock := measure.Schedule{Start: time.Now(), PerSecond: rate}
 		workers, ctx := errgroup.WithContext(ctx)
@@ -194,7 +193,7 @@ func unaryAtRate(calls []call, rate int, c callSizes) callTrial {
 	}
 }
 
-// histogram is of the calls that were answered.
+// histogram returns the latencies of the answered calls.
 func histogram(took []time.Duration) *measure.Histogram {
 	h := measure.NewHistogram()
 	for _, d := range took {
@@ -215,7 +214,7 @@ func unaryClosed(calls []call, callers int, c callSizes) callTrial {
 		if err := sendAll(ctx, s, ahead); err != nil {
 			return measure.Sample{}, err
 		}
-		took := make([]time.Duration, len(measured)) // each call's own
+		took := make([]time.Duration, len(measured)) // by call
 		before, start := readRuntime(), time.Now()
 		var next atomic.Int64
 		workers, ctx := errgroup.WithContext(ctx)
@@ -242,7 +241,7 @@ func unaryClosed(calls []call, callers int, c callSizes) callTrial {
 	}
 }
 
-// closedSample is of the calls that were answered within elapsed.
+// closedSample returns the throughput and latencies of a closed-loop run that took elapsed.
 func closedSample(took []time.Duration, before runtimeCounts, elapsed time.Duration) measure.Sample {
 	after := readRuntime()
 	h := histogram(took)
@@ -250,9 +249,9 @@ func closedSample(took []time.Duration, before runtimeCounts, elapsed time.Durat
 	return measure.Sample{Value: float64(done) / elapsed.Seconds(), Latency: h, More: after.since(before, done)}
 }
 
-// talk opens a session. send is called with what sends a call and must return when
-// all are sent; answered is called with the id of each answer, by one goroutine.
-func talk(ctx context.Context, s *service, send func(func(*call) error) error, answered func(id uint64)) error {
+// talk opens a session. It calls send with a function that sends one call; send must return when all calls are sent.
+// One goroutine calls answered with the id of each answer.
+func talk(ctx context.Context, s *service, send func(context.Context, func(*call) error) error, answered func(id uint64)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := s.entry.Session(ctx)
@@ -273,7 +272,7 @@ func talk(ctx context.Context, s *service, send func(func(*call) error) error, a
 			answered(out.RequestId)
 		}
 	})
-	err = send(func(c *call) error { return stream.Send(&c.session) })
+	err = send(ctx, func(c *call) error { return stream.Send(&c.session) })
 	return errors.Join(err, stream.CloseSend(), both.Wait())
 }
 
@@ -286,7 +285,7 @@ func sessionAtRate(calls []call, rate int, c callSizes) callTrial {
 		h, before := measure.NewHistogram(), readRuntime()
 		first := measured[0].session.RequestId
 		clock := measure.Schedule{Start: time.Now(), PerSecond: rate}
-		err := talk(ctx, s, func(send func(*call) error) error {
+		err := talk(ctx, s, func(_ context.Context, send func(*call) error) error {
 			return measure.OnThread(func() error {
 				for i := range measured {
 					clock.AwaitKindly(i)
@@ -315,7 +314,7 @@ func sessionClosed(calls []call, window int, c callSizes) callTrial {
 		first := measured[0].session.RequestId
 		before, start := readRuntime(), time.Now()
 		places := make(chan struct{}, window)
-		err := talk(ctx, s, func(send func(*call) error) error {
+		err := talk(ctx, s, func(ctx context.Context, send func(*call) error) error {
 			for i := range measured {
 				select {
 				case places <- struct{}{}:

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// A scenario says how the price moves around which an equity's orders are sent.
+// A scenario says how the mid price moves. Orders are placed around that price.
 type scenario string
 
 const (
@@ -23,33 +23,34 @@ const (
 	flashCrash scenario = "a flash crash"
 )
 
-// What the orders of an equity are like, for each new order.
+// The parameters of an equity's order flow.
 const (
-	equityIOC     = 0.15 // are immediate or cancel
-	equityMeets   = 0.15 // of these are at a price at which others stand
-	equityAmended = 0.20 // of those that rest are amended once, half of them to another price
+	equityIOC     = 0.15 // share of new orders that are immediate or cancel
+	equityMeets   = 0.15 // share of IOC orders that are priced to hit resting orders
+	equityAmended = 0.20 // share of resting orders that are amended once, half of them to another price
 	// The mean lifetimes of resting orders, in messages. Half get the first, half the second.
 	equitySoon, equityLate = 100.0, 10_000.0
 	// The chance that an order is farther than d ticks from the middle is d to the power of -equityDepth.
 	equityDepth    = 0.6
 	equityFarthest = 1_000
-	// The middle moves by a tick once in equityMoves messages. A crash takes it down by equityCrash ticks within
+	// The middle moves by a tick once in equityMoves new orders. A crash takes it down by equityCrash ticks within
 	// a fiftieth of the flow, and up again in as many messages.
 	equityMoves = 10_000
 	equityCrash = 1_000
 )
 
-// equity draws the messages of one share with many short-lived orders.
+// equity generates the messages for one stock with many short-lived orders.
 type equity struct {
 	rng     *rand.Rand
 	ex      *core.Exchange
 	terms   order.Instrument
 	kind    scenario
 	middle  int64
+	fallen  int64 // ticks that the crash has taken off middle
 	planned plans
 	drawn   int
 	total   int
-	// Orders that were sent, and those that have traded in full.
+	// The number of orders sent, and the number filled completely.
 	orders, filled int
 }
 
@@ -119,7 +120,7 @@ func (e *equity) sent(r *request, res *core.Result) {
 	}
 }
 
-// next returns what is due, or a new order.
+// next returns a planned cancel or amend if one is due, otherwise a new order.
 func (e *equity) next() request {
 	if len(e.planned) > 0 && e.planned[0].at <= e.drawn {
 		return heap.Pop(&e.planned).(plan).r
@@ -148,14 +149,14 @@ func (e *equity) distance() int64 {
 
 func (e *equity) move() {
 	crash := e.total / 50
-	switch at := e.drawn - e.total*3/4; {
+	at, fallen := e.drawn-e.total*3/4, int64(0)
+	if e.kind == flashCrash && at >= 0 && at < 2*crash {
+		fallen = int64(equityCrash * min(at, 2*crash-at) / crash)
+	}
+	switch {
 	case e.kind == static:
-	case e.kind == flashCrash && at >= 0 && at < 2*crash:
-		step := int64(equityCrash*(at+1)/crash - equityCrash*at/crash)
-		if at < crash {
-			step = -step
-		}
-		e.middle += step
+	case fallen != e.fallen:
+		e.middle, e.fallen = e.middle+e.fallen-fallen, fallen
 	case e.rng.IntN(equityMoves) == 0:
 		e.middle += 2*e.rng.Int64N(2) - 1
 	}

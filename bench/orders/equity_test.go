@@ -37,6 +37,9 @@ func TestEquity(t *testing.T) {
 		if width := highest - lowest; (width > 2*equityFarthest+equityCrash/2) != (kind == flashCrash) {
 			t.Errorf("%s: prices from %d to %d", kind, lowest, highest)
 		}
+		if drift := e.middle - (e.terms.LowerLimit+e.terms.UpperLimit)/2; max(drift, -drift) > 20 || kind == flashCrash && highest-lowest < 2*equityFarthest+equityCrash*8/10 {
+			t.Errorf("%s: the price ends %d ticks from its start, and went from %d to %d", kind, drift, lowest, highest)
+		}
 		for name, open := range map[string]opener{"exchange": openCore, "matching": openMatching} {
 			s, err := open(f, "")
 			if err != nil {

@@ -38,7 +38,7 @@ func startRemote(ctx context.Context, dir string, streams []history.Stream, reco
 	return r, nil
 }
 
-// write sends a load as a writer of its own.
+// write sends a load under a new epoch.
 func (r *remote) write(ctx context.Context, l child.Load) error {
 	r.epoch++
 	w, err := r.node.Open(ctx, r.epoch)
@@ -86,7 +86,7 @@ func (r *remote) window(n uint64) read {
 	}
 }
 
-// beside is filled.beside, over ingest.
+// beside is like filled.beside, but writes to the node over gRPC.
 func (r *remote) beside(ctx context.Context, do func(context.Context) (measure.Sample, error)) (measure.Sample, error) {
 	writeCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -101,12 +101,12 @@ func (r *remote) beside(ctx context.Context, do func(context.Context) (measure.S
 	if errors.Is(writeErr, context.Canceled) {
 		writeErr = nil
 	}
-	s.More = map[string]float64{"written records/s": writeRecords / writeTick.Seconds()}
+	s.More = map[string]float64{"offered records/s": writeRecords / writeTick.Seconds()}
 	return s, errors.Join(writeErr, err)
 }
 
-// tail follows stream 0 while batches are written to all streams in turn. Beside it
-// stands how long the acknowledgement took, which needs the same commit.
+// tail follows stream 0 while batches are written to all streams in turn. For comparison it also reports the latency of
+// the acknowledgements, which wait for the same commit.
 func (r *remote) tail(ctx context.Context, d time.Duration) (measure.Sample, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
