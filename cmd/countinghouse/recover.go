@@ -35,8 +35,8 @@ func newRecover(s *settings) *cobra.Command {
 			"the other members are refused for ever, should they come back with their data. Start the node afterwards with\n" +
 			"the flags that it always has, and add members to it.\n\n" +
 			"Records that a quorum acknowledged without this member are lost. This command cannot tell which; an exchange\n" +
-			"that got their acknowledgements notices, and does not continue. So choose the member with the longest log: run this\n" +
-			"command for each without confirming, and compare.\n\n" +
+			"that got their acknowledgements notices, and does not continue. So choose the member whose last entry has the highest\n" +
+			"term, and among those the longest log: run this command for each without confirming, and compare.\n\n" +
 			"Nothing is done before the member's id is typed, or given with --yes-i-accept-loss, and nothing if other\n" +
 			"members answer and could elect a leader. A shard on Kubernetes is recovered through its operator:\n" +
 			"kubectl countinghouse recover.",

@@ -153,6 +153,40 @@ func TestScreens(t *testing.T) {
 	}
 }
 
+func TestADeposedLeaderIsNotSuggested(t *testing.T) {
+	held := []holding{{Member: "deposed", LastIndex: 900, LastTerm: 4}, {Member: "best", LastIndex: 120, LastTerm: 5}, {Member: "behind", LastIndex: 110, LastTerm: 5}}
+	for i := range held {
+		held[i].Answered = true
+	}
+	if got := furthest(held).Member; got != "best" {
+		t.Errorf("%s is suggested", got)
+	}
+}
+
+// The status still refuses an earlier request when the command first looks. The recovery goes ahead, so the command must
+// not say that it was refused.
+func TestAnEarlierRefusalIsNotTheAnswer(t *testing.T) {
+	w := newWorld(t)
+	w.loseQuorum()
+	w.change(func(s *v1.InstrumentShard) {
+		s.Annotations = map[string]string{v1.AnnotationRecoverFrom: "futures-9"}
+		setCondition(s, v1.ConditionRecovery, "False", "Refused", `the shard has no member "futures-9"`)
+	})
+	w.operate("")
+	operate, looks := w.seen, 0
+	w.seen = func(s *v1.InstrumentShard) {
+		if s.Annotations[v1.AnnotationRecoverFrom] == "futures-9" {
+			return
+		}
+		if looks++; looks > 1 {
+			operate(s)
+		}
+	}
+	if out, err := w.execute("futures-2\n", "recover", "futures", "--survivor", "futures-2"); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
 // The command writes nothing until the user has typed the survivor's name, and then only the annotation.
 func TestRecoverWritesOnlyTheDecision(t *testing.T) {
 	w := newWorld(t)

@@ -133,7 +133,7 @@ func newWorld(t *testing.T) *world {
 		}}
 		w.create(pod)
 		st := &storagepb.StatusResponse{
-			Cluster: "cffex", Shard: "futures", Id: id, State: "follower", Term: 7, LeaderId: "futures-1", LastIndex: 120_000 + uint64(n), AppliedIndex: 120_000,
+			Cluster: "cffex", Shard: "futures", Id: id, State: "follower", Term: 7, LastTerm: 7, LeaderId: "futures-1", LastIndex: 120_000 + uint64(n), AppliedIndex: 120_000,
 			DiskFreeBytes: 8 << 30, Version: "test",
 		}
 		if n == 1 {

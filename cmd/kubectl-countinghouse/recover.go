@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,8 +38,9 @@ func newRecover(s *settings) *cobra.Command {
 			"what the operator does: the pods of the other members are deleted, the survivor starts as the only voter,\n" +
 			"further members join. The decision is recorded in the shard's status. The volumes of abandoned\n" +
 			"members are kept; at the end it says how to delete them.\n\n" +
-			"Records that a quorum acknowledged without the survivor are lost. Choose the member with the longest log.\n" +
-			"An exchange that had received acknowledgements for lost records notices, and does not continue.",
+			"Records that a quorum acknowledged without the survivor are lost. Choose the member whose last entry has the\n" +
+			"highest term, and among those the longest log. " +
+			"An exchange that had received acknowledgements for lost records\nnotices, and does not continue.",
 		Example: "  kubectl countinghouse recover futures --survivor futures-2",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -66,8 +68,8 @@ type holding struct {
 	Answered  bool              `json:"answered"`
 	Error     string            `json:"error,omitempty"`
 	LastIndex uint64            `json:"last_index"`
-	Term      uint64            `json:"term"`
-	Records   uint64            `json:"records"` // applied, of all streams
+	LastTerm  uint64            `json:"last_term"` // of the entry at LastIndex
+	Records   uint64            `json:"records"`   // applied, of all streams
 	LastSeqs  map[string]uint64 `json:"last_seqs"`
 }
 
@@ -126,7 +128,7 @@ func (s *session) holdings(ctx context.Context, v *view) ([]holding, error) {
 		case a.err != nil:
 			h.Error = reason(a.err)
 		default:
-			h.Answered, h.LastIndex, h.Term = true, a.status.LastIndex, a.status.Term
+			h.Answered, h.LastIndex, h.LastTerm = true, a.status.LastIndex, a.status.LastTerm
 			held, err := c.Instruments(ctx, v.shard.Name, client.Replica{Member: m.ID})
 			if err != nil {
 				h.Error = reason(err)
@@ -148,7 +150,7 @@ func printHoldings(p *output.Printer, shard *v1.InstrumentShard, held []holding)
 	for _, h := range held {
 		row := []string{h.Member, h.Volume, "-", "-", "-", h.Error}
 		if h.Answered {
-			row[2], row[3], row[4] = output.Count(h.LastIndex), output.Count(h.Term), output.Count(h.Records)
+			row[2], row[3], row[4] = output.Count(h.LastIndex), output.Count(h.LastTerm), output.Count(h.Records)
 		}
 		row[5] = output.Clip(orDash(h.Error), 30)
 		rows = append(rows, row)
@@ -181,11 +183,12 @@ func mayRecover(v *view, r *recovery, held []holding) error {
 	return nil
 }
 
-// furthest returns the member with the longest log, or nil if none answers.
+// furthest returns the member with the most up-to-date log, or nil if none answers. The term counts first, as in an
+// election (Raft paper, section 5.4.1): a deposed leader may have a longer log, of entries that were never committed.
 func furthest(held []holding) *holding {
 	var best *holding
 	for i := range held {
-		if h := &held[i]; h.Answered && h.Volume != "-" && (best == nil || h.LastIndex > best.LastIndex) {
+		if h := &held[i]; h.Answered && h.Volume != "-" && (best == nil || cmp.Or(cmp.Compare(h.LastTerm, best.LastTerm), cmp.Compare(h.LastIndex, best.LastIndex)) > 0) {
 			best = h
 		}
 	}
@@ -237,6 +240,10 @@ func (r *recovery) confirm(p *output.Printer, in io.Reader, shard *v1.Instrument
 // follow waits until the operator has recovered the shard, or has refused to.
 func (s *session) follow(ctx context.Context, p *output.Printer, before *v1.InstrumentShard, held []holding, r *recovery) error {
 	deadline := s.now().Add(r.wait)
+	stale := "" // the operator's answer to an earlier request for another survivor
+	if c := meta.FindStatusCondition(before.Status.Conditions, v1.ConditionRecovery); c != nil && before.Annotations[v1.AnnotationRecoverFrom] != r.survivor {
+		stale = c.Message
+	}
 	for {
 		shard := new(v1.InstrumentShard)
 		if err := s.kube.Get(ctx, kube.ObjectKeyFromObject(before), shard); err != nil {
@@ -248,7 +255,7 @@ func (s *session) follow(ctx context.Context, p *output.Printer, before *v1.Inst
 		switch {
 		case begun && rec.Phase == v1.RecoveryDone:
 			return printRecovered(p, shard, held)
-		case !begun && condition != nil && condition.Reason == "Refused":
+		case !begun && condition != nil && condition.Reason == "Refused" && condition.Message != stale:
 			return program.Exit(program.ExitFailed, fmt.Errorf("the operator refuses: %s; the annotation stays until it is removed: kubectl annotate ishard -n %s %s %s-",
 				condition.Message, shard.Namespace, shard.Name, v1.AnnotationRecoverFrom))
 		case begun:

@@ -322,3 +322,16 @@ func TestRecoverOffline(t *testing.T) {
 		t.Errorf("%+v, %v", after, err)
 	}
 }
+
+// Whoever chooses a survivor needs the term of each log's last entry.
+func TestAMemberWithoutALeaderReportsItsLastTerm(t *testing.T) {
+	m := newPowerFailures(3).m
+	r, err := Open(recovering(survivor(t, m, donorOf100(t)), m, m, ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if st := r.Status(); st.LeaderId != "" || st.LastTerm == 0 || st.LastTerm > st.Term {
+		t.Errorf("entry %d has term %d, in term %d under leader %q", st.LastIndex, st.LastTerm, st.Term, st.LeaderId)
+	}
+}

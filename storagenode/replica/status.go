@@ -33,6 +33,9 @@ func (r *Replica) Status() *storagepb.StatusResponse {
 		DiskFreeBytes: r.disk.FreeBytes(), DiskFull: r.disk.Full(),
 		RefusesAppends: r.refusesAppends(),
 	}
+	if leaderID == "" {
+		out.LastTerm, _ = r.logs.TermAt(out.LastIndex) // 0 for an empty log
+	}
 	out.Timeline, out.Recovery = datadir.Timeline(out.Term), recoveryProto(r.recovered())
 	if err := r.damage(); err != nil {
 		out.Damage = err.Error()
@@ -89,10 +92,9 @@ func (r *Replica) memberStates(st *storagepb.StatusResponse) []*storagepb.Member
 	return out
 }
 
-// SafeToRestart reports whether the shard keeps its quorum while a member is down. That
-// is so if enough other voters are in contact with the leader and have caught up. The
-// member itself may be in any state; "" means this one. If it is not safe, why gives the
-// reason.
+// SafeToRestart reports whether the shard keeps its quorum while a member is down. It does if enough other voters are
+// in contact with the leader and have caught up. The member itself may be in any state; "" means this one. If a restart
+// is not safe, why gives the reason.
 func (r *Replica) SafeToRestart(ctx context.Context, member string) (safe bool, why string) {
 	member = cmp.Or(member, r.cfg.ID)
 	st := r.Status()

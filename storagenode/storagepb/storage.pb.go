@@ -1354,8 +1354,10 @@ type StatusResponse struct {
 	MembershipPending bool `protobuf:"varint,26,opt,name=membership_pending,json=membershipPending,proto3" json:"membership_pending,omitempty"`
 	// Known to the leader only: why it refuses appends; empty if it accepts them. The text has no changing numbers.
 	RefusesAppends string `protobuf:"bytes,27,opt,name=refuses_appends,json=refusesAppends,proto3" json:"refuses_appends,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The term of the entry at last_index, or 0. It is set only while the member knows no leader.
+	LastTerm      uint64 `protobuf:"varint,28,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -1575,6 +1577,13 @@ func (x *StatusResponse) GetRefusesAppends() string {
 		return x.RefusesAppends
 	}
 	return ""
+}
+
+func (x *StatusResponse) GetLastTerm() uint64 {
+	if x != nil {
+		return x.LastTerm
+	}
+	return 0
 }
 
 // Recovery describes how a member was made its shard's only voter after a lost quorum.
@@ -2642,7 +2651,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xe5\a\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\x82\b\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x0e\n" +
@@ -2673,7 +2682,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x13trusted_authorities\x18\x18 \x03(\tR\x12trustedAuthorities\x12-\n" +
 	"\x12certificate_issuer\x18\x19 \x01(\tR\x11certificateIssuer\x12-\n" +
 	"\x12membership_pending\x18\x1a \x01(\bR\x11membershipPending\x12'\n" +
-	"\x0frefuses_appends\x18\x1b \x01(\tR\x0erefusesAppends\"\xb6\x01\n" +
+	"\x0frefuses_appends\x18\x1b \x01(\tR\x0erefusesAppends\x12\x1b\n" +
+	"\tlast_term\x18\x1c \x01(\x04R\blastTerm\"\xb6\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\btimeline\x18\x02 \x01(\x04R\btimeline\x12\"\n" +
