@@ -189,7 +189,7 @@ func (b *OrderNamed) SetText(text string) {
 	copy(b.text[:], text)
 }
 
-// TradeExecuted is one fill: a taker meets a maker at the maker's price.
+// TradeExecuted is one fill between a taker and a maker, at the maker's price or at the price of an auction.
 type TradeExecuted struct {
 	Header
 	TradeID      uint64 // 48
@@ -207,8 +207,8 @@ type TradeExecuted struct {
 	_            [5]byte
 }
 
-// AccountUpdate is the state of an account after the record's transaction. Positions, Realised and Fees are those in
-// the record's instrument; in AccountStream they are zero.
+// AccountUpdate is the state of an account after the record's transaction. Positions, Realised and Fees cover only the
+// record's instrument.
 //
 // An instrument with a Base asset (see TradingState) has no positions, and the fields are reused, in minor units.
 // LongToday is the balance of Base, and LongHistory the part locked by live orders. ShortToday and ShortHistory are the

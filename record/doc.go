@@ -1,6 +1,5 @@
-// Package record defines the fixed layout of what Countinghouse keeps: the
-// 128-byte record, one per notification, and the batch that carries records of
-// one instrument from the exchange to a storage node.
+// Package record defines the fixed layout of what Countinghouse keeps: the 128-byte record, which is one result of a
+// request, and the batch that carries records of one instrument from the exchange to a storage node.
 //
 // Everything is little-endian and made of integers: prices in ticks, money in the
 // instrument's minor unit, time in nanoseconds since the Unix epoch (UTC). A record has

@@ -64,7 +64,7 @@ var lengthMask = func() (m [16]uint64) {
 
 // history is what the next record is packed against. The assembly code knows its layout.
 type history struct {
-	// header has Version as its first word, the next record's seq, and the other words of the record before.
+	// header holds Version, the next record's seq, and the previous record's other header words.
 	header [wordBody]uint64
 	// bodies holds the last body for each value of a type's low four bits.
 	bodies [1 << 4][BodySize / 8]uint64
@@ -190,7 +190,7 @@ func (u *unpacker) next(rs []Record) error {
 	return nil
 }
 
-// end returns an error if there are bytes behind the last record.
+// end returns an error if bytes follow the last record.
 func (u *unpacker) end() error {
 	if len(u.rest) != 0 {
 		return fmt.Errorf("packed records: %w: %d bytes behind the last one", ErrCorrupt, len(u.rest))

@@ -68,7 +68,7 @@ func CheckPacked(packed []byte) (Batch, error) {
 	r := b.reader(0, count)
 	defer r.Close()
 	crc := b.HeaderCRC()
-	var invalid error // damage that the checksum explains is reported as such
+	var invalid error // returned last: a checksum mismatch takes precedence
 	for seq := b.FirstSeq; r.left > 0; {
 		if seq != b.FirstSeq && (seq-b.FirstSeq)%PartRecords == 0 {
 			b.parts = append(b.parts, r.u)
@@ -113,10 +113,10 @@ func unclearedBatch(header []byte, size int) []byte {
 	return unsafe.Slice(unsafe.StringData(b.String()), size)
 }
 
-// pieceRecords is how many records a PackedReader unpacks at once. Their 16 KiB stay in the nearest CPU cache.
+// pieceRecords is how many records a PackedReader unpacks at once. Their 16 KiB stay in the L1 cache.
 const pieceRecords = 128
 
-// PartRecords is the distance between the records at which a reader of a packed batch can start.
+// PartRecords is the number of records per part of a packed batch. A reader can start at the beginning of any part.
 const PartRecords = 8 * pieceRecords
 
 // PackedReader reads records of a packed batch, piece by piece. Only one goroutine may use it.

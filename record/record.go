@@ -17,8 +17,8 @@ const (
 	Version = 1
 )
 
-// AccountStream is the reserved instrument whose stream holds account changes
-// that concern no instrument: opening, deposits and withdrawals.
+// AccountStream is the reserved instrument whose stream holds account changes that concern no instrument: opening,
+// deposits, withdrawals and restrictions.
 const AccountStream = "__ACCOUNT__"
 
 // RestoreStream is the reserved instrument that a shard has while it is restored from a backup.
@@ -110,8 +110,8 @@ type Header struct {
 	Instrument Symbol
 }
 
-// Record is one persisted notification. The body is read through the method
-// named after the record's type; calling another one reads nonsense.
+// Record is one result of a request, such as a fill. Read the body through the method named after the record's type;
+// any other method returns garbage.
 type Record struct {
 	Header
 	Body [BodySize]byte
@@ -160,7 +160,7 @@ func (r *Record) checkHeader() error {
 // until they have reached the cache.
 func (h *Header) Begin(t Type) { *h.first() = Version | uint64(t)<<8 }
 
-// SetLast sets FlagLast, like Begin with one store of the whole word.
+// SetLast sets FlagLast. Like Begin, it stores the whole word at once.
 func (h *Header) SetLast() { *h.first() |= uint64(FlagLast) << 16 }
 
 // first returns the header's first word: version, type, flags and the reserved bytes.
