@@ -81,7 +81,7 @@ type Config struct {
 	Leave func(backlog uint64)
 
 	// Init declares that this is the cluster's first start and nothing is stored, so that the exchange may start
-	// without the shards. It has no effect if the outbox holds records. The start fails if only the shards do.
+	// without the shards. It has no effect if the outbox holds records. The start fails if only the shards hold any.
 	Init bool
 	// AcceptLoss lets a start void the records that follow a gap left by a lost outbox. They stay in the shards, and a
 	// HistoryCut says that they do not count. If the history has no gap, the only effect is that state file and
@@ -160,8 +160,8 @@ func (c *Config) complete() error {
 	return nil
 }
 
-// readyRecords returns the minimum number of records that fit into the outbox's prepared segments. A transaction and
-// the headroom must fit into that.
+// readyRecords returns the minimum number of records that fit into the outbox's prepared segments. A transaction plus
+// the headroom must not exceed it.
 func (c *Config) readyRecords() int { return outbox.AheadMin * c.segmentRecords() }
 
 // segmentRecords returns the configured size of the outbox's segments. An existing outbox may have another, which is

@@ -17,9 +17,9 @@
 //  5. It reads what follows the checkpoint in every stream of every shard, merges that by
 //     global sequence number with the undelivered records, and replays it. Each number must
 //     occur once, and each record must follow from those before it.
-//  6. It compares the result with the state file: when the replay passes the
-//     state that was noted there, the hashes must be equal, and it must not end
-//     before. Then the result must end exactly where the outbox ends.
+//  6. It compares the result with the state file: the replay must reach the state
+//     noted there, and the hashes must be equal at that point. The replay must
+//     also end exactly where the outbox ends.
 //  7. It lists new instruments, records terms that changed, and delists what
 //     Config.InstrumentFile does not name any more.
 //

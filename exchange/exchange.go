@@ -176,8 +176,8 @@ func (x *Exchange) Grown(globalSeq uint64) <-chan struct{} { return x.outbox.Gro
 // Durable returns the global sequence number up to which all records are durable.
 func (x *Exchange) Durable() uint64 { return x.delivery.Durable() }
 
-// Backlog returns Published if an external subscriber has not yet delivered the record due, and otherwise 0. Such a
-// subscriber can still deliver after this exchange has stopped.
+// Backlog returns Published if an external subscriber has not yet delivered up to global sequence number due, and
+// otherwise 0. Such a subscriber can still deliver after this exchange has stopped.
 func (x *Exchange) Backlog(due uint64) uint64 {
 	if x.config.ExternalSubscriber && x.delivery.Stats().Cursor < due {
 		return x.Published()
@@ -300,7 +300,7 @@ func (x *Exchange) close() (out Closed, err error) {
 	return out, errors.Join(err, x.release())
 }
 
-// Stats are the exchange's numbers at one time.
+// Stats is a snapshot of the exchange's statistics.
 type Stats struct {
 	Core       core.Totals
 	Outbox     outbox.Stats
@@ -317,7 +317,7 @@ type Checkpoints struct {
 	Mismatches uint64 // how many failed that verification
 }
 
-// Stats reads the numbers; it is meant for a metrics scrape or a progress line.
+// Stats returns the current statistics; it is meant for a metrics scrape or a progress line.
 func (x *Exchange) Stats() Stats {
 	return Stats{
 		Core: x.router.Totals(), Outbox: x.outbox.Stats(),
@@ -353,7 +353,7 @@ func (x *Exchange) senders() []subscriber.Stats {
 
 const progressEvery = 100 * time.Millisecond
 
-// report calls Config.Progress with the results of now until stop is called or ctx ends.
+// report periodically passes now() to Config.Progress, until stop is called or ctx ends.
 func (x *Exchange) report(ctx context.Context, now func() Progress) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})

@@ -40,7 +40,7 @@ type Standby struct {
 	gateway     *gateway.Gateway
 	lag         lag
 	saved       checkpoint.Newest
-	spare       atomic.Pointer[outbox.Spare] // nil unless it is one of a pair
+	spare       atomic.Pointer[outbox.Spare] // nil unless the standby is part of a pair
 
 	needed  atomic.Uint64 // see Need
 	hurry   chan struct{} // see Reaches
@@ -291,7 +291,7 @@ func (s *Standby) TakeOver(ctx context.Context, config Config) (*Exchange, error
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	config.AcceptLoss = true // of records that only the old exchange had
+	config.AcceptLoss = true // records that only the old exchange had may be lost
 	x, err := start(ctx, config, s.client, s)
 	if err != nil {
 		return nil, errors.Join(err, s.discardSpare())
@@ -326,7 +326,7 @@ func (s *Standby) State() (core.State, error) {
 	return state, nil
 }
 
-// Stats returns the numbers that apply to a standby. Outbox.Published is the last record applied, and
+// Stats returns the statistics that apply to a standby. Outbox.Published is the last record applied, and
 // Subscriber.LagRecords how far the shards were ahead when they last answered.
 func (s *Standby) Stats() Stats {
 	s.lag.mu.Lock()

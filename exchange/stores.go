@@ -32,9 +32,8 @@ type Rebuilt struct {
 	Took      time.Duration
 }
 
-// Rebuild replays what the shards of the client's map hold into an independent
-// exchange. It returns rebuild's errors for numbers that are missing or doubled,
-// transactions without an end, and records that contradict each other.
+// Rebuild replays what the shards of the client's map hold into an independent exchange. It returns rebuild's errors
+// for missing or duplicate sequence numbers, incomplete transactions, and records that contradict each other.
 func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt, error) {
 	began := time.Now()
 	ends, err := streams.ReadEnds(ctx, c, o.From)

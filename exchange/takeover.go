@@ -21,14 +21,13 @@ import (
 )
 
 const (
-	// fenceTriesMax bounds how often a start retries with a higher incarnation.
+	// fenceTriesMax bounds a start's attempts to fence. Each retry uses a higher incarnation.
 	fenceTriesMax = 8
 	// fenceParallel is how many streams are opened at a time.
 	fenceParallel = 64
 	// fenceTimeout is how long tryFence waits for an answer before it notes the error and retries.
 	fenceTimeout = 5 * time.Second
-	// notOwnedPause is how long a start waits before it asks a shard again that does
-	// not know one of its instruments yet.
+	// notOwnedPause is the pause between retries while a shard does not know one of its instruments yet.
 	notOwnedPause = 50 * time.Millisecond
 )
 
@@ -275,7 +274,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 		}
 	}
 	r.recovery.Cut = out
-	if r.base == nil { // otherwise this is a standby, whose checkpoints include no voided record
+	if r.base == nil { // a standby's checkpoints, or the one that reach chose, include no voided record
 		if err := r.checkpoints.Remove(); err != nil {
 			return err
 		}

@@ -21,8 +21,8 @@ const verifyDivisor = 4
 const verifyTurn = 4 * time.Millisecond
 
 // verify checks that replaying the stored records from one checkpoint gives a later one. By induction, each checkpoint
-// equals a replay of the whole history, which no start does any more. It returns ErrDiverged on a mismatch, and other
-// errors if it could not find out.
+// equals a replay of the whole history, which a start from a checkpoint skips. It returns ErrDiverged on a mismatch,
+// and other errors if the check could not be completed.
 func (x *Exchange) verify(ctx context.Context, from uint64, to *core.Snapshot) error {
 	before, err := x.checkpoints.Load(from)
 	if err != nil {

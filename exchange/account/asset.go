@@ -84,7 +84,7 @@ type Owned struct {
 	Amount
 }
 
-// Owned returns all that account i owns besides money.
+// Owned returns account i's balances in all assets other than the exchange's currency.
 func (l *Ledger) Owned(i uint32) (owned []Owned) {
 	for _, x := range l.assets {
 		if a := x.Of(i); a != (Amount{}) {
@@ -193,7 +193,7 @@ func (l *Ledger) ToClose(instrument int, o *order.Order, volume int64) (needed, 
 	return volume, b.positions[o.AccountIndex].Holding(o.Side, o.Offset).Free(b.terms.Closing, o.Offset)
 }
 
-// exchange books a fill in an instrument with a base asset, which is exchanged for the quote asset.
+// exchange books a fill in an instrument with a base asset: one asset is credited and the other debited.
 func (l *Ledger) exchange(b *book, o *order.Order, price, volume, fee int64) {
 	bought, paid := volume*b.terms.BaseLot, b.terms.Turnover(price*volume)
 	if o.Side == record.Sell {

@@ -17,8 +17,8 @@ type group struct {
 	floating int64   // scratch for Ledger.free
 }
 
-// sides says by how much an account's long margin in a group exceeds its short margin, in minor units. That is all it
-// takes to tell how the larger of the two changes.
+// sides holds an account's long margin in a group minus its short margin, in minor units. The difference is enough to
+// calculate how the larger side changes.
 type sides struct {
 	positions lead
 	all       lead // of positions and opening orders

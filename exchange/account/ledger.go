@@ -105,7 +105,7 @@ func (h *Holding) split(rule record.Closing, offset record.Offset, volume int64)
 
 // Position is an account's position in one instrument, with its orders and results.
 //
-// The fields are ordered so that an opening order changes only one cache line: that of its side's Quotes and Opening.
+// The field order lets an opening order write only one cache line, which holds its side's Quotes and Opening.
 type Position struct {
 	Bids     Quotes
 	Long     Holding
@@ -192,7 +192,7 @@ var (
 	ErrID     = errors.New("account id 0 is not usable")
 )
 
-// Ledger holds all accounts and their positions. It is for one goroutine.
+// Ledger holds all accounts and their positions. It is not safe for concurrent use.
 //
 // Accounts and instruments have dense indexes, in the order in which they were added.
 type Ledger struct {
@@ -239,8 +239,8 @@ func (l *Ledger) AddInstrument(terms *order.Instrument) int {
 	return len(l.books) - 1
 }
 
-// RemoveInstrument removes an instrument in which nobody has a position or an order. The
-// indexes of those after it become lower by one.
+// RemoveInstrument removes an instrument in which nobody has a position or an order. The indexes of later instruments
+// go down by one.
 func (l *Ledger) RemoveInstrument(instrument int) {
 	l.books = slices.Delete(l.books, instrument, instrument+1)
 	l.dropGroups()
@@ -309,8 +309,8 @@ func (l *Ledger) Position(instrument int, i uint32) *Position {
 	return &l.books[instrument].positions[i]
 }
 
-// Prefetch starts to load an account's position into the processor's cache. It is not a method of Position, because the
-// compiler would read the position to check for nil, and so wait for it.
+// Prefetch starts to load an account's position into the CPU cache. It is not a method of Position, because the
+// compiler's nil check would read the position and stall on the cache miss.
 func (l *Ledger) Prefetch(instrument int, i uint32) {
 	p := unsafe.Pointer(&l.books[instrument].positions[i])
 	const last = unsafe.Sizeof(Position{}) - 1

@@ -221,7 +221,7 @@ func (h *Holding) take(opened Opened, of Holder, today, history int64) (cost int
 	return cost
 }
 
-// remargin calculates the margin of one side of an account's position again.
+// remargin recalculates the margin of one side of an account's position.
 func (l *Ledger) remargin(b *book, i uint32, h *Holding) {
 	side := record.Buy
 	if h == &b.positions[i].Short {

@@ -35,7 +35,7 @@ func (o *owners) get(i uint32) uint32 {
 	return 0
 }
 
-// Pool adds up the lots of each owner in an instrument, if its terms ask for it.
+// Pool recalculates each owner's lots in an instrument, if its terms have record.PooledLimit.
 func (l *Ledger) Pool(instrument int) {
 	b := &l.books[instrument]
 	b.pool, l.pools = nil, slices.ContainsFunc(l.books, func(b book) bool { return b.terms.Options.Has(record.PooledLimit) })

@@ -22,8 +22,8 @@ func (l *Ledger) Settle(instrument int, price int64) {
 	l.revalue(b, b.terms.LotWorth())
 }
 
-// CloseAll closes every position in the instrument, whose lots are worth lot minor units each. No
-// order may be live in it.
+// CloseAll closes every position in the instrument at a value of lot minor units per lot. The instrument must have no
+// live orders.
 func (l *Ledger) CloseAll(instrument int, lot int64) {
 	b := &l.books[instrument]
 	for i := range b.positions {
@@ -48,8 +48,8 @@ func (b *book) profit(p *Position, lot int64) int64 {
 	return p.Floating(lot)
 }
 
-// CheckSettle reports whether all balances would stay within BalanceBound after a settlement. lots has the value of one
-// lot in minor units, by instrument index. If not, it returns the first account beyond the bound and its balance.
+// CheckSettle reports whether all balances would stay within BalanceBound after a settlement. If not, it returns the
+// first account beyond the bound and its balance. lots has one lot's value in minor units, by instrument index.
 func (l *Ledger) CheckSettle(lots []int64) (id uint64, balance int64, ok bool) {
 	for i := range l.accounts {
 		balance = l.accounts[i].Balance
@@ -133,8 +133,7 @@ func (l *Ledger) Reworth(instrument int, terms *order.Instrument) int64 {
 	return max(b.lotWorth/b.sides*max(b.sides, terms.Sides()), terms.LotWorth())
 }
 
-// Remargin calculates all margins in the instrument, and the worth of its lots, after
-// its terms have changed.
+// Remargin recalculates all margins in the instrument, and the worth of its lots, after its terms have changed.
 func (l *Ledger) Remargin(instrument int) {
 	b := &l.books[instrument]
 	l.revalue(b, l.Reworth(instrument, b.terms))

@@ -54,8 +54,7 @@ func (a *List) Find(account, id uint64) *Answer {
 	return a.old.find(h, account, id)
 }
 
-// Add returns a new answer, which is zero but for account and id. The caller must fill it in before it calls any other
-// method.
+// Add returns a new answer with only Account and ID set. The caller must fill it in before it calls any other method.
 func (a *List) Add(account, id uint64) *Answer {
 	g := &a.young
 	if g.count%answersChunk == 0 {
@@ -94,8 +93,8 @@ func (a *List) extend() {
 	g.chunks = append(g.chunks, g.last)
 }
 
-// Chunks returns all answers, oldest first. They share memory with the exchange and must not
-// be modified. Several goroutines may call it at once, while none adds answers.
+// Chunks returns all answers, oldest first. They share memory with the exchange and must not be modified. Several
+// goroutines may call it at once, as long as none is adding answers.
 func (a *List) Chunks() [][]Answer {
 	all := make([][]Answer, 0, len(a.old.chunks)+len(a.young.chunks))
 	for _, g := range []*generation{&a.old, &a.young} {

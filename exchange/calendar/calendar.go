@@ -49,8 +49,8 @@ type change struct {
 	to record.Phase
 }
 
-// At returns the phase at a time in Unix nanoseconds. A phase that ends later than daysAhead has no end. A nil
-// calendar trades continuously.
+// At returns the phase at now, in Unix nanoseconds. A phase that lasts beyond daysAhead days is returned without an
+// end. A nil calendar trades continuously.
 func (c *Calendar) At(now int64) Phase {
 	if c == nil {
 		return Phase{}

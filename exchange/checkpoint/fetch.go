@@ -15,8 +15,8 @@ import (
 // the given global sequence number.
 type Source func(ctx context.Context, after uint64) (io.ReadCloser, error)
 
-// Fetch returns from's newest checkpoint, or nil if that is not newer than after. It must be of the same cluster. Fetch
-// does not save it. It gives up once from has sent nothing for wait.
+// Fetch returns the source's newest checkpoint, or nil if that is not newer than after. The checkpoint must be from the
+// same cluster. Fetch does not save it. wait is the idle timeout: Fetch fails if no data arrives for that long.
 func (d Dir) Fetch(ctx context.Context, from Source, after uint64, wait time.Duration) (*core.Snapshot, error) {
 	var received counter
 	var cluster string

@@ -198,7 +198,7 @@ func (f *flags) checkArchives() error {
 	return nil
 }
 
-// archives returns the checkpoint sources other than exchanges.
+// archives returns the sources named by --checkpoints-from: exporters or, with --standby, exchanges.
 func (f *flags) archives(c *exchange.Config) (all []checkpoint.Source) {
 	transport := insecure.NewCredentials()
 	if c.Client.TLS != nil {

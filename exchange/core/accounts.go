@@ -94,7 +94,7 @@ func (e *Exchange) Withdraw(now int64, id uint64, amount int64, reference uint64
 	return e.moved(now, record.TypeWithdraw, i, accountSymbol, amount, &gateway.CashMove{Amount: amount, Reference: reference})
 }
 
-// moved records a deposit or withdrawal of amount minor units of the asset in. For money, in is accountSymbol.
+// moved records a deposit or withdrawal of amount minor units. in names the asset, or is accountSymbol for money.
 func (e *Exchange) moved(now int64, typ record.Type, i uint32, in record.Symbol, amount int64, c *gateway.CashMove) Receipt {
 	a := e.ledger.Account(i)
 	c.Account, c.Balance = a.ID, a.Balance

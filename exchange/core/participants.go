@@ -74,7 +74,7 @@ func (e *Exchange) restrict(state *record.ParticipantState) error {
 	return nil
 }
 
-// setParticipant sets what a participant may do. For a margin limit, the ledger starts to add up its accounts.
+// setParticipant applies a state. If it has a margin limit, the ledger starts to sum the participant's margins.
 func (e *Exchange) setParticipant(state *record.ParticipantState, i uint32) {
 	e.participants.Set(*state, i)
 	for i, of := range e.participants.All() {

@@ -66,8 +66,8 @@ func (e *Exchange) enter(m *market.Market, p calendar.Phase) {
 	}
 }
 
-// cover runs before an auction. It cancels the orders that their accounts could not fund at the auction's worst price:
-// for sellers of a future, the day's upper limit. It returns false if the outbox fills up.
+// cover runs before an auction. It cancels every order that its account could not fund at the auction's worst price,
+// such as the day's upper limit for the seller of a future. It returns false if the outbox fills up.
 func (e *Exchange) cover(now int64, m *market.Market) bool {
 	m.Book.Collect(true)
 	short, undo := frozen.Recompute(e.ledger, m.Index, m.Book, &m.Terms, func(d, o *order.Order) bool {

@@ -136,7 +136,7 @@ func (p *Replayer) placeIncoming() error {
 	return nil
 }
 
-// live returns an order that is the incoming one or in the book.
+// live finds the incoming order, a resting order or a stop order by id, and checks that it belongs to the account.
 func (p *Replayer) live(m *market.Market, id, account uint64) (*order.Order, error) {
 	o := p.incoming
 	if o == nil || o.ID != id || p.incomingMarket != m {

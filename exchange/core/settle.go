@@ -112,8 +112,8 @@ func badPrice(format string, args ...any) Settled {
 	return Settled{Reason: risk.BadPrices, Detail: fmt.Sprintf(format, args...)}
 }
 
-// portion returns how many of want records to put into the next transaction: at most
-// settleChunk, halved until the outbox has room, but at least one.
+// portion returns the size of the next transaction in records. It starts with the smaller of want and settleChunk, and
+// halves that until the outbox has room, down to one.
 func (e *Exchange) portion(want int) int {
 	n := min(want, settleChunk)
 	for n > 1 && !e.gw.HasRoom(n, gateway.Urgent) {

@@ -18,7 +18,7 @@ type (
 	Market = snapshot.Market
 	// Former is what is kept of a delisted instrument.
 	Former = snapshot.Former
-	// State is what two equal exchanges have in common.
+	// State is an exchange's state in canonical form, for comparisons.
 	State = snapshot.State
 )
 
@@ -37,7 +37,7 @@ func (e *Exchange) snapshot(globalSeq uint64) *Snapshot {
 	return s
 }
 
-// ErrSnapshot means that no exchange can have been in the state of a snapshot.
+// ErrSnapshot means that a snapshot describes a state that no exchange can reach.
 var ErrSnapshot = errors.New("impossible state")
 
 // Restore returns a replayer that continues after the snapshot. It takes only balances, positions and orders from the
@@ -160,9 +160,9 @@ func (e *Exchange) restoreOrder(m *market.Market, o order.Stop) error {
 	return nil
 }
 
-// State returns the state. It takes time and memory in proportion to accounts and live
-// orders, so it is meant for comparisons, not for the trading path. Most of the time
-// goes into the text, which does not need the exchange: see Snapshot.
+// State returns the state in canonical form. It takes time and memory in proportion to accounts and live orders, so it
+// is meant for comparisons, not for the trading path. Most of the time goes into formatting. To format without blocking
+// the exchange, take a Snapshot and call its State.
 func (e *Exchange) State() State { return e.Snapshot().State() }
 
 // StateHash returns the hash of the exchange's state.

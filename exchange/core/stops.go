@@ -95,8 +95,8 @@ func (e *Exchange) Unfinished() bool {
 	return e.sweeping || e.matched != nil || len(e.lateUpdates) > 0 || e.Totals().Waiting > 0
 }
 
-// awaitedRecordsMax is the largest transaction for which a triggered order waits while the outbox is full. A larger one
-// might never fit and would block the orders behind it, so that order is cancelled.
+// awaitedRecordsMax limits how much outbox space, in records, a triggered order may wait for. An order that needs more
+// is cancelled instead: it might never fit, and would block the orders behind it.
 const awaitedRecordsMax = 4096
 
 // activate matches a triggered order, or cancels it if the exchange would reject it as a new order. It returns false if

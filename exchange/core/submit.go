@@ -95,7 +95,7 @@ func (e *Exchange) draft(n *NewOrder, d *order.Order) (*market.Market, risk.Reas
 	return m, risk.OK
 }
 
-// outgrowsCache reports whether there are too many positions for a core's cache; 4,096 take 0.7 MB. A request then
+// outgrowsCache reports whether there are too many positions for a CPU core's cache; 4,096 take 0.7 MB. A request then
 // spends most of its time waiting for memory, and prefetching lets those waits overlap.
 func (e *Exchange) outgrowsCache() bool { return len(e.markets)*e.ledger.Len() > 4096 }
 
@@ -156,8 +156,8 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	return own, e.begin(m, d, own, fills, class)
 }
 
-// explain adds the amounts needed and available to the rejection of d. d has volume more lots than old, which may be
-// nil.
+// explain adds the amounts needed and available to the rejection of d. old is the order that d replaces, or nil. volume
+// is the number of lots that d adds.
 func (e *Exchange) explain(res *Result, m *market.Market, d, old *order.Order, volume int64) {
 	switch res.Reason {
 	case risk.InsufficientFunds:
@@ -257,7 +257,7 @@ func (e *Exchange) fill(now int64, m *market.Market, t *gateway.Trade, open int6
 	return t.TakerFee
 }
 
-// touch notes a maker whose account must be restated.
+// touch notes that account i needs an AccountUpdate in this transaction.
 func (e *Exchange) touch(i uint32) {
 	if e.stamps[i] != e.transaction {
 		e.stamps[i] = e.transaction
@@ -304,7 +304,7 @@ func (e *Exchange) unlist(m *market.Market, o *order.Order) {
 	e.ledger.Position(m.Index, o.AccountIndex).Quotes(o.Side).Remove()
 }
 
-// restate writes the accounts that the fills touched, the taker's last.
+// restate writes an AccountUpdate for each account that the fills touched: the makers first, then the taker.
 func (e *Exchange) restate(now int64, m *market.Market, taker uint32) {
 	for _, i := range e.touched {
 		e.ledger.Update(m.Index, i, e.gw.Account(&m.Stream, now))

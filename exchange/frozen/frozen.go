@@ -7,19 +7,19 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 )
 
-// Price sets the margin and fee that d freezes for its Remaining lots, lot by lot, at the price farthest from zero that it
-// can trade at.
+// Price sets the margin and fee that d freezes for its Remaining lots. Both are calculated per lot, at d's worst price:
+// the price farthest from zero that it can trade at.
 func Price(d *order.Order, b *matching.Book, t *order.Instrument) { At(d, t, b.Farthest(d, t)) }
 
-// At is Price for a caller that knows that price, in ticks.
+// At is Price for a caller that already knows the worst price, in ticks.
 func At(d *order.Order, t *order.Instrument, worst int64) {
 	d.FrozenMargin = t.LotMargin(d.Side, d.Offset, worst) * d.Remaining
 	d.FrozenFee = t.LotFee(d.Offset, worst) * d.Remaining
 }
 
-// Recompute recomputes the frozen funds of a book's orders when an auction starts or ends. covered
-// gets each order o, and d, which is o with the new amounts. Orders that it rejects stay
-// unchanged and are returned in short. undo reverts all changes.
+// Recompute recomputes the frozen funds of a book's orders when an auction starts or ends. For each order o whose
+// amounts change, it calls covered with d, a copy of o with the new amounts. If covered returns false, the order stays
+// unchanged and is returned in short. undo reverts all changes.
 func Recompute(l *account.Ledger, instrument int, b *matching.Book, t *order.Instrument, covered func(d, o *order.Order) bool) (short []*order.Order, undo func()) {
 	type amounts struct {
 		of          *order.Order

@@ -1,6 +1,6 @@
 // Package gateway is the trade gateway. It turns the core's results into records,
 // numbers them, and writes them in place into a Sink, the outbox. It also copies them
-// to local listeners (drop copy, market data). A subscriber that lags behind misses
+// to local listeners (drop copy, market data). A listener that lags behind misses
 // events and learns how many.
 //
 // One command to the exchange is one transaction:

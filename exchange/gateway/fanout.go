@@ -236,8 +236,8 @@ func (f *Fanout) flush() {
 	}
 }
 
-// Next waits for the next event and copies it into e. It returns ctx's error or
-// ErrClosed. It is for one goroutine.
+// Next waits for the next event and copies it into e. It returns ctx's error or ErrClosed. Only one goroutine may call
+// it at a time.
 func (s *Subscription) Next(ctx context.Context, e *Event) error {
 	for {
 		if s.TryNext(e) {

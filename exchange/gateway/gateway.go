@@ -76,8 +76,7 @@ type Stream struct {
 	Seq    uint64 // of the last record, 0 for none
 }
 
-// Gateway writes records. Its methods, except Dropped and Fanout, are for the goroutine
-// that runs the core.
+// Gateway writes records. Only the goroutine that runs the core may call its methods, except Dropped and Fanout.
 type Gateway struct {
 	sink     Sink
 	policy   Policy
@@ -89,8 +88,8 @@ type Gateway struct {
 	last     uint64 // global sequence number of the last record written
 	written  int    // records of the running transaction
 
-	// Only the core counts these. Atomic additions would wait for the stores of the
-	// transaction.
+	// Only the core updates these counters. They are not atomic, because an atomic add would stall until the
+	// transaction's stores are done.
 	records, transactions uint64
 
 	dropped, refused atomic.Uint64

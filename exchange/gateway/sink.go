@@ -2,8 +2,7 @@ package gateway
 
 import "github.com/countinghouse/countinghouse/record"
 
-// Sink takes records; *outbox.Writer is one. Its methods are for one goroutine and
-// never block.
+// Sink takes records; *outbox.Writer is one. Its methods never block, and are not safe for concurrent use.
 type Sink interface {
 	// Reserve reports whether the next n calls of Next will succeed.
 	Reserve(n int) bool

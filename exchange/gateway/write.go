@@ -6,7 +6,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Named writes the text that an order's ClientOrderID stands for, and nothing if that is empty.
+// Named writes the text that an order's ClientOrderID stands for. It writes nothing if text is empty.
 func (g *Gateway) Named(s *Stream, now int64, o *order.Order, text string) {
 	if text == "" {
 		return
@@ -32,8 +32,8 @@ func state(b *record.OrderInsert, o *order.Order) {
 	b.Side, b.Offset, b.Kind, b.TimeInForce = o.Side, o.Offset, o.Kind, o.TimeInForce
 }
 
-// Extended writes an order with all its extra fields. With typ OrderInsert it is Inserted for stop orders, icebergs, and
-// orders with a last day or a name. With OrderTriggered it records that a waiting order enters matching.
+// Extended writes an order with all its extra fields. With OrderInsert as typ, it replaces Inserted for stop orders,
+// icebergs, and orders with a last day or a name. With OrderTriggered, it records that a waiting order enters matching.
 func (g *Gateway) Extended(s *Stream, now int64, typ record.Type, o *order.Stop) {
 	g.Named(s, now, &o.Order, o.Name)
 	r := g.next(s, typ, now)

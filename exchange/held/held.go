@@ -35,8 +35,8 @@ type History struct {
 	compared atomic.Uint64 // grows while a comparison advances
 }
 
-// Open creates a cursor that keeps the outbox's records until Close. It must not be left over from an earlier process;
-// see DropCursor.
+// Open creates a cursor that keeps the outbox's records until Close. The caller must first drop any cursor of that name
+// that an earlier process left behind; see DropCursor.
 func Open(dir, cursor string, m *client.Map) (*History, error) {
 	reader, err := outbox.OpenReader(dir, cursor)
 	if err != nil {

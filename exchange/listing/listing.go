@@ -41,7 +41,7 @@ func (l Opening) Delist(instrument record.Symbol) (core.Receipt, error) {
 	return l.Exchange.Delist(l.Clock(), instrument)
 }
 
-// Changes is what differs between the list and the instruments that are wanted.
+// Changes is the difference between the listed instruments and the wanted ones.
 type Changes struct {
 	List   []order.Instrument // new, or with other terms
 	Delist []record.Symbol
@@ -98,7 +98,7 @@ func reconcile(have *core.InstrumentView, want order.Instrument) (order.Instrume
 	return want, nil
 }
 
-// CheckCurrency returns an error if the currency of set differs from has, that of the existing accounts.
+// CheckCurrency returns an error if the currency of set differs from has, the currency of the existing accounts.
 func CheckCurrency(has order.Asset, set *order.Set) error {
 	wants := set.Money()
 	if has == (order.Asset{}) || has == wants {

@@ -49,7 +49,7 @@ func (m *Market) InTheWay(l *account.Ledger, d *order.Order) (closers []*order.O
 }
 
 // CheckMakers checks d against the resting orders that it reaches. It refuses a post-only order that would trade, and a
-// self-trade. With cancelOwn it returns the account's own orders that must be cancelled first instead.
+// self-trade. With cancelOwn, it prevents the self-trade by returning the account's own orders to cancel first.
 func (m *Market) CheckMakers(p *account.Position, d *order.Order, cancelOwn bool) (own []*order.Order, reason risk.Reason) {
 	if risk.MayMeetItself(p, d.Side, d.Price) && m.Book.MeetsOwn(d) {
 		if !cancelOwn {

@@ -186,8 +186,8 @@ func (m *Market) Closers(d *order.Order, resting int) []*order.Order {
 	return own
 }
 
-// RecordsMax returns the maximum number of records for cancelling own and then matching o. With own gone, o can reach
-// the orders behind them.
+// RecordsMax returns the maximum number of records for cancelling the orders in own and then matching o. Once they are
+// gone, o can reach the orders behind them.
 func (m *Market) RecordsMax(o *order.Order, own []*order.Order) int {
 	reach := *o
 	reach.Remaining += order.Open(own)
@@ -223,7 +223,7 @@ func (m *Market) Elect(fills []matching.Fill) {
 	}
 }
 
-// NextDay returns the market's settlement of day, with the limits for the day next, clamped to ±priceMax.
+// NextDay returns the market's settlement of day. The new limits apply on the day next, and are clamped to ±priceMax.
 func (m *Market) NextDay(day uint32, k Mark, next uint32, priceMax int64) gateway.Settlement {
 	s := gateway.Settlement{Day: day, Price: k.Price, Previous: m.Settlement, Final: k.Final, Lower: m.Terms.LowerLimit, Upper: m.Terms.UpperLimit}
 	if k.Final == (order.FinalPrice{}) {

@@ -6,20 +6,20 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 )
 
-// Orders, levels and pages are allocated in slabs and reused through free lists. So an arena is as large as the maximum
-// that was in use at one time. It never shrinks; the caller bounds it by limiting the open orders.
+// Orders, levels and pages are allocated in slabs and reused through free lists. So an arena grows to its peak usage
+// and never shrinks. The caller bounds it by limiting the open orders.
 const (
 	slabOrders = 512
-	slabLevels = 512 // 32 KiB, from which size on Go aligns memory to pages
+	slabLevels = 512 // 32 KiB; Go page-aligns allocations of this size and above
 	slabPages  = 16
 )
 
 // pooled marks the nodes that are in a free list.
 var pooled level
 
-// Arena is the memory that the books of one exchange share. A new order takes the node that any book released last,
-// and the id bucket after that of the previous order. Both are still in the processor's cache, however many books
-// there are. One goroutine uses an Arena and all its books.
+// Arena is the memory that the books of one exchange share. A new order takes the node that any book released last, and
+// the id bucket next to the previous order's. Both are still in the CPU cache, however many books there are. Only one
+// goroutine at a time may use an Arena and its books.
 type Arena struct {
 	nodes  *node  // linked by next
 	levels *level // linked by worse

@@ -49,8 +49,8 @@ type level struct {
 // node is an order and its place in the book. Order comes first, because a *order.Order
 // from Acquire is cast back to its node.
 //
-// Invariant: level is nil while the order is its caller's, &pooled while it is in
-// a free list, otherwise the level in whose queue it stands.
+// Invariant: level is nil while the caller owns the order, and &pooled while the node is in a free list. Otherwise it
+// is the level at which the order rests.
 type node struct {
 	order.Order
 	next, prev *node
@@ -76,7 +76,7 @@ func (h *half) rankOf(price int64) int64   { return price ^ h.flip }
 func (h *half) priceOf(level *level) int64 { return level.rank ^ h.flip }
 
 // Rest puts o at the end of the queue at its price. o must be from Acquire, have open lots and an id that no resting
-// order has, and must not cross the other side. Rest ignores an order that rests already.
+// order has. Outside an auction it must not cross the other side. Rest ignores an order that rests already.
 func (b *Book) Rest(o *order.Order) {
 	n := nodeOf(o)
 	if n.level != nil {
@@ -193,7 +193,7 @@ func (b *Book) Amend(o *order.Order, price, remaining int64) (keptPriority bool)
 	return false
 }
 
-// resize changes how many lots are open. Those that have traded stay traded.
+// resize sets the open lots, and changes Volume by the same amount so that the filled lots stay the same.
 func (n *node) resize(remaining int64) {
 	n.Volume += remaining - n.Remaining
 	n.Remaining = remaining

@@ -15,11 +15,11 @@ type ids struct {
 	count int
 	limit int // the count at which grow has work to do
 
-	old   table  // what table replaces; empty once all its buckets are moved
-	moved uint64 // buckets of old
+	old   table  // the previous table during growth; empty once all its buckets are moved
+	moved uint64 // how many buckets of old have been moved
 }
 
-// table is a power of two of chains, which are linked by sameBucket.
+// table is an array of hash chains, linked by sameBucket. Its length is a power of two.
 type table struct {
 	buckets []*node
 	bits    uint8 // log2(len(buckets))
@@ -50,7 +50,7 @@ func (x *ids) bucket(id uint64) **node {
 	return &x.table.buckets[x.table.index(id)]
 }
 
-// add puts n into its bucket. The caller looks that up, so that both calls are inlined.
+// add puts n into its bucket. The caller looks up the bucket, so that both calls are small enough to be inlined.
 func (x *ids) add(bucket **node, n *node) {
 	n.sameBucket, *bucket = *bucket, n
 	x.count++

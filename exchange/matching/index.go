@@ -21,7 +21,7 @@ type index struct {
 	near [nearLeaves]*page // recently used leaves by their prefix modulo nearLeaves, or nil
 }
 
-// nearLeaves leaves cover 256 consecutive ranks.
+// nearLeaves is the size of the cache of leaves. Eight leaves cover 256 consecutive ranks.
 const nearLeaves = 8
 
 // page is one node of the trie: a leaf (shift 0) whose slots are levels of
@@ -127,8 +127,7 @@ func (x *index) hang(parent, p *page, key uint64) {
 	parent.put(parent.slot(key), unsafe.Pointer(p))
 }
 
-// before returns the level with the largest key below the given one, which the
-// leaf p covers, or nil.
+// before returns the level with the largest key below key, or nil. p must be the leaf that covers key.
 func (p *page) before(key uint64) *level {
 	for ; p != nil; p = p.parent {
 		if lower := p.used & (1<<p.slot(key) - 1); lower != 0 {

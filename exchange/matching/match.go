@@ -18,7 +18,7 @@ type Fill struct {
 // A FOK order fills completely or not at all. A market order trades at its Price or
 // better. Match reduces the Remaining of both orders, but never rests the remainder of
 // o. A filled maker leaves the book and stays valid until the caller releases it. Each
-// maker has one fill, also an iceberg of which several parts trade: see takeParts.
+// maker gets one fill, even if several parts of an iceberg trade; see takeParts.
 //
 // Match does not look at accounts: the caller prevents self-trades. While the book collects orders for an
 // auction, nothing matches.

@@ -9,7 +9,7 @@ import (
 )
 
 // PrefetchPlace starts to load what an incoming order needs first: the best levels, and the index entry for its price.
-// It does nothing for a price far from those of recent orders. The addresses are calculated by hand, because a check for nil would wait for the memory.
+// It does nothing for a price far from recent orders. It calculates addresses by hand: a nil check would stall.
 func (b *Book) PrefetchPlace(o *order.Order) {
 	own, other := b.half(o.Side), b.half(o.Side.Opposite())
 	key := keyOf(own.rankOf(o.Price))

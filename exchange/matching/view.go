@@ -11,12 +11,12 @@ import (
 // Level is the visible total of the orders at one price.
 type Level struct {
 	Price  int64 // ticks
-	Volume int64 // lots open, without those that icebergs hide
+	Volume int64 // open lots, excluding the hidden lots of icebergs
 	Orders int
 }
 
-// Best returns the best price of one side of the book and the lots open there, without
-// those that icebergs hide; ok is false when the side is empty.
+// Best returns the best price of one side of the book and the visible lots at that price; ok is false when the side is
+// empty.
 func (b *Book) Best(side record.Side) (price, volume int64, ok bool) {
 	h := b.half(side)
 	if h.best == nil {
@@ -80,8 +80,8 @@ func (b *Book) Within(lower, upper int64) bool {
 // scanFaster is how many nodes scan reads in the time that walk takes for one.
 const scanFaster = 3
 
-// Of returns the resting orders that whose selects, ascending by id. It stops after n, so if more match, it is not
-// defined which ones it returns.
+// Of returns the resting orders that match the predicate whose, ascending by id. It stops after n. If more match, it is
+// undefined which ones it returns.
 func (b *Book) Of(n int, whose func(*order.Order) bool) (own []*order.Order) {
 	collect := func(o *order.Order) bool {
 		if whose(o) {

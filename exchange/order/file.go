@@ -599,7 +599,7 @@ func (f *fileInstrument) rounding(t *Instrument) error {
 	return fmt.Errorf("price_limit_rounding: %q is neither \"down\" nor \"nearest\"; left out, limits are rounded inwards", s)
 }
 
-// Check reports terms that cannot be traded on.
+// Check returns an error if an instrument has invalid terms, a reserved name, or the same name as another.
 func (s *Set) Check() error {
 	seen := make(map[record.Symbol]bool)
 	for i := range s.Instruments {

@@ -37,7 +37,7 @@ func (t *Instrument) FinalOf(ticks int64) FinalPrice {
 	return makeFinal(ticks*int64(t.TickSize), t.Decimals)
 }
 
-// makeFinal gives a price of zero a decimal, because the zero value is no price.
+// makeFinal gives a price of zero at least one decimal, because the zero FinalPrice means no price.
 func makeFinal(units int64, decimals uint8) FinalPrice {
 	if units == 0 {
 		decimals = max(decimals, 1)

@@ -7,7 +7,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// ErrTerms means that nothing can be traded on an instrument's terms.
+// ErrTerms means that an instrument's terms are invalid.
 var ErrTerms = errors.New("unusable terms")
 
 // ErrOffTick means that a price lies between two ticks.
@@ -29,8 +29,8 @@ type Stated struct {
 	Pair
 }
 
-// Instrument is the terms of one instrument: those of a record.InstrumentListed, and Stated. A plain cash instrument has a
-// margin of 100 % (1,000,000 parts per million).
+// Instrument holds the terms of one instrument: the fields of a record.InstrumentListed, plus Stated. A plain cash
+// instrument has a margin of 100 % (1,000,000 parts per million).
 //
 // Invariant (held by Check): LotWorth times MaxOrderVolume is at most MaxAmount, and
 // rates are at most one. This bounds one order. Package account says what bounds all
@@ -302,7 +302,7 @@ func (t *Instrument) fee(offset record.Offset) record.Fee {
 	return t.FeeOpen
 }
 
-// LimitsOn returns the daily limits of a trading day after reference was settled; see LimitsAround.
+// LimitsOn is LimitsAround for a given trading day: on the last trading day it uses LastLimit, if that is set.
 func (t *Instrument) LimitsOn(day uint32, reference int64) (lower, upper int64) {
 	if t.LastLimit == 0 || !t.ExpiresBy(day) {
 		return t.LimitsAround(reference)

@@ -11,7 +11,7 @@ type Order struct {
 	ID            uint64 // assigned on acceptance, from 1, ascending
 	ClientOrderID uint64 // 0 if the client gave none
 	Account       uint64 // the account's id
-	AccountIndex  uint32 // dense index of the account inside the process; not persisted
+	AccountIndex  uint32 // dense index of the account in the ledger; not in any record
 
 	Side        record.Side
 	Offset      record.Offset
@@ -19,7 +19,7 @@ type Order struct {
 	TimeInForce record.TimeInForce
 
 	Price     int64 // ticks; for a market order the worst price it may trade at
-	Volume    int64 // lots in all: those that have traded, and Remaining
+	Volume    int64 // total lots: filled plus Remaining
 	Remaining int64 // lots open
 
 	FrozenMargin int64 // minor units still frozen for Remaining
@@ -29,7 +29,7 @@ type Order struct {
 // KeepsPlace reports whether the order keeps its time priority if it is changed to d.
 func (o *Order) KeepsPlace(d *Order) bool { return d.Price == o.Price && d.Remaining <= o.Remaining }
 
-// Become takes over price, volumes and frozen amounts from d.
+// Become copies price, volumes and frozen amounts from d.
 func (o *Order) Become(d *Order) {
 	o.Price, o.Volume, o.Remaining = d.Price, d.Volume, d.Remaining
 	o.FrozenMargin, o.FrozenFee = d.FrozenMargin, d.FrozenFee
@@ -63,7 +63,7 @@ type Stop struct {
 	Name         string // the text that ClientOrderID stands for, empty if it needs none; see package clientid
 }
 
-// Active returns the order as it enters matching. A market order never rests, however long it may wait.
+// Active returns the order as it enters matching. A triggered market order never rests, even if it waited as GTC.
 func (s *Stop) Active() Order {
 	o := s.Order
 	o.TimeInForce = ActiveForce(o.Kind, o.TimeInForce, s.Trigger)

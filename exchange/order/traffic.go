@@ -3,7 +3,7 @@ package order
 // Traffic sums up what was traded in an instrument.
 type Traffic struct {
 	Volume       int64 // lots traded since the last settlement
-	Turnover     int64 // ticks × lots of these
+	Turnover     int64 // ticks × lots traded since the last settlement
 	OpenInterest int64 // lots held, counted on one side
 }
 

@@ -85,8 +85,8 @@ func wholeCursor(page []byte, off int) bool {
 	return kernel.Word(page, off+8).Load() == seal.Number(kernel.Word(page, off).Load())
 }
 
-// cursorReadAttempts is how often a cursor that seems damaged is read. While its reader moves it, one read can overlap the
-// writes of both values.
+// cursorReadAttempts bounds the reads of a cursor that seems damaged. While its reader moves it, one read can overlap
+// the writes of both values.
 const cursorReadAttempts = 5
 
 func readCursor(dir, name string) (v uint64, err error) {
@@ -221,7 +221,7 @@ func mapCursor(f *os.File) (*openCursor, error) {
 		return nil, fmt.Errorf("outbox: %s: %w", f.Name(), err)
 	}
 	c := &openCursor{file: f, data: data, value: v}
-	// The first write must hit the value that is not the valid one.
+	// The first write must not overwrite the current value, so it goes to the other copy.
 	c.turn = kernel.Word(data, cursorA).Load() == v && kernel.Word(data, cursorA+8).Load() == seal.Number(v)
 	return c, nil
 }

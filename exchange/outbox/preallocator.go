@@ -18,7 +18,7 @@ const (
 	preallocateTickMax = 5 * time.Millisecond   // while few or none are
 	trimEvery          = 200 * time.Millisecond
 	preallocateRetry   = 100 * time.Millisecond // after an error
-	spareSegments      = 2                      // kept for recycling beyond those ahead
+	spareSegments      = 2                      // kept for recycling, in addition to the prepared segments
 
 	// freshRecords is how many slots ahead of the writer are kept writable. It lasts a few milliseconds at the highest
 	// rate.
@@ -76,7 +76,7 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 		k.unmapAll()
 		return nil, k.lastError()
 	}
-	if !k.freshen(k.public.Load()) { // recovery may have mapped the first of them only
+	if !k.freshen(k.public.Load()) { // recovery maps the current segment without prefaulting it
 		k.unmapAll()
 		return nil, k.lastError()
 	}
@@ -240,8 +240,8 @@ func (k *preallocator) recycle(number uint64) (*segment, error) {
 	return s, err
 }
 
-// refresh calls freshen if the writer has moved since the last time, and either far or long ago. It returns false if
-// that fails.
+// refresh calls freshen if records were published since the last freshen, and either they number freshRecords/2 or
+// more, or freshFor has passed. It returns false if freshen fails.
 func (k *preallocator) refresh() bool {
 	p := k.public.Load()
 	if p == k.freshAt || p < k.freshAt+freshRecords/2 && time.Since(k.freshSince) < k.freshFor {

@@ -29,8 +29,8 @@ type RecoveryReport struct {
 	VoidRecords uint64
 }
 
-// recovered is a consistent outbox on disk. Its segments have no gaps, and end with the one for published+1, or with
-// the one before if that is not begun. They hold nothing beyond published.
+// recovered is a consistent outbox on disk. Its segments have no gaps, and hold nothing beyond published. The last one
+// has the slot for published+1, unless that slot would start a new segment.
 type recovered struct {
 	dir      string
 	options  *Options
@@ -362,7 +362,7 @@ func (r *recovered) clearTail() error {
 	if err != nil {
 		return err
 	}
-	keep := h.slot(published+1) > 0 // the segment of the next slot is begun
+	keep := h.slot(published+1) > 0 // the next slot's segment already holds records
 	for _, n := range numbers {
 		if r.segment(n) != nil && (n < next || n == next && keep) {
 			continue
@@ -378,8 +378,8 @@ func (r *recovered) clearTail() error {
 	return r.dropDetached(next, keep)
 }
 
-// dropDetached rebases the outbox if the segment to be written next was begun but is gone, or does not follow the
-// remaining ones. That happens only after all records were read.
+// dropDetached rebases the outbox if the next segment to write was partly filled but is gone, or does not follow the
+// remaining segments. That happens only after all records were read.
 func (r *recovered) dropDetached(next uint64, begun bool) error {
 	n := len(r.segments)
 	if !begun && (n == 0 || r.segments[n-1].number == next-1) {

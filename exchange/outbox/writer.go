@@ -270,14 +270,14 @@ type Stats struct {
 	OldestCursor Cursor // zero when there is none: then nothing is recycled
 	// FreeRecords may be published until the quota is used up.
 	FreeRecords   uint64
-	Segments      int // files, those ready ahead included
+	Segments      int // files, including the prepared ones
 	SegmentBytes  int64
 	QuotaSegments int
 	RefusedQuota  uint64 // times Reserve returned false because of the quota
 	RefusedRoom   uint64 // times Reserve returned false because the next segment was not ready
 	Created       uint64 // segments
 	Recycled      uint64 // segments
-	LastError     error  // why the last segment could not be prepared, nil if it could
+	LastError     error  // of preparing or trimming segments, or of reading the cursors; nil for none
 }
 
 // Stats reads the cursors' files; it is meant for a metrics scrape.

@@ -2,8 +2,8 @@ package pair
 
 import "time"
 
-// backlogTimeout is how long a standby waits for the next record of a backlog. After an outage of the shards, a
-// subscriber takes up to half as long to reconnect and retry.
+// backlogTimeout is how long a standby waits for the next record of a backlog. It is twice the time that a subscriber
+// may need to reconnect and retry after an outage of the shards.
 const backlogTimeout = 3 * time.Second
 
 // noteBacklog records whether the active exchange's external subscriber is late, that is, has not yet delivered due.

@@ -68,7 +68,7 @@ func (n *Node) idleInterval() time.Duration { return n.config.TakeoverAfter / 3 
 func (n *Node) sendHeartbeats(ctx context.Context) {
 	standby := heartbeats{partner: n.partner}
 	defer standby.close()
-	// The timers of an idle pair are multiples of every. The runtime wakes up for a timer even if it was stopped.
+	// Timeouts are multiples of every, so that idle wake-ups coincide: the runtime wakes even for a stopped timer.
 	for due, every := uint64(0), n.interval(); ctx.Err() == nil; {
 		n.mu.Lock()
 		active := n.role == pb.PairRole_PAIR_ROLE_ACTIVE
@@ -135,8 +135,8 @@ type heartbeats struct {
 	cancel  context.CancelFunc
 }
 
-// send sends a request and returns its answer. An error or a timeout ends the stream, so a
-// late answer is never taken for that of a later request, which would extend the lease too far.
+// send sends a request and returns its answer. An error or a timeout ends the stream, so a late answer is never matched
+// to a later request, which would extend the lease too far.
 func (c *heartbeats) send(ctx context.Context, r *pb.HeartbeatRequest, timeout time.Duration) (answer *pb.HeartbeatResponse, err error) {
 	if c.stream == nil {
 		ctx, c.cancel = context.WithCancel(ctx)

@@ -9,8 +9,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange"
 )
 
-// checkMovable refuses an outbox directory that cannot be renamed and replaced, as each change of roles does. A mount point
-// would keep this exchange from ever standing by again, and a link would give way to a directory on another disk.
+// checkMovable rejects an outbox directory that a change of roles cannot rename and replace. With a mount point, this
+// exchange could never be the standby again. A symbolic link would be replaced by a directory on another disk.
 func checkMovable(dir string) error {
 	var s unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, filepath.Clean(dir), unix.AT_SYMLINK_NOFOLLOW, unix.STATX_TYPE, &s)

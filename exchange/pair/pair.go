@@ -100,12 +100,12 @@ type Node struct {
 	left      bool      // the partner was active and has ended its lease
 	fenced    int       // how often the partner has recently fenced this exchange
 	fencedAt  time.Time // the last time
-	backlog   uint64    // HeartbeatRequest.BacklogThrough of the active exchange, whichever that is
+	backlog   uint64    // HeartbeatRequest.BacklogThrough, as sent while active or received as the standby
 	wait      backlogWait
 	standby   *exchange.Standby
 	active    *exchange.Exchange // while it is open
 
-	durable        uint64    // HeartbeatRequest.DurableThrough of the active exchange, whichever that is
+	durable        uint64    // HeartbeatRequest.DurableThrough, as sent while active or received as the standby
 	pendingDurable uint64    // replaces durable once its records are durable; see noteDurable
 	lacksSince     time.Time // see lacksDurable
 
@@ -122,7 +122,7 @@ type Node struct {
 	handover    chan chan<- time.Time          // requests a handover; gets back the time at which it began
 }
 
-// errHandover ends the exchange that is active so that the other one takes over.
+// errHandover stops the active exchange so that the standby takes over.
 var errHandover = errors.New("handed over")
 
 // errSuperseded means that another exchange has written records since this one stopped.
@@ -328,7 +328,7 @@ func (n *Node) take(role pb.PairRole) {
 	}
 }
 
-// Run runs the exchange until ctx ends or a fatal error occurs. host serves its calls. Run sets c.Lease and c.Yield.
+// Run runs the exchange on host until ctx ends or a fatal error. It sets Lease, Yield, Leave and FetchCheckpoint of c.
 func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 	defer close(n.ended)
 	if err := checkMovable(c.OutboxDir); err != nil {
@@ -370,8 +370,8 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 			return nil
 		case errors.Is(err, errHandover):
 		case opening && x == nil && errors.Is(err, exchange.ErrShards):
-			// The partner takes over if it reaches the shards. Otherwise nobody has, and this exchange's outbox is
-			// still valid.
+			// The partner takes over if it reaches the shards. Otherwise nobody has taken over, and this exchange's
+			// outbox is still valid.
 			n.log.Warn("this exchange can not start yet", "because", err)
 			n.become(pb.PairRole_PAIR_ROLE_STARTING, nil)
 			sleep.For(ctx, 2*n.config.TakeoverAfter)
@@ -556,7 +556,7 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		}
 		began := time.Now()
 		n.log.Warn("taking over", "left", left, "silence", time.Since(confirmed))
-		n.base.Shards = s.Shards() // they may have new instruments and members
+		n.base.Shards = s.Shards() // the shards may have new instruments and members
 		x, err := s.TakeOver(ctx, n.settings(confirmed, left))
 		if err == nil {
 			n.lease.Extend(began.Add(n.config.TakeoverAfter / 3)) // opening the streams proves that nobody has fenced this exchange
@@ -616,7 +616,7 @@ func (n *Node) heard() bool {
 }
 
 const (
-	// fencedMax bounds how often being fenced doubles an exchange's takeover delay.
+	// fencedMax caps the doublings of the takeover delay, which doubles each time the exchange is fenced.
 	fencedMax = 3
 	// fencedFor is how long the longer delay lasts.
 	fencedFor = 2 * time.Minute
@@ -706,7 +706,7 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	n.failed.Store(err != nil && !errors.Is(err, errHandover))
 	n.use(nil)
 	closed, closeErr := x.Close()
-	n.base.Shards = x.Client().CurrentMap() // they may have new instruments and members
+	n.base.Shards = x.Client().CurrentMap() // the shards may have new instruments and members
 	n.log.Info("stopped", "global_seq", closed.State.GlobalSeq, "everything_delivered", closed.Drained)
 	return errors.Join(err, closeErr)
 }
@@ -773,7 +773,7 @@ func (n *Node) renewLease(ctx context.Context, x *exchange.Exchange) error {
 	return nil
 }
 
-// use sets the active exchange, nil before it is closed.
+// use sets the active exchange. Call it with nil before closing that exchange.
 func (n *Node) use(x *exchange.Exchange) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -33,8 +33,8 @@ const retryEvery = time.Second
 // still, possibly just before a phase ends.
 const pauseMin = time.Millisecond
 
-// Begin moves all instruments to their phase at a time in Unix nanoseconds, before requests
-// are accepted. It catches up on changes that fell due while no exchange was active.
+// Begin moves all instruments to their phase at now, in Unix nanoseconds, before requests are accepted. It catches up
+// on changes that fell due while no exchange was active.
 func (k *Scheduler) Begin(e *core.Exchange, now int64, log *slog.Logger) {
 	k.log = log
 	for _, v := range e.Instruments() {
@@ -75,8 +75,8 @@ func (k *Scheduler) Follow(r *router.Router) (next time.Duration) {
 	return next
 }
 
-// follow moves an instrument to its phase at a time, through any phases that it must not skip. It returns when
-// to check again. No other request runs meanwhile, so it never applies a replaced calendar.
+// follow moves an instrument to its phase at now, through any phases that it must not skip. It returns the delay until
+// the next check. No other request runs meanwhile, so it never applies a replaced calendar.
 func (k *Scheduler) follow(e *core.Exchange, now int64, instrument record.Symbol) (res core.Receipt, left time.Duration) {
 	for {
 		v, _ := e.Instrument(instrument)

@@ -93,8 +93,8 @@ func Run(ctx context.Context, src Source) (*Rebuilder, error) {
 	return b, b.End()
 }
 
-// AddAll adds the records of src, and calls added, unless it is nil, after each. It stops at the first error, which leaves the rebuilder
-// unusable. It does not call End.
+// AddAll adds the records of src. If added is not nil, it is called after each record. AddAll stops at the first error,
+// which leaves the rebuilder unusable. It does not call End.
 func (b *Rebuilder) AddAll(ctx context.Context, src Source, added func(*record.Record) error) error {
 	for n := 0; ; n++ {
 		if n%4096 == 0 && ctx.Err() != nil {
@@ -239,8 +239,7 @@ func (b *Rebuilder) LastSeqs() map[record.Symbol]uint64 {
 	return last
 }
 
-// Watch returns the exchange for queries, see core.Replayer.Watch. The caller must not make
-// any during Add.
+// Watch returns the exchange for queries, see core.Replayer.Watch. Queries must not run concurrently with Add.
 func (b *Rebuilder) Watch(gw *gateway.Gateway) *core.Exchange { return b.replay.Watch(gw) }
 
 // Exchange returns the exchange, which continues to write through gw. The sink of gw

@@ -14,8 +14,8 @@ type NewOrder struct {
 	Account       uint64
 	ClientOrderID uint64 // repeated in the answer; 0 for none
 	Name          string // the text that ClientOrderID stands for, if that is to be recorded; see package clientid
-	// Resend says that the answer to an order with this id may have been lost. If there was
-	// one, its answer is repeated. Without Resend, an order whose id was used is refused.
+	// Resend marks a retry after an answer may have been lost. If the exchange has already accepted this order, it
+	// repeats the first answer. Without Resend, an order whose id was used before is refused.
 	Resend      bool
 	Side        record.Side
 	Offset      record.Offset
@@ -89,14 +89,14 @@ func (s Status) String() string {
 
 // Result answers Submit, Cancel and Amend.
 type Result struct {
-	OrderID       uint64 // of a NewOrder that was refused: 0, or the order whose id it repeats
+	OrderID       uint64 // for a refused NewOrder: 0, or the earlier order with the same client order id
 	ClientOrderID uint64
 	Status        Status
 	Reason        risk.Reason
 	Filled        int64  // lots traded by this request
 	Remaining     int64  // lots open after it, or lots cancelled by it
 	Turnover      int64  // ticks × lots of what this request traded
-	Fees          int64  // minor units that it was charged for that
+	Fees          int64  // minor units charged for those trades
 	Seq           uint64 // last record of the transaction in the instrument's stream
 	GlobalSeq     uint64 // the same record's global sequence number; 0 when refused or dropped
 	// Needed and Available explain a shortfall. They are in minor units for InsufficientFunds, OrderValue and

@@ -26,7 +26,7 @@ type InstrumentView struct {
 	Waiting    int              // orders that wait for their trigger price
 
 	Volume       int64 // lots traded since the last settlement
-	Turnover     int64 // ticks × lots of these
+	Turnover     int64 // ticks × lots traded since the last settlement
 	OpenInterest int64 // lots held, counted on one side
 }
 
@@ -58,7 +58,7 @@ type AccountView struct {
 	Balance     int64
 	Frozen      int64
 	Margin      int64
-	Available   int64 // what it may still commit or withdraw: floating losses are taken off
+	Available   int64 // what it may still commit, after floating losses; see account.Ledger.Free
 	Floating    int64
 	Positions   []PositionView
 	Assets      []account.Owned // other than money

@@ -33,7 +33,7 @@ func Terms(t *order.Instrument, volume, price int64) Reason {
 	return OK
 }
 
-// Priced is Terms, but returns fault, the caller's own finding about the price, if that is set and the volume is valid.
+// Priced is Terms, but if the volume is valid it returns fault, a price error that the caller found, unless that is OK.
 func Priced(t *order.Instrument, volume, price int64, fault Reason) Reason {
 	r := Terms(t, volume, price)
 	if fault != OK && r != BadVolume {
@@ -103,8 +103,8 @@ func Move(x *account.Asset, typ record.Type, i uint32, amount int64) Reason {
 	return OK
 }
 
-// MayMeetItself reports whether an order could trade with a resting order of its own
-// account. It does not look at the book: only a false is certain.
+// MayMeetItself reports whether an order could trade with a resting order of its own account. It does not look at the
+// book, so it can give false positives, but no false negatives.
 func MayMeetItself(p *account.Position, side record.Side, price int64) bool {
 	q := p.Quotes(side.Opposite())
 	if q.Orders == 0 {

@@ -2,10 +2,9 @@
 // an account, and the documented reasons for refusing it. A refused request leaves no
 // trace.
 //
-// The checks run in the order of the reasons' numbers, so that the same request is
-// always refused for the same reason. Each takes constant time and allocates nothing.
-// Only the self-trade check needs the book. The order router makes it, and looks at no
-// more orders than could trade.
+// The checks run in a fixed order, so the same request is always refused for the same reason. Each check in this
+// package takes constant time and allocates nothing. The self-trade and post-only checks need the book:
+// market.Market.CheckMakers makes them, and looks at no more orders than could trade.
 package risk
 
 import (
@@ -19,7 +18,7 @@ import (
 // returns it, is part of the protocol.
 type Reason uint8
 
-// The reasons, in the order in which they are checked.
+// The reasons, roughly in the order in which they are checked.
 const (
 	// OK: the request was not refused.
 	OK Reason = iota
@@ -73,7 +72,7 @@ const (
 	// InsufficientHistory: a close order exceeds the lots carried over from earlier
 	// days that no other order will close.
 	InsufficientHistory
-	// InsufficientPosition: not enough lots are free to close, whenever they were opened.
+	// InsufficientPosition: not enough lots are free to close, counting both today's and carried-over lots.
 	InsufficientPosition
 	// PositionLimit: held and ordered lots on this side would exceed the limit, or all
 	// lots of the account would be worth more than order.MaxAmount.
@@ -98,18 +97,17 @@ const (
 	AccountExists
 	// BadAccount: the account id is 0, or there is no room for another account.
 	BadAccount
-	// BadDay: the day of a settlement, or the last one of an order, is not a date after the last settled day.
+	// BadDay: a settlement's day, or an order's last day, is not a date after the last settled day.
 	BadDay
 	// BadPrices: the settlement prices do not name every listed instrument
 	// once, with a price within its daily limits.
 	BadPrices
-	// BadTerms: an instrument's terms cannot be traded on, or cannot replace its
-	// current terms.
+	// BadTerms: an instrument's terms are invalid, or cannot replace its current terms.
 	BadTerms
 	// DuplicateID: the account has used the id for another request.
 	DuplicateID
-	// BookFull: the instrument has the maximum number of live orders. Cancels and
-	// orders that do not rest (IOC, FOK, market) are accepted.
+	// BookFull: the instrument has the maximum number of live orders, or the account the maximum number of stop orders.
+	// Cancels and orders that do not rest (IOC, FOK, market) are accepted.
 	BookFull
 	// BacklogFull: the outbox has no room for the records that the request may produce,
 	// because storage is behind. Nothing was matched.
@@ -184,7 +182,7 @@ func (r Reason) Message() string {
 	return ""
 }
 
-// Reasons returns all reasons but OK, in the order of their checks.
+// Reasons returns all reasons except OK, in numeric order.
 func Reasons() []Reason {
 	all := make([]Reason, 0, reasonLimit-1)
 	for r := OK + 1; r < reasonLimit; r++ {

@@ -8,7 +8,7 @@ const clockHold = time.Millisecond
 // systemClock returns the system's time at about half the cost. It reads the system's
 // clock at most every clockHold, and otherwise adds the time that has passed on the
 // monotonic clock. So it follows a step of the system's clock after clockHold. It is
-// for one goroutine at a time.
+// not safe for concurrent use.
 type systemClock struct {
 	read time.Time // last reading
 	unix int64     // the same in nanoseconds

@@ -15,9 +15,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Router is the exchange's entry for any number of callers. It runs their requests one
-// after the other and gives each one the time. docs/decisions/0002-core-entry.md says
-// why it is a lock and not a queue.
+// Router is the exchange's entry point for any number of callers. It runs their requests one after the other and
+// timestamps each one. docs/decisions/0002-core-entry.md says why it is a lock and not a queue.
 //
 // Before Start and after Close a Router answers requests with risk.Unavailable and
 // queries with nothing.
@@ -92,8 +91,7 @@ func (r *Router) Exclusive(change func()) {
 	change()
 }
 
-// now returns the time, which never precedes that of the previous request. The caller
-// holds the lock.
+// now returns the time, never earlier than the previous request's. The caller holds the lock.
 func (r *Router) now() int64 {
 	r.last = max(r.last, r.clock())
 	return r.last

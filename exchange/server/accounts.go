@@ -49,7 +49,7 @@ func (a *accounts) Withdraw(ctx context.Context, r *pb.CashRequest) (*pb.Account
 	return a.move(ctx, r, record.TypeWithdraw)
 }
 
-// move executes a deposit or withdrawal. If the request is durable, it waits for that before it answers.
+// move executes a deposit or withdrawal. If the request asks for durability, move waits for it before answering.
 func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type) (*pb.AccountResponse, error) {
 	do, err := a.movement(r, typ)
 	if err != nil {
@@ -298,7 +298,7 @@ func (c *control) Settle(_ context.Context, r *pb.SettleRequest) (*pb.SettleResp
 	return out, nil
 }
 
-// settlementPrice reads a price, which is a final one if the instrument's last trading day ends.
+// settlementPrice parses a settlement price, or a final price if the instrument expires by day.
 func (c *control) settlementPrice(day uint32, name, text string) (p core.SettlementPrice, bad *reject) {
 	sym, terms, bad := c.termsOf(name)
 	if bad != nil {

@@ -82,11 +82,11 @@ func (s *Server) notListed(name string) *reject {
 	return &reject{risk.UnknownInstrument, fmt.Sprintf("instrument: %q is not listed", name)}
 }
 
-// closed reports whether the exchange has ended. A running one returns a list, even if
-// it is empty.
+// closed reports whether the exchange has ended. While it runs, Router.Instruments is not nil, even if nothing is
+// listed.
 func (s *Server) closed() bool { return s.x.Router().Instruments() == nil }
 
-// ticks returns the price of a request in ticks, or 0 if neither field is set. field names the first.
+// ticks returns a request's price in ticks, from decimal or inTicks; 0 if neither is set. field is decimal's name.
 func ticks(t *order.Instrument, field, decimal string, inTicks int64) (int64, *reject) {
 	if decimal == "" {
 		return inTicks, nil
@@ -124,8 +124,8 @@ func clientID(number uint64, text string) (id uint64, name string, bad *reject) 
 	return id, text, nil
 }
 
-// newOrder converts r as far as possible, and returns what is wrong with it. Only a
-// malformed order must not go to the router.
+// newOrder converts r as far as possible, and returns what is wrong with it. The caller must still submit the order to
+// the router, unless it is malformed.
 func (s *Server) newOrder(r *pb.SubmitRequest) (*core.NewOrder, *reject) {
 	sym, terms, unknown := s.termsOf(r.Instrument)
 	n := &core.NewOrder{Instrument: sym, Account: r.Account, Volume: r.Volume, Resend: r.Resend, CancelOwn: r.CancelOwn, ValidUntil: r.ValidUntil, Display: r.Display}

@@ -99,7 +99,7 @@ func (s *Server) stored(ctx context.Context, globalSeq uint64) bool {
 	}
 }
 
-// SetLimits changes the limits of a participant that the request names.
+// SetLimits changes a participant's limits. Limits that the request omits stay as they are.
 func (s *restrictions) SetLimits(ctx context.Context, r *pb.SetLimitsRequest) (*pb.SetLimitsResponse, error) {
 	name, err := s.subject(callerOf(ctx), r.Participant, 0)
 	if err != nil {

@@ -40,7 +40,7 @@ func (e *orderEntry) Session(stream grpc.BidiStreamingServer[pb.SessionRequest, 
 	s.changed = sync.NewCond(&s.mu)
 	ctx, cancel := e.streaming(stream.Context())
 	defer cancel()
-	// If only the server stops, all requests that were run are answered.
+	// If the server ends the session but the stream is intact, every request that was run is still answered.
 	stop := context.AfterFunc(ctx, func() {
 		broken := stream.Context().Err() != nil
 		s.mu.Lock()
@@ -127,7 +127,7 @@ func (s *session) cancelAll(account uint64) bool {
 	return err == nil || status.Code(err) == codes.NotFound || status.Code(err) == codes.PermissionDenied
 }
 
-// unknownAccountsMax bounds how many accounts that are not open a session remembers for cancel_on_disconnect.
+// unknownAccountsMax bounds the unopened accounts that a session remembers for cancel_on_disconnect.
 const unknownAccountsMax = 1024
 
 func (s *session) take(in *pb.SessionRequest) error {

@@ -11,7 +11,7 @@ import (
 )
 
 // Snapshot is a copy of an exchange between two transactions. It is copied in a few large
-// pieces, so trading pauses only briefly. Restore turns it back into an exchange.
+// pieces, so trading pauses only briefly. core.Restore turns it back into an exchange.
 type Snapshot struct {
 	GlobalSeq   uint64 // global sequence number of the last record that it reflects
 	Time        int64  // Unix nanoseconds; no record up to GlobalSeq is later. Set by router.Router
@@ -47,15 +47,15 @@ type Market struct {
 	Settlement int64                    // ticks, 0 before the first
 	Final      order.FinalPrice         // of an instrument that has expired
 	Volume     int64                    // lots traded since the last settlement
-	Turnover   int64                    // ticks × lots of these
+	Turnover   int64                    // ticks × lots traded since the last settlement
 	LotWorth   int64                    // minor units, see account.Ledger
 	Positions  []account.Position       // by account, in the order of Snapshot.Accounts
 	Opened     account.Opened           // since the last settlement, nil if it is not kept
 	Bids, Asks []order.Order            // by priority
 	Stops      []order.Stop             // in the order in which they become active
 	Until      map[uint64]uint32        // last days of GTD orders in Bids and Asks, by order id
-	Names      map[uint64]string        // of those in Bids and Asks, by order id; see order.Stop
-	Icebergs   map[uint64]order.Iceberg // for those in Bids and Asks, by order id
+	Names      map[uint64]string        // names of orders in Bids and Asks, by order id; see order.Stop
+	Icebergs   map[uint64]order.Iceberg // icebergs in Bids and Asks, by order id
 }
 
 // Stated returns a copy of an order from Bids or Asks, together with its last day, name and iceberg state.

@@ -24,8 +24,8 @@ type State struct {
 	GlobalSeq uint64 // global sequence number of the last record that it reflects
 }
 
-// State returns the state at the time of the copy. State files and checkpoints store a hash of its lines, so their
-// wording must not change.
+// State returns the state at the time of the copy. State files store a hash of its lines, so the format of the lines
+// must not change.
 func (s *Snapshot) State() State {
 	lines := []string{
 		fmt.Sprintf("exchange global=%d last_order=%d last_trade=%d day=%d account_seq=%d",
@@ -202,9 +202,9 @@ func (s State) Hash() string {
 // diffLinesMax bounds what Diff returns.
 const diffLinesMax = 50
 
-// Diff returns the lines in which two states differ, with "-" before those of s and "+"
-// before those of other; nil when they are equal. It pairs lines with the same subject.
-// It returns at most 50 lines, and one that says how many more there are.
+// Diff returns the lines in which two states differ, or nil if they are equal. Lines from s start with "-", and lines
+// from other with "+". It pairs lines with the same subject. It returns at most 50 lines, and one that says how many
+// more there are.
 func (s State) Diff(other State) []string {
 	theirs := make(map[string]string, len(other.Lines))
 	for _, line := range other.Lines {

@@ -49,7 +49,7 @@ func Follow(c *client.Client, through uint64) *Follower {
 	return &Follower{client: c, through: through}
 }
 
-// FollowAfter is Follow for a caller that knows the last seq up to there of each stream.
+// FollowAfter is Follow for a caller that knows each stream's last seq as of through.
 func FollowAfter(c *client.Client, through uint64, last map[record.Symbol]uint64) *Follower {
 	f := Follow(c, through)
 	f.next = make(map[record.Symbol]uint64, len(last))
@@ -84,9 +84,9 @@ type Transactions struct {
 	Voids   int // the first Voids records do not count; see record.HistoryCut
 }
 
-// Read yields all records that the shards hold at the time of the call and that the
-// follower has not yielded yet. stored is the highest global sequence number in the
-// shards. After an error, of yield too, the next Read continues after Through.
+// Read yields all records that the shards hold at the time of the call and that the follower has not yielded yet.
+// stored is the highest global sequence number in the shards. After any error, including one from yield, the next Read
+// continues after Through.
 func (f *Follower) Read(ctx context.Context, yield func(Transactions) error) (stored uint64, err error) {
 	defer func() {
 		if err != nil {

@@ -134,7 +134,7 @@ func (e Ends) GlobalSeq() (highest uint64) {
 	return highest
 }
 
-// Same reports whether no stream has grown since.
+// Same reports whether every stream ends at the same record in e and in since.
 func (e Ends) Same(since Ends) bool {
 	return maps.EqualFunc(e, since, func(a, b End) bool { return a.Seq == b.Seq && a.GlobalSeq == b.GlobalSeq })
 }
@@ -172,8 +172,8 @@ func (e Ends) CheckTrimmed(last map[record.Symbol]uint64) error {
 	return nil
 }
 
-// After returns the records that follow the given last seq of each stream. It fails with
-// rebuild.ErrGap if a stream ends before.
+// After returns the records that follow the given last seq of each stream. It fails with rebuild.ErrGap if a stream
+// ends before that seq.
 func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
 	parts := e.All()
 	for i := range parts {

@@ -26,9 +26,9 @@
 //     itself. Otherwise the Process of an exchange that was replaced could take the
 //     streams back.
 //   - Each sender takes a tenure of the incarnation before it delivers.
-//     The sender opens all streams of its shard in a tenure
-//     above the one that refuses it. The sender of an earlier Process is refused from then
-//     on and ends with ErrSuperseded. Tenures need no file.
+//     It opens all streams of its shard. If the shard reports a higher epoch of the same
+//     incarnation, it retries with the tenure after that epoch's. The sender of an earlier
+//     Process is then fenced, and ends with ErrSuperseded. Tenures need no file.
 //   - A lock in the outbox's directory, see outbox.HoldSubscriber, keeps a second Process
 //     out to begin with.
 //

@@ -29,8 +29,8 @@ const grantFormat = 1
 type Grant struct {
 	Format  int    `json:"format"` // 1
 	Cluster string `json:"cluster"`
-	// OpenCount is the outbox's when the grant was written. The grant is void as
-	// soon as a writer has opened the outbox again.
+	// OpenCount is the outbox's open count when the grant was written. The grant expires as soon as a writer opens the
+	// outbox again.
 	OpenCount uint64 `json:"open_count"`
 	// Incarnation is the exchange's incarnation when it opened the streams.
 	Incarnation uint64 `json:"incarnation"`

@@ -290,8 +290,8 @@ func (p *Process) expired(grant *Grant, socket *wakeup.Socket) bool {
 	return err == nil && id.OpenCount != grant.OpenCount
 }
 
-// senderStopped reports why a sender has stopped for good. If the exchange's own restart has fenced it, nobody reads the
-// report, because that is for an earlier open count.
+// senderStopped reports why a sender has stopped for good. If the exchange's own restart has fenced it, nobody reads
+// the report, because it carries the old open count.
 func (p *Process) senderStopped(grant *Grant, s *Subscriber, socket *wakeup.Socket, shard string, err error, cancel context.CancelCauseFunc) {
 	log := p.config.Log.With("shard", shard, "error", err)
 	switch {

@@ -18,7 +18,7 @@ const (
 	StateRunning
 	StateRetrying // waits after an error
 	StateStopped  // ended by its owner
-	StateFenced   // this and the next three are final; see the errors of the same names
+	StateFenced   // this and the next three are final; stateOf maps errors to them
 	StateDiverged
 	StateMissing
 	StateFailed
@@ -137,7 +137,7 @@ func (s *Subscriber) Stats() Stats {
 	return sum
 }
 
-// severity ranks a sender that still starts above one that runs.
+// severity orders states from best to worst. StateStarting counts as worse than StateRunning.
 func severity(s State) State {
 	switch s {
 	case StateStarting:

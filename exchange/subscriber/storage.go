@@ -17,8 +17,8 @@ type Storage interface {
 	OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (client.OpenResult, error)
 	// Append starts a stream of batches to a shard's leader, until ctx ends.
 	Append(ctx context.Context, shard string) (Stream, error)
-	// Held returns the last seq of each stream of a shard. It omits streams last opened by a
-	// restore: until the sender reopens them, an earlier exchange could.
+	// Held returns the last seq of each stream of a shard. It omits streams last opened by a restore: until the sender
+	// reopens them, an earlier exchange could still open them.
 	Held(ctx context.Context, shard string) (map[record.Symbol]uint64, error)
 }
 

@@ -69,8 +69,8 @@ func (s *Subscriber) connect(moved func(), grown func() <-chan struct{}) {
 	}
 }
 
-// report leaves the first reason why a sender has stopped in all cursors, because the exchange may not follow a new
-// shard's cursor yet.
+// report stores the error of the first sender that stops. It writes the note to every cursor, because the exchange may
+// not be watching a new shard's cursor yet.
 func (s *Subscriber) report(openCount uint64, err error) {
 	s.reported.Do(func() {
 		for _, sd := range s.senders {

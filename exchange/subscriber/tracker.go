@@ -126,8 +126,8 @@ func (t *Tracker) Run(ctx context.Context) {
 	running.Wait()
 }
 
-// announce wakes the subscriber for new records: at once after a pause, and otherwise often enough that no sender rests.
-// Under load a timer paces that, so Commit wakes nobody.
+// announce wakes the subscriber for new records: at once after an idle period, and otherwise often enough that the
+// senders keep polling. Under load a timer paces the wake-ups, so Commit wakes nobody.
 func (t *Tracker) announce(ctx context.Context) {
 	for {
 		published := t.config.Outbox.Published()
@@ -164,8 +164,8 @@ func (t *Tracker) follow(ctx context.Context) error {
 	return nil
 }
 
-// hurry is called for each new waiter. For a lone one it wakes the senders, whose next poll may be a millisecond away.
-// With more, the senders are busy anyway.
+// hurry is called for each new waiter. If it is the only one, hurry wakes the senders, whose next poll may be a
+// millisecond away. With more waiters, the senders are busy anyway.
 func (t *Tracker) hurry() {
 	if t.whole.waiters() == 1 {
 		t.socket.Wake()
@@ -216,7 +216,7 @@ func (t *Tracker) OnDurable(globalSeq uint64, done func(error)) {
 	t.hurry()
 }
 
-// WaitDurable returns when OnDurable would call, or with an error when ctx ends.
+// WaitDurable is the blocking form of OnDurable. It also fails when ctx ends.
 func (t *Tracker) WaitDurable(ctx context.Context, globalSeq uint64) error {
 	t.poll()
 	if err := t.whole.waitAnd(ctx, globalSeq, t.hurry); err != nil {

@@ -23,8 +23,8 @@ const AccountOrdersMax = 1 << 10
 // Invariants: each order is in byID and in one of the slices: in elected if and only if its Elected is
 // set. accounts has how many orders each account has, by account index, and no zeros.
 type List struct {
-	// waiting has the orders that wait for a rise, and those that wait for a fall. Each slice ends with the next order
-	// to be elected: the nearest trigger price, then the lowest id.
+	// waiting has one slice of orders that wait for a rise, and one for a fall. Each slice ends with the next order to
+	// be elected: the nearest trigger price, then the lowest id.
 	waiting  [2][]*order.Stop
 	elected  []*order.Stop // the next one to become active is the first
 	byID     map[uint64]*order.Stop
@@ -45,7 +45,7 @@ func (l *List) Get(id uint64) *order.Stop {
 	return l.byID[id]
 }
 
-// Add adds an order whose id is not in the list. An elected one becomes active after those before it.
+// Add adds an order whose id is not in the list. An order that is already elected joins the end of the elected queue.
 func (l *List) Add(s *order.Stop) {
 	if l.byID == nil {
 		l.byID, l.accounts = make(map[uint64]*order.Stop), make(map[uint32]int)
@@ -63,7 +63,7 @@ func (l *List) Add(s *order.Stop) {
 
 func (l *List) side(s *order.Stop) *[]*order.Stop { return &l.waiting[(s.Trigger-record.Rise)&1] }
 
-// later sorts orders that wait for the same side: those that are elected later come first.
+// later compares orders that wait for the same direction. The order that is elected last sorts first.
 func later(a, b *order.Stop) int {
 	byPrice := cmp.Compare(b.TriggerPrice, a.TriggerPrice)
 	if a.Trigger == record.Fall {
@@ -97,8 +97,8 @@ func (l *List) Remove(id uint64) bool {
 	return true
 }
 
-// Elect marks the orders that a trade at price makes active: first those that wait for a rise, then
-// those that wait for a fall; the nearest trigger price first, and among equals the lowest id.
+// Elect marks the orders that a trade at price triggers. Rise orders are queued before Fall orders. Within each group,
+// the nearest trigger price comes first, then the lowest id.
 func (l *List) Elect(price int64) {
 	for i := range l.waiting {
 		side := &l.waiting[i]
@@ -120,8 +120,7 @@ func (l *List) Elected() *order.Stop {
 	return l.elected[0]
 }
 
-// All returns all orders: the elected ones, then those that wait for a rise, then for a fall, in the
-// order in which they become active.
+// All returns the elected orders, then the Rise orders, then the Fall orders. Each group is in the order of activation.
 func (l *List) All() []*order.Stop {
 	all := append(make([]*order.Stop, 0, l.Len()), l.elected...)
 	for _, side := range l.waiting {
@@ -132,7 +131,7 @@ func (l *List) All() []*order.Stop {
 	return all
 }
 
-// Which returns the orders for which is returns true, in the order of All.
+// Which returns the orders that match the predicate, in the order of All.
 func (l *List) Which(is func(*order.Order) bool) (orders []*order.Order) {
 	for _, s := range l.All() {
 		if is(&s.Order) {

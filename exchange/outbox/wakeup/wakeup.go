@@ -64,8 +64,8 @@ func Open(dir, own, peer string, log *slog.Logger) (*Socket, error) {
 	return s, nil
 }
 
-// Wake ends the peer's current or next Wait, and reports whether the peer is listening. It never blocks. Once it has
-// reached a peer, it does so even if the directory is moved or deleted.
+// Wake ends the peer's current or next Wait, and reports whether the peer is listening. It never blocks. Once
+// connected, it still reaches the peer if the directory is moved or deleted.
 func (s *Socket) Wake() (listening bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
