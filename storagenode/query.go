@@ -51,7 +51,7 @@ type chunker struct {
 // It sends each message that is full.
 func (c *chunker) add(rs []record.Record) error { return c.addBefore(rs, 0) }
 
-// addBefore is add for a caller that will add ahead more records. A message then gets its final size at once.
+// addBefore is like add; ahead is how many records will follow rs. It lets each message be allocated at its final size.
 func (c *chunker) addBefore(rs []record.Record, ahead uint64) error {
 	more := int(min(ahead*record.Size, uint64(c.server.opts.ChunkBytes)))
 	for b := record.SliceBytes(rs); len(b) > 0; {
@@ -288,8 +288,8 @@ func (t *tail) step(ctx context.Context) (<-chan struct{}, error) {
 // instrumentsWaitMax bounds how long Instruments waits for a new entry.
 const instrumentsWaitMax = 10 * time.Second
 
-// awaitNews blocks until the member applies an entry newer than the caller's, the wait
-// expires, or no entry can arrive.
+// awaitNews blocks until the member has applied an entry after req.AfterIndex, the wait expires, the member stops
+// leading, or the server stops. A follower waits only if req.Stale is set.
 func (q *query) awaitNews(ctx context.Context, req *storagepb.InstrumentsRequest) {
 	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(req.WaitMillis)*time.Millisecond, instrumentsWaitMax))
 	defer cancel()

@@ -51,8 +51,8 @@ type Options struct {
 	// TLS holds the client's certificate and the authorities that it trusts. The client then talks only to nodes with a
 	// certificate of the intended shard. If TLS is nil, connections are not encrypted. The caller must call TLS.Run.
 	TLS *identity.Source
-	// LookAhead prepares the client for the loss of a leader; set it for long-lived clients. The client resolves the
-	// names of all members in advance, for a DNS outage. It also asks each leader for its members every MembersEvery,
+	// LookAhead prepares the client for the loss of a leader; set it for long-lived clients. The client resolves all
+	// members' names in advance, in case DNS fails. It also asks each leader for its members every MembersEvery,
 	// default 10 s, so it keeps up with a shard whose members are all replaced while the shard map stays the same.
 	LookAhead    bool
 	MembersEvery time.Duration
@@ -84,7 +84,7 @@ type Client struct {
 	m     atomic.Pointer[Map]
 	o     Options
 	hosts *hosts.Book
-	end   context.CancelFunc // of the goroutines that look ahead
+	end   context.CancelFunc // stops the goroutines that LookAhead starts
 
 	lookingAhead sync.Mutex // so that an older list of addresses never replaces a newer one
 

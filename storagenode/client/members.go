@@ -101,7 +101,7 @@ func (c *Client) followMembers(ctx context.Context) {
 
 // askForMembers learns a shard's members from its leader. If there is none, the members stay as they are.
 func (c *Client) askForMembers(ctx context.Context, s *shard) {
-	ctx, cancel := context.WithTimeout(ctx, 2*c.o.AttemptTimeout) // enough to pass a member that hangs
+	ctx, cancel := context.WithTimeout(ctx, 2*c.o.AttemptTimeout) // enough to get past one hung member
 	defer cancel()
 	_ = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) error {
 		st, err := c.leaderStatus(ctx, s, conn)
@@ -118,8 +118,8 @@ func (c *Client) askForMembers(ctx context.Context, s *shard) {
 	})
 }
 
-// learn notes the members that the shard map lacks, and reports whether they have changed. For the others the map's
-// address counts, because it may lead through a proxy.
+// learn records the reported members that the shard map lacks, and reports whether the member list has changed. A
+// member that is in the map keeps the map's address, because that address may be a proxy's.
 func (s *shard) learn(reported []*storagepb.Member) (changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -163,7 +163,7 @@ func (c *Client) instruments(ctx context.Context, shardName string, from Replica
 	return answer, err
 }
 
-// route runs call on the leader or on the replica that is asked for.
+// route runs call on the member that from names, or on the leader if it names none.
 func (c *Client) route(ctx context.Context, shardName string, from Replica, call func(context.Context, *grpc.ClientConn) error) error {
 	if from.stale() {
 		return c.onMember(ctx, shardName, from.Member, call)

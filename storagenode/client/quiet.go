@@ -10,7 +10,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// receiver is the part of a stream of records that reading it needs.
+// receiver is the receiving side of a stream of records.
 type receiver interface {
 	Recv() (*storagepb.Records, error)
 }

@@ -32,7 +32,7 @@ type shard struct {
 	timeline atomic.Uint64 // the highest that a leader has reported
 
 	mu      sync.Mutex
-	members []Member         // those of the shard map, never empty; then those that only the leader has named
+	members []Member         // the shard map's members, at least one; then any that only the leader has named
 	listed  int              // how many of members are from the shard map
 	links   map[string]*link // by address
 	leader  string           // address of the last known leader, or empty
@@ -69,9 +69,9 @@ func (s *shard) dial(ctx context.Context, address string) (net.Conn, error) {
 	return socket, nil
 }
 
-// wrongNode reports whether err shows that the connection to address reaches the wrong node. DNS may return a member's old
-// address, which another node has taken since. wrongNode then closes the socket, so that the next call resolves the name
-// again.
+// wrongNode reports whether err shows that the connection to address reaches the wrong node. DNS may return a member's
+// old address, which another node has taken since. wrongNode then closes the socket, so that the next call resolves the
+// name again.
 func (s *shard) wrongNode(address string, err error) bool {
 	r := rpcerr.FromError(err)
 	// A member that does not lead never names itself as the leader.
@@ -154,7 +154,7 @@ func (s *shard) met(st *storagepb.StatusResponse) error {
 	for {
 		highest := s.timeline.Load()
 		switch {
-		case st.Timeline < highest && slices.Contains(st.Instruments, record.RestoreStream): // a new shard
+		case st.Timeline < highest && slices.Contains(st.Instruments, record.RestoreStream): // a restored shard
 			s.timeline.CompareAndSwap(highest, st.Timeline)
 		case st.Timeline < highest:
 			return s.abandoned(st, highest)
@@ -177,7 +177,7 @@ func (s *shard) on(ctx context.Context, address string, call func(context.Contex
 	}
 	defer s.release(address)
 	err = call(s.outgoing(ctx), conn)
-	// gRPC fails a call by the clock, which can be before the context's timer fires. Callers ask the context.
+	// gRPC may report the deadline before ctx's own timer fires. Wait for the timer, because callers check ctx.Err.
 	if deadline, ok := ctx.Deadline(); err != nil && ok && !time.Now().Before(deadline) {
 		<-ctx.Done()
 	}
@@ -208,7 +208,7 @@ func (s *shard) acquire(address string) (*grpc.ClientConn, error) {
 // keepConnected keeps the connection to an address open for as long as a member has that address.
 func (s *shard) keepConnected(address string) {
 	if _, err := s.acquire(address); err != nil {
-		return // the first call reports it
+		return // the first call will report the error
 	}
 	defer s.release(address)
 	s.mu.Lock()

@@ -24,7 +24,7 @@ type Shard struct {
 	Name        string   `json:"name"`
 	Instruments []string `json:"instruments"`
 	Members     []Member `json:"members"`
-	// learned are further members that the leader has named; see Client.CurrentMap.
+	// learned holds the members that only the leader has named; see Client.CurrentMap.
 	learned []Member
 }
 

@@ -44,8 +44,7 @@ func marshalEntries(m *storagepb.AppendEntriesRequest) mem.BufferSlice {
 	return w.end()
 }
 
-// ownBytes returns an upper bound for what goes into the buffer, so that the buffer
-// never moves.
+// ownBytes returns an upper bound on the bytes written to the buffer, so that the buffer is never reallocated.
 func ownBytes(head *storagepb.AppendEntriesRequest, entries []*storagepb.LogEntry) int {
 	n := proto.Size(head)
 	for _, e := range entries {
@@ -62,7 +61,7 @@ func ownBytes(head *storagepb.AppendEntriesRequest, entries []*storagepb.LogEntr
 const entryHeadBytesMax = 7 * (1 + 10)
 
 type writer struct {
-	buf  []byte // never moves
+	buf  []byte // never reallocated
 	sent int    // how much of buf is in out
 	out  mem.BufferSlice
 }
@@ -151,8 +150,7 @@ func unmarshalEntries(data mem.BufferSlice, m *storagepb.AppendEntriesRequest) e
 	return proto.UnmarshalOptions{Merge: true}.Unmarshal(others, m)
 }
 
-// appendField appends a varint or bytes field to to, still encoded. It skips other
-// fields.
+// appendField appends a varint or bytes field, still encoded, to the given slice. It skips other fields.
 func (r *reader) appendField(to []byte, num protowire.Number, typ protowire.Type) []byte {
 	to = protowire.AppendTag(to, num, typ)
 	switch typ {

@@ -122,7 +122,7 @@ func (r *reader) bytes() []byte {
 	return unsafe.Slice(unsafe.StringData(b.String()), n)
 }
 
-// copyTo passes the next n bytes to to, piece by piece. REQUIRES: n <= left.
+// copyTo passes the next n bytes to the callback, piece by piece. REQUIRES: n <= left.
 func (r *reader) copyTo(to func([]byte), n int) {
 	for n > 0 {
 		r.more()

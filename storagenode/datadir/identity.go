@@ -65,8 +65,8 @@ func makeDurableDir(fs vfs.FS, dir string) error {
 	_, err := fs.Stat(dir)
 	switch {
 	case err == nil:
-		// A crash may have prevented the creator from syncing the name. For a mount
-		// point nothing needs to be done, and its parent may not be readable.
+		// The process that created dir may have crashed before it synced the parent. A permission error is ignored: a
+		// mount point needs no sync, and its parent may not be readable.
 		if err := durable.SyncDir(fs, parent); err != nil && !errors.Is(err, os.ErrPermission) {
 			return err
 		}

@@ -68,7 +68,7 @@ type Disk struct {
 	mu     sync.Mutex
 	calls  map[uint64]call // under way, by serial number; guarded by mu
 	next   uint64          // guarded by mu
-	warned time.Time       // of a slow write; guarded by mu
+	warned time.Time       // time of the last slow-write warning; guarded by mu
 }
 
 // call is a write or sync that has not returned.
@@ -173,7 +173,7 @@ func (d *Disk) Write(what string, isFull func(error) bool, write func() error) e
 	return err
 }
 
-// noteSlow counts slow writes and logs a rate-limited warning. A heartbeat waits for the write before it, so still
+// noteSlow counts slow writes and logs a rate-limited warning. A heartbeat waits for the write before it, so even
 // slower writes would make the member call an election although its leader is healthy.
 func (d *Disk) noteSlow(what string, took time.Duration) {
 	if d.o.SlowWrite == 0 || took <= d.o.SlowWrite {

@@ -104,7 +104,7 @@ func (b *Book) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return nil, errors.Join(errs...)
 }
 
-// dialFirstOf connects to the first of n addresses and leaves time for the others.
+// dialFirstOf dials address, the first of n left to try. It uses at most 1/n of the time until ctx's deadline.
 func (b *Book) dialFirstOf(ctx context.Context, n int, address string) (net.Conn, error) {
 	if deadline, ok := ctx.Deadline(); ok && n > 1 {
 		var cancel context.CancelFunc

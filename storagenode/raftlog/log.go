@@ -234,7 +234,7 @@ func (l *Log) writeGroup() bool {
 	return true
 }
 
-// lose drops all waiting entries except those that were written before the error.
+// lose drops the waiting entries that the failed write did not store.
 func (l *Log) lose(err error) {
 	l.mu.Lock()
 	last, lastErr := l.store.LastIndex()

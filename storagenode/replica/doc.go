@@ -1,7 +1,7 @@
 // Package replica is one member of a shard. It combines Raft, the log, the state machine,
 // the snapshots and the transport, and adds proposals, reads and membership changes.
 //
-// Open starts a member from its data directory. ProposeParsed, OpenStream and SetOwned
+// Open starts a member from its data directory. ProposeParsed, OpenStream, SetOwned and Trim
 // propose entries. They succeed once a quorum has the entry on disk and this member has
 // applied it. Read pins the store for a reader.
 //

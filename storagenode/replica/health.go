@@ -29,8 +29,8 @@ const behindFor = 10 * time.Second
 // While nothing is written and all members are healthy, a leader checks them only every idleChecks intervals.
 const idleChecks = 3
 
-// watchMembers makes a leader check the members at every interval. It notices a full
-// voter within two intervals.
+// watchMembers makes a leader check the members every DiskCheckInterval. It notices a voter with a full disk within two
+// intervals.
 func (r *Replica) watchMembers() {
 	behind := make(map[string]time.Time) // since when, by member
 	for n, last := 0, uint64(0); sleep.Together(r.ctx, r.cfg.DiskCheckInterval); n++ {
@@ -96,7 +96,7 @@ func (r *Replica) examine(behind map[string]time.Time) *health {
 	return h
 }
 
-// askAll returns the status of each server, nil for those that do not answer.
+// askAll returns the status of each server, or nil for a server that does not answer.
 func (r *Replica) askAll(ctx context.Context, servers []raft.Server) []*storagepb.StatusResponse {
 	out := make([]*storagepb.StatusResponse, len(servers))
 	var wg sync.WaitGroup

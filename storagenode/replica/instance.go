@@ -228,15 +228,14 @@ func (r *Replica) watchLeadership(i *instance) {
 	}
 }
 
-// promptHeartbeats saves an idle leader a third of its wake-ups. After each heartbeat the
-// library sleeps for a random time per follower, unless a check of the leadership is
-// pending. With one pending it calls the transport at once, which sends the heartbeat at the
-// next beat either way.
+// promptHeartbeats saves an idle leader a third of its wake-ups. After each heartbeat the library sleeps for a random
+// time per follower, unless a leadership check is pending. Starting a check on every beat makes the library skip that
+// sleep and call the transport at once. The transport still holds the heartbeat until the next beat.
 func (r *Replica) promptHeartbeats(i *instance, ends <-chan struct{}) {
 	for every := r.cfg.Transport.HeartbeatEvery; every > 0; {
 		select {
 		case <-time.After(sleep.Left(every)):
-			_ = i.await(i.raft.VerifyLeader()) // if it fails, the leadership ends
+			_ = i.await(i.raft.VerifyLeader()) // fails only if leadership ends
 		case <-ends:
 			return
 		}

@@ -96,8 +96,8 @@ func (p peers) HasSnapshot(index, term uint64) (bool, error) {
 	return false, nil
 }
 
-// AfterInstall implements Handler. If the snapshot was stored, it must be live. And if the log reached the snapshot's
-// index, or could not be emptied, the instance is now wrong about the end of the log; see restartRaft.
+// AfterInstall implements Handler. If the snapshot was stored, it waits until the live store holds it. If the log had
+// reached the snapshot's index, or could not be emptied, Raft's last index is now wrong; see restartRaft.
 func (p peers) AfterInstall(index uint64) error {
 	r := p.r
 	if r.logs.SnapshotEntry().Index != index {

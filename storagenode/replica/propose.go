@@ -23,7 +23,7 @@ const transferStuckAfter = 6
 type Proposal struct {
 	r      *Replica
 	via    *instance
-	data   []byte // the entry's, if it is a batch
+	data   []byte // the entry's data, if it is a batch
 	future raft.ApplyFuture
 	bytes  int64
 	err    error // set if there is no future
@@ -119,7 +119,7 @@ func (r *Replica) SetOwned(ctx context.Context, instruments []record.Symbol) err
 // proposalBytesMin is the minimum that a proposal counts against InFlightBytes.
 const proposalBytesMin = 1 << 10
 
-// propose hands an entry to Raft. The entry counts as bytes against InFlightBytes until it is applied.
+// propose hands an entry to Raft. bytes is charged against InFlightBytes until the entry is applied.
 func (r *Replica) propose(ctx context.Context, entry raft.Log, bytes int64) *Proposal {
 	if err := r.mayPropose(&entry); err != nil {
 		return &Proposal{r: r, err: err}

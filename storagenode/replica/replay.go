@@ -6,10 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// replayBytes returns how many bytes of the log a start keeps in memory for the replay.
-// The replay fills the memtables, so that is the memtables' limit. It is at most a
-// quarter of the process's memory limit, because the memtables take memory at the same
-// time.
+// replayBytes returns how many bytes of the log to keep in memory for the replay at startup. The replay fills the
+// memtables, so their limit is enough. The result is capped at a quarter of the process's memory limit, because the
+// memtables need memory at the same time.
 func replayBytes(memtables, limit int64) int64 { return min(memtables, limit/4) }
 
 // watchReplay makes the log release the replay's memory when the replay ends, or at once

@@ -41,7 +41,7 @@ type Replica struct {
 	machine   *statemachine.Machine
 	logs      *raftlog.Log
 	stable    *raftlog.Stable
-	closers   []io.Closer // what Open has opened, in that order
+	closers   []io.Closer // everything that Open has opened, in order
 	// recoveries lists the completed recoveries, oldest first. It does not change after Open.
 	recoveries    []datadir.Recovery
 	fs            vfs.FS      // cfg.FS, watched by disk

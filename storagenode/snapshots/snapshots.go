@@ -59,7 +59,7 @@ type Options struct {
 	// Damaged reports whether the member has found damage in its data. If so, it reuses
 	// none of its own files for a snapshot that it receives.
 	Damaged func() bool
-	// OnNewest is called with each new newest snapshot.
+	// OnNewest is called whenever a snapshot becomes the newest.
 	OnNewest func(*raft.SnapshotMeta)
 	Logger   *slog.Logger
 }
@@ -412,8 +412,8 @@ func (s *Store) reap() {
 	}
 }
 
-// Sink is a snapshot that is being written, by Persist or from the staged directory whose
-// token is written to it.
+// Sink is a snapshot that is being written. Its data comes from Persist, or from the staged directory whose token is
+// passed to Write.
 type Sink struct {
 	s      *Store
 	meta   Meta

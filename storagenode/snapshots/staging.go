@@ -208,8 +208,8 @@ func (g *staging) hold(h *Header) (held []Held, size int64, err error) {
 			return nil, 0, fmt.Errorf("snapshot stream: %w: file %q appears twice", record.ErrCorrupt, f.Path)
 		}
 		wanted[f.Path] = true
-		// SHARD and the manifests end with their own checksum, so the CRC of the whole file
-		// is the same for all of them. Only the listing tells those of two snapshots apart.
+		// SHARD and the manifests end with their own checksum, so they all have the same whole-file CRC. Only the
+		// listing shows whether a staged one belongs to this snapshot.
 		same := before[f.Path] == f && (again || sharddir.IsTable(f.Path))
 		n, err := g.heldOf(f, same)
 		if err == nil && n < f.Size && local.files[f.Path] == f {
@@ -330,8 +330,8 @@ func (g *staging) remove(name string) error {
 	return nil
 }
 
-// heldOf returns how many leading bytes of f are staged. same says whether the staged file is known to be f. heldOf
-// deletes it if not, or if it is damaged.
+// heldOf returns how many leading bytes of f are staged. same says whether the staged file is known to be a copy of f.
+// heldOf deletes the staged file if same is false or the file is damaged.
 func (g *staging) heldOf(f File, same bool) (int64, error) {
 	info, err := g.s.o.FS.Stat(g.file(f.Path))
 	switch {
@@ -424,8 +424,8 @@ func (g *staging) unpackFile(f File, from int64, r io.Reader) error {
 	return nil
 }
 
-// write copies the missing bytes of a file from r. It feeds the staged bytes to crc. r must feed it the new bytes
-// itself, because vfs.File may modify the buffer that it writes.
+// write copies the missing bytes of a file from r. It feeds crc only the bytes already staged. r must feed crc the new
+// bytes, because vfs.File may modify the buffer that it writes.
 func (g *staging) write(f File, from int64, r io.Reader, crc io.Writer) error {
 	w, err := g.s.o.FS.OpenReadWrite(g.file(f.Path), vfs.WriteCategoryUnspecified)
 	if err != nil {

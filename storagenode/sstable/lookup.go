@@ -44,11 +44,11 @@ type idSearch struct {
 	hash  uint32
 	yield func([]record.Record) error
 	stats LookupStats
-	block int // in which the last record was checked
+	block int // the block of the last record checked
 	found int // 1 + the block in which the last match was found
 	at    [placesAtOnce]int
 
-	page    int // the page that records holds; only its first loaded records are valid
+	page    int // the page unpacked into records; only records[:loaded] is valid
 	loaded  int
 	records [pageRecords]record.Record
 }

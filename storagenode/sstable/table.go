@@ -254,12 +254,12 @@ func (b *Buffer) room(n int) []record.Record {
 	return b.records[:n]
 }
 
-// Read returns the records from sequence number from, which must be in the table, up to to or the end of their block.
-// They must not be changed, and are valid until buf is used again or the table is closed. An error that wraps
-// record.ErrCorrupt is a *CorruptError.
+// Read returns the records in the sequence number range [from, to], but stops at the end of from's block. from must be
+// in the table. The records must not be changed, and are valid until buf is used again or the table is closed. An error
+// that wraps record.ErrCorrupt is a *CorruptError.
 //
-// If to lies in a later block, Read asks the kernel to read ahead. If some of them have been read before, up to half a
-// window may be read block by block instead.
+// If the range extends into later blocks, Read asks the kernel to read ahead. If some of those blocks were read before,
+// up to half a window (see aheadBlocks) may be read block by block instead.
 func (t *Table) Read(from, to uint64, buf *Buffer) ([]record.Record, error) {
 	i := t.BlockOf(from)
 	to = min(to, t.foot.LastSeq)
@@ -309,8 +309,8 @@ func (t *Table) blockRead(i int) bool { return t.pageOK.has(i * blockPages) }
 // records that is about 1.5 MiB.
 const aheadBlocks = 128
 
-// ahead returns the blocks, from … to−1, to prefetch for a reader that is at block i and will stop before block end. A
-// reader that begins prefetches a whole window. After that it tops the window up every half window.
+// ahead returns the blocks [from, to) to prefetch for a reader that is at block i and will stop before block end. A
+// reader's first read (begins) prefetches a whole window. Later reads top the window up every half window.
 func ahead(i, end int, begins bool) (from, to int) {
 	switch {
 	case begins:
@@ -321,7 +321,7 @@ func ahead(i, end int, begins bool) (from, to int) {
 	return i, i
 }
 
-// blockError limits the damage that err reports to block i.
+// blockError attributes the damage in err to block i and its records. It returns other errors unchanged.
 func (t *Table) blockError(i int, err error) error {
 	var c *CorruptError
 	if !errors.As(err, &c) {

@@ -32,8 +32,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// The keys under which hashicorp/raft stores its term and vote, and the one under which
-// Store keeps them all.
+// hashicorp/raft stores its term and vote under the first three keys. Store keeps all three values together under
+// keyState.
 const (
 	keyTerm          = "CurrentTerm"
 	keyVoteTerm      = "LastVoteTerm"
@@ -134,8 +134,8 @@ func create(path string) error {
 // Close closes what Open opened.
 func (s *Store) Close() error { return s.close() }
 
-// Set stores val under key, which must be that of a vote's candidate, together with the
-// term that was set before.
+// Set stores a vote's candidate, in one write with the vote's term that SetUint64 is holding. key must be
+// keyVoteCandidate.
 func (s *Store) Set(key, val []byte) error {
 	if string(key) != keyVoteCandidate {
 		return unknownKey(key)
@@ -151,8 +151,8 @@ func (s *Store) Set(key, val []byte) error {
 	})
 }
 
-// SetUint64 stores val under key, which is that of the current term or of a vote's
-// term. It holds a vote's term until the candidate is set.
+// SetUint64 stores the current term (keyTerm), or holds a vote's term (keyVoteTerm) in memory until Set stores the
+// candidate.
 func (s *Store) SetUint64(key []byte, val uint64) error {
 	switch string(key) {
 	case keyTerm:

@@ -57,7 +57,7 @@ type Machine struct {
 	// After a start it is behind the store.
 	handed uint64
 	// replayEnd is the last entry that was in the log at startup. Once it is applied, the machine calls replayed and
-	// sets it to nil.
+	// then clears replayed.
 	replayEnd uint64
 	replayed  func()
 	// lost is set if the log dropped entries that the current Raft instance considers

@@ -30,8 +30,8 @@ type instrument struct {
 	hasDir bool // guarded by diskMu
 	gone   bool // taken off the list; guarded by diskMu
 
-	durableSeq atomic.Uint64 // disk.lastSeq
-	durable    atomic.Uint64 // disk.index
+	durableSeq atomic.Uint64 // copy of disk.LastSeq
+	durable    atomic.Uint64 // copy of disk.Index
 	queued     atomic.Bool   // in the flush queue
 	watch      atomic.Pointer[chan struct{}]
 }

@@ -12,10 +12,9 @@ import (
 
 const lockFile = "LOCK"
 
-// Open opens the shard in dir, or creates an empty one. It locks the directory against
-// other processes and deletes files that no manifest names. If data that a manifest
-// names is missing, it fails with an error that wraps record.ErrCorrupt. The caller then
-// replays its log from DurableIndex()+1.
+// Open opens the shard in dir, or creates an empty one. It locks the directory against other processes and deletes
+// files that no manifest names. If data that a manifest names is missing, it fails with an error that wraps
+// record.ErrCorrupt. After a successful Open, the caller replays its log from DurableIndex()+1.
 func Open(fs vfs.FS, dir string, opts Options) (*Shard, error) {
 	s := &Shard{fs: fs, dir: dir, opts: opts.withDefaults()}
 	s.cache = &tableCache{fs: fs, max: s.opts.OpenTablesMax}

@@ -42,8 +42,7 @@ type pace struct {
 
 func (s *Shard) paceOfFlush() *pace { return s.newPace(flushPace, s.hasToFlush) }
 
-// paceOfCompaction returns a pace without hurry: when memory runs out, the flushes need
-// the disk.
+// paceOfCompaction returns a pace that never hurries: when memory runs low, the flushes need the disk.
 func (s *Shard) paceOfCompaction() *pace {
 	return s.newPace(compactionPace, func() bool { return false })
 }

@@ -223,7 +223,7 @@ func (it *Iterator) lastWanted() uint64 {
 	return last
 }
 
-// clip loads the part of rs that the scan wants. rs holds next.
+// clip sets loaded to the part of rs that the scan wants. rs must include the record it.next.
 func (it *Iterator) clip(rs []record.Record) {
 	first, last := rs[0].Seq, rs[len(rs)-1].Seq
 	end := min(last, it.to)

@@ -36,7 +36,7 @@ type Shard struct {
 
 	owned    atomic.Pointer[ownedSet]
 	applied  atomic.Uint64 // see AppliedIndex
-	covered  atomic.Uint64 // state.covered, for readers
+	covered  atomic.Uint64 // copy of state.Covered, for readers
 	poison   atomic.Pointer[error]
 	damage   atomic.Pointer[error] // see Damage
 	memBytes atomic.Int64          // total of all memtables
@@ -73,9 +73,8 @@ func (s *Shard) find(sym record.Symbol) (*instrument, error) {
 	return nil, e
 }
 
-// AppliedIndex returns the highest Raft index that was passed to SetOwned, OpenStream,
-// Append or Advance. After Open it is DurableIndex. Instruments may be ahead of it
-// until the log has been replayed.
+// AppliedIndex returns the highest Raft index that was passed to SetOwned, OpenStream, Append, Trim or Advance. After
+// Open it is DurableIndex. Instruments may be ahead of it until the log has been replayed.
 func (s *Shard) AppliedIndex() uint64 { return s.applied.Load() }
 
 // Advance raises AppliedIndex for an entry that concerns no instrument. FSM goroutine

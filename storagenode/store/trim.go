@@ -115,8 +115,8 @@ func (in *instrument) describe(seq uint64) (sharddir.Trim, error) {
 	return out, err
 }
 
-// chainAt returns the chain up to seq, which must be in v's tables or memtable. It calls
-// each with the records that it reads: those up to seq from the same table or memtable.
+// chainAt returns the chain up to seq, which must be in v's tables or memtable. It reads the table or memtable that
+// holds seq, from its first record up to seq, and passes these records to the callback.
 func (v *view) chainAt(seq uint64, each func([]record.Record)) (uint32, error) {
 	if seq <= v.flushedSeq {
 		t := v.tables[v.tableOf(seq)]
@@ -143,15 +143,14 @@ func (v *view) chainAt(seq uint64, each func([]record.Record)) (uint32, error) {
 	return chain, nil
 }
 
-// Trim removes records from the shard. Readers that ask for them are told where they are now.
-// Whole tables are deleted in the background, after their chain hash is checked against the
-// trim's. Repeating a trim has no effect. trims come from PlanTrim, on any member. FSM
-// goroutine only.
+// Trim removes records from the shard. A read of trimmed records fails with an error that says where they are now.
+// Whole tables are deleted in the background, after their chain is checked against the trim's. Repeating a trim has no
+// effect. trims come from PlanTrim, on any member. FSM goroutine only.
 func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 	if err := s.writable(); err != nil {
 		return err
 	}
-	defer s.noteApplied(index) // not before all are applied: a flush may take place meanwhile
+	defer s.noteApplied(index) // only after all trims are applied: a flush may run meanwhile
 	var first error
 	for i := range trims {
 		in, err := s.find(trims[i].Instrument)

@@ -82,7 +82,7 @@ func (v *view) withFlushed(t *table, last uint64) *view {
 	next.flushedSeq, next.flushedChain = t.meta.Last, t.meta.Chain
 	next.mem = v.mem.After(last)
 	if next.lastRecord != nil && next.mem.Bytes() == 0 {
-		last := *next.lastRecord // the rest of its batch can be freed
+		last := *next.lastRecord // a copy, so that its batch can be freed
 		next.lastRecord = &last
 	}
 	return &next

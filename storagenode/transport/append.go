@@ -26,8 +26,7 @@ type callStream struct {
 	cancel context.CancelFunc
 }
 
-// call sends messages and returns one answer for all of them: the first without success,
-// or else the last.
+// call sends messages and returns one answer for all of them: the first rejection, or the last answer if all succeed.
 func (c *callStream) call(ctx context.Context, client storagepb.RaftTransportClient, messages []*storagepb.AppendEntriesRequest, timeout time.Duration) (*storagepb.AppendEntriesResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,7 +65,7 @@ func (c *callStream) exchange(messages []*storagepb.AppendEntriesRequest) (*stor
 	return receiveAll(c.stream, len(messages))
 }
 
-// streamError returns why a stream broke. The error of Send does not say it.
+// streamError returns why a stream broke. Send's own error does not give the cause.
 func streamError(stream appendStream, err error) error {
 	if _, recvErr := stream.Recv(); recvErr != nil {
 		return recvErr
@@ -246,8 +245,8 @@ func (t *Transport) idleEnded() <-chan struct{} {
 	return t.idleEnd
 }
 
-// idleWaitDivisor limits an idle wait to HeartbeatTimeout/idleWaitDivisor. Stepping down and shutting Raft down both
-// block until it ends.
+// idleWaitDivisor limits the first idle wait to HeartbeatTimeout/idleWaitDivisor. Stepping down and shutting Raft down
+// both block until an idle wait ends.
 const idleWaitDivisor = 2
 
 // While the log does not grow, each idle wait after the first lasts idleWaitFactor times as long as the first.

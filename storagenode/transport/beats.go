@@ -11,14 +11,14 @@ import (
 // timeout.
 type beats struct {
 	mu      sync.Mutex
-	waiting chan struct{} // closed when the heartbeats that wait must go early; may be nil
+	waiting chan struct{} // closed to release delayed heartbeats early; may be nil
 	hurried int           // reads that wait for the next heartbeats
 }
 
 // began is the origin of the times in peer.beat.
 var began = time.Now()
 
-// wait blocks until the time until, counted from began, or until Hurry is called.
+// wait blocks until began+until, or until Hurry is called.
 func (b *beats) wait(ctx context.Context, until time.Duration) {
 	left := until - time.Since(began)
 	b.mu.Lock()

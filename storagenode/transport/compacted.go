@@ -31,7 +31,7 @@ func (t *Transport) skipCompacted(req *raft.AppendEntriesRequest) *raft.AppendEn
 	return req
 }
 
-// hasSnapshot is Handler.HasSnapshot, and also true of a snapshot whose last entry is compacted.
+// hasSnapshot is like Handler.HasSnapshot, but is also true if this member has compacted the snapshot's last entry.
 func (t *Transport) hasSnapshot(h Handler, index, term uint64) (bool, error) {
 	if own, compacted := t.opts.Log.Compacted(index); compacted && term <= own.Term {
 		return true, nil

@@ -52,7 +52,7 @@ func (t *senderTable) has(id raft.ServerID) bool {
 	return t.streams[id] > 0
 }
 
-// Silent receives after some member's last stream has ended.
+// Silent returns a channel that is signalled when a member's last stream to this one ends.
 func (t *Transport) Silent() <-chan struct{} { return t.senders.silent }
 
 // HasStreamFrom reports whether the member has an open stream for entries or heartbeats to this

@@ -136,7 +136,7 @@ func (s *transportService) handOver(ctx context.Context, requests <-chan *storag
 	}
 }
 
-// receiveRequests returns when the stream ends, at the latest with the stream's handler.
+// receiveRequests forwards the stream's requests to the channel until the stream ends or its gRPC handler returns.
 func receiveRequests(stream appendServer, requests chan<- *storagepb.AppendEntriesRequest) error {
 	for {
 		m, err := stream.Recv()

@@ -322,7 +322,7 @@ func (in *incoming) stage() (token []byte, release func(), err error) {
 	return in.handler.ReceiveSnapshot(r, in.req.Size, in.want)
 }
 
-// pump passes all data to chunks until the stream ends, at the latest with its handler.
+// pump forwards the stream's data to chunks until the stream ends or its gRPC handler returns.
 func (in *incoming) pump(chunks chan<- []byte) error {
 	for {
 		m, err := in.next()

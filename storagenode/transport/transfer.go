@@ -15,7 +15,7 @@ type transfer struct {
 	index uint64
 	total int64 // bytes
 	began time.Time
-	done  atomic.Int64 // bytes transferred, and held
+	done  atomic.Int64 // bytes transferred, plus held
 	held  atomic.Int64 // bytes that the receiver had before
 }
 

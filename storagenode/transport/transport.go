@@ -322,7 +322,7 @@ func (t *Transport) peer(a raft.ServerAddress) (context.Context, *peer, error) {
 	return t.calls, p, nil
 }
 
-// member is peer for messages to the member with the given id.
+// member is like peer, but the context also names the member that the message is for; see MetadataMember.
 func (t *Transport) member(id raft.ServerID, a raft.ServerAddress) (context.Context, *peer, error) {
 	calls, p, err := t.peer(a)
 	if err != nil {

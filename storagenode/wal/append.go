@@ -129,8 +129,8 @@ func (w *WAL) appendGroup(logs []*raft.Log) error {
 	return nil
 }
 
-// beginGroup empties the buffer and makes room for frames bytes. Writes are whole pages, so the buffer starts with what
-// precedes the group: the header if it is due, otherwise the earlier frames in the same page.
+// beginGroup empties the buffer and makes room for the group; frames is its size in bytes. Writes are whole pages, so
+// the buffer starts with the header if that is due, and otherwise with the earlier frames in the group's first page.
 func (w *WAL) beginGroup(s *segment, frames int64) {
 	need := frames + 2*frameStart
 	if c := int64(cap(w.buf)); c < need || c > bufBytesKept && need <= bufBytesKept {
@@ -177,8 +177,8 @@ func (w *WAL) writeGroup(s *segment) error {
 	return nil
 }
 
-// started runs once the header of s is on disk: it retires the dead segments and requests the next one. That must wait,
-// because after a crash before then, Open restores the log without s.
+// started runs once the header of s is on disk. It retires the dead segments and requests the next segment. Neither may
+// happen earlier: after a crash, Open would restore the log without s.
 func (w *WAL) started(s *segment) {
 	w.recycler.retire(w.dead)
 	w.dead = nil
@@ -216,8 +216,8 @@ func (w *WAL) roll(first, logStart uint64) error {
 	return nil
 }
 
-// attach starts next after the first keep segments. The segments after those, and empty
-// ones just before next, are dead once next's header is on disk. The caller holds mu.
+// attach makes next the active segment, after the first keep segments. It drops all later segments, and any empty ones
+// just before next. The dropped segments are dead once next's header is on disk. The caller holds mu.
 func (w *WAL) attach(next *segment, keep int, first, logStart uint64) {
 	if n := len(w.segs); n > 0 {
 		w.segs[n-1].closeOutput()

@@ -13,9 +13,9 @@ const loadPieceBytes = 1 << 20
 // load reads the start of a file into memory. One goroutine reads, another scans what
 // has already been read.
 type load struct {
-	buf  []byte     // the first have bytes can be scanned; the reader writes after them
+	buf  []byte     // buf[:have] can be scanned; the reader fills the rest
 	have int64      // used only by the scanning goroutine
-	far  chan int64 // how far the reader has come; closed when it ends, after err is set
+	far  chan int64 // bytes read so far; closed when the reader ends, after err is set
 	err  error
 }
 

@@ -23,9 +23,9 @@ const (
 	// filled. Otherwise the disk would have to write everything twice just when it is
 	// busiest.
 	defaultZeroRate = 64 << 20
-	// If the log grows slowly, its next segment is filled slowly: zeroLead times as fast as the log grows, plus
-	// 1/zeroRateParts of the limit. A group counts as at most zeroGroupBytes of growth. Zeroing saves each group the
-	// same time whatever its size, while its cost grows with the bytes.
+	// If the log grows slowly, its next segment is filled slowly: at zeroLead times the log's growth rate, plus
+	// 1/zeroRateParts of the rate limit. A group counts as at most zeroGroupBytes of growth, because zeroing saves a
+	// fixed time per group but has a cost per byte.
 	zeroLead       = 2
 	zeroRateParts  = 16
 	zeroGroupBytes = 32 << 10
@@ -284,9 +284,9 @@ func (r *recycler) draw(path string) string {
 	return used
 }
 
-// createFile creates a file of SegmentBytes zeroes. It writes them, unless a call waits
-// for the segment. If blocks were only reserved, the first write to each would change
-// metadata, and fdatasync would have to write that too.
+// createFile creates a file of SegmentBytes zeroes. It really writes the zeroes, unless a call is waiting for the
+// segment. If blocks were only reserved, the first write to each would change metadata, and fdatasync would have to
+// write that too.
 func (r *recycler) createFile(path string, q *request) (vfs.File, error) {
 	f, err := r.w.fs.Create(path, categoryWAL)
 	if err != nil {
@@ -353,9 +353,8 @@ func secondsFor(bytes, rate int64) time.Duration {
 	return time.Duration(float64(bytes) / float64(rate) * float64(time.Second))
 }
 
-// pause waits between two writes of zeroes, for as long as rest says. It reports
-// whether a call waits for the segment. Meanwhile it takes in dead segments, because a
-// disk may need the space that they free.
+// pause waits between two writes of zeroes; rest returns the time still to wait. pause reports whether a call is
+// waiting for the segment. Meanwhile it processes dead segments, because the disk may need the space that they free.
 func (r *recycler) pause(q *request, rest func() time.Duration) (hurried bool, err error) {
 	if q.whole {
 		rest = func() time.Duration { return 0 }

@@ -168,8 +168,8 @@ func (s *segment) count() uint64 { return uint64(len(s.offsets)) }
 // room returns how many bytes of frames still fit.
 func (s *segment) room() int64 { return s.header.fileBytes - s.end }
 
-// span returns the offsets at which the frame of entry i starts and the next frames
-// start.
+// span returns the byte range that holds the frame of the segment's i-th entry. The range ends at the next entry's
+// frame, or at s.end.
 func (s *segment) span(i uint64) (from, to int64) {
 	from, to = int64(s.offsets[i])*frameAlign, s.end
 	if i+1 < s.count() {

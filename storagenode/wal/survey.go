@@ -24,9 +24,9 @@ type survey struct {
 	// Header page and last group of the newest segment, as read from disk.
 	page, group []byte
 
-	chunkBytes int64   // how many bytes of entries may still be kept
-	keepFrom   uint64  // entries before this index are not kept
-	kept       []cache // one for each segment in chain; together they hold consecutive entries
+	keepBytes int64   // how many bytes of entries may still be kept
+	keepFrom  uint64  // entries before this index are not kept
+	kept      []cache // one for each segment in chain; together they hold consecutive entries
 
 	buf []byte
 }
@@ -39,9 +39,9 @@ type surveyed struct {
 }
 
 // surveyDir surveys dir. The result has no chain if the log was never written to. It
-// keeps the newest entries, up to chunkBytes, from index keepFrom on.
-func surveyDir(fs vfs.FS, dir string, chunkBytes int64, keepFrom uint64) (*survey, error) {
-	v := &survey{fs: fs, dir: dir, chunkBytes: chunkBytes, keepFrom: keepFrom}
+// keeps the newest entries, up to keepBytes, from index keepFrom on.
+func surveyDir(fs vfs.FS, dir string, keepBytes int64, keepFrom uint64) (*survey, error) {
+	v := &survey{fs: fs, dir: dir, keepBytes: keepBytes, keepFrom: keepFrom}
 	if err := v.list(); err != nil {
 		return nil, err
 	}
@@ -149,13 +149,13 @@ func (v *survey) load(path string, bytesMax int64, look func(*load)) error {
 // scan scans a segment and keeps its entries while there is room. It must be called for
 // the segments from the newest to the oldest.
 func (v *survey) scan(l *load, s *surveyed) {
-	k := newCacheLoader(v.chunkBytes, v.keepFrom)
+	k := newCacheLoader(v.keepBytes, v.keepFrom)
 	s.scan = scanFrames(l, &s.header, k)
 	c := k.finish()
 	v.kept = slices.Insert(v.kept, 0, c)
-	v.chunkBytes -= c.bytes
+	v.keepBytes -= c.bytes
 	if c.count < uint64(len(s.offsets)) { // the kept entries must be consecutive, so older ones are of no use
-		v.chunkBytes = 0
+		v.keepBytes = 0
 	}
 }
 

@@ -35,7 +35,7 @@ type Options struct {
 	// after a start.
 	ReplayBytes int64
 	// ReplayFrom is the first entry that Raft will read after the start. Open checks the entries before it, but does
-	// not keep them: the first use of memory is most of what a start costs.
+	// not cache them: touching fresh memory is most of the cost of a start.
 	ReplayFrom uint64
 	// RecycleFiles limits how many files of deleted segments are kept for reuse; 0
 	// means DefaultRecycleFiles, a negative number none.
@@ -216,10 +216,9 @@ func (w *WAL) usable() error {
 	return w.open()
 }
 
-// open returns an error if the log is closed. Reads check nothing else, so they still
-// work after an I/O error: acknowledged entries are on disk, and the Raft library
-// panics if it cannot read them, before the error is reported. The caller holds
-// writing or mu.
+// open returns an error if the log is closed. Reads check nothing else, so they still work after an I/O error. That is
+// safe, because acknowledged entries are on disk. It is also necessary: if the Raft library could not read them, it
+// would panic before the error is reported. The caller holds writing or mu.
 func (w *WAL) open() error {
 	if w.closed {
 		return fmt.Errorf("wal: %s: %w", w.dir, ErrClosed)

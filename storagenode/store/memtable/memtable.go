@@ -74,7 +74,7 @@ func (m Memtable) After(last uint64) Memtable {
 	for _, r := range m.runs[:done] {
 		m.bytes -= r.bytes()
 	}
-	m.runs = slices.Clone(m.runs[done:]) // the others can be freed
+	m.runs = slices.Clone(m.runs[done:]) // a copy, so that the dropped runs can be freed
 	return m
 }
 

@@ -141,8 +141,7 @@ func (c *Checker) table(path string, s *Stream, t *Table) error {
 	return errors.Join(err, open.Close())
 }
 
-// border checks that a table's records up to the trim point match the ones verified for the
-// trim.
+// border checks the table that holds the trim point: its chain up to that point must match the chain in the trim.
 func (c *Checker) border(path string, open *sstable.Table, t *Trim) error {
 	chain, err := open.ChainAt(t.Seq, func([]record.Record) {})
 	if err == nil && chain != t.Chain {

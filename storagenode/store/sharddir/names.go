@@ -16,8 +16,7 @@ const (
 	tableSuffix    = ".sst"
 )
 
-// IsTable reports whether path, in a shard's directory, is that of a table. Tables
-// never change.
+// IsTable reports whether path, in a shard's directory, names a table. Tables never change.
 func IsTable(path string) bool { return strings.HasSuffix(path, tableSuffix) }
 
 // dirName returns the name of an instrument's directory. '/' and a leading '.' mean

@@ -77,8 +77,8 @@ func Used(fs vfs.FS, dir string) (bool, error) {
 	return len(names) > 0 || err != nil, err
 }
 
-// removeListing deletes the file that marks the directory as a snapshot: an open shard
-// changes.
+// removeListing deletes the file that marks the directory as a snapshot. Once the shard is open, its files change and
+// no longer match that listing.
 func removeListing(fs vfs.FS, dir string) error {
 	path := fs.PathJoin(dir, ListingName)
 	if err := fs.Remove(path); err != nil && !oserror.IsNotExist(err) {
