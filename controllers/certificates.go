@@ -25,8 +25,8 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 )
 
-// DefaultPropagation bounds how long it takes until every process with a mounted secret
-// uses a change of it: twice the kubelet's period plus the age of its cache.
+// DefaultPropagation bounds how long a changed secret takes to reach every process that mounts it:
+// twice the kubelet's sync period plus the TTL of its cache.
 const DefaultPropagation = 4 * time.Minute
 
 const (
@@ -142,8 +142,8 @@ func (p *pass) found(ctx context.Context) (*certificates.State, error) {
 	return state, nil
 }
 
-// orphans returns what the secrets of a cluster without an authority trust, and their
-// highest generation, 0 if there are none.
+// orphans reads the remaining secrets of a cluster that has no authority. It returns the CA certificates that they
+// trust and their highest generation, which is 0 if there are no secrets.
 func (p *pass) orphans(ctx context.Context) ([]*x509.Certificate, int64, error) {
 	all, err := p.clusterSecrets(ctx)
 	if err != nil {
@@ -337,8 +337,8 @@ func (p *pass) confirm(ctx context.Context, state *certificates.State, own *core
 	return false, p.annotate(ctx, own, resource.AnnotationConfirmed, generation)
 }
 
-// unconfirmed returns which member does not use the current generation's certificates
-// yet, or "".
+// unconfirmed returns a message that names a member not yet known to use the current generation's certificates,
+// or "".
 func (p *pass) unconfirmed(ctx context.Context, state *certificates.State) string {
 	ctx, cancel := p.asking(ctx)
 	defer cancel()
@@ -403,7 +403,7 @@ func (p *pass) behind(ctx context.Context, state *certificates.State) (string, e
 	return "", nil
 }
 
-// inManaged reports whether a shard has certificates of the cluster's authority.
+// inManaged reports whether a shard gets its certificates from the cluster's authority and is not being deleted.
 func inManaged(s *v1.InstrumentShard, cluster string) bool {
 	return s.Spec.Cluster == cluster && s.DeletionTimestamp.IsZero() && managed(s)
 }
@@ -429,8 +429,8 @@ func (p *pass) tooFresh(s *corev1.Secret, name string, state *certificates.State
 	return ""
 }
 
-// certificatesWait records what a change of certificates waits for. If it only waits for
-// another reconciliation, certificates that were ready remain so.
+// certificatesWait records what a certificate change is waiting for. If that is only the next reconciliation, a
+// CertificatesReady condition that is true stays true.
 func (p *pass) certificatesWait(reason, message string) {
 	changing := reason == string(certificates.Introducing) || reason == string(certificates.Retiring)
 	if p.upkeep = p.upkeep || changing; !changing {

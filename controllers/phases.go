@@ -290,7 +290,7 @@ func (p *pass) membership(ctx context.Context) error {
 
 // recognise records members that the shard has but the status does not, as after the
 // status was lost. They have no volume but count towards the quorum, and must be
-// replaced. Their numbers, and those of abandoned members, are never used again.
+// replaced. Their numbers are never reused, nor are the numbers of abandoned members.
 func (p *pass) recognise(ctx context.Context) error {
 	st := p.status()
 	before, next := len(st.Members), st.NextMember

@@ -35,7 +35,7 @@ import (
 )
 
 const (
-	// askTimeout bounds the total time that a reconciliation waits for a shard's members, and so the status's age.
+	// askTimeout bounds a reconciliation's total wait for a shard's members, and thus how stale the status can be.
 	askTimeout = 5 * time.Second
 	// requeueAtOnce is the delay after a conflict, which means that the cache was outdated.
 	requeueAtOnce = 50 * time.Millisecond
@@ -60,8 +60,8 @@ type Reconciler struct {
 	Namespace string
 	// Dial connects to the members of a shard. Production uses DialMembers.
 	Dial Dial
-	// Propagation bounds how long it takes until every process with a mounted secret uses
-	// a change of it; default DefaultPropagation.
+	// Propagation bounds how long a changed secret takes to reach every process that
+	// mounts it; default DefaultPropagation.
 	Propagation time.Duration
 	// Now is the clock for issuing and checking certificates; default time.Now.
 	Now func() time.Time
@@ -120,8 +120,8 @@ func shardOf(o client.Object) []string {
 	return nil
 }
 
-// ofCluster returns a request for each authority: if its cluster's last shard was deleted
-// while no operator ran, the authority is deleted when one starts.
+// ofCluster maps an authority's secret to a request. This lets a starting operator delete the authority of a cluster
+// whose last shard was deleted while no operator ran.
 func ofCluster(_ context.Context, o client.Object) []ctrl.Request {
 	cluster := o.GetLabels()[resource.LabelCluster]
 	if o.GetName() != resource.AuthoritySecret(cluster) {
@@ -203,7 +203,7 @@ type pass struct {
 	asked  time.Duration // time spent waiting for members so far
 	// authoritySecret is the secret of the cluster's authority, as last read or written.
 	authoritySecret *corev1.Secret
-	// reformed is set after a membership change, which makes raft stale.
+	// reformed is set after step has changed the membership, leader or instruments, which makes raft stale.
 	reformed bool
 	// waits is what the shard waits for or does next, for the status.
 	waits []string
@@ -264,8 +264,8 @@ func (p *pass) reconcile(ctx context.Context) error {
 	return p.report(ctx)
 }
 
-// surround runs early, because a drain or deletion can come at any time and depends on its objects. A rejected write
-// stops neither the other writes nor the members.
+// surround applies the shard's supporting objects and volume retention. It runs early, because a drain or deletion can
+// come at any time and depends on them. A rejected write stops neither the other writes nor the members.
 func (p *pass) surround(ctx context.Context) error {
 	if err := p.surroundings(ctx); err != nil {
 		return err

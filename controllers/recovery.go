@@ -16,14 +16,14 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
-// recover rebuilds a shard that has permanently lost its quorum from the member that an annotation names. The status
+// recover rebuilds a shard after a permanent loss of quorum, from the member named in AnnotationRecoverFrom. The status
 // records the decision before anything happens, and each phase before the next one begins:
 //
 //   - Isolating: all other members are abandoned. They count as lost and get no new pods.
 //     Their volume claims are marked, so that they are never used for members again. Their
 //     pods end.
-//   - Restarting: only then the survivor's pod is replaced by one that makes it the only
-//     voter.
+//   - Restarting: once their pods are gone, the survivor's pod is replaced by one that makes it the
+//     only voter.
 //   - Refilling: the survivor leads. The annotation is removed, and lost members are
 //     replaced as usual.
 //   - Done: the shard has all its members.
@@ -161,7 +161,7 @@ func (p *pass) recoveryToken(id string) string {
 
 // isolate deletes the pods of the abandoned members and waits until they are gone.
 func (p *pass) isolate(ctx context.Context, rec *v1.RecoveryStatus) error {
-	p.raft = nil // whoever answers is abandoned, or waits for abandoned members
+	p.raft = nil // any leader that answers is abandoned, or depends on abandoned members
 	var left []string
 	for _, id := range rec.Abandoned {
 		if err := p.markAbandoned(ctx, id, rec.Token); err != nil {

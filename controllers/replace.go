@@ -21,8 +21,8 @@ import (
 // evidence that a new one would differ.
 const replaceUntested = 3 * time.Minute
 
-// correct replaces a pod that does not run and would be built differently now. It may
-// never run otherwise, for example because its image does not exist. One that runs counts
+// correct replaces a pod that is not running and would be built differently now. Otherwise it
+// might never run, for example because its image does not exist. A running pod counts
 // towards the quorum and is left to rollout.
 func (p *pass) correct(ctx context.Context, pod *corev1.Pod) error {
 	if podstate.Running(pod) {
@@ -115,9 +115,9 @@ func (p *pass) getsFenced(id string) bool {
 	return ready >= resource.Quorum(voters)
 }
 
-// admittedDifferently reports whether admission would treat the pod differently now, using a dry run of fresh. If the dry run is
-// rejected, there is nothing to compare. If a quota rejects it, the pod is still replaced every replaceUntested, in
-// case that helps.
+// admittedDifferently reports whether admission would treat the pod differently now, using a dry run of fresh. If the
+// dry run is rejected, there is nothing to compare. If a quota rejects it, the pod is still replaced every
+// replaceUntested, in case that helps.
 func (p *pass) admittedDifferently(ctx context.Context, pod, fresh *corev1.Pod) bool {
 	fresh.Name += "-dry-run" // the pod itself exists
 	if err := p.r.Create(ctx, fresh, client.DryRunAll); err != nil {

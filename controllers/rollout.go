@@ -62,8 +62,8 @@ const (
 	startsWithin = 10 * time.Minute
 )
 
-// unproven returns a member that will show whether the current spec works, or "": it votes and has no pod, or its
-// pod is being replaced, or has that spec and is not ready yet. A pod without a suitable node shows nothing.
+// unproven returns a member that has yet to show that the current spec works, or "". That is a voter without a pod, or
+// a member whose pod is terminating, or has the spec and is not ready yet. An unschedulable pod does not count.
 func (p *pass) unproven() string {
 	hash, err := resource.SpecHash(p.shard)
 	if err != nil {

@@ -337,8 +337,8 @@ func (p *pass) releaseVolume(ctx context.Context, m *v1.MemberStatus) error {
 	return err
 }
 
-// dropVolume lets the volume of a former member go with its claim, which may be gone
-// already. It stays if the whole namespace is being deleted.
+// dropVolume lets Kubernetes delete a former member's volume along with its claim, which may be gone
+// already. The volume stays if the whole namespace is being deleted.
 func (p *pass) dropVolume(ctx context.Context, m *v1.MemberStatus) error {
 	if m.Volume == "" {
 		return nil

@@ -74,7 +74,7 @@ func (a *Authority) Certificate() *x509.Certificate { return a.cert }
 // Fingerprint identifies the authority.
 func (a *Authority) Fingerprint() string { return identity.Fingerprint(a.cert) }
 
-// Issue returns a certificate with which an identity can be client and server. It is
+// Issue returns an identity's certificate for both client and server authentication. It is
 // valid for lifetime from now on, but not longer than the authority.
 func (a *Authority) Issue(id identity.Identity, dnsNames []string, now time.Time, lifetime time.Duration) (Pair, error) {
 	u, err := id.URL()

@@ -26,7 +26,7 @@ func Electorate(shard *v1.InstrumentShard, raft *View, pods map[string]*corev1.P
 	return voters, others
 }
 
-// votes reports of each member whether it votes. If no leader answers, it uses the last known
+// votes reports for each member whether it votes. If no leader answers, it uses the last known
 // roles; it returns nil if there are none.
 func votes(members []v1.MemberStatus, raft *View) map[string]bool {
 	votes := make(map[string]bool)

@@ -9,8 +9,8 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 )
 
-// Instruments splits the instruments that a shard names into its own and those that
-// belong to other shards of the cluster. all may contain the shard.
+// Instruments splits the instruments in a shard's spec into own and refused. An instrument is refused if another
+// shard of the cluster owns it. all may contain the shard itself.
 func Instruments(shard *v1.InstrumentShard, all []v1.InstrumentShard) (own []string, refused []v1.RefusedInstrument) {
 	first := make(map[string]*v1.InstrumentShard, len(shard.Spec.Instruments)) // shard with the best claim, by instrument
 	for _, name := range shard.Spec.Instruments {

@@ -90,9 +90,9 @@ func Enlisted(shard string, members []v1.MemberStatus, next int32) ([]v1.MemberS
 	return append(members, v1.MemberStatus{ID: resource.MemberName(shard, next), Role: v1.RoleJoining}), next + 1
 }
 
-// NextRestart returns the member whose pod must be replaced next: followers first, those
-// that are not ready or lag most before the others, the leader last. outdated reports
-// whether a pod differs from the spec.
+// NextRestart returns the member whose pod must be replaced next. The leader comes last. Among the followers, the least
+// healthy comes first: not ready, then with a problem, then with the most lag. outdated reports whether a pod differs
+// from the spec.
 func NextRestart(raft *View, pods map[string]*corev1.Pod, outdated func(*corev1.Pod) bool) (id string, ok bool) {
 	var ids []string
 	for id := range raft.Members {

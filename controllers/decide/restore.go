@@ -17,10 +17,10 @@ import (
 
 // A new shard with spec.restore is filled from the lake before an exchange may write:
 //
-//   - The status records the restore together with the first members, so either both are
-//     remembered or none.
-//   - The shard gets the stream __RESTORE__ with its instruments. Its leader then refuses everybody
-//     but a restore.
+//   - The status records the restore and the first members in one write, so either both are
+//     stored or neither is.
+//   - The stream __RESTORE__ is assigned to the shard along with its instruments. The leader then
+//     accepts records only from a restore.
 //   - A pod runs the restore, and is restarted until it succeeds. Each run resumes the last one.
 //   - When it has succeeded, the status says so first. Then the stream is taken off the list, and
 //     the exchange continues.
@@ -71,7 +71,7 @@ func List(s *v1.InstrumentShard, v *View) []string {
 type RestoreStep struct {
 	Create *corev1.Pod // the restore pod to create
 	Delete bool        // delete the restore pod
-	Retry  *corev1.Pod // the restore pod does not start: delete it if admission would now treat this one differently
+	Retry  *corev1.Pod // a fresh pod; the failing pod is deleted if admission would treat the two differently
 	Done   bool        // the shard has all records of its lake
 	Waits  string      // what the shard waits for
 	Stuck  string      // a problem that needs intervention, or ""

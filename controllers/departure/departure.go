@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	// successorWait leaves a margin: an operator that waits tries to take the lease every 2 to 4.4 s.
+	// successorWait bounds the wait for another operator to take the lease. A standby tries every 2 to 4.4 s.
 	successorWait = 7 * time.Second
 	leasePoll     = 250 * time.Millisecond
-	// writersMax bounds the concurrent writes. A thousand must fit into the pod's grace period.
+	// writersMax bounds the concurrent status writes. A thousand shards must be done within the pod's grace period.
 	writersMax = 16
 )
 
@@ -73,8 +73,8 @@ func hasSuccessor(ctx context.Context, c client.Reader, lease string) bool {
 	return false
 }
 
-// forget removes from a status what only a working operator can know, and reports whether it
-// changed the status. A hibernated shard does not change by itself.
+// forget resets the parts of a status that go stale without an operator, and reports whether it changed anything.
+// It skips a hibernated shard, whose state does not change by itself.
 func forget(s *v1.InstrumentShard) bool {
 	st := &s.Status
 	if c := meta.FindStatusCondition(st.Conditions, v1.ConditionAvailable); c == nil || c.Reason == v1.ReasonHibernated || c.Reason == v1.ReasonOperatorStopped {

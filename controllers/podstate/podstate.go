@@ -127,9 +127,9 @@ func LastingFailure(pod *corev1.Pod, now time.Time) string {
 	return Failure(pod)
 }
 
-// Admission is what the API server may add to a pod or change in it when the pod is
-// created: from the service account, the namespace's limit ranges, priority classes,
-// runtime classes and webhooks. None of it contains the pod's name.
+// Admission holds the fields that the API server may set or change when it creates a pod. The values come from the
+// service account, the namespace's limit ranges, priority classes, runtime classes and webhooks. No field contains the
+// pod's name.
 type Admission struct {
 	PullSecrets  []corev1.LocalObjectReference
 	Resources    corev1.ResourceRequirements
@@ -140,7 +140,7 @@ type Admission struct {
 	Affinity     *corev1.Affinity
 	Runtime      *string
 	Overhead     corev1.ResourceList
-	Injected     []string // names and images of containers that the operator knows nothing of
+	Injected     []string // names and images of containers that the operator did not add
 }
 
 // AdmissionOf returns the fields of a pod that admission may have changed.

@@ -143,7 +143,7 @@ func meta(s *v1.InstrumentShard, name string) metav1.ObjectMeta {
 // Kind is the kind of a shard in owner references.
 const Kind = "InstrumentShard"
 
-// Owner returns a reference with which an object is deleted with the shard.
+// Owner returns the owner reference that makes Kubernetes delete an object along with the shard.
 func Owner(s *v1.InstrumentShard) metav1.OwnerReference {
 	return *metav1.NewControllerRef(s, v1.GroupVersion.WithKind(Kind))
 }

@@ -21,8 +21,8 @@ type Formation struct {
 	// Peers are the members that form a new shard; empty for a member that joins an
 	// existing one.
 	Peers []string
-	// Recover is the token of the recovery from a lost quorum whose survivor the member
-	// is; empty for none.
+	// Recover is the token of a recovery from a lost quorum, if this member is the
+	// survivor; otherwise empty.
 	Recover string
 	// Fenced takes the member out of service: its pod holds the volume and does nothing.
 	Fenced bool
@@ -58,8 +58,8 @@ func storageOf(s *v1.InstrumentShard) string {
 	return s.Spec.Storage.ClassName + "/" + s.Spec.Storage.Size.String()
 }
 
-// ClaimIsWrong reports whether a claim has no volume yet and was made for another storage
-// class or size than the spec now says. It may wait forever, for example for a class that
+// ClaimIsWrong reports whether a claim has no volume yet and was made for a storage class or size
+// that differs from the current spec. It may wait forever, for example for a class that
 // does not exist.
 func ClaimIsWrong(s *v1.InstrumentShard, c *corev1.PersistentVolumeClaim) bool {
 	return c.Spec.VolumeName == "" && c.Annotations[AnnotationBuilt] != storageOf(s)

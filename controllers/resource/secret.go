@@ -12,7 +12,7 @@ const (
 	// AnnotationRotate on a shard requests a new authority for its cluster whenever the
 	// value changes.
 	AnnotationRotate = "countinghouse.io/rotate-certificates"
-	// AnnotationStep on the authority's secret is the progress of its change.
+	// AnnotationStep on the authority's secret is the current step of the CA rotation.
 	AnnotationStep = "countinghouse.io/rotation-step"
 	// AnnotationToken on the authority's secret is the request that caused its last
 	// change: shard and value of AnnotationRotate. On the secret of a shard's members it
@@ -24,7 +24,7 @@ const (
 	// AnnotationUpdated is the time when a certificate's secret was written, in RFC 3339.
 	AnnotationUpdated = "countinghouse.io/updated"
 	// AnnotationConfirmed on the secret of a shard's members is the last generation that
-	// all members have confirmed to use.
+	// all members have reported using.
 	AnnotationConfirmed = "countinghouse.io/confirmed-generation"
 )
 
@@ -35,7 +35,7 @@ const ComponentCertificates = "certificates"
 func AuthoritySecret(cluster string) string { return cluster + "-ca" }
 
 // RoleSecret returns the name of the secret with the certificate for a role of the
-// cluster: exchange, reader, operator or trader.
+// cluster: exchange, reader, exporter, operator or trader.
 func RoleSecret(cluster, role string) string { return cluster + "-" + role + "-tls" }
 
 // ParticipantSecret returns the name of the secret with the certificate for a participant's traders.

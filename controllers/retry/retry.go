@@ -17,8 +17,8 @@ const (
 	DelayMax   = 15 * time.Second
 )
 
-// Delays returns a controller's delays after errors: growing for each request, and at most 10
-// retries a second for all of them. The library's default grows to 16 minutes.
+// Delays returns a controller's rate limiter for retries: exponential backoff per request, and at most 10
+// retries a second in total. The library's default backoff grows to 16 minutes.
 func Delays() workqueue.TypedRateLimiter[reconcile.Request] {
 	return workqueue.NewTypedMaxOfRateLimiter(
 		workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](delayFirst, DelayMax),

@@ -38,8 +38,8 @@ const settle = 500 * time.Millisecond
 // recheckEvery is how often an unchanged map is checked, in case it was deleted.
 const recheckEvery = time.Minute
 
-// Of returns the map of the shards of a cluster that are formed and have instruments. Members
-// without a vote are left out, except if a shard has no others.
+// Of returns a cluster's shard map. It lists the shards that are bootstrapped and have instruments. Non-voting
+// members are left out, unless a shard has no voters.
 func Of(cluster string, shards []v1.InstrumentShard) *storage.Map {
 	m := &storage.Map{Cluster: cluster}
 	for i := range shards {
