@@ -71,7 +71,7 @@ func newPlayground(s *settings) *cobra.Command {
 	return cmd
 }
 
-// readRecording reads recorded files, and writes the terms of what they trade into the playground's directory.
+// readRecording reads the recorded order flow, and writes its instruments to a file in the playground's directory.
 func (s *settings) readRecording(cmd *cobra.Command, c *playground.Config, f *recordingFlags, files []string) (err error) {
 	p := s.printer(cmd)
 	f.ReadableLots = true

@@ -26,14 +26,14 @@ type replayFlags struct {
 	noKill bool
 }
 
-// replayReport is a trial's report and what became of the recorded trades.
+// replayReport adds to a trial's report how well the exchange reproduced the recorded trades.
 type replayReport struct {
 	trial.Report
 	Expected   int               `json:"expected_trades"`
 	Made       int               `json:"made_trades"`
 	Reproduced int               `json:"reproduced_trades"`
-	Unknown    int               `json:"unknown_orders"` // rows about orders that the files never enter
-	Gone       uint64            `json:"gone_orders"`    // events about orders that the exchange filled, and the recorded market did not
+	Unknown    int               `json:"unknown_orders"` // rows that refer to orders never placed in the files
+	Gone       uint64            `json:"gone_orders"`    // events for orders filled here, but not in the recording
 	Skipped    int               `json:"skipped_rows"`
 	Refused    map[string]uint64 `json:"refused"`
 	Missing    []string          `json:"not_reproduced"`

@@ -26,7 +26,7 @@ func (e replayEntry) Order(instrument record.Symbol, _, id uint64) (order.Stop, 
 	return e.Entry.Order(instrument, id)
 }
 
-// Prepare opens the accounts and gives each half of what an account may hold.
+// Prepare opens the accounts and deposits half of order.MaxAmount in each.
 func (f replayFlow) Prepare(e *trial.Entry) error {
 	for id := uint64(1); id <= 2*accountsPerSide; id++ {
 		if r := e.OpenAccount(id); r.Reason != risk.OK {

@@ -14,7 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-// exchangeRole is an exchange's role, or the error of asking for it.
+// exchangeRole is an exchange's role, or the error that the call returned.
 type exchangeRole struct {
 	Address string           `json:"exchange"`
 	Error   string           `json:"error,omitempty"`

@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// memberStats is a member's status, or the error of asking for it.
+// memberStats is a member's status, or the error that the call returned.
 type memberStats struct {
 	Shard       string                       `json:"shard"`
 	Member      string                       `json:"member"`

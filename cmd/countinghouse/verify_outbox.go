@@ -9,11 +9,11 @@ import (
 	"github.com/countinghouse/countinghouse/internal/output"
 )
 
-// outboxState is what verify says of an outbox beyond its findings.
+// outboxState is the state of an outbox, which verify reports along with its findings.
 type outboxState struct {
 	Published uint64            `json:"published"`
 	OpenCount uint64            `json:"open_count"`
-	Cursors   map[string]uint64 `json:"cursors"` // those that can be read
+	Cursors   map[string]uint64 `json:"cursors"` // readable cursors only
 	Good      []seqRange        `json:"good"`    // intact records, ascending
 }
 

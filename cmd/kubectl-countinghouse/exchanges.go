@@ -21,7 +21,7 @@ import (
 // exchangePort is where the chart's exchanges listen.
 const exchangePort = 7070
 
-// exchangeLabels are those that the chart gives the exchanges' pods.
+// exchangeLabels are the labels that the chart puts on exchange pods.
 var exchangeLabels = kube.MatchingLabels{"app.kubernetes.io/name": "countinghouse", "app.kubernetes.io/component": "exchange"}
 
 // exchangeReport is what status shows of an exchange.

@@ -93,7 +93,7 @@ type memberReport struct {
 	Error     string  `json:"error,omitempty"`
 	LastIndex uint64  `json:"last_index"`
 	Applied   uint64  `json:"applied_index"`
-	Lag       *uint64 `json:"lag,omitempty"` // entries, as the leader knows it
+	Lag       *uint64 `json:"lag,omitempty"` // in log entries, as reported by the leader
 	DiskFree  uint64  `json:"disk_free_bytes"`
 	DiskFull  bool    `json:"disk_full"`
 	Damage    string  `json:"damage,omitempty"`
@@ -145,7 +145,7 @@ func (s *session) report(v *view) report {
 	return r
 }
 
-// next says what the operator does next, or that there is none.
+// next says what the operator does next, or that no operator is active.
 func (s *session) next(v *view) string {
 	if v.silent.IsZero() {
 		return next(v.shard)

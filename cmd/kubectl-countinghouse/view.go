@@ -43,7 +43,7 @@ type answer struct {
 	err    error
 }
 
-// members returns a client of a shard's members, nil if none can be reached.
+// members returns a client for the given members of a shard, or nil if ids is empty.
 func (s *session) members(ctx context.Context, shard *v1.InstrumentShard, ids []string) (*client.Client, error) {
 	if len(ids) == 0 {
 		return nil, nil

@@ -178,8 +178,8 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	return m, m.AddReadyzCheck("alive", healthz.Ping)
 }
 
-// cache holds only the shards' objects and the exchanges' pods, so its size does not depend on
-// the size of the cluster.
+// cache limits the manager's cache to the shards' objects and the exchanges' pods, so that it does not grow with the
+// Kubernetes cluster.
 func (f *flags) cache() cache.Options {
 	own := cache.ByObject{Label: labels.SelectorFromSet(resource.AllLabels())}
 	o := cache.Options{

@@ -24,7 +24,7 @@ type Finding struct {
 // Result is what a comparison found.
 type Result struct {
 	Findings []Finding
-	Records  uint64 // of the member that holds most
+	Records  uint64 // the highest record count of any member
 	// Answered is the number of members that could be compared.
 	Answered int
 }
