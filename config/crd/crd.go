@@ -58,7 +58,7 @@ func Update(ctx context.Context, c client.Client) (State, error) {
 	return found, err
 }
 
-// isNewer reports whether a definition has versions or fields that another one lacks.
+// isNewer reports whether the live definition has versions or fields that the other definition lacks.
 func isNewer(live, than *extensionsv1.CustomResourceDefinition) bool {
 	known := make(map[string]*extensionsv1.JSONSchemaProps)
 	for _, v := range than.Spec.Versions {
