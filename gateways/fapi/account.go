@@ -52,7 +52,7 @@ func (s *Server) wallets(a *pb.AccountResponse) []object {
 	return all
 }
 
-// positions formats an account's positions in the instrument only, or in all if only is empty.
+// positions formats an account's positions. If only is not empty, it names the one instrument to include.
 func positions(a *pb.AccountResponse, all *listed.Known, only string) []object {
 	out := []object{}
 	for _, p := range a.Positions {

@@ -93,7 +93,7 @@ func (s *Server) cancelConditional(r *request) (any, error) {
 	return object{"algoId": out.(object)["orderId"], "clientAlgoId": out.(object)["clientOrderId"], "code": "200", "msg": "success"}, nil
 }
 
-// cancelOnly cancels an account's untriggered conditional orders in an instrument or, if waiting is false, all others.
+// cancelOnly cancels an account's orders in an instrument: the untriggered conditional ones if waiting, else the rest.
 func (s *Server) cancelOnly(r *request, instrument string, waiting bool) error {
 	live, err := s.liveOrders(r, r.holder.Account, instrument)
 	if err != nil {

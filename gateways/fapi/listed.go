@@ -7,7 +7,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/listed"
 )
 
-// instrument is one that the exchange lists.
+// instrument is a listed instrument.
 type instrument = listed.Instrument
 
 // instrument looks up an instrument by name, ignoring case.

@@ -174,13 +174,13 @@ func (s *Server) storedOrders(ctx context.Context, in *instrument, account uint6
 		}
 		return nil
 	})
-	if errors.Is(err, rpcerr.ErrTrimmed) { // older ones are in the lake only
+	if errors.Is(err, rpcerr.ErrTrimmed) { // older records are only in the lake
 		err = nil
 	}
 	return found, err
 }
 
-// newer updates found with an instrument's orders from the account's events, where those are newer than the records.
+// newer adds the account's cached orders in an instrument to found, unless found has a state that is as recent.
 func (t *trader) newer(found map[uint64]*state, instrument string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 // Holder is the owner of an API key.
 type Holder struct {
 	Name string
-	// Account is the one that the key trades for.
+	// Account is the account that the key trades for.
 	Account uint64
 	// Secret signs requests.
 	Secret string
@@ -29,7 +29,7 @@ const keyHeader = "X-MBX-APIKEY"
 type request struct {
 	context.Context
 	params.Values
-	holder      *Holder // nil for a public call, like apiKey
+	holder      *Holder // nil for a public call, which has no apiKey either
 	apiKey      string
 	until       time.Time // the end of a signed request's window: it must not be carried out later
 	conditional bool      // the call concerns conditional orders only

@@ -169,7 +169,7 @@ var calls = []call{
 	{"GET", "/sapi/v1/system/status", anybody, "", "", (*Server).status},
 }
 
-// Calls adds the handlers of all calls by pattern.
+// Calls passes the pattern and handler of each REST endpoint to add.
 func (s *Server) Calls(add func(pattern string, h http.Handler)) {
 	for i := range calls {
 		c := &calls[i]
@@ -180,7 +180,7 @@ func (s *Server) Calls(add func(pattern string, h http.Handler)) {
 	}))
 }
 
-// Streams adds the handlers of the WebSocket connections by pattern.
+// Streams passes the pattern and handler of each WebSocket endpoint to add.
 func (s *Server) Streams(add func(pattern string, h http.Handler)) {
 	for _, category := range []string{"", "/public", "/market", "/private"} { // newer clients use these prefixes; each serves all streams
 		for _, path := range []string{"/ws", "/ws/{name}", "/stream"} {
@@ -254,7 +254,7 @@ func answer(w http.ResponseWriter, httpStatus int, content any) {
 		w.Header().Set("Retry-After", "1")
 	}
 	w.WriteHeader(httpStatus)
-	_ = json.NewEncoder(w).Encode(content) // the client has left
+	_ = json.NewEncoder(w).Encode(content) // fails only if the client has left
 }
 
 // object is a JSON object.

@@ -38,7 +38,7 @@ type state struct {
 	// For conditional orders:
 	trigger      pb.Trigger
 	triggerPrice int64 // ticks
-	triggered    int64 // Unix nanoseconds, 0 before
+	triggered    int64 // Unix nanoseconds, 0 until it triggers
 }
 
 // The states of orders, as clients know them.
@@ -71,7 +71,7 @@ func resting(l *pb.LiveOrder, in *instrument) *state {
 	return o
 }
 
-// began merges in the order's history from before it was listed.
+// began merges in was, the order's history up to when it was first seen in the list of live orders.
 func (o *state) began(was *state) {
 	o.cost, o.priced, o.created, o.last, o.listed = o.cost+was.cost, o.priced+was.priced, was.created, max(o.last, was.last), 0
 	if was.trigger != 0 { // the list omits the trigger once the order rests
@@ -134,7 +134,7 @@ func (o *state) apply(r *record.Record, name names.Name) {
 	}
 }
 
-// average returns the average price of what has traded, "0" for nothing, and "" if it is not known.
+// average returns the average fill price: "0" if there are no fills, and "" if it is not known.
 func (o *state) average() string {
 	switch {
 	case o.filled == 0:

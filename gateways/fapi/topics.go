@@ -172,7 +172,7 @@ func (s *Server) needsTapes() error {
 // tapeSource returns a source that reads an instrument's trades.
 func (s *Server) tapeSource(in *instrument, follow func(context.Context, *tape.Tape, *topic)) source {
 	return func(ctx context.Context, t *topic) error {
-		now, err := s.now(ctx, in.Name) // for the number of its last record
+		now, err := s.now(ctx, in.Name) // for an up-to-date LastSeq
 		if err != nil {
 			return err
 		}

@@ -47,7 +47,7 @@ type trader struct {
 
 	mu       sync.Mutex
 	used     time.Time                 // guarded by mu, like what follows
-	orders   map[uint64]*state         // all live ones, and the last that are done
+	orders   map[uint64]*state         // all live orders, and the most recently finished
 	byClient map[uint64]uint64         // order ids by client order id
 	done     []uint64                  // ids of finished orders, oldest first
 	fresh    chan struct{}             // closed while orders is in sync with the exchange

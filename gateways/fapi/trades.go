@@ -120,7 +120,7 @@ func (s *Server) userTrades(r *request) (any, error) {
 	if err == nil && !complete {
 		err = s.fromShard(r, in, p)
 	}
-	if errors.Is(err, errTooMany) && !p.BeginsFirst { // the last ones are asked for
+	if errors.Is(err, errTooMany) && !p.BeginsFirst { // the client wants the latest trades: use the tape's
 		p.Found, err = recent, nil
 	}
 	if errors.Is(err, errTooMany) {
@@ -156,7 +156,7 @@ func (s *Server) fromShard(r *request, in *instrument, p *span.Trades) error {
 		}
 		return nil
 	})
-	if errors.Is(err, rpcerr.ErrTrimmed) { // older ones are in the lake only
+	if errors.Is(err, rpcerr.ErrTrimmed) { // older records are only in the lake
 		return nil
 	}
 	return err

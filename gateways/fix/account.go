@@ -40,7 +40,7 @@ type (
 type account struct {
 	server *Server
 	id     uint64
-	began  time.Time     // when it was first asked for
+	began  time.Time     // when the gateway began to follow it
 	ready  chan struct{} // closed when load has ended
 
 	unread unread.Orders
@@ -49,7 +49,7 @@ type account struct {
 	mu       sync.Mutex
 	taking   map[string]*sync.Mutex // by instrument, see takes; guarded by mu, like what follows
 	refused  error                  // why the exchange refuses access to the account
-	orders   map[uint64]*state      // all live ones, and the last that are done
+	orders   map[uint64]*state      // all live orders, and the most recently finished
 	byClient map[uint64]uint64      // order ids by latest client order id
 	done     []uint64               // ids of finished orders, oldest first
 
@@ -109,7 +109,7 @@ func (s *Server) leave(a *account, c *trader) {
 	}
 }
 
-// followed returns an account, and begins to follow it if that is new. REQUIRES: records.mu held.
+// followed returns an account, and starts to follow it if necessary. REQUIRES: records.mu held.
 func (s *Server) followed(id uint64) (*account, error) {
 	if a := s.records.accounts[id]; a != nil {
 		return a, nil
@@ -188,9 +188,9 @@ func (a *account) resting(ctx context.Context) (all []*state, err error) {
 // recallMax bounds how long a response waits for an order's fill prices.
 const recallMax = 300 * time.Millisecond
 
-// recall reads the prices of an order's fills from before it was listed. o must be the caller's own copy. If retry is
-// set, it keeps trying, because a report made from a record must be the same every time. It returns false if the shard does not
-// answer.
+// recall reads the fill prices of an order that came from the list of live orders. o must be the caller's own copy. If
+// retry is set, it keeps trying, because a report made from a record must be the same every time. It returns false if
+// the shard does not answer.
 func (a *account) recall(o *state, retry bool) bool {
 	if !o.Owed {
 		return true
@@ -477,7 +477,7 @@ func (a *account) show(ctx context.Context, id uint64, visit func(*state)) bool 
 	a.refresh(ctx, *o)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if now := a.orders[id]; now != nil { // else it is done, and forgotten since
+	if now := a.orders[id]; now != nil { // otherwise it has finished and been dropped meanwhile
 		o = now
 	}
 	visit(o)

@@ -64,7 +64,7 @@ func (r *request) listHead(result string) wire.Body {
 	return b
 }
 
-// list adds an instrument to a SecurityList. FIX 4.4 has no field for a tick and for limits.
+// list adds an instrument to a SecurityList. FIX 4.4 has no fields for tick size or limits, so they go in Text.
 func list(b *wire.Body, in *instrument) {
 	b.Add(tags.Symbol, in.Name)
 	if in.LastTradingDay != 0 {

@@ -42,7 +42,7 @@ func (s *Server) rejectLost(ctx context.Context) {
 	}
 }
 
-// readTo returns up to which record an instrument's stream was read.
+// readTo returns the sequence number of the last record read from an instrument's stream.
 func (s *Server) readTo(instrument string) uint64 {
 	s.records.mu.RLock()
 	defer s.records.mu.RUnlock()

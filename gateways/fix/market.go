@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// subscriptionsMax bounds the subscriptions of a client, and symbolsMax the instruments of one.
+	// subscriptionsMax bounds the subscriptions per client. symbolsMax bounds the instruments per subscription.
 	subscriptionsMax = 64
 	symbolsMax       = 64
 )

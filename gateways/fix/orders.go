@@ -373,7 +373,7 @@ func (r *request) find(a *account, in *instrument, id, number uint64) (*state, e
 // read returns an order of the account from its shard, or nil.
 func (r *request) read(a *account, in *instrument, id uint64) (*state, error) {
 	o, err := r.trader.server.past.History(r, in, id, 0)
-	if o != nil && o.Account != a.id { // or all but its trades were trimmed
+	if o != nil && o.Account != a.id { // another account's order, or trimming has left only its trades
 		return nil, err
 	}
 	return o, err
@@ -441,7 +441,7 @@ func (r *request) orderID() uint64 {
 	return uint64(id)
 }
 
-// change is what a cancel or a replace names.
+// change is a cancel or replace, with the order that it refers to.
 type change struct {
 	account    *account
 	instrument string
@@ -675,7 +675,7 @@ func (r *request) massStatus() error {
 	return err
 }
 
-// which returns the instrument that a message about many orders is for, empty for all.
+// which returns the instrument of a mass status or mass cancel request, or "" for all instruments.
 func (r *request) which(tag int, name, value string) (string, error) {
 	switch value {
 	case "":

@@ -96,8 +96,8 @@ func (s *Server) ends(ctx context.Context) map[string]uint64 {
 	return all
 }
 
-// begins returns where to start reading an instrument whose shard did not answer at first: at the first record written
-// since then.
+// begins returns where to start reading an instrument whose shard did not answer followRecords: at the first record
+// written since that call, allowing for clock skew.
 func (s *Server) begins(symbol record.Symbol) (seq uint64, err error) {
 	last, err := s.options.Storage.LastSeq(s.running, symbol, client.Replica{})
 	if err != nil {

@@ -120,7 +120,7 @@ func (s *Server) eachFormer(ctx context.Context, shard string, known *listed.Kno
 
 var errNewLogon = errors.New("the client has logged on anew")
 
-// repeat replays an instrument's missing reports at the client's pace, and then sends those that were held back.
+// repeat replays an instrument's missing reports at the client's pace, and then releases its held reports.
 func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]received.Reports, hold int) error {
 	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil {

@@ -218,8 +218,8 @@ type request struct {
 	trader *trader
 	holder *Holder
 	began  time.Time
-	waited time.Duration // behind the client's earlier requests
-	sent   bool          // to the exchange, which may have carried it out; queries do not count
+	waited time.Duration // how long it was queued behind the client's earlier requests
+	sent   bool          // it was sent to the exchange, and may have been executed; never set for queries
 	first  bool          // it is certainly not a duplicate
 }
 
@@ -279,7 +279,7 @@ func (r *request) account() (*account, error) {
 		}
 		if !refused || a.began.After(r.began) {
 			return a, err
-		} // it may have been opened since it was refused
+		} // the refusal predates this request, and the account may be open by now: ask again
 	}
 }
 
@@ -293,14 +293,14 @@ func (r *request) retry(do func() error) error {
 	}
 }
 
-// instrument returns the one that the message names.
+// instrument returns the instrument that the message names.
 func (r *request) instrument() (in *instrument, err error) {
 	err = r.retry(func() error {
 		in, err = r.trader.server.instrument(r, r.Get(tags.Symbol))
 		return err
 	})
 	if f, is := errors.AsType[*faults.Fault](err); is && f.Reason == "unknown-instrument" && r.kind.asks {
-		// Its orders and trades can still be asked for.
+		// A delisted instrument's orders and trades can still be queried.
 		if was, _ := r.trader.server.former(r, r.Get(tags.Symbol)); was != nil {
 			return was, nil
 		}
@@ -317,10 +317,10 @@ func (s *Server) former(ctx context.Context, name string) (*instrument, error) {
 	return s.past.Former(ctx, known, name)
 }
 
-// instrument is one that the exchange lists.
+// instrument is a listed instrument.
 type instrument = listed.Instrument
 
-// instrument returns the one of a name.
+// instrument looks up a listed instrument by name.
 func (s *Server) instrument(ctx context.Context, name string) (*instrument, error) {
 	if name == "" {
 		return nil, faults.Missing(tags.Symbol, "Symbol")

@@ -66,7 +66,7 @@ func (r *request) tradesHead() wire.Body {
 	return b
 }
 
-// span returns the times between which trades are asked for, inclusive.
+// span returns the requested time range, inclusive.
 func (r *request) span() (from, to time.Time, err error) {
 	var times []time.Time
 	for _, f := range r.Message {

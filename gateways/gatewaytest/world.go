@@ -42,7 +42,7 @@ type World struct {
 	Delist func(record.Symbol) error
 }
 
-// Start starts a world that ends with the test. The shard has that many members.
+// Start starts a world that ends with the test. members is the number of the shard's replicas.
 func Start(t *testing.T, members int) *World {
 	t.Helper()
 	self, err := os.Executable()

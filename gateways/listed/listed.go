@@ -48,7 +48,7 @@ const (
 	askMax = 2 * time.Second
 )
 
-// List is the list. It is safe for concurrent use.
+// List caches the list of instruments. It is safe for concurrent use.
 type List struct {
 	market pb.MarketDataClient
 	log    *slog.Logger
@@ -76,7 +76,7 @@ func New(market pb.MarketDataClient, log *slog.Logger, fold func(name string) st
 	return &List{market: market, log: log, fold: fold, known: &Known{fold: fold}}
 }
 
-// Known returns the list, and fetches it if the cached one is older than age. It returns nil with an error.
+// Known returns the list, and fetches it if the cached one is older than age. On error, the list is nil.
 func (l *List) Known(ctx context.Context, age time.Duration) (*Known, error) {
 	l.mu.Lock()
 	known, at := l.known, l.at

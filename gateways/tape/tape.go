@@ -22,7 +22,7 @@ const (
 	BarNanos = int64(10 * time.Second)
 	// lookBack is how many past records a new tape reads.
 	lookBack = 200_000
-	// tradesMax and barsMax bound what is kept. The bars are those of a day.
+	// tradesMax and barsMax bound the trades and bars of a tape. barsMax bars cover a day.
 	tradesMax = 5000
 	barsMax   = 8640
 	// repeatEvery is the pause after a failure.
@@ -31,7 +31,7 @@ const (
 
 // Bar is what was traded in BarNanos. Prices are in ticks.
 type Bar struct {
-	Time                   int64 // of its beginning, Unix nanoseconds
+	Time                   int64 // start, in Unix nanoseconds
 	Open, High, Low, Close int64
 	Volume                 int64 // lots
 	Cost                   int64 // ticks × lots
@@ -49,9 +49,9 @@ type Tape struct {
 	mu      sync.Mutex
 	trades  []record.TradeExecuted // guarded by mu, like what follows
 	bars    []Bar
-	read    uint64        // last record
+	read    uint64        // seq of the last record read
 	changed chan struct{} // closed by the next trade
-	// Unix nanoseconds: all trades from then on are in trades, and in bars. 0 before the first record.
+	// trades and bars are complete from these times on, in Unix nanoseconds. Both are 0 before the first record.
 	tradesFrom, barsFrom int64
 }
 
@@ -184,8 +184,8 @@ func (t *Tape) TradesFrom() int64 {
 	return t.tradesFrom
 }
 
-// Bars returns what was traded in each period of the given length, a multiple of BarNanos, that began at or
-// after from. Periods without a trade have no bar, and neither has one whose beginning is not known.
+// Bars returns the bars of the given length that begin at or after from. length must be a multiple of BarNanos. A
+// period has no bar if it had no trade, or if the tape does not reach back to its start.
 func (t *Tape) Bars(length, from int64) []Bar {
 	t.mu.Lock()
 	defer t.mu.Unlock()

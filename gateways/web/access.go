@@ -78,7 +78,7 @@ func (a *Access) gate(srv any, stream grpc.ServerStream, info *grpc.StreamServer
 
 type callerKey struct{}
 
-// callerOf returns the identity of who has sent a request, nil for none.
+// callerOf returns the identity of a request's sender, or nil.
 func callerOf(ctx context.Context) *identity.Identity {
 	id, _ := ctx.Value(callerKey{}).(*identity.Identity)
 	return id

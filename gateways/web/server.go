@@ -76,7 +76,7 @@ type Server struct {
 	stop     context.CancelFunc
 }
 
-// services are those of the exchange that a gateway offers. Pair is between exchanges.
+// services are the exchange's services that a gateway offers. Pair is left out: only exchanges call it.
 var services = []string{
 	pb.OrderEntry_ServiceDesc.ServiceName, pb.MarketData_ServiceDesc.ServiceName,
 	pb.Accounts_ServiceDesc.ServiceName, pb.Participants_ServiceDesc.ServiceName, pb.Control_ServiceDesc.ServiceName,
@@ -118,7 +118,7 @@ func New(o Options) (*Server, error) {
 		ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
 			return context.WithValue(ctx, connectionKey{}, &connection{})
 		},
-		ErrorLog: slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug), // clients cause them
+		ErrorLog: slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug), // debug level: clients cause these errors
 	}
 	return s, nil
 }

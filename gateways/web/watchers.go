@@ -64,7 +64,7 @@ func (s *Server) news(w http.ResponseWriter, r *http.Request) {
 		err = e.send("hello", text)
 	}
 	if err == nil {
-		_ = s.options.Watch.Follow(ctx, instrument, e.send) // the page has left
+		_ = s.options.Watch.Follow(ctx, instrument, e.send) // ends when the page closes or the server stops
 	}
 }
 
@@ -91,6 +91,6 @@ func (s *Server) life(w http.ResponseWriter, r *http.Request) {
 		refuse(w, status.Errorf(codes.NotFound, "order: nothing is stored of %d in %s", id, r.PathValue("instrument")))
 	default:
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(steps) // the page has left
+		_ = json.NewEncoder(w).Encode(steps) // fails only if the page has closed
 	}
 }

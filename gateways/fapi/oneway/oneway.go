@@ -71,7 +71,7 @@ func (h Held) Closable(side pb.Side) int64 {
 	return h.short()
 }
 
-// Reducible returns by how many lots, at most free, an order of this side can reduce the net position.
+// Reducible returns how many lots an order of this side can take off the net position. The result is capped at free.
 func (h Held) Reducible(side pb.Side, free int64) int64 {
 	net := h.Net()
 	if side == pb.Side_SIDE_BUY {

@@ -24,7 +24,7 @@ const (
 	aheadMax      = time.Second
 )
 
-// Parameters are those of every signed call.
+// Parameters are the parameters that every signed call accepts.
 var Parameters = []string{"timestamp", "recvWindow", "signature"}
 
 // Read returns a request's parameters, from its URL and its body. text is what the signature covers.

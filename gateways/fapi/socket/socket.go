@@ -20,7 +20,7 @@ const (
 	// requestBytesMax bounds a client's message. requestRate bounds its messages per second, with bursts of twice as many.
 	requestBytesMax = 32 << 10
 	requestRate     = 20
-	// streamsMax bounds the streams of one client, backlogBytesMax what it has not read yet.
+	// streamsMax bounds the streams of one client. backlogBytesMax bounds the messages queued for it.
 	streamsMax      = 200
 	backlogBytesMax = 4 << 20
 	// pingEvery is the interval between pings.
@@ -109,7 +109,7 @@ func (s *Socket) queue(text []byte) {
 	s.wake()
 }
 
-// End ends the connection after what is queued, and tells the client why.
+// End closes the connection once the queued messages are sent, and tells the client why.
 func (s *Socket) End(why string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,7 +126,7 @@ func (s *Socket) wake() {
 	}
 }
 
-// encode writes a message. None of our types fails.
+// encode marshals a message. That cannot fail for the types used here.
 func encode(v any) []byte {
 	text, _ := json.Marshal(v)
 	return text
@@ -162,7 +162,7 @@ func (s *Socket) write(ctx context.Context) {
 	}
 }
 
-// within bounds how long the client may take.
+// within calls do with a timeout of ReadMax.
 func (s *Socket) within(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.options.ReadMax)
 	defer cancel()

@@ -17,7 +17,7 @@ type Trades struct {
 	Account     uint64 // 0 for all
 	Order       int64  // 0 for all
 	Found       []record.TradeExecuted
-	BeginsFirst bool // the first ones are wanted, not the last
+	BeginsFirst bool // Cut keeps the oldest trades, not the newest
 }
 
 // tradesMax bounds the trades in an answer.

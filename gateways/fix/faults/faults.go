@@ -16,7 +16,7 @@ type Fault struct {
 	Tag      int    // 0 for none
 	Reason   string // the exchange's reject reason; empty if the message never reached it
 	Text     string
-	Session  int    // SessionRejectReason, 0 for 99, other
+	Session  int    // SessionRejectReason, 0 if none applies
 	Business int    // BusinessRejectReason, 0 for other
 	Market   string // MDReqRejReason, empty for none
 	Unsure   bool   // the outcome is unknown

@@ -55,7 +55,7 @@ func (o *Outlet) Send(r Report) {
 	}
 }
 
-// send names the stream of a report by its account and instrument. received.FromSession reads that name.
+// send passes a report to the session, under the stream name "account instrument" that received.FromSession parses.
 func (o *Outlet) send(r *Report) {
 	o.session.Execution(strconv.FormatUint(r.Account, 10)+" "+r.Instrument, r.Seq, r.Body, r.Again)
 }
@@ -105,7 +105,7 @@ func (o *Outlet) Release(hold int, instrument string, through uint64) {
 	o.held, o.released[instrument] = others, through
 }
 
-// End sends all that is still held back.
+// End sends the reports that are still held back, and stops holding new ones.
 func (o *Outlet) End(hold int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -135,7 +135,7 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 		}
 		return nil
 	})
-	if errors.Is(err, rpcerr.ErrTrimmed) { // older ones are in the lake only
+	if errors.Is(err, rpcerr.ErrTrimmed) { // older records are only in the lake
 		return nil
 	}
 	return err

@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Values of OrdStatus, and those of ExecType that are the same.
+// Values of OrdStatus. ExecType shares some of them.
 const (
 	New          = "0"
 	PartlyFilled = "1"
@@ -54,7 +54,7 @@ type Order struct {
 	Display              int64          // the visible lots of an iceberg, 0 for other orders
 	Volume, Filled, Cost int64          // total lots, filled lots, and ticks × lots of the fills
 	Priced               int64          // lots included in Cost: all of Filled, unless some trades were trimmed
-	Owed                 bool           // its fills from before it was listed are still to be read
+	Owed                 bool           // it came from the list of live orders, and its fill prices are not read yet
 	Cut                  bool           // the first records were trimmed, so Filled may be too low
 	Ahead                bool           // the state comes from the exchange, ahead of the records
 	Status               string

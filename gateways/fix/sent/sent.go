@@ -46,7 +46,7 @@ func (l *List) Answered(r *Request, seq uint64) (repeated bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case !slices.Contains(l.requests[r.Number], r): // the record was faster
+	case !slices.Contains(l.requests[r.Number], r): // the record arrived before the response
 		return false
 	case seq == 0 || seq <= r.began:
 		l.remove(r)

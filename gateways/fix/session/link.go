@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// queueBytesMax bounds what waits for a client to read it. A resend of all that is kept must fit.
+	// queueBytesMax bounds the messages queued for a client. A resend of all kept reports must fit.
 	queueBytesMax = 2 * keptBytesMax
-	// writeMax is how long a client may take to read what the connection's buffers do not hold.
+	// writeMax is how long a write may block because the client does not read.
 	writeMax = 10 * time.Second
 	// lingerMax is how long a client may take to hang up after a Logout.
 	lingerMax = 2 * time.Second
@@ -72,7 +72,7 @@ func (l *link) end() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.ending = true
-	_ = l.SetReadDeadline(time.Now().Add(lingerMax)) // an error means that it is gone
+	_ = l.SetReadDeadline(time.Now().Add(lingerMax)) // fails only if the connection is gone
 }
 
 // over reports whether the connection is closing.

@@ -49,7 +49,7 @@ type Login struct {
 	Name string
 	// Valid returns an error once the login is revoked. It is called every few seconds.
 	Valid func() error
-	// Holder is the application's.
+	// Holder is for the application. The session layer does not look at it.
 	Holder any
 }
 
@@ -106,7 +106,7 @@ type Server struct {
 
 	mu       sync.Mutex
 	sessions map[string]*Session   // by login and SenderCompID; guarded by mu, like what follows
-	conns    map[net.Conn]struct{} // that are served
+	conns    map[net.Conn]struct{} // open connections
 	stopped  bool
 	serving  sync.WaitGroup
 }
@@ -178,7 +178,7 @@ func (s *Server) enter(c net.Conn) bool {
 }
 
 func (s *Server) leave(c net.Conn) {
-	_ = c.Close() // what matters was sent
+	_ = c.Close() // nothing is left to send
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)
@@ -204,7 +204,7 @@ func (s *Server) Stop(grace time.Duration) {
 	}
 	s.mu.Lock()
 	for c := range s.conns {
-		_ = c.Close() // it had its time
+		_ = c.Close() // the grace period is over
 	}
 	s.mu.Unlock()
 	<-ended
@@ -240,7 +240,7 @@ func (s *Server) serve(c net.Conn) {
 	var one *Session
 	l := newLink(c)
 	if err == nil {
-		_ = c.SetDeadline(time.Time{}) // before the session has the link: a Logout sets one that must stay
+		_ = c.SetDeadline(time.Time{}) // clear it before logon, so as not to undo a deadline set by a Logout
 		one, err = s.logon(l, state, first)
 	}
 	if err != nil {
@@ -367,7 +367,7 @@ func (s *Server) makeRoom(login string) error {
 		left, has := one.Left(), of[one.owner]
 		switch {
 		case one.owner == login:
-			has = SessionsMax + 1 // before all others
+			has = SessionsMax + 1 // evict the login's own sessions first
 		case full:
 			continue
 		}

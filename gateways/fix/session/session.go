@@ -51,7 +51,7 @@ type Session struct {
 	lost      bool // the client lacks messages that cannot be resent: its next logon resets the session
 	begun     time.Time
 	reserved  int64 // the file reserves outgoing numbers below this
-	noted     int64 // in as stored in the file; it excludes the message being handled
+	noted     int64 // the value of in that the file has; it excludes the message being handled
 	file      *journal.File
 	notes     []string
 	cursors   map[string]uint64 // by stream; see Execution
@@ -407,7 +407,7 @@ func (s *Session) restart() {
 	s.file.Replace(s.state())
 }
 
-// state returns what outlives the process. REQUIRES: mu held.
+// state returns the session's persistent state. REQUIRES: mu held.
 func (s *Session) state() *journal.State {
 	return &journal.State{Begun: s.begun, In: s.noted, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Cursors: s.cursors, Sent: s.kept}
 }

@@ -44,7 +44,7 @@ func (s *Session) read(l *link, from *wire.Reader) {
 type clock struct {
 	fastest [2]time.Duration // minimum of read time minus SendingTime, in the previous period and in this one
 	began   time.Time        // start of this period
-	waited  time.Duration    // of the last message
+	waited  time.Duration    // how long the last message was delayed
 }
 
 // clockPeriod is the minimum time for which the fastest message counts. If the client's clock is set back, its orders
@@ -55,7 +55,7 @@ const clockPeriod = skewMax
 func (c *clock) read(m wire.Message, now time.Time) {
 	at, err := time.Parse("20060102-15:04:05", m.Get(tags.SendingTime)) // fractions are read too
 	if err != nil {
-		return // it is refused
+		return // the message is rejected elsewhere
 	}
 	late := now.Sub(at)
 	switch {
@@ -68,7 +68,7 @@ func (c *clock) read(m wire.Message, now time.Time) {
 	c.waited = late - min(c.fastest[0], c.fastest[1])
 }
 
-// drain reads on until the client hangs up, so that it gets what was sent last.
+// drain discards input until the client hangs up. Closing with unread data could lose the last messages to it.
 func (l *link) drain() {
 	for b := make([]byte, 4096); ; {
 		if _, err := l.Read(b); err != nil {
@@ -113,7 +113,7 @@ func (s *Session) take(m wire.Message) error {
 	case number < expected:
 		s.server.config.Refused("sequence")
 		return tooLow(expected, number)
-	case number > expected && kind == "5": // what is missing comes after the next logon
+	case number > expected && kind == "5": // the gap is filled after the next logon
 		s.Logout("")
 		return nil
 	case number > expected:

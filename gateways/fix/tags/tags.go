@@ -115,7 +115,7 @@ const (
 // Header has the tags of headers and trailers that the session understands, or that change nothing.
 var Header = []int{34, 35, 43, 49, 50, 52, 56, 57, 89, 93, 97, 115, 116, 122, 128, 129, 142, 143, 144, 145, 347, 369}
 
-// Ignored has the tags that restate what is true here anyway, or that matter only to the sender.
+// Ignored has the tags that are accepted but have no effect: they are redundant here, or matter only to the sender.
 var Ignored = []int{
 	15, 21, 22, 48, 58, 60, 63, 64, 65, 75, 100, 106, 107, 114, 121, 167, 200, 203, 207, 229, 336, 354, 355, 376, 377, 386, 447, 448, 452, 453, 454, 455, 456, 460, 461,
 	480, 481, 494, 513, 523, 526, 528, 529, 541, 544, 581, 582, 583, 589, 590, 591, 625, 635, 660, 762, 775, 802, 803, 854,

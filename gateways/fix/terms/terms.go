@@ -155,8 +155,8 @@ func PositionEffect(o record.Offset) string {
 	return ""
 }
 
-// Phase returns the TradingSessionSubID of a phase of the trading day: continuous trading, an auction, the time before
-// its match, or the time without trading.
+// Phase returns the TradingSessionSubID of a phase of the trading day: continuous trading, an auction, the wait for the
+// auction's match, or closed.
 func Phase(p pb.Phase) string {
 	switch p {
 	case pb.Phase_PHASE_AUCTION:

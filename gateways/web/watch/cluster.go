@@ -90,7 +90,7 @@ func remember(a *answers, name string, what any) {
 	a.last[name] = answered{what, time.Now()}
 }
 
-// recall returns a process's last response if it is merely late, and otherwise if not.
+// recall returns a process's last response if err is a timeout and the response is within lateMax, else otherwise.
 func recall[T any](a *answers, name string, err error, otherwise T) T {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -174,8 +174,8 @@ func (h *Hub) member(ctx context.Context, shard, id string) memberView {
 	return v
 }
 
-// conclude finds the leader, and what it says of the others. A member that was cut off may still
-// believe that it leads: the highest term counts.
+// conclude finds the leader, and copies the lag and problem that it reports for each member. A member that was cut off
+// may still believe that it leads: the highest term counts.
 func (v *shardView) conclude() {
 	var leader *memberView
 	for i := range v.Members {
@@ -236,7 +236,7 @@ func (p *past) note(bad bool, format string, args ...any) {
 	p.journal = p.journal[max(0, len(p.journal)-linesMax):]
 }
 
-// change notes the state of a process. It returns the one before, and whether it has changed.
+// change notes the state of a process. It returns the previous state, and whether the two differ.
 // REQUIRES: mu held.
 func (p *past) change(name, state string) (before string, changed bool) {
 	before = p.states[name]
@@ -252,7 +252,7 @@ func (p *past) exchanges(views []exchangeView) bool {
 	for i := range views {
 		v := &views[i]
 		before, other := p.change("exchange "+v.Address, v.State)
-		if !other || v.State == down && before == "" { // it may start at the same time
+		if !other || v.State == down && before == "" { // an exchange that was never seen may still be starting
 			continue
 		}
 		changed = true

@@ -23,7 +23,7 @@ const (
 	repeatEvery = time.Second
 )
 
-// trade is one of the tape.
+// trade is a trade as the page shows it.
 type trade struct {
 	Seq    uint64 `json:"seq"`
 	Time   int64  `json:"time"` // Unix milliseconds
@@ -36,7 +36,7 @@ type trade struct {
 
 // bar is what was traded in tape.BarNanos.
 type bar struct {
-	Time   int64  `json:"time"` // of its beginning, Unix milliseconds
+	Time   int64  `json:"time"` // start, in Unix milliseconds
 	Open   string `json:"open"`
 	High   string `json:"high"`
 	Low    string `json:"low"`
@@ -69,7 +69,7 @@ func (h *Hub) open(name string) *feed {
 		ctx, cancel := context.WithCancel(context.Background())
 		f = &feed{name: name, since: time.Now(), end: cancel}
 		h.feeds[name] = f
-		if name != "" { // a page that has chosen none yet
+		if name != "" { // empty if the page has not chosen an instrument yet
 			go h.followBook(ctx, f)
 			go h.followTrades(ctx, f)
 		}

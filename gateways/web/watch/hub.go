@@ -70,7 +70,7 @@ type Hub struct {
 	feeds map[string]*feed  // of the instruments that are watched; guarded by mu
 }
 
-// New returns a hub. Run makes it work.
+// New returns a hub. Call Run to start polling.
 func New(c Config) *Hub {
 	return &Hub{config: c, terms: map[string]*terms{}, feeds: map[string]*feed{}, past: newPast(), answers: answers{last: map[string]answered{}}}
 }
@@ -96,7 +96,7 @@ func (h *Hub) Run(ctx context.Context) {
 	all.Wait()
 }
 
-// rest waits until the next look is due.
+// rest waits until the next poll is due.
 func (h *Hub) rest(ctx context.Context, began time.Time, watched time.Duration) {
 	for ctx.Err() == nil {
 		pause := idleEvery

@@ -50,7 +50,7 @@ func (h *Hub) lookAtInstruments(ctx context.Context) {
 	sleep.For(ctx, time.Duration(len(views))*instrumentPause)
 }
 
-// learn keeps the terms of an instrument that is new.
+// learn stores or updates an instrument's terms.
 func (h *Hub) learn(in *pb.Instrument) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

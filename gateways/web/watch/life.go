@@ -24,7 +24,7 @@ type Step struct {
 // stepsMax bounds the records that Life returns.
 const stepsMax = 1000
 
-// Knows reports whether the exchange lists an instrument, as far as it has answered.
+// Knows reports whether the hub has seen an instrument in the exchange's list.
 func (h *Hub) Knows(instrument string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
