@@ -38,8 +38,8 @@ type Identity struct {
 	Cluster string
 	Role    Role
 	Shard   string // of a Node; empty for the others
-	// Participant is the participant that a Trader acts for. It is empty for unowned accounts and
-	// for other roles.
+	// Participant is the participant that a Trader acts for. It is empty for a trader of unowned
+	// accounts, and for other roles.
 	Participant string
 }
 

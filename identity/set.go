@@ -118,8 +118,8 @@ func (s *set) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time
 	return id, validUntil(chains), nil
 }
 
-// validUntil returns when the last of the chains expires. A chain expires with the
-// first of its certificates.
+// validUntil returns when the last of the chains expires. A chain expires as soon as
+// any of its certificates does.
 func validUntil(chains [][]*x509.Certificate) (until time.Time) {
 	for _, chain := range chains {
 		first := chain[0].NotAfter

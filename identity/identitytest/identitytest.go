@@ -60,7 +60,7 @@ func Source(t testing.TB, by *certificates.Authority, id identity.Identity, trus
 
 var generation atomic.Int64 // numbers the directories that PutFiles creates
 
-// Dir is a directory like the kubelet makes it. The files are links into ..data, which
+// Dir mimics a secret that the kubelet mounts. The files are links into ..data, which
 // is itself a link that is replaced atomically.
 type Dir struct {
 	Path string
@@ -76,7 +76,7 @@ func (d *Dir) Put(p certificates.Pair, trust []byte) {
 	d.PutFiles(map[string][]byte{identity.CertFile: p.Cert, identity.KeyFile: p.Key, identity.TrustFile: trust})
 }
 
-// PutFiles replaces the files with any others.
+// PutFiles replaces the files with arbitrary contents, by name.
 func (d *Dir) PutFiles(files map[string][]byte) {
 	d.t.Helper()
 	check := func(err error) {
