@@ -58,7 +58,7 @@ type Printer struct {
 
 const (
 	widthDefault = 80
-	widthMin     = 20 // a narrower width is taken for a wrong report
+	widthMin     = 20 // a terminal that reports this width or less is not believed
 )
 
 // New returns a printer of results to out. Progress goes to progress, in place

@@ -20,7 +20,7 @@ import (
 const (
 	ExitOK          = 0
 	ExitFailed      = 1 // the command found a problem, or could not continue
-	ExitUsage       = 2 // a flag, an argument or a file that one names is wrong; nothing was started
+	ExitUsage       = 2 // a flag, an argument or a file that they name is wrong; nothing was started
 	ExitUnavailable = 3 // a server could not be reached or is not ready
 	ExitInterrupted = 130
 )

@@ -49,8 +49,8 @@ type Crowd struct {
 }
 
 // Join returns two functions for one goroutine: pause to call between attempts, and leave to call at the end. The first
-// goroutine to pause is the scout and waits for often. The others wait for at most seldom. pause returns false as soon
-// as ctx ends.
+// goroutine to pause is the scout, and retries at the interval often. The others retry at the interval seldom, or when
+// the scout leaves. pause returns false as soon as ctx ends.
 func (c *Crowd) Join(often, seldom time.Duration) (pause func(ctx context.Context) bool, leave func()) {
 	own := new(make(chan struct{}))
 	pause = func(ctx context.Context) bool {

@@ -22,7 +22,7 @@ type event struct {
 	Output     string
 }
 
-// tally counts tests, each with all its subtests as one.
+// tally counts top-level tests. Subtests are not counted separately.
 type tally struct {
 	passed, failed int
 	skipped        []string // with the reason

@@ -37,7 +37,7 @@ var (
 // pinned is what go.mod asks for.
 type pinned struct {
 	version, major, minor string // of Kubernetes, such as 1.34.4, 1, 34
-	dir                   string // of the binaries; another go.mod has another one
+	dir                   string // of the binaries; its name depends on a hash of go.mod
 }
 
 // Build returns the binaries' directory, under bin/ of the current repository. It builds
@@ -118,7 +118,7 @@ func build(ctx context.Context, root string, pin pinned, name string, progress i
 	cmd := exec.CommandContext(ctx, "go", "build", "-modfile="+modFile, "-trimpath",
 		"-ldflags=-s -w -X "+version+"gitVersion=v"+pin.version+" -X "+version+"gitMajor="+pin.major+" -X "+version+"gitMinor="+pin.minor,
 		"-o", path, packages[name])
-	// A static binary, which has the same parts in the build cache wherever it is built.
+	// Build without cgo: the binary is static, and its build cache entries are the same on every machine.
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = progress, io.MultiWriter(progress, &output)
