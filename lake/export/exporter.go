@@ -69,7 +69,7 @@ type Exporter struct {
 	tables   map[*tables.Table]*table.Table
 	batch    tables.Batch
 	mine     uint64      // the lake's end when this exporter last checked or committed
-	looked   bool        // mine is set
+	looked   bool        // whether mine is valid
 	standby  atomic.Bool // another exporter is active
 	madeAll  bool        // every table exists, with or without rows
 	orphans  orphans
@@ -201,7 +201,7 @@ func (x *Exporter) Once(ctx context.Context) (uint64, error) {
 	}
 }
 
-// permanent reports whether an error is permanent, so that retrying does not help.
+// permanent reports whether a retry cannot fix the error.
 func permanent(err error) bool {
 	for _, target := range []error{streams.ErrNoAnswer, history.ErrOtherExchange, warehouse.ErrIncomplete, warehouse.ErrMoved} {
 		if errors.Is(err, target) {
@@ -334,8 +334,8 @@ func (x *Exporter) repeat(ctx context.Context, t *tables.Table, change func(cont
 	}
 }
 
-// load is make for a table that gets rows of the batch. It fails if the lake was rolled back since place checked it,
-// because the rows between its end and the batch would be missing forever.
+// load calls make for a table that gets rows of the batch. It fails if the lake was rolled back since place checked it,
+// because the rows between the lake's end and the batch would be missing forever.
 func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, error) {
 	loaded, err := x.make(ctx, t)
 	if err != nil {

@@ -79,7 +79,7 @@ func batchOf(schema *arrow.Schema, vectors []query.Vector, from, rows int) arrow
 	return b.NewRecordBatch()
 }
 
-// plain is implemented by the builders of types that DuckDB stores as Arrow does.
+// plain is implemented by the builders of types that have the same layout in DuckDB and Arrow.
 type plain[T any] interface {
 	AppendValues(values []T, valid []bool)
 }

@@ -42,8 +42,7 @@ func (h *handler) close() {
 	h.spare = nil
 }
 
-// begin returns a connection to the engine, and a function that returns it to the
-// handler.
+// begin returns a connection to the engine, and a function that releases it.
 func (h *handler) begin() (*query.Conn, func(), error) {
 	select {
 	case h.slots <- struct{}{}:

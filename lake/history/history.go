@@ -76,8 +76,8 @@ func NameOf(r *record.Record) string {
 	return fmt.Sprintf("%s %d %08x", r.Instrument, r.Seq, crc32.Checksum(r.Bytes(), record.Castagnoli))
 }
 
-// Check returns ErrOtherExchange unless the shards hold the record that NameOf gave this
-// name. It accepts an empty name.
+// Check returns ErrOtherExchange unless the shards hold the record that name identifies; see NameOf. It accepts an
+// empty name.
 func (f *Follower) Check(ctx context.Context, name string) error {
 	if name == "" {
 		return nil

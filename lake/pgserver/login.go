@@ -22,7 +22,7 @@ const (
 
 func (s *Server) serve(conn net.Conn) {
 	defer conn.Close()
-	defer func() { // a bug that one client's statement runs into must not end the others' sessions
+	defer func() { // a panic in one session must not end the others
 		if p := recover(); p != nil {
 			s.config.Log.Error("a session panicked and was closed; please report this", "client", conn.RemoteAddr().String(), "panic", p, "stack", string(debug.Stack()))
 		}

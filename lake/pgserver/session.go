@@ -133,7 +133,7 @@ func (c *session) fatal(err error) {
 }
 
 func (c *session) ready() error {
-	_ = c.conn.SetWriteDeadline(time.Time{}) // canceling a statement has set one
+	_ = c.conn.SetWriteDeadline(time.Time{}) // a canceled statement may have left a deadline
 	c.backend.Send(&pgproto3.ReadyForQuery{TxStatus: c.state})
 	return c.backend.Flush()
 }
@@ -196,9 +196,8 @@ func (c *session) interrupt(why error) {
 	}
 }
 
-// timed calls f while the client can cancel it and the statement timeout applies. Both
-// end ctx through cancel. If ctx has ended, timed returns the cause in place of f's
-// error.
+// timed calls f. If the client cancels the statement or the statement timeout expires meanwhile, timed calls cancel,
+// which ends ctx. If f fails and ctx has ended, timed returns the cause in place of f's error.
 func (c *session) timed(ctx context.Context, cancel context.CancelCauseFunc, f func() error) error {
 	timer := time.AfterFunc(c.settings.timeout, func() { cancel(errTimeout) })
 	defer timer.Stop()

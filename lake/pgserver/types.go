@@ -102,9 +102,8 @@ func formatOf(formats []int16, i int) int16 {
 	return pgtype.TextFormatCode
 }
 
-// parameterTypes maps the parameter types that clients state to those of DuckDB. All
-// other types are inferred. So is text, because clients state it for any value that they
-// send as text.
+// parameterTypes maps the parameter types that clients declare to DuckDB's types. All other types are inferred. That
+// includes text, because clients declare it for any value that they send as text.
 var parameterTypes = map[uint32]string{
 	pgtype.BoolOID: "BOOLEAN", pgtype.Int2OID: "SMALLINT", pgtype.Int4OID: "INTEGER", pgtype.Int8OID: "BIGINT", pgtype.OIDOID: "BIGINT",
 	pgtype.Float4OID: "FLOAT", pgtype.Float8OID: "DOUBLE", pgtype.ByteaOID: "BLOB", pgtype.UUIDOID: "UUID",
@@ -113,7 +112,7 @@ var parameterTypes = map[uint32]string{
 	pgtype.Int2ArrayOID: "SMALLINT[]", pgtype.Int4ArrayOID: "INTEGER[]", pgtype.Int8ArrayOID: "BIGINT[]", pgtype.Float8ArrayOID: "DOUBLE[]",
 }
 
-// zonedDay is how the JDBC driver sends a day. PostgreSQL can cast it, DuckDB only if there is a time, too.
+// zonedDay matches a date with a zone offset, as the JDBC driver sends it. DuckDB casts it only with a time of day.
 var zonedDay = regexp.MustCompile(`^(\d{4}-\d\d-\d\d) ([+-]\d\d(?::\d\d)*)$`)
 
 // parameterText returns a parameter as text that DuckDB can cast.

@@ -60,7 +60,7 @@ type Engine struct {
 	native  bindings.Database
 	bounded bool // boundMemory has succeeded
 
-	refreshing chan struct{} // holds a token while a goroutine looks for new records; guards the fields up to files
+	refreshing chan struct{} // holds a token while a goroutine looks for new records; guards live, lake, copies
 	live       live
 	lake       lakeState
 	copies     map[string]*ownFile // local copies of a remote lake's files, by path

@@ -27,8 +27,8 @@ const (
 // ErrMemory means that a query needs more memory than Config.MemoryBytes.
 var ErrMemory = errors.New("the query needs more memory than --memory allows: ask for fewer rows at a time, or for shorter strings and lists, or allow more with --memory")
 
-// boundMemory makes DuckDB count what it holds outside its memory limit, and fail queries
-// that exceed the bound. All engines of the process share it.
+// boundMemory makes DuckDB count the allocations that its own memory limit misses, and fail queries that exceed the
+// bound. All engines of the process share the bound.
 func (e *Engine) boundMemory() error {
 	if C.heap_bound() == 0 {
 		return errAllocator

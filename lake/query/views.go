@@ -20,7 +20,7 @@ var viewsSQL string
 // Each statement of views.sql ends with a semicolon at the end of a line.
 var viewStatements, viewParameters = definitions(strings.Split(viewsSQL, ";\n"))
 
-// window defines what a connection sees of the engine's tables.
+// window holds the cut that a connection sees, and defines the connection's tables over it.
 type window struct {
 	engine *Engine
 	exec   func(ctx context.Context, statement string) error // runs a statement on the connection

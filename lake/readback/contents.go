@@ -18,7 +18,7 @@ var (
 	ErrEmpty = errors.New("the lake holds no records")
 	// ErrOutside means that a point in the history is outside the lake.
 	ErrOutside = errors.New("the lake does not cover that point")
-	// ErrMissingRecords means that records are missing although no file is.
+	// ErrMissingRecords means that records are missing although all files exist.
 	ErrMissingRecords = errors.New("the lake lacks records")
 )
 
@@ -232,8 +232,8 @@ func (c *Contents) count(ctx context.Context, group []file, through uint64) (n u
 	return n, nil
 }
 
-// lost returns how many global sequence numbers belong to records that were lost before
-// they reached the shards. History cuts state them.
+// lost returns how many global sequence numbers belong to records that were lost before they reached the shards. It
+// computes the count from the history cuts.
 func (c *Contents) lost(ctx context.Context, through uint64) (n uint64, err error) {
 	type span struct{ from, to uint64 }
 	seen := make(map[span]bool)
@@ -294,8 +294,8 @@ func (c *Contents) Streams(ctx context.Context, through uint64) ([]record.Symbol
 	return streams, nil
 }
 
-// begins reports whether a stream's first record can be in a table. It is an instrument's terms, an account's opening,
-// or a voided record.
+// begins reports whether a table can hold the first record of a stream. That record is an instrument's terms, an
+// account's opening, or a void record.
 func begins(t *tables.Table) bool {
 	return t == tables.TermsTable || t == tables.CashMovements || t == tables.Voids
 }

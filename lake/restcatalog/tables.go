@@ -217,7 +217,7 @@ func (h *Handler) load(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// loadTable loads a table. All its rows up to complete are there, and maybe more.
+// loadTable loads a table. The table has all its rows up to the global sequence number complete, and maybe later ones.
 func (h *Handler) loadTable(ctx context.Context, t *tables.Table) (loaded *table.Table, complete uint64, err error) {
 	if complete, err = h.lake.Complete(ctx); err != nil { // read it before the table, which may only be ahead of it
 		return nil, 0, err

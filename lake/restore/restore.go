@@ -35,7 +35,7 @@ var (
 	ErrNotEmpty = errors.New("the shards hold other records than the lake")
 	// ErrOwner means that no shard owns a stream.
 	ErrOwner = errors.New("no shard owns it")
-	// ErrInUse means that a shard does not wait for a restore.
+	// ErrInUse means that a shard is not waiting for a restore, so an exchange may write to it.
 	ErrInUse = errors.New("the shard is in use")
 )
 
@@ -78,7 +78,7 @@ type run struct {
 	done     uint64
 }
 
-// stream is a stream of the lake and of its shard.
+// stream tracks how far a stream was read from the lake, and what its shard already had.
 type stream struct {
 	readback.Stream
 	shard string
@@ -238,7 +238,7 @@ func (r *run) store(ctx context.Context, only record.Symbol) error {
 	return err
 }
 
-// take sends a run of a stream's records to its shard, skipping those that the shard has.
+// take sends consecutive records of one stream to its shard. It skips the records that the shard already has.
 func (r *run) take(ctx context.Context, rs []record.Record) error {
 	s := r.streams[rs[0].Instrument]
 	if s == nil {

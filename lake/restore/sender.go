@@ -91,8 +91,8 @@ func (sd *sender) run(ctx context.Context) error {
 	}
 }
 
-// permanent reports whether an error is permanent. A gap is not: a leader may have dropped an earlier batch as it lost
-// its leadership.
+// permanent reports whether a retry cannot fix the error. A gap is temporary: a leader may have dropped an earlier
+// batch as it lost its leadership.
 func permanent(err error) bool {
 	r := rpcerr.FromError(err)
 	return r != nil && !rpcerr.Retryable(r.Code) && r.Code != storagepb.Code_CODE_GAP

@@ -47,7 +47,7 @@ func (b *Batch) Reset(after uint64) {
 	for _, byInstrument := range b.rows {
 		for sym, r := range byInstrument {
 			if len(r.records) == 0 {
-				delete(byInstrument, sym) // no record in the whole last batch
+				delete(byInstrument, sym) // the previous batch had no record for it
 				continue
 			}
 			clear(r.records)
@@ -57,7 +57,7 @@ func (b *Batch) Reset(after uint64) {
 	b.recent = [len(byType)]recent{}
 }
 
-// Add adds whole transactions. The first voids records are void, and go to the table Voids.
+// Add adds whole transactions. voids is the number of void records at the start; they go to the table Voids.
 func (b *Batch) Add(records []*record.Record, voids int) {
 	if b.Records == 0 {
 		b.Day = DayOf(records[0].Time)

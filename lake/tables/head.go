@@ -36,7 +36,7 @@ func rowBefore(f *parquet.File, instrument string) (row int64, err error) {
 	return row, nil
 }
 
-// Place says when and where a record was written.
+// Place is a record's position in the history: its global sequence number, stream and time.
 type Place struct {
 	GlobalSeq      int64  `parquet:"global_seq"`
 	Instrument     string `parquet:"instrument"`

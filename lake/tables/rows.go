@@ -122,7 +122,7 @@ type Terms struct {
 	TickUnits int64  `parquet:"tick_units"`
 	Decimals  int32  `parquet:"decimals"`
 	TickValue int64  `parquet:"tick_value_units"`      // minor units, because this table may be created before the currency's decimals are known
-	Closing   string `parquet:"closing,dict,optional"` // empty for as-asked
+	Closing   string `parquet:"closing,dict,optional"` // empty for record.CloseAsAsked
 	// Parts per billion of the turnover, and minor units for each lot.
 	FeeOpenPPB       int64 `parquet:"fee_open_ppb"`
 	FeeClosePPB      int64 `parquet:"fee_close_ppb"`
@@ -130,11 +130,11 @@ type Terms struct {
 	FeeOpenLot       int64 `parquet:"fee_open_lot"`
 	FeeCloseLot      int64 `parquet:"fee_close_lot"`
 	FeeCloseTodayLot int64 `parquet:"fee_close_today_lot"`
-	// Parts per million of the turnover, or with MarginPerLot minor units for each lot.
+	// Parts per million of the turnover, or minor units per lot if MarginPerLot is set.
 	LongMargin   int64 `parquet:"long_margin"`
 	ShortMargin  int64 `parquet:"short_margin"`
 	MarginPerLot bool  `parquet:"margin_per_lot"`
-	// Basis points of the settlement price, or with LimitInTicks ticks.
+	// Basis points of the settlement price, or ticks if LimitInTicks is set.
 	PriceLimit     int32 `parquet:"price_limit"`
 	LimitInTicks   bool  `parquet:"limit_in_ticks"`
 	BelowZero      bool  `parquet:"below_zero"`
@@ -170,7 +170,7 @@ type TradingState struct {
 	Halted   bool  `parquet:"halted"`
 	Delisted bool  `parquet:"delisted"`
 	LastDay  int32 `parquet:"last_trading_day,date,optional"` // 0 for none
-	// Terms of the instrument, empty for inwards and for none.
+	// Terms of the instrument. They are empty if limits are rounded inwards, or if there is no margin group.
 	LimitRounding string `parquet:"limit_rounding,dict,optional"`
 	MarginGroup   string `parquet:"margin_group,dict,optional"`
 	// Width of the daily limits on the last trading day, in the units of terms.price_limit; 0 if it is the same as on
@@ -188,7 +188,7 @@ type TradingState struct {
 	NextPhase string `parquet:"next_phase,dict"`
 	PhaseEnds int64  `parquet:"phase_ends"`             // Unix nanoseconds
 	CostByLot bool   `parquet:"cost_by_lot,optional"`   // closed lots cost what they were opened at, not the average
-	Floating  string `parquet:"floating,dict,optional"` // which floating results count: empty for losses
+	Floating  string `parquet:"floating,dict,optional"` // which unrealised P&L counts; empty for losses only
 }
 
 // ParticipantState is a row of the table participant_states: the restrictions of a participant or an account change.
@@ -199,7 +199,7 @@ type ParticipantState struct {
 	Participant string `parquet:"participant,dict,optional"`
 	Own         string `parquet:"own,dict,optional"`      // the restriction set by the participant
 	Operator    string `parquet:"operator,dict,optional"` // the restriction set by an operator
-	Requests    int64  `parquet:"requests"`               // orders per second; this and the next are a participant's limits, 0 for none
+	Requests    int64  `parquet:"requests"`               // orders/s; from here on, participant limits: 0 for none
 	OrderLots   int64  `parquet:"order_lots"`
 	OrderValue  int64  `parquet:"order_value" money:"yes"`
 	Margin      int64  `parquet:"margin" money:"yes"`

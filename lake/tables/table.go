@@ -60,8 +60,7 @@ var byType = [...]*Table{
 	record.TypeHistoryCut: Voids, record.TypeParticipantState: ParticipantStates, record.TypeOrderNamed: OrderNames,
 }
 
-// Of returns the table of a record type, nil for an unknown type. Records that do not
-// count belong to Voids, whatever their type.
+// Of returns the table of a record type, nil for an unknown type. Void records belong to Voids, whatever their type.
 func Of(t record.Type) *Table {
 	if int(t) < len(byType) {
 		return byType[t]
@@ -216,8 +215,8 @@ func restore[R any, P row[R]](row P, yield func(*record.Record) error) error {
 	return yield(&r)
 }
 
-// Write writes the groups as a Parquet file and returns its number of rows. Sums of money
-// get money decimals. The groups should be sorted by instrument.
+// Write writes the groups as a Parquet file and returns its number of rows. money is the number of decimals of the
+// money columns. The groups should be sorted by instrument.
 func (t *Table) Write(w io.Writer, groups []Group, money int) (int, error) {
 	n, err := t.write(w, groups, money)
 	if err != nil {

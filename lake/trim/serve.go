@@ -27,8 +27,8 @@ type checkpoints struct {
 	lake *warehouse.Lake
 }
 
-// NewServer returns a server that sends a lake's newest checkpoint to exchanges. Without
-// certificates, tls is nil and anybody gets it.
+// NewServer returns a server that sends a lake's newest checkpoint to exchanges. If tls is nil, any client can fetch
+// the checkpoint.
 func NewServer(l *warehouse.Lake, tls *identity.Source) *grpc.Server {
 	var options []grpc.ServerOption
 	if tls != nil {

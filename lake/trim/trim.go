@@ -305,9 +305,9 @@ func (t *Trimmer) trim(ctx context.Context, held map[record.Symbol]*stream) erro
 	return nil
 }
 
-// removeOthers removes the checkpoints older than a round's final one, except its starting
-// one, which a retry needs. Newer ones stay: rounds start over for a restored shard, but an
-// exchange still needs the checkpoint up to which the other shards are trimmed.
+// removeOthers removes the checkpoints older than end, except begin, which a retry of the round needs. Newer
+// checkpoints stay: after a shard is restored, the rounds start over, but an exchange still needs the checkpoint up to
+// which the other shards are trimmed.
 func (t *Trimmer) removeOthers(ctx context.Context, begin, end uint64) error {
 	globalSeqs, err := t.Lake.Checkpoints(ctx)
 	if err != nil {

@@ -86,9 +86,9 @@ func (l *Lake) Write(ctx context.Context, t *table.Table, name string, content [
 	return fileOf(t.Schema(), data), create(ctx, io, name, content)
 }
 
-// Append commits files with all rows up to through that the table lacks, and records
-// through. There may be no files. Append does not retry: after an error another writer
-// may have been first, or the commit may have been made.
+// Append commits files and marks the table as complete up to through. The files must hold all rows up to through that
+// the table lacks; there may be no files. Append does not retry: after an error another writer may have committed
+// first, or this commit may have succeeded.
 func Append(ctx context.Context, t *table.Table, through uint64, files ...File) (*table.Table, error) {
 	return appendNoting(ctx, t, through, nil, files)
 }
@@ -172,11 +172,10 @@ func Expire(ctx context.Context, t *table.Table, keep time.Duration) (*table.Tab
 	return tx.Commit(ctx)
 }
 
-// Orphans returns the files of a table that belong to no snapshot and are older than a
-// given age, which must be longer than any commit takes. Such files were replaced by a
-// compaction and their snapshots have expired, or an exporter left them when it was
-// killed or lost a race. Metadata versions are excluded, because they must be removed in
-// ascending order; see the package documentation.
+// Orphans returns the files of a table that belong to no snapshot and are older than a given age, which must be longer
+// than any commit takes. A file becomes an orphan when a compaction has replaced it and its snapshots have expired, or
+// when the exporter that wrote it was killed or lost a race. Metadata versions are excluded, because they must be
+// removed in ascending order; see the package documentation.
 func Orphans(ctx context.Context, t *table.Table, older time.Duration) ([]string, error) {
 	result, err := t.DeleteOrphanFiles(ctx, table.WithFilesOlderThan(older), table.WithDryRun(true))
 	if err != nil {

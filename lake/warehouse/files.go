@@ -51,7 +51,7 @@ func newFiles(ctx context.Context, root string) (files, error) {
 	if b, ok := config.HTTPClient.(*awshttp.BuildableClient); ok {
 		transport = b
 	}
-	// From a BuildableClient each S3 client would create its own connections.
+	// Given a BuildableClient, each S3 client would open its own connections.
 	config.HTTPClient = &http.Client{
 		Transport:     transport.GetTransport(),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

@@ -157,8 +157,8 @@ func (l *Lake) Table(ctx context.Context, t *tables.Table) (*table.Table, error)
 	return loaded, err
 }
 
-// Make loads a table and creates it if it does not exist. Sums of money get money
-// decimals in a new table; an existing table keeps its own.
+// Make loads a table and creates it if it does not exist. money is the number of decimals of a new table's money
+// columns; an existing table keeps its own.
 func (l *Lake) Make(ctx context.Context, t *tables.Table, money int) (*table.Table, error) {
 	loaded, err := l.Table(ctx, t)
 	if loaded != nil || err != nil {

@@ -79,8 +79,8 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 	return s, all, nil
 }
 
-// Complete commits the table that is committed last. others are the tables that were
-// committed since its last commit, in their current versions.
+// Complete commits t, the last table in commit order, and marks the whole lake as complete up to s.Through. others
+// holds the current versions of the tables that were committed since t's previous commit.
 func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.Table]*table.Table, files ...File) (*table.Table, error) {
 	notes := iceberg.Properties{lastProperty: s.Last}
 	for other, loaded := range others {

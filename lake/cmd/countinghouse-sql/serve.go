@@ -105,7 +105,7 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 			return err
 		}
 	}
-	stopMetrics, err := s.metrics.Serve(log) // only now, because the probes report the server as ready
+	stopMetrics, err := s.metrics.Serve(log) // start last: once the probes answer, the server counts as ready
 	if err != nil {
 		return err
 	}

@@ -139,7 +139,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return err
 	}
 	defer stopCheckpoints()
-	stop, err := f.metrics.Serve(log) // only now, because the probes report the exporter as ready
+	stop, err := f.metrics.Serve(log) // start last: once the probes answer, the exporter counts as ready
 	if err != nil {
 		return err
 	}
