@@ -4,14 +4,14 @@
 //
 // The tests create a kind cluster, or use the one of E2E_KUBECONFIG. Their environment variables:
 //
-//	E2E_KUBECONFIG   a cluster that is there; nodes are then not stopped or paused
-//	E2E_IMAGE        an image that this cluster can pull, in place of one that is built
+//	E2E_KUBECONFIG   an existing cluster; the tests do not stop or pause its nodes
+//	E2E_IMAGE        an image that this cluster can pull, instead of building one
 //	E2E_TRADER_IMAGE as E2E_IMAGE, for the program in trader
 //	E2E_LAKE_IMAGE   as E2E_IMAGE, for exporter and SQL server
 //	KIND_NODE_IMAGE  the node image of the kind cluster
-//	E2E_CLUSTER      the name of the kind cluster, default countinghouse-e2e; one that is there is used and stays
-//	E2E_KEEP         if set, the kind cluster stays
-//	E2E_KILLS        how often a leader is killed, default 20 (make e2e: 4)
-//	E2E_TAKEOVERS    how often the active exchange is ended in each of four ways, default 1
+//	E2E_CLUSTER      the name of the kind cluster, default countinghouse-e2e; an existing one is reused and kept
+//	E2E_KEEP         if set, the kind cluster is kept
+//	E2E_KILLS        how many times a leader is killed, default 20 (make e2e: 4)
+//	E2E_TAKEOVERS    how many times the active exchange is stopped in each of four ways, default 1
 //	E2E_OUT          where figures and, after a failure, logs are written; default out
 package e2e

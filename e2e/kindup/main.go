@@ -1,5 +1,5 @@
-// Command kindup makes sure that there is a kind cluster with the project's image on
-// its nodes. It is the kind of cluster that the tests use, to try things on by hand.
+// Command kindup creates a kind cluster, unless it exists, and loads the project's image onto its nodes. The cluster is
+// like the one that the tests use, and is meant for trying things by hand.
 package main
 
 import (
@@ -70,7 +70,7 @@ func load(p *kind.Provider, name, image string) error {
 			return err
 		}
 		err = nodeutils.LoadImageArchive(n, f)
-		_ = f.Close() // it was read
+		_ = f.Close() // only read, so no data can be lost
 		if err != nil {
 			return fmt.Errorf("node %s: %w", n, err)
 		}

@@ -17,9 +17,9 @@ import (
 type Verdict struct {
 	OK       bool     `json:"ok"`
 	Records  uint64   `json:"records"`
-	Orders   int      `json:"orders"`   // accepted, and looked for
-	Unknown  int      `json:"unknown"`  // without an answer, and found
-	Members  int      `json:"members"`  // read
+	Orders   int      `json:"orders"`   // accepted orders that were checked
+	Unknown  int      `json:"unknown"`  // orders that got no answer but are stored
+	Members  int      `json:"members"`  // replicas read, counted once per stream
 	Problems []string `json:"problems"` // empty if OK
 }
 
@@ -131,7 +131,7 @@ func (k *checker) stream(ctx context.Context, shard client.Shard, name string) e
 	return nil
 }
 
-// await waits until a member has applied all of the leader's records, and the leader all acknowledged ones.
+// await waits until the leader has all acknowledged records and the member has caught up with the leader.
 func (k *checker) await(ctx context.Context, shard client.Shard, m client.Member, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, checkWait)
 	defer cancel()
@@ -148,7 +148,7 @@ func (k *checker) await(ctx context.Context, shard client.Shard, m client.Member
 	}
 }
 
-// has says what a member lacks, nil for nothing.
+// has returns nil if the leader and the member have caught up. Otherwise the error says which one is behind.
 func (k *checker) has(ctx context.Context, shard client.Shard, m client.Member, name string) error {
 	leads, err := k.c.Instruments(ctx, shard.Name, client.Replica{})
 	if err != nil {

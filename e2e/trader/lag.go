@@ -15,8 +15,8 @@ const (
 	lagMetric = "countinghouse_subscriber_lag_age_seconds{shard=\""
 )
 
-// watchLag notes how long the oldest record waits to be committed, by shard, as the
-// metrics at url say, until ctx ends.
+// watchLag scrapes the metrics at url until ctx ends. It records, by shard, how long the oldest record has been waiting
+// to be committed.
 func (t *trader) watchLag(ctx context.Context, url string) {
 	tick := time.NewTicker(lagEvery)
 	defer tick.Stop()

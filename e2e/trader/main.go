@@ -1,15 +1,15 @@
 // Command trader trades on an exchange at a steady rate, records every response, and checks the shards against them. It
 // runs in a pod next to the exchange and is controlled over HTTP:
 //
-//	GET  /state          what it has done since it began
-//	POST /step?name=N    begin a step: figures are kept for each
+//	GET  /state          order counts since the start
+//	POST /step?name=N    begin a step; each step has its own figures
 //	GET  /steps          the figures of all steps
 //	POST /shards         follow these shards; the body is a shard map
-//	POST /pause /resume  stop and go on trading
-//	POST /durable?is=B   wait until each answer is durable, or do not
+//	POST /pause /resume  pause or resume trading
+//	POST /durable?is=B   set whether requests wait until they are durable
 //	POST /check          compare the shards of the map in the body with the answers
 //
-// It knows the exchange and the storage nodes by their protocols only.
+// It uses only the network protocols of the exchange and the storage nodes.
 package main
 
 import (

@@ -25,24 +25,24 @@ const (
 	// workers is the number of concurrent requests. The trader keeps its rate only while answers take less than
 	// workers / rate, and on a busy machine they take 100 ms and more for seconds on end.
 	workers = 128
-	// restingMax is the number of orders that rest before the oldest is cancelled.
+	// restingMax is how many orders may rest before the trader cancels the oldest.
 	restingMax = 200
 	// accountCash is what an account starts with, in minor units.
 	accountCash = 1_000_000_000_000_000
 	// reference identifies the deposit: the exchange books each reference once.
 	reference = 1
 	retryWait = 200 * time.Millisecond
-	// uncertain is the reason of an answer that does not say what became of the request.
+	// uncertain is the reject reason that the exchange gives when the outcome of a request is unknown.
 	uncertain = "uncertain"
 )
 
-// placed is what the exchange has said of an order.
+// placed is what the exchange has reported about an accepted order.
 type placed struct {
 	instrument string
 	order      uint64
 	seq        uint64
 	globalSeq  uint64
-	canceled   bool // and that it was cancelled
+	canceled   bool // the exchange has confirmed a cancel
 }
 
 type resting struct {
@@ -63,7 +63,7 @@ type trader struct {
 
 	first  uint64 // client order ids of this trader are above it
 	paused atomic.Bool
-	// durable is set once only durable answers count.
+	// durable makes requests ask for durability. An acceptance that is not durable then counts as a lost answer.
 	durable atomic.Bool
 	client  atomic.Uint64 // the last client order id
 
@@ -77,7 +77,7 @@ type trader struct {
 	view     *view // of the shards; nil before they are known
 }
 
-// newTrader returns a trader whose certificates are followed until ctx ends.
+// newTrader returns a trader. It reloads its certificates until ctx ends.
 func newTrader(ctx context.Context, c config) (*trader, error) {
 	t := &trader{c: c, steps: newSteps(), placed: map[uint64]placed{}, unknown: map[uint64]bool{}, rejected: map[uint64]string{}}
 	var err error
@@ -134,7 +134,7 @@ func (t *trader) close() {
 	}
 }
 
-// pause stops trading and waits for outstanding responses, or resumes it.
+// pause(true) stops trading and waits for outstanding responses. pause(false) resumes trading.
 func (t *trader) pause(p bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -162,9 +162,8 @@ func (t *trader) end() {
 	t.idle.Broadcast()
 }
 
-// trade opens the accounts, and then makes requests until ctx ends. A request is
-// measured from the instant at which it was due, so that one that waits behind
-// another counts with its wait.
+// trade opens the accounts, and then sends requests until ctx ends. Latency is measured from the time a request was
+// due, so it includes any wait behind other requests.
 func (t *trader) trade(ctx context.Context) {
 	if !t.open(ctx) {
 		return
@@ -209,7 +208,7 @@ func (t *trader) pace(ctx context.Context, due chan<- time.Time) {
 	}
 }
 
-// open opens the accounts, again and again until the exchange has them.
+// open opens the accounts, and retries until they exist. It returns false if ctx ends first.
 func (t *trader) open(ctx context.Context) bool {
 	accounts := pb.NewAccountsClient(t.money)
 	for n := uint64(1); n <= t.c.accounts; {
@@ -235,7 +234,7 @@ func (t *trader) open(ctx context.Context) bool {
 	return true
 }
 
-// request makes one request: it cancels an order where many rest, or submits one.
+// request cancels the oldest resting order if more than restingMax rest. Otherwise it submits a new order.
 func (t *trader) request(ctx context.Context, random *rand.Rand, due time.Time) {
 	defer t.end()
 	t.mu.Lock()

@@ -27,21 +27,21 @@ type step struct {
 	waits    map[string]time.Duration // by shard, the longest
 }
 
-// Figures are those of one step.
+// Figures are the measurements of one step.
 type Figures struct {
 	Name    string  `json:"name"`
 	Seconds float64 `json:"seconds"`
-	// Answers that came, and microseconds from when a request was due to its answer.
+	// The number of answers, and their latency in microseconds from the time the request was due.
 	Answers   int64 `json:"answers"`
 	P50Micros int64 `json:"p50_us"`
 	P99Micros int64 `json:"p99_us"`
 	MaxMicros int64 `json:"max_us"`
-	// Requests that got no answer, and those that were not made meanwhile.
+	// Lost counts requests without an answer. Skipped counts requests not sent because the trader fell behind.
 	Lost     uint64            `json:"lost_answers"`
 	Skipped  uint64            `json:"not_made"`
 	Rejected map[string]uint64 `json:"rejected,omitempty"`
-	// WaitMillis is the longest time, by shard, that a record was seen to wait for its
-	// commit: a time without a leader.
+	// WaitMillis is the longest time, by shard, that a record was seen waiting to be committed. It shows how long the
+	// shard had no leader.
 	WaitMillis map[string]int64 `json:"commit_wait_max_ms,omitempty"`
 	// GapMillis is the longest time, by shard, in which a reader of the shard's streams
 	// saw no record.
@@ -78,8 +78,7 @@ func (s *steps) lost()             { s.note(func(s *step) { s.lost++ }) }
 func (s *steps) skipped(n uint64)  { s.note(func(s *step) { s.skipped += n }) }
 func (s *steps) rejected(r string) { s.note(func(s *step) { s.rejected[r]++ }) }
 
-// gap notes that a shard showed nothing for a while, which ends now. It counts for
-// the step in which it ends.
+// gap records that a shard has delivered no records for the last d. The gap counts for the step in which it ends.
 func (s *steps) gap(shard string, d time.Duration) {
 	s.note(func(s *step) { s.gaps[shard] = max(s.gaps[shard], d) })
 }

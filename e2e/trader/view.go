@@ -32,7 +32,7 @@ type view struct {
 
 func (v *view) stop() {
 	v.end()
-	_ = v.c.Close() // it was for reading
+	_ = v.c.Close() // only used for reading
 	v.done.Wait()
 }
 
@@ -75,7 +75,7 @@ func (t *trader) follow(ctx context.Context, m *client.Map) error {
 	return nil
 }
 
-// tail sees a stream's records until ctx ends.
+// tail follows a stream until ctx ends, and records the gaps in which its shard delivered nothing.
 func (t *trader) tail(ctx context.Context, v *view, shard string, sym record.Symbol) {
 	for ctx.Err() == nil {
 		err := v.c.Tail(ctx, sym, 0, client.Replica{}, func([]record.Record) error {
@@ -98,7 +98,7 @@ func (t *trader) tail(ctx context.Context, v *view, shard string, sym record.Sym
 	}
 }
 
-// memberOf names a member in findings.
+// memberOf names a member in error messages and reported problems.
 func memberOf(shard client.Shard, m client.Member) string {
 	return fmt.Sprintf("%s (shard %s)", m.ID, shard.Name)
 }
