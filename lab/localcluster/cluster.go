@@ -378,9 +378,8 @@ func (c *Cluster) LogTail(id string) string {
 	return p.logTail()
 }
 
-// NotifyEnds calls ended for each node whose current process ends before ctx does. The
-// error is that of the process, nil for exit code 0. NotifyEnds returns when ctx has
-// ended or no node runs.
+// NotifyEnds calls ended for each node whose current process ends before ctx does. It passes the process's exit error,
+// nil for exit code 0. NotifyEnds returns when ctx has ended or no node runs.
 func (c *Cluster) NotifyEnds(ctx context.Context, ended func(Member, error)) {
 	var wg sync.WaitGroup
 	var mu sync.Mutex // serializes calls of ended

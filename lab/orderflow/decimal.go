@@ -57,7 +57,7 @@ func cutPoint[T ~string | ~[]byte](s T) (whole, fraction T, ok bool) {
 	return s, s[len(s):], len(s) > 0
 }
 
-// appendDigits appends the digits of s to those of v.
+// appendDigits appends the decimal digits in s to the number v.
 func appendDigits[T ~string | ~[]byte](v int64, s T) (int64, bool) {
 	for i := range len(s) {
 		d := int64(s[i]) - '0'

@@ -174,7 +174,7 @@ func (p *playground) fund(ctx context.Context) error {
 		}
 		deposits := []*pb.CashRequest{{Money: accountMoney}}
 		if p.config.Recording != nil && id != Guest {
-			deposits[0] = &pb.CashRequest{Amount: order.MaxAmount / 2} // its buyers never sell what they have bought
+			deposits[0] = &pb.CashRequest{Amount: order.MaxAmount / 2} // in a recording, buyers never sell
 		}
 		for i := range p.config.Instruments.Instruments {
 			deposits = append(deposits, assetDeposits(&p.config.Instruments.Instruments[i])...)

@@ -24,7 +24,7 @@ const (
 	clusterName = "restart"
 	accounts    = 1000
 	deposit     = 50_000_000_000 // minor units for each account
-	lagMax      = 1 << 17        // records; the flow waits for the shards above it
+	lagMax      = 1 << 17        // records; above this lag, the flow waits for the shards
 )
 
 func open(ctx context.Context, dir string, first bool) (*exchange.Exchange, error) {

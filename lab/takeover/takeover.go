@@ -31,12 +31,12 @@ type Config struct {
 // Report says what clients have lost.
 type Report struct {
 	TakeoverMS  float64 `json:"takeover_ms"`    // from the kill to the answer to an order that was sent after it
-	Durable     uint64  `json:"durable_orders"` // that were answered as durable, before and after the kill
+	Durable     uint64  `json:"durable_orders"` // orders answered as durable, before and after the kill
 	DurableLost uint64  `json:"durable_orders_lost"`
-	Others      uint64  `json:"other_orders"` // that were accepted, but not asked to be durable
-	Lost        uint64  `json:"orders_lost"`  // of the others
+	Others      uint64  `json:"other_orders"` // orders accepted, but not answered as durable
+	Lost        uint64  `json:"orders_lost"`  // lost orders among Others
 	Repeated    uint64  `json:"repeated_orders"`
-	Changed     uint64  `json:"changed_answers"` // to repeated durable orders; must be 0
+	Changed     uint64  `json:"changed_answers"` // repeated durable orders whose answer changed; must be 0
 }
 
 // Final is the state that the exchanges ended in.

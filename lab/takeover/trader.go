@@ -28,7 +28,7 @@ type trader struct {
 }
 
 type accepted struct {
-	own, order uint64 // ids
+	own, order uint64 // client order id and the exchange's order id
 	durable    bool
 }
 

@@ -59,7 +59,7 @@ func (l *ledger) attempt(epoch uint64) {
 	l.attempted = max(l.attempted, epoch)
 }
 
-// fenced checks a CODE_FENCED error: the epoch by has rejected epoch, or a batch under it.
+// fenced checks a CODE_FENCED error. epoch was rejected, on open or on append; by is the epoch that fenced it.
 func (l *ledger) fenced(epoch, by uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -40,8 +40,7 @@ func (in *incident) peers(m localcluster.Member) (names []string) {
 	return names
 }
 
-// around returns the links between a host and others: those to it, those from it, or
-// both.
+// around returns the links between a host and others: inbound if to is set, outbound if from is set.
 func around(host string, others []string, to, from bool) (links []netfault.Link) {
 	for _, o := range others {
 		if to {

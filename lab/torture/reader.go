@@ -31,7 +31,7 @@ type reader struct {
 	random *rand.Rand
 }
 
-// startReaders starts a reader and a follower for a shard.
+// startReaders starts two readers for a shard: one makes random reads, the other tails a stream.
 func (t *torture) startReaders(ctx context.Context, wg *sync.WaitGroup, s *shard, number int) {
 	start := func(what string, i int, run func(*reader, context.Context)) {
 		r := &reader{t: t, shard: s, random: t.random(streamReader + uint64(2*number+i))}

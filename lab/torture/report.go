@@ -58,7 +58,7 @@ type Reads struct {
 	Scans   uint64 `json:"scans"`   // from the leader
 	Gets    uint64 `json:"gets"`    // from the leader
 	Stale   uint64 `json:"stale"`   // scans of any replica
-	Tailed  uint64 `json:"tailed"`  // records received by followers
+	Tailed  uint64 `json:"tailed"`  // records received by tailing readers
 	Records uint64 `json:"records"` // records returned by scans and gets
 	Failed  uint64 `json:"failed"`  // because of a fault
 }

@@ -196,7 +196,7 @@ func (t *torture) runWorkload(ctx context.Context) {
 	var workers sync.WaitGroup
 	var slots []*slot
 	for i, s := range t.shards {
-		if len(s.ledgers) == 0 { // the exchanges'
+		if len(s.ledgers) == 0 { // the exchanges' shard
 			workers.Go(func() { t.writeMaps(working) })
 			continue
 		}

@@ -288,7 +288,7 @@ func (s *appending) answer(e expectation, ack client.Ack) error {
 				return errFenced
 			}
 		}
-		// A correct batch is never refused as a gap or a duplicate, so the caller reports those too.
+		// A correct batch is never rejected as a gap or a duplicate, so the caller reports these errors too.
 		return fmt.Errorf("batch of %s from seq %d to %d: %w", e.ledger.sym, e.first, e.last, r)
 	}
 	if ack.Instrument != e.ledger.sym || ack.Epoch != s.epoch || ack.FirstSeq != e.first || ack.LastSeq != e.last {

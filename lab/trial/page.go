@@ -34,7 +34,7 @@ func (t *trial) showPage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	go func() { _ = s.Serve(l) }() // until leave
+	go func() { _ = s.Serve(l) }() // runs until page.leave stops it
 	if err := t.startGateway(ctx, l.Addr().String()); err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ import (
 const (
 	accounts    = 100
 	deposit     = 50_000_000_000 // minor units for each account
-	lagMax      = 1 << 16        // records; the flow waits for the shards above it
+	lagMax      = 1 << 16        // records; above this lag, the flow waits for the shards
 	instruments = "instruments.yaml"
 	outbox      = "outbox"
 )

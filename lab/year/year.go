@@ -132,7 +132,7 @@ func (r *run) startExporter() error {
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the process has its own
+	defer log.Close() // the child has its own descriptor
 	r.exporter = exec.Command(r.Exporter, "--shards", filepath.Join(r.Dir, localcluster.MapFile), "--lake", r.lake(),
 		"--interval", "1s", "--keep-files", "1m", "--keep-hot", r.KeepHot.String(), "--checkpoint-listen", "127.0.0.1:0")
 	r.exporter.Stdout, r.exporter.Stderr = log, log

@@ -39,7 +39,7 @@ type Stats struct {
 	Fills         int // rows for fills
 	Reprices      int // Amend events
 	UnknownOrders int // rows about an order that was not created before
-	Reordered     int // those whose order was created later
+	Reordered     int // orders whose deletion was received before their creation
 	Repeated      int // rows about an order that was already deleted
 }
 

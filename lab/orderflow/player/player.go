@@ -58,9 +58,8 @@ type Player struct {
 // dropRing has room for many times the events of the largest request.
 const dropRing = 1 << 14
 
-// New returns a player for the flow in config. It replaces the config's instruments by
-// those of terms. activity returns the relative share of events for the instrument with
-// index i.
+// New returns a player for the flow in config. The instruments in terms replace the config's. activity returns the
+// relative share of events for the instrument with index i.
 func New(config synthetic.Config, terms []order.Instrument, activity func(i int) float64) (*Player, error) {
 	p := &Player{start: config.Start, index: map[record.Symbol]int32{}, orderOf: map[uint64]uint64{}, flowOf: map[uint64]uint64{}}
 	config.Instruments = nil
@@ -138,7 +137,7 @@ func (p *Player) report(r *Request) {
 	flowID, res := r.Order.ClientOrderID, &r.Result
 	switch res.Status {
 	case core.Refused:
-		// An order that the exchange does not have was lost with another exchange.
+		// If the exchange does not know the order, it was lost in a takeover.
 		if r.Kind == orderflow.Submit || res.Reason == risk.UnknownOrder || res.Reason == risk.OrderDone {
 			p.gen.Gone(flowID)
 			p.forget(flowID, r.OrderID)

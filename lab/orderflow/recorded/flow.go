@@ -55,7 +55,7 @@ func (s *stream) advance() (err error) {
 }
 
 // Play starts a replay; the caller must close the flow. Recordings name no accounts, so Play spreads buy orders over
-// the accounts 1 to accounts, and sell orders over the next accounts accounts. That way no account trades with itself.
+// accounts 1 to n and sell orders over n+1 to 2n, where n is accounts. That way no account trades with itself.
 func (r *Recording) Play(accounts int) (*Flow, error) {
 	f := &Flow{Refused: map[risk.Reason]uint64{}, accounts: uint64(accounts)}
 	for _, in := range r.Instruments {

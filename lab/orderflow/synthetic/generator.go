@@ -230,8 +230,7 @@ func (g *Generator) note(e *orderflow.Event) {
 	})
 }
 
-// pick chooses a live order. Of a few random ones, mostly young, it takes the one closest
-// to the best price.
+// pick chooses a live order. It samples a few orders, mostly recent ones, and takes the one closest to the best price.
 func (g *Generator) pick(market int32) *resting {
 	list := g.shadow.live[market]
 	var best *resting
