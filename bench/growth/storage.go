@@ -157,7 +157,7 @@ func readFrom(ctx context.Context, dir string, records, reads int) (out measure.
 		if s.Shard != nil {
 			_ = s.Close() // nothing of it is used again
 		}
-		_ = os.RemoveAll(dir) // b.Dir's own removal reports nothing either
+		_ = os.RemoveAll(dir) // best effort, like b.Dir's cleanup
 	}()
 	const batch = 4000
 	for n := 0; n < records; n += batch {

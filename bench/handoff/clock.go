@@ -6,15 +6,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// clock reads CLOCK_MONOTONIC, which is the same in all processes of a machine,
-// at the price of time.Since, which spares the system call.
+// clock reads CLOCK_MONOTONIC, which is the same in all processes of a machine. A reading uses time.Since, so it needs
+// no system call.
 type clock struct {
 	start  time.Time
 	offset int64 // CLOCK_MONOTONIC at start, in nanoseconds
 }
 
-// newClock sets a clock by the closest of several readings, so that clocks of two
-// processes agree within some ten nanoseconds.
+// newClock calibrates a clock with the tightest of several readings, so that the clocks of two processes agree to
+// within tens of nanoseconds.
 func newClock() (clock, error) {
 	best := clock{}
 	closest := time.Duration(1 << 62)

@@ -20,11 +20,10 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// pace is the time between two records where single ones are timed.
+// pace is the time between two records in the latency case.
 const pace = 20 * time.Microsecond
 
-// batch is how many records sockets and pipes are given at once where it counts
-// how many go through.
+// batch is the number of records per write to a socket or pipe in the throughput case.
 const batch = 100
 
 // sender hands records to another process.
@@ -57,8 +56,8 @@ func compareProcesses(ctx context.Context, b *measure.Bench, s sizes) error {
 	)
 }
 
-// exchangeWith returns what starts a reader in another process, sends it records,
-// and asks it when it saw them.
+// exchangeWith returns a function that starts a reader in another process, sends it records, and asks it when it saw
+// them.
 func exchangeWith(b *measure.Bench, j job) func(context.Context) (measure.Sample, error) {
 	return func(ctx context.Context) (measure.Sample, error) {
 		dir, remove, err := b.Dir()
@@ -138,8 +137,7 @@ type senderCloser interface {
 	io.Closer
 }
 
-// open returns this process's end, and the file that is the other one's, nil for
-// an outbox.
+// open returns the sender, and the file for the reader's end of the socket or pipe. The file is nil for an outbox.
 func (j job) open(dir string) (senderCloser, *os.File, error) {
 	switch j.Kind {
 	case socket:
@@ -224,7 +222,7 @@ type remoteReader struct {
 	ended bool
 }
 
-// startReader starts the other process and returns when it looks for records.
+// startReader starts the other process and waits until it is ready to read.
 func startReader(ctx context.Context, j job, dir string, theirs *os.File) (*remoteReader, error) {
 	exe, err := os.Executable()
 	if err != nil {

@@ -15,15 +15,15 @@ import (
 type readerMode string
 
 const (
-	idle      readerMode = "idle"       // reads between bursts that fit in
-	keepingUp readerMode = "keeping up" // reads all the time; what finds no place is offered again
-	stopped   readerMode = "stopped"    // never reads; what finds no place is lost; two million records a second
+	idle      readerMode = "idle"       // reads only between bursts, each of which fits into the buffer
+	keepingUp readerMode = "keeping up" // reads all the time; a record that does not fit is retried
+	stopped   readerMode = "stopped"    // never reads; records that do not fit are lost; two million records a second
 )
 
-// burst is the number of records published between two rests of an idle reader.
+// burst is the number of records published before an idle reader drains the buffer.
 const burst = window / 2
 
-// window is what channel and queues hold: as much as one file of the outbox.
+// window is the capacity of the channel and the queues, in records. It equals one outbox file.
 const window = 1 << 16
 
 // way is one way to hand records over.
@@ -31,8 +31,7 @@ type way interface {
 	// publish hands the next record over, or returns false at once if there is no
 	// room. One goroutine calls it, or several if the way was opened for them.
 	publish(r *record.Record) bool
-	// read takes up to most records out and returns how many there were. One
-	// goroutine calls it.
+	// read removes records, no more than the argument most, and returns their number. One goroutine calls it.
 	read(most int) int
 	close() error
 }
@@ -51,7 +50,7 @@ type publication struct {
 // outcome is the result of one run.
 type outcome struct {
 	elapsed time.Duration
-	lost    int64 // records that found no place
+	lost    int64 // records that did not fit
 	waits   int64 // times that a record had to be offered again
 	mallocs uint64
 }
@@ -160,9 +159,8 @@ func (p publication) measureKeepingUp(w way) outcome {
 	return o
 }
 
-// A reader that is stopped is met by bursts, which make two million records a
-// second together: more than an exchange has. At the full speed of a loop no disk
-// could make files ready in time.
+// With a stopped reader, producers publish in bursts that add up to two million records a second, more than an exchange
+// produces. At full speed, no disk could prepare outbox files in time.
 const (
 	stoppedBurst = 4000
 	stoppedEvery = 2 * time.Millisecond
@@ -180,7 +178,7 @@ func (p publication) measureStopped(w way) (sum outcome) {
 	return sum
 }
 
-// What happens to a record that finds no place.
+// What happens to a record that does not fit.
 const (
 	offerAgain = true
 	letGo      = false
@@ -225,7 +223,7 @@ func offer(w way, n int, again bool) (lost, waits int64) {
 	return lost, waits
 }
 
-// sampleRecord is what is published, but for its numbers.
+// sampleRecord is the template for all published records.
 var sampleRecord = func() record.Record {
 	r := record.Record{Header: record.Header{
 		Version: record.Version, Type: record.TypeOrderInsert, Seq: 1, Instrument: record.MustSymbol("IF2501"),

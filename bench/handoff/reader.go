@@ -20,7 +20,7 @@ const readerVariable = "COUNTINGHOUSE_BENCH_READER"
 // ready is the reader's first line.
 const ready = "ready\n"
 
-// kind is a way to another process.
+// kind is a transport to another process.
 type kind string
 
 const (
@@ -36,8 +36,8 @@ type job struct {
 	Dir       string // of the outbox
 	Records   int
 	Polled    bool // of a socket: reads without blocking
-	Sustained bool // tell only when the last record was seen
-	Resting   bool // of a polled outbox: look once a microsecond until a batch is there
+	Sustained bool // report only when the last record was seen
+	Resting   bool // for a polled outbox: poll once a microsecond until a batch is available
 }
 
 // seen is what the reader's process answers.
@@ -140,8 +140,8 @@ func (w *watcher) await(r *outbox.Reader) error {
 	return nil
 }
 
-// rest returns when a batch is there, or what is left. A look takes the counter's
-// cache line away from the writer, so it looks no more than once a microsecond.
+// rest waits until a full batch, or all remaining records, can be read. Each poll takes the counter's cache line away
+// from the writer, so rest polls at most once a microsecond.
 func (w *watcher) rest(r *outbox.Reader) {
 	want := uint64(min(w.left, batch))
 	for r.Published()-r.Position() < want {

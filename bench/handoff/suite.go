@@ -7,7 +7,7 @@ import (
 	"github.com/countinghouse/countinghouse/bench/measure"
 )
 
-// Suite returns what compares the outbox with channels, queues, sockets and pipes.
+// Suite returns the suite "handoff", which compares the outbox with channels, queues, sockets and pipes.
 func Suite() measure.Suite {
 	return measure.Suite{
 		Name:  "handoff",

@@ -17,7 +17,7 @@ import (
 type outboxWay struct {
 	w    *outbox.Writer
 	r    *outbox.Reader
-	sink record.Record // where the reader copies records, as a channel's does
+	sink record.Record // the reader copies records here, as a channel's receiver would
 }
 
 // cursorName is the cursor of the reader, here or in another process.
@@ -26,7 +26,7 @@ const cursorName = "reader"
 // cursorEvery is how many records a reader takes between two moves of its cursor.
 const cursorEvery = 4096
 
-// quotaBytes is the room of an outbox: eight million records.
+// quotaBytes is the outbox's size limit, enough for eight million records.
 const quotaBytes = 9 << 27
 
 func createOutbox(dir string) (*outbox.Writer, error) {
@@ -78,7 +78,7 @@ func (o *outboxWay) read(most int) int {
 
 func (o *outboxWay) close() error { return errors.Join(o.r.Err(), o.r.Close(), o.w.Close()) }
 
-// lockedOutbox lets several producers in one after the other.
+// lockedOutbox serializes several producers with a mutex.
 type lockedOutbox struct {
 	mu sync.Mutex
 	*outboxWay
@@ -156,8 +156,8 @@ func (q *queueWay[Q]) read(most int) int {
 
 func (q *queueWay[Q]) close() error { return nil }
 
-// copyWay is the floor: it copies into as much mapped memory as the outbox turns
-// over, and publishes nothing.
+// copyWay is the floor: it copies records into mapped memory and publishes nothing. It cycles through as much memory as
+// the outbox does.
 type copyWay struct {
 	data  []byte
 	slots []record.Record

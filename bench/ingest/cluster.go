@@ -15,26 +15,25 @@ const (
 	openTimeout  = 30 * time.Second
 	pollInterval = 2 * time.Millisecond
 
-	// A follower that hears nothing for so long on a busy machine still waits; the
-	// member that is to lead asks for votes long before.
+	// followerTimeout is long, so that followers start no election on a busy machine. The intended leader uses
+	// leaderTimeout, so it starts its election long before they do.
 	followerTimeout = 5 * time.Second
 	leaderTimeout   = 500 * time.Millisecond
 )
 
-// cluster is a running system of three members that leads shards of its own.
+// cluster is a running system under test, with three members for each shard.
 type cluster interface {
-	// Submit hands a batch of whole records over and calls done once, from any
-	// goroutine, when the batch is acknowledged or refused. One goroutine a shard
-	// calls it; it may block. The batch is never changed, but is the same memory at
-	// each call: what keeps it takes a copy.
+	// Submit sends a batch of whole records and calls done once, from any goroutine, when the batch is acknowledged or
+	// rejected. One goroutine per shard calls it; it may block. Every call gets the same buffer, which must not be
+	// changed. An implementation that stores the batch must copy it.
 	Submit(shard int, batch []byte, done func(error))
 	// Stored returns how many records of a shard can be read at its leader.
 	Stored(shard int) (int, error)
-	// Close ends all members. Nothing is on its way then.
+	// Close stops all members. No batch is in flight when it is called.
 	Close() error
 }
 
-// system is what opens clusters.
+// system describes a system under test and how to start it.
 type system struct {
 	name    string
 	ours    bool
@@ -45,7 +44,7 @@ type system struct {
 	open func(ctx context.Context, dir string, shards int) (cluster, error)
 }
 
-// await polls until the condition holds: for systems that announce nothing.
+// await polls until the condition holds. It is for systems that offer no notification.
 func await(ctx context.Context, what string, condition func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
@@ -66,7 +65,7 @@ func splitPort(address string) (host string, port int, err error) {
 	return a.Addr().String(), int(a.Port()), err
 }
 
-// joinErrors runs all of close and joins what they return.
+// joinErrors calls every function in closes and joins their errors.
 func joinErrors(closes []func() error) error {
 	var errs []error
 	for _, c := range closes {

@@ -31,8 +31,7 @@ var overGRPC = system{
 	},
 }
 
-// inProcess leaves out the client's way to the leader, as for the peers that are
-// driven in process.
+// inProcess skips the gRPC hop from the client to the leader, to match the other systems that are driven in process.
 var inProcess = system{
 	name: "countinghouse, in process", ours: true, durable: housesDurable,
 	note: "proposed at the leader by a call; " + housesNote,
@@ -44,12 +43,12 @@ var inProcess = system{
 const (
 	houseCluster = "bench"
 	houseEpoch   = 1
-	// The transport gives a heartbeat up after this: the default, twice the default
-	// heartbeat timeout.
+	// houseHeartbeat is how long the transport waits for a heartbeat's answer. It is the default value: twice the
+	// default heartbeat timeout.
 	houseHeartbeat = 2 * time.Second
 )
 
-// houses are the nodes of all shards and a writer of each.
+// houses is a Countinghouse cluster: the nodes of all shards, and one writer per shard.
 type houses struct {
 	shards  []*houseShard
 	client  *client.Client
@@ -134,7 +133,7 @@ func (h *houses) openStream(ctx context.Context, s *houseShard, write func(conte
 	return nil
 }
 
-// start starts the members, of which the first asks for votes before the others.
+// start starts the members. The first one has the shortest election timeout.
 func (s *houseShard) start(dir string) error {
 	var peers []datadir.Peer
 	for i := range replicas {

@@ -8,8 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 )
 
-// pendingMax bounds what a writer of Countinghouse has in flight; the driver's
-// window is below it.
+// pendingMax bounds the batches that a Countinghouse writer has in flight. The driver's window is smaller.
 const pendingMax = 1024
 
 // houseStream is an append stream of the public client.
@@ -47,7 +46,7 @@ func (w *houseStream) buffer(size int) []byte {
 
 func (w *houseStream) submit(batch []byte, lastSeq uint64, done func(error)) {
 	w.pending <- pendingBatch{batch, lastSeq, done}
-	// The receiving side learns of an error as well, with its reason.
+	// If Send fails, Recv fails too, and reports the cause.
 	_ = w.appender.Send(batch)
 }
 

@@ -44,7 +44,7 @@ type boats struct {
 	sessions []*client.Session
 }
 
-// silenceBoats must run before the first host: the loggers are the process's.
+// silenceBoats must run before the first host starts, because Dragonboat's loggers are global.
 var silenceBoats = sync.OnceFunc(func() {
 	for _, name := range []string{
 		"config", "dragonboat", "logdb", "pebblekv", "raft", "raftpb", "registry", "rsm", "server", "settings", "tan", "transport",
@@ -88,8 +88,7 @@ func (c *boats) open(ctx context.Context, dir string, shards int) error {
 	return nil
 }
 
-// openShard starts a shard's members, of which the first asks for votes before the
-// others.
+// openShard starts a shard's members. The first one has the shortest election timeout.
 func (c *boats) openShard(ctx context.Context, shard uint64, members map[uint64]string) error {
 	for i, host := range c.hosts {
 		timeout := followerTimeout
@@ -152,12 +151,12 @@ func (c *boats) Close() error {
 	return nil
 }
 
-// boatMachine is a keeper as Dragonboat wants it.
+// boatMachine adapts a keeper to Dragonboat's state machine interface.
 type boatMachine struct{ keeper keeper }
 
 func newBoatMachine(uint64, uint64) statemachine.IStateMachine { return &boatMachine{} }
 
-// Update implements statemachine.IStateMachine: the command may not be kept.
+// Update implements statemachine.IStateMachine. It copies the command, which it must not retain.
 func (m *boatMachine) Update(e statemachine.Entry) (statemachine.Result, error) {
 	m.keeper.keep(append([]byte(nil), e.Cmd...))
 	return statemachine.Result{}, nil

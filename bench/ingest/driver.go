@@ -10,21 +10,21 @@ import (
 	"github.com/countinghouse/countinghouse/bench/measure"
 )
 
-// load is what a cluster is asked for.
+// load describes the workload of one run.
 type load struct {
 	shards  int
 	window  int // batches in flight, of each shard
 	records int // of each batch
 
-	warmBatches int           // acknowledged, of each shard, before the measurement begins …
-	warmTime    time.Duration // … or this, if it comes first
+	warmBatches int           // the warm-up ends when each shard has acknowledged this many batches …
+	warmTime    time.Duration // … or after this time, whichever comes first
 	measureTime time.Duration
-	// bytesMax bounds the records handed over, of all shards together, warm-up
-	// included; then the measurement ends early.
+	// bytesMax bounds the bytes submitted to all shards together, including the warm-up. The measurement ends early
+	// when it is reached.
 	bytesMax int64
 }
 
-// drainTimeout bounds the wait for what is on its way when the measurement ends.
+// drainTimeout bounds the wait for batches in flight when the measurement ends.
 const drainTimeout = 20 * time.Second
 
 // errDrain is returned when batches are not acknowledged after the measurement.
@@ -42,8 +42,7 @@ type result struct {
 
 func (r *result) perSecond() float64 { return float64(r.records) / r.took.Seconds() }
 
-// more returns what the acknowledged records have cost all members and the driver
-// together.
+// more returns the processor time per acknowledged record, for all members and the driver together.
 func (r *result) more() map[string]float64 {
 	if r.records == 0 {
 		return nil
@@ -61,7 +60,7 @@ type driver struct {
 	began   chan struct{} // closed when the measurement has begun
 }
 
-// sender is one shard's window and what came of it.
+// sender holds one shard's window and counters.
 type sender struct {
 	d     *driver
 	shard int
@@ -96,8 +95,8 @@ func newDriver(c cluster, batch []byte, l load) *driver {
 	return d
 }
 
-// run hands batches over until the measurement has ended, and waits for those that
-// are on their way. The first batch that fails ends it.
+// run submits batches until the measurement ends, then waits for the batches in flight. It stops at the first batch
+// that fails.
 func (d *driver) run(ctx context.Context) (result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -132,7 +131,7 @@ func newSender(d *driver, shard int) *sender {
 	return sd
 }
 
-// run submits until ctx ends or the shard's part of the bytes is handed over.
+// run submits batches until ctx ends or the shard's share of bytesMax is used up.
 func (sd *sender) run(ctx context.Context) {
 	batches := sd.d.load.bytesMax / int64(sd.d.load.shards) / int64(len(sd.d.batch))
 	for range max(batches, 1) {
@@ -190,8 +189,7 @@ func (d *driver) fail(err error) {
 	}
 }
 
-// measure waits for the warm-up and then counts for the time of the measurement,
-// or until all bytes are handed over.
+// measure waits for the warm-up, then counts acknowledgements for measureTime, or until bytesMax is reached.
 func (d *driver) measure(ctx context.Context, ended <-chan struct{}) (result, error) {
 	if err := d.warmUp(ctx); err != nil {
 		return result{}, err

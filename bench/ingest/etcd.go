@@ -38,7 +38,7 @@ type etcdCluster struct {
 	shards  []etcdShard
 }
 
-// etcdShard is used by the shard's goroutine, and when it has ended.
+// etcdShard is used only by the shard's goroutine, and by Stored after that goroutine has ended.
 type etcdShard struct {
 	puts    int
 	records int // of a batch
@@ -112,7 +112,7 @@ func etcdName(i int) string { return fmt.Sprintf("m%d", i) }
 
 func etcdURL(address string) []url.URL { return []url.URL{{Scheme: "http", Host: address}} }
 
-// Submit puts on a goroutine of its own: a put waits for its answer.
+// Submit runs each put in its own goroutine, because Put blocks until it is answered.
 func (c *etcdCluster) Submit(shard int, batch []byte, done func(error)) {
 	s := &c.shards[shard]
 	s.puts++

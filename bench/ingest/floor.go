@@ -56,7 +56,7 @@ type floorBatch struct {
 	done    func(error)
 }
 
-// wrote notes that one of the files has the batch, or does not.
+// wrote records the result of writing the batch to one of the files.
 func (b *floorBatch) wrote(err error) {
 	if err != nil {
 		if !b.failed.Swap(true) && b.written.Load() < replicas/2+1 {
@@ -134,7 +134,7 @@ func (f *floorFile) run() {
 	}
 }
 
-// collect adds what is pending, as far as it fits into one write.
+// collect adds queued batches to group while they fit into one write.
 func (f *floorFile) collect(group []*floorBatch) []*floorBatch {
 	size := len(group[0].data)
 	for size+len(group[0].data) <= floorGroupBytes { // all batches have one size

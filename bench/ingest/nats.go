@@ -16,8 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
-// jetStream is the only one whose members are not given other timeouts: there is
-// no setting for them.
+// jetStream is the only system that keeps its default election timeouts, because they are not configurable.
 var jetStream = system{
 	name: "NATS JetStream R3",
 	durable: "the leader and a follower have it in their Raft log, fsync returned (sync_interval: always); " +
@@ -39,7 +38,7 @@ type natsStream struct {
 	name    string
 	conn    *nats.Conn
 	js      jetstream.JetStream
-	records int // of a batch; used by the shard's goroutine, and when it has ended
+	records int // per batch; used by the shard's goroutine, and by Stored after it has ended
 }
 
 func openJetStream(ctx context.Context, dir string, shards int) (cluster, error) {

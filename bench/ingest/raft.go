@@ -27,8 +27,7 @@ const (
 	raftTimeout      = 10 * time.Second
 	raftApplyTimeout = 10 * time.Second
 
-	// keepBytes bounds what the in-memory state machines of peers keep of each shard
-	// and member.
+	// keepBytes bounds the batches that the other systems' in-memory state machines keep, per shard and member.
 	keepBytes = 64 << 20
 )
 
@@ -50,7 +49,7 @@ var raftOnWAL = system{
 	},
 }
 
-// raftStore is what keeps log, term and vote.
+// raftStore stores the log, the term and the vote.
 type raftStore interface {
 	raft.LogStore
 	raft.StableStore
@@ -65,7 +64,7 @@ func openRaftWAL(dir string) (raftStore, error) {
 	return raftwal.Open(dir, raftwal.WithLogger(hclog.NewNullLogger()))
 }
 
-// rafts are the members of all shards; of each the first leads.
+// rafts holds the members of all shards. Each shard's first member is its leader.
 type rafts struct {
 	shards [][]*raftMember
 }
@@ -95,8 +94,7 @@ func openRafts(ctx context.Context, dir string, shards int, open func(dir string
 	return c, nil
 }
 
-// openShard starts the members of a shard, of which the first asks for votes before
-// the others.
+// openShard starts a shard's members. The first one has the shortest election timeout.
 func (c *rafts) openShard(dir string, open func(dir string) (raftStore, error)) error {
 	var members []*raftMember
 	var configuration raft.Configuration
@@ -208,7 +206,7 @@ type keeper struct {
 	bytes int
 }
 
-// keep takes the batch over.
+// keep stores the batch and takes ownership of it.
 func (k *keeper) keep(batch []byte) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -227,7 +225,7 @@ func (k *keeper) Apply(l *raft.Log) any {
 	return nil
 }
 
-// errNoSnapshots is what the state machines answer: no run lasts until the first.
+// errNoSnapshots is the state machines' answer to snapshot requests. No run lasts long enough to need a snapshot.
 var errNoSnapshots = errors.New("no snapshots here")
 
 // Snapshot implements raft.FSM.

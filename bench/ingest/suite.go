@@ -40,8 +40,8 @@ const (
 	measureTime     = 2 * time.Second
 	measureTimeFast = 1500 * time.Millisecond
 
-	// Three replicas write what they are given once or twice: a peer at a million records a second, up to 8 GB a run.
-	// Only the floor, which overwrites its files, comes near this bound.
+	// Each of the three replicas writes every record once or twice. At a million records a second, another system
+	// writes up to 8 GB a run. Only the floor, which overwrites its files, comes near this bound.
 	bytesMax = 16 << 30
 )
 
@@ -59,7 +59,7 @@ var (
 	quickShapes = []shape{{1000, 8, 1}, {100, 1, 1}}
 	fullShapes  = []shape{
 		{1, 1, 1}, {1, 8, 1}, {100, 1, 1}, {100, 8, 1}, {1000, 1, 1}, {1000, 8, 1},
-		// More shards are told apart where there is enough in flight.
+		// More shards make a difference only with enough records in flight.
 		{100, 8, 4}, {1000, 8, 4},
 	}
 )
@@ -123,8 +123,7 @@ func runOnce(ctx context.Context, sys system, dir string, l load) (result, error
 	return r, errors.Join(err, c.Close())
 }
 
-// settle ends what the run before has left behind: garbage, and what is not on the
-// disk yet.
+// settle cleans up after the previous run: it collects garbage and syncs the file system.
 func settle(dir string) error {
 	debug.FreeOSMemory()
 	d, err := os.Open(dir)

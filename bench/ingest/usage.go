@@ -6,8 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// processorTime returns what this process has used, in the kernel, too; 0 where the
-// system does not tell.
+// processorTime returns this process's user and system time, or 0 if it is not available.
 func processorTime() time.Duration {
 	var r unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_SELF, &r) != nil {

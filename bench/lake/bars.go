@@ -26,7 +26,7 @@ FROM %s GROUP BY instrument, minute ORDER BY instrument, minute`
 // answer summarizes bars, to check that all systems return the same ones.
 type answer struct{ bars, volume, trades int64 }
 
-// rows are those of database/sql and of pgx.
+// rows is the interface that the rows of database/sql and pgx share.
 type rows interface {
 	Next() bool
 	Scan(to ...any) error
@@ -47,7 +47,7 @@ func readBars(r rows) (a answer, err error) {
 	return a, r.Err()
 }
 
-// compareBars makes the trades and measures the minute bars of all.
+// compareBars generates the trades and measures how fast each system computes minute bars.
 func compareBars(ctx context.Context, b *measure.Bench, day []record.Record, trades int) (err error) {
 	dir, remove, err := b.Dir()
 	if err != nil {

@@ -63,7 +63,7 @@ func exportTo(b *measure.Bench, n int, write func(ctx context.Context, dir strin
 	}
 }
 
-// exportOnce exports what the shards hold to a lake in dir.
+// exportOnce exports the shards' records to a lake in dir.
 func exportOnce(ctx context.Context, shards *client.Client, dir string) (through uint64, err error) {
 	to, err := warehouse.Open(ctx, dir, warehouse.Options{})
 	if err != nil {

@@ -25,9 +25,9 @@ func Suite() measure.Suite {
 
 // size is how much is exported and queried.
 type size struct {
-	requests     int // of the day that is exported
-	trades       int // that the bars are made of
-	orders       int // a second, beside the exporter
+	requests     int // in the exported day
+	trades       int // input of the bars query
+	orders       int // per second, while the exporter runs
 	orderSeconds float64
 }
 
@@ -53,7 +53,7 @@ func runSize(ctx context.Context, b *measure.Bench, z size) error {
 	return compareExports(ctx, b, day, z)
 }
 
-// compareExports measures what reads the shards: the export, and orders beside it.
+// compareExports measures the export, and the latency of orders while an exporter runs.
 func compareExports(ctx context.Context, b *measure.Bench, day []record.Record, z size) error {
 	dir, remove, err := b.Dir()
 	if err != nil {
@@ -91,8 +91,7 @@ func readUsage() (usage, error) {
 	return usage{time.Now(), time.Duration(u.Utime.Nano() + u.Stime.Nano())}, err
 }
 
-// spend runs do and returns the seconds that it took: of this process's processor time,
-// and elapsed.
+// spend runs do and returns this process's processor time and the elapsed time, both in seconds.
 func spend(do func() error) (processor, elapsed float64, err error) {
 	before, err := readUsage()
 	if err != nil {

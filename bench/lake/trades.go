@@ -19,7 +19,7 @@ import (
 // fileTrades is how many trades a file has: about as many as after a few compactions.
 const fileTrades = 1_000_000
 
-// moneyDecimals are those of the synthetic flow's currency.
+// moneyDecimals is the number of decimals of the synthetic flow's currency.
 const moneyDecimals = 2
 
 // makeTrades creates a lake with n trades and their instruments' terms. It repeats a day's trades with later times and

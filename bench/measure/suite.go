@@ -11,7 +11,7 @@ import (
 
 // Suite is a set of cases that can be run alone.
 type Suite struct {
-	Name  string // one word: the flag that selects it, and the name of its JSON file
+	Name  string // one word: the argument that selects it, and the name of its JSON file
 	About string // one line: what is asked, and what the figures mean
 	// MoreProcessors is added to GOMAXPROCS, unless the environment sets that, while the
 	// suite runs.
@@ -28,7 +28,7 @@ type Bench struct {
 	Runs int
 	// Root is a directory on the disk that is measured.
 	Root string
-	// Only, if set, leaves out each contestant whose "case: system" it does not match.
+	// Only, if set, selects the contestants whose "case: system" it matches.
 	Only *regexp.Regexp
 	// Progress receives a line as each step begins.
 	Progress io.Writer

@@ -17,8 +17,8 @@ type Neighbour struct {
 	Start func(ctx context.Context) (stop func() error, err error)
 }
 
-// CompareBeside measures the latency of orders over gRPC, rate a second for some
-// seconds, beside each neighbour in turns.
+// CompareBeside measures the latency of orders over gRPC, at rate orders a second for the given time, while each
+// neighbour runs in turn.
 func CompareBeside(ctx context.Context, b *measure.Bench, rate int, seconds float64, neighbours ...Neighbour) error {
 	const warm = 10_000
 	n := int(float64(rate) * seconds)

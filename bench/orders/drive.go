@@ -34,7 +34,7 @@ type trial struct {
 	open     opener
 	requests int // how many of the flow to send
 	rate     int // requests per second; 0: as fast as they are answered
-	// each: what is measured is the time of a request, in ns, not how many are answered in a second.
+	// each reports nanoseconds per request instead of requests per second.
 	each bool
 }
 
@@ -50,7 +50,7 @@ func (t trial) run(b *measure.Bench) func(context.Context) (measure.Sample, erro
 			return measure.Sample{}, err
 		}
 		sample := t.measure(s)
-		if n := s.refused(); n > 0 { // such as when the outbox has no room for an instant
+		if n := s.refused(); n > 0 { // for example, because the outbox was briefly full
 			sample.More["answered otherwise than drawn"] = float64(n)
 		}
 		return sample, s.close()

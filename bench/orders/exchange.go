@@ -21,8 +21,8 @@ import (
 // system is what requests are sent to.
 type system interface {
 	do(r *request)
-	// refused returns how many requests were refused that were taken when they
-	// were drawn, or the other way round.
+	// refused counts the requests whose outcome, accepted or rejected, differs from the outcome when the flow was
+	// generated.
 	refused() int
 	close() error
 }
@@ -48,11 +48,11 @@ func (s *exchangeSystem) do(r *request) {
 func (s *exchangeSystem) refused() int { return s.lost }
 func (s *exchangeSystem) close() error { return s.end() }
 
-// quotaBytes is the room of the outbox: four million records.
+// quotaBytes is the outbox's size limit, enough for four million records.
 const quotaBytes = 9 << 26
 
-// openExchange opens an exchange that publishes to an outbox, which a reader
-// empties: as exchange.Open does, but that nothing is delivered anywhere.
+// openExchange opens an exchange that publishes to an outbox, as exchange.Open does. A reader discards the records
+// instead of delivering them.
 func openExchange(f *flow, dir string) (system, error) {
 	const cursor = "reader"
 	w, err := outbox.Open(filepath.Join(dir, "outbox"), outbox.Options{
@@ -80,7 +80,7 @@ func openExchange(f *flow, dir string) (system, error) {
 	return s, nil
 }
 
-// discard is done with whatever is published.
+// discard moves the cursor past all published records, until ctx ends.
 func discard(ctx context.Context, r *outbox.Reader) {
 	for r.Wait(ctx) == nil {
 		r.SetCursor(r.Published())
@@ -207,7 +207,7 @@ func (s *matchingSystem) amend(b *matching.Book, o *order.Order, r *request) {
 func (s *matchingSystem) refused() int { return s.lost }
 func (s *matchingSystem) close() error { return nil }
 
-// nothing does nothing: what is left are the clock and the machine.
+// nothing ignores all requests. It measures the overhead of the clock and the machine.
 type nothing struct{}
 
 func openNothing(*flow, string) (system, error) { return nothing{}, nil }
@@ -232,7 +232,7 @@ func openCore(f *flow, _ string) (system, error) {
 	return s, nil
 }
 
-// do is carryOut without copies of the result, which would be a tenth of what is measured.
+// do is like carryOut, but does not copy the result. Copying would take a tenth of the measured time.
 func (s *coreSystem) do(r *request) {
 	var reason risk.Reason
 	switch o := &r.order; r.kind {

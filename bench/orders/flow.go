@@ -34,8 +34,7 @@ const (
 	flowSeed = 1
 	// flowAccounts take part in every flow.
 	flowAccounts = 300
-	// flowRate is in events per second of the flow's own time, which only decides
-	// how they cluster.
+	// flowRate is in events per second of simulated time. It only affects how events cluster.
 	flowRate = 10_000
 	// deposit is what each account starts with, in minor units: nobody runs out
 	// of money.
@@ -74,8 +73,7 @@ func drawFlow(instruments, warm, n int) (*flow, error) {
 	return f, nil
 }
 
-// listed returns the terms of n instruments: those of the default set, again and
-// again under other names.
+// listed returns the terms of n instruments. It repeats the default set under new names as needed.
 func listed(n int) ([]order.Instrument, error) {
 	set, err := order.DefaultSet()
 	if err != nil {
@@ -113,8 +111,7 @@ func (f *flow) prepare(ex *core.Exchange) error {
 	return nil
 }
 
-// sender makes requests of an entry. It keeps what it hands over, so that sending
-// allocates nothing.
+// sender sends requests to a player.Entry. It reuses its cancel and amend structs, so that sending allocates nothing.
 type sender struct {
 	cancel core.CancelOrder
 	amend  core.AmendOrder
@@ -135,7 +132,7 @@ func (s *sender) send(r *request, to player.Entry) core.Result {
 	return to.Amend(&s.amend)
 }
 
-// at gives an exchange's methods the shape of a router's.
+// at adapts an exchange to player.Entry by passing a fixed time with each request.
 type at struct {
 	ex  *core.Exchange
 	now int64

@@ -6,8 +6,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// recordsWarm requests come before those whose records are taken: books and accounts
-// are empty at first.
+// recordsWarm is the number of warm-up requests, whose records are dropped. Books and accounts are empty at first.
 const recordsWarm = 2000
 
 // Records returns n consecutive records of an instrument, as an exchange publishes them in

@@ -5,7 +5,7 @@ import (
 	"runtime/metrics"
 )
 
-// runtimeCounts are what the Go runtime counts, so far.
+// runtimeCounts is a snapshot of the Go runtime's counters.
 type runtimeCounts struct {
 	mallocs, bytes uint64
 	cycles         uint64
@@ -25,8 +25,7 @@ func readRuntime() runtimeCounts {
 	return runtimeCounts{mallocs: m.Mallocs, bytes: m.TotalAlloc, cycles: samples[1].Value.Uint64(), pauses: samples[0].Value.Float64Histogram()}
 }
 
-// since returns, as further figures of a sample, what was counted between before
-// and c while the given number of orders were carried out.
+// since returns the allocations per order and the GC activity between before and c, for Sample.More.
 func (c runtimeCounts) since(before runtimeCounts, orders int) map[string]float64 {
 	return map[string]float64{
 		"allocations/order":     float64(c.mallocs-before.mallocs) / float64(orders),

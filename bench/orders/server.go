@@ -29,7 +29,7 @@ type service struct {
 // serviceOpener starts a server for the flow, whose warm-up is done.
 type serviceOpener func(f *flow, dir string) (*service, error)
 
-// grace is how long a server waits for calls when it is stopped; there are none.
+// grace is how long a stopping server waits for calls in flight. There are none by then.
 const grace = time.Second
 
 // serveAndDial serves on a free port until stop, which ends serve.

@@ -36,8 +36,7 @@ func compareStandby(ctx context.Context, b *measure.Bench, rate int, seconds flo
 	)
 }
 
-// serveProcesses returns what starts a shard of one member and one or two exchanges, each in a
-// process of its own.
+// serveProcesses returns an opener that starts a single-member shard and one or two exchanges, each in its own process.
 func serveProcesses(ctx context.Context, standby bool) serviceOpener {
 	return func(f *flow, dir string) (*service, error) {
 		command, err := child.Command()
@@ -104,7 +103,7 @@ func (f *flow) serveOn(ctx context.Context, c *localcluster.Cluster, set order.S
 	}}, nil
 }
 
-// warmUp opens the accounts and sends what comes before the measured requests.
+// warmUp opens the accounts and sends the warm-up requests.
 func (f *flow) warmUp(ctx context.Context, config exchange.Config) error {
 	x, err := exchange.Open(ctx, config)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/hugepages"
 )
 
-// Suite returns what measures orders, in process and over gRPC.
+// Suite returns the suite "orders", which measures orders in process and over gRPC.
 func Suite() measure.Suite {
 	return measure.Suite{
 		Name:  "orders",
@@ -21,10 +21,10 @@ func Suite() measure.Suite {
 type sizes struct {
 	warm      int
 	saturated int           // as fast as they are answered
-	atRate    int           // at each fixed rate, at most, and at most a second
+	atRate    int           // maximum at each fixed rate; a run also ends after one second
 	rates     map[int][]int // requests per second, by the number of instruments
 	calls     callSizes
-	// standbyRate is in orders a second, beside a second exchange; 0 for no such case.
+	// standbyRate is the orders per second in the case with a standby exchange; 0 skips that case.
 	standbyRate int
 }
 

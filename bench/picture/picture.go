@@ -51,7 +51,7 @@ func perSecond(what string) func(float64) string {
 // ErrMissing is returned if a figure was not measured.
 var ErrMissing = errors.New("not measured")
 
-// Draw writes the picture as SVG. Reports are those of whole suites.
+// Draw writes the picture as SVG. Each report must cover a whole suite.
 func Draw(w io.Writer, reports []measure.Report) error {
 	const width, left, right, line, head = 780, 210, 190, 20, 34
 	var body strings.Builder

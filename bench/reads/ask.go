@@ -15,10 +15,10 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// seed of the choice of ids and ranges, the same for all.
+// seed makes every engine get the same ids and ranges.
 const seed = 1
 
-// asker chooses what is asked.
+// asker chooses random ids and ranges to read.
 type asker struct {
 	rng     *rand.Rand
 	streams []history.Stream
@@ -46,7 +46,7 @@ func (a *asker) span(n uint64) (stream int, from, to uint64) {
 	return a.rng.IntN(len(a.streams)), from, from + n - 1
 }
 
-// read is one call of an engine, which returns the records that it has read.
+// read makes one call to an engine and returns the number of records read.
 type read func(ctx context.Context) (records uint64, err error)
 
 // point reads the records of one id.
@@ -77,7 +77,7 @@ func window(f *filled, n uint64) read {
 	}
 }
 
-// perRead makes of a run's sums the figure of a case.
+// perRead computes a case's figure from a run's totals.
 type perRead func(reads, records uint64, took time.Duration) float64
 
 func nanosPerRead(reads, _ uint64, took time.Duration) float64 {
@@ -88,7 +88,7 @@ func recordsPerSecond(_, records uint64, took time.Duration) float64 {
 	return float64(records) / took.Seconds()
 }
 
-// limit ends a run of reads: the first bound that is reached.
+// limit ends a run of reads as soon as either bound is reached.
 type limit struct {
 	duration time.Duration
 	reads    uint64 // 0: no bound
@@ -150,7 +150,7 @@ func (f *filled) beside(ctx context.Context, do func(context.Context) (measure.S
 	return s, errors.Join(writeErr, err)
 }
 
-// warm reads everything once, and some by id.
+// warm scans every stream once, then does some lookups by id.
 func (f *filled) warm(ctx context.Context) error {
 	for i := range f.streams {
 		if _, err := f.scan(i, 1, f.records); err != nil {

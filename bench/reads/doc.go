@@ -1,5 +1,4 @@
-// Package reads asks a store for what it holds: records by an order's or a trade's
-// id, ranges of a stream, whole streams, and its end as it grows. It sets the store
-// beside pebble, which is given the same records with the keys that a user would
-// choose, and asks a node over gRPC for the same.
+// Package reads measures reads from a store: lookups by order or trade id, ranges, whole streams, and tailing. It
+// compares the store with pebble, which holds the same records under the keys that a user would choose. It also runs
+// the same reads against a node over gRPC.
 package reads

@@ -9,8 +9,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// engine is a store of several streams that can be asked. One goroutine calls
-// append; the other methods may be called beside it from any goroutine.
+// engine is a store under test, with several streams. One goroutine calls append; any goroutine may call the other
+// methods concurrently.
 type engine interface {
 	// append adds a batch that continues its stream and keeps its bytes.
 	append(stream int, b record.Batch) error
@@ -18,11 +18,9 @@ type engine interface {
 	byID(ctx context.Context, stream int, id record.ID) (answer, error)
 	// scan reads the records from … to of a stream.
 	scan(stream int, from, to uint64) (answer, error)
-	// follow calls seen with the last seq that it has read, from seq from on, until
-	// ctx ends.
+	// follow tails a stream, starting at seq from, until ctx ends. After each read it calls seen with the last seq.
 	follow(ctx context.Context, stream int, from uint64, seen func(last uint64)) error
-	// flush makes tables of everything and waits until they are in the state in which
-	// the engine leaves them when nothing is written.
+	// flush writes all records to tables and waits until the engine has no compaction left to do.
 	flush() error
 	// reopen closes the store, which must be flushed, calls between with its directory,
 	// and opens it again.
@@ -31,8 +29,8 @@ type engine interface {
 	close() error
 }
 
-// answer is what a read has seen: the number of records, and all of their bytes
-// folded into one word, so that each byte was looked at.
+// answer is the result of a read: the number of records, and a digest of their bytes. The digest forces the read to
+// touch every byte.
 type answer struct {
 	records uint64
 	digest  uint64
@@ -75,7 +73,7 @@ type filled struct {
 	ours    bool
 	note    string
 	streams []history.Stream
-	next    []uint64 // seq that append continues each stream with
+	next    []uint64 // next seq to append, by stream
 	records uint64   // of each stream; reads choose among these
 }
 

@@ -27,14 +27,14 @@ const (
 	idKeySize  = seqKeySize + 8
 )
 
-// peer is pebble with a user's keys.
+// peer is pebble, with the keys that a user would choose.
 type peer struct {
 	dir     string
 	cache   int64
 	db      *pebble.DB
 	streams []history.Stream
 	bells   []bell
-	key     [idKeySize]byte // append's
+	key     [idKeySize]byte // scratch buffer for append
 }
 
 const peerNote = "pebble v2.1.7, newest format, defaults but for a block cache that holds everything, Bloom filters of 10 bits a key on all levels " +
@@ -60,8 +60,8 @@ func (p *peer) open() error {
 	return err
 }
 
-// byPrefix makes the part of a key by id that comes before the seq its prefix, so that
-// the filters hold ids.
+// byPrefix returns a comparer whose prefix of an id key is everything before the seq, so that the Bloom filters work on
+// ids.
 func byPrefix() *pebble.Comparer {
 	c := *pebble.DefaultComparer
 	c.Name = "bench.id-prefix"
@@ -79,7 +79,7 @@ func appendSeqKey(dst []byte, stream int, seq uint64) []byte {
 	return binary.BigEndian.AppendUint64(dst, seq)
 }
 
-// appendIDKey appends the prefix of the keys by an id.
+// appendIDKey appends an id key without its seq.
 func appendIDKey(dst []byte, stream int, id record.ID) []byte {
 	kind := byte(keyOrder)
 	if id.Kind == record.TradeID {
@@ -152,7 +152,7 @@ func (p *peer) scan(stream int, from, to uint64) (a answer, err error) {
 	return a, it.Close()
 }
 
-// follow is told of each commit, as a user of pebble would have to arrange it.
+// follow waits for a signal from append after each commit. A user of pebble would have to build the same.
 func (p *peer) follow(ctx context.Context, stream int, from uint64, seen func(uint64)) error {
 	for {
 		more := p.bells[stream].next()
@@ -199,7 +199,7 @@ func (p *peer) close() error {
 	return db.Close()
 }
 
-// quiet passes on nothing but what is fatal.
+// quiet is a logger that drops all but fatal messages.
 type quiet struct{}
 
 func (quiet) Infof(string, ...any)  {}

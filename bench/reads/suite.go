@@ -31,7 +31,7 @@ type size struct {
 	duration time.Duration
 	coldMax  uint64 // reads from a cold disk
 	window   uint64 // records of a range
-	few      bool   // the cases that show most
+	few      bool   // run only the most telling cases
 }
 
 func sizeOf(b *measure.Bench) size {
@@ -137,7 +137,7 @@ func (s *suite) local(ctx context.Context) error {
 		name   string
 		make   func(*filled) read
 		figure perRead
-		busy   bool // in the quick mode too
+		busy   bool // run with concurrent writes in quick mode too
 	}{
 		{"by order id", order, nanosPerRead, true},
 		{"by trade id", trade, nanosPerRead, false},
@@ -192,8 +192,8 @@ func (s *suite) contest(ctx context.Context, c measure.Case, run func(context.Co
 	return s.bench.Compare(ctx, c, who...)
 }
 
-// cold measures the first reads after the store was opened, with no file in the page
-// cache: each block that is met comes from the disk, and is checked.
+// cold measures the first reads after the store was opened, with no file in the page cache. Each block is read from
+// disk and checked on first use.
 func (s *suite) cold(ctx context.Context) error {
 	c := caseOf("by order id, first reads after opening, page cache dropped", unitNanos, false)
 	return s.contest(ctx, c, func(ctx context.Context, f *filled) (measure.Sample, error) {
@@ -204,7 +204,7 @@ func (s *suite) cold(ctx context.Context) error {
 	})
 }
 
-// tails measures how late a follower sees what is written.
+// tails measures the delay from a write until a tailing reader sees it.
 func (s *suite) tails(ctx context.Context) error {
 	for _, busy := range []bool{false, true} {
 		if busy && s.size.few {
@@ -221,7 +221,7 @@ func (s *suite) tails(ctx context.Context) error {
 	return nil
 }
 
-// remote runs the cases over gRPC, which have no peer.
+// remote runs the cases over gRPC. They have no pebble counterpart.
 func (s *suite) remote(ctx context.Context) error {
 	r, err := startRemote(ctx, filepath.Join(s.dir, "node"), history.Streams(streamCount), s.size.remote/streamCount)
 	if err != nil {

@@ -16,7 +16,7 @@ const (
 	tailGrace = 10 * time.Second // for the last records to be seen
 )
 
-// stopwatch measures from the writing of a batch to its being seen.
+// stopwatch measures the time from writing a batch until a reader sees it.
 type stopwatch struct {
 	first   uint64         // last seq of the first batch
 	started []atomic.Int64 // by batch, nanoseconds since base
@@ -66,8 +66,8 @@ func (w *stopwatch) sample(ctx context.Context, failed <-chan error) (measure.Sa
 	return measure.Sample{Value: float64(w.h.Latency().P50), Latency: w.h}, nil
 }
 
-// tail follows stream 0 while batches are written to it, and with busy set further
-// ones to the other streams before each.
+// tail follows stream 0 while batches are written to it. If busy is set, it also writes to the other streams before
+// each batch.
 func tail(ctx context.Context, f *filled, d time.Duration, busy bool) (measure.Sample, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -1,4 +1,3 @@
-// Package recovery measures how soon a storage node is back after kill -9, how fast a
-// replica without data gets a snapshot, and what flushes and snapshots cost those who
-// write meanwhile. The node is a process of its own.
+// Package recovery measures how soon a storage node is back after kill -9, how fast an empty replica gets a snapshot,
+// and how much flushes and snapshots delay concurrent writers. The node runs in its own process.
 package recovery

@@ -16,8 +16,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// floor is a file with as many bytes of records, which no program can read back
-// faster than the machine does.
+// floor is a plain file with the same amount of record data as the node. No program can read the records back faster
+// than the machine reads this file.
 type floor struct {
 	dir   string
 	bytes int64
@@ -65,7 +65,7 @@ func (f *floor) read() measure.Contestant {
 	}
 }
 
-// checksum reads the file, from memory where it fits, and sums it up.
+// checksum reads the file, from the page cache if it fits, and computes its CRC32C.
 func (f *floor) checksum() measure.Contestant {
 	return measure.Contestant{
 		System: "floor: CRC32C", Note: "the same, from the page cache, with a checksum on one core",

@@ -26,8 +26,8 @@ func Suite() measure.Suite {
 	}
 }
 
-// SizesVariable names the environment variable with the sizes, in GB and separated by
-// commas, with which a node is killed: the largest needs as much room twice.
+// SizesVariable names the environment variable that lists the data sizes at which a node is killed, in GB and separated
+// by commas. The disk needs room for twice the largest size.
 const SizesVariable = "BENCH_RECOVERY_GB"
 
 // size is how much is measured.
@@ -98,7 +98,7 @@ func start(ctx context.Context, dir string, args ...string) (*member, error) {
 	return &member{Node: n, acked: make([]uint64, streamCount)}, nil
 }
 
-// write sends a load as a writer of its own.
+// write sends a load under a new epoch.
 func (m *member) write(ctx context.Context, l child.Load) error {
 	m.epoch++
 	w, err := m.Open(ctx, m.epoch)
@@ -136,7 +136,7 @@ func (m *member) crash(ctx context.Context) (time.Duration, error) {
 	return time.Since(begin), err
 }
 
-// awaitAll waits until a member, the leader for "", has everything.
+// awaitAll waits until member id has all acknowledged records. An empty id means the leader.
 func (m *member) awaitAll(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
@@ -215,8 +215,7 @@ func (m *member) restartSample(ctx context.Context, tail int64) (measure.Sample,
 	}}, nil
 }
 
-// replays measures restarts of a node that has nothing in tables, and of one that has
-// nothing.
+// replays measures restarts of an empty node, and of a node whose records are all in the log and none in tables.
 func replays(ctx context.Context, b *measure.Bench, z size) error {
 	dir, remove, err := b.Dir()
 	if err != nil {
