@@ -164,7 +164,7 @@ func layer(version, dir string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// materials returns the modules that a program is built of, as Go has recorded them in it.
+// materials returns a program's bill of materials, made from the module list that Go embeds in the binary.
 func materials(version, path string) ([]byte, error) {
 	cmd := exec.Command("go", "tool", "cyclonedx-gomod", "bin", "-json", "-noserial", "-version", version, path)
 	var stderr bytes.Buffer
