@@ -72,7 +72,7 @@ check: chart ## formatting, vet, lint, the chart, stale generated code
 	$(GO) -C bench vet ./...
 	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	$(MAKE) --no-print-directory generate
-	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml api config $(CHART)/files $(CHART)/crds docs/metrics.md docs/flags.md docs/performance.svg bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
+	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml api config $(CHART)/files $(CHART)/crds docs/metrics.md docs/flags.md docs/performance.md docs/performance.svg bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
 
 generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, metrics, flags and benchmark tables for the docs
 	$(TOOL) buf lint

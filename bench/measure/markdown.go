@@ -30,7 +30,7 @@ func markdownCase(b *strings.Builder, points []Point) {
 		p := &points[i]
 		latency := make([]string, 5)
 		if l := p.Latency; l != nil {
-			latency = []string{span(l.P50), span(l.P99), span(l.P999), span(l.Max), Number(float64(l.Samples))}
+			latency = []string{Span(l.P50), Span(l.P99), Span(l.P999), Span(l.Max), Number(float64(l.Samples))}
 		}
 		row := []string{p.System, Number(p.Value), Number(p.Min()) + "–" + Number(p.Max()), ratio(ours, p)}
 		rows = append(rows, append(append(row, latency...), more(p)))

@@ -89,8 +89,8 @@ func TestNumbers(t *testing.T) {
 		}
 	}
 	for want, ns := range map[string]int64{"17ns": 17, "1.50µs": 1500, "12.3ms": 12.34e6, "2s": 2e9} {
-		if got := span(ns); got != want {
-			t.Errorf("span(%d) = %s, want %s", ns, got, want)
+		if got := Span(ns); got != want {
+			t.Errorf("Span(%d) = %s, want %s", ns, got, want)
 		}
 	}
 }

@@ -31,8 +31,8 @@ func digits(v float64) string {
 	return fmt.Sprintf("%.2f", v)
 }
 
-// span prints a duration in nanoseconds with three significant digits.
-func span(ns int64) string {
+// Span prints a duration in nanoseconds with three significant digits.
+func Span(ns int64) string {
 	d := time.Duration(ns)
 	switch {
 	case d < time.Microsecond:

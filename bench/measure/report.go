@@ -159,7 +159,7 @@ func latencies(l *Latency) string {
 	if l == nil {
 		return "\t\t\t\t"
 	}
-	return fmt.Sprintf("%s\t%s\t%s\t%s\t", span(l.P50), span(l.P99), span(l.P999), span(l.Max))
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t", Span(l.P50), Span(l.P99), Span(l.P999), Span(l.Max))
 }
 
 // more lists the further figures of a point.

@@ -3,6 +3,7 @@ package results
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,5 +52,28 @@ func TestPageOfARun(t *testing.T) {
 	}
 	if _, err := Load(dir); err == nil || !strings.Contains(err.Error(), "reads.json") {
 		t.Errorf("a damaged file: %v", err)
+	}
+}
+
+func TestSummaryShowsTheBestPeer(t *testing.T) {
+	reports, err := Load(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ingest := &reports[slices.IndexFunc(reports, func(r measure.Report) bool { return r.Suite == "ingest" })]
+	for system, value := range map[string]float64{"fast peer": 8e9, "faster peer": 9e9, "other floor": 1e10, "countinghouse, otherwise": 1e10} {
+		ingest.Points = append(ingest.Points, measure.Point{Case: "batch 1, 8 in flight, 1 shard", System: system, Unit: "records/s", Value: value})
+	}
+	page, err := Summarize("top\n"+summaryBegin+"stale\n"+summaryEnd+"bottom\n", reports)
+	if err != nil || !strings.HasPrefix(page, "top\n") || !strings.HasSuffix(page, "bottom\n") || strings.Contains(page, "stale") ||
+		!strings.Contains(page, "| faster peer: 9G records/s |") {
+		t.Errorf("%v:\n%s", err, page)
+	}
+	if _, err := Summarize("top\n", reports); err == nil {
+		t.Error("a page without the comments is accepted")
+	}
+	ingest.Points = nil
+	if _, err := Summarize(page, reports); err == nil || !strings.Contains(err.Error(), "ingest") {
+		t.Errorf("without figures: %v", err)
 	}
 }

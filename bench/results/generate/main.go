@@ -1,5 +1,5 @@
-// Command generate writes RESULTS.md and the picture in the documentation from the published run. It runs in the folder
-// bench.
+// Command generate writes RESULTS.md, and the picture and tables of docs/performance.md, from the published run. It runs
+// in the folder bench.
 package main
 
 import (
@@ -28,7 +28,17 @@ func generate() error {
 	if err := picture.Draw(&svg, reports); err != nil {
 		return err
 	}
+	const summary = "../docs/performance.md"
+	old, err := os.ReadFile(summary)
+	if err != nil {
+		return err
+	}
+	page, err := results.Summarize(string(old), reports)
+	if err != nil {
+		return fmt.Errorf("%s: %w", summary, err)
+	}
 	return errors.Join(
+		os.WriteFile(summary, []byte(page), 0o644),
 		os.WriteFile("RESULTS.md", []byte(results.Page(reports)), 0o644),
 		os.WriteFile("../docs/performance.svg", svg.Bytes(), 0o644),
 	)
