@@ -62,7 +62,7 @@ func TestFlagsAreChecked(t *testing.T) {
 func TestNegativeNumbers(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context()) // so that a node that starts stops at once
 	cancel()
-	minusOne := map[string]string{"int": "-1", "int64": "-1", "duration": "-1s"}
+	minusOne := map[string]string{"int": "-1", "int64": "-1", "size": "-1", "duration": "-1s"}
 	tried := 0
 	Command().Flags().VisitAll(func(f *pflag.Flag) {
 		value := minusOne[f.Value.Type()]
