@@ -23,7 +23,15 @@ func (c *systemClock) now() int64 {
 	if passed := time.Since(c.read); passed < clockHold {
 		return c.unix + int64(passed)
 	}
+	// time.Now reads the system's clock, then the monotonic one. An interrupt in between would make this clock lag until
+	// the next reading, so a reading that took long is repeated.
 	c.read = time.Now()
+	for range 3 {
+		before := c.read
+		if c.read = time.Now(); c.read.Sub(before) < time.Microsecond {
+			break
+		}
+	}
 	c.unix = c.read.UnixNano()
 	return c.unix
 }
