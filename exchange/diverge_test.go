@@ -286,8 +286,9 @@ func TestStoresThatAreNeededAreWaitedFor(t *testing.T) {
 	mustRefuse(t, storageless(config), ErrShards, "machine went down")
 }
 
-// If a start dies before it has handled a machine crash, the next start must still know of the crash.
-func TestMachineThatWentDownIsNotForgotten(t *testing.T) {
+// rebooted returns the configuration of an exchange without storage whose machine went down after it had traded.
+func rebooted(t *testing.T) Config {
+	t.Helper()
 	config := storageless(testConfig(t, noStorage()))
 	config.StorageWait = 200 * time.Millisecond
 	traded(t, config, 1)
@@ -298,6 +299,12 @@ func TestMachineThatWentDownIsNotForgotten(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
+	return config
+}
+
+// If a start dies before it has handled a machine crash, the next start must still know of the crash.
+func TestMachineThatWentDownIsNotForgotten(t *testing.T) {
+	config := rebooted(t)
 	obstacle := statefile.Path(config.OutboxDir) + ".tmp"
 	if err := os.Mkdir(obstacle, 0o755); err != nil {
 		t.Fatal(err)
@@ -315,16 +322,7 @@ func TestMachineThatWentDownIsNotForgotten(t *testing.T) {
 
 // An exchange of a pair may try to retire its outbox, and then start from it after all.
 func TestRetireDoesNotHideThatTheMachineWentDown(t *testing.T) {
-	config := storageless(testConfig(t, noStorage()))
-	config.StorageWait = 200 * time.Millisecond
-	traded(t, config, 1)
-	w, err := outbox.Open(config.OutboxDir, outbox.Options{Cluster: "test", BootID: "another boot"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	config := rebooted(t)
 	ctx, cancel := context.WithTimeout(t.Context(), config.StorageWait)
 	defer cancel()
 	if _, err := Retire(ctx, config); err == nil {

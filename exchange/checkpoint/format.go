@@ -140,7 +140,8 @@ func (w *writer) flush() {
 	}
 	w.text, w.err = proto.MarshalOptions{Deterministic: true}.MarshalAppend(w.text[:0], &w.part)
 	if w.err == nil && len(w.text) > partBytes { // the file would replace a checkpoint that can be read
-		w.err = fmt.Errorf("checkpoint: a part has %d bytes, and at most %d can be read back", len(w.text), partBytes)
+		w.err = fmt.Errorf("checkpoint: a part has %d bytes, and at most %d can be read back; the previous checkpoint stays, so starts will replay more: "+
+			"please report this, with the number of delisted instruments", len(w.text), partBytes)
 	}
 	if w.err != nil {
 		return
