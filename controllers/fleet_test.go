@@ -45,7 +45,7 @@ type fleet struct {
 	admin     client.WithWatch
 	namespace string
 	requests  *requests
-	looks     atomic.Int64 // reconciliations that have begun
+	looks     atomic.Int64 // reconciliations that have begun, of all shards
 
 	mu      sync.Mutex
 	worlds  map[string]*fleetWorld
@@ -62,8 +62,11 @@ type convergedTo struct {
 type fleetWorld struct {
 	sync.Mutex
 	*world
-	pods   map[string]*corev1.Pod // running pods
-	passes int                    // completed reconciliations that asked the members; guarded by fleet.mu
+	pods map[string]*corev1.Pod // running pods
+
+	// A shard's reconciliations run one after another and are numbered from 1. Guarded by fleet.mu.
+	begun  int // the latest
+	passed int // the latest that is done with the members
 }
 
 // newFleet starts an operator that ends with the test.
@@ -91,7 +94,7 @@ func newFleet(t *testing.T) *fleet {
 	f.began = time.Now()
 	r := &Reconciler{
 		Now:    func() time.Time { return f.began }, // frozen: the operator would check on unbound claims after a minute
-		Client: &countedReads{m.GetClient(), &f.looks}, Defaults: built.Defaults{Image: "countinghouse:test"}, Namespace: "countinghouse-system",
+		Client: &countedReads{m.GetClient(), f}, Defaults: built.Defaults{Image: "countinghouse:test"}, Namespace: "countinghouse-system",
 		Dial: f.dial, Events: m.GetEventRecorder("countinghouse"),
 	}
 	if err := r.SetupWithManager(m); err != nil {
@@ -132,12 +135,15 @@ func (f *fleet) watch(ctx context.Context, list client.ObjectList) watch.Interfa
 // countedReads counts reads of single shards. Each reconciliation begins with one.
 type countedReads struct {
 	client.Client
-	n *atomic.Int64
+	f *fleet
 }
 
 func (c *countedReads) Get(ctx context.Context, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
 	if _, ok := o.(*v1.InstrumentShard); ok {
-		c.n.Add(1)
+		c.f.looks.Add(1)
+		if w := c.f.world(key.Name); w != nil {
+			c.f.note(func() { w.begun++ })
+		}
 	}
 	return c.Client.Get(ctx, key, o, opts...)
 }
@@ -164,7 +170,7 @@ func (f *fleet) dial(m *storage.Map, _ *identity.Source, _ hosts.LookupFunc) (Ad
 
 func (h held) Close() error {
 	h.Unlock()
-	h.f.note(func() { h.passes++ })
+	h.f.note(func() { h.passed = h.begun })
 	return nil
 }
 
@@ -345,13 +351,14 @@ func (f *fleet) converge() {
 	f.await("all shards have converged", func() bool { return len(f.done) == len(f.worlds) })
 }
 
-// look triggers reconciliations of shards by a change without effect, and waits for them.
+// look triggers reconciliations of shards by a change without effect, and waits for them. One that is
+// already running does not count.
 func (f *fleet) look(names []string) {
 	f.t.Helper()
 	f.mu.Lock()
 	before := make(map[string]int)
 	for _, name := range names {
-		before[name] = f.worlds[name].passes
+		before[name] = f.worlds[name].begun
 	}
 	f.mu.Unlock()
 	for _, name := range names {
@@ -362,7 +369,7 @@ func (f *fleet) look(names []string) {
 		}
 	}
 	f.await("the operator has looked", func() bool {
-		return !slices.ContainsFunc(names, func(name string) bool { return f.worlds[name].passes == before[name] })
+		return !slices.ContainsFunc(names, func(name string) bool { return f.worlds[name].passed <= before[name] })
 	})
 }
 
@@ -370,6 +377,7 @@ func (f *fleet) look(names []string) {
 func (f *fleet) expectQuiet(names []string, rounds int) {
 	f.t.Helper()
 	f.look(names) // until the caches contain the last writes
+	f.look(names) // a reconciliation that saw an old cache has had its write refused
 	looks, before := f.looks.Load(), f.requests.take()
 	for range rounds {
 		f.look(names)
