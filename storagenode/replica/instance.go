@@ -22,12 +22,17 @@ type instance struct {
 
 // await returns the future's error, or raft.ErrRaftShutdown if the instance ends first,
 // because an ending instance may never answer.
-func (i *instance) await(f raft.Future) error {
+func (i *instance) await(f raft.Future) error { return i.awaitUntil(f, nil) }
+
+// awaitUntil is await, but returns nil without an answer once giveUp fires.
+func (i *instance) awaitUntil(f raft.Future, giveUp <-chan time.Time) error {
 	answered := make(chan error, 1)
 	go func() { answered <- f.Error() }()
 	select {
 	case err := <-answered:
 		return err
+	case <-giveUp:
+		return nil
 	case <-i.stop:
 		return raft.ErrRaftShutdown
 	}
@@ -235,7 +240,7 @@ func (r *Replica) promptHeartbeats(i *instance, ends <-chan struct{}) {
 	for every := r.cfg.Transport.HeartbeatEvery; every > 0; {
 		select {
 		case <-time.After(sleep.Left(every)):
-			_ = i.await(i.raft.VerifyLeader()) // fails only if leadership ends
+			_ = i.awaitUntil(i.raft.VerifyLeader(), time.After(r.cfg.HeartbeatTimeout)) // fails only if leadership ends
 		case <-ends:
 			return
 		}

@@ -139,8 +139,9 @@ func (r *Replica) verifyLead() error {
 	}
 	defer r.transport.Hurry()()
 	// VerifyLeader alone proves too little: it counts learners, and answers to requests that were sent before the read.
+	// It also waits for ever for a voter that is removed meanwhile.
 	for began := time.Now(); r.raft().CurrentTerm() == term; {
-		if err := i.await(ra.VerifyLeader()); err != nil {
+		if err := i.awaitUntil(ra.VerifyLeader(), time.After(r.cfg.HeartbeatTimeout)); err != nil {
 			return r.rpcErrorOf(err)
 		}
 		if r.followedSince(began) {

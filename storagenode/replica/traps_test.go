@@ -473,6 +473,33 @@ func TestALearnerConfirmsNoRead(t *testing.T) {
 	}
 }
 
+// The library's VerifyLeader waits for ever for a voter that is removed meanwhile. All later reads would queue behind it.
+func TestAReadOutlastsTheRemovalOfAVoter(t *testing.T) {
+	other := new(yesMan)
+	r := leaderOf(t, func(c *Config) { c.HeartbeatTimeout, c.LeaderLease = 2*time.Second, 2*time.Second }, other)
+	if err := r.confirmLead(t.Context()); err != nil { // the term's barrier is behind it
+		t.Fatal(err)
+	}
+	other.mu.Lock()
+	other.silent, other.hang = true, true
+	other.mu.Unlock()
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if _, err := r.Read(ctx, false); !errors.Is(err, context.DeadlineExceeded) { // its check goes on
+		t.Fatalf("a read without a quorum: %v", err)
+	}
+	if err := r.raft().RemoveServer("m1", 0, 0).Error(); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel = context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	v, err := r.Read(ctx, false)
+	if err != nil {
+		t.Fatalf("a read from the only voter: %v", err)
+	}
+	v.Release()
+}
+
 // A follower of the library rejects entries that it has already compacted. A leader that missed the acknowledgements
 // then steps back, further and further.
 func TestPlainFollowerRejectsWhatItHasCompacted(t *testing.T) {
