@@ -60,8 +60,6 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 		return StreamTrim{}, rpcerr.New(storagepb.Code_CODE_INVALID, "where: %d bytes; say in 1 to %d bytes where the records are", len(where), sharddir.WhereBytesMax)
 	case seq == 0 || seq > v.lastSeq:
 		return StreamTrim{}, rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s: through_seq %d: the stream has records 1 to %d", sym, seq, v.lastSeq)
-	case seq < v.trimmed(), seq == v.trimmed() && chain == v.trim.Chain:
-		return StreamTrim{Instrument: sym}, nil
 	}
 	out, err := in.describe(seq)
 	for errors.Is(err, errGone) {
@@ -69,6 +67,9 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 	}
 	if err != nil {
 		return StreamTrim{}, s.read(err)
+	}
+	if out.Seq > seq || seq == v.trimmed() && out.Chain == chain {
+		return StreamTrim{Instrument: sym}, nil
 	}
 	if out.Chain != chain {
 		e := rpcerr.New(storagepb.Code_CODE_CORRUPT, "instrument %s: the records up to seq %d have chain %08x in the shard and %08x in %s: the copies differ, so nothing is trimmed", sym, seq, out.Chain, chain, where)
@@ -80,12 +81,12 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 }
 
 // describe returns the chain up to seq, and the range of times and ids of all records up
-// to there. It fails with errGone if a table was replaced meanwhile.
+// to there. If seq is trimmed already, it returns the present trim. It fails with errGone if a table was replaced meanwhile.
 func (in *instrument) describe(seq uint64) (sharddir.Trim, error) {
 	v := in.view.Load()
 	out := sharddir.Trim{Seq: seq, MaxTime: v.firstTime}
 	if v.trim != nil {
-		if seq == v.trim.Seq {
+		if seq <= v.trim.Seq {
 			return *v.trim, nil
 		}
 		out.MaxTime, out.IDs, out.First = v.trim.MaxTime, v.trim.IDs, v.trim.First

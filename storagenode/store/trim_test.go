@@ -102,6 +102,22 @@ func TestTrimOfAWholeStream(t *testing.T) {
 	m.compare(t, s, "after the trim")
 }
 
+// A higher trim may delete the tables while PlanTrim describes a lower one.
+func TestATrimIsOvertakenWhileItIsPlanned(t *testing.T) {
+	s := trimmable(t, vfs.NewMem())
+	defer mustClose(t, s)
+	if err := errors.Join(s.Trim(14, []StreamTrim{trimOf(sym, 110)}), s.Flush(), awaitTrimmed(s)); err != nil {
+		t.Fatal(err)
+	}
+	in, err := s.find(sym)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := in.describe(35); err != nil || got.Seq != 110 {
+		t.Errorf("got %+v, %v; want the present trim", got, err)
+	}
+}
+
 func TestPlanTrimRefuses(t *testing.T) {
 	s := trimmable(t, vfs.NewMem())
 	defer mustClose(t, s)
