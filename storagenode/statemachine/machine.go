@@ -215,8 +215,7 @@ func (m *Machine) advance(index uint64) {
 // Apply implements raft.FSM.
 func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. Each response is an AppendResult, a store.OpenResult, nil, a *rpcerr.Error,
-// or an error that has stopped the node.
+// ApplyBatch implements raft.BatchingFSM. Each response is an AppendResult, a store.OpenResult, nil, or a *rpcerr.Error.
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	out := make([]any, len(logs))
 	if err := m.o.AwaitDurable(context.Background(), logs[len(logs)-1].Index); err != nil {
@@ -270,7 +269,7 @@ func (m *Machine) apply(l *raft.Log) any {
 		return rpcerr.ErrUnavailable
 	}
 	m.fail(fmt.Errorf("apply log entry %d: %w", l.Index, err))
-	return err
+	return rpcerr.ErrUnavailable // the entry is committed, and the other members apply it
 }
 
 func (m *Machine) fail(err error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 )
@@ -156,5 +157,29 @@ func TestASnapshotBringsTheMembers(t *testing.T) {
 	defer r.Close()
 	if err := m.Restore(r); err != nil || !slices.Equal(members, want) {
 		t.Errorf("the members are %v, want %v; %v", members, want, err)
+	}
+}
+
+// The entry on which a member fails is committed, so its caller is told to ask again elsewhere.
+func TestAFailedMemberIsUnavailable(t *testing.T) {
+	fs, log := vfs.NewMem(), slog.New(slog.DiscardHandler)
+	kept, err := snapshots.Open(snapshots.Options{
+		FS: fs, Dir: "snapshots", Now: time.Now, Damaged: func() bool { return false }, OnNewest: func(*raft.SnapshotMeta) {}, Logger: log,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer kept.Close()
+	var fatal error
+	m, err := Open(Options{
+		FS: fs, Snapshots: kept, AwaitDurable: func(context.Context, uint64) error { return nil }, OnFatal: func(err error) { fatal = err }, Logger: log,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	answer, _ := m.Apply(&raft.Log{Index: 1, Type: raft.LogCommand, Extensions: []byte("unknown")}).(error)
+	if fatal == nil || !errors.Is(answer, rpcerr.ErrUnavailable) {
+		t.Errorf("it answers %v and ends with %v", answer, fatal)
 	}
 }
