@@ -179,7 +179,8 @@ func (p *powerFailures) trim(t *testing.T, r *Replica, seq uint64) {
 // reaches them.
 func (m *machine) configure(c *Config, fs vfs.FS) {
 	c.FS, c.OpenStable, c.DataDir = fs, m.openStable, "data"
-	c.HeartbeatTimeout, c.LeaderLease = 40*time.Millisecond, 40*time.Millisecond
+	// The only voter calls an election at once. If its heartbeat timeout came first, that call would depose it.
+	c.HeartbeatTimeout, c.LeaderLease = time.Minute, 40*time.Millisecond
 	c.WAL.SegmentBytes = 32 << 10
 	c.Store.MemtableBytesMax = 8 << 10
 }

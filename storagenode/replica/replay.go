@@ -36,11 +36,13 @@ func (r *Replica) callElectionIfAlone(ra *raft.Raft) {
 	if f := ra.GetConfiguration(); f.Error() != nil || !isOnlyVoter(f.Configuration(), id) {
 		return
 	}
+	// This must happen before the instance starts its own election. Once it leads, it would step down for this one.
+	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.HeartbeatTimeout/2)
 	r.background.Go(func() {
-		// This must happen before the instance starts its own election. Once it leads, it would step down for this one.
-		ctx, cancel := context.WithTimeout(r.ctx, r.cfg.HeartbeatTimeout/2)
 		defer cancel()
-		r.transport.CallElection(ctx, id)
+		if ctx.Err() == nil && ra.State() == raft.Follower {
+			r.transport.CallElection(ctx, id)
+		}
 	})
 }
 
