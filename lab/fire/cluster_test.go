@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
+	"net"
 	"sort"
 	"strings"
 	"sync"
@@ -15,10 +17,16 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/internal/testlog"
+	"github.com/countinghouse/countinghouse/lab/oracle"
+	"github.com/countinghouse/countinghouse/lab/workload"
 	"github.com/countinghouse/countinghouse/record"
+	storage "github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
 
 var (
@@ -35,33 +43,36 @@ func makeSymbols(names []string) (out []record.Symbol) {
 
 // cluster is a shard under faults.
 type cluster struct {
-	seed    uint64
-	net     *network
-	post    *post
-	history *history
-	log     *testlog.Buffer
-	lake    lake
-	stop    context.CancelFunc // stops writers, readers and faults
-	ctx     context.Context
+	seed  uint64
+	net   *network
+	post  *post
+	began time.Time
+	work  *workload.Workload
+	wrong *oracle.Findings
+	log   *testlog.Buffer
+	stop  context.CancelFunc // stops writers, readers and faults
+	ctx   context.Context
 
 	background sync.WaitGroup // servers, and what remains of ended lives
 	clients    sync.WaitGroup
 
-	mu       sync.Mutex
-	members  []*member
-	rngs     uint64 // number of random generators so far
-	findings []error
-	notes    []string // progress of the run
-	counts   map[string]int
-	nonces   uint64
-	serial   int // number of members so far
+	mu      sync.Mutex
+	members []*member
+	rngs    uint64   // number of random generators so far
+	notes   []string // progress of the run
+	counts  map[string]int
+	serial  int // number of members so far
 }
 
 func newCluster(seed uint64, replicas int) (*cluster, error) {
 	c := &cluster{
-		seed: seed, net: newNetwork(seed), history: newHistory(), log: new(testlog.Buffer), counts: map[string]int{},
+		seed: seed, net: newNetwork(seed), began: time.Now(), log: new(testlog.Buffer), counts: map[string]int{},
 	}
 	c.ctx, c.stop = context.WithCancel(context.Background())
+	c.wrong = oracle.NewFindings(func(text string) {
+		c.event("FINDING %s", text)
+		c.stop()
+	})
 	c.post = newPost(c)
 	c.net.inject(&fault{
 		matches: func(from, to string) bool { return isMember(from) && isMember(to) },
@@ -79,7 +90,29 @@ func newCluster(seed uint64, replicas int) (*cluster, error) {
 			return c, err
 		}
 	}
-	return c, nil
+	var err error
+	c.work, err = workload.New(workload.Config{
+		Seed: seed, Map: c.shardMap, Shards: []string{shardName}, Findings: c.wrong, Event: c.event,
+		Dialer: func(host string) (func(context.Context, string) (net.Conn, error), error) {
+			return c.net.host(host).dial, nil
+		},
+		InstrumentsPerWriter: 1, Readers: 5, Rate: 7500, SmallBatch: 2, Trim: true,
+		Timeout: callTimeout / 2, Takeover: 500 * time.Millisecond, ReadPause: 20 * time.Millisecond,
+	})
+	return c, err
+}
+
+func (c *cluster) shardMap() *storage.Map {
+	s := storage.Shard{Name: shardName, Instruments: instruments}
+	for _, m := range c.present() {
+		s.Members = append(s.Members, storage.Member{ID: m.id, Address: m.address})
+	}
+	return &storage.Map{Cluster: clusterName, Shards: []storage.Shard{s}}
+}
+
+// event writes a line between those of the members' logs.
+func (c *cluster) event(format string, args ...any) {
+	slog.New(slog.NewTextHandler(c.log, nil)).Info(fmt.Sprintf(format, args...))
 }
 
 func memberID(i int) string { return fmt.Sprintf("m%d", i) }
@@ -136,13 +169,6 @@ func (c *cluster) random() *rand.Rand {
 	return rand.New(rand.NewPCG(c.seed, c.rngs))
 }
 
-func (c *cluster) nonce() uint64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.nonces++
-	return c.nonces
-}
-
 func (c *cluster) count(what string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -167,31 +193,18 @@ func (c *cluster) counted() string {
 }
 
 // find records a violation and ends the run.
-func (c *cluster) find(err error) {
-	c.mu.Lock()
-	c.findings = append(c.findings, fmt.Errorf("at %s: %w", c.history.now().Round(time.Millisecond), err))
-	c.mu.Unlock()
-	c.stop()
-}
+func (c *cluster) find(err error) { c.wrong.Add(oracle.Broken, 1, "%v", err) }
 
 func (c *cluster) found() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return errors.Join(c.findings...)
-}
-
-func (c *cluster) sleep(d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-c.ctx.Done():
-		return false
+	if texts := c.wrong.List(); len(texts) > 0 {
+		return errors.New(strings.Join(texts, "\n"))
 	}
+	return nil
 }
 
-// client is a host that calls members.
+func (c *cluster) sleep(d time.Duration) bool { return sleep.For(c.ctx, d) }
+
+// client is a host that administers members. It calls them directly, including those that do not lead.
 type client struct {
 	c     *cluster
 	host  *host
@@ -237,10 +250,6 @@ func (k *client) drop(m *member) {
 	}
 }
 
-func (k *client) ingest(m *member) storagepb.IngestClient {
-	return storagepb.NewIngestClient(k.conn(m))
-}
-
 func (k *client) query(m *member) storagepb.QueryClient { return storagepb.NewQueryClient(k.conn(m)) }
 
 func (k *client) admin(m *member) storagepb.AdminClient { return storagepb.NewAdminClient(k.conn(m)) }
@@ -254,6 +263,16 @@ func (k *client) pick() *member {
 	return present[k.rng.IntN(len(present))]
 }
 
+// follow updates the known leader after an error, and sometimes drops the connection.
+func (k *client) follow(m *member, err error) {
+	k.hint = ""
+	if r := rpcerr.FromError(err); r != nil {
+		k.hint = r.LeaderID
+	} else if k.rng.IntN(4) == 0 {
+		k.drop(m)
+	}
+}
+
 // pause waits for a random time up to max. It returns false if the run ends first.
 func (k *client) pause(max time.Duration) bool {
 	return k.c.sleep(time.Duration(k.rng.Int64N(int64(max))))
@@ -262,5 +281,5 @@ func (k *client) pause(max time.Duration) bool {
 const callTimeout = 700 * time.Millisecond
 
 func call(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(withIdentity(ctx), callTimeout)
+	return context.WithTimeout(transport.WithIdentity(ctx, clusterName, shardName), callTimeout)
 }

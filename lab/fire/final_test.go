@@ -1,38 +1,28 @@
 package fire
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"maps"
 	"strings"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/countinghouse/countinghouse/lab/oracle"
-	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-func refusalOf(err error) *rpcerr.Error {
-	if err == nil {
-		return nil
-	}
-	return rpcerr.FromError(err)
+// state is what all members must agree on for an instrument.
+type state struct {
+	epoch, last, trimmed uint64
+	chain                uint32
 }
 
 // settleTimeout bounds how long the shard may take, without faults, to elect a leader and
 // bring all members to the same state.
 const settleTimeout = 30 * time.Second
 
-// settle starts all stopped members and waits until all members have the same state. It
-// returns the state of each instrument.
-func (c *cluster) settle() (map[string]state, error) {
+// settle starts all stopped members and waits until all members have the same state.
+func (c *cluster) settle() error {
 	rng := c.random()
 	k := c.client("settle")
 	defer k.close()
@@ -42,38 +32,26 @@ func (c *cluster) settle() (map[string]state, error) {
 			c.restart(m, rng) // a crash may still be ending a life
 		}
 		if err := c.found(); err != nil {
-			return nil, err
+			return err
 		}
-		var states map[string]state
-		if states, why = k.agreed(); why == "" {
-			return states, nil
+		if why = k.disagreement(); why == "" {
+			return nil
 		}
 	}
-	return nil, fmt.Errorf("without any fault the members do not agree within %s: %s%s", settleTimeout, why, k.statuses())
+	return fmt.Errorf("without any fault the members do not agree within %s: %s%s", settleTimeout, why, k.statuses())
 }
 
-// finalStreams settles the shard and returns each instrument's records. A request whose client has given up may still
-// take effect after the members have agreed, and a connection may still break. Only then does it read again.
-func (c *cluster) finalStreams() (map[string][]byte, error) {
-	const tries = 3
-	var before map[string]state
-	var failed error
-	for range tries {
-		states, err := c.settle()
-		if err != nil {
-			return nil, errors.Join(failed, err)
-		}
-		if failed != nil && maps.Equal(states, before) && status.Code(failed) != codes.Unavailable {
-			break
-		}
-		finals, err := c.streams(states)
-		if err == nil {
-			return finals, nil
-		}
-		c.note(fmt.Sprintf("read in vain (%v)", err))
-		before, failed = states, err
+// readBack settles the shard and compares every member's records with the ledgers.
+func (c *cluster) readBack() error {
+	if err := c.settle(); err != nil {
+		return err
 	}
-	return nil, failed
+	for _, m := range c.shardMap().Shards[0].Members {
+		if _, err := c.work.ReadBack(context.Background(), shardName, m); err != nil {
+			return err
+		}
+	}
+	return c.found()
 }
 
 // retire stops members that are not in the leader's membership. One kind are new members
@@ -102,9 +80,8 @@ func (k *client) retire(leader *member) error {
 	return nil
 }
 
-// agreed returns the leader's state of each instrument, or the reason why the members do
-// not agree yet.
-func (k *client) agreed() (map[string]state, string) {
+// disagreement says why the members do not agree yet, or returns "".
+func (k *client) disagreement() string {
 	var leader map[string]state
 	for _, m := range k.c.present() {
 		if states, err := k.states(m, false); err == nil && k.retire(m) == nil {
@@ -113,21 +90,21 @@ func (k *client) agreed() (map[string]state, string) {
 		}
 	}
 	if len(leader) != len(instruments) {
-		return nil, "no leader answers"
+		return "no leader answers"
 	}
 	for _, m := range k.c.present() {
 		states, err := k.states(m, true)
 		if err != nil {
 			k.drop(m)
-			return nil, fmt.Sprintf("%s: %v", m.id, err)
+			return fmt.Sprintf("%s: %v", m.id, err)
 		}
 		for name, want := range leader {
 			if got, held := states[name]; !held || got != want {
-				return nil, fmt.Sprintf("%s holds %+v of %s (%t), the leader %+v", m.id, got, name, held, want)
+				return fmt.Sprintf("%s holds %+v of %s (%t), the leader %+v", m.id, got, name, held, want)
 			}
 		}
 	}
-	return leader, ""
+	return ""
 }
 
 func (k *client) states(m *member, stale bool) (map[string]state, error) {
@@ -139,9 +116,6 @@ func (k *client) states(m *member, stale bool) (map[string]state, error) {
 	}
 	out := map[string]state{}
 	for _, st := range answer.Instruments {
-		if err := oracle.CheckCounts(st); err != nil {
-			k.c.find(fmt.Errorf("%s: %w", m.id, err))
-		}
 		out[st.Instrument] = state{epoch: st.Epoch, last: st.LastSeq, chain: st.Chain, trimmed: st.TrimmedSeq}
 	}
 	return out, nil
@@ -156,70 +130,6 @@ func (k *client) statuses() string {
 		fmt.Fprintf(&b, "\n\t%s: %v %v", m.id, st, err)
 	}
 	return b.String()
-}
-
-// streams reads each instrument's records from every member, compares them, and returns
-// them.
-func (c *cluster) streams(states map[string]state) (map[string][]byte, error) {
-	k := c.client("streams")
-	defer k.close()
-	out := map[string][]byte{}
-	for _, name := range instruments {
-		for _, m := range c.present() {
-			content, err := k.scan(m, &storagepb.ScanRequest{Instrument: name, Stale: true})
-			if err != nil {
-				return nil, fmt.Errorf("scan of %s at %s: %w", name, m.id, err)
-			}
-			if err := states[name].describes(m.id, content); err != nil {
-				return nil, fmt.Errorf("%s: %w", name, err)
-			}
-			if first, ok := out[name]; ok && !bytes.Equal(first, content) {
-				return nil, fmt.Errorf("%s at %s: other records than at the members before", name, m.id)
-			}
-			out[name] = content
-		}
-	}
-	return out, nil
-}
-
-// describes checks that content, read from a member, is a complete stream with the state s. It returns the first
-// violation.
-func (s state) describes(member string, content []byte) error {
-	rs, err := record.View(content)
-	check := oracle.Stream{Replica: member, End: s.last, Report: func(_ oracle.Kind, _ uint64, format string, args ...any) {
-		if err == nil {
-			err = fmt.Errorf(format, args...)
-		}
-	}}
-	check.Take(rs)
-	check.Finish(s.chain)
-	return err
-}
-
-// checkStale checks that everything that replicas returned during the run is in the final
-// streams.
-func checkStale(reads []*stale, finals map[string][]byte) error {
-	for _, s := range reads {
-		final := finals[s.instrument]
-		end := s.last * record.Size
-		switch {
-		case end > uint64(len(final)):
-			return fmt.Errorf("%w: %s, the stream ends at %d", errDirty, s, len(final)/record.Size)
-		case s.first == 0 && s.chain != crc32.Checksum(final[:end], record.Castagnoli):
-			return fmt.Errorf("%w: %s: another chain", errDirty, s)
-		case s.first != 0 && !bytes.Equal(s.content, final[:end]):
-			return fmt.Errorf("%w: %s: other records", errDirty, s)
-		}
-	}
-	return nil
-}
-
-// check checks that the records of a tail are the beginning of the final stream.
-func (f *follower) check(finals map[string][]byte) error {
-	if !bytes.HasPrefix(finals[f.instrument], f.content) {
-		return fmt.Errorf("%w: tail of %s, %d records", errDirty, f.instrument, len(f.content)/record.Size)
-	}
-	return nil
 }
 
 // powerOff cuts the power of all members at once. All unsynced data is lost.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -54,7 +55,7 @@ func (k *client) until(do func(context.Context, *member) error) bool {
 		if errors.Is(err, errGone) {
 			return true
 		}
-		k.follow(m, refusalOf(err))
+		k.follow(m, err)
 	}
 	return false
 }
@@ -79,7 +80,7 @@ func (k *client) removeOne(joined *member) bool {
 			return err
 		}
 		_, err := k.admin(m).Remove(ctx, &storagepb.RemoveRequest{Id: victim.id})
-		if r := refusalOf(err); r != nil && r.Code == storagepb.Code_CODE_NOT_FOUND {
+		if r := rpcerr.FromError(err); r != nil && r.Code == storagepb.Code_CODE_NOT_FOUND {
 			err = nil // an earlier attempt succeeded, but its answer was lost
 		}
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
 
 // messageFault is a fault of one message between members. A single connection keeps the
@@ -213,7 +214,7 @@ func (l *letter) byCourier(rng *rand.Rand) {
 		if !l.p.c.sleep(wait) {
 			return
 		}
-		ctx, cancel := context.WithTimeout(withIdentity(context.Background()), courierWait)
+		ctx, cancel := context.WithTimeout(transport.WithIdentity(context.Background(), clusterName, shardName), courierWait)
 		defer cancel()
 		if l.deliver(ctx) == nil {
 			l.p.c.count("requests answered late")

@@ -1,7 +1,6 @@
 package fire
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"strings"
 	"time"
@@ -251,9 +250,9 @@ func (n *nemesis) cutSome() func() {
 }
 
 func (n *nemesis) transfer() func() {
-	m, serial := n.leader(), n.c.nonce()
+	m := n.leader()
 	n.c.clients.Go(func() {
-		k := n.c.client(fmt.Sprintf("admin-%d", serial))
+		k := n.c.client("admin")
 		defer k.close()
 		k.transfer(m)
 	})

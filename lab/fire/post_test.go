@@ -21,7 +21,7 @@ type wire struct {
 
 func newWire(t *testing.T, rates messageRates) *wire {
 	t.Helper()
-	c := &cluster{seed: 1, net: newNetwork(1), history: newHistory(), counts: map[string]int{}}
+	c := &cluster{seed: 1, net: newNetwork(1), counts: map[string]int{}}
 	c.ctx, c.stop = context.WithCancel(t.Context())
 	c.post = newPost(c)
 	c.net.inject(&fault{matches: func(from, to string) bool { return true }, effect: effect{messages: rates}})

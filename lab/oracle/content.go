@@ -1,5 +1,5 @@
-// Package oracle knows what a shard must hold after a test under faults. It generates records that identify their own
-// origin, and checks streams, counts and data directories. lab/torture and lab/fire share it.
+// Package oracle knows what a shard must hold during and after a test under faults. It generates records that identify
+// their own origin, checks every answer against a Ledger, and verifies data directories.
 package oracle
 
 import (
@@ -13,9 +13,8 @@ import (
 // Origin identifies one attempt to write a record. Together with the instrument it determines every byte of the
 // record, so a check can recognise a wrong record and say where it belongs.
 type Origin struct {
-	Writer uint64 // any number by which the test tells its writers or batches apart
-	Epoch  uint64
-	Seq    uint64
+	Epoch uint64
+	Seq   uint64
 }
 
 // The words of a record's body, 8 bytes each: first the origin, then filler.
@@ -23,13 +22,11 @@ type Origin struct {
 //	word  order           trade
 //	   0  OrderID         TradeID        seq
 //	   1  ClientOrderID   MakerOrderID   epoch
-//	   2  Account         TakerOrderID   writer
-//	3…9                                  hash of instrument, origin and word
+//	2…9                                  hash of instrument, origin and word
 const (
 	seqWord     = 0
 	epochWord   = 1
-	writerWord  = 2
-	firstFiller = 3
+	firstFiller = 2
 	bodyWords   = record.BodySize / 8
 )
 
@@ -48,8 +45,7 @@ func (o Origin) Record(sym record.Symbol) record.Record {
 	}
 	setWord(&r, seqWord, o.Seq)
 	setWord(&r, epochWord, o.Epoch)
-	setWord(&r, writerWord, o.Writer)
-	state := mix(o.Writer ^ mix(o.Epoch^mix(o.Seq)))
+	state := mix(o.Epoch ^ mix(o.Seq))
 	state = mix(binary.LittleEndian.Uint64(sym[:8]) ^ mix(binary.LittleEndian.Uint64(sym[8:])^state))
 	for i := firstFiller; i < bodyWords; i++ {
 		state += 0x9e3779b97f4a7c15
@@ -58,30 +54,30 @@ func (o Origin) Record(sym record.Symbol) record.Record {
 	return r
 }
 
-// Batch encodes a batch of n records under o.Epoch, starting at o.Seq. It fails like record.AppendBatch.
-func (o Origin) Batch(sym record.Symbol, n int) ([]byte, error) {
+// Batch encodes a batch of n records, starting with that of o, to be sent under epoch. It fails like record.AppendBatch.
+func (o Origin) Batch(sym record.Symbol, epoch uint64, n int) ([]byte, error) {
 	rs := make([]record.Record, n)
 	for i := range rs {
 		at := o
 		at.Seq += uint64(i)
 		rs[i] = at.Record(sym)
 	}
-	return record.AppendBatch(make([]byte, 0, record.BatchHeaderSize+n*record.Size), o.Epoch, rs)
+	return record.AppendBatch(make([]byte, 0, record.BatchHeaderSize+n*record.Size), epoch, rs)
 }
 
-// Wrote reports whether r is the record of this origin, byte for byte.
-func (o Origin) Wrote(r *record.Record, sym record.Symbol) bool {
+// wrote reports whether r is the record of this origin, byte for byte.
+func (o Origin) wrote(r *record.Record, sym record.Symbol) bool {
 	want := o.Record(sym)
 	return bytes.Equal(want.Bytes(), r.Bytes()) // == would ignore blank fields
 }
 
-// OriginOf returns the origin in a record's body, and whether the rest of the record matches it. It ignores the
+// originOf returns the origin in a record's body, and whether the rest of the record matches it. It ignores the
 // header's seq, so that it recognises an intact record in the wrong place.
-func OriginOf(r *record.Record, sym record.Symbol) (o Origin, intact bool) {
-	o = Origin{Writer: word(r, writerWord), Epoch: word(r, epochWord), Seq: word(r, seqWord)}
+func originOf(r *record.Record, sym record.Symbol) (o Origin, intact bool) {
+	o = Origin{Epoch: word(r, epochWord), Seq: word(r, seqWord)}
 	moved := *r
 	moved.Seq = o.Seq
-	return o, o.Wrote(&moved, sym)
+	return o, o.wrote(&moved, sym)
 }
 
 func word(r *record.Record, i int) uint64 { return binary.LittleEndian.Uint64(r.Body[8*i:]) }

@@ -2,14 +2,8 @@
 // client can observe. Writers append, readers read and members are replaced, while
 // processes are killed or paused and the network misbehaves.
 //
-// The checks rest on three things:
-//
-//   - All bytes of a record follow from its instrument, writer, epoch and sequence number;
-//     see lab/oracle. So the check recognises a wrong record, and where it belongs.
-//   - A ledger for each instrument records what was opened, sent, acknowledged and read.
-//     This determines the record at every sequence number; see ledger.
-//   - At the end all faults are healed, all nodes are killed and restarted, and every
-//     record is read from every replica.
+// The clients and their checks are in lab/workload. At the end all faults are healed, all
+// nodes are killed and restarted, and every record is read from every replica.
 //
 // The seed determines the plan of faults, the sizes of batches and the choices of the
 // readers. It does not determine the timing of processes and disks. So the same seed

@@ -2,14 +2,13 @@ package torture
 
 import (
 	"context"
-	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
-	"github.com/countinghouse/countinghouse/lab/outage"
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/lab/takeover"
 )
 
@@ -24,7 +23,7 @@ func (t *torture) addExchanges(layout []localcluster.Shard) ([]localcluster.Shar
 		return layout, nil
 	}
 	names, err := takeover.Instruments()
-	s := &shard{name: exchangeShard, outages: outage.New(time.Now)}
+	s := &shard{name: exchangeShard}
 	s.ids.Store(uint64(t.Replicas))
 	t.shards = append(t.shards, s)
 	t.hosts = append(t.hosts, localcluster.ExchangeID(0), localcluster.ExchangeID(1))
@@ -68,10 +67,10 @@ func (t *torture) endExchanges(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	t.found.add(lost, r.DurableLost, "%d durable orders are lost", r.DurableLost)
-	t.found.add(broken, r.Changed, "%d repeated orders were answered differently", r.Changed)
+	t.found.Add(oracle.Lost, r.DurableLost, "%d durable orders are lost", r.DurableLost)
+	t.found.Add(oracle.Broken, r.Changed, "%d repeated orders were answered differently", r.Changed)
 	if err != nil {
-		t.found.add(broken, 1, "exchanges: %v", err)
+		t.found.Add(oracle.Broken, 1, "exchanges: %v", err)
 	}
 }
 
@@ -94,7 +93,7 @@ func (in *incident) killExchange(ctx context.Context) bool {
 	in.t.exchanges.Kill(i)
 	sleep.For(ctx, in.between(0, downMax))
 	if err := in.t.exchanges.Start(i); err != nil {
-		in.t.found.add(broken, 1, "%v", err)
+		in.t.found.Add(oracle.Broken, 1, "%v", err)
 	}
 	return true
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/oracle"
 )
 
 const (
@@ -134,7 +135,7 @@ func (t *torture) watchNodes(ctx context.Context) {
 				continue
 			}
 			if !t.cluster.Running(m.ID) && t.isMember(m.ID) {
-				t.found.add(broken, 1, "%s has ended by itself: %s", m.ID, t.cluster.LogTail(m.ID))
+				t.found.Add(oracle.Broken, 1, "%s has ended by itself: %s", m.ID, t.cluster.LogTail(m.ID))
 				t.startNode(ctx, m.ID)
 			}
 			release()
@@ -150,7 +151,7 @@ func (t *torture) isMember(id string) bool {
 // every stopped node must run again.
 func (t *torture) startNode(ctx context.Context, id string) {
 	if err := t.cluster.StartNode(context.WithoutCancel(ctx), id); err != nil {
-		t.found.add(broken, 1, "%s does not start again: %v", id, err)
+		t.found.Add(oracle.Broken, 1, "%s does not start again: %v", id, err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
@@ -50,7 +51,7 @@ func (in *incident) snapshot(ctx context.Context) bool {
 func (in *incident) once(ctx context.Context, timeout time.Duration, call func(context.Context, *client.Client) error) bool {
 	c, err := client.New(in.t.cluster.Map(), client.Options{AttemptTimeout: attemptTimeout})
 	if err != nil {
-		in.t.found.add(broken, 1, "%s: %v", in.kind, err)
+		in.t.found.Add(oracle.Broken, 1, "%s: %v", in.kind, err)
 		return false
 	}
 	defer c.Close()
@@ -77,7 +78,7 @@ func (in *incident) retry(ctx context.Context, what string, call func(context.Co
 		}
 		select {
 		case <-calm:
-			in.t.found.add(broken, 1, "%s of shard %s: %s is not done %s after all faults were healed: %v", in.kind, in.s.name, what, changeWait, last)
+			in.t.found.Add(oracle.Broken, 1, "%s of shard %s: %s is not done %s after all faults were healed: %v", in.kind, in.s.name, what, changeWait, last)
 			return false
 		case <-in.t.aborted:
 			return false
@@ -96,7 +97,7 @@ func (in *incident) join(ctx context.Context) (localcluster.Member, bool) {
 	m, err := in.t.cluster.JoinNode(context.WithoutCancel(ctx), in.s.name, id)
 	release()
 	if err != nil {
-		in.t.found.add(broken, 1, "%s does not start: %v", id, err)
+		in.t.found.Add(oracle.Broken, 1, "%s does not start: %v", id, err)
 		return m, false
 	}
 	in.t.members.Add(1)
@@ -135,7 +136,7 @@ func (in *incident) forget(ctx context.Context, m localcluster.Member) {
 // dispose stops a claimed node at once and deletes its data.
 func (in *incident) dispose(m localcluster.Member) {
 	if err := in.t.cluster.ForgetNode(m.ID); err != nil {
-		in.t.found.add(broken, 1, "%v", err)
+		in.t.found.Add(oracle.Broken, 1, "%v", err)
 		return
 	}
 	in.t.net.Leave(m.ID)

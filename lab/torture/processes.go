@@ -7,6 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -158,7 +159,7 @@ func (in *incident) restart(ctx context.Context) bool {
 	defer release()
 	in.event("SIGTERM %s", m.ID)
 	if err := in.t.cluster.StopNode(m.ID); err != nil {
-		in.t.found.add(broken, 1, "%v", err)
+		in.t.found.Add(oracle.Broken, 1, "%v", err)
 	}
 	sleep.For(ctx, in.between(0, downMax/2))
 	in.t.startNode(ctx, m.ID)

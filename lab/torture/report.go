@@ -5,8 +5,10 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/lab/outage"
 	"github.com/countinghouse/countinghouse/lab/takeover"
+	"github.com/countinghouse/countinghouse/lab/workload"
 )
 
 // Report is the result of a run. Its JSON form is for machines.
@@ -20,19 +22,13 @@ type Report struct {
 
 	Faults      map[string]uint64 `json:"faults"`
 	FaultsTotal uint64            `json:"faults_total"`
-	Acked       uint64            `json:"acked"`  // acknowledged records
 	Stored      uint64            `json:"stored"` // records in the streams at the end
 	Lost        uint64            `json:"lost"`
 	Duplicated  uint64            `json:"duplicated"`
 	Reordered   uint64            `json:"reordered"`
 	Unavailable Unavailable       `json:"unavailable_ms"`
 
-	Batches   uint64 `json:"batches"`
-	Sessions  uint64 `json:"sessions"`  // opened append streams
-	Takeovers uint64 `json:"takeovers"` // writers that were replaced by another
-	Fenced    uint64 `json:"fenced"`    // replaced writers that were fenced
-	Provoked  uint64 `json:"provoked"`  // deliberately wrong batches that were rejected correctly
-	Reads     Reads  `json:"reads"`
+	workload.Counts
 
 	ReplicasChecked   int    `json:"replicas_checked"`
 	RecordsCompared   uint64 `json:"records_compared"`
@@ -53,46 +49,23 @@ type Unavailable struct {
 	Total int64 `json:"total"` // sum over all shards
 }
 
-// Reads counts the checked reads.
-type Reads struct {
-	Scans   uint64 `json:"scans"`   // from the leader
-	Gets    uint64 `json:"gets"`    // from the leader
-	Stale   uint64 `json:"stale"`   // scans of any replica
-	Tailed  uint64 `json:"tailed"`  // records received by tailing readers
-	Records uint64 `json:"records"` // records returned by scans and gets
-	Failed  uint64 `json:"failed"`  // because of a fault
-}
-
 func (t *torture) report() Report {
 	r := t.result
 	r.Seed, r.Shards, r.Replicas = t.Seed, t.Shards, t.Replicas
 	r.Seconds = time.Since(t.began).Seconds()
 	r.Faults, r.FaultsTotal = t.faults.all(), t.faults.total()
-	for _, s := range t.shards {
-		for _, l := range s.ledgers {
-			r.Acked += l.acknowledgedRecords()
-		}
+	r.Lost, r.Duplicated, r.Reordered = t.found.Count(oracle.Lost), t.found.Count(oracle.Duplicated), t.found.Count(oracle.Reordered)
+	if t.work != nil {
+		r.Counts, r.Unavailable = t.work.Counts(), t.unavailable()
 	}
-	r.Lost, r.Duplicated, r.Reordered = t.found.count(lost), t.found.count(duplicated), t.found.count(reordered)
-	r.Unavailable = t.unavailable()
-	c := &t.counts
-	r.Batches, r.Sessions, r.Takeovers = c.batches.Load(), c.sessions.Load(), c.takeovers.Load()
-	r.Fenced, r.Provoked = c.fenced.Load(), c.provoked.Load()
-	r.Reads = Reads{
-		Scans: c.scans.Load(), Gets: c.gets.Load(), Stale: c.stale.Load(),
-		Tailed: c.tails.Load(), Records: c.readRecords.Load(), Failed: c.readsFailed.Load(),
-	}
-	r.Findings = t.found.list()
-	r.OK = r.Complete && !t.found.any()
+	r.Findings = t.found.List()
+	r.OK = r.Complete && len(r.Findings) == 0
 	return r
 }
 
 func (t *torture) unavailable() Unavailable {
 	h := hdrhistogram.New(1, outage.MaxMillis, outage.Digits)
-	var total time.Duration
-	for _, s := range t.shards {
-		total += s.outages.Into(h)
-	}
+	total := t.work.Outages(h)
 	out := Unavailable{Count: h.TotalCount(), Total: total.Milliseconds()}
 	if out.Count > 0 {
 		out.P50, out.P99, out.Max = h.ValueAtQuantile(50), h.ValueAtQuantile(99), h.Max()

@@ -13,9 +13,9 @@ import (
 
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
-	"github.com/countinghouse/countinghouse/lab/outage"
+	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/lab/takeover"
-	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/lab/workload"
 )
 
 // Config describes a run.
@@ -43,6 +43,7 @@ const (
 	eventFile            = "events.log"
 	writersPerShard      = 2
 	instrumentsPerWriter = 2
+	attemptTimeout       = time.Second
 	progressEvery        = 500 * time.Millisecond
 )
 
@@ -55,13 +56,8 @@ var nodeArgs = []string{
 	"--in-flight-bytes", "8388608", "--ballast-bytes", "1048576",
 }
 
-// The random streams that derive from the seed.
-const (
-	streamWriter = 1 << 32
-	streamReader = 2 << 32
-	streamFault  = 3 << 32
-	streamSlot   = 4 << 32
-)
+// streamFault is the first random stream of the faults. The workload uses others.
+const streamFault = 3 << 32
 
 func (c *Config) random(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(c.Seed, stream)) }
 
@@ -71,15 +67,14 @@ type torture struct {
 	net     *netfault.Network
 	cluster *localcluster.Cluster
 	shards  []*shard
-	found   *findings
+	work    *workload.Workload
+	found   *oracle.Findings
 	nodes   nodeClaims
 	events  *log.Logger
 
-	writers atomic.Uint64 // number of writers so far
-	members atomic.Uint64 // counts membership changes, so that clients notice them
-	counts  counters
+	members atomic.Uint64 // counts membership changes, so that the exchanges notice them
 	faults  faultCounts
-	hosts   []string // hosts of the writers and readers
+	hosts   []string // hosts of the clients
 	aborted <-chan struct{}
 	result  Report
 
@@ -89,23 +84,15 @@ type torture struct {
 // shard is one Raft group in the run.
 type shard struct {
 	name      string
-	ledgers   []*ledger
-	outages   *outage.Log
 	replacing sync.Mutex    // held while the membership changes
 	ids       atomic.Uint64 // number of members so far, including former ones
-}
-
-type counters struct {
-	sessions, takeovers, fenced, provoked  atomic.Uint64
-	scans, gets, tails, stale, readRecords atomic.Uint64
-	readsFailed, batches                   atomic.Uint64
 }
 
 // Run runs a torture test. An error means that the run could not be completed; violated guarantees are in the report.
 // The report is valid even with an error. If ctx ends, the run ends without further checks.
 func Run(ctx context.Context, c Config) (Report, error) {
 	t := &torture{Config: c, began: time.Now(), net: netfault.New(c.Seed), aborted: ctx.Done()}
-	t.found = newFindings(func(text string) {
+	t.found = oracle.NewFindings(func(text string) {
 		t.event("FINDING %s", text)
 		t.Note("FINDING (seed %d): %s", t.Seed, text)
 	})
@@ -138,20 +125,15 @@ func (t *torture) event(format string, args ...any) {
 func (t *torture) start(ctx context.Context) error {
 	t.Progress("starting %d shards of %d storage nodes", t.Shards, t.Replicas)
 	var layout []localcluster.Shard
+	var names []string
 	for i := range t.Shards {
-		s := &shard{name: fmt.Sprintf("s%d", i+1), outages: outage.New(time.Now)}
+		s := &shard{name: fmt.Sprintf("s%d", i+1)}
 		s.ids.Store(uint64(t.Replicas))
 		l := localcluster.Shard{Name: s.name, Replicas: t.Replicas}
 		for j := range writersPerShard * instrumentsPerWriter {
-			name := fmt.Sprintf("%s-%c", s.name, 'A'+j)
-			l.Instruments = append(l.Instruments, name)
-			sym, err := record.MakeSymbol(name)
-			if err != nil {
-				return err
-			}
-			s.ledgers = append(s.ledgers, newLedger(sym, t.found))
+			l.Instruments = append(l.Instruments, fmt.Sprintf("%s-%c", s.name, 'A'+j))
 		}
-		t.shards, layout = append(t.shards, s), append(layout, l)
+		t.shards, layout, names = append(t.shards, s), append(layout, l), append(names, s.name)
 	}
 	layout, err := t.addExchanges(layout)
 	if err != nil {
@@ -163,19 +145,31 @@ func (t *torture) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := t.cluster.AwaitLeaders(ctx); err != nil {
-		t.cluster.Close()
-		return err
-	}
-	if _, err := t.cluster.WriteMap(); err != nil {
-		t.cluster.Close()
-		return err
-	}
-	if err := t.startExchanges(ctx); err != nil {
+	if err := t.connect(ctx, names); err != nil {
 		t.cluster.Close()
 		return err
 	}
 	return nil
+}
+
+// connect prepares the workload for the named shards, and starts the exchanges.
+func (t *torture) connect(ctx context.Context, shards []string) (err error) {
+	if err := t.cluster.AwaitLeaders(ctx); err != nil {
+		return err
+	}
+	if _, err := t.cluster.WriteMap(); err != nil {
+		return err
+	}
+	t.work, err = workload.New(workload.Config{
+		Seed: t.Seed, Map: t.cluster.Map, Shards: shards, Dialer: t.net.Dialer, Findings: t.found, Event: t.event,
+		InstrumentsPerWriter: instrumentsPerWriter, Readers: 1, Rate: t.Rate, SmallBatch: 20,
+		Timeout: attemptTimeout, Takeover: 3 * time.Second, ReadPause: 40 * time.Millisecond,
+	})
+	if err != nil {
+		return err
+	}
+	t.hosts = append(t.hosts, t.work.Hosts()...)
+	return t.startExchanges(ctx)
 }
 
 // front starts a proxy in front of a node and assigns the address from which the node
@@ -194,20 +188,10 @@ func (t *torture) front(id, listen string) (string, []string, error) {
 func (t *torture) runWorkload(ctx context.Context) {
 	working, finish := context.WithCancel(ctx)
 	var workers sync.WaitGroup
-	var slots []*slot
-	for i, s := range t.shards {
-		if len(s.ledgers) == 0 { // the exchanges' shard
-			workers.Go(func() { t.writeMaps(working) })
-			continue
-		}
-		for j := range writersPerShard {
-			slots = append(slots, t.newSlot(s, i*writersPerShard+j, s.ledgers[j*instrumentsPerWriter:(j+1)*instrumentsPerWriter]))
-		}
-		t.startReaders(working, &workers, s, i)
-	}
 	faulty, heal := context.WithTimeout(ctx, t.Duration)
-	for _, s := range slots {
-		workers.Go(func() { s.run(working, faulty.Done()) })
+	workers.Go(func() { t.work.Run(working, faulty.Done()) })
+	if t.exchanges != nil {
+		workers.Go(func() { t.writeMaps(working) })
 	}
 	workers.Go(func() { t.showProgress(working) })
 	go func() {
@@ -221,7 +205,7 @@ func (t *torture) runWorkload(ctx context.Context) {
 	heal()
 	t.event("all faults are healed")
 	t.endExchanges(ctx)
-	t.awaitResumption(ctx, slots)
+	t.work.AwaitResumption(ctx)
 	finish()
 	workers.Wait()
 }
@@ -235,13 +219,8 @@ func (t *torture) showProgress(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		acked := uint64(0)
-		for _, s := range t.shards {
-			for _, l := range s.ledgers {
-				acked += l.acknowledgedRecords()
-			}
-		}
+		c := t.work.Counts()
 		t.Progress("%5.1f s  %d records acknowledged  %d sessions  %d read  %d faults  now: %s",
-			time.Since(t.began).Seconds(), acked, t.counts.sessions.Load(), t.counts.readRecords.Load(), t.faults.total(), t.faults.now())
+			time.Since(t.began).Seconds(), c.Acked, c.Sessions, c.Reads.Records, t.faults.total(), t.faults.now())
 	}
 }

@@ -1,4 +1,4 @@
-package torture
+package workload
 
 import (
 	"context"
@@ -7,11 +7,10 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/lab/oracle"
 )
 
 const (
-	takeoverMin = 3 * time.Second // minimum time until the next writer takes over
-	takeoverMax = 12 * time.Second
 	// fenceWait bounds how long former writers may take to notice that they are fenced,
 	// once all faults are healed.
 	fenceWait = 30 * time.Second
@@ -20,16 +19,13 @@ const (
 	resumeWait = 30 * time.Second
 )
 
-// writerBase keeps writer numbers apart from sequence numbers. Both are stored as order ids, which readers look up.
-const writerBase = 1 << 48
-
 // slot is a sequence of writers for the same instruments. Each has a higher incarnation
 // than the one before. Half of the writers are stopped when the next one takes over. The
 // others continue until they are fenced.
 type slot struct {
-	t       *torture
+	work    *Workload
 	shard   *shard
-	ledgers []*ledger
+	ledgers []*oracle.Ledger
 	number  int
 	random  *rand.Rand
 	hosts   [2]string // used in turn by consecutive writers
@@ -45,11 +41,11 @@ type runningWriter struct {
 	done chan struct{}
 }
 
-func (t *torture) newSlot(s *shard, number int, ledgers []*ledger) *slot {
-	out := &slot{t: t, shard: s, ledgers: ledgers, number: number, random: t.random(streamSlot + uint64(number)), settled: make(chan struct{})}
+func (w *Workload) newSlot(s *shard, number int, ledgers []*oracle.Ledger) *slot {
+	out := &slot{work: w, shard: s, ledgers: ledgers, number: number, random: w.random(streamSlot + uint64(number)), settled: make(chan struct{})}
 	for i := range out.hosts {
 		out.hosts[i] = fmt.Sprintf("writer-%d%c", number, 'a'+i)
-		t.hosts = append(t.hosts, out.hosts[i])
+		w.hosts = append(w.hosts, out.hosts[i])
 	}
 	return out
 }
@@ -62,7 +58,7 @@ func (s *slot) run(ctx context.Context, calm <-chan struct{}) {
 			s.running[len(s.running)-1].end()
 		}
 		s.startWriter(ctx)
-		s.t.counts.takeovers.Add(1)
+		s.work.counts.takeovers.Add(1)
 		s.dropEnded()
 	}
 	close(s.settled)
@@ -72,7 +68,7 @@ func (s *slot) run(ctx context.Context, calm <-chan struct{}) {
 }
 
 func (s *slot) wait(ctx context.Context, calm <-chan struct{}) bool {
-	timer := time.NewTimer(takeoverMin + time.Duration(s.random.Int64N(int64(takeoverMax-takeoverMin))))
+	timer := time.NewTimer(between(s.random, s.work.Takeover, 4*s.work.Takeover))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -85,14 +81,13 @@ func (s *slot) wait(ctx context.Context, calm <-chan struct{}) bool {
 
 func (s *slot) startWriter(ctx context.Context) {
 	s.incarnation++
-	number := s.t.writers.Add(1)
 	w := &writer{
-		t: s.t, shard: s.shard, ledgers: s.ledgers, number: writerBase + number, incarnation: s.incarnation,
-		conn:    connection{t: s.t, host: s.hosts[s.incarnation%2]},
-		random:  s.t.random(streamWriter + uint64(s.number)<<16 + s.incarnation),
+		work: s.work, shard: s.shard, ledgers: s.ledgers, incarnation: s.incarnation,
+		conn:    connection{work: s.work, host: s.hosts[s.incarnation%2]},
+		random:  s.work.random(streamWriter + uint64(s.number)<<16 + s.incarnation),
 		waiting: waiting{outages: s.shard.outages},
 	}
-	s.t.event("%s begins with %s", w.name(), s.ledgers[0].sym)
+	s.work.Event("%s begins with %s", w.name(), s.ledgers[0].Symbol())
 	ctx, end := context.WithCancel(ctx)
 	r := &runningWriter{w: w, end: end, done: make(chan struct{})}
 	s.running = append(s.running, r)
@@ -115,16 +110,16 @@ func (s *slot) dropEnded() {
 	s.running = kept
 }
 
-// awaitResumption checks that every writer makes progress after all faults are healed,
-// and that former writers notice that they are fenced.
-func (t *torture) awaitResumption(ctx context.Context, slots []*slot) {
+// AwaitResumption checks that every writer makes progress, and that former writers notice that they are fenced. Call it
+// while Run runs, after calm is closed and all faults are healed.
+func (w *Workload) AwaitResumption(ctx context.Context) {
 	began := time.Now()
-	for _, s := range t.shards {
+	for _, s := range w.shards {
 		for _, l := range s.ledgers {
-			before := l.acknowledgedRecords()
-			for l.acknowledgedRecords() == before {
+			before := l.Acked()
+			for l.Acked() == before {
 				if time.Since(began) > resumeWait {
-					t.found.add(broken, 1, "%s: nothing was acknowledged within %s after all faults were healed", l.sym, resumeWait)
+					w.Findings.Add(oracle.Broken, 1, "%s: nothing was acknowledged within %s after all faults were healed", l.Symbol(), resumeWait)
 					break
 				}
 				if !sleep.For(ctx, 10*time.Millisecond) {
@@ -133,10 +128,10 @@ func (t *torture) awaitResumption(ctx context.Context, slots []*slot) {
 			}
 		}
 	}
-	for _, s := range slots {
+	for _, s := range w.slots {
 		s.awaitFenced(ctx, began.Add(resumeWait+fenceWait))
 	}
-	t.event("all writers go on %s after the last fault", time.Since(began).Round(time.Millisecond))
+	w.Event("all writers go on %s after the last fault", time.Since(began).Round(time.Millisecond))
 }
 
 // awaitFenced waits until all writers of the slot except the last have ended.
@@ -147,7 +142,7 @@ func (s *slot) awaitFenced(ctx context.Context, deadline time.Time) {
 		select {
 		case <-r.done:
 		case <-timer.C:
-			s.t.found.add(broken, 1, "%s was not fenced within %s, although %s has taken over", r.w.name(), fenceWait, s.running[len(s.running)-1].w.name())
+			s.work.Findings.Add(oracle.Broken, 1, "%s was not fenced within %s, although %s has taken over", r.w.name(), fenceWait, s.running[len(s.running)-1].w.name())
 		case <-ctx.Done():
 		}
 		timer.Stop()

@@ -1,4 +1,4 @@
-package torture
+package workload
 
 import (
 	"context"
@@ -17,15 +17,9 @@ import (
 )
 
 const (
-	windowBatches  = 8
-	openTimeout    = 5 * time.Second
-	ackTimeoutMin  = time.Second
-	ackTimeoutMax  = 3 * time.Second
-	sessionPause   = 30 * time.Millisecond
-	burstMax       = 300 * time.Millisecond // maximum backlog that a writer makes up for
-	smallBatchMax  = 20
-	mediumBatchMax = 200
-	largeBatchMax  = 2000
+	windowBatches = 8
+	sessionPause  = 30 * time.Millisecond
+	burstMax      = 300 * time.Millisecond // maximum backlog that a writer makes up for
 )
 
 var (
@@ -40,10 +34,9 @@ var (
 // protocol. After any error it opens its streams with the next session and continues
 // after the last stored seq. When a higher incarnation has fenced it, it stops.
 type writer struct {
-	t           *torture
+	work        *Workload
 	shard       *shard
-	ledgers     []*ledger
-	number      uint64
+	ledgers     []*oracle.Ledger
 	incarnation uint64
 	session     uint64
 	conn        connection
@@ -66,16 +59,16 @@ func (w *writer) run(ctx context.Context) {
 		err := w.oneSession(ctx)
 		if errors.Is(err, errFenced) {
 			w.fenced = true
-			w.t.counts.fenced.Add(1)
-			w.t.event("%s is fenced", w.name())
+			w.work.counts.fenced.Add(1)
+			w.work.Event("%s is fenced", w.name())
 			w.waiting.none()
 			w.sendWhileFenced(ctx)
 			return
 		}
 		if ctx.Err() == nil && err != nil && !errors.Is(err, errOwnEpoch) && !explainedByFaults(err) {
-			w.t.found.add(broken, 1, "%s, epoch %s: %v", w.name(), oracle.EpochName(w.epoch()), err)
+			w.work.Findings.Add(oracle.Broken, 1, "%s, epoch %s: %v", w.name(), oracle.EpochName(w.epoch()), err)
 		}
-		sleep.For(ctx, sessionPause/2+time.Duration(w.random.Int64N(int64(sessionPause))))
+		sleep.For(ctx, between(w.random, sessionPause/2, sessionPause*3/2))
 	}
 }
 
@@ -93,36 +86,37 @@ func (w *writer) oneSession(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	given := time.AfterFunc(openTimeout, cancel)
+	given := time.AfterFunc(w.work.patience(), cancel)
 	a, err := c.Append(ctx, w.shard.name)
 	if !given.Stop() || err != nil {
 		return err
 	}
 	defer a.Close()
-	w.t.counts.sessions.Add(1)
+	w.work.counts.sessions.Add(1)
 	w.waiting.more(-1) // no batch is in flight yet
 	s := &appending{
 		w: w, a: a, epoch: w.epoch(), next: next, expected: make(chan expectation, windowBatches),
-		timeout: ackTimeoutMin + time.Duration(w.random.Int64N(int64(ackTimeoutMax-ackTimeoutMin))),
+		timeout: between(w.random, w.work.Timeout, 3*w.work.Timeout),
 	}
 	return s.run(ctx)
 }
 
 // open opens the streams of all instruments and returns the next seq of each.
 func (w *writer) open(ctx context.Context, c *client.Client) ([]uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	ctx, cancel := context.WithTimeout(ctx, w.work.patience())
 	defer cancel()
 	next := make([]uint64, len(w.ledgers))
 	for i, l := range w.ledgers {
-		l.attempt(w.epoch())
-		opened, err := c.OpenStream(ctx, l.sym, w.epoch())
+		known := l.Known()
+		l.Opening(w.epoch())
+		opened, err := c.OpenStream(ctx, l.Symbol(), w.epoch())
 		if err != nil {
-			return nil, w.openError(l, err)
+			return nil, w.openError(l, known, err)
 		}
 		if opened.Epoch != w.epoch() {
-			return nil, fmt.Errorf("OpenStream of %s answers for epoch %s", l.sym, oracle.EpochName(opened.Epoch))
+			return nil, fmt.Errorf("OpenStream of %s answers for epoch %s", l.Symbol(), oracle.EpochName(opened.Epoch))
 		}
-		l.opened(w.epoch(), w.number, opened.LastSeq, opened.LastRecord)
+		l.Opened(oracle.Position{Epoch: opened.Epoch, Seq: opened.LastSeq}, opened.LastRecord)
 		next[i] = opened.LastSeq + 1
 	}
 	return next, nil
@@ -130,26 +124,36 @@ func (w *writer) open(ctx context.Context, c *client.Client) ([]uint64, error) {
 
 // openError interprets an error of OpenStream. If an earlier attempt succeeded but its
 // answer was lost, the writer is fenced by its own epoch.
-func (w *writer) openError(l *ledger, err error) error {
+func (w *writer) openError(l *oracle.Ledger, known oracle.Position, err error) error {
 	r := rpcerr.FromError(err)
 	if r == nil || !errors.Is(r, rpcerr.ErrFenced) {
 		return err
 	}
-	l.fenced(w.epoch(), r.Epoch)
+	sawRefusal(l, known, r)
 	if r.Epoch>>32 > w.incarnation {
 		return errFenced
 	}
 	if r.Epoch != w.epoch() {
-		return fmt.Errorf("%s can not be opened: %w", l.sym, r)
+		return fmt.Errorf("%s can not be opened: %w", l.Symbol(), r)
 	}
 	return errOwnEpoch
 }
 
+// sawRefusal checks the state of the stream that a refusal shows, if any.
+func sawRefusal(l *oracle.Ledger, known oracle.Position, r *rpcerr.Error) {
+	if errors.Is(r, rpcerr.ErrFenced) || errors.Is(r, rpcerr.ErrDuplicate) || errors.Is(r, rpcerr.ErrGap) {
+		l.Saw(known, oracle.Position{Epoch: r.Epoch, Seq: r.LastSeq}, "a refusal with "+r.Code.String())
+	}
+}
+
 // expectation describes an outstanding answer.
 type expectation struct {
-	ledger      *ledger
+	ledger      *oracle.Ledger
+	epoch       uint64
 	first, last uint64
-	probe       probe // how the batch is deliberately wrong
+	known       oracle.Position // before the batch was sent
+	probe       probe           // how the batch is deliberately wrong
+	after       uint64          // for a probe: the last seq that was sent before it
 }
 
 // appending is the append stream of one session.
@@ -189,9 +193,10 @@ func (s *appending) send(ctx context.Context) {
 	for s.w.pace(ctx) {
 		batch, e, err := s.build()
 		if err != nil {
-			s.w.t.found.add(broken, 1, "%s: %v", s.w.name(), err)
+			s.w.work.Findings.Add(oracle.Broken, 1, "%s: %v", s.w.name(), err)
 			return
 		}
+		e.known = e.ledger.Known()
 		s.w.waiting.more(1)
 		select {
 		case s.expected <- e:
@@ -211,31 +216,36 @@ func (s *appending) build() ([]byte, expectation, error) {
 	}
 	i := s.w.random.IntN(len(s.next))
 	n := s.w.drawSize()
-	e := expectation{ledger: s.w.ledgers[i], first: s.next[i], last: s.next[i] + n - 1}
-	batch, err := s.w.batch(e, s.epoch)
+	e := expectation{ledger: s.w.ledgers[i], epoch: s.epoch, first: s.next[i], last: s.next[i] + n - 1}
+	batch, err := e.batch()
 	if err != nil {
 		return nil, e, err
 	}
-	e.ledger.sending(s.epoch, e.last)
+	e.ledger.Sending(s.epoch, e.last)
 	s.next[i] = e.last + 1
 	s.sent, s.sentAs = batch, e
 	s.w.advance(n)
 	return batch, e, nil
 }
 
-// batch encodes the records from e.first to e.last.
-func (w *writer) batch(e expectation, epoch uint64) ([]byte, error) {
-	return oracle.Origin{Writer: w.number, Epoch: epoch, Seq: e.first}.Batch(e.ledger.sym, int(e.last-e.first+1))
+// batch encodes the records from e.first to e.last. Those of a probe differ from any that may be stored.
+func (e expectation) batch() ([]byte, error) {
+	content := oracle.Origin{Epoch: e.epoch, Seq: e.first}
+	if e.probe != probeNone {
+		content.Epoch += neverOpened
+	}
+	return content.Batch(e.ledger.Symbol(), e.epoch, int(e.last-e.first+1))
 }
 
 func (w *writer) drawSize() uint64 {
+	small := uint64(w.work.SmallBatch)
 	switch k := w.random.IntN(100); {
 	case k < 80:
-		return 1 + w.random.Uint64N(smallBatchMax)
+		return 1 + w.random.Uint64N(small)
 	case k < 98:
-		return smallBatchMax + w.random.Uint64N(mediumBatchMax)
+		return small + w.random.Uint64N(10*small)
 	}
-	return mediumBatchMax + w.random.Uint64N(largeBatchMax)
+	return 10*small + w.random.Uint64N(100*small)
 }
 
 // pace waits until the next batch is due. It returns false if ctx has ended.
@@ -252,7 +262,7 @@ func (w *writer) pace(ctx context.Context) bool {
 
 // advance delays the next batch as the rate demands after n records.
 func (w *writer) advance(n uint64) {
-	perWriter := float64(w.t.Rate) / float64(len(w.t.shards)*writersPerShard)
+	perWriter := float64(w.work.Rate) / float64(len(w.work.slots))
 	w.due = w.due.Add(time.Duration(float64(n) / perWriter * float64(time.Second)))
 }
 
@@ -278,26 +288,27 @@ func (s *appending) receive() error {
 }
 
 func (s *appending) answer(e expectation, ack client.Ack) error {
+	// The answer to a corrupt batch can not say which batch it was.
+	if e.probe != probeCorrupt && (ack.Instrument != e.ledger.Symbol() || ack.Epoch != e.epoch || ack.FirstSeq != e.first || ack.Error == nil && ack.LastSeq != e.last) {
+		return fmt.Errorf("the batch of %s from seq %d to %d was answered by %s, epoch %s, seq %d to %d",
+			e.ledger.Symbol(), e.first, e.last, ack.Instrument, oracle.EpochName(ack.Epoch), ack.FirstSeq, ack.LastSeq)
+	}
+	if r := ack.Error; r != nil {
+		sawRefusal(e.ledger, e.known, r)
+		if errors.Is(r, rpcerr.ErrFenced) && r.Epoch>>32 > s.w.incarnation {
+			return errFenced
+		}
+	}
 	if e.probe != probeNone {
 		return s.refused(e, ack)
 	}
 	if r := ack.Error; r != nil {
-		if errors.Is(r, rpcerr.ErrFenced) {
-			e.ledger.fenced(s.epoch, r.Epoch)
-			if r.Epoch>>32 > s.w.incarnation {
-				return errFenced
-			}
-		}
 		// A correct batch is never rejected as a gap or a duplicate, so the caller reports these errors too.
-		return fmt.Errorf("batch of %s from seq %d to %d: %w", e.ledger.sym, e.first, e.last, r)
+		return fmt.Errorf("batch of %s from seq %d to %d: %w", e.ledger.Symbol(), e.first, e.last, r)
 	}
-	if ack.Instrument != e.ledger.sym || ack.Epoch != s.epoch || ack.FirstSeq != e.first || ack.LastSeq != e.last {
-		return fmt.Errorf("the batch of %s from seq %d to %d was answered by %s, epoch %s, seq %d to %d",
-			e.ledger.sym, e.first, e.last, ack.Instrument, oracle.EpochName(ack.Epoch), ack.FirstSeq, ack.LastSeq)
-	}
-	e.ledger.acknowledged(s.epoch, e.last)
+	e.ledger.Acknowledged(oracle.Position{Epoch: s.epoch, Seq: e.last})
 	s.w.shard.outages.Acknowledged()
-	s.w.t.counts.batches.Add(1)
+	s.w.work.counts.batches.Add(1)
 	return nil
 }
 
