@@ -44,15 +44,27 @@ func (w *world) connect(x *exchange.Exchange) (member int, to, other *grpc.Clien
 // that only the active exchange has.
 func TestNoHandoverWithoutStorage(t *testing.T) {
 	w := newWorld(t, 1)
+	w.takeoverAfter = 3 * time.Second // so that a busy machine neither lets the lease expire nor makes the standby answer too late
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
 	w.start(ctx, &running)
 	x := w.fund()
-	_, conn, other := w.connect(x)
+	active, conn, other := w.connect(x)
 	awaitStandby(t, other)
+	for end := time.Now().Add(30 * time.Second); ; time.Sleep(time.Millisecond) {
+		if has, err := w.nodes[active].ask(ctx, pb.PairRole_PAIR_ROLE_ACTIVE); err == nil && has.GlobalSeq == x.Published() && x.Durable() == x.Published() {
+			break
+		}
+		if time.Now().After(end) {
+			t.Fatal("the standby does not catch up")
+		}
+	}
 	heal := w.net.Impose(netfault.Fault{Blackhole: true}, append(netfault.Both(names[0], store), netfault.Both(names[1], store)...)...)
+	if _, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}); status.Code(err) != codes.FailedPrecondition {
+		t.Fatalf("an exchange without a backlog: %v", err)
+	}
 	if r := x.Router().Deposit(1, 5, 77); r.Reason != risk.OK {
 		t.Fatal(r.Reason)
 	}
@@ -97,7 +109,6 @@ func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
 	active, _, other := w.connect(x)
 	awaitStandby(t, other)
 	heal := w.net.Impose(netfault.Fault{Blackhole: true}, append(netfault.Both(names[0], store), netfault.Both(names[1], store)...)...)
-	w.end[active]()
 	balance, previous := int64(0), time.Now()
 	for i := range uint64(20) { // for longer than the other one needs to notice that nobody trades
 		began := time.Now()
@@ -110,6 +121,9 @@ func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
 		previous = began
 		if r.Reason != risk.OK {
 			t.Fatalf("deposit %d during the outage: %v", i, r.Reason)
+		}
+		if i == 0 {
+			w.end[active]() // with a record that the shards lack
 		}
 		balance = r.Balance
 		time.Sleep(50 * time.Millisecond)

@@ -225,7 +225,7 @@ func (n *Node) prepared(ctx context.Context) error {
 		case answer.Role != pb.PairRole_PAIR_ROLE_STANDBY:
 			return status.Error(codes.FailedPrecondition, "the other exchange does not stand by yet")
 		case first:
-			if err := x.WaitDurable(ctx, published); err != nil {
+			if err := n.stored(ctx, x, published); err != nil {
 				return status.Errorf(codes.FailedPrecondition, "this exchange stays active, because the shards do not accept its records: %v", err)
 			}
 		}
@@ -234,6 +234,17 @@ func (n *Node) prepared(ctx context.Context) error {
 		}
 		sleep.For(ctx, 5*time.Millisecond)
 	}
+}
+
+// stored waits until the shards have the records up to published. An idle exchange has delivered them long ago, which says
+// nothing about the shards now, so it also asks the shard of the accounts.
+func (n *Node) stored(ctx context.Context, x *exchange.Exchange, published uint64) error {
+	if err := x.WaitDurable(ctx, published); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter+prepareMax/2) // awaitSuccessor then asks the partner again
+	defer cancel()
+	return x.Writes(ctx)
 }
 
 // partnerTakes reports whether the partner accepts requests.
