@@ -14,6 +14,10 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 )
 
+// checkpointWait limits the wait for a periodic checkpoint or state file. After a slow write, the exchange pauses
+// checkpointDivisor times as long before the next.
+const checkpointWait = 2 * time.Minute
+
 // checkpointsOf returns the paths of the checkpoints, the oldest first.
 func checkpointsOf(t *testing.T, c Config) []string {
 	t.Helper()
@@ -53,7 +57,7 @@ func TestStartAfterACheckpoint(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	x := open(t, config)
 	fund(t, x)
-	for end := time.Now().Add(20 * time.Second); len(checkpointsOf(t, config)) < 2; time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(checkpointWait); len(checkpointsOf(t, config)) < 2; time.Sleep(5 * time.Millisecond) {
 		trade(x, rng, 20)
 		if time.Now().After(end) {
 			t.Fatal("there are no checkpoints")
@@ -176,7 +180,7 @@ func TestCheckpointsAreProved(t *testing.T) {
 	x := open(t, config)
 	fund(t, x)
 	rng := rand.New(rand.NewPCG(3, 1))
-	for end := time.Now().Add(30 * time.Second); x.Stats().Checkpoint.Verified == 0; time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(checkpointWait); x.Stats().Checkpoint.Verified == 0; time.Sleep(5 * time.Millisecond) {
 		trade(x, rng, 20)
 		if time.Now().After(end) {
 			t.Fatalf("%+v", x.Stats().Checkpoint)
@@ -201,5 +205,18 @@ func TestCheckpointsAreProved(t *testing.T) {
 	to.Accounts[3].Balance++
 	if err := x.verify(t.Context(), from, to); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "account 4 balance") {
 		t.Errorf("a state with another balance: %v", err)
+	}
+}
+
+// Only copies that are slow twice in a row make checkpoints rare.
+func TestOneSlowCopyDoesNotStopCheckpoints(t *testing.T) {
+	var cost copyCost
+	const fast, slow = time.Millisecond, 300 * time.Millisecond
+	for i, c := range []struct{ took, pause time.Duration }{
+		{slow, 0}, {fast, time.Second}, {slow, time.Second}, {fast, time.Second}, {slow, time.Second}, {slow, 5 * time.Minute},
+	} {
+		if got := cost.pauseAfter(c.took); got != c.pause {
+			t.Errorf("copy %d took %v: a pause of %v, want %v", i, c.took, got, c.pause)
+		}
 	}
 }

@@ -391,7 +391,7 @@ func TestStateIsNotedNowAndThen(t *testing.T) {
 	config.CheckpointEvery = time.Millisecond
 	x := open(t, config)
 	fund(t, x)
-	for end := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(checkpointWait); ; time.Sleep(time.Millisecond) {
 		known, err := statefile.Load(config.OutboxDir, "test")
 		if err != nil {
 			t.Fatal(err)

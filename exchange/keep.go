@@ -45,6 +45,7 @@ func (x *Exchange) keepState() {
 	// copied becomes a checkpoint once all its records are on a quorum. So a later start finds them in the shards,
 	// whatever the machine loses.
 	var copied *core.Snapshot
+	var cost copyCost
 	for sleep.Together(x.alive, pause) {
 		if x.lost() > 0 && x.known.Dropped == 0 {
 			x.noteDrops()
@@ -66,8 +67,19 @@ func (x *Exchange) keepState() {
 		if err := x.note(copied.State()); err != nil {
 			x.config.Log.Warn("writing the state file failed", "error", err)
 		}
-		globalSeq, earliest = copied.GlobalSeq, last.Add(max(copyDivisor*copying, checkpointDivisor*time.Since(last)))
+		globalSeq, earliest = copied.GlobalSeq, last.Add(max(cost.pauseAfter(copying), checkpointDivisor*time.Since(last)))
 	}
+}
+
+// copyCost holds how long the previous copy of the state took.
+type copyCost struct{ previous time.Duration }
+
+// pauseAfter returns the time until the next copy. It goes by the faster of the last two, because one copy during
+// which the process stalled would otherwise stop checkpoints for minutes.
+func (c *copyCost) pauseAfter(took time.Duration) time.Duration {
+	usual := min(took, c.previous)
+	c.previous = took
+	return copyDivisor * usual
 }
 
 // activateEvery is the interval of Router.ActivateElected. It activates triggered and carried-over orders that had to
