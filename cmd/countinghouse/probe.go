@@ -60,16 +60,20 @@ func newProbe(s *settings) *cobra.Command {
 	return cmd
 }
 
-// probe asks until the answer is 200 or ctx ends; then it returns the last error.
-func probe(ctx context.Context, u string) error {
+// probe asks until the answer is 200 or ctx ends; then it returns the last error. An attempt that ctx cuts short does not
+// hide the reason before it.
+func probe(ctx context.Context, u string) (last error) {
 	for {
 		err := probeOnce(ctx, u)
 		if err == nil {
 			return nil
 		}
+		if last == nil || ctx.Err() == nil {
+			last = err
+		}
 		select {
 		case <-ctx.Done():
-			return err
+			return last
 		case <-time.After(probePause):
 		}
 	}
