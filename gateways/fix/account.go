@@ -284,7 +284,7 @@ func (a *account) take(in *instrument, id uint64, r *record.Record, name names.N
 		a.late(in, id, r, name)
 		return
 	case o == nil && r.Type == record.TypeOrderInsert:
-		o = &state{In: in}
+		o = &state{In: in, Announced: time.Now()}
 	case o == nil: // the order predates the subscription
 		if o = a.before(in, id, r.Seq); o == nil {
 			return

@@ -94,6 +94,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 		t.out.End(hold)
 		return
 	}
+	first, joined := a, time.Now()
 	t.server.working.Go(func() {
 		switch a := t.awaitAccount(a, hold); {
 		case t.server.running.Err() != nil: // a held report would move the cursor past those that the next process must replay
@@ -102,7 +103,9 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 		case in.received.Until.IsZero():
 			t.out.End(hold)
 			_ = a.eachLive(t.server.running, "", func(_, _ int, o *state) { // fails only if there are too many orders
-				t.session.Report("8", o.Report(&execution{Kind: reports.Asked, ID: "0"}))
+				if a != first || o.Announced.Before(joined) { // otherwise the client has just heard of it
+					t.session.Report("8", o.Report(&execution{Kind: reports.Asked, ID: "0"}))
+				}
 			})
 		default:
 			t.catchUp(map[uint64]received.Reports{a.id: in.received}, hold)

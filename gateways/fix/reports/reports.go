@@ -58,7 +58,8 @@ type Order struct {
 	Cut                  bool           // the first records were trimmed, so Filled may be too low
 	Ahead                bool           // the state comes from the exchange, ahead of the records
 	Status               string
-	Last                 int64 // Unix nanoseconds
+	Last                 int64     // Unix nanoseconds
+	Announced            time.Time // when the gateway reported it as new; zero if it did not
 }
 
 // Done reports whether nothing can happen to the order any more.
