@@ -302,7 +302,8 @@ type RetentionSpec struct {
 	//
 	// +kubebuilder:default=Delete
 	WhenScaled RetentionPolicy `json:"whenScaled,omitempty"`
-	// WhenDeleted: the shard is deleted.
+	// WhenDeleted: the shard is deleted. A change holds only once the operator has applied it:
+	// wait for status.observedGeneration before you delete the shard.
 	//
 	// +kubebuilder:default=Retain
 	WhenDeleted RetentionPolicy `json:"whenDeleted,omitempty"`

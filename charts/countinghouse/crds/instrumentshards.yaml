@@ -1534,7 +1534,9 @@ spec:
                     properties:
                       whenDeleted:
                         default: Retain
-                        description: 'WhenDeleted: the shard is deleted.'
+                        description: |-
+                          WhenDeleted: the shard is deleted. A change holds only once the operator has applied it:
+                          wait for status.observedGeneration before you delete the shard.
                         enum:
                         - Delete
                         - Retain
