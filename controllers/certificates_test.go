@@ -41,7 +41,8 @@ type certificateWorld struct {
 
 func newCertificateWorld() certificateWorld {
 	return certificateWorld{
-		clock: time.Date(2027, 3, 1, 9, 0, 0, 0, time.UTC), mounted: map[string]map[string][]byte{},
+		// Always later than the creation times that a real API server gives.
+		clock: time.Date(2127, 3, 1, 9, 0, 0, 0, time.UTC), mounted: map[string]map[string][]byte{},
 		known: map[string]*x509.Certificate{}, signed: map[string][]*x509.Certificate{},
 	}
 }

@@ -18,8 +18,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kruntime "k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/util/retry"
@@ -43,6 +45,7 @@ type fleet struct {
 	began     time.Time
 	t         *testing.T
 	admin     client.WithWatch
+	cache     client.Reader // the operator's
 	namespace string
 	requests  *requests
 	looks     atomic.Int64 // reconciliations that have begun, of all shards
@@ -74,7 +77,7 @@ func newFleet(t *testing.T) *fleet {
 	t.Helper()
 	operator := operatorConfig(t)
 	f := &fleet{
-		t: t, admin: clientOf(t, apiserver.Config(t)), requests: &requests{counts: make(map[string]int)},
+		t: t, admin: clientOf(t, apiserver.Config(t)), requests: &requests{counts: make(map[string]int), patched: make(map[types.UID]string)},
 		worlds: make(map[string]*fleetWorld), done: make(map[string]convergedTo), changed: make(chan struct{}),
 	}
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "fleet-"}}
@@ -91,7 +94,7 @@ func newFleet(t *testing.T) *fleet {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.began = time.Now()
+	f.began, f.cache = time.Now(), m.GetCache()
 	r := &Reconciler{
 		Now:    func() time.Time { return f.began }, // frozen: the operator would check on unbound claims after a minute
 		Client: &countedReads{m.GetClient(), f}, Defaults: built.Defaults{Image: "countinghouse:test"}, Namespace: "countinghouse-system",
@@ -140,12 +143,30 @@ type countedReads struct {
 
 func (c *countedReads) Get(ctx context.Context, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
 	if _, ok := o.(*v1.InstrumentShard); ok {
-		c.f.looks.Add(1)
 		if w := c.f.world(key.Name); w != nil {
 			c.f.note(func() { w.begun++ })
 		}
+		c.f.looks.Add(1) // after begun: a reconciliation that look takes for a new one must be new here too
 	}
 	return c.Client.Get(ctx, key, o, opts...)
+}
+
+// Patch counts the patches that are sent again because the cache lacks the result of the first.
+// One without a precondition succeeds then, and returns the same version of the object.
+func (c *countedReads) Patch(ctx context.Context, o client.Object, patch client.Patch, opts ...client.PatchOption) error {
+	read := o.GetResourceVersion()
+	if err := c.Client.Patch(ctx, o, patch, opts...); err != nil {
+		return err
+	}
+	q := c.f.requests
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if got := o.GetResourceVersion(); got != read && got == q.patched[o.GetUID()] {
+		q.counts[http.MethodPatch]--
+		q.counts[http.MethodPatch+" repeated"]++
+	}
+	q.patched[o.GetUID()] = o.GetResourceVersion()
+	return nil
 }
 
 // held gives one reconciliation exclusive access to a shard's members until Close.
@@ -373,10 +394,29 @@ func (f *fleet) look(names []string) {
 	})
 }
 
+// versions returns the resource versions of the objects of a kind, by name.
+func (f *fleet) versions(from client.Reader, empty client.ObjectList) map[string]string {
+	f.t.Helper()
+	list, out := empty.DeepCopyObject().(client.ObjectList), make(map[string]string)
+	if err := errors.Join(from.List(f.t.Context(), list, client.InNamespace(f.namespace)), meta.EachListItem(list, func(item kruntime.Object) error {
+		o := item.(client.Object)
+		out[o.GetName()] = o.GetResourceVersion()
+		return nil
+	})); err != nil {
+		f.t.Fatal(err)
+	}
+	return out
+}
+
 // expectQuiet checks that reconciling converged shards writes nothing.
 func (f *fleet) expectQuiet(names []string, rounds int) {
 	f.t.Helper()
-	f.look(names) // until the caches contain the last writes
+	// Each kind has a cache of its own, which a look does not wait for. These get the last writes.
+	for _, list := range []client.ObjectList{&v1.InstrumentShardList{}, &corev1.PersistentVolumeClaimList{}, &policyv1.PodDisruptionBudgetList{}} {
+		await(f.t, fmt.Sprintf("the cache has the current %T", list), func() bool {
+			return maps.Equal(f.versions(f.cache, list), f.versions(f.admin, list))
+		})
+	}
 	f.look(names) // a reconciliation that saw an old cache has had its write refused
 	looks, before := f.looks.Load(), f.requests.take()
 	for range rounds {
@@ -417,8 +457,9 @@ func errorsOf(texts []string) (errs []error) {
 
 // requests counts the operator's requests to the API server, by verb and result.
 type requests struct {
-	mu     sync.Mutex
-	counts map[string]int
+	mu      sync.Mutex
+	counts  map[string]int
+	patched map[types.UID]string // the version that an object's last patch returned
 }
 
 type transport func(*http.Request) (*http.Response, error)

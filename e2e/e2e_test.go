@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -173,12 +174,13 @@ func (s *suite) invalid(t *testing.T) {
 			continue
 		}
 		have := s.cluster.shard(t, namespace, "futures")
+		patch := client.MergeFrom(have.DeepCopy()) // an update would conflict with a write of the status
 		if want == "the cluster can not" {
 			have.Spec.Cluster = "other"
 		} else {
 			have.Spec.Storage.Size = quantity("512Mi")
 		}
-		if err := s.Update(t.Context(), have); err == nil || !strings.Contains(err.Error(), want) {
+		if err := s.Patch(t.Context(), have, patch); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", want, err)
 		}
 	}
@@ -287,12 +289,13 @@ func (s *suite) killOperator(t *testing.T) {
 	s.change(t, namespace, "index", func(x *v1.InstrumentShard) { x.Spec.Replicas = 5 })
 	for range 3 {
 		var pods corev1.PodList
-		if err := s.List(t.Context(), &pods, client.InNamespace(namespace), client.MatchingLabels{"app.kubernetes.io/component": "operator"}); err != nil {
-			t.Fatal(err)
-		}
-		if len(pods.Items) == 0 {
-			t.Fatal("there is no operator")
-		}
+		await(t, readyWait, "there is an operator", func(ctx context.Context) error { // killed pods are not replaced at once
+			err := s.List(ctx, &pods, client.InNamespace(namespace), client.MatchingLabels{"app.kubernetes.io/component": "operator"})
+			if err == nil && len(pods.Items) == 0 {
+				err = errors.New("it has no pod")
+			}
+			return err
+		})
 		before := s.cluster.shard(t, namespace, "index").ResourceVersion
 		await(t, settleWait, "the operator writes something", func(context.Context) error {
 			if s.cluster.shard(t, namespace, "index").ResourceVersion == before {
@@ -517,6 +520,7 @@ func (s *suite) deleteShards(t *testing.T) {
 	}
 	s.figures(t)
 	s.change(t, namespace, "index", func(x *v1.InstrumentShard) { x.Spec.Storage.Retention.WhenDeleted = v1.RetentionDelete })
+	s.settled(t, namespace, "index") // the policy holds once the operator has made the shard the owner of its claims
 	kept := s.claims(t, namespace, "futures")
 	// A recovery keeps abandoned volumes, whatever the policy. There is one if a member was about to replace a lost
 	// one.

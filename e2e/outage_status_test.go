@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,6 +47,15 @@ func (s *suite) outageStatus(t *testing.T) {
 	if err := s.Create(t.Context(), quota); err != nil {
 		t.Fatal(err)
 	}
+	// A quota has no effect until its controller has written its status.
+	await(t, settleWait, "the quota refuses pods", func(ctx context.Context) error {
+		probe := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: aside, Name: "probe"}}
+		probe.Spec.Containers = []corev1.Container{{Name: "probe", Image: s.image}}
+		if err := s.Create(ctx, probe, client.DryRunAll); err == nil || !strings.Contains(err.Error(), "exceeded quota") {
+			return cmp.Or(err, errors.New("a pod is admitted"))
+		}
+		return nil
+	})
 	if err := s.DeleteAllOf(t.Context(), new(corev1.Pod), client.InNamespace(aside), client.GracePeriodSeconds(0)); err != nil {
 		t.Fatal(err)
 	}

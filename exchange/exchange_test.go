@@ -233,6 +233,7 @@ func TestStartBeforeEverythingIsDelivered(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	config.SegmentRecords = 1024
+	config.CheckpointEvery = -1 // with a checkpoint, the outbox alone would be enough
 	rng := rand.New(rand.NewPCG(5, 6))
 	x := open(t, config)
 	fund(t, x)
@@ -347,13 +348,22 @@ func TestClosedExchange(t *testing.T) {
 // A start that takes a while says what it waits for.
 func TestProgress(t *testing.T) {
 	config := storageless(testConfig(t, noStorage()))
-	config.OfflineAfter = 250 * time.Millisecond
+	ctx, interrupt := context.WithCancel(bounded(t))
+	defer interrupt()
 	var mu sync.Mutex
 	reported := map[Phase]int{}
 	config.Progress = func(p Progress) {
 		mu.Lock()
 		defer mu.Unlock()
 		reported[p.Phase]++
+		if reported[PhaseShards] == 2 {
+			interrupt()
+		}
+	}
+	patient := config
+	patient.OfflineAfter = time.Hour // it waits until it has reported twice
+	if _, err := Open(ctx, patient); err == nil || !errors.Is(ctx.Err(), context.Canceled) {
+		t.Fatalf("the start ended with %v; reported: %v", err, reported)
 	}
 	if _, err := open(t, config).Close(); err != nil {
 		t.Fatal(err)

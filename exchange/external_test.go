@@ -187,8 +187,9 @@ func TestExternalQuota(t *testing.T) {
 	x := open(t, config)
 	fund(t, x)
 	rng := rand.New(rand.NewPCG(3, 4))
-	for n := 0; x.Stats().Outbox.RefusedQuota == 0; n++ {
-		if n > 100 {
+	// Until the last file is ready, any number of requests may be refused without counting against the quota.
+	for ctx := bounded(t); x.Stats().Outbox.RefusedQuota == 0; {
+		if ctx.Err() != nil {
 			t.Fatalf("the quota is never reached: %+v", x.Stats().Outbox)
 		}
 		trade(x, rng, 1000)

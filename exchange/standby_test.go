@@ -139,7 +139,7 @@ func TestStandbyFetchesACheckpoint(t *testing.T) {
 				return struct {
 					io.Reader
 					io.Closer
-				}{io.LimitReader(r, 1000), r}, nil
+				}{io.LimitReader(r, 100), r}, nil // less than even a checkpoint from before the first account
 			}
 			return r, err
 		}

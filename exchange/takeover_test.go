@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -105,11 +106,12 @@ func TestExchangesThatStartAtOnce(t *testing.T) {
 			}
 			defer x.Close()
 			for i := range 30 {
+				id := x.Router().Totals().Orders + 1 // afterwards it may be fenced, and have no totals
 				if durable(t.Context(), x, symbols[(uint64(i)+n)%3], rng) != nil {
 					return
 				}
 				mu.Lock()
-				orders[x.Router().Totals().Orders]++
+				orders[id]++
 				mu.Unlock()
 			}
 		})
@@ -258,6 +260,28 @@ func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
 	mustEqual(t, "the state after another start", last, state(t, open(t, config)))
 }
 
+// mustHearRefusal expects a start to fail with ErrShards and all the words. A short StorageWait may end before the shards
+// have given their reason, so it tries again.
+func mustHearRefusal(t *testing.T, config Config, words ...string) {
+	t.Helper()
+	for ctx := bounded(t); ; {
+		x, err := Open(t.Context(), config)
+		if err == nil {
+			x.Close()
+			t.Fatal("the exchange started")
+		}
+		if !errors.Is(err, ErrShards) {
+			t.Fatalf("got %v, want %v", err, ErrShards)
+		}
+		if !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(err.Error(), word) }) {
+			return
+		}
+		if ctx.Err() != nil {
+			t.Fatalf("%q does not mention all of %q", err, words)
+		}
+	}
+}
+
 // Shards that serve reads but accept no writes, as with full disks, do not keep an exchange with a complete outbox from starting.
 // An exchange without one must wait for them.
 func TestStartInFrontOfFullDisks(t *testing.T) {
@@ -278,7 +302,7 @@ func TestStartInFrontOfFullDisks(t *testing.T) {
 	}
 	mustEqual(t, "the state after another start", closed.State, state(t, open(t, config)))
 	config.OutboxDir, config.Init, config.StorageWait = filepath.Join(t.TempDir(), "lost"), false, time.Second
-	mustRefuse(t, config, ErrShards, "fence", "below the reserve")
+	mustHearRefusal(t, config, "fence", "below the reserve")
 }
 
 // A start waits for a shard that has not been assigned all its instruments yet, such as one that is still forming.
@@ -291,7 +315,7 @@ func TestShardLearnsItsInstrumentsDuringAStart(t *testing.T) {
 	m.Shards[1].Instruments = whole
 	config := testConfig(t, m)
 	config.StorageWait = 300 * time.Millisecond
-	mustRefuse(t, config, ErrShards, "fence", whole[1], "not on this shard's list")
+	mustHearRefusal(t, config, "fence", whole[1], "not on this shard's list")
 	c, err := client.New(m, client.Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -121,7 +121,7 @@ func call(t *testing.T, conn *grpc.ClientConn, method string) error {
 
 // Members with certificates form a shard, and name the authorities that they trust.
 func TestShardWithCertificates(t *testing.T) {
-	c, ca := newClusterTLS(t, 3, nil)
+	c, ca := newClusterTLS(t, 3, patient)
 	leader := c.leader()
 	open(t, leader, "A", 1)
 	if got := send(t, leader, batch(t, "A", 1, 1, 10)); got[0].Error != nil {

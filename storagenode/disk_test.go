@@ -85,7 +85,10 @@ func TestAMemberWithoutAByteLeft(t *testing.T) {
 // A leader with room must not use up the disk reserves of a quorum.
 func TestAQuorumWithoutRoomRefusesAppends(t *testing.T) {
 	const reserve = 8 << 20
-	c, disks := boundedCluster(t, 256<<20, func(cfg *replica.Config) { cfg.DiskReserveBytes = reserve })
+	c, disks := boundedCluster(t, 256<<20, func(cfg *replica.Config) {
+		patient(cfg)
+		cfg.DiskReserveBytes = reserve
+	})
 	leader := c.leader()
 	write(t, leader, "A", 1, 100, 10)
 	eventually(t, "the followers are in contact", func() bool { return safe(t, leader).Safe })

@@ -163,7 +163,7 @@ func TestLeaderIsLostWithBatchesInFlight(t *testing.T) {
 }
 
 func TestLeadershipIsHandedOverUnderLoad(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	c.leader()
 	w, stop, done := startWriter(c, "A")
 	for range 4 {

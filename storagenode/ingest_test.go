@@ -12,7 +12,7 @@ import (
 )
 
 func TestAppendIsExactlyOnce(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	leader := c.leader()
 	if r := open(t, leader, "A", 1); r.LastSeq != 0 || r.Epoch != 1 || len(r.LastRecord) != 0 {
 		t.Fatalf("an empty stream opened as %+v", r)
@@ -76,7 +76,7 @@ func TestABadBatchLeavesTheStreamOpen(t *testing.T) {
 
 // A stream may carry packed and unpacked batches, and only damaged ones are refused.
 func TestPackedBatchesAreTaken(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	leader := c.leader()
 	open(t, leader, "A", 1)
 	pack := func(raw []byte) []byte {
@@ -127,7 +127,7 @@ func TestManyBatchesInFlight(t *testing.T) {
 }
 
 func TestFollowerNamesTheLeader(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	leader := c.leader()
 	follower := c.followers()[0]
 	eventually(t, "the follower knows the leader", func() bool { return status(t, follower).LeaderId == leader.id })

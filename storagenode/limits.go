@@ -188,7 +188,7 @@ func (s *Server) enterAppend() (place *appendStream, leave func(), err error) {
 	}
 	s.metrics.appendStreams.Inc()
 	return place, func() {
-		s.metrics.appendStreams.Dec()
 		s.appends.leave(place)
+		s.metrics.appendStreams.Dec()
 	}, nil
 }

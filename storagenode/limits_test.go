@@ -21,6 +21,18 @@ func limited(t *testing.T, o storagenode.Options) *member {
 	return newClusterOf(t, 1, o, nil).leader()
 }
 
+// limitedWithRecords is limited with 20000 records of A. They are written before the options apply, because a short
+// ReaderTimeout may end the writer's stream too.
+func limitedWithRecords(t *testing.T, o storagenode.Options) *member {
+	t.Helper()
+	m := limited(t, storagenode.Options{})
+	write(t, m, "A", 1, 20000, 1000)
+	m.stop()
+	m.cluster.options = o
+	m.restart()
+	return m.cluster.leader()
+}
+
 // narrow connects with a small, fixed window. So data that the client does not read soon
 // stays in the server.
 func narrow(t *testing.T, m *member) *grpc.ClientConn {
@@ -56,8 +68,7 @@ func value(t *testing.T, m *member, name string) (sum float64) {
 // A client that requests records and does not read them loses its stream, which unpins the store.
 func TestAReaderThatTakesNothingLosesItsStream(t *testing.T) {
 	const timeout = 200 * time.Millisecond
-	m := limited(t, storagenode.Options{ReaderTimeout: timeout, QueriesMax: 1, ChunkBytes: 64 << 10})
-	write(t, m, "A", 1, 20000, 1000)
+	m := limitedWithRecords(t, storagenode.Options{ReaderTimeout: timeout, QueriesMax: 1, ChunkBytes: 64 << 10})
 	stream, err := storagepb.NewQueryClient(narrow(t, m)).Scan(testContext(t), &storagepb.ScanRequest{Instrument: "A"})
 	if err != nil {
 		t.Fatal(err)
@@ -211,8 +222,7 @@ func TestAnIdleStreamGivesItsPlaceAway(t *testing.T) {
 // A client that sends many requests and never reads loses its connection. That frees its
 // memory.
 func TestReadersThatNeverReadTakeBoundedMemory(t *testing.T) {
-	m := limited(t, storagenode.Options{ReaderTimeout: 50 * time.Millisecond, QueriesMax: 16})
-	write(t, m, "A", 1, 20000, 1000)
+	m := limitedWithRecords(t, storagenode.Options{ReaderTimeout: 50 * time.Millisecond, QueriesMax: 16})
 	conn := narrow(t, m)
 	dials := map[string]bool{}
 	for ended := 0.0; ended < 12; ended = value(t, m, "countinghouse_node_readers_ended_total") {

@@ -171,9 +171,8 @@ func TestAppendsGoOnWhileASnapshotIsSent(t *testing.T) {
 		return x != nil && x.HeldBytes > 0
 	})
 	c.same("A", last)
-	if x := receiving(t, leader, "m3"); x != nil {
-		t.Errorf("after the transfer: %v", x)
-	}
+	// The learner shows the records before its answer reaches the leader.
+	eventually(t, "the leader shows no transfer any more", func() bool { return receiving(t, leader, "m3") == nil })
 }
 
 // A learner catches up even if the log is truncated while it receives a snapshot. Of the
@@ -323,6 +322,7 @@ func problem(t *testing.T, leader *member, id string) string {
 func TestALeaderWithAFullDiskHandsOver(t *testing.T) {
 	disks := map[string]*fullFS{}
 	c := newCluster(t, 3, func(cfg *replica.Config) {
+		patient(cfg)
 		disk := &fullFS{FS: vfs.Default}
 		disk.free.Store(1 << 30)
 		disks[cfg.ID] = disk
@@ -376,7 +376,7 @@ func flipTables(t *testing.T, m *member) {
 
 // A leader that finds damage in its data hands leadership to a member without damage.
 func TestALeaderWithDamagedDataHandsOver(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	leader := c.leader()
 	write(t, leader, "A", 1, 100, 10)
 	damaged := []*member{c.followers()[0], leader}

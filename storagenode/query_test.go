@@ -183,7 +183,7 @@ func TestTailIsNeverQuiet(t *testing.T) {
 }
 
 func TestTailOfALeaderEndsWithItsLeadership(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	leader := c.leader()
 	last := write(t, leader, "A", 1, 10, 10)
 	leader = c.leader()
@@ -315,7 +315,7 @@ func TestStopEndsStreamsAtOnce(t *testing.T) {
 
 // A long poll returns when the shard has more than the caller knows of, or when it times out.
 func TestInstrumentsWaitForNews(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	m := c.leader()
 	epoch := open(t, m, "A", 1).Epoch
 	known, err := m.query().Instruments(testContext(t), &storagepb.InstrumentsRequest{})

@@ -192,7 +192,7 @@ func errText(err error) string {
 
 // No member is recovered while the others can elect a leader, alone or with it.
 func TestNoRecoveryWhileThereIsAQuorum(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	last := write(t, c.leader(), "A", 1, 100, 50)
 	c.same("A", last)
 	m := c.followers()[0]

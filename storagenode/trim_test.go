@@ -75,7 +75,7 @@ func (c *cluster) trimmed(name string, seq, last uint64) {
 
 // A trim reaches all members, including one that was down and one that joins later.
 func TestRecordsLeaveAllMembers(t *testing.T) {
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, patient)
 	leader := c.leader()
 	write(t, leader, "B", 1, 100, 10)
 	for epoch := range uint64(3) { // each member has a table that ends with seq 2000

@@ -94,6 +94,7 @@ func TestEitherProcessIsKilled(t *testing.T) {
 		p := mustStart(t, w.exchange...)
 		if round == kills {
 			mustEqualReplay(t, w.client, p)
+			s.await(t, "delivering") // one that has only just started does not handle SIGTERM yet
 			if code := p.terminate(t); code != program.ExitOK {
 				t.Errorf("exit code %d: %s", code, p.log)
 			}
@@ -268,9 +269,7 @@ func TestAnotherExchangeTakesOver(t *testing.T) {
 	s := w.carry(t)
 	fund(t, old)
 	mustEqualReplay(t, w.client, old)
-	if err := s.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	s.pause(t)
 	// These records, on both shards, conflict with the other exchange's history.
 	for traded := map[string]bool{}; !traded["IF2501"] || !traded["IC2501"]; {
 		for _, a := range tradeFor(t, old, 50*time.Millisecond) {

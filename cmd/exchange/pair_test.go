@@ -232,12 +232,18 @@ func tradeAgainst(t *testing.T, p *process, rng *rand.Rand) (tr *trader, end fun
 
 // Any number of followers can track the pair. They start from one of its checkpoints, and answer queries.
 func TestFollowersAnswerQueries(t *testing.T) {
-	_, shards := storage(t)
+	cluster, shards := storage(t)
+	c, err := client.New(cluster.Map(), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
 	both := twoMembers(t, shards, false)
 	active := takesOrders(t, both, nil)
 	fund(t, active.p)
+	mustEqualReplay(t, c, active.p) // a follower knows only what the shards have
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		if files, _ := filepath.Glob(active.outbox + ".checkpoints/*"); len(files) > 0 {
+		if files, _ := filepath.Glob(active.outbox + ".checkpoints/*.checkpoint"); len(files) > 0 {
 			break
 		}
 		if time.Now().After(end) {
@@ -248,9 +254,7 @@ func TestFollowersAnswerQueries(t *testing.T) {
 	p := spawnLines(t, s, "exchange", "--standby", "--shards", shards, "--outbox", filepath.Join(t.TempDir(), "outbox"), "--listen", "127.0.0.1:0", "--log-level", "info",
 		"--checkpoints-from", active.address)
 	awaitStandby(t, &member{p: p, said: s})
-	if !strings.Contains(p.log.String(), "fetched a checkpoint") {
-		t.Errorf("it began without a checkpoint: %s", p.log)
-	}
+	p.await(t, "fetched a checkpoint") // the log has its own pipe, and may come later
 	_, rest, _ := strings.Cut(s.get(), "stands by on ")
 	p.address, _, _ = strings.Cut(rest, ";")
 	conn := p.dial(t)

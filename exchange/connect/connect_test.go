@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -31,17 +32,34 @@ func serve(t *testing.T) (address string, s *grpc.Server) {
 func TestDialGoesOnToTheOtherExchange(t *testing.T) {
 	first, dying := serve(t)
 	second, _ := serve(t)
-	conn, err := Dial(t.Context(), []string{"127.0.0.1:1", first, second}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := reach(t, first, func() (*grpc.ClientConn, error) {
+		return Dial(t.Context(), []string{"127.0.0.1:1", first, second}, nil)
+	})
 	defer conn.Close()
-	if got := ask(t, conn); got != first {
-		t.Errorf("%s answers, want %s", got, first)
-	}
 	dying.Stop()
 	if got := ask(t, conn); got != second {
 		t.Errorf("%s answers after the death of %s, want %s", got, first, second)
+	}
+}
+
+// reach returns a connection on which the exchange at first answers. gRPC also tries the next address if one takes
+// 250 ms, as on a busy machine. Only then may another exchange answer, and reach connects again.
+func reach(t *testing.T, first string, connect func() (*grpc.ClientConn, error)) *grpc.ClientConn {
+	t.Helper()
+	for tries := 1; ; tries++ {
+		began := time.Now()
+		conn, err := connect()
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ask(t, conn)
+		if got == first {
+			return conn
+		}
+		conn.Close()
+		if time.Since(began) < 250*time.Millisecond || tries == 5 {
+			t.Fatalf("%s answers, want %s", got, first)
+		}
 	}
 }
 
@@ -76,14 +94,10 @@ func TestDialNeedsNoNameServerInAnEmergency(t *testing.T) {
 		asked <- host
 		return []string{"127.0.0.1"}, nil
 	}
-	conn, err := dial(t.Context(), []string{"exchange-0:" + portOfFirst, "exchange-1:" + portOfSecond}, nil, lookup)
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := reach(t, first, func() (*grpc.ClientConn, error) {
+		return dial(t.Context(), []string{"exchange-0:" + portOfFirst, "exchange-1:" + portOfSecond}, nil, lookup)
+	})
 	defer conn.Close()
-	if got := ask(t, conn); got != first {
-		t.Errorf("%s answers, want %s", got, first)
-	}
 	for host := range asked {
 		if host == "exchange-1" {
 			break

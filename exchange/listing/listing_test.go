@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
@@ -95,16 +96,18 @@ func TestAFileIsReadWhenItIsWritten(t *testing.T) {
 		}
 	}
 	const one = `{currency: CNY, minor_unit: "0.01", instruments: [{name: %s, tick: "1", multiplier: "1", long_margin: "0.1", short_margin: "0.1", fees: {per: lot, open: "0", close: "0", close_today: "0"}, reference_price: "100", price_limit: "0.1", max_order_volume: 1}]}`
-	f, long := File{Path: path}, time.Now().Add(-time.Minute)
-	for i, c := range []struct {
-		name string
-		at   time.Time
-		read bool
-	}{{"A", time.Now(), true}, {"A", long, true}, {"B", time.Now().Add(100 * time.Millisecond), false}, {"B", long.Add(time.Second), true}} {
-		write(fmt.Sprintf(one, c.name), c.at)
-		set, changed, err := f.Next()
-		if err != nil || changed != c.read || changed && set.Instruments[0].Symbol.String() != c.name {
-			t.Errorf("step %d: read %t, %v, %v", i, changed, set.Instruments, err)
+	synctest.Test(t, func(t *testing.T) { // its clock stands still, so a fresh file stays fresh on a busy machine
+		f, long := File{Path: path}, time.Now().Add(-time.Minute)
+		for i, c := range []struct {
+			name string
+			at   time.Time
+			read bool
+		}{{"A", time.Now(), true}, {"A", long, true}, {"B", time.Now().Add(100 * time.Millisecond), false}, {"B", long.Add(time.Second), true}} {
+			write(fmt.Sprintf(one, c.name), c.at)
+			set, changed, err := f.Next()
+			if err != nil || changed != c.read || changed && set.Instruments[0].Symbol.String() != c.name {
+				t.Errorf("step %d: read %t, %v, %v", i, changed, set.Instruments, err)
+			}
 		}
-	}
+	})
 }

@@ -34,7 +34,17 @@ func TestABacklogIsDeliveredBeforeTheTakeover(t *testing.T) {
 			}
 			active, _, other := w.connect(x)
 			awaitStandby(t, other)
-			time.Sleep(w.takeoverAfter) // the standby hears of the backlog
+			heard := func() bool {
+				n := w.nodes[1-active]
+				n.mu.Lock()
+				defer n.mu.Unlock()
+				return n.backlog >= x.Published()
+			}
+			for end := time.Now().Add(30 * time.Second); !heard(); time.Sleep(time.Millisecond) {
+				if time.Now().After(end) {
+					t.Fatalf("the standby does not hear of the backlog:\n%s\n\n%s", w.logs[0], w.logs[1])
+				}
+			}
 			if c.leaves {
 				w.end[active]()
 				time.Sleep(2 * w.closeWait)

@@ -22,11 +22,12 @@ func TestHandoversAfterAllMembersWereReplaced(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
+	var refusal error // of the last handover
 	until := func(what string, holds func() bool) {
 		t.Helper()
 		for !holds() {
 			if !sleep.For(ctx, 10*time.Millisecond) {
-				t.Fatalf("%s: never\n%s\n\n%s", what, w.logs[0], w.logs[1])
+				t.Fatalf("%s: never; the last handover: %v\n%s\n\n%s", what, refusal, w.logs[0], w.logs[1])
 			}
 		}
 	}
@@ -63,7 +64,13 @@ func TestHandoversAfterAllMembersWereReplaced(t *testing.T) {
 
 	for reference := uint64(1); reference <= 2; reference++ {
 		_, conn, _ := w.connect(x)
-		until("handover", func() bool { _, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}); return err == nil })
+		until("handover", func() bool {
+			_, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{})
+			if ctx.Err() == nil {
+				refusal = err
+			}
+			return err == nil
+		})
 		until("another exchange", func() bool { return w.awaitActive() != x })
 		x = w.awaitActive()
 		if r := x.Router().Deposit(1, 1, reference); r.Reason != risk.OK {

@@ -19,6 +19,10 @@ func TestLease(t *testing.T) {
 	}
 	lease, pause := &Lease{}, time.Duration(0)
 	r := New(func() int64 { // called in the middle of each request
+		if pause > 0 { // the short lease begins here, so that it cannot run out before the request is taken
+			lease.End()
+			lease.Extend(time.Now().Add(pause / 2))
+		}
 		time.Sleep(pause)
 		return 1
 	})
@@ -44,8 +48,6 @@ func TestLease(t *testing.T) {
 			t.Errorf("%s with a lease: %q", name, got)
 		}
 	}
-	lease.End()
-	lease.Extend(time.Now().Add(50 * time.Millisecond))
 	pause = 100 * time.Millisecond
 	if got := r.Submit(&order); got.Reason != risk.Uncertain || got.Status != core.Refused || got.OrderID != 2 {
 		t.Errorf("an order during which the lease ran out: %+v", got)

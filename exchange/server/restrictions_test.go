@@ -218,12 +218,13 @@ func TestSetLimits(t *testing.T) {
 	if out, err := acme.Cancel(t.Context(), &pb.CancelRequest{Instrument: "IF2501", Account: 11, OrderId: first.OrderId}); err != nil || out.RejectReason != "" {
 		t.Errorf("a cancel: %v, %v", out, err)
 	}
-	asked := map[codes.Code]int{}
+	asked, began := map[codes.Code]int{}, time.Now()
 	for range 20 * most {
 		_, err := pb.NewAccountsClient(acmeConn).Account(t.Context(), &pb.AccountRequest{Account: 11})
 		asked[status.Code(err)]++
 	}
-	if asked[codes.OK] < 10*most || asked[codes.ResourceExhausted] == 0 {
+	may := 10*most + 1 + int(10*most*time.Since(began).Seconds()) // the allowance grows while the queries run
+	if ok := asked[codes.OK]; ok < 10*most || ok > may || ok+asked[codes.ResourceExhausted] != 20*most {
 		t.Errorf("queries: %v", asked)
 	}
 	toggles := map[string]int{}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -257,7 +258,11 @@ func TestStorageAwayForLong(t *testing.T) {
 			time.Sleep(50 * time.Microsecond)
 		}
 	}
-	if st := s.Stats(); st.LagRecords != r.writer.Published() || st.Persisted != 0 || st.Errors == 0 || st.LastError == nil || st.LagAge <= 0 {
+	r.until("no sender reports an error and the age of its backlog", func() bool {
+		st := s.Stats()
+		return st.Errors > 0 && st.LastError != nil && st.LagAge > 0
+	})
+	if st := s.Stats(); st.LagRecords != r.writer.Published() || st.Persisted != 0 {
 		t.Errorf("%+v of %d", st, r.writer.Published())
 	}
 	r.fake.set(func() { r.fake.down = false })
@@ -307,12 +312,11 @@ func TestHungLeaderIsLeft(t *testing.T) {
 	for range 50 {
 		r.publish("A", "C")
 	}
-	for s.Stats().Errors < 2 {
-		time.Sleep(time.Millisecond)
-	}
-	if err := s.Stats().LastError; !strings.Contains(err.Error(), "no answer within 20ms") {
-		t.Errorf("got %v", err)
-	}
+	// A batch that is sent just as the stream is given up can fail with another error.
+	r.until("no sender says that an answer is overdue", func() bool {
+		st := s.Stats()
+		return st.Errors >= 2 && strings.Contains(fmt.Sprint(st.LastError), "no answer within 20ms")
+	})
 	r.fake.set(func() { r.fake.hang = false })
 	r.drain(s)
 	r.compare()
@@ -760,23 +764,25 @@ func TestManyStreamsTakeLongToOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	s, err := New(Config{OutboxDir: dir, Incarnation: 1, Shards: m, Storage: slowOpens{newFake(t, m)}, Options: Options{OpenTimeout: 200 * time.Millisecond}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- s.Run(ctx) }()
-	for end := time.Now().Add(5 * time.Second); s.Stats().State != StateRunning && time.Now().Before(end); {
-		time.Sleep(time.Millisecond)
-	}
-	if s := s.Stats(); s.State != StateRunning || s.Errors > 0 {
-		t.Errorf("%+v", s)
-	}
-	cancel()
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) { // on its clock, a busy machine makes no stream late
+		s, err := New(Config{OutboxDir: dir, Incarnation: 1, Shards: m, Storage: slowOpens{newFake(t, m)}, Options: Options{OpenTimeout: 200 * time.Millisecond}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error, 1)
+		go func() { done <- s.Run(ctx) }()
+		for end := time.Now().Add(5 * time.Second); s.Stats().State != StateRunning && time.Now().Before(end); {
+			time.Sleep(time.Millisecond)
+		}
+		if s := s.Stats(); s.State != StateRunning || s.Errors > 0 {
+			t.Errorf("%+v", s)
+		}
+		cancel()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A stream that a restore has opened counts as lost, even with all its records. So the sender opens it

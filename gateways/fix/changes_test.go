@@ -165,6 +165,12 @@ func TestSessionsOutliveTheGateway(t *testing.T) {
 		b.send(limit + "1=" + account + "|77=O|11=order of " + account + "|38=3|44=3921.4|")
 		b.next("35=8|150=0|1=" + account + "|")
 	}
+	// An order's report can come before the session's file counts the order. The next message is read only after that.
+	before, _ := g.sessions.Messages()
+	b.send("35=0|")
+	for read := before; read == before; read, _ = g.sessions.Messages() {
+		runtime.Gosched()
+	}
 	left := t.TempDir()
 	if err := os.CopyFS(left, os.DirFS(f.options.Sessions)); err != nil { // what a kill at this instant would leave
 		t.Fatal(err)
@@ -175,6 +181,7 @@ func TestSessionsOutliveTheGateway(t *testing.T) {
 	if _, err := f.entry.CancelAll(t.Context(), &pb.CancelAllRequest{Account: 2}); err != nil {
 		t.Fatal(err)
 	}
+	f.awaitStored()
 	f.options.Sessions = left
 	f.serve(address)
 	b.awaitLogon(false)
@@ -358,6 +365,7 @@ func TestReportsOfAFormerContract(t *testing.T) {
 		}
 	}
 	f.delist("IF2501")
+	f.awaitStored()
 	b.since.Store(field(first, "60"))
 	last, _ := f.serve(address)
 	b.awaitLogon(true)

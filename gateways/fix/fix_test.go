@@ -148,8 +148,14 @@ func TestAClientFollowsTheMarket(t *testing.T) {
 	b.next("35=8|1=2|150=I|39=0|54=2|584=two|")
 	b.send(limit + "1=1|11=buy|38=2|")
 	got := map[string]string{}
-	for range 4 { // three reports, and one message about book and trade
+	// The book comes from the exchange and the trade from the shard, so they may come in one message or in two.
+	for reports, market := 0, ""; reports < 3 || !strings.Contains(market, "|269=1|") || !strings.Contains(market, "|269=2|"); {
 		m := b.next("49=COUNTINGHOUSE|")
+		if field(m, "35") == "X" {
+			market += m
+			continue
+		}
+		reports++
 		got[field(m, "35")+field(m, "150")+" of "+field(m, "1")] = m
 	}
 	for what, want := range map[string]string{"80 of 1": "|39=0|", "8F of 1": "|39=2|", "8F of 2": "|39=1|"} {

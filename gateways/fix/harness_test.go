@@ -68,12 +68,21 @@ func start(t *testing.T) *fixture {
 	}, pb.NewOrderEntryClient(w.Exchange), t.TempDir(), w.Cluster, w.Delist}
 }
 
-// trade sends an order for account 2 at 3921.4, over gRPC.
+// trade sends an order for account 2 at 3921.4, over gRPC, and waits until the shard has its records.
 func (f *fixture) trade(side pb.Side, volume int64) {
 	f.t.Helper()
-	o, err := f.entry.Submit(f.t.Context(), &pb.SubmitRequest{Instrument: "IF2501", Account: 2, Side: side, Offset: pb.Offset_OFFSET_OPEN, Price: "3921.4", Volume: volume})
+	o, err := f.entry.Submit(f.t.Context(), &pb.SubmitRequest{Instrument: "IF2501", Account: 2, Side: side, Offset: pb.Offset_OFFSET_OPEN, Price: "3921.4", Volume: volume, Durable: true})
 	if err != nil || o.RejectReason != "" {
 		f.t.Fatal(o, err)
+	}
+}
+
+// awaitStored waits until the shard has all records so far. A gateway that starts earlier takes the rest for new ones.
+func (f *fixture) awaitStored() {
+	f.t.Helper()
+	// A deposit makes no report, and is durable only after all records before it.
+	if _, err := pb.NewAccountsClient(f.options.Exchange).Deposit(f.t.Context(), &pb.CashRequest{Account: 2, Amount: 1, Durable: true}); err != nil {
+		f.t.Fatal(err)
 	}
 }
 

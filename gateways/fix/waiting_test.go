@@ -240,7 +240,7 @@ func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 	filled, canceled := sell(3), sell(2)
 	f.trade(pb.Side_SIDE_BUY, 1)
 	f.trade(pb.Side_SIDE_BUY, 3)
-	if o, err := f.entry.Cancel(t.Context(), &pb.CancelRequest{Instrument: "IF2501", Account: 1, OrderId: canceled.OrderId}); err != nil || o.RejectReason != "" {
+	if o, err := f.entry.Cancel(t.Context(), &pb.CancelRequest{Instrument: "IF2501", Account: 1, OrderId: canceled.OrderId, Durable: true}); err != nil || o.RejectReason != "" {
 		t.Fatal(o, err)
 	}
 	f.forget(record.TypeTradeExecuted)

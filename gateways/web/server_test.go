@@ -241,14 +241,13 @@ func TestStreamsAreEvents(t *testing.T) {
 // A client that floods the gateway is refused, and another one is served meanwhile.
 func TestAFloodHitsOnlyItsSender(t *testing.T) {
 	g := start(t, Limits{ClientRate: 10, ClientCallsMax: 3})
-	refused := 0
-	for range 40 {
+	// How many requests pass depends on how long they take: a burst of 20, and 10 for each second.
+	for began, passed, refused := time.Now(), 0, 0; refused < 10; {
 		if code, text := g.call("GET", "/v1/role", ""); code == http.StatusTooManyRequests && strings.Contains(text, "10 requests a second") {
 			refused++
+		} else if passed++; float64(passed) > 20+10*time.Since(began).Seconds() {
+			t.Fatalf("%d requests passed in %v at 10 a second", passed, time.Since(began))
 		}
-	}
-	if refused < 10 {
-		t.Errorf("%d of 40 requests were refused at 10 a second", refused)
 	}
 	other := *g
 	other.client = &http.Client{Transport: &http.Transport{DialContext: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}).DialContext}}
@@ -381,7 +380,9 @@ func TestACallEndsInTime(t *testing.T) {
 // A call's deadline does not apply to a later stream on the same connection.
 func TestAStreamOutlivesTheCallBefore(t *testing.T) {
 	g := start(t, Limits{CallMax: 150 * time.Millisecond, ReadMax: 50 * time.Millisecond})
-	if code, text := g.call("GET", "/v1/role", ""); code != http.StatusOK {
+	// The exchange may take longer than CallMax. So this call does not need it, and the orders use another gateway.
+	patient := startWith(t, Options{Exchange: g.options.Exchange})
+	if code, text := g.call("GET", "/openapi.yaml", ""); code != http.StatusOK {
 		t.Fatal(text)
 	}
 	c := connect.NewClient[pb.BookRequest, pb.BookUpdate](g.client, g.url+pb.MarketData_Books_FullMethodName)
@@ -390,7 +391,7 @@ func TestAStreamOutlivesTheCallBefore(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	conn := dial(t, g.address, nil)
+	conn := dial(t, patient.address, nil)
 	for began := time.Now(); time.Since(began) < 400*time.Millisecond; {
 		if !s.Receive() {
 			t.Fatalf("the stream ends after %v: %v", time.Since(began), s.Err())

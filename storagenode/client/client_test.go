@@ -104,6 +104,7 @@ func TestEachMemberIsAskedOnceBeforeAPause(t *testing.T) {
 
 func TestHangingMemberIsPassedOver(t *testing.T) {
 	g, fakes, c := startGroup(t, 3)
+	c.o.AttemptTimeout = testAttempt
 	hang := make(chan struct{})
 	defer close(hang)
 	g.mu.Lock()

@@ -90,11 +90,12 @@ func members(fakes ...*fake) []Member {
 }
 
 // dialGroup returns a client of the shard s1, which has IF2501. It pauses for pauseMin
-// or longer.
+// or longer. Its attempts have the long default timeout, because one that times out is repeated, and a repeated
+// OpenStream is fenced. Tests of that timeout set it to testAttempt.
 func dialGroup(t *testing.T, members []Member, pauseMin time.Duration) *Client {
 	t.Helper()
 	def := Shard{Name: "s1", Instruments: []string{"IF2501"}, Members: members}
-	c, err := New(&Map{Cluster: "test", Shards: []Shard{def}}, Options{AttemptTimeout: testAttempt, RetryPauseMin: pauseMin, RetryPauseMax: max(pauseMin, testAttempt/10)})
+	c, err := New(&Map{Cluster: "test", Shards: []Shard{def}}, Options{RetryPauseMin: pauseMin, RetryPauseMax: max(pauseMin, testAttempt/10)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 // If a node hangs in the middle of a scan, the scan resumes on another node after the last record received.
 func TestScanLeavesANodeThatGoesQuiet(t *testing.T) {
 	g, fakes, c := startGroup(t, 3)
+	c.o.AttemptTimeout = testAttempt
 	g.add(20)
 	g.stall = fakes[0]
 	var got []uint64
@@ -44,6 +45,7 @@ func TestScanLeavesANodeThatGoesQuiet(t *testing.T) {
 func TestTailLeavesANodeThatGoesQuiet(t *testing.T) {
 	t.Parallel()
 	g, fakes, c := startGroup(t, 3)
+	c.o.AttemptTimeout = testAttempt
 	g.add(4)
 	hang := make(chan struct{})
 	defer close(hang)
@@ -76,6 +78,7 @@ func TestTailLeavesANodeThatGoesQuiet(t *testing.T) {
 // A slow caller is not mistaken for a hung node.
 func TestScanWaitsForASlowCaller(t *testing.T) {
 	g, fakes, c := startGroup(t, 1)
+	c.o.AttemptTimeout = testAttempt
 	g.add(4)
 	err := c.Scan(bounded(t), testSymbol, Range{}, Replica{}, func([]record.Record) error {
 		time.Sleep(testAttempt * 6 / 5)

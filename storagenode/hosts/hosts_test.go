@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -84,20 +85,22 @@ func TestTheLastAddressIsUsedWhileNamesCanNotBeLookedUp(t *testing.T) {
 // A host that has moved is dialled at its new address. A host that is gone is not dialled at its old one,
 // which another host may have by now.
 func TestAnswersReplaceWhatIsKnown(t *testing.T) {
-	n := &names{ip: "10.0.0.1"}
-	b, dialled := newBook(n)
-	mustDial(t, b, dialled, "10.0.0.1:7100")
-	n.set(func() { n.ip = "10.0.0.2" })
-	mustDial(t, b, dialled, "10.0.0.2:7100")
-	n.set(func() { n.ip = "" })
-	var unknown *net.DNSError
-	if _, err := b.Dial(t.Context(), "s1-0.s1-peers:7100"); !errors.As(err, &unknown) || !strings.Contains(err.Error(), "s1-0.s1-peers:7100") {
-		t.Errorf("got %v", err)
-	}
-	n.set(func() { n.err = errors.New("away") })
-	if _, err := b.Dial(t.Context(), "s1-0.s1-peers:7100"); err == nil {
-		t.Error("an address was used that the name server has taken back")
-	}
+	synctest.Test(t, func(t *testing.T) { // so that no answer takes longer than lookupWaitMax
+		n := &names{ip: "10.0.0.1"}
+		b, dialled := newBook(n)
+		mustDial(t, b, dialled, "10.0.0.1:7100")
+		n.set(func() { n.ip = "10.0.0.2" })
+		mustDial(t, b, dialled, "10.0.0.2:7100")
+		n.set(func() { n.ip = "" })
+		var unknown *net.DNSError
+		if _, err := b.Dial(t.Context(), "s1-0.s1-peers:7100"); !errors.As(err, &unknown) || !strings.Contains(err.Error(), "s1-0.s1-peers:7100") {
+			t.Errorf("got %v", err)
+		}
+		n.set(func() { n.err = errors.New("away") })
+		if _, err := b.Dial(t.Context(), "s1-0.s1-peers:7100"); err == nil {
+			t.Error("an address was used that the name server has taken back")
+		}
+	})
 }
 
 // A watched host is resolved before anybody connects to it.
@@ -130,51 +133,55 @@ func TestAddressesNeedNoNameServer(t *testing.T) {
 
 // A host with several addresses is reached although nobody answers at the first.
 func TestAnAddressThatDoesNotAnswerLeavesTimeForTheNext(t *testing.T) {
-	dial := func(ctx context.Context, address string) (net.Conn, error) {
-		if address == "10.0.0.1:7100" {
-			<-ctx.Done()
-			return nil, ctx.Err()
+	synctest.Test(t, func(t *testing.T) { // so that only the first address uses up time
+		dial := func(ctx context.Context, address string) (net.Conn, error) {
+			if address == "10.0.0.1:7100" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			here, _ := net.Pipe()
+			return here, ctx.Err()
 		}
-		here, _ := net.Pipe()
-		return here, ctx.Err()
-	}
-	b := New(dial, func(context.Context, string) ([]string, error) { return []string{"10.0.0.1", "10.0.0.2"}, nil })
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	conn, err := b.Dial(ctx, "s1-0.s1-peers:7100")
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn.Close()
+		b := New(dial, func(context.Context, string) ([]string, error) { return []string{"10.0.0.1", "10.0.0.2"}, nil })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		conn, err := b.Dial(ctx, "s1-0.s1-peers:7100")
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.Close()
+	})
 }
 
 // When DNS returns a new address for a host, connections to the old one are closed. Another node may have that address by now.
 func TestConnectionsFollowAHostThatHasMoved(t *testing.T) {
-	n := &names{ip: "10.0.0.1"}
-	var ends []net.Conn
-	b := New(func(context.Context, string) (net.Conn, error) {
-		here, there := net.Pipe()
-		ends = append(ends, there)
-		return here, nil
-	}, n.lookup)
-	dial := func() net.Conn {
-		t.Helper()
-		conn, err := b.Dial(t.Context(), "s1-0.s1-peers:7100")
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) { // so that no answer takes longer than lookupWaitMax
+		n := &names{ip: "10.0.0.1"}
+		var ends []net.Conn
+		b := New(func(context.Context, string) (net.Conn, error) {
+			here, there := net.Pipe()
+			ends = append(ends, there)
+			return here, nil
+		}, n.lookup)
+		dial := func() net.Conn {
+			t.Helper()
+			conn, err := b.Dial(t.Context(), "s1-0.s1-peers:7100")
+			if err != nil {
+				t.Fatal(err)
+			}
+			return conn
 		}
-		return conn
-	}
-	dial()
-	n.set(func() { n.err = errors.New("away") })
-	dial()
-	n.set(func() { n.err, n.ip = nil, "10.0.0.2" })
-	dial()
-	for i, end := range ends {
-		end.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
-		_, err := end.Read(make([]byte, 1))
-		if closed, want := errors.Is(err, io.EOF), i == 1; closed != want {
-			t.Errorf("connection %d: closed is %v, want %v", i, closed, want)
+		dial()
+		n.set(func() { n.err = errors.New("away") })
+		dial()
+		n.set(func() { n.err, n.ip = nil, "10.0.0.2" })
+		dial()
+		for i, end := range ends {
+			end.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
+			_, err := end.Read(make([]byte, 1))
+			if closed, want := errors.Is(err, io.EOF), i == 1; closed != want {
+				t.Errorf("connection %d: closed is %v, want %v", i, closed, want)
+			}
 		}
-	}
+	})
 }

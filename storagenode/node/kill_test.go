@@ -301,7 +301,7 @@ func readAll(ctx context.Context, n *process) []byte {
 
 // After SIGTERM, a leader hands leadership over before its process ends.
 func TestTermHandsLeadershipOver(t *testing.T) {
-	nodes := startProcesses(t)
+	nodes := startProcesses(t, "--heartbeat-timeout", "1500ms") // so that the leader still leads when it gets the signal
 	ctx := transport.WithIdentity(t.Context(), "test", "s1")
 	var leader *process
 	await(t, "a leader", func() bool { leader = leaderOf(ctx, nodes); return leader != nil })

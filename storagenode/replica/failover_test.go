@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"sync/atomic"
@@ -175,12 +176,16 @@ func TestALeaderThatMayLiveIsNotSucceeded(t *testing.T) {
 			b.third.agrees.Store(true)
 			l := b.follow()
 			c.befalls(b)
-			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-			defer cancel()
-			err := failover{b.r}.findGone(ctx, l)
-			if err == nil || c.want != nil && !errors.Is(err, c.want) {
-				t.Errorf("got %v, want %v", err, c.want)
-			}
+			// On a busy machine, an attempt may end before m0 has seen the streams end or has connected.
+			await(t, fmt.Sprint("the reason: ", c.want), func() bool {
+				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+				defer cancel()
+				err := failover{b.r}.findGone(ctx, l)
+				if err == nil {
+					t.Fatal("the leader is taken for dead")
+				}
+				return c.want == nil || errors.Is(err, c.want)
+			})
 		})
 	}
 }

@@ -413,7 +413,6 @@ func TestASnapshotThatIsNotLiveIsNotVouchedFor(t *testing.T) {
 	var fails atomic.Bool
 	follower, cfg, fatal := single(t, func(c *Config) {
 		idleFollower(c)
-		c.HungDiskTimeout = 300 * time.Millisecond
 		c.FS = diskfault.Wrap(vfs.Default, func(op diskfault.Op) diskfault.Fault {
 			if fails.Load() && op.Kind == diskfault.Open && vfs.Default.PathBase(op.Path) == "META" {
 				return diskfault.Fault{Err: unix.EIO}
@@ -421,6 +420,8 @@ func TestASnapshotThatIsNotLiveIsNotVouchedFor(t *testing.T) {
 			return diskfault.Fault{}
 		})
 	})
+	// Set after the start, it shortens only the wait for the snapshot. A slow sync must not end the member before that.
+	follower.cfg.HungDiskTimeout = 300 * time.Millisecond
 	leader := newFakeLeader(t, follower, 9)
 	fails.Store(true)
 	meta, err := leader.install(donor, -1, nil)

@@ -143,7 +143,7 @@ func TestLargeRequestsAreSplit(t *testing.T) {
 }
 
 func TestPipeline(t *testing.T) {
-	leader, _ := serve(t, Options{PipelineMax: 4, AppendTimeout: 200 * time.Millisecond})
+	leader, _ := serve(t, Options{PipelineMax: 4})
 	follower, _ := serve(t, Options{})
 	hang := make(chan struct{})
 	answer(t, follower, func(c any) any {
@@ -177,6 +177,7 @@ func TestPipeline(t *testing.T) {
 	}
 	// The peer hangs. The pipeline ends and passes on nothing that the library would take
 	// for a sign of life.
+	leader.opts.AppendTimeout = 200 * time.Millisecond // only now: an answer may take longer on a busy machine
 	args := &raft.AppendEntriesRequest{RPCHeader: header(leader), Term: 2, PrevLogEntry: 50, Entries: entries(51, 1, 10)}
 	f, err := pipe.AppendEntries(args, new(raft.AppendEntriesResponse))
 	if err != nil {
@@ -228,7 +229,7 @@ func TestTransportReconnects(t *testing.T) {
 }
 
 func TestVotesAndTimeoutNow(t *testing.T) {
-	a, _ := serve(t, Options{VoteTimeout: 300 * time.Millisecond})
+	a, _ := serve(t, Options{VoteTimeout: time.Minute})
 	b, _ := serve(t, Options{})
 	answer(t, b, func(c any) any {
 		switch m := c.(type) {
@@ -249,6 +250,7 @@ func TestVotesAndTimeoutNow(t *testing.T) {
 	if err != nil || !pre.Granted || pre.Term != 4 {
 		t.Errorf("pre-vote %+v, %v", pre, err)
 	}
+	a.opts.VoteTimeout = 300 * time.Millisecond // only now: an answer may take longer on a busy machine
 	start := time.Now()
 	err = a.TimeoutNow("b", b.LocalAddr(), &raft.TimeoutNowRequest{RPCHeader: header(a)}, new(raft.TimeoutNowResponse))
 	if err == nil || time.Since(start) > 5*time.Second {

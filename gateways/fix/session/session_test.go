@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/journal"
@@ -269,7 +270,7 @@ func TestARefusedLogonLosesNoReport(t *testing.T) {
 	p := e.connect()
 	p.say(logon, "35=B|34=2|58=one|")
 	p.hear("35=A|34=1|", "35=8|34=2|58=one|")
-	p.Close()
+	e.leave(p) // a connection that is displaced gets a Logout, which would take a number too
 	for _, refused := range []struct{ logon, answer string }{
 		{"35=A|34=3|108=30|554=x|", ""}, // the session can not be identified
 		{"35=A|34=2|108=30|", "35=5|34=3|58=MsgSeqNum too low|"},
@@ -457,16 +458,24 @@ func TestASlowClientIsCutOff(t *testing.T) {
 func TestSilentClientsAndOldKeysAreLoggedOut(t *testing.T) {
 	t.Parallel()
 	e := start(t)
-	silent, barred := e.connect(), e.connect()
-	silent.say("35=A|34=1|108=1|")
-	silent.hear("35=A|", "35=0|34=2|", "35=1|34=3|")
-	for heard := false; !heard; {
-		m, err := silent.in.Read()
-		if err != nil {
-			t.Fatal(err)
+	// The TestRequest is due only 200 ms after the Heartbeat, so on a real clock it may come first.
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		defer ours.Close()
+		_ = ours.SetDeadline(time.Now().Add(time.Minute))
+		go e.serve(theirs)
+		silent := &peer{ours, t, wire.NewReader(ours, 1<<20), "THEM"}
+		silent.say("35=A|34=1|108=1|")
+		silent.hear("35=A|", "35=0|34=2|", "35=1|34=3|")
+		for heard := false; !heard; {
+			m, err := silent.in.Read()
+			if err != nil {
+				t.Fatal(err)
+			}
+			heard = m.Get(tags.MsgType) == "5"
 		}
-		heard = m.Get(tags.MsgType) == "5"
-	}
+	})
+	barred := e.connect()
 	barred.say(logon + "553=other|")
 	barred.hear("35=A|")
 	e.barred.Store(true)
@@ -603,15 +612,18 @@ func TestWhoHasWaited(t *testing.T) {
 		p := e.connect()
 		p.client = "THEM" + off.String()
 		at := func() string { return "52=" + Time(time.Now().Add(off)) + "|" }
-		p.say(logon+at(), "35=B|34=2|58=slow "+slow.String()+"|"+at(), "35=B|34=3|58=how long|"+at())
+		together := at()
+		p.say(logon+together, "35=B|34=2|58=slow "+slow.String()+"|"+together, "35=B|34=3|58=how long|"+together)
 		<-e.taken
 		waited, _ := time.ParseDuration(<-e.taken)
 		if waited < slow*9/10 || waited > slow+10*time.Second {
 			t.Errorf("with a clock that is off by %v it has waited %v, want %v", off, waited, slow)
 		}
 		p.hear("35=A|", "35=8|")
+		began := time.Now()
 		p.say("35=B|34=4|58=how long|" + at())
-		if waited, _ := time.ParseDuration(<-e.taken); waited >= slow*9/10 {
+		// It has waited no longer than its round trip took. SendingTime is cut to milliseconds.
+		if waited, _ := time.ParseDuration(<-e.taken); waited > time.Since(began)+2*time.Millisecond {
 			t.Errorf("with a clock that is off by %v, a message that was waited for has waited %v", off, waited)
 		}
 	}
