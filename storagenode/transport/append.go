@@ -279,9 +279,9 @@ func (p *pipeline) receive() {
 }
 
 func (p *pipeline) await(f *appendFuture) bool {
-	expiry := time.AfterFunc(p.t.opts.AppendTimeout, p.cancel)
+	// The timeout also covers passing the answer on: after a rejection, the library reads no more answers.
+	defer time.AfterFunc(p.t.opts.AppendTimeout, p.cancel).Stop()
 	m, err := receiveAll(p.stream, f.parts)
-	expiry.Stop()
 	if p.t.noteRefused(err) != nil {
 		p.t.opts.Logger.Debug("pipeline ended", "peer", p.id, "error", err)
 		f.finish(err)

@@ -289,3 +289,25 @@ func TestErrorsOfTheReceiverArriveAsErrors(t *testing.T) {
 		t.Errorf("a closed transport: %v", err)
 	}
 }
+
+// The library stops reading answers after a rejection, but may go on sending. It must not block for ever then, while its
+// heartbeats say that all is well.
+func TestAPipelineWhoseAnswersNobodyReadsEnds(t *testing.T) {
+	leader, _ := serve(t, Options{PipelineMax: 1})
+	follower, _ := serve(t, Options{})
+	answer(t, follower, func(any) any { return &raft.AppendEntriesResponse{Term: 2} })
+	pipe, err := leader.AppendEntriesPipeline("m1", follower.LocalAddr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	leader.opts.AppendTimeout = 200 * time.Millisecond
+	guard := time.AfterFunc(20*time.Second, func() { pipe.Close() })
+	for i := uint64(0); err == nil; i++ {
+		args := &raft.AppendEntriesRequest{RPCHeader: header(leader), Term: 2, PrevLogEntry: i, Entries: entries(i+1, 1, 10)}
+		_, err = pipe.AppendEntries(args, new(raft.AppendEntriesResponse))
+	}
+	if !guard.Stop() {
+		t.Error("it blocked until it was closed")
+	}
+	pipe.Close()
+}
