@@ -89,6 +89,11 @@ func (r *Replica) endInstance() {
 		time.Sleep(drainPause)
 	}
 	i := r.current.Load()
+	select {
+	case <-i.stop: // a restart has failed
+		return
+	default:
+	}
 	shutdown := i.raft.Shutdown()
 	ended := make(chan error, 1)
 	go func() { ended <- shutdown.Error() }()

@@ -48,15 +48,6 @@ func (r *Replica) callElectionIfAlone(ra *raft.Raft) {
 
 // isOnlyVoter reports whether id is the only voter.
 func isOnlyVoter(c raft.Configuration, id raft.ServerID) bool {
-	votes := false
-	for _, s := range c.Servers {
-		switch {
-		case s.Suffrage != raft.Voter:
-		case s.ID != id:
-			return false
-		default:
-			votes = true
-		}
-	}
-	return votes
+	voters := votersOf(c.Servers)
+	return len(voters) == 1 && voters[0].ID == id
 }

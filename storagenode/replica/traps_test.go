@@ -565,3 +565,13 @@ func TestAFollowerAcknowledgesWhatItHasCompacted(t *testing.T) {
 		t.Errorf("last seq %d, commit index %d; want 200, %d", got, commit, k+5)
 	}
 }
+
+// After a restart of Raft that has failed, Close finds an instance that has already ended.
+func TestCloseAfterTheInstanceHasEnded(t *testing.T) {
+	r, _, _ := single(t, nil)
+	awaitOwner(t, r)
+	r.stopRaft()
+	if err := r.Close(); err != nil {
+		t.Error(err)
+	}
+}
