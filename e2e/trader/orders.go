@@ -213,11 +213,12 @@ func (t *trader) open(ctx context.Context) bool {
 	accounts := pb.NewAccountsClient(t.money)
 	for n := uint64(1); n <= t.c.accounts; {
 		call, cancel := context.WithTimeout(ctx, t.c.timeout)
-		_, err := accounts.Account(call, &pb.AccountRequest{Account: n})
+		has, err := accounts.Account(call, &pb.AccountRequest{Account: n})
 		if err != nil {
-			if _, err = accounts.OpenAccount(call, &pb.OpenAccountRequest{Account: n}); err == nil {
-				_, err = accounts.Deposit(call, &pb.CashRequest{Account: n, Amount: accountCash, Reference: reference})
-			}
+			has, err = accounts.OpenAccount(call, &pb.OpenAccountRequest{Account: n})
+		}
+		if err == nil && has.Balance == 0 { // an earlier attempt may have opened it, and got no further
+			_, err = accounts.Deposit(call, &pb.CashRequest{Account: n, Amount: accountCash, Reference: reference})
 		}
 		cancel()
 		if err == nil {
