@@ -373,7 +373,7 @@ type InstrumentListed struct {
 	UpperLimit     int64  // 96: ticks; highest price that is accepted
 	LowerLimit     int64  // 104: ticks; lowest price that is accepted
 	MaxOrderVolume int64  // 112: lots per order
-	PositionLimit  int64  // 120: lots per account and side, 0 for none
+	PositionLimit  int64  // 120: lots per side, of an account or of a pooled participant; 0 for none
 }
 
 // Rounding says how a daily price limit is rounded to a tick.

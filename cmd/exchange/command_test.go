@@ -55,6 +55,7 @@ func TestBadCommandLines(t *testing.T) {
 		"malformed terms":     {[]string{"--instruments", file("currency: CNY\nminor_unit: 0.01\n")}, program.ExitUsage, []string{"--instruments", "minor_unit", "quotes"}},
 		"quota":               {[]string{"--quota", "lots"}, program.ExitUsage, []string{"--quota", "lots", "GiB"}},
 		"quota zero":          {[]string{"--quota", "0MiB"}, program.ExitUsage, []string{"--quota"}},
+		"quota negative":      {[]string{"--quota", "-1"}, program.ExitUsage, []string{"--quota", "above zero"}},
 		"quota overflow":      {[]string{"--quota", "99999999TiB"}, program.ExitUsage, []string{"--quota"}},
 		"quota too small":     {[]string{"--quota", "1KiB"}, program.ExitUsage, []string{"--quota", "use at least"}},
 		"segment records":     {[]string{"--segment-records", "31"}, program.ExitUsage, []string{"--segment-records", "32"}},
@@ -98,19 +99,6 @@ func TestBadCommandLines(t *testing.T) {
 				t.Errorf("printed %q", out.String())
 			}
 		})
-	}
-}
-
-func TestSizes(t *testing.T) {
-	for text, want := range map[string]int64{"1": 1, "64KiB": 64 << 10, "3 MiB": 3 << 20, "2GiB": 2 << 30, "1TiB": 1 << 40} {
-		if got, err := program.ParseBytes(text); err != nil || got != want {
-			t.Errorf("%s: %d, %v", text, got, err)
-		}
-	}
-	for _, text := range []string{"", "-1", "1.5GiB", "GiB", "1GB", "1e6"} {
-		if got, err := program.ParseBytes(text); err == nil {
-			t.Errorf("%q is taken for %d", text, got)
-		}
 	}
 }
 

@@ -48,7 +48,8 @@ type flags struct {
 	checkpointsFrom                      []string
 	standby                              bool
 	takeoverAfter                        time.Duration
-	quota, policy, subscriber            string
+	quota                                int64
+	policy, subscriber                   string
 	segmentRecords, headroomRecords      int
 	liveOrdersMax                        int
 	init, acceptLoss                     bool
@@ -101,7 +102,7 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.metricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; all connections then need a certificate of the cluster (default: none, and no TLS)")
 	fs.StringVar(&f.dialFrom, "dial-from", "", "IP address of this machine from which to connect to shards and to the second exchange (default: the system chooses)")
-	fs.StringVar(&f.quota, "quota", "1GiB", "maximum size of the outbox's files, in bytes or with KiB, MiB, GiB or TiB")
+	program.Sizes{FlagSet: fs}.BytesVar(&f.quota, "quota", 1<<30, "maximum size of the outbox's files, in bytes or with KiB, MiB, GiB or TiB")
 	fs.StringVar(&f.policy, "policy", gateway.Reject.String(), "when the quota is used up: reject orders, or drop their records; drop is for simulators, and rules out rebuild and restart")
 	fs.IntVar(&f.segmentRecords, "segment-records", 0, "records in one file of the outbox, a multiple of 32, fixed at its creation (default 65536)")
 	fs.IntVar(&f.liveOrdersMax, "live-orders-max", core.DefaultLiveOrdersMax, "orders that may rest in one book")
@@ -137,7 +138,7 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 		{"shards", func() error { c.Shards, err = f.shardMap(); return err }},
 		{"outbox", func() error { return required(f.outbox) }},
 		{"instruments", func() error { c.Instruments, err = f.instrumentSet(); return err }},
-		{"quota", func() error { c.QuotaBytes, err = program.ParseBytes(f.quota); return err }},
+		{"quota", func() error { c.QuotaBytes = f.quota; return positive(f.quota) }},
 		{"policy", func() error { c.Policy, err = gateway.ParsePolicy(f.policy); return err }},
 		{"stop-grace", func() error { return notNegative(f.stopGrace) }},
 		{"subscriber", func() error { c.ExternalSubscriber, err = f.external(); return err }},
@@ -257,4 +258,11 @@ func (f *flags) instrumentSet() (order.Set, error) {
 		return order.DefaultSet()
 	}
 	return order.LoadSet(f.instruments)
+}
+
+func positive(bytes int64) error {
+	if bytes <= 0 {
+		return fmt.Errorf("%d: use a size above zero", bytes)
+	}
+	return nil
 }

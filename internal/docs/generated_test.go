@@ -172,6 +172,8 @@ func (f boundFlag) byDefault() string {
 		return ""
 	case f.binds == "DurationVar":
 		return "`" + shortDuration(time.Duration(n)) + "`"
+	case f.binds == "BytesVar" && n%(1<<30) == 0:
+		return fmt.Sprintf("`%dGiB`", n>>30)
 	case f.binds == "BytesVar" && n%(1<<20) == 0:
 		return fmt.Sprintf("`%dMiB`", n>>20)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// ParseBytes reads a number of bytes such as "512MiB".
-func ParseBytes(s string) (int64, error) {
+// parseBytes reads a number of bytes such as "512MiB".
+func parseBytes(s string) (int64, error) {
 	digits, shift := s, 0
 	for i, unit := range []string{"KiB", "MiB", "GiB", "TiB"} {
 		if cut, ok := strings.CutSuffix(s, unit); ok {
@@ -26,7 +26,7 @@ func ParseBytes(s string) (int64, error) {
 // Sizes binds flags for numbers of bytes.
 type Sizes struct{ *pflag.FlagSet }
 
-// BytesVar is Int64Var for a flag that also accepts the units of ParseBytes.
+// BytesVar is Int64Var for a flag that also accepts KiB, MiB, GiB and TiB.
 func (s Sizes) BytesVar(p *int64, name string, value int64, usage string) {
 	*p = value
 	s.Var((*size)(p), name, usage)
@@ -38,7 +38,7 @@ type size int64
 func (s *size) Set(text string) error {
 	n, err := strconv.ParseInt(text, 10, 64) // zero and negative numbers have meanings of their own
 	if err != nil {
-		n, err = ParseBytes(text)
+		n, err = parseBytes(text)
 	}
 	*s = size(n)
 	return err
@@ -46,6 +46,9 @@ func (s *size) Set(text string) error {
 
 // String implements pflag.Value.
 func (s *size) String() string {
+	if *s > 0 && *s%(1<<30) == 0 {
+		return fmt.Sprintf("%dGiB", *s>>30)
+	}
 	if *s > 0 && *s%(1<<20) == 0 {
 		return fmt.Sprintf("%dMiB", *s>>20)
 	}

@@ -65,8 +65,8 @@ type flags struct {
 	file     string
 	format   format
 	out      string
-	memory   string
-	copies   string
+	memory   int64
+	copies   int64
 	threads  int
 	timeout  time.Duration
 	serve    serving
@@ -98,26 +98,20 @@ func newCommand() *cobra.Command {
 	fs.StringVarP(&f.file, "file", "f", "", "`file` with queries to run")
 	fs.VarP(&f.format, "output", "o", "table, csv, json, parquet, or svg for a picture of prices over time")
 	fs.StringVar(&f.out, "out", "", "`file` to write the result to (default: standard output; parquet needs a file)")
-	fs.StringVar(&f.memory, "memory", "1GiB", "memory limit for queries, in bytes or with KiB, MiB or GiB; the rest spills to disk")
-	fs.StringVar(&f.copies, "copies", "10GiB", "disk limit for local copies of a lake in S3; a larger lake is not queried")
+	program.Sizes{FlagSet: fs}.BytesVar(&f.memory, "memory", 1<<30, "memory limit for queries, in bytes or with KiB, MiB or GiB; the rest spills to disk")
+	program.Sizes{FlagSet: fs}.BytesVar(&f.copies, "copies", 10<<30, "disk limit for local copies of a lake in S3; a larger lake is not queried")
 	fs.IntVar(&f.threads, "threads", 0, "number of `threads` for queries (default: one for each processor)")
 	fs.DurationVar(&f.timeout, "timeout", 0, "give up a query after this `time` (default: never)")
 	return cmd
 }
 
 func (f *flags) run(cmd *cobra.Command) error {
-	memory, err := program.ParseBytes(f.memory)
-	if err != nil {
-		return fmt.Errorf("%w: --memory: %w", program.ErrUsage, err)
-	}
-	copies, err := program.ParseBytes(f.copies)
-	if err != nil {
-		return fmt.Errorf("%w: --copies: %w", program.ErrUsage, err)
-	}
 	given := cmd.Flags().Changed
 	switch {
-	case memory < memoryMin:
-		return fmt.Errorf("%w: --memory: %s: use at least 64MiB", program.ErrUsage, f.memory)
+	case f.memory < memoryMin:
+		return fmt.Errorf("%w: --memory: %d bytes: use at least 64MiB", program.ErrUsage, f.memory)
+	case f.copies <= 0:
+		return fmt.Errorf("%w: --copies: %d: use a size above zero", program.ErrUsage, f.copies)
 	case slices.ContainsFunc(f.commands, func(c string) bool { return strings.TrimSpace(c) == "" }):
 		return fmt.Errorf("%w: --command: there is no query in it", program.ErrUsage)
 	case f.commands != nil && f.file != "":
@@ -152,7 +146,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return err
 	}
 	p := output.New(output.Human, cmd.OutOrStdout(), cmd.ErrOrStderr())
-	config := query.Config{MemoryBytes: memory, CopyBytes: copies, Threads: f.threads, Progress: p.Progress}
+	config := query.Config{MemoryBytes: f.memory, CopyBytes: f.copies, Threads: f.threads, Progress: p.Progress}
 	ctx := cmd.Context()
 	if f.lake != "" {
 		if config.Lake, err = reach.OpenLake(ctx, f.lake, f.catalog); err != nil {
