@@ -128,7 +128,7 @@ func (sd *sender) beginSession() {
 	for _, s := range sd.streams {
 		s.opened = false
 	}
-	sd.link = nil
+	sd.link, sd.unowned = nil, false
 	// Seeking to the cursor cannot fail.
 	_ = sd.reader.Seek(sd.reader.Cursor())
 	sd.noteOldest()

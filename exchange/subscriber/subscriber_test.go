@@ -544,6 +544,28 @@ func TestNewInstrumentWaitsForItsShard(t *testing.T) {
 	}
 }
 
+// A sender that waits for an instrument's shard goes back to its cursor after an error. The records on the way there
+// must not wait too.
+func TestASessionEndsWhileANewInstrumentWaits(t *testing.T) {
+	r := newRig(t)
+	r.options.AckTimeout = 20 * time.Millisecond
+	r.fake.hang = true
+	r.publish("A", "C", "X")
+	s, _ := r.start(1)
+	r.until("a sender has not begun again", func() bool {
+		return !slices.ContainsFunc(s.senders, func(sd *sender) bool { return sd.snapshot(time.Now()).Errors < 3 })
+	})
+	r.fake.set(func() {
+		r.fake.hang = false
+		r.fake.held[record.MustSymbol("X")] = &fakeInstrument{shard: "s2"}
+		m := testMap()
+		m.Shards[1].Instruments = append(m.Shards[1].Instruments, "X")
+		r.fake.shards = m
+	})
+	r.drain(s)
+	r.compare()
+}
+
 func TestVoidsArePassedOver(t *testing.T) {
 	r := newRig(t)
 	r.publish("A", "C")
