@@ -119,6 +119,32 @@ func TestHangingMemberIsPassedOver(t *testing.T) {
 	}
 }
 
+// Callers whose deadlines are shorter than AttemptTimeout get past a leader that has gone silent, too.
+func TestImpatientCallersLeaveASilentLeader(t *testing.T) {
+	g, fakes, c := startGroup(t, 3)
+	c.o.AttemptTimeout = time.Hour
+	if _, err := c.OpenStream(bounded(t), testSymbol, 1); err != nil {
+		t.Fatal(err)
+	}
+	hang := make(chan struct{})
+	defer close(hang)
+	g.mu.Lock()
+	fakes[0].hang = hang
+	g.leader = fakes[1]
+	g.mu.Unlock()
+	for epoch, patient := uint64(2), bounded(t); ; epoch++ {
+		ctx, cancel := context.WithTimeout(patient, 100*time.Millisecond)
+		_, err := c.OpenStream(ctx, testSymbol, epoch)
+		cancel()
+		if err == nil {
+			return
+		}
+		if patient.Err() != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 func TestNoLeaderEndsWithTheContext(t *testing.T) {
 	g, _, c := startGroup(t, 3)
 	g.lead(nil)
