@@ -69,8 +69,11 @@ func (x *Exchange) startSubscriber() error {
 // grant lets a subscriber deliver.
 func (x *Exchange) grant(incarnation uint64) error {
 	g := subscriber.NewGrant(x.config.Shards, x.outbox.OpenCount(), incarnation, x.checkpointed)
+	if err := g.Write(x.config.OutboxDir); err != nil {
+		return err // fenceLater tries a higher incarnation, which Writes must not take for another exchange's
+	}
 	x.incarnation.Store(incarnation)
-	return g.Write(x.config.OutboxDir)
+	return nil
 }
 
 // fenceLater fences all earlier exchanges after a start without the shards, and then lets a subscriber deliver. If

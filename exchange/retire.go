@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/held"
@@ -40,11 +41,11 @@ func Succeeded(ctx context.Context, config Config) (yes bool, err error) {
 	if err != nil || own == 0 {
 		return own == 0, err
 	}
-	c, err := client.New(config.Shards, config.Client)
+	c, disconnect, err := config.connect(ctx)
 	if err != nil {
 		return false, err
 	}
-	defer func() { err = errors.Join(err, c.Close()) }()
+	defer func() { err = errors.Join(err, disconnect()) }()
 	stored, err := readEnds(ctx, c, config.StorageWait)
 	return incarnationOf(stored) > own, err
 }
@@ -76,6 +77,23 @@ func Retire(ctx context.Context, config Config) (lost loss.Loss, err error) {
 	return lost, err
 }
 
+// connect returns a client that follows changes of the shard map until disconnect is called.
+func (c *Config) connect(ctx context.Context) (storage *client.Client, disconnect func() error, err error) {
+	if storage, err = client.New(c.Shards, c.Client); err != nil {
+		return nil, nil, err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	if c.Follow != nil {
+		following.Go(func() { c.Follow(ctx, storage) })
+	}
+	return storage, func() error {
+		stop()
+		following.Wait()
+		return storage.Close()
+	}, nil
+}
+
 // orphans looks for records of the outbox that no shard has.
 func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 	w, err := outbox.Open(config.OutboxDir, outbox.Options{
@@ -101,11 +119,11 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 		return lost, err
 	}
 	defer func() { err = errors.Join(err, h.Close()) }()
-	c, err := client.New(config.Shards, config.Client)
+	c, disconnect, err := config.connect(ctx)
 	if err != nil {
 		return lost, err
 	}
-	defer func() { err = errors.Join(err, c.Close()) }()
+	defer func() { err = errors.Join(err, disconnect()) }()
 	missing, err := firstMissing(ctx, c, h)
 	if err != nil || missing == 0 {
 		return lost, err

@@ -671,3 +671,33 @@ func TestARestoredShardDoesNotSayWhoWrites(t *testing.T) {
 		}
 	}
 }
+
+// An exchange that cannot write its grant fences again, with a higher incarnation. That is not another exchange.
+func TestAFailedGrantDoesNotFenceTheExchange(t *testing.T) {
+	storage := startStorage(t, 1)
+	x := open(t, testConfig(t, storage.Map()))
+	own := x.incarnation.Load()
+	if err := os.Mkdir(filepath.Join(x.config.OutboxDir, "grant.tmp"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := x.grant(own + 1); err == nil || x.incarnation.Load() != own {
+		t.Errorf("%v; the incarnation is %d, was %d", err, x.incarnation.Load(), own)
+	}
+}
+
+// The members may have changed since the exchange last ran.
+func TestRetireFollowsTheShardMap(t *testing.T) {
+	storage := startStorage(t, 1)
+	config := storageless(testConfig(t, noStorage()))
+	traded(t, config, 1)
+	config.Follow = func(_ context.Context, c *client.Client) {
+		for _, s := range storage.Map().Shards {
+			if err := c.SetMembers(s.Name, s.Members); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	if lost, err := Retire(bounded(t), config); err != nil || lost.Records == 0 {
+		t.Errorf("%+v, %v", lost, err)
+	}
+}
