@@ -190,5 +190,7 @@ func (c *comparison) records() (n uint64) {
 	return n
 }
 
-// EpochName prints an epoch as the writer's incarnation and session.
-func EpochName(epoch uint64) string { return fmt.Sprintf("%d.%d", epoch>>32, epoch&0xffffffff) }
+// EpochName prints an epoch as the writer's incarnation, tenure and session.
+func EpochName(epoch uint64) string {
+	return fmt.Sprintf("%d.%d.%d", epoch>>32, uint16(epoch>>16), uint16(epoch))
+}

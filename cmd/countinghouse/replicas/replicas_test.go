@@ -29,7 +29,7 @@ func TestReplicasAreCompared(t *testing.T) {
 		"other records":    {[]answer{{"m0", at(5, 1, 1)}, {"m1", at(5, 2, 1)}}, true, "different records", false},
 		"seen on the way":  {[]answer{{"m0", at(5, 1, 1)}, {"m1", at(4, 9, 1)}, {"m0", at(6, 3, 1)}, {"m1", at(5, 2, 1)}}, false, "different records", false},
 		"behind":           {[]answer{{"m0", at(5, 1, 1)}, {"m1", at(4, 9, 1)}}, false, "m1 at seq 4", true},
-		"other epoch":      {[]answer{{"m0", at(5, 1, 1)}, {"m1", at(5, 1, 2)}}, false, "epoch 0.2", true},
+		"other epoch":      {[]answer{{"m0", at(5, 1, 1)}, {"m1", at(5, 1, 2)}}, false, "epoch 0.0.2", true},
 		"not there":        {[]answer{{"m0", at(5, 1, 1)}, {"m1", nil}}, false, "m1 does not hold it", true},
 		"records missing":  {[]answer{{"m0", at(5, 1, 1)}, {"m1", short}}, true, "holds 4 records", false},
 		"caught up at end": {[]answer{{"m0", at(5, 1, 1)}, {"m1", at(4, 9, 1)}, {"m1", at(5, 1, 1)}}, true, "", false},
