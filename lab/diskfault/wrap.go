@@ -44,6 +44,8 @@ func (k Kind) Changes() bool {
 type Op struct {
 	Kind Kind
 	Path string // for a link or a rename, the new path
+	// DataOnly marks a Sync that is an fdatasync, as the log makes for each append.
+	DataOnly bool
 }
 
 // String returns the kind and the path.
@@ -62,6 +64,9 @@ type Fault struct {
 // called for Lock and for reads of mapped files.
 type Hook func(Op) Fault
 
+// Failing returns a hook that fails an operation with the error that fail returns for it, if any.
+func Failing(fail func(Op) error) Hook { return func(op Op) Fault { return Fault{Err: fail(op)} } }
+
 // Wrap returns fs with the faults that hook returns.
 func Wrap(fs vfs.FS, hook Hook) vfs.FS { return &faulty{FS: fs, hook: hook} }
 
@@ -70,12 +75,14 @@ type faulty struct {
 	hook Hook
 }
 
-func (f *faulty) ask(kind Kind, path string) error {
-	fault := f.hook(Op{kind, path})
-	if fault.Short && kind != Write {
-		return nil
+func (f *faulty) ask(kind Kind, path string) error { return f.askOp(Op{Kind: kind, Path: path}) }
+
+// askOp is for operations other than writes, which can not be short.
+func (f *faulty) askOp(op Op) error {
+	if fault := f.hook(op); !fault.Short {
+		return fault.Err
 	}
-	return fault.Err
+	return nil
 }
 
 func (f *faulty) open(kind Kind, path string, open func() (vfs.File, error)) (vfs.File, error) {
@@ -197,7 +204,7 @@ func (f *faultyFile) ReadAt(p []byte, at int64) (int, error) {
 }
 
 func (f *faultyFile) write(p []byte, write func([]byte) (int, error)) (int, error) {
-	switch fault := f.fs.hook(Op{Write, f.path}); {
+	switch fault := f.fs.hook(Op{Kind: Write, Path: f.path}); {
 	case fault.Short:
 		n, err := write(p[:len(p)/2])
 		if err == nil {
@@ -226,16 +233,16 @@ func (f *faultyFile) Preallocate(at, n int64) error {
 	return f.File.Preallocate(at, n)
 }
 
-func (f *faultyFile) askSync() error {
+func (f *faultyFile) askSync(dataOnly bool) error {
 	if f.dir {
 		return f.fs.ask(SyncDir, f.path)
 	}
-	return f.fs.ask(Sync, f.path)
+	return f.fs.askOp(Op{Kind: Sync, Path: f.path, DataOnly: dataOnly})
 }
 
 // Sync implements vfs.File.
 func (f *faultyFile) Sync() error {
-	if err := f.askSync(); err != nil {
+	if err := f.askSync(false); err != nil {
 		return err
 	}
 	return f.File.Sync()
@@ -243,7 +250,7 @@ func (f *faultyFile) Sync() error {
 
 // SyncData implements vfs.File.
 func (f *faultyFile) SyncData() error {
-	if err := f.askSync(); err != nil {
+	if err := f.askSync(true); err != nil {
 		return err
 	}
 	return f.File.SyncData()
@@ -251,7 +258,7 @@ func (f *faultyFile) SyncData() error {
 
 // SyncTo implements vfs.File.
 func (f *faultyFile) SyncTo(length int64) (bool, error) {
-	if err := f.askSync(); err != nil {
+	if err := f.askSync(false); err != nil {
 		return false, err
 	}
 	return f.File.SyncTo(length)

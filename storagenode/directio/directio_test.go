@@ -9,8 +9,9 @@ import (
 	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/lab/diskfault"
 )
 
 func create(t *testing.T, fs vfs.FS) (Writer, string, vfs.File) {
@@ -83,15 +84,15 @@ func TestAnUnalignedWriteLeavesDirect(t *testing.T) {
 // cache.
 func TestARefusedWriteGoesThroughTheCache(t *testing.T) {
 	refusals := 0
-	fs := errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind == errorfs.OpFileWrite && refusals == 0 {
+	fs := diskfault.Wrap(vfs.Default, diskfault.Failing(func(op diskfault.Op) error {
+		if op.Kind == diskfault.Write && refusals == 0 {
 			refusals++
 			return &os.PathError{Op: "write", Err: unix.EINVAL}
 		}
 		return nil
 	}))
 	w, name, _ := create(t, fs)
-	w.direct = true // errorfs may not pass on the file descriptor
+	w.direct = true // the wrapper may not pass on the file descriptor
 	p := bytes.Repeat([]byte{7}, Align)
 	b := Buffer(Align)
 	copy(b, p)

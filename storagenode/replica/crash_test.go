@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/stablestore"
@@ -125,18 +125,15 @@ func newPowerFailures(seed uint64) *powerFailures {
 	return &powerFailures{m: newMachine(), rng: rand.New(rand.NewPCG(seed, 17))}
 }
 
-// String and MaybeError implement errorfs.Injector. Every operation calls MaybeError
-// first.
-func (p *powerFailures) String() string { return "power failures" }
-
-func (p *powerFailures) MaybeError(op errorfs.Op) error {
-	if op.Kind.ReadOrWrite() != errorfs.OpIsWrite {
+// before records the state that a power failure would leave just before an operation.
+func (p *powerFailures) before(op diskfault.Op) error {
+	if !op.Kind.Changes() {
 		return nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	keep := keepPercents[len(p.points)%len(keepPercents)]
-	what := fmt.Sprintf("%d: before an operation of kind %d on %s, %d %% of what is unsynced kept", len(p.points), op.Kind, op.Path, keep)
+	what := fmt.Sprintf("%d: before %s %s, %d %% of what is unsynced kept", len(p.points), op.Kind, op.Path, keep)
 	p.points = append(p.points, powerFailure{p.m.crash(keep, p.rng), p.acked, p.left, what})
 	return nil
 }
@@ -189,7 +186,7 @@ func (m *machine) configure(c *Config, fs vfs.FS) {
 // fails, the next start finds an intact directory with every acknowledged record that was not trimmed, and the member continues.
 func TestPowerFailureAtEveryOperation(t *testing.T) {
 	p := newPowerFailures(1)
-	r, cfg, _ := single(t, func(c *Config) { p.m.configure(c, errorfs.Wrap(p.m, p)) })
+	r, cfg, _ := single(t, func(c *Config) { p.m.configure(c, diskfault.Wrap(p.m, diskfault.Failing(p.before))) })
 	awaitOwner(t, r)
 	for epoch := range uint64(3) {
 		for i := range uint64(4) {
@@ -242,7 +239,7 @@ func TestPowerFailureWhileASnapshotIsInstalled(t *testing.T) {
 		c.HeartbeatTimeout, c.LeaderLease = time.Minute, time.Minute // it stays a follower
 		c.TrailingEntries = 1000
 	}
-	follower, cfg, _ := single(t, func(c *Config) { member(c, p.m, errorfs.Wrap(p.m, p)) })
+	follower, cfg, _ := single(t, func(c *Config) { member(c, p.m, diskfault.Wrap(p.m, diskfault.Failing(p.before))) })
 	leader := newFakeLeader(t, follower, 9)
 	if resp := leader.appendNoops(1, 1, 2, 20, 1, 0); !resp.Success {
 		t.Fatalf("entries: %+v", resp)

@@ -236,8 +236,8 @@ func (c *counts) add(what string) {
 func TestTheFirstFailedSyncEndsTheNode(t *testing.T) {
 	var kinds counts
 	syncs := func(op diskfault.Op) bool { return op.Kind == diskfault.Sync || op.Kind == diskfault.SyncDir }
-	n := atEveryFault(t, syncs, func(t *testing.T, n int) {
-		run := runWithFault(t, n, syncs, diskfault.Fault{Err: unix.EIO}, nil)
+	fail := func(t *testing.T, n int, picks func(diskfault.Op) bool) {
+		run := runWithFault(t, n, picks, diskfault.Fault{Err: unix.EIO}, nil)
 		if run.op.Kind == "" {
 			return // fewer groups were written than in the counted run
 		}
@@ -246,9 +246,13 @@ func TestTheFirstFailedSyncEndsTheNode(t *testing.T) {
 			t.Errorf("%s: the node has ended: %t, with %v", run.op, run.ended, run.err)
 		}
 		checkAcked(t, run.m.crash(0, nil), run.acked)
-	})
+	}
+	n := atEveryFault(t, syncs, func(t *testing.T, n int) { fail(t, n, syncs) })
 	t.Logf("%d syncs, failed of %v", n, kinds.of)
 	for _, kind := range []string{"wal", "META", "MANIFEST", "SHARD", "SNAPSHOT", "CURRENT", "IDENTITY", ".sst", "snapshots"} {
+		if kinds.of[kind] == 0 { // several goroutines sync, so a file's sync has another number in each run
+			fail(t, 1, func(op diskfault.Op) bool { return syncs(op) && kindOfFile(op.Path) == kind })
+		}
 		if kinds.of[kind] == 0 {
 			t.Errorf("no sync of %s was met", kind)
 		}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
@@ -79,8 +78,8 @@ func TestEntriesRefusedInPartRestartRaft(t *testing.T) {
 // Writes of the log count as slow if they take more than half of the heartbeat timeout.
 func TestAReplicaWatchesItsWrites(t *testing.T) {
 	var stall atomic.Int64
-	fs := errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind == errorfs.OpFileSyncData {
+	fs := diskfault.Wrap(vfs.Default, diskfault.Failing(func(op diskfault.Op) error {
+		if op.DataOnly {
 			time.Sleep(time.Duration(stall.Load())) // a slow disk
 		}
 		return nil

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/durable"
@@ -69,7 +69,7 @@ func donorOf100(t *testing.T) *Replica {
 func TestPowerFailureWhileRecovering(t *testing.T) {
 	p := newPowerFailures(3)
 	cfg := survivor(t, p.m, donorOf100(t))
-	r, err := Open(recovering(cfg, p.m, errorfs.Wrap(p.m, p), "t1"))
+	r, err := Open(recovering(cfg, p.m, diskfault.Wrap(p.m, diskfault.Failing(p.before)), "t1"))
 	if err != nil {
 		t.Fatal(err)
 	}

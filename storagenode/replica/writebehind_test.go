@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 )
 
@@ -28,17 +28,17 @@ type slowLog struct {
 
 func newSlowLog(under vfs.FS) *slowLog {
 	l := &slowLog{entered: make(chan struct{}, 1)}
-	l.FS = errorfs.Wrap(under, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	l.FS = diskfault.Wrap(under, diskfault.Failing(func(op diskfault.Op) error {
 		if filepath.Base(filepath.Dir(op.Path)) != datadir.WalDir {
 			return nil
 		}
 		switch {
-		case op.Kind == errorfs.OpFileSyncData:
+		case op.DataOnly:
 			if g := l.gate.Swap(nil); g != nil {
 				l.entered <- struct{}{}
 				<-*g
 			}
-		case op.Kind == errorfs.OpCreate && l.full.Load():
+		case op.Kind == diskfault.Create && l.full.Load():
 			return fmt.Errorf("create: %w", unix.ENOSPC)
 		}
 		return nil

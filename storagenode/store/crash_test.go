@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
@@ -142,8 +142,8 @@ func crashPoints(t *testing.T, rng *rand.Rand, crashed func(op string, fs *vfs.M
 	var mu sync.Mutex
 	var log []entry
 	n := 0
-	fs := errorfs.Wrap(cloned{mem, &cloning}, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind.ReadOrWrite() == errorfs.OpIsRead {
+	fs := diskfault.Wrap(cloned{mem, &cloning}, diskfault.Failing(func(op diskfault.Op) error {
+		if !op.Kind.Changes() {
 			return nil
 		}
 		mu.Lock()
@@ -153,7 +153,7 @@ func crashPoints(t *testing.T, rng *rand.Rand, crashed func(op string, fs *vfs.M
 			cloning.Lock()
 			clone := mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rng})
 			cloning.Unlock()
-			crashed(fmt.Sprintf("operation %d, kind %d on %s, %d %% of what was not synced", n, op.Kind, op.Path, percent), clone, log)
+			crashed(fmt.Sprintf("operation %d, %s %s, %d %% of what was not synced", n, op.Kind, op.Path, percent), clone, log)
 		}
 		return nil
 	}))
@@ -226,7 +226,7 @@ func TestDurableIndexIsNotAheadOfTheDisk(t *testing.T) {
 	var s *Shard
 	o := smallOptions(t)
 	o.MemtableBytesMax = 4 << 10
-	check := func(errorfs.Op) error {
+	check := func(diskfault.Op) error {
 		if s == nil {
 			return nil
 		}
@@ -241,7 +241,7 @@ func TestDurableIndexIsNotAheadOfTheDisk(t *testing.T) {
 		}
 		return nil
 	}
-	s = mustOpen(t, errorfs.Wrap(mem, errorfs.InjectorFunc(check)), "shard", o)
+	s = mustOpen(t, diskfault.Wrap(mem, diskfault.Failing(check)), "shard", o)
 	if err := s.SetOwned(1, symbols[:1]); err != nil {
 		t.Fatal(err)
 	}
@@ -333,16 +333,17 @@ func errorAt(t *testing.T, at int, fault diskfault.Fault) bool {
 
 // A failed flush ends all writing and is reported once. Reads continue.
 func TestPoison(t *testing.T) {
-	toggle := &errorfs.Toggle{Injector: errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind == errorfs.OpFileSync && strings.HasSuffix(op.Path, durable.TempSuffix) {
+	var armed atomic.Bool
+	failing := diskfault.Failing(func(op diskfault.Op) error {
+		if armed.Load() && op.Kind == diskfault.Sync && strings.HasSuffix(op.Path, durable.TempSuffix) {
 			return syscall.EIO
 		}
 		return nil
-	})}
+	})
 	fatal := make(chan error, 10)
 	o := smallOptions(t)
 	o.OnFatal = func(err error) { fatal <- err }
-	s := mustOpen(t, errorfs.Wrap(vfs.NewMem(), toggle), "shard", o)
+	s := mustOpen(t, diskfault.Wrap(vfs.NewMem(), failing), "shard", o)
 	sym := symbols[0]
 	if err := s.SetOwned(1, []record.Symbol{sym}); err != nil {
 		t.Fatal(err)
@@ -353,11 +354,11 @@ func TestPoison(t *testing.T) {
 	if _, err := s.Append(3, makeBatch(t, sym, 1, 1, 10)); err != nil {
 		t.Fatal(err)
 	}
-	toggle.On()
+	armed.Store(true)
 	if err := s.Flush(); !errors.Is(err, ErrPoisoned) || !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), sym.String()) {
 		t.Errorf("flush: %v", err)
 	}
-	toggle.Off()
+	armed.Store(false)
 	for name, err := range map[string]error{
 		"flush": s.Flush(), "own": s.SetOwned(4, symbols),
 		"open":   func() error { _, err := s.OpenStream(5, sym, 2); return err }(),

@@ -5,11 +5,13 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
+
+	"github.com/countinghouse/countinghouse/lab/diskfault"
 )
 
 // crashRecorder records crash points: before every operation that changes the file
@@ -40,13 +42,10 @@ func newCrashRecorder(seed uint64, percents ...int) *crashRecorder {
 	}
 }
 
-// String and MaybeError implement errorfs.Injector, which is called before every
-// operation.
-func (c *crashRecorder) String() string { return "crash recorder" }
-
-func (c *crashRecorder) MaybeError(op errorfs.Op) error {
-	if op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
-		c.take(fmt.Sprintf("before an operation of kind %d on %s at %d", op.Kind, op.Path, op.Offset))
+// before records the state that a power failure would leave just before an operation.
+func (c *crashRecorder) before(op diskfault.Op) error {
+	if op.Kind.Changes() {
+		c.take(fmt.Sprintf("before %s", op))
 	}
 	return nil
 }
@@ -101,7 +100,7 @@ func (c *crashRecorder) delete(t *testing.T, w *WAL, lowest, highest uint64) {
 
 // crashWorkload appends, truncates at both ends, recycles segments and reopens the log.
 func crashWorkload(t *testing.T, c *crashRecorder, opts Options) {
-	fs := errorfs.Wrap(c.fs, c)
+	fs := diskfault.Wrap(c.fs, diskfault.Failing(c.before))
 	w := mustOpen(t, fs, opts)
 	next := func() uint64 {
 		if len(c.acked) == 0 {
@@ -239,9 +238,9 @@ func differences(got []*raft.Log, states [][]*raft.Log) (out []string) {
 func TestKilledBeforeSync(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	var armed atomic.Bool
-	w, err := Open(errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if armed.Load() && op.Kind == errorfs.OpFileSyncData {
-			return errorfs.ErrInjected
+	w, err := Open(diskfault.Wrap(mem, diskfault.Failing(func(op diskfault.Op) error {
+		if armed.Load() && op.DataOnly {
+			return syscall.EIO
 		}
 		return nil
 	})), testDir, smallOptions)

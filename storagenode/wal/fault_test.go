@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/hashicorp/raft"
 
 	"github.com/countinghouse/countinghouse/lab/diskfault"
@@ -141,10 +140,10 @@ func checkAfterFault(t *testing.T, fs *vfs.MemFS, acked []*raft.Log) {
 }
 
 func TestPoisonedByTheFirstFsyncError(t *testing.T) {
-	for _, kind := range []errorfs.OpKind{errorfs.OpFileWriteAt, errorfs.OpFileSyncData} {
+	for _, kind := range []diskfault.Kind{diskfault.Write, diskfault.Sync} {
 		var mu sync.Mutex
 		armed, syncs := false, 0
-		fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		fs := diskfault.Wrap(vfs.NewMem(), diskfault.Failing(func(op diskfault.Op) error {
 			mu.Lock()
 			defer mu.Unlock()
 			if !armed || op.Kind != kind {
@@ -204,10 +203,10 @@ func waitPrepared(w *WAL) {
 func TestDiskFullWhilePreparing(t *testing.T) {
 	var mu sync.Mutex
 	full := false
-	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+	fs := diskfault.Wrap(vfs.NewMem(), diskfault.Failing(func(op diskfault.Op) error {
 		mu.Lock()
 		defer mu.Unlock()
-		if full && op.Kind == errorfs.OpFilePreallocate {
+		if full && op.Kind == diskfault.Preallocate {
 			return syscall.ENOSPC
 		}
 		return nil
@@ -248,8 +247,8 @@ func TestDiskFullWhilePreparing(t *testing.T) {
 func TestRoomIsNoticedByTheNextAppend(t *testing.T) {
 	var full atomic.Bool
 	met, answer := make(chan struct{}), make(chan struct{})
-	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind == errorfs.OpFilePreallocate && full.CompareAndSwap(true, false) {
+	fs := diskfault.Wrap(vfs.NewMem(), diskfault.Failing(func(op diskfault.Op) error {
+		if op.Kind == diskfault.Preallocate && full.CompareAndSwap(true, false) {
 			close(met)
 			<-answer
 			return syscall.ENOSPC
@@ -276,8 +275,8 @@ func TestRoomIsNoticedByTheNextAppend(t *testing.T) {
 // is on disk. Until then the recycler must not get them.
 func TestDeadSegmentsOutliveTheFdatasync(t *testing.T) {
 	var atSync atomic.Pointer[func()]
-	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if f := atSync.Load(); f != nil && op.Kind == errorfs.OpFileSyncData {
+	fs := diskfault.Wrap(vfs.NewMem(), diskfault.Failing(func(op diskfault.Op) error {
+		if f := atSync.Load(); f != nil && op.DataOnly {
 			(*f)()
 		}
 		return nil

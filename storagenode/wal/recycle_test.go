@@ -6,8 +6,9 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/lab/diskfault"
 )
 
 // An append that needs a segment must not wait until the segment is filled with zeroes,
@@ -39,8 +40,8 @@ func TestAnAppendDoesNotWaitForZeroes(t *testing.T) {
 // If blocks can not be reserved, all zeroes must be written. Otherwise an append could
 // find the disk full.
 func TestWithoutReservationAllZeroesAreWritten(t *testing.T) {
-	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind == errorfs.OpFilePreallocate {
+	fs := diskfault.Wrap(vfs.NewMem(), diskfault.Failing(func(op diskfault.Op) error {
+		if op.Kind == diskfault.Preallocate {
 			return unix.EOPNOTSUPP
 		}
 		return nil
