@@ -67,7 +67,7 @@ type Config struct {
 	// start needs have been trimmed from the shards.
 	Archives []checkpoint.Source
 	// Follow, if set, runs in its own goroutine as soon as the storage client exists, and may update the client's
-	// members. ctx ends with the exchange, and Follow must then return.
+	// members. ctx ends before the client is closed, and Follow must then return. Retire and Succeeded call it too.
 	Follow func(ctx context.Context, c *client.Client)
 
 	// Lease, if set, limits when requests are accepted; see router.Lease.

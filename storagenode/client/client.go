@@ -254,8 +254,8 @@ func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Conte
 			return nil
 		}
 		if ctx.Err() != nil && cutShort(err) {
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) { // or callers with short deadlines would never leave a silent leader
-				s.notLeader(address, nil)
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				s.timedOut(address)
 			}
 			return last.failed(s.def.Name, ctx.Err())
 		}

@@ -37,6 +37,7 @@ type shard struct {
 	links   map[string]*link // by address
 	leader  string           // address of the last known leader, or empty
 	next    int              // member that is asked next when no leader is known
+	late    bool             // the last call to the leader has outlasted its caller's deadline
 	closed  bool
 }
 
@@ -269,6 +270,20 @@ func (s *shard) confirm(address string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lead(address)
+	s.late = false
+}
+
+// timedOut notes that a caller's deadline has passed during a call to address. Twice in a row, it forgets the leader.
+// Otherwise callers whose deadlines are shorter than AttemptTimeout would never leave one that has gone silent.
+func (s *shard) timedOut(address string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.leader != address {
+		return
+	}
+	if s.late = !s.late; !s.late {
+		s.lead("")
+	}
 }
 
 // notLeader records that address did not answer as the leader, and follows its leader hint. It ignores a hint that points
