@@ -69,10 +69,20 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 		go source.Run(ctx)
 		rules.TLS = source
 	}
-	s.metrics.MustRegister(e.Collector())
+	var registered []prometheus.Collector
+	register := func(c prometheus.Collector) {
+		s.metrics.MustRegister(c)
+		registered = append(registered, c)
+	}
+	defer func() { // run is called again with the next shard map
+		for _, c := range registered {
+			s.metrics.Unregister(c)
+		}
+	}()
+	register(e.Collector())
 	failed := make(chan error, 2)
 	begin := func(flag, address string, server server) error {
-		s.metrics.MustRegister(server.Collector())
+		register(server.Collector())
 		l, err := program.Listen(flag, address)
 		if err != nil {
 			return err

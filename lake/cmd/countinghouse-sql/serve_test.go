@@ -12,10 +12,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/countinghouse/countinghouse/internal/atomicfile"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // As a server, the program answers clients, and its metrics count them.
@@ -30,13 +32,18 @@ func TestServe(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	path, err := shards.WriteMap()
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	read, log := io.Pipe()
 	cmd := newCommand()
 	cmd.SetErr(log)
 	cmd.SetArgs([]string{
-		"--lake", lake, "--pg-listen", "127.0.0.1:0", "--flight-listen", "127.0.0.1:0",
+		"--lake", lake, "--shards", path, "--pg-listen", "127.0.0.1:0", "--flight-listen", "127.0.0.1:0",
 		"--metrics-listen", "127.0.0.1:0", "--log-level", "info", "--log-format", "json",
 	})
 	ended := make(chan error, 1)
@@ -48,13 +55,27 @@ func TestServe(t *testing.T) {
 	addresses := map[string]string{} // by flag
 	metrics := ""
 	lines := json.NewDecoder(read)
-	for metrics == "" { // the last line: then the program is ready
-		var line struct{ Flag, Address, URL string }
-		if err := lines.Decode(&line); err != nil {
-			t.Fatalf("%v: the program ended with %v", err, <-ended)
+	ready := func() {
+		for metrics = ""; metrics == ""; { // the last line: then the program is ready
+			var line struct{ Flag, Address, URL string }
+			if err := lines.Decode(&line); err != nil {
+				t.Fatalf("%v: the program ended with %v", err, <-ended)
+			}
+			addresses[line.Flag], metrics = line.Address, line.URL
 		}
-		addresses[line.Flag], metrics = line.Address, line.URL
 	}
+	ready()
+	// It begins again when the shard map changes.
+	changed := shards.Map()
+	changed.Shards[0].Members = append(changed.Shards[0].Members, client.Member{ID: "joining", Address: "127.0.0.1:1"})
+	content, err := json.Marshal(changed)
+	if err == nil {
+		err = atomicfile.WriteUnsynced(path, content, 0o644)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	ready()
 	go io.Copy(io.Discard, io.MultiReader(lines.Buffered(), read))
 	if addresses["--flight-listen"] == "" {
 		t.Errorf("it listens on %v", addresses)
