@@ -302,14 +302,24 @@ func (e *Engine) refreshLive(ctx context.Context) error {
 	l.after = e.lake.complete
 	began := time.Now()
 	l.batch.Reset(l.follower.Through())
+	var writing error
 	_, err := l.follower.Read(ctx, func(t streams.Transactions) error {
 		l.batch.Add(t.Records, t.Voids)
 		if l.batch.Records < liveBatchRecords {
 			return nil
 		}
 		e.Progress("reading the shards: %d records in %.0f s", l.batch.Through-e.lake.complete, time.Since(began).Seconds())
-		return e.writeLive(ctx)
+		writing = e.writeLive(ctx)
+		return writing
 	})
+	if err != nil && writing == nil && ctx.Err() != nil {
+		// The caller has given up. The next query goes on from here, or a long backlog would never be read.
+		keeping, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		if e.writeLive(keeping) == nil {
+			return err
+		}
+	}
 	if err == nil {
 		err = e.writeLive(ctx)
 	}

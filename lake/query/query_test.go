@@ -374,3 +374,23 @@ func TestCopiesOfABucket(t *testing.T) {
 		t.Errorf("more than the copies may take: %v", err)
 	}
 }
+
+// A query that is cancelled while the shards are read leaves what was read before for the next.
+func TestACancelledQueryKeepsWhatWasRead(t *testing.T) {
+	s := laketest.StartShards(t, 1)
+	q := openEngine(t, Config{Client: s.Client})
+	parts := laketest.Parts(laketest.Day(t, 4, 1000), 2)
+	s.Store(t, parts[0])
+	const count = "select count(*) from order_events"
+	before := one[int64](t, q, count)
+	files := len(q.engine.live.files)
+	s.Store(t, parts[1])
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := q.engine.refreshLive(ctx); err == nil || len(q.engine.live.files) != files || files == 0 {
+		t.Errorf("%v; %d of %d files are left", err, len(q.engine.live.files), files)
+	}
+	if got, want := one[int64](t, q, count), one[int64](t, openEngine(t, Config{Client: s.Client}), count); got != want || got <= before {
+		t.Errorf("%d rows, want %d, more than %d", got, want, before)
+	}
+}
