@@ -56,8 +56,8 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 		sweep := time.Since(swept) >= x.Keep/4
 		for _, t := range tables.All {
 			err := x.tidy(ctx, t)
-			if err == nil && sweep {
-				err = x.sweep(ctx, t, time.Now())
+			if sweep {
+				err = errors.Join(err, x.sweep(ctx, t, time.Now()))
 			}
 			if err != nil && ctx.Err() == nil {
 				x.Log.Warn("a table was not compacted", "table", t.Name, "error", err)
@@ -69,18 +69,17 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 	}
 }
 
-// tidy compacts a table and expires its old snapshots.
+// tidy compacts a table and expires its old snapshots. A damaged file may keep compaction failing for long, so the
+// one does not depend on the other.
 func (x *Exporter) tidy(ctx context.Context, t *tables.Table) error {
-	if _, err := x.Compact(ctx, t); err != nil {
-		return err
-	}
-	return x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error {
+	_, err := x.Compact(ctx, t)
+	return errors.Join(err, x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error {
 		if oldest(loaded) < 2*statesKept {
 			return nil
 		}
 		_, err := warehouse.Expire(ctx, loaded, statesKept)
 		return err
-	})
+	}))
 }
 
 // oldest returns the age of the table's oldest snapshot, not counting the current one.

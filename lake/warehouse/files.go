@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/io/gocloud/blobfs"
@@ -37,6 +38,10 @@ type files struct {
 	aws   *aws.Config       // nil for a directory
 }
 
+// answerTimeout bounds the wait for S3 to begin its answer, so that one lost request does not stop trimming or
+// compaction for ever. Tests shorten it.
+var answerTimeout = time.Minute
+
 // newFiles sets up what all operations on a lake share, such as connections.
 func newFiles(ctx context.Context, root string) (files, error) {
 	f := files{root: root, props: s3Properties()}
@@ -52,8 +57,10 @@ func newFiles(ctx context.Context, root string) (files, error) {
 		transport = b
 	}
 	// Given a BuildableClient, each S3 client would open its own connections.
+	shared := transport.GetTransport()
+	shared.ResponseHeaderTimeout = answerTimeout
 	config.HTTPClient = &http.Client{
-		Transport:     transport.GetTransport(),
+		Transport:     shared,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	config.APIOptions = append(config.APIOptions, func(s *middleware.Stack) error {
