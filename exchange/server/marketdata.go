@@ -176,7 +176,7 @@ func (m *marketData) Books(r *pb.BookRequest, stream grpc.ServerStreamingServer[
 		if err := stream.Send(&pb.BookUpdate{Book: snapshot(&view, tick), Missed: missed}); err != nil {
 			return err
 		}
-		if missed, err = w.next(ctx, view.Change, m.options.BookPause); err != nil {
+		if missed, err = w.next(ctx, &view, m.options.BookPause); err != nil {
 			return streamEnd(stream.Context())
 		}
 	}
@@ -191,9 +191,9 @@ type bookWatch struct {
 	reported uint64 // lost events, of any book, that were already reported
 }
 
-// next waits for a change of the book after the change numbered after, and then for pauseMin. It returns how many
+// next waits for a change of the book that after does not show, and then for pauseMin. It returns how many
 // further changes the next snapshot includes.
-func (w *bookWatch) next(ctx context.Context, after uint64, pauseMin time.Duration) (missed uint64, err error) {
+func (w *bookWatch) next(ctx context.Context, after *core.BookView, pauseMin time.Duration) (missed uint64, err error) {
 	w.changes = 0
 	for w.drain(after); w.changes == 0 && w.sub.Lost() == w.reported; w.drain(after) {
 		if err := w.sub.Next(ctx, &w.event); err != nil {
@@ -211,14 +211,15 @@ func (w *bookWatch) next(ctx context.Context, after uint64, pauseMin time.Durati
 	return missed, nil
 }
 
-func (w *bookWatch) drain(after uint64) {
+func (w *bookWatch) drain(after *core.BookView) {
 	for w.sub.TryNext(&w.event) {
 		w.count(after)
 	}
 }
 
-func (w *bookWatch) count(after uint64) {
-	if e := &w.event; e.Kind == gateway.TopEvent && e.Top.Instrument == w.sym && e.Top.Change > after {
+func (w *bookWatch) count(after *core.BookView) {
+	// Change begins again if the instrument is listed again. Seq stands still while records are dropped.
+	if e := &w.event; e.Kind == gateway.TopEvent && e.Top.Instrument == w.sym && (e.Top.Change > after.Change || e.Top.Seq > after.Seq) {
 		w.changes++
 	}
 }

@@ -17,6 +17,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 func bounded(t *testing.T) context.Context {
@@ -68,6 +69,40 @@ func TestBookUpdates(t *testing.T) {
 	out := f.submit(t, buy())
 	if up, err = books.Recv(); err != nil || up.Book.Seq != out.Seq || len(up.Book.Bids) != 1 || up.Missed != 0 {
 		t.Fatalf("second: %v, %v", up, err)
+	}
+}
+
+// An instrument that is listed again counts its changes from zero. Its subscribers get them all the same.
+func TestBookUpdatesAfterARelisting(t *testing.T) {
+	f := start(t, Options{})
+	for range 3 {
+		f.submit(t, buy())
+	}
+	if _, err := f.entry.CancelAll(bounded(t), &pb.CancelAllRequest{Account: buy().Account}); err != nil {
+		t.Fatal(err)
+	}
+	books, err := f.data.Books(bounded(t), &pb.BookRequest{Instrument: "IF2501", Depth: 1})
+	if err == nil {
+		_, err = books.Recv()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	listed, _ := f.x.Router().Instrument(record.MustSymbol("IF2501"))
+	if _, err := f.x.Router().Delist(listed.Terms.Symbol); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.x.Router().ListInstrument(listed.Terms); err != nil {
+		t.Fatal(err)
+	}
+	for out := f.submit(t, buy()); ; {
+		up, err := books.Recv()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if up.Book.Seq == out.Seq && len(up.Book.Bids) == 1 {
+			return
+		}
 	}
 }
 
