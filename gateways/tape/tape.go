@@ -25,6 +25,8 @@ const (
 	// tradesMax and barsMax bound the trades and bars of a tape. barsMax bars cover a day.
 	tradesMax = 5000
 	barsMax   = 8640
+	// lostAfter is how long records may take from the exchange to the shard before a tape does without them.
+	lostAfter = 3 * time.Second
 	// repeatEvery is the pause after a failure.
 	repeatEvery = time.Second
 )
@@ -73,14 +75,16 @@ func (t *Tape) Run(ctx context.Context) {
 	if t.last > lookBack {
 		next = t.last - lookBack
 	}
+	ready := sync.OnceFunc(func() { close(t.ready) })
 	if t.last == 0 {
-		close(t.ready)
+		ready()
 	}
+	go t.settleForLess(ctx, symbol, ready)
 	for ctx.Err() == nil {
 		err := t.storage.Tail(ctx, symbol, next, client.Replica{}, func(rs []record.Record) error {
 			t.take(rs)
-			if next <= t.last && rs[len(rs)-1].Seq >= t.last {
-				close(t.ready)
+			if rs[len(rs)-1].Seq >= t.last {
+				ready()
 			}
 			next = rs[len(rs)-1].Seq + 1
 			return nil
@@ -89,13 +93,34 @@ func (t *Tape) Run(ctx context.Context) {
 		switch {
 		case ctx.Err() != nil:
 		case errors.As(err, &refused) && refused.FirstSeq > next: // the earlier records were trimmed
-			if next <= t.last && refused.FirstSeq > t.last {
-				close(t.ready)
+			if refused.FirstSeq > t.last {
+				ready()
 			}
 			next = refused.FirstSeq
 		default:
 			t.log.Warn("trades are not read", "instrument", t.name, "error", err)
 			sleep.For(ctx, repeatEvery)
+		}
+	}
+}
+
+// settleForLess calls ready if, after lostAfter, the tape has all that the shard has. The records up to last may have
+// been lost in a takeover, and on a quiet instrument no others take their numbers for hours.
+func (t *Tape) settleForLess(ctx context.Context, symbol record.Symbol, ready func()) {
+	for {
+		select {
+		case <-t.ready:
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(lostAfter):
+		}
+		stored, err := t.storage.LastSeq(ctx, symbol, client.Replica{})
+		t.mu.Lock()
+		read := t.read
+		t.mu.Unlock()
+		if err == nil && stored < t.last && (read >= stored || stored+lookBack < t.last) {
+			ready()
 		}
 	}
 }
