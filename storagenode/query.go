@@ -25,17 +25,21 @@ type recordsStream = grpc.ServerStreamingServer[storagepb.Records]
 
 // enter admits a query, or fails with CODE_OVERLOADED. Call leave when the query ends.
 func (s *Server) enter(kind string) (leave func(), err error) {
+	places, what := s.queries, "queries"
+	if kind == "tail" {
+		places, what = s.tails, "tails"
+	}
 	select {
-	case s.queries <- struct{}{}:
+	case places <- struct{}{}:
 	default:
 		s.metrics.queriesRefused.Inc()
-		return nil, rpcerr.New(storagepb.Code_CODE_OVERLOADED, "member %s answers %d queries already, which is its limit", s.replica.ID(), cap(s.queries))
+		return nil, rpcerr.New(storagepb.Code_CODE_OVERLOADED, "member %s answers %d %s already, which is its limit: see --%s-max", s.replica.ID(), cap(places), what, what)
 	}
 	gauge := s.metrics.queries.WithLabelValues(kind)
 	gauge.Inc()
 	return func() {
+		<-places
 		gauge.Dec()
-		<-s.queries
 	}, nil
 }
 

@@ -195,20 +195,27 @@ func TestTailOfALeaderEndsWithItsLeadership(t *testing.T) {
 	wantRefusal(t, <-errs, rpcerr.ErrNotLeader)
 }
 
-func TestQueriesAreLimited(t *testing.T) {
-	m := newClusterOf(t, 1, storagenode.Options{QueriesMax: 2}, nil).leader()
+// Tails last for days, so they have a limit of their own and leave room for other queries.
+func TestTailsAreLimited(t *testing.T) {
+	m := newClusterOf(t, 1, storagenode.Options{QueriesMax: 1, TailsMax: 2}, nil).leader()
 	var cancels []context.CancelFunc
 	for range 2 {
 		_, _, cancel := follow(t, m, &storagepb.TailRequest{Instrument: "A"})
 		cancels = append(cancels, cancel)
 	}
-	_, err := scan(t, m, &storagepb.ScanRequest{Instrument: "A"})
-	wantRefusal(t, err, rpcerr.ErrOverloaded)
+	if _, err := scan(t, m, &storagepb.ScanRequest{Instrument: "A"}); err != nil {
+		t.Errorf("a scan beside the tails: %v", err)
+	}
+	another := func() error {
+		stream, err := m.query().Tail(testContext(t), &storagepb.TailRequest{Instrument: "A"})
+		if err == nil {
+			_, err = stream.Recv()
+		}
+		return err
+	}
+	wantRefusal(t, another(), rpcerr.ErrOverloaded)
 	cancels[0]()
-	eventually(t, "a place is free again", func() bool {
-		_, err := scan(t, m, &storagepb.ScanRequest{Instrument: "A"})
-		return err == nil
-	})
+	eventually(t, "a place is free again", func() bool { return another() == nil })
 	cancels[1]()
 }
 

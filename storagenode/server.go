@@ -43,9 +43,12 @@ type Options struct {
 	// AppendWindow is the maximum number of unanswered batches in an Append stream;
 	// default 64.
 	AppendWindow int
-	// QueriesMax is the maximum number of concurrent Get, Scan, Tail and Verify calls;
+	// QueriesMax is the maximum number of concurrent Get, Scan, Trim and Verify calls;
 	// default 256.
 	QueriesMax int
+	// TailsMax is the maximum number of concurrent Tail calls; default 1,024. They may last for
+	// days, so they must not use up QueriesMax.
+	TailsMax int
 	// AppendStreamsMax is the maximum number of open Append streams; default 256. At the
 	// limit, a new stream replaces one that has received nothing for ReaderTimeout.
 	AppendStreamsMax int
@@ -71,6 +74,9 @@ type Options struct {
 func (o Options) withDefaults() Options {
 	if o.AppendWindow <= 0 {
 		o.AppendWindow = 64
+	}
+	if o.TailsMax <= 0 {
+		o.TailsMax = 1024
 	}
 	if o.QueriesMax <= 0 {
 		o.QueriesMax = 256
@@ -102,6 +108,7 @@ type Server struct {
 	health  *health.Server
 	metrics *metrics
 	queries chan struct{} // one element for each running query
+	tails   chan struct{} // and for each tail
 	appends appendStreams
 	listens *limitedListener
 	stop    context.CancelFunc
@@ -113,7 +120,7 @@ func New(r *replica.Replica, o Options) *Server {
 	o = o.withDefaults()
 	s := &Server{
 		opts: o, replica: r, health: health.NewServer(), metrics: newMetrics(),
-		queries: make(chan struct{}, o.QueriesMax),
+		queries: make(chan struct{}, o.QueriesMax), tails: make(chan struct{}, o.TailsMax),
 		appends: appendStreams{began: time.Now(), max: o.AppendStreamsMax, idle: o.ReaderTimeout, open: make(map[*appendStream]bool)},
 	}
 	s.listens = &limitedListener{places: make(chan struct{}, o.ConnectionsMax), metrics: s.metrics}
