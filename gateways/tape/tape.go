@@ -71,32 +71,41 @@ func (t *Tape) Run(ctx context.Context) {
 	if err != nil { // the exchange lists no such name
 		return
 	}
-	next := uint64(1)
-	if t.last > lookBack {
-		next = t.last - lookBack
-	}
 	ready := sync.OnceFunc(func() { close(t.ready) })
-	if t.last == 0 {
-		ready()
+	for last := t.last; ctx.Err() == nil; {
+		following, stop := context.WithCancel(ctx)
+		var running sync.WaitGroup
+		running.Go(func() { t.follow(following, symbol, last, ready) })
+		stored := t.awaitLoss(ctx, symbol, last)
+		stop()
+		running.Wait()
+		last = stored
 	}
-	go t.settleForLess(ctx, symbol, ready)
-	for ctx.Err() == nil {
+}
+
+// follow reads on until ctx ends, and calls ready once it is past seq last. A tape without records begins lookBack
+// before last.
+func (t *Tape) follow(ctx context.Context, symbol record.Symbol, last uint64, ready func()) {
+	next := t.read + 1 // only follow writes it
+	if next == 1 && last > lookBack {
+		next = last - lookBack
+	}
+	advance := func(to uint64) {
+		if next = to; next > last {
+			ready()
+		}
+	}
+	for advance(next); ctx.Err() == nil; {
 		err := t.storage.Tail(ctx, symbol, next, client.Replica{}, func(rs []record.Record) error {
 			t.take(rs)
-			if rs[len(rs)-1].Seq >= t.last {
-				ready()
-			}
-			next = rs[len(rs)-1].Seq + 1
+			advance(rs[len(rs)-1].Seq + 1)
 			return nil
 		})
 		var refused *rpcerr.Error
 		switch {
 		case ctx.Err() != nil:
 		case errors.As(err, &refused) && refused.FirstSeq > next: // the earlier records were trimmed
-			if refused.FirstSeq > t.last {
-				ready()
-			}
-			next = refused.FirstSeq
+			advance(refused.FirstSeq)
 		default:
 			t.log.Warn("trades are not read", "instrument", t.name, "error", err)
 			sleep.For(ctx, repeatEvery)
@@ -104,25 +113,21 @@ func (t *Tape) Run(ctx context.Context) {
 	}
 }
 
-// settleForLess calls ready if, after lostAfter, the tape has all that the shard has. The records up to last may have
-// been lost in a takeover, and on a quiet instrument no others take their numbers for hours.
-func (t *Tape) settleForLess(ctx context.Context, symbol record.Symbol, ready func()) {
-	for {
+// awaitLoss returns the shard's last seq if, after lostAfter, the tape is not ready and the shard lacks seq last. The
+// records up to there may have been lost in a takeover, and on a quiet instrument no others take their numbers for
+// hours. Otherwise it returns when ctx ends.
+func (t *Tape) awaitLoss(ctx context.Context, symbol record.Symbol, last uint64) (stored uint64) {
+	for sleep.For(ctx, lostAfter) {
 		select {
 		case <-t.ready:
-			return
-		case <-ctx.Done():
-			return
-		case <-time.After(lostAfter):
-		}
-		stored, err := t.storage.LastSeq(ctx, symbol, client.Replica{})
-		t.mu.Lock()
-		read := t.read
-		t.mu.Unlock()
-		if err == nil && stored < t.last && (read >= stored || stored+lookBack < t.last) {
-			ready()
+			<-ctx.Done()
+		default:
+			if stored, err := t.storage.LastSeq(ctx, symbol, client.Replica{}); err == nil && stored < last {
+				return stored
+			}
 		}
 	}
+	return last
 }
 
 // take adds the trades among some records.
