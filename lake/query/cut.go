@@ -316,7 +316,7 @@ func (e *Engine) refreshLive(ctx context.Context) error {
 		// The caller has given up. The next query goes on from here, or a long backlog would never be read.
 		keeping, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		if e.writeLive(keeping) == nil {
+		if l.batch.Records == 0 || e.writeLive(keeping) == nil {
 			return err
 		}
 	}

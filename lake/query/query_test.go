@@ -390,6 +390,13 @@ func TestACancelledQueryKeepsWhatWasRead(t *testing.T) {
 	if err := q.engine.refreshLive(ctx); err == nil || len(q.engine.live.files) != files || files == 0 {
 		t.Errorf("%v; %d of %d files are left", err, len(q.engine.live.files), files)
 	}
+	for patience, err := 50*time.Microsecond, ctx.Err(); err != nil; patience += patience / 8 { // cancelled at ever later points
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		if err = q.engine.refreshLive(ctx); err != nil && patience > 30*time.Second {
+			t.Fatal(err)
+		}
+		cancel()
+	}
 	if got, want := one[int64](t, q, count), one[int64](t, openEngine(t, Config{Client: s.Client}), count); got != want || got <= before {
 		t.Errorf("%d rows, want %d, more than %d", got, want, before)
 	}
