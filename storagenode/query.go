@@ -23,6 +23,10 @@ type query struct {
 
 type recordsStream = grpc.ServerStreamingServer[storagepb.Records]
 
+// tailsPerQuery times Options.QueriesMax tails may run besides the other queries. A gateway keeps up to two open for
+// each instrument, for days, so they must not take the places of scans.
+const tailsPerQuery = 4
+
 // enter admits a query, or fails with CODE_OVERLOADED. Call leave when the query ends.
 func (s *Server) enter(kind string) (leave func(), err error) {
 	places, what := s.queries, "queries"
@@ -33,7 +37,7 @@ func (s *Server) enter(kind string) (leave func(), err error) {
 	case places <- struct{}{}:
 	default:
 		s.metrics.queriesRefused.Inc()
-		return nil, rpcerr.New(storagepb.Code_CODE_OVERLOADED, "member %s answers %d %s already, which is its limit: see --%s-max", s.replica.ID(), cap(places), what, what)
+		return nil, rpcerr.New(storagepb.Code_CODE_OVERLOADED, "member %s answers %d %s already, which is its limit: raise --queries-max", s.replica.ID(), cap(places), what)
 	}
 	gauge := s.metrics.queries.WithLabelValues(kind)
 	gauge.Inc()

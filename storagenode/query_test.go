@@ -197,9 +197,9 @@ func TestTailOfALeaderEndsWithItsLeadership(t *testing.T) {
 
 // Tails last for days, so they have a limit of their own and leave room for other queries.
 func TestTailsAreLimited(t *testing.T) {
-	m := newClusterOf(t, 1, storagenode.Options{QueriesMax: 1, TailsMax: 2}, nil).leader()
+	m := newClusterOf(t, 1, storagenode.Options{QueriesMax: 1}, nil).leader()
 	var cancels []context.CancelFunc
-	for range 2 {
+	for range 4 {
 		_, _, cancel := follow(t, m, &storagepb.TailRequest{Instrument: "A"})
 		cancels = append(cancels, cancel)
 	}
@@ -216,7 +216,30 @@ func TestTailsAreLimited(t *testing.T) {
 	wantRefusal(t, another(), rpcerr.ErrOverloaded)
 	cancels[0]()
 	eventually(t, "a place is free again", func() bool { return another() == nil })
-	cancels[1]()
+	for _, cancel := range cancels {
+		cancel()
+	}
+}
+
+func TestQueriesAreLimited(t *testing.T) {
+	m := limitedWithRecords(t, storagenode.Options{QueriesMax: 1, ChunkBytes: 64 << 10})
+	ctx, cancel := context.WithCancel(testContext(t))
+	defer cancel()
+	unread, err := storagepb.NewQueryClient(narrow(t, m)).Scan(ctx, &storagepb.ScanRequest{Instrument: "A"})
+	if err == nil {
+		_, err = unread.Recv()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	one := &storagepb.ScanRequest{Instrument: "A", ToSeq: 1}
+	_, err = scan(t, m, one)
+	wantRefusal(t, err, rpcerr.ErrOverloaded)
+	cancel()
+	eventually(t, "a place is free again", func() bool {
+		_, err := scan(t, m, one)
+		return err == nil
+	})
 }
 
 // Each read must show every acknowledged record. If leadership changes on a busy machine,

@@ -44,11 +44,8 @@ type Options struct {
 	// default 64.
 	AppendWindow int
 	// QueriesMax is the maximum number of concurrent Get, Scan, Trim and Verify calls;
-	// default 256.
+	// default 256. Tails are counted apart; see tailsPerQuery.
 	QueriesMax int
-	// TailsMax is the maximum number of concurrent Tail calls; default 1,024. They may last for
-	// days, so they must not use up QueriesMax.
-	TailsMax int
 	// AppendStreamsMax is the maximum number of open Append streams; default 256. At the
 	// limit, a new stream replaces one that has received nothing for ReaderTimeout.
 	AppendStreamsMax int
@@ -74,9 +71,6 @@ type Options struct {
 func (o Options) withDefaults() Options {
 	if o.AppendWindow <= 0 {
 		o.AppendWindow = 64
-	}
-	if o.TailsMax <= 0 {
-		o.TailsMax = 1024
 	}
 	if o.QueriesMax <= 0 {
 		o.QueriesMax = 256
@@ -120,7 +114,7 @@ func New(r *replica.Replica, o Options) *Server {
 	o = o.withDefaults()
 	s := &Server{
 		opts: o, replica: r, health: health.NewServer(), metrics: newMetrics(),
-		queries: make(chan struct{}, o.QueriesMax), tails: make(chan struct{}, o.TailsMax),
+		queries: make(chan struct{}, o.QueriesMax), tails: make(chan struct{}, tailsPerQuery*o.QueriesMax),
 		appends: appendStreams{began: time.Now(), max: o.AppendStreamsMax, idle: o.ReaderTimeout, open: make(map[*appendStream]bool)},
 	}
 	s.listens = &limitedListener{places: make(chan struct{}, o.ConnectionsMax), metrics: s.metrics}

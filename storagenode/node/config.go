@@ -58,7 +58,6 @@ type Config struct {
 	BallastBytes      int64
 	AppendWindow      int
 	QueriesMax        int
-	TailsMax          int
 	AppendStreamsMax  int
 	ConnectionsMax    int
 	ReaderTimeout     time.Duration
@@ -115,8 +114,7 @@ func (c *Config) bindBounds(fs *pflag.FlagSet) {
 	sizes.BytesVar(&c.DiskReserveBytes, "disk-reserve-bytes", 256<<20, "free disk space below which appends are refused; negative: no check")
 	sizes.BytesVar(&c.BallastBytes, "ballast-bytes", 16<<20, "size of a file that is deleted when the disk is full; negative: none")
 	fs.IntVar(&c.AppendWindow, "append-window", 64, "maximum unanswered batches per append stream")
-	fs.IntVar(&c.QueriesMax, "queries-max", 256, "maximum concurrent queries")
-	fs.IntVar(&c.TailsMax, "tails-max", 1024, "maximum concurrent tails; a gateway has up to two for each instrument")
+	fs.IntVar(&c.QueriesMax, "queries-max", 256, "maximum concurrent queries; four times as many tails may run besides")
 	fs.IntVar(&c.AppendStreamsMax, "append-streams-max", 256, "maximum open append streams")
 	fs.IntVar(&c.ConnectionsMax, "connections-max", 4096, "maximum open connections, including those of the shard's other members")
 	fs.DurationVar(&c.ReaderTimeout, "reader-timeout", time.Minute, "how long a client may stop reading before its stream is closed")
@@ -175,9 +173,8 @@ func (c *Config) Validate() error {
 	}
 	for flag, value := range map[string]int64{
 		"memtable-bytes": c.MemtableBytes, "log-cache-bytes": c.LogCacheBytes, "snapshot-bytes": c.SnapshotBytes, "in-flight-bytes": c.InFlightBytes,
-		"append-window": int64(c.AppendWindow), "queries-max": int64(c.QueriesMax), "tails-max": int64(c.TailsMax),
-		"append-streams-max": int64(c.AppendStreamsMax),
-		"connections-max":    int64(c.ConnectionsMax),
+		"append-window": int64(c.AppendWindow), "queries-max": int64(c.QueriesMax), "append-streams-max": int64(c.AppendStreamsMax),
+		"connections-max": int64(c.ConnectionsMax),
 	} {
 		if value < 0 {
 			bad(flag, "%d is negative", value)
@@ -263,7 +260,7 @@ func (c *Config) identity() identity.Identity {
 
 func (c *Config) serverOptions() storagenode.Options {
 	return storagenode.Options{
-		AppendWindow: c.AppendWindow, QueriesMax: c.QueriesMax, TailsMax: c.TailsMax, AppendStreamsMax: c.AppendStreamsMax,
+		AppendWindow: c.AppendWindow, QueriesMax: c.QueriesMax, AppendStreamsMax: c.AppendStreamsMax,
 		ConnectionsMax: c.ConnectionsMax, ReaderTimeout: c.ReaderTimeout,
 	}
 }
