@@ -114,9 +114,13 @@ func (c *commandLine) end(where opened) {
 	if err := <-c.ended; err != nil {
 		c.t.Errorf("it ends with %v", err)
 	}
-	if conn, err := net.Dial("tcp", where.GRPC); err == nil {
-		conn.Close()
-		c.t.Error("the gateway still runs")
+	if len(where.Processes) == 0 {
+		c.t.Error("it names no processes")
+	}
+	for _, p := range where.Processes { // not by their ports: another playground may have taken them by now
+		if syscall.Kill(p.PID, 0) == nil {
+			c.t.Errorf("%s still runs", p.Name)
+		}
 	}
 }
 

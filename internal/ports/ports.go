@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"sync"
 	"syscall"
@@ -59,6 +60,28 @@ func (p *Set) Keep(address string) error {
 	return nil
 }
 
+// Claim reserves a well-known address, unless somebody listens there or another Set has claimed it. Unlike with Free, the
+// remains of closed connections do not matter, so a program that is started again at once gets its address again.
+func (p *Set) Claim(address string) bool {
+	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	// The claim is a socket in the abstract namespace (unix(7)), whose name ends with the process.
+	name := "@countinghouse/" + address
+	var l net.Listener
+	if err = syscall.Bind(fd, &syscall.SockaddrUnix{Name: name}); err == nil {
+		l, err = net.Listen("tcp", address)
+	}
+	if err != nil {
+		_ = syscall.Close(fd)
+		return false
+	}
+	_ = l.Close() // if another program takes the port now, the real listener reports it
+	p.note(name, fd)
+	return true
+}
+
 // hold reserves an address. If shared, other sockets may be bound to it without
 // listening, such as those of closed connections.
 func (p *Set) hold(address string, shared bool) error {
@@ -84,6 +107,11 @@ func (p *Set) hold(address string, shared bool) error {
 		_ = syscall.Close(fd)
 		return fmt.Errorf("reserve %s: %w", address, err)
 	}
+	p.note(address, fd)
+	return nil
+}
+
+func (p *Set) note(address string, fd int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.held == nil {
@@ -93,7 +121,6 @@ func (p *Set) hold(address string, shared bool) error {
 		_ = syscall.Close(old)
 	}
 	p.held[address] = fd
-	return nil
 }
 
 // Release gives up all reservations. Servers that listen are not affected.

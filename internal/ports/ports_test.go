@@ -102,3 +102,25 @@ func TestReservedPortRefusesConnections(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// Two programs that start at once do not both get the same well-known address.
+func TestClaim(t *testing.T) {
+	address := For(t)
+	var first, second Set
+	defer second.Release()
+	if !first.Claim(address) || second.Claim(address) {
+		t.Error("the first must get it, and only the first")
+	}
+	first.Release()
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if second.Claim(address) {
+		t.Error("claimed although somebody listens")
+	}
+	l.Close()
+	if !second.Claim(address) {
+		t.Error("not claimed although it is free")
+	}
+}

@@ -2,7 +2,6 @@ package localcluster
 
 import (
 	"context"
-	"net"
 
 	"github.com/countinghouse/countinghouse/internal/ports"
 )
@@ -10,14 +9,12 @@ import (
 // PagePreferred is the gateway's preferred address, used if it is free.
 const PagePreferred = "127.0.0.1:8080"
 
-// IfFree returns address if nobody listens there. Otherwise it returns "", which StartProgram takes as any free
-// address.
-func IfFree(address string) string {
-	l, err := net.Listen("tcp", address)
-	if err != nil {
+// IfFree returns address if it is free, and keeps other clusters from it until this one is closed. Otherwise it returns
+// "", which StartProgram takes as any free address.
+func (c *Cluster) IfFree(address string) string {
+	if !c.ports.Claim(address) {
 		return ""
 	}
-	_ = l.Close() // if another process takes the port now, the real listener reports it
 	return address
 }
 

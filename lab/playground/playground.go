@@ -127,7 +127,7 @@ func (p *playground) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.fix = localcluster.IfFree(preferredFIX); p.fix == "" {
+	if p.fix = p.cluster.IfFree(preferredFIX); p.fix == "" {
 		if p.fix, err = p.cluster.FreeAddress(); err != nil {
 			return err
 		}
@@ -149,7 +149,7 @@ func (p *playground) listen() string {
 	if p.config.Listen != "" {
 		return p.config.Listen
 	}
-	return localcluster.IfFree(localcluster.PagePreferred)
+	return p.cluster.IfFree(localcluster.PagePreferred)
 }
 
 // fund waits until an exchange accepts requests, then opens the accounts and makes their deposits.

@@ -47,7 +47,7 @@ func (t *trial) startGateway(ctx context.Context, exchanges ...string) (err erro
 	if t.Gateway == nil {
 		return nil
 	}
-	address := localcluster.IfFree(localcluster.PagePreferred)
+	address := t.cluster.IfFree(localcluster.PagePreferred)
 	if before := t.page.gateway; before != nil {
 		address = before.Address()
 		before.Stop()
