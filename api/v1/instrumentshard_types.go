@@ -302,8 +302,8 @@ type RetentionSpec struct {
 	//
 	// +kubebuilder:default=Delete
 	WhenScaled RetentionPolicy `json:"whenScaled,omitempty"`
-	// WhenDeleted: the shard is deleted. A change holds only once the operator has applied it:
-	// wait for status.observedGeneration before you delete the shard.
+	// WhenDeleted: the shard is deleted. After a change to Retain, delete the shard only once
+	// its claims no longer name it as their owner.
 	//
 	// +kubebuilder:default=Retain
 	WhenDeleted RetentionPolicy `json:"whenDeleted,omitempty"`

@@ -1535,8 +1535,8 @@ spec:
                       whenDeleted:
                         default: Retain
                         description: |-
-                          WhenDeleted: the shard is deleted. A change holds only once the operator has applied it:
-                          wait for status.observedGeneration before you delete the shard.
+                          WhenDeleted: the shard is deleted. After a change to Retain, delete the shard only once
+                          its claims no longer name it as their owner.
                         enum:
                         - Delete
                         - Retain
