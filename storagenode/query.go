@@ -23,8 +23,8 @@ type query struct {
 
 type recordsStream = grpc.ServerStreamingServer[storagepb.Records]
 
-// tailsPerQuery times Options.QueriesMax tails may run besides the other queries. A gateway keeps up to two open for
-// each instrument, for days, so they must not take the places of scans.
+// tailsPerQuery is the limit on tails, as a multiple of Options.QueriesMax. Tails have their own limit because a gateway
+// keeps up to two open per instrument, for days, and they would starve scans.
 const tailsPerQuery = 4
 
 // enter admits a query, or fails with CODE_OVERLOADED. Call leave when the query ends.

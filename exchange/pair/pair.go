@@ -236,8 +236,8 @@ func (n *Node) prepared(ctx context.Context) error {
 	}
 }
 
-// stored waits until the shards have the records up to published. An idle exchange has delivered them long ago, which says
-// nothing about the shards now, so it also asks the shard of the accounts.
+// stored waits until the shards have the records up to published. It also checks that the accounts' shard answers now,
+// because an idle exchange delivered its records long ago.
 func (n *Node) stored(ctx context.Context, x *exchange.Exchange, published uint64) error {
 	if err := x.WaitDurable(ctx, published); err != nil {
 		return err

@@ -511,6 +511,15 @@ func TestWhatNobodyHasIsNamed(t *testing.T) {
 	}
 }
 
+func (r *rig) giveXAShard() {
+	r.fake.set(func() {
+		r.fake.held[record.MustSymbol("X")] = &fakeInstrument{shard: "s2"}
+		m := testMap()
+		m.Shards[1].Instruments = append(m.Shards[1].Instruments, "X")
+		r.fake.shards = m
+	})
+}
+
 // Instruments are listed during delivery. Until a shard owns a new instrument, its first record and all
 // later records wait, and the reason is reported.
 func TestNewInstrumentWaitsForItsShard(t *testing.T) {
@@ -531,12 +540,7 @@ func TestNewInstrumentWaitsForItsShard(t *testing.T) {
 	if st := s.Stats(); st.Cursor != 1 || !errors.Is(st.LastError, ErrUnowned) || !strings.Contains(st.LastError.Error(), "X seq 1") {
 		t.Errorf("%+v", st)
 	}
-	r.fake.set(func() {
-		r.fake.held[record.MustSymbol("X")] = &fakeInstrument{shard: "s2"}
-		m := testMap()
-		m.Shards[1].Instruments = append(m.Shards[1].Instruments, "X")
-		r.fake.shards = m
-	})
+	r.giveXAShard()
 	r.drain(s)
 	r.compare()
 	if st := s.Stats(); st.Cursor != 4 || st.State != StateRunning {
@@ -555,13 +559,8 @@ func TestASessionEndsWhileANewInstrumentWaits(t *testing.T) {
 	r.until("a sender has not begun again", func() bool {
 		return !slices.ContainsFunc(s.senders, func(sd *sender) bool { return sd.snapshot(time.Now()).Errors < 3 })
 	})
-	r.fake.set(func() {
-		r.fake.hang = false
-		r.fake.held[record.MustSymbol("X")] = &fakeInstrument{shard: "s2"}
-		m := testMap()
-		m.Shards[1].Instruments = append(m.Shards[1].Instruments, "X")
-		r.fake.shards = m
-	})
+	r.fake.set(func() { r.fake.hang = false })
+	r.giveXAShard()
 	r.drain(s)
 	r.compare()
 }

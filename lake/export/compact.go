@@ -69,8 +69,8 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 	}
 }
 
-// tidy compacts a table and expires its old snapshots. A damaged file may keep compaction failing for long, so the
-// one does not depend on the other.
+// tidy compacts a table and expires its old snapshots. It expires them even if compaction fails, because a
+// damaged file makes every compaction fail.
 func (x *Exporter) tidy(ctx context.Context, t *tables.Table) error {
 	_, err := x.Compact(ctx, t)
 	return errors.Join(err, x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error {

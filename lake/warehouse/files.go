@@ -56,9 +56,9 @@ func newFiles(ctx context.Context, root string) (files, error) {
 	if b, ok := config.HTTPClient.(*awshttp.BuildableClient); ok {
 		transport = b
 	}
-	// Given a BuildableClient, each S3 client would open its own connections.
 	shared := transport.GetTransport()
 	shared.ResponseHeaderTimeout = answerTimeout
+	// Given a BuildableClient, each S3 client would open its own connections.
 	config.HTTPClient = &http.Client{
 		Transport:     shared,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

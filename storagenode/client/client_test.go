@@ -102,15 +102,19 @@ func TestEachMemberIsAskedOnceBeforeAPause(t *testing.T) {
 	}
 }
 
+// silence makes a member answer nothing until release is called, and another one lead.
+func (g *group) silence(member, leader *fake) (release func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	hang := make(chan struct{})
+	member.hang, g.leader = hang, leader
+	return func() { close(hang) }
+}
+
 func TestHangingMemberIsPassedOver(t *testing.T) {
 	g, fakes, c := startGroup(t, 3)
 	c.o.AttemptTimeout = testAttempt
-	hang := make(chan struct{})
-	defer close(hang)
-	g.mu.Lock()
-	fakes[0].hang = hang
-	g.leader = fakes[1]
-	g.mu.Unlock()
+	defer g.silence(fakes[0], fakes[1])()
 	if _, err := c.OpenStream(bounded(t), testSymbol, 1); err != nil {
 		t.Fatal(err)
 	}
@@ -126,12 +130,7 @@ func TestImpatientCallersLeaveASilentLeader(t *testing.T) {
 	if _, err := c.OpenStream(bounded(t), testSymbol, 1); err != nil {
 		t.Fatal(err)
 	}
-	hang := make(chan struct{})
-	defer close(hang)
-	g.mu.Lock()
-	fakes[0].hang = hang
-	g.leader = fakes[1]
-	g.mu.Unlock()
+	defer g.silence(fakes[0], fakes[1])()
 	for epoch, patient := uint64(2), bounded(t); ; epoch++ {
 		ctx, cancel := context.WithTimeout(patient, 100*time.Millisecond)
 		_, err := c.OpenStream(ctx, testSymbol, epoch)

@@ -273,17 +273,18 @@ func (s *shard) confirm(address string) {
 	s.late = false
 }
 
-// timedOut notes that a caller's deadline has passed during a call to address. Twice in a row, it forgets the leader.
-// Otherwise callers whose deadlines are shorter than AttemptTimeout would never leave one that has gone silent.
+// timedOut notes that a caller's deadline has passed during a call to address. After two in a row the client forgets the
+// leader. Otherwise callers whose deadlines are shorter than AttemptTimeout would never leave one that has gone silent.
 func (s *shard) timedOut(address string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.leader != address {
 		return
 	}
-	if s.late = !s.late; !s.late {
+	if s.late {
 		s.lead("")
 	}
+	s.late = !s.late
 }
 
 // notLeader records that address did not answer as the leader, and follows its leader hint. It ignores a hint that points

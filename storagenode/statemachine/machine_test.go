@@ -117,8 +117,9 @@ func TestNoSnapshotWhileTheLogIsReplayed(t *testing.T) {
 	}
 }
 
-// A snapshot from a leader can bring a membership whose log entry this member never gets.
-func TestASnapshotBringsTheMembers(t *testing.T) {
+// openInMemory returns an empty machine with the callbacks of o, and its snapshots. Both end with the test.
+func openInMemory(t *testing.T, o Options) (*Machine, *snapshots.Store) {
+	t.Helper()
 	fs, log := vfs.NewMem(), slog.New(slog.DiscardHandler)
 	kept, err := snapshots.Open(snapshots.Options{
 		FS: fs, Dir: "snapshots", Now: time.Now, Damaged: func() bool { return false }, OnNewest: func(*raft.SnapshotMeta) {}, Logger: log,
@@ -126,16 +127,20 @@ func TestASnapshotBringsTheMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer kept.Close()
-	var members []raft.Server
-	m, err := Open(Options{
-		FS: fs, DataDir: "", Snapshots: kept, AwaitDurable: func(context.Context, uint64) error { return nil },
-		OnMembers: func(all []raft.Server) { members = all }, OnFatal: func(err error) { t.Error(err) }, Logger: log,
-	})
+	t.Cleanup(func() { kept.Close() })
+	o.FS, o.Snapshots, o.Logger, o.AwaitDurable = fs, kept, log, func(context.Context, uint64) error { return nil }
+	m, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer m.Close()
+	t.Cleanup(func() { m.Close() })
+	return m, kept
+}
+
+// A snapshot from a leader can bring a membership whose log entry this member never gets.
+func TestASnapshotBringsTheMembers(t *testing.T) {
+	var members []raft.Server
+	m, kept := openInMemory(t, Options{OnMembers: func(all []raft.Server) { members = all }, OnFatal: func(err error) { t.Error(err) }})
 	want := []raft.Server{{ID: "m3", Address: "m3.test:7100"}}
 	sink, err := kept.Create(1, 9, 1, raft.Configuration{Servers: want}, 8, nil)
 	if err != nil {
@@ -162,22 +167,8 @@ func TestASnapshotBringsTheMembers(t *testing.T) {
 
 // The entry on which a member fails is committed, so its caller is told to ask again elsewhere.
 func TestAFailedMemberIsUnavailable(t *testing.T) {
-	fs, log := vfs.NewMem(), slog.New(slog.DiscardHandler)
-	kept, err := snapshots.Open(snapshots.Options{
-		FS: fs, Dir: "snapshots", Now: time.Now, Damaged: func() bool { return false }, OnNewest: func(*raft.SnapshotMeta) {}, Logger: log,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer kept.Close()
 	var fatal error
-	m, err := Open(Options{
-		FS: fs, Snapshots: kept, AwaitDurable: func(context.Context, uint64) error { return nil }, OnFatal: func(err error) { fatal = err }, Logger: log,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer m.Close()
+	m, _ := openInMemory(t, Options{OnFatal: func(err error) { fatal = err }})
 	answer, _ := m.Apply(&raft.Log{Index: 1, Type: raft.LogCommand, Extensions: []byte("unknown")}).(error)
 	if fatal == nil || !errors.Is(answer, rpcerr.ErrUnavailable) {
 		t.Errorf("it answers %v and ends with %v", answer, fatal)
