@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/controllers/decide"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
@@ -58,64 +59,27 @@ func (p *pass) recovering() bool {
 	return rec != nil && (rec.Phase == v1.RecoveryIsolating || rec.Phase == v1.RecoveryRestarting)
 }
 
-// quorumLost counts the members that have lost their volume. It reports whether the
-// others are too few to elect a leader.
-func (p *pass) quorumLost() (lost, members int32, is bool) {
-	st := p.status()
-	for _, m := range st.Members {
-		if m.Role == v1.RoleLost {
-			lost++
-		}
-	}
-	members = int32(len(st.Members))
-	if expected := p.shard.Spec.Replicas; p.adopted() && members < expected {
-		// The status was lost and rebuilt from the volumes, so it lacks the members that have none.
-		lost, members = lost+expected-members, expected
-	}
-	return lost, members, st.Bootstrapped && p.raft == nil && members-lost < resource.Quorum(members)
-}
-
 // mayNotRecover returns why the shard cannot continue from a member, or "".
 func (p *pass) mayNotRecover(name string) string {
 	if p.raft != nil {
 		return fmt.Sprintf("member %s leads the shard: there is a quorum, and nothing is to be recovered", p.raft.Leader)
 	}
-	lost, members, is := p.quorumLost()
+	lost, members, is := decide.QuorumLost(p.shard, p.raft)
 	if !is {
 		return fmt.Sprintf("%d of %d members have lost their volume: the others can elect a leader once they run. "+
 			"If the disk of another is gone for good though its volume claim is there, delete the claim first", lost, members)
 	}
 	i := slices.IndexFunc(p.status().Members, func(m v1.MemberStatus) bool { return m.ID == name })
+	survivors := decide.Survivors(p.status().Members)
 	switch {
 	case i < 0:
-		return fmt.Sprintf("the shard has no member %q: name one of %s", name, strings.Join(p.survivors(), ", "))
+		return fmt.Sprintf("the shard has no member %q: name one of %s", name, strings.Join(survivors, ", "))
 	case p.shard.Fenced(name):
 		return fmt.Sprintf("member %s is taken out of service: take it back first", name)
-	case !slices.Contains(p.survivors(), name):
-		return fmt.Sprintf("member %s has no data of the shard: name one of %s", name, strings.Join(p.survivors(), ", "))
+	case !slices.Contains(survivors, name):
+		return fmt.Sprintf("member %s has no data of the shard: name one of %s", name, strings.Join(survivors, ", "))
 	}
 	return ""
-}
-
-// adopted reports whether the members were recorded from existing volumes, and none of
-// them has been seen in the Raft group since.
-func (p *pass) adopted() bool {
-	return p.status().Bootstrapped && !slices.ContainsFunc(p.status().Members, func(m v1.MemberStatus) bool {
-		return m.First || m.Role != v1.RoleJoining && m.Role != v1.RoleLost
-	})
-}
-
-// survivors returns the members from which a shard can be recovered: they have a volume and were in the Raft group. If
-// the status was lost, every member with a volume qualifies.
-func (p *pass) survivors() (ids []string) {
-	tookPart := slices.ContainsFunc(p.status().Members, func(m v1.MemberStatus) bool { return m.Role != v1.RoleJoining && m.Role != v1.RoleLost })
-	for _, m := range p.status().Members {
-		if m.Role == v1.RoleLost || m.Role == v1.RoleLeaving || m.ClaimUID == "" || tookPart && m.Role == v1.RoleJoining {
-			continue
-		}
-		ids = append(ids, m.ID)
-	}
-	return ids
 }
 
 // reportRefusal emits an event, once for each reason.
@@ -195,12 +159,9 @@ func (p *pass) markAbandoned(ctx context.Context, id, token string) error {
 	if claim == nil || claim.Annotations[resource.AnnotationRecovery] != "" {
 		return nil
 	}
-	before := claim.DeepCopy()
-	if claim.Annotations == nil {
-		claim.Annotations = make(map[string]string)
-	}
-	claim.Annotations[resource.AnnotationRecovery] = token
-	return client.IgnoreNotFound(p.r.Patch(ctx, claim, client.MergeFrom(before)))
+	want := claim.DeepCopy()
+	metav1.SetMetaDataAnnotation(&want.ObjectMeta, resource.AnnotationRecovery, token)
+	return client.IgnoreNotFound(p.patchClaim(ctx, claim, want))
 }
 
 // restartSurvivor deletes the survivor's pod and waits until the survivor leads. runPods

@@ -113,7 +113,7 @@ func (p *pass) describe(m *v1.MemberStatus) {
 func (p *pass) conditions() {
 	st := p.status()
 	ready, voters := decide.ReadyVoters(p.shard, p.raft, p.pods)
-	lost, _, _ := p.quorumLost()
+	lost, _, _ := decide.QuorumLost(p.shard, p.raft)
 	switch {
 	case p.hibernates():
 		p.condition(v1.ConditionAvailable, false, v1.ReasonHibernated, "the shard takes no records while spec.hibernated is set")
@@ -143,7 +143,7 @@ func (p *pass) conditions() {
 	} else {
 		p.condition(v1.ConditionDegraded, false, "AllReady", "all members are ready")
 	}
-	if lost, voters, is := p.quorumLost(); is && p.recovering() {
+	if lost, voters, is := decide.QuorumLost(p.shard, p.raft); is && p.recovering() {
 		p.condition(v1.ConditionQuorumLost, true, "Recovering", fmt.Sprintf("%d of %d members are lost; the shard goes on from member %s", lost, voters, st.Recovery.Survivor))
 	} else if is {
 		p.condition(v1.ConditionQuorumLost, true, "VolumesLost", fmt.Sprintf(

@@ -205,13 +205,7 @@ func (p *pass) retain(ctx context.Context) error {
 		if p.ends(claim) || p.isOwned(claim) == owns {
 			continue
 		}
-		before := claim.DeepCopy()
-		if owns {
-			claim.OwnerReferences = append(claim.OwnerReferences, resource.Owner(p.shard))
-		} else {
-			claim.OwnerReferences = slices.DeleteFunc(claim.OwnerReferences, func(ref metav1.OwnerReference) bool { return ref.UID == p.shard.UID })
-		}
-		if err := p.r.Patch(ctx, claim, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); client.IgnoreNotFound(err) != nil {
+		if err := p.setOwned(ctx, claim, owns); err != nil {
 			return err
 		}
 	}
@@ -227,6 +221,31 @@ func (p *pass) retain(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// setOwned decides whether a claim is deleted with the shard.
+func (p *pass) setOwned(ctx context.Context, claim *corev1.PersistentVolumeClaim, owned bool) error {
+	want := claim.DeepCopy()
+	want.OwnerReferences = slices.DeleteFunc(want.OwnerReferences, func(ref metav1.OwnerReference) bool { return ref.UID == p.shard.UID })
+	if owned {
+		// The cache may lack a change back to Retain, or a deletion with --cascade=orphan, which has just taken the owner off.
+		now := new(v1.InstrumentShard)
+		err := p.r.Uncached.Get(ctx, client.ObjectKeyFromObject(p.shard), now)
+		if err != nil || now.UID != p.shard.UID || now.Generation != p.shard.Generation || !now.DeletionTimestamp.IsZero() {
+			return client.IgnoreNotFound(err)
+		}
+		want.OwnerReferences = append(want.OwnerReferences, resource.Owner(p.shard))
+	}
+	return client.IgnoreNotFound(p.patchClaim(ctx, claim, want))
+}
+
+// patchClaim changes claim into want, in memory only if the API server has: later phases rely on what they see there.
+func (p *pass) patchClaim(ctx context.Context, claim, want *corev1.PersistentVolumeClaim) error {
+	err := p.r.Patch(ctx, want, client.MergeFromWithOptions(claim, client.MergeFromWithOptimisticLock{}))
+	if err == nil {
+		*claim = *want
+	}
+	return err
 }
 
 // forming reports whether the claims belong to a shard that never finished bootstrapping.
@@ -247,9 +266,9 @@ func (p *pass) formed(ctx context.Context) error {
 		if claim.Annotations[resource.AnnotationForming] == "" || p.ends(claim) {
 			continue
 		}
-		before := claim.DeepCopy()
-		delete(claim.Annotations, resource.AnnotationForming)
-		if err := p.r.Patch(ctx, claim, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
+		want := claim.DeepCopy()
+		delete(want.Annotations, resource.AnnotationForming)
+		if err := p.patchClaim(ctx, claim, want); client.IgnoreNotFound(err) != nil {
 			return err
 		}
 	}
@@ -315,9 +334,10 @@ func (p *pass) keepVolume(ctx context.Context, m *v1.MemberStatus, claim *corev1
 		return p.releaseVolume(ctx, m)
 	}
 	name := claim.Spec.VolumeName
-	if name == "" || name == m.Volume {
+	if name == "" {
 		return nil
 	}
+	// m.Volume proves nothing: the operator may have stopped between releasing the volume and storing the status.
 	kept, err := p.r.volumes.Keep(ctx, p.r.Client, p.r.Uncached, name)
 	if kept {
 		m.Volume = name

@@ -8,7 +8,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
@@ -202,4 +204,112 @@ func withoutVolumes(c client.WithWatch) client.WithWatch {
 			return c.Patch(ctx, o, p, opts...)
 		},
 	})
+}
+
+// With --cascade=orphan the garbage collector takes the owner off each claim, and then lets the shard go.
+func TestOrphanedClaimsGetNoOwnerAgain(t *testing.T) {
+	for name, stale := range map[string]bool{"fresh cache": false, "the cache lacks the deletion": true} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.runs(3)
+			w.spec(func(s *v1.InstrumentShardSpec) { s.Storage.Retention.WhenDeleted = v1.RetentionDelete })
+			w.converge()
+			shard := w.shard()
+			shard.Finalizers = []string{metav1.FinalizerOrphanDependents}
+			claim := w.claimOf("futures-1")
+			claim.OwnerReferences = nil
+			if err := errors.Join(w.client.Update(t.Context(), shard), w.client.Delete(t.Context(), shard), w.client.Update(t.Context(), claim)); err != nil {
+				t.Fatal(err)
+			}
+			if stale {
+				w.cache = interceptor.NewClient(w.client, interceptor.Funcs{
+					Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+						if into, ok := o.(*v1.InstrumentShard); ok {
+							shard.DeepCopyInto(into)
+							return nil
+						}
+						return c.Get(ctx, key, o, opts...)
+					},
+				})
+			}
+			if err := w.reconcile(); err != nil {
+				t.Fatal(err)
+			}
+			if owners := w.claimOf("futures-1").OwnerReferences; len(owners) > 0 {
+				t.Errorf("the claim will be deleted with %+v", owners)
+			}
+		})
+	}
+}
+
+func TestNoInstrumentsWhileClaimsCannotBeKept(t *testing.T) {
+	w, refused := newWorld(t), true
+	w.refuse("patch", "*v1.PersistentVolumeClaim", &refused)
+	w.createShard(1)
+	w.converge()
+	if len(w.owned) > 0 {
+		t.Errorf("the shard takes records of %v, and its deletion would delete them", w.owned)
+	}
+	refused = false
+	w.converge()
+	w.expect()
+}
+
+// The operator may stop between changing a volume and saying so in the status.
+func TestRetainAfterAnInterruptedChangeToDelete(t *testing.T) {
+	w := newWorld(t)
+	w.runs(3)
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Storage.Retention.WhenDeleted = v1.RetentionDelete })
+	before := w.shard().Status
+	w.converge()
+	shard := w.shard()
+	shard.Status = before
+	if err := w.client.Status().Update(t.Context(), shard); err != nil {
+		t.Fatal(err)
+	}
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Storage.Retention.WhenDeleted = v1.RetentionRetain })
+	w.converge()
+	for id, policy := range w.reclaim() {
+		if policy != corev1.PersistentVolumeReclaimRetain {
+			t.Errorf("%s: %s", id, policy)
+		}
+	}
+}
+
+func TestScalingInKeepsAHealthyMember(t *testing.T) {
+	for name, harm := range map[string]func(*world){
+		"damaged": func(w *world) { w.problems["futures-0"] = "a table is damaged" },
+		"unready": func(w *world) { w.ill = func(p *corev1.Pod) bool { return p.Name == "futures-0" } },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.runs(3)
+			harm(w)
+			w.kubelet()
+			w.converge()
+			w.spec(func(s *v1.InstrumentShardSpec) { s.Replicas = 1 })
+			w.converge()
+			if len(w.members) != 1 || w.members["futures-1"] == nil {
+				t.Errorf("want futures-1 alone:\n%s", w.place())
+			}
+			w.expect()
+		})
+	}
+}
+
+// A member that has not joined yet cannot help to elect a leader.
+func TestQuorumIsLostWhileAMemberJoins(t *testing.T) {
+	w := newWorld(t)
+	w.runs(1)
+	w.dead["futures-2"] = true
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Replicas = 3 })
+	w.converge()
+	w.lose("futures-1")
+	w.converge()
+	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionQuorumLost); c.Status != metav1.ConditionTrue || !strings.Contains(c.Message, "1 of 2") {
+		t.Errorf("%+v", c)
+	}
+	w.recoverFrom("futures-0")
+	w.converge()
+	w.expect()
 }

@@ -64,13 +64,24 @@ func NextMove(members []v1.MemberStatus, raft *View, replicas int32) Move {
 		return Move{Kind: MoveEnlist}
 	}
 	if joined > replicas {
-		for _, m := range slices.Backward(members) { // youngest first
-			if Stays(&m) && raft.Members[m.ID] != nil {
-				return Move{MoveRemove, m.ID}
-			}
-		}
+		return Move{MoveRemove, surplus(members, raft)}
 	}
 	return Move{}
+}
+
+// surplus returns the voter that a shard with too many gives up: the youngest that is impaired, or else the youngest.
+// The healthy copies must be the ones that stay. A fenced member is unready on purpose, and somebody wants its volume.
+func surplus(members []v1.MemberStatus, raft *View) (id string) {
+	for _, m := range slices.Backward(members) {
+		if !Stays(&m) {
+			continue
+		}
+		if raft.Members[m.ID].GetProblem() != "" || !m.Ready && !m.Fenced {
+			return m.ID
+		}
+		id = cmp.Or(id, m.ID)
+	}
+	return id
 }
 
 // Stays reports whether a member is in the shard or will join it.

@@ -3,6 +3,7 @@ package reclaim
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,28 +26,55 @@ type Volumes struct {
 	// refused is when the API server last denied access to volumes, in Unix seconds. An operator that is restricted to
 	// some namespaces has no such access.
 	refused atomic.Int64
+
+	mu   sync.Mutex
+	kept map[string]bool // volumes that Keep need not read again
+}
+
+// keptMax bounds Volumes.kept, which also holds volumes that are long gone. At the bound all are read again.
+const keptMax = 1 << 16
+
+func (v *Volumes) isKept(name string) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.kept[name]
+}
+
+func (v *Volumes) setKept(name string, kept bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.kept == nil || len(v.kept) >= keptMax {
+		v.kept = make(map[string]bool)
+	}
+	v.kept[name] = kept
 }
 
 // Keep makes a volume outlast its claim. It returns false if it could not, because the
-// volume is gone or may not be read. A change that is refused is an error.
+// volume is gone or may not be read. A change that is refused is an error. It reads each volume only once.
 func (v *Volumes) Keep(ctx context.Context, c client.Client, uncached client.Reader, name string) (bool, error) {
+	if v.isKept(name) {
+		return true, nil
+	}
 	volume, err := v.get(ctx, uncached, name)
 	if err != nil || volume == nil {
 		return false, err
 	}
-	if volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {
-		return true, nil
+	if volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimDelete {
+		before := volume.DeepCopy()
+		volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimRetain
+		metav1.SetMetaDataAnnotation(&volume.ObjectMeta, Annotation, string(corev1.PersistentVolumeReclaimDelete))
+		if err := c.Patch(ctx, volume, client.MergeFrom(before)); err != nil {
+			return false, client.IgnoreNotFound(err)
+		}
 	}
-	before := volume.DeepCopy()
-	volume.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimRetain
-	metav1.SetMetaDataAnnotation(&volume.ObjectMeta, Annotation, string(corev1.PersistentVolumeReclaimDelete))
-	err = c.Patch(ctx, volume, client.MergeFrom(before))
-	return err == nil, client.IgnoreNotFound(err)
+	v.setKept(name, true)
+	return true, nil
 }
 
 // Release undoes Keep. A volume whose claim is gone already is deleted then, if that was
 // its original policy.
 func (v *Volumes) Release(ctx context.Context, c client.Client, uncached client.Reader, name string) error {
+	v.setKept(name, false)
 	volume, err := v.get(ctx, uncached, name)
 	if err != nil || volume == nil || volume.Annotations[Annotation] == "" {
 		return err
