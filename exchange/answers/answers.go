@@ -3,6 +3,7 @@
 package answers
 
 import (
+	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"unsafe"
@@ -131,8 +132,11 @@ type generation struct {
 	queue  [answersQueued]uint64 // hashes of the newest answers, by position modulo answersQueued
 }
 
+// hashSeed keeps clients from choosing ids that collide, which would slow everybody's orders.
+var hashSeed = rand.Uint64()
+
 func hashID(account, id uint64) uint64 {
-	h := (account ^ id*hashIDID) * hashIDAccount
+	h := (hashSeed ^ account ^ id*hashIDID) * hashIDAccount
 	return (h ^ h>>32) * hashIDID
 }
 

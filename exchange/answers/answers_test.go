@@ -70,3 +70,30 @@ func TestAFullListReusesItsMemory(t *testing.T) {
 		t.Errorf("%v allocations for %d chunks", n, chunks)
 	}
 }
+
+// Clients choose their ids, and can read the hash function. These ids collide under it unless it has a secret.
+func TestChosenIDsDoNotCluster(t *testing.T) {
+	inverse := func(odd uint64) uint64 {
+		x := odd
+		for range 5 { // Newton's method doubles the correct bits
+			x *= 2 - odd*x
+		}
+		return x
+	}
+	const account, n = 1, 2000
+	var list List
+	for hash := range uint64(n) {
+		h := hash * inverse(hashIDID)
+		list.Add(account, ((h^h>>32)*inverse(hashIDAccount)^account)*inverse(hashIDID))
+	}
+	run, longest := 0, 0
+	for _, slot := range list.young.slots {
+		if run++; slot == 0 {
+			run = 0
+		}
+		longest = max(longest, run)
+	}
+	if longest > n/10 {
+		t.Errorf("a lookup may walk %d slots", longest)
+	}
+}

@@ -23,6 +23,7 @@ import (
 	"hash/crc32"
 	"io"
 	"math"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -72,7 +73,7 @@ func Write(to io.Writer, cluster string, s *core.Snapshot) error {
 		w.item()
 	}
 	for i := range s.Markets {
-		w.holdings(uint32(i), s.Markets[i].Positions, s.Markets[i].Opened)
+		w.holdings(uint32(i), &s.Markets[i])
 		w.orders(uint32(i), &s.Markets[i], s.Markets[i].Bids)
 		w.orders(uint32(i), &s.Markets[i], s.Markets[i].Asks)
 		for k := range s.Markets[i].Stops {
@@ -176,17 +177,18 @@ func (w *writer) asset(x *account.Asset) {
 	}
 }
 
-func (w *writer) holdings(market uint32, positions []account.Position, opened account.Opened) {
-	for i := range positions {
-		p := &positions[i]
-		if p.Empty() && p.Realised == 0 && p.Fees == 0 {
+func (w *writer) holdings(market uint32, m *core.Market) {
+	for i := range m.Positions {
+		p := &m.Positions[i]
+		_, late := slices.BinarySearch(m.Late, uint32(i))
+		if p.Empty() && p.Realised == 0 && p.Fees == 0 && !late {
 			continue
 		}
 		encoded := &pb.Position{
-			Market: market, Account: uint32(i), Realised: p.Realised, Fees: p.Fees,
+			Market: market, Account: uint32(i), Realised: p.Realised, Fees: p.Fees, Late: late,
 			LongToday: encodeLeg(&p.Long.Today), LongHistory: encodeLeg(&p.Long.History),
 			ShortToday: encodeLeg(&p.Short.Today), ShortHistory: encodeLeg(&p.Short.History),
-			LongOpened: encodeLots(opened, i, record.Buy), ShortOpened: encodeLots(opened, i, record.Sell),
+			LongOpened: encodeLots(m.Opened, i, record.Buy), ShortOpened: encodeLots(m.Opened, i, record.Sell),
 		}
 		w.part.Positions = append(w.part.Positions, encoded)
 		w.items += len(encoded.LongOpened) + len(encoded.ShortOpened)
@@ -397,6 +399,9 @@ func (r *reader) take() error {
 	for _, p := range r.part.Positions {
 		r.opened(p, record.Buy, p.LongOpened)
 		r.opened(p, record.Sell, p.ShortOpened)
+		if m := &r.s.Markets[p.Market]; p.Late {
+			m.Late = append(m.Late, p.Account)
+		}
 	}
 	for _, o := range r.part.Orders {
 		if err := r.order(o); err != nil {

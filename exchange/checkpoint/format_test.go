@@ -113,3 +113,22 @@ func TestLargeContentIsReadBackOrRefused(t *testing.T) {
 		t.Error("a head that is too large to read was written")
 	}
 }
+
+// A final settlement leaves positions empty, and still owes their updates.
+func TestLateUpdatesAreReadBack(t *testing.T) {
+	_, s, err := Read(bytes.NewReader(small(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Markets[0].Late = []uint32{0}
+	var out bytes.Buffer
+	if err := Write(&out, "test", s); err != nil {
+		t.Fatal(err)
+	}
+	if _, s, err = Read(&out); err != nil {
+		t.Fatal(err)
+	}
+	if late := s.Markets[0].Late; !slices.Equal(late, []uint32{0}) {
+		t.Errorf("got %v", late)
+	}
+}

@@ -182,10 +182,14 @@ func (e *Exchange) Amend(now int64, a *AmendOrder) (res Result) {
 		draft.Remaining = a.Volume - traded
 	}
 	draft.Volume = traded + draft.Remaining
-	if reason = e.admitAmend(now, m, o, &draft, a.PriceFault); reason != risk.OK {
+	overtaken, reason := e.admitAmend(now, m, o, &draft, a.PriceFault)
+	if reason != risk.OK {
 		res = e.refuseChange(now, asked, o, reason)
 		e.explain(&res, m, &draft, o, draft.Remaining-o.Remaining)
 		return res
+	}
+	for _, closer := range overtaken {
+		e.cancel(now, m, closer, record.CancelOwn)
 	}
 	e.rename(now, m, o, asked)
 	switch {
@@ -204,47 +208,50 @@ func (e *Exchange) Amend(now int64, a *AmendOrder) (res Result) {
 }
 
 // admitAmend checks a change from o to d, calculates what d freezes, and begins the
-// transaction.
-func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fault risk.Reason) risk.Reason {
+// transaction. It returns the account's own orders that are to be cancelled first.
+func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fault risk.Reason) (own []*order.Order, reason risk.Reason) {
 	if r := m.Closed(now, record.GFD); r != risk.OK {
-		return r
+		return nil, r
 	}
 	stop, price := m.Stops.Get(o.ID) != nil, d.Price
 	if stop && o.Kind == record.Market {
 		if price != o.Price {
-			return risk.Malformed
+			return nil, risk.Malformed
 		}
 		price = m.Terms.Protection(o.Side) // its stored price may be from an earlier day
 	}
 	if r := risk.Priced(&m.Terms, d.Remaining, price, fault); r != risk.OK {
-		return r
+		return nil, r
 	}
 	if stop || o.KeepsPlace(d) {
 		if !o.KeepsPlace(d) { // reject now what would be cancelled when it triggers
 			if r, _, _ := e.overLimit(m, d, o); r != risk.OK {
-				return r
+				return nil, r
 			}
 		}
 		if !e.gw.Begin(2, gateway.Urgent) {
-			return risk.BacklogFull
+			return nil, risk.BacklogFull
 		}
-		return risk.OK
+		return nil, risk.OK
 	}
 	p := e.ledger.Position(m.Index, d.AccountIndex)
 	if r := m.CheckLots(e.ledger, p, d, d.Remaining-o.Remaining); r != risk.OK {
-		return r
+		return nil, r
 	}
 	if _, r := m.CheckMakers(p, d, false); r != risk.OK {
-		return r
+		return nil, r
 	}
 	frozen.Price(d, m.Book, &m.Terms)
 	if r, _, _ := e.overLimit(m, d, o); r != risk.OK {
-		return r
+		return nil, r
 	}
 	if r := m.CheckFunds(e.ledger, e.marks, d, o); r != risk.OK {
-		return r
+		return nil, r
 	}
-	return e.begin(m, d, nil, m.Book.FillsMax(d), gateway.Orders)
+	if d.Offset == record.Net {
+		own = m.Overtaken(p, d)
+	}
+	return own, e.begin(m, d, own, m.Book.FillsMax(d), gateway.Orders)
 }
 
 // shrink lowers a resting order's volume. The order keeps its place in the queue.

@@ -88,6 +88,9 @@ func (p *Replayer) applyTriggered(m *market.Market, b *record.OrderInsert) error
 	}
 	d := s.Active()
 	d.Price, d.FrozenMargin, d.FrozenFee = b.Price, b.FrozenMargin, b.FrozenFee
+	if d.Offset == record.Net && b.Offset == m.Terms.Closes(record.CloseAny) { // see mustClose
+		d.Offset = b.Offset
+	}
 	if err := p.checkEntry(m, &d, d.Remaining); err != nil {
 		return err
 	}

@@ -85,10 +85,23 @@ type narrowSink struct {
 	*gateway.Memory
 	room int
 	last uint64
+	left int // of the last reservation
 }
 
 func (s *narrowSink) Reserve(n int) bool {
-	return n <= s.room && (s.last == 0 || s.Published()+uint64(n) <= s.last) && s.Memory.Reserve(n)
+	fits := n <= s.room && (s.last == 0 || s.Published()+uint64(n) <= s.last) && s.Memory.Reserve(n)
+	if fits {
+		s.left = n
+	}
+	return fits
+}
+
+// Next is as strict as the outbox, which has no slot beyond those reserved.
+func (s *narrowSink) Next() *record.Record {
+	if s.left--; s.left < 0 {
+		panic("a transaction writes more records than it has reserved")
+	}
+	return s.Memory.Next()
 }
 
 func newScript(t *testing.T) *script {
@@ -181,6 +194,15 @@ func (s *script) run(f []string) string {
 		return ""
 	case "left":
 		s.sink.last = s.sink.Published() + num[uint64](s.t, f[1])
+		return ""
+	case "restart": // from a snapshot
+		p, err := Restore(s.e.Snapshot())
+		if err == nil {
+			s.e, err = p.Finish(s.e.gw)
+		}
+		if err != nil {
+			s.t.Fatal(err)
+		}
 		return ""
 	case "state":
 		return s.state(f[1:])

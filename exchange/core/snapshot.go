@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/recorded"
@@ -31,8 +32,13 @@ func (e *Exchange) snapshot(globalSeq uint64) *Snapshot {
 		Day: e.day, Money: e.money, Accounts: e.ledger.Accounts(), Assets: e.ledger.Assets(), Participants: e.participants.All(), States: e.participants.States(), Markets: make([]Market, 0, len(e.markets)), Former: maps.Clone(e.former),
 		Answers: e.answers.Chunks(), Cash: e.cash.Chunks(),
 	}
+	late := e.lateUpdates // in the order of the markets
 	for _, m := range e.markets {
-		s.Markets = append(s.Markets, m.Snapshot(e.marks[m.Index], e.ledger.LotWorth(m.Index), e.ledger.Positions(m.Index), e.ledger.Opened(m.Index)))
+		copied := m.Snapshot(e.marks[m.Index], e.ledger.LotWorth(m.Index), e.ledger.Positions(m.Index), e.ledger.Opened(m.Index))
+		for ; len(late) > 0 && late[0].market == m; late = late[1:] {
+			copied.Late = append(copied.Late, late[0].account)
+		}
+		s.Markets = append(s.Markets, copied)
 	}
 	return s
 }
@@ -65,6 +71,11 @@ func Restore(s *Snapshot) (*Replayer, error) {
 	for i := range s.Markets {
 		if err := e.restore(&s.Markets[i]); err != nil {
 			return nil, fmt.Errorf("%w: instrument %s: %w", ErrSnapshot, s.Markets[i].Terms.Symbol, err)
+		}
+	}
+	for _, m := range e.markets {
+		if m.Phase == calendar.Begun && m.Book.Crossed() { // others in that phase only wait for their next
+			e.matched = m
 		}
 	}
 	if err := e.ledger.CheckLocked(); err != nil {
@@ -105,6 +116,12 @@ func (e *Exchange) restore(s *Market) error {
 	m.Stream.Seq, m.Halted, m.Expired, m.Settled, m.Settlement, m.Final, e.marks[m.Index] = s.Seq, s.Halted, s.Expired, s.Settled, s.Settlement, s.Final, s.Last
 	if err := e.ledger.Restore(m.Index, s.LotWorth, s.Positions, s.Opened); err != nil {
 		return err
+	}
+	for _, i := range s.Late {
+		if int(i) >= e.ledger.Len() {
+			return fmt.Errorf("an update is owed to account number %d of %d", i, e.ledger.Len())
+		}
+		e.lateUpdates = append(e.lateUpdates, holding{m, i})
 	}
 	m.Traffic.Volume, m.Traffic.Turnover = s.Volume, s.Turnover
 	for i := range s.Positions {

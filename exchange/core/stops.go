@@ -110,6 +110,9 @@ func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
 	if d.Kind == record.Market {
 		d.Price = m.Terms.Protection(d.Side)
 	}
+	if d.Offset == record.Net && e.mustClose(m, d.Order) {
+		d.Offset = m.Terms.Closes(record.CloseAny)
+	}
 	own, reason := e.admit(now, m, &d.Order, &NewOrder{CancelOwn: s.CancelOwn}, gateway.Urgent)
 	if reason == risk.BacklogFull && m.RecordsMax(&d.Order, own) <= awaitedRecordsMax {
 		return false // there will be room again

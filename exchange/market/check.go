@@ -103,7 +103,7 @@ func (m *Market) TakesEffect(d *order.Order) bool {
 }
 
 // Overtaken returns the account's resting closing orders that would have no lots left to close once the net order d is
-// ahead of them. If they stayed, they would reverse the position.
+// ahead of them. If they stayed, they would reverse the position. d may be the amended form of a resting order.
 func (m *Market) Overtaken(p *account.Position, d *order.Order) (closers []*order.Order) {
 	h := p.Holding(d.Side, record.CloseAny)
 	left, free := h.Volume(), h.Unordered(&m.Terms)
@@ -119,7 +119,7 @@ func (m *Market) Overtaken(p *account.Position, d *order.Order) (closers []*orde
 			counted, left = true, left-d.Remaining
 		}
 		switch {
-		case o.Offset == record.Open:
+		case o.Offset == record.Open || o.ID == d.ID:
 		case o.Offset != record.Net && o.Remaining > left && counted:
 			closers = append(closers, o)
 		default:

@@ -190,7 +190,11 @@ func (m *Market) Closers(d *order.Order, resting int) []*order.Order {
 // gone, o can reach the orders behind them.
 func (m *Market) RecordsMax(o *order.Order, own []*order.Order) int {
 	reach := *o
-	reach.Remaining += order.Open(own)
+	for _, gone := range own {
+		if gone.Side != o.Side { // with the others' lots, a FOK order could look unfillable
+			reach.Remaining += gone.Remaining
+		}
+	}
 	return len(own) + request.RecordsMax(m.Book.FillsExact(&reach))
 }
 

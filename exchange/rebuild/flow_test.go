@@ -69,9 +69,24 @@ type move struct {
 type sink struct {
 	*gateway.Memory
 	room int // records, 0 for no limit
+	left int // of the last reservation
 }
 
-func (s *sink) Reserve(n int) bool { return (s.room == 0 || n <= s.room) && s.Memory.Reserve(n) }
+func (s *sink) Reserve(n int) bool {
+	fits := (s.room == 0 || n <= s.room) && s.Memory.Reserve(n)
+	if fits {
+		s.left = n
+	}
+	return fits
+}
+
+// Next is as strict as the outbox, which has no slot beyond those reserved.
+func (s *sink) Next() *record.Record {
+	if s.left--; s.left < 0 {
+		panic("a transaction writes more records than it has reserved")
+	}
+	return s.Memory.Next()
+}
 
 func newSink(published uint64) *sink { return &sink{Memory: gateway.NewMemory(1<<17, published)} }
 

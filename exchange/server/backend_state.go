@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/server/metrics"
+	"github.com/countinghouse/countinghouse/exchange/server/quota"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -45,8 +46,8 @@ type backendState struct {
 	terms        sync.Map // record.Symbol → *order.Instrument; only the tick is used
 	participants sync.Map // account → owner, for open accounts that were looked up
 
-	rateLimits atomic.Pointer[map[record.Symbol]*rateLimit] // nil if no participant's requests are limited
-	loading    sync.Mutex                                   // held while rateLimits change
+	rateLimits atomic.Pointer[map[record.Symbol]*quota.Rate] // nil if no participant's requests are limited
+	loading    sync.Mutex                                    // held while rateLimits change
 }
 
 // current forwards to the current Backend.
@@ -91,7 +92,7 @@ const ActiveService = "active"
 func (s *Server) begin(next *backendState) error {
 	before := s.x.Load()
 	if before == nil {
-		if err := s.registry.Register(metrics.Exchange{Stats: s.x.Stats, Waits: s.durableWaits.Load, Subscribers: s.subscribers.Load}); err != nil {
+		if err := s.registry.Register(metrics.Exchange{Stats: s.x.Stats, Waits: s.durableWaits.Load, Subscribers: s.subscribers.Used}); err != nil {
 			return fmt.Errorf("exchange server: %w", err)
 		}
 	} else {

@@ -27,7 +27,7 @@ func (m *marketData) Executions(r *pb.ExecutionsRequest, stream grpc.ServerStrea
 			return err
 		}
 	}
-	sub, done, err := m.subscribe(gateway.Executions)
+	sub, done, err := m.subscribe(callerOf(stream.Context()), gateway.Executions)
 	if err != nil {
 		return err
 	}

@@ -26,14 +26,12 @@ type orderEntry struct {
 type request struct {
 	name    string // for the metrics
 	durable bool
-	// enter passes the request to the router. refuse makes the router refuse it.
-	enter  func() (core.Result, *reject)
-	method string
-	in     proto.Message
+	enter   func() (core.Result, *reject) // passes the request to the router
+	method  string
+	in      proto.Message
 	// instrument and account identify the request's target.
 	instrument string
 	account    uint64
-	refuse     func(why risk.Reason) core.Result
 }
 
 func (e *orderEntry) submit(r *pb.SubmitRequest) request {
@@ -45,10 +43,6 @@ func (e *orderEntry) submit(r *pb.SubmitRequest) request {
 				return e.x.Router().Refuse(n, bad.why), bad
 			}
 			return e.x.Router().Submit(n), bad
-		},
-		refuse: func(why risk.Reason) core.Result {
-			n, _ := e.newOrder(r)
-			return e.x.Router().Refuse(n, why)
 		},
 	}
 }
@@ -64,24 +58,17 @@ func (e *orderEntry) cancel(r *pb.CancelRequest) request {
 			}
 			return e.x.Router().Cancel(&core.CancelOrder{Instrument: sym, Account: r.Account, OrderID: r.OrderId, ClientOrderID: id, Name: name}), bad
 		},
-		refuse: func(why risk.Reason) core.Result {
-			sym, _, _ := e.termsOf(r.Instrument)
-			return e.x.Router().RefuseChange(sym, r.Account, r.OrderId, why)
-		},
 	}
 }
 
 func (e *orderEntry) amend(r *pb.AmendRequest) request {
-	refuse := func(why risk.Reason) core.Result {
-		sym, _, _ := e.termsOf(r.Instrument)
-		return e.x.Router().RefuseChange(sym, r.Account, r.OrderId, why)
-	}
 	return request{
-		name: "amend", durable: r.Durable, method: pb.OrderEntry_Amend_FullMethodName, in: r, instrument: r.Instrument, account: r.Account, refuse: refuse,
+		name: "amend", durable: r.Durable, method: pb.OrderEntry_Amend_FullMethodName, in: r, instrument: r.Instrument, account: r.Account,
 		enter: func() (core.Result, *reject) {
 			a, bad := e.amendOrder(r)
 			if isMalformed(bad) {
-				return refuse(bad.why), bad
+				sym, _, _ := e.termsOf(r.Instrument)
+				return e.x.Router().RefuseChange(sym, r.Account, r.OrderId, bad.why), bad
 			}
 			return e.x.Router().Amend(a), bad
 		},
@@ -93,19 +80,16 @@ func isMalformed(bad *reject) bool { return bad != nil && bad.why == risk.Malfor
 // run executes a request here, or forwards it if the other exchange is active. A forwarded
 // answer already has the requested durability. who is the caller of ctx.
 func (e *orderEntry) run(ctx context.Context, who caller, r *request) *pb.OrderResponse {
-	if out := e.rejectOverRate(who, r); out != nil {
-		return out
+	if bad := e.checkRate(who, r.account, r.name == "cancel"); bad != nil {
+		return e.refused(r, bad.why, bad)
 	}
-	if !e.owns(who, r.account) {
-		return e.refused(r, risk.NotYourAccount)
-	}
-	out := e.runHere(r)
+	out := e.runHere(who, r)
 	if !refusedBy(out) || !e.mayForward(ctx) {
 		return out
 	}
 	there, here := new(pb.OrderResponse), false
 	err := e.forward(ctx, r.method, r.in, there, func() bool {
-		out = e.runHere(r)
+		out = e.runHere(who, r)
 		here = !refusedBy(out)
 		return here
 	})
@@ -124,7 +108,10 @@ func (e *orderEntry) run(ctx context.Context, who caller, r *request) *pb.OrderR
 	return there
 }
 
-func (e *orderEntry) runHere(r *request) *pb.OrderResponse {
+func (e *orderEntry) runHere(who caller, r *request) *pb.OrderResponse {
+	if why := e.mayUse(who, r.account); why != risk.OK {
+		return e.refused(r, why, nil)
+	}
 	began := time.Now()
 	res, bad := r.enter()
 	took := time.Since(began)
@@ -184,7 +171,7 @@ func (e *orderEntry) unary(ctx context.Context, r request) (*pb.OrderResponse, e
 		return e.run(ctx, callerOf(ctx), &r), nil
 	}
 	if !e.reserveWait() {
-		return e.refused(&r, risk.Overloaded), nil
+		return e.overloaded(callerOf(ctx), &r), nil
 	}
 	out := e.run(ctx, callerOf(ctx), &r)
 	if !waits(&r, out) {
@@ -201,19 +188,49 @@ func (e *orderEntry) unary(ctx context.Context, r request) (*pb.OrderResponse, e
 	}
 }
 
-func (e *orderEntry) refused(r *request, why risk.Reason) *pb.OrderResponse {
-	res := r.refuse(why)
-	out := e.response(r.instrument, &res, nil)
+// refused rejects a request without the router, so a flood slows nobody else. The caller may be a stranger to the
+// account: the answer holds only what the request said, and the drop copy gets nothing. bad may be nil.
+func (e *orderEntry) refused(r *request, why risk.Reason, bad *reject) *pb.OrderResponse {
+	res := core.Result{Reason: why}
+	switch in := r.in.(type) {
+	case *pb.SubmitRequest:
+		res.ClientOrderID, _, _ = clientID(in.ClientOrderId, in.ClientOrderText)
+	case interface{ GetOrderId() uint64 }:
+		res.OrderID = in.GetOrderId()
+	}
+	out := e.response(r.instrument, &res, bad)
 	e.metrics.Answered(r.name, out, 0)
+	return out
+}
+
+// overloaded rejects a request for which no wait can be reserved. The drop copy hears of it, unless a stranger sent it.
+func (e *orderEntry) overloaded(who caller, r *request) *pb.OrderResponse {
+	out := e.refused(r, risk.Overloaded, nil)
+	if e.mayUse(who, r.account) != risk.OK {
+		return out
+	}
+	if in, submits := r.in.(*pb.SubmitRequest); submits {
+		n, _ := e.newOrder(in)
+		e.x.Router().Refuse(n, risk.Overloaded)
+	} else {
+		sym, _, _ := e.termsOf(r.instrument)
+		out.ClientOrderId = e.x.Router().RefuseChange(sym, r.account, out.OrderId, risk.Overloaded).ClientOrderID
+	}
 	return out
 }
 
 // Submit enters an order. An operator may send only closing orders.
 func (e *orderEntry) Submit(ctx context.Context, r *pb.SubmitRequest) (*pb.OrderResponse, error) {
-	if id, known := identity.FromContext(ctx); known && id.Role == identity.Operator && record.Offset(r.Offset).Opens() {
+	if id, known := identity.FromContext(ctx); known && id.Role == identity.Operator && e.opens(r) {
 		return nil, status.Error(codes.PermissionDenied, "offset: an operator may close the positions of accounts, and open none")
 	}
 	return e.unary(ctx, e.submit(r))
+}
+
+// opens reports whether an order may open a position. For spot the side decides, whatever the offset.
+func (e *orderEntry) opens(r *pb.SubmitRequest) bool {
+	_, terms, _ := e.termsOf(r.Instrument)
+	return record.Offset(r.Offset).Opens() || r.Side == pb.Side_SIDE_BUY && terms != nil && terms.Spot()
 }
 
 func (e *orderEntry) Cancel(ctx context.Context, r *pb.CancelRequest) (*pb.OrderResponse, error) {

@@ -140,16 +140,16 @@ func levels(in []matching.Level, tick *order.Instrument) []*pb.Level {
 	return out
 }
 
-// subscribe adds a subscriber to the fanout, unless there are SubscribersMax already.
-func (s *Server) subscribe(topics gateway.Topics) (*gateway.Subscription, func(), error) {
-	if s.subscribers.Add(1) > int64(s.options.SubscribersMax) {
-		s.subscribers.Add(-1)
+// subscribe adds a subscriber to the fanout, unless the caller has its share of SubscribersMax already.
+func (s *Server) subscribe(who caller, topics gateway.Topics) (*gateway.Subscription, func(), error) {
+	free := s.subscribers.Take(s.options.SubscribersMax, who.trader, who.participant)
+	if free == nil {
 		return nil, nil, newStatus(codes.ResourceExhausted, risk.Overloaded.String(), "too many Books and Executions streams; try again later")
 	}
 	sub := s.x.Fanout().Subscribe(topics, s.options.SubscriberEventsMax)
 	return sub, func() {
 		sub.Close()
-		s.subscribers.Add(-1)
+		free()
 	}, nil
 }
 
@@ -160,7 +160,7 @@ func (m *marketData) Books(r *pb.BookRequest, stream grpc.ServerStreamingServer[
 	if err != nil {
 		return err
 	}
-	sub, done, err := m.subscribe(gateway.MarketData)
+	sub, done, err := m.subscribe(callerOf(stream.Context()), gateway.MarketData)
 	if err != nil {
 		return err
 	}

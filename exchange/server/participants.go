@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"fmt"
 
 	"google.golang.org/grpc/metadata"
 
@@ -44,14 +45,22 @@ func (c caller) attach(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, participantKey, c.participant)
 }
 
-// owns reports whether the caller may use an account. Anyone may use one that is not open: the
-// exchange then answers that there is none.
-func (s *Server) owns(c caller, account uint64) bool {
+// mayUse returns risk.OK if the caller may use an account. A trader may use none that is not open here: by the time its
+// request runs, the account may be somebody else's. Only the active exchange knows that an account does not exist.
+func (s *Server) mayUse(c caller, account uint64) risk.Reason {
 	if !c.trader {
-		return true
+		return risk.OK
 	}
-	of, open := s.x.Load().participantOf(account)
-	return !open || of.String() == c.participant
+	t := s.x.Load()
+	switch of, open := t.participantOf(account); {
+	case open && of.String() == c.participant:
+		return risk.OK
+	case open:
+		return risk.NotYourAccount
+	case t.active && t.backend.Router().Takes():
+		return risk.UnknownAccount
+	}
+	return risk.Unavailable
 }
 
 // participantOf returns an account's owner, zero for none; open is false if the account is not open.
@@ -65,12 +74,9 @@ func (t *backendState) participantOf(account uint64) (of record.Symbol, open boo
 	return of, open
 }
 
-// notYours refuses a query about another participant's account.
+// notYours returns an error unless the caller may use an account.
 func (s *Server) notYours(ctx context.Context, account uint64) error {
-	if s.owns(callerOf(ctx), account) {
-		return nil
-	}
-	return statusOf(risk.NotYourAccount, "")
+	return statusOf(s.mayUse(callerOf(ctx), account), fmt.Sprintf("account: %d", account))
 }
 
 // own clears the fields of a drop copy event that belong to other participants. It returns false if nothing is left.
@@ -79,9 +85,9 @@ func (s *Server) own(c caller, e *pb.Execution) bool {
 	case !c.trader:
 		return true
 	case e.Order != nil:
-		return s.owns(c, e.Order.Account)
+		return s.mayUse(c, e.Order.Account) == risk.OK
 	}
-	maker, taker := s.owns(c, e.MakerAccount), s.owns(c, e.TakerAccount)
+	maker, taker := s.mayUse(c, e.MakerAccount) == risk.OK, s.mayUse(c, e.TakerAccount) == risk.OK
 	if !maker {
 		e.MakerAccount, e.MakerOrderId, e.MakerClientOrderId, e.MakerFee, e.MakerOffset = 0, 0, 0, 0, 0
 	}

@@ -64,10 +64,10 @@ func (s *restrictions) subject(who caller, participant string, account uint64) (
 		return name, invalid("participant, account", "both are missing; set one")
 	case participant != "" && account != 0:
 		return name, invalid("participant, account", "both are set; set one")
-	case account != 0 && !s.owns(who, account), participant != "" && who.trader && who.participant != participant:
-		return name, statusOf(risk.NotYourAccount, "")
 	case account != 0:
-		return name, nil
+		return name, statusOf(s.mayUse(who, account), "")
+	case who.trader && who.participant != participant:
+		return name, statusOf(risk.NotYourAccount, "")
 	}
 	if name, err = record.MakeSymbol(participant); err != nil {
 		return name, statusOf(risk.UnknownParticipant, "participant: "+participant)

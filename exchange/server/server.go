@@ -30,6 +30,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/server/metrics"
+	"github.com/countinghouse/countinghouse/exchange/server/quota"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
@@ -134,7 +135,7 @@ type Server struct {
 	registry *prometheus.Registry
 
 	durableWaits atomic.Int64
-	subscribers  atomic.Int64
+	subscribers  quota.Slots
 	waiting      sleep.Crowd // requests that wait for either exchange to become active
 
 	stopping chan struct{} // closed to end the streams that would not end by themselves

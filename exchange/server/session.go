@@ -146,7 +146,7 @@ func (s *session) take(in *pb.SessionRequest) error {
 	default:
 		return invalid("request", "missing in request_id %d; set submit, cancel or amend", in.RequestId)
 	}
-	added := s.accounts != nil && !s.accounts[r.account] && s.e.owns(s.who, r.account)
+	added := s.accounts != nil && !s.accounts[r.account] && s.e.mayUse(s.who, r.account) != risk.NotYourAccount
 	if added {
 		s.accounts[r.account] = true
 	}
@@ -159,7 +159,7 @@ func (s *session) take(in *pb.SessionRequest) error {
 		answer.Response = s.e.run(s.stream.Context(), s.who, &r)
 		s.put(answer)
 	case !s.reserveWait():
-		answer.Response = s.e.refused(&r, risk.Overloaded)
+		answer.Response = s.e.overloaded(s.who, &r)
 		s.put(answer)
 	default:
 		s.takeDurable(&r, answer)

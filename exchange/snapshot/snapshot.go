@@ -51,6 +51,7 @@ type Market struct {
 	LotWorth   int64                    // minor units, see account.Ledger
 	Positions  []account.Position       // by account, in the order of Snapshot.Accounts
 	Opened     account.Opened           // since the last settlement, nil if it is not kept
+	Late       []uint32                 // indexes into Positions, ascending, of those whose settlement has no AccountUpdate yet
 	Bids, Asks []order.Order            // by priority
 	Stops      []order.Stop             // in the order in which they become active
 	Until      map[uint64]uint32        // last days of GTD orders in Bids and Asks, by order id

@@ -120,6 +120,7 @@ var allowed = map[string][]string{
 	},
 	"exchange/server":         {"identity", "record", "exchange", "exchange/", "version"},
 	"exchange/clientid":       {},
+	"exchange/server/quota":   {},
 	"exchange/server/typos":   {"exchange/calendar", "exchange/core", "exchange/order", "record"},
 	"exchange/server/costs":   {"exchange/exchangepb", "exchange/order", "record"},
 	"exchange/server/metrics": {"identity", "exchange", "exchange/exchangepb"},
@@ -162,7 +163,7 @@ var allowed = map[string][]string{
 		"exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
 		"storagenode/rpcerr",
 	},
-	"gateways/gatewaytest": {"exchange", "exchange/order", "exchange/server", "gateways/tape", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},
+	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},
 	"gateways/web": {
 		"exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/atomicfile", "internal/program", "storagenode/client", "storagenode/rpcerr",
 	},

@@ -793,8 +793,10 @@ type Position struct {
 	Realised     int64                  `protobuf:"zigzag64,7,opt,name=realised,proto3" json:"realised,omitempty"`
 	Fees         int64                  `protobuf:"zigzag64,8,opt,name=fees,proto3" json:"fees,omitempty"`
 	// The lots opened since the last settlement, oldest first. Only with FIFO costing.
-	LongOpened    []*Leg `protobuf:"bytes,9,rep,name=long_opened,json=longOpened,proto3" json:"long_opened,omitempty"`
-	ShortOpened   []*Leg `protobuf:"bytes,10,rep,name=short_opened,json=shortOpened,proto3" json:"short_opened,omitempty"`
+	LongOpened  []*Leg `protobuf:"bytes,9,rep,name=long_opened,json=longOpened,proto3" json:"long_opened,omitempty"`
+	ShortOpened []*Leg `protobuf:"bytes,10,rep,name=short_opened,json=shortOpened,proto3" json:"short_opened,omitempty"`
+	// The last settlement changed it, and the AccountUpdate is not written yet.
+	Late          bool `protobuf:"varint,11,opt,name=late,proto3" json:"late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -897,6 +899,13 @@ func (x *Position) GetShortOpened() []*Leg {
 		return x.ShortOpened
 	}
 	return nil
+}
+
+func (x *Position) GetLate() bool {
+	if x != nil {
+		return x.Late
+	}
+	return false
 }
 
 type Leg struct {
@@ -1442,7 +1451,7 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"tick_value\x18\x02 \x01(\x03R\ttickValue\x12\x1b\n" +
 	"\ttick_size\x18\x03 \x01(\rR\btickSize\x12\x1a\n" +
 	"\bdecimals\x18\x04 \x01(\rR\bdecimals\x125\n" +
-	"\x04pair\x18\x05 \x01(\v2!.countinghouse.checkpoint.v1.PairR\x04pair\"\x84\x04\n" +
+	"\x04pair\x18\x05 \x01(\v2!.countinghouse.checkpoint.v1.PairR\x04pair\"\x98\x04\n" +
 	"\bPosition\x12\x16\n" +
 	"\x06market\x18\x01 \x01(\rR\x06market\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\rR\aaccount\x12?\n" +
@@ -1457,7 +1466,8 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\vlong_opened\x18\t \x03(\v2 .countinghouse.checkpoint.v1.LegR\n" +
 	"longOpened\x12C\n" +
 	"\fshort_opened\x18\n" +
-	" \x03(\v2 .countinghouse.checkpoint.v1.LegR\vshortOpened\"1\n" +
+	" \x03(\v2 .countinghouse.checkpoint.v1.LegR\vshortOpened\x12\x12\n" +
+	"\x04late\x18\v \x01(\bR\x04late\"1\n" +
 	"\x03Leg\x12\x16\n" +
 	"\x06volume\x18\x01 \x01(\x03R\x06volume\x12\x12\n" +
 	"\x04cost\x18\x02 \x01(\x12R\x04cost\"\xe3\x02\n" +
