@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -396,5 +397,58 @@ func TestAssetsStandBesideMoney(t *testing.T) {
 				t.Errorf("%s lacks %s: %s", name, want, got)
 			}
 		}
+	}
+}
+
+func limitOrder(t *testing.T, more map[string]string) *request {
+	values := map[string]string{"symbol": "IF2501", "side": "BUY", "type": "LIMIT", "quantity": "1", "price": "3900"}
+	maps.Copy(values, more)
+	return &request{Context: t.Context(), holder: everybody{}.Holder("1"), until: time.Now().Add(time.Minute), Values: values}
+}
+
+// The rate limit applies before the exchange looks for the first attempt.
+func TestARetryOverTheRateIsNoRejection(t *testing.T) {
+	f := start(t)
+	f.options.Exchange = &gatewaytest.Crowded{ClientConnInterface: f.options.Exchange}
+	if out, err := f.server().submit(limitOrder(t, nil)); err != nil || !strings.Contains(string(encode(out)), `"status":"NEW"`) {
+		t.Error(out, err)
+	}
+}
+
+// noAccounts is an exchange that refuses to show accounts.
+type noAccounts struct{ pb.AccountsClient }
+
+func (noAccounts) Account(context.Context, *pb.AccountRequest, ...grpc.CallOption) (*pb.AccountResponse, error) {
+	return nil, status.Error(codes.ResourceExhausted, "too many queries")
+}
+
+func TestReduceOnlyWithoutThePosition(t *testing.T) {
+	s := start(t).server()
+	s.accounts = noAccounts{}
+	if _, err := s.submit(limitOrder(t, map[string]string{"reduceOnly": "true"})); status.Code(err) != codes.ResourceExhausted {
+		t.Error(err)
+	}
+}
+
+// A bot that hears "does not exist" places the order again.
+func TestAnOrderThatOnlyTheExchangeKnows(t *testing.T) {
+	f := start(t)
+	f.submit(2, pb.Side_SIDE_SELL, "3921.4", 1, "b")
+	id := f.submit(1, pb.Side_SIDE_BUY, "3921.4", 1, "c")
+	f.options.Storage = nil
+	if got := get(t, f.server(), (*Server).order, "symbol=IF2501&origClientOrderId=c"); !strings.Contains(got, "-1007") || !strings.Contains(got, "orderId "+id) {
+		t.Error(got)
+	}
+}
+
+// A failover can undo a fill or a cancel that was not stored yet.
+func TestFinishedOrdersAreForgottenInAGap(t *testing.T) {
+	gap := &trader{
+		Server: start(t).server(), account: 1, orders: map[uint64]*state{7: {id: 7, status: statusFilled}}, done: []uint64{7},
+		byClient: map[uint64]uint64{}, fresh: make(chan struct{}), changed: make(chan struct{}),
+	}
+	gap.lose(status.Error(codes.Unavailable, "another exchange has taken over"))
+	if o, _ := gap.find(7, 0); o != nil {
+		t.Errorf("still known: %+v", o)
 	}
 }

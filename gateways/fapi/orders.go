@@ -46,12 +46,8 @@ func (r *request) clientID() (uint64, error) {
 }
 
 // newOrder parses an order, except for its offset.
-func (s *Server) newOrder(r *request) (*pb.SubmitRequest, error) {
-	in, err := s.instrument(r, r.Values["symbol"])
-	if err != nil {
-		return nil, err
-	}
-	o := &pb.SubmitRequest{Instrument: in.Name, Account: r.holder.Account, Price: r.Values["price"]}
+func (r *request) newOrder(in *instrument) (o *pb.SubmitRequest, err error) {
+	o = &pb.SubmitRequest{Instrument: in.Name, Account: r.holder.Account, Price: r.Values["price"]}
 	if o.Side, err = r.side(); err != nil {
 		return nil, err
 	}
@@ -90,7 +86,11 @@ func (s *Server) newOrder(r *request) (*pb.SubmitRequest, error) {
 }
 
 func (s *Server) submit(r *request) (any, error) {
-	o, err := s.newOrder(r)
+	in, err := s.instrument(r, r.Values["symbol"])
+	if err != nil {
+		return nil, err
+	}
+	o, err := r.newOrder(in)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +116,7 @@ func (s *Server) submit(r *request) (any, error) {
 	if got.RejectReason != "" {
 		return nil, errcode.Refused(got.RejectReason, got.Message)
 	}
-	return s.submitted(r, t, o, got)
+	return submitted(r, t, in, o, got)
 }
 
 // send submits an order. If the response is lost, as when an exchange dies, it resends the order, and the exchange
@@ -126,11 +126,10 @@ func (s *Server) send(r *request, o *pb.SubmitRequest) (got *pb.OrderResponse, e
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the exchange does not answer, and the recvWindow has ended: the order was not placed")
 	}
 	err = r.retry(func() error {
-		got, err = s.entry.Submit(r, o)
-		o.Resend = true
-		if reason := got.GetRejectReason(); reason == "unavailable" || reason == "uncertain" {
-			return status.Error(codes.Unavailable, got.Message)
+		if got, err = s.entry.Submit(r, o); got.Inconclusive(o.Resend) {
+			err = status.Error(codes.Unavailable, got.Message)
 		}
+		o.Resend = true
 		return err
 	})
 	if status.Code(err) == codes.Unavailable {
@@ -152,12 +151,8 @@ func (r *request) retry(do func() error) error {
 	}
 }
 
-// submitted builds the response to an accepted order.
-func (s *Server) submitted(r *request, t *trader, o *pb.SubmitRequest, got *pb.OrderResponse) (any, error) {
-	in, err := s.instrument(r, o.Instrument)
-	if err != nil {
-		return nil, err
-	}
+// submitted builds the response to an accepted order. No error here may make the client send the order again.
+func submitted(r *request, t *trader, in *instrument, o *pb.SubmitRequest, got *pb.OrderResponse) (any, error) {
 	rests := got.State == pb.OrderState_ORDER_STATE_RESTING || got.State == pb.OrderState_ORDER_STATE_PARTLY_FILLED || got.State == pb.OrderState_ORDER_STATE_WAITING
 	st := t.await(r, in, got.OrderId, func(o *state) bool { return o.filled >= got.Filled && (rests || o.done()) })
 	if st == nil {
@@ -217,18 +212,25 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 		}
 		id = got.Answer.OrderId
 	}
-	late := time.After(lagMax)
-	for {
+	var again <-chan time.Time // for the shard, which sends no event
+	for late := time.After(lagMax); ; {
 		if o, _ := t.find(id, 0); o != nil {
 			return o, nil
 		}
 		if o, err := s.stored(ctx, account, in.Name, in.Ticks, id, math.MaxUint64); o != nil || err != nil {
 			return o, err
 		}
+		if client != 0 {
+			again = time.After(retryPause)
+		}
 		select {
 		case <-changed:
 			_, changed = t.find(id, 0)
+		case <-again:
 		case <-late:
+			if client != 0 { // the exchange has confirmed it: a client that hears otherwise orders again
+				return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was taken, and has the orderId %d, but no records of it are found in %s yet", id, in.Name)
+			}
 			return nil, nil
 		case <-ctx.Done():
 			return nil, ctx.Err()

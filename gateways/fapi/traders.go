@@ -195,7 +195,7 @@ func (t *trader) keep(o *state) {
 	}
 }
 
-// lose handles the end of the event stream. It forgets the live orders, whose state is now unknown, and disconnects the
+// lose handles the end of the event stream. It forgets the orders, whose state is now unknown, and disconnects the
 // subscribers so that they resynchronize. It reports whether the error is permanent.
 func (t *trader) lose(err error) (refused bool) {
 	t.mu.Lock()
@@ -211,7 +211,7 @@ func (t *trader) lose(err error) (refused bool) {
 	default:
 	}
 	for id, o := range t.orders {
-		if !o.done() {
+		if !o.done() || t.options.Storage != nil { // a failover can undo fills and cancels, so the shards know better
 			t.drop(id)
 		}
 	}
@@ -368,7 +368,9 @@ func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what st
 	o.seq = e.Seq
 	if o.done() {
 		if t.done = append(t.done, o.id); len(t.done) > doneMax {
-			t.drop(t.done[0])
+			if oldest := t.orders[t.done[0]]; oldest != nil && oldest.done() { // a failover may have revived it
+				t.drop(oldest.id)
+			}
 			t.done = t.done[1:]
 		}
 	}

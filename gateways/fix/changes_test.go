@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
@@ -415,4 +416,26 @@ func TestAResentMassCancelSparesNewerOrders(t *testing.T) {
 	}
 	b.send("35=q|11=new|530=7|")
 	b.both("35=r|533=1|", "35=8|150=4|")
+}
+
+// The rate limit applies before the exchange looks for the first attempt.
+func TestARetryOverTheRateIsNoRejection(t *testing.T) {
+	f := start(t)
+	f.options.Exchange = &gatewaytest.Crowded{ClientConnInterface: f.options.Exchange}
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	b.send(limit + "11=first|38=1|44=3900|")
+	b.send(limit + "11=second|38=1|44=3900|")
+	b.next("35=8|150=0|11=first|")
+	b.next("35=8|150=0|11=second|")
+}
+
+func TestADeniedCancelShowsNoOrder(t *testing.T) {
+	f := start(t)
+	g, _ := f.serve(ports.For(t))
+	owner, stranger := f.connect("one", g.Addr().String()), f.connect("stranger", g.Addr().String())
+	owner.send(limit + "11=a|38=1|44=3900|")
+	owner.next("35=8|150=0|11=a|")
+	stranger.send("35=F|1=1|55=IF2501|54=1|11=x|41=a|")
+	stranger.next("35=9|11=x|37=NONE|39=8|")
 }

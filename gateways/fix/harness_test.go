@@ -18,6 +18,8 @@ import (
 
 	"github.com/quickfixgo/quickfix"
 	"github.com/quickfixgo/quickfix/datadictionary"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
@@ -46,6 +48,13 @@ func (p passwords) Login(_ *tls.ConnectionState, username, password string) (*Ho
 		h.Account = 1
 	case "later":
 		h.Account = p.later
+	case "stranger": // a trader of another participant
+		h.May = func(method string) error {
+			if method != pb.MarketData_Instruments_FullMethodName {
+				return status.Error(codes.PermissionDenied, "use a gateway of your own")
+			}
+			return nil
+		}
 	}
 	return h, nil
 }

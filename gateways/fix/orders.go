@@ -166,7 +166,10 @@ func (r *request) submit() error {
 		return err
 	}
 	noted := a.expect(o.ClientOrderId, o.Instrument, r.refuseOrder)
-	got, err := r.send(o)
+	got, err := r.send(func(retry bool) (*pb.OrderResponse, error) {
+		o.Resend = o.Resend || retry
+		return r.trader.server.entry.Submit(r, o)
+	})
 	repeated := a.sent.Answered(noted, got.GetSeq())
 	switch {
 	case err != nil:
@@ -197,23 +200,16 @@ func (r *request) stale() error {
 	return &faults.Fault{Tag: tags.SendingTime, Reason: "stale", Text: fmt.Sprintf("SendingTime (52), OrigSendingTime (122), TransactTime (60): this is %v old, and prices may have moved: send a new one. If your clock was set back, log on again", age.Round(time.Second))}
 }
 
-// send submits an order and retries until it is answered. The exchange deduplicates the retries.
-func (r *request) send(o *pb.SubmitRequest) (got *pb.OrderResponse, err error) {
-	r.sent = true
+// send calls do until the exchange has answered. The exchange deduplicates the retries.
+func (r *request) send(do func(retry bool) (*pb.OrderResponse, error)) (got *pb.OrderResponse, err error) {
 	err = r.retry(func() error {
-		got, err = r.trader.server.entry.Submit(r, o)
-		o.Resend = true
-		return unanswered(got, err)
+		if got, err = do(r.sent); err == nil && got.Inconclusive(r.sent) {
+			err = status.Error(codes.Unavailable, got.Message)
+		}
+		r.sent = true
+		return err
 	})
 	return got, err
-}
-
-// unanswered makes the answers "unavailable" and "uncertain" errors, so that the request is tried again.
-func unanswered(got *pb.OrderResponse, err error) error {
-	if why := got.GetRejectReason(); err == nil && (why == "unavailable" || why == "uncertain") {
-		return status.Error(codes.Unavailable, got.Message)
-	}
-	return err
 }
 
 // refusedFields maps reject reasons to the FIX field at fault, where the exchange's message does not name it.
@@ -582,13 +578,8 @@ func (r *request) keeps(o *state) error {
 
 // ask sends a cancel or replace to the exchange. Its reports come from its records.
 func (r *request) ask(c *change, do func() (*pb.OrderResponse, error)) error {
-	var got *pb.OrderResponse
-	r.sent = true
 	noted := c.account.expect(c.number, c.instrument, r.refuseChange)
-	err := r.retry(func() (err error) {
-		got, err = do()
-		return unanswered(got, err)
-	})
+	got, err := r.send(func(bool) (*pb.OrderResponse, error) { return do() })
 	repeated := c.account.sent.Answered(noted, got.GetSeq())
 	switch {
 	case err != nil:
@@ -838,12 +829,20 @@ func (r *request) refuseChange(f *faults.Fault) {
 	}
 }
 
+// visible returns the account that a rejected message names, or nil unless it is followed and the client may see its orders.
+func (r *request) visible() *account {
+	account, err := r.accountID()
+	if err != nil || r.holder.May(pb.OrderEntry_OrderStatus_FullMethodName) != nil {
+		return nil
+	}
+	return r.trader.server.follower(account)
+}
+
 // subject returns the order that a cancel or replace names, if it is known here. With either set, it falls back to
 // OrigClOrdID if OrderID is unknown.
 func (r *request) subject(either bool) *state {
-	account, err := r.accountID()
-	a := r.trader.server.follower(account)
-	if err != nil || a == nil {
+	a := r.visible()
+	if a == nil {
 		return nil
 	}
 	id := r.orderID()
@@ -857,9 +856,8 @@ func (r *request) subject(either bool) *state {
 // sought returns the order that a rejected cancel or replace names by an earlier ClOrdID, or nil. It ignores errors,
 // because the reason for the rejection matters more.
 func (r *request) sought() *state {
-	account, err := r.accountID()
-	a := r.trader.server.follower(account)
-	if err != nil || a == nil {
+	a := r.visible()
+	if a == nil {
 		return nil
 	}
 	number, _ := clientid.Of(r.Get(tags.OrigClOrdID))

@@ -160,7 +160,7 @@ func (m *market) ask(instrument record.Symbol, send func(context.Context) (*pb.O
 	res := core.Result{Reason: risk.Unavailable}
 	m.until(func(ctx context.Context) error {
 		answer, err := send(ctx)
-		if why := answer.GetRejectReason(); err == nil && (why == risk.Unavailable.String() || why == risk.Uncertain.String()) {
+		if err == nil && answer.Inconclusive(false) {
 			err = errAgain
 		}
 		if err != nil {

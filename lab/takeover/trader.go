@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
@@ -85,7 +84,7 @@ func (c *trader) send(ctx context.Context, order *pb.SubmitRequest) *pb.OrderRes
 		call, cancel := context.WithTimeout(ctx, callWait)
 		out, err := pb.NewOrderEntryClient(c.conns[c.to]).Submit(call, order)
 		cancel()
-		if why := out.GetRejectReason(); err == nil && why != risk.Unavailable.String() && why != risk.Uncertain.String() {
+		if err == nil && !out.Inconclusive(order.Resend) {
 			return out
 		}
 		c.to, order.Resend = 1-c.to, true

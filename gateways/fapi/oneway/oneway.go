@@ -17,9 +17,9 @@ import (
 // Held is what an account holds in one instrument. The zero value is nothing.
 type Held struct{ *pb.Position }
 
-// Of returns what an account holds in an instrument.
+// Of returns what an account holds in an instrument. a may be nil.
 func Of(a *pb.AccountResponse, instrument string) Held {
-	for _, p := range a.Positions {
+	for _, p := range a.GetPositions() {
 		if p.Instrument == instrument {
 			return Held{p}
 		}
