@@ -126,7 +126,10 @@ func (a *admin) planTrims(ctx context.Context, streams []*storagepb.StreamTrim) 
 	}
 	defer view.Release()
 	var trims []store.StreamTrim
-	for _, s := range streams {
+	for i, s := range streams {
+		if slices.ContainsFunc(streams[:i], func(earlier *storagepb.StreamTrim) bool { return earlier.Instrument == s.Instrument }) {
+			return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "streams: instrument %.40q comes twice; name it once", s.Instrument)
+		}
 		sym, err := symbol(s.Instrument)
 		if err != nil {
 			return nil, err

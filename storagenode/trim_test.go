@@ -160,3 +160,12 @@ func TestRecordsLeaveAFullDisk(t *testing.T) {
 	}
 	c.trimmed("A", 1000, 1000)
 }
+
+// A log entry changes an instrument once. A second change would look like corruption, and stop every member.
+func TestAnInstrumentIsTrimmedTwiceInOneRequest(t *testing.T) {
+	c := newCluster(t, 1, patient)
+	leader := c.leader()
+	write(t, leader, "A", 1, 200, 10)
+	wantRefusal(t, trim(t, leader, trimTo("A", 100), trimTo("A", 200)), rpcerr.ErrInvalid)
+	c.same("A", 200)
+}

@@ -422,3 +422,53 @@ func FuzzHeader(f *testing.F) {
 		}
 	})
 }
+
+// Once the header of a later snapshot is saved, a power failure must not bring back the earlier one's manifests.
+func TestRemovedManifestsStayRemoved(t *testing.T) {
+	fs, target := vfs.NewMem(), vfs.NewCrashableMem()
+	from, to := openTest(t, fs, time.Now), openTest(t, target, time.Now)
+	shard := tabled(t, fs)
+	_, release, _, err := transfer(from, to, take(t, from, shard, 99))
+	if err != nil {
+		t.Fatal(err)
+	}
+	release()
+	if _, err := shard.OpenStream(100, record.MustSymbol("A"), 2); err != nil {
+		t.Fatal(err)
+	}
+	meta, r, err := from.Open(take(t, from, shard, 100))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	var crashed vfs.FS
+	_, _, _ = to.Receive(bytes.NewReader(r.(interface{ Head() []byte }).Head()), meta.Size, func([]Held, int64) error {
+		err := errors.Join(durable.SyncDir(target, "/"), durable.SyncDir(target, "snapshots"))
+		crashed = target.CrashClone(vfs.CrashCloneCfg{})
+		return errors.Join(err, io.ErrClosedPipe)
+	})
+	if _, err := crashed.Stat(to.staging.path(stagedList)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := crashed.Stat(to.staging.file("instruments/A/MANIFEST")); err == nil {
+		t.Error("the earlier manifest is back")
+	}
+}
+
+func TestASnapshotOfAShardWithoutStreams(t *testing.T) {
+	fs := vfs.NewMem()
+	shard, err := store.Open(fs, "store", store.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer shard.Close()
+	if err := shard.SetOwned(1, []record.Symbol{record.MustSymbol("A")}); err != nil {
+		t.Fatal(err)
+	}
+	from := openTest(t, fs, time.Now)
+	_, release, _, err := transfer(from, openTest(t, vfs.NewMem(), time.Now), take(t, from, shard, 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	release()
+}

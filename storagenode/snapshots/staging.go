@@ -322,12 +322,18 @@ func (g *staging) note(h *Header) error {
 
 func (g *staging) file(name string) string { return g.path(dataDir, filepath.FromSlash(name)) }
 
+// remove deletes a staged file durably. If it came back after note, it would pass for a file of the new snapshot.
 func (g *staging) remove(name string) error {
 	delete(g.checked, name)
-	if err := g.s.o.FS.Remove(g.file(name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	fs := g.s.o.FS
+	err := fs.Remove(g.file(name))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
 		return err
 	}
-	return nil
+	return durable.SyncDir(fs, fs.PathDir(g.file(name)))
 }
 
 // heldOf returns how many leading bytes of f are staged. same says whether the staged file is known to be a copy of f.

@@ -46,6 +46,7 @@ type idSearch struct {
 	stats LookupStats
 	block int // the block of the last record checked
 	found int // 1 + the block in which the last match was found
+	last  int // the last record chosen
 	at    [placesAtOnce]int
 
 	page    int // the page unpacked into records; only records[:loaded] is valid
@@ -58,7 +59,7 @@ var searches = sync.Pool{New: func() any { return new(idSearch) }}
 
 func (l *idSearch) begin(t *Table, id record.ID, yield func([]record.Record) error) {
 	l.table, l.id, l.hash, l.yield = t, id, uint32(hashID(id)>>32), yield
-	l.stats, l.block, l.found, l.page, l.loaded = LookupStats{}, -1, 0, -1, 0
+	l.stats, l.block, l.found, l.last, l.page, l.loaded = LookupStats{}, -1, 0, -1, -1, 0
 }
 
 func (l *idSearch) end() {
@@ -90,7 +91,7 @@ func (l *idSearch) group(i int, g *idGroup) error {
 // choose fills l.at with the numbers of the records whose places match the id's fingerprint. It returns how many it
 // found, and the places that it did not reach before l.at was full. first is the group's first record.
 func (l *idSearch) choose(places []byte, first int) (n int, rest []byte, err error) {
-	records, last := int(l.table.foot.Records()), -1
+	records := int(l.table.foot.Records())
 	for ; len(places) > 0 && n < len(l.at); places = places[placeSize:] {
 		place := binary.LittleEndian.Uint32(places)
 		if place>>16 != l.hash&fingerprintMask {
@@ -100,11 +101,11 @@ func (l *idSearch) choose(places []byte, first int) (n int, rest []byte, err err
 		if at >= records {
 			return 0, nil, l.table.corrupt(int64(l.table.foot.idsOff), "an id at record %d of %d", at, records)
 		}
-		if at != last { // a record may contain an id twice
+		if at != l.last { // a record may contain an id twice
 			l.at[n] = at
 			n++
 		}
-		last = at
+		l.last = at
 	}
 	return n, places, nil
 }

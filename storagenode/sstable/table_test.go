@@ -708,3 +708,18 @@ func BenchmarkIDs(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/blocks/BlockRecords, "ns/record")
 }
+
+// A lookup takes its matches in portions, and one may end between the two ids of a record.
+func TestARecordWithAnIDTwiceIsFoundOnce(t *testing.T) {
+	rs := flow(1, 2*placesAtOnce)
+	for i := range rs {
+		rs[i] = record.Record{Header: rs[i].Header}
+		rs[i].Type = record.TypeTradeExecuted
+		rs[i].TradeExecuted().MakerAccount, rs[i].TradeExecuted().TakerAccount = 7, 7
+	}
+	fs := vfs.NewMem()
+	write(t, fs, "", "a.sst", rs)
+	if seqs, _, err := lookup(open(t, fs, "a.sst"), record.ID{Kind: record.AccountID, Value: 7}); err != nil || len(seqs) != len(rs) {
+		t.Errorf("%d of %d records, %v", len(seqs), len(rs), err)
+	}
+}

@@ -144,8 +144,8 @@ func (s *Store) Set(key, val []byte) error {
 		return fmt.Errorf("stable store: a candidate of %d bytes; at most %d are allowed", len(val), candidateBytesMax)
 	}
 	return s.update(func(st *state) {
-		if s.held {
-			st.voteTerm, s.held = s.heldTerm, false
+		if s.held { // it stays held, because the caller may repeat this write
+			st.voteTerm = s.heldTerm
 		}
 		st.candidate = val
 	})

@@ -307,3 +307,20 @@ func FuzzDecodeState(f *testing.F) {
 		}
 	})
 }
+
+// On a full disk the caller makes room and repeats only the write that failed. A vote that lost its term then would
+// allow a second one in that term.
+func TestARepeatedWriteKeepsTheTermOfAVote(t *testing.T) {
+	disk := newCrashing(raft.NewInmemStore(), 0)
+	s := New(disk)
+	if err := persistVote(s, 7, "a"); !errors.Is(err, errCrashed) {
+		t.Fatal(err)
+	}
+	disk.writesLeft.Store(1)
+	if err := s.Set([]byte(keyVoteCandidate), []byte("a")); err != nil {
+		t.Fatal(err)
+	}
+	if got := readVote(t, s); got != "7 a" {
+		t.Errorf("the vote is %q", got)
+	}
+}

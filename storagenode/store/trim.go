@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -155,6 +156,9 @@ func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 	var first error
 	for i := range trims {
 		in, err := s.find(trims[i].Instrument)
+		if err == nil && slices.ContainsFunc(trims[:i], func(t StreamTrim) bool { return t.Instrument == in.sym }) {
+			err = rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s: one entry trims it twice", in.sym) // a replay could not tell them apart
+		}
 		if err == nil {
 			err = in.applyTrim(index, &trims[i].Trim)
 		}

@@ -301,3 +301,14 @@ func TestReadersBesideTrims(t *testing.T) {
 	}
 	mustClose(t, s)
 }
+
+func TestOneEntryWithTwoTrimsOfAnInstrument(t *testing.T) {
+	s := trimmable(t, vfs.NewMem())
+	defer mustClose(t, s)
+	if err := s.Trim(14, []StreamTrim{trimOf(sym, 35), trimOf(sym, 55)}); !errors.Is(err, rpcerr.ErrInvalid) {
+		t.Errorf("got %v", err)
+	}
+	if got := scan(t, s, sym, ScanOptions{FromSeq: 36}); len(got) != 75 {
+		t.Errorf("%d records after the first trim, want 75", len(got))
+	}
+}

@@ -172,7 +172,7 @@ func (c *Checker) dir(dir string) error {
 func (c *Checker) foreign(dir string, state *State) error {
 	root := c.FS.PathJoin(dir, instrumentsDir)
 	names, err := listDir(c.FS, root)
-	if err != nil {
+	if err != nil && !oserror.IsNotExist(err) { // a received snapshot lacks it until a stream is opened
 		return c.foundErr(root, err)
 	}
 	for _, name := range names {
