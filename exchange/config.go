@@ -37,6 +37,8 @@ type Config struct {
 	// outdated is set if InstrumentFile could not be read at the start. Instruments then apply only to an exchange that
 	// has listed none yet.
 	outdated bool
+	// hours, if set, has newer calendars than Instruments: those of a file that could be read but not used.
+	hours *order.Set
 	// OutboxDir is the outbox's directory; its parent must exist. Required.
 	OutboxDir string
 
@@ -189,6 +191,7 @@ func (c *Config) readInstruments() {
 	newer := *c
 	var err error
 	if newer.Instruments, err = order.LoadSet(c.InstrumentFile); err == nil {
+		c.hours, newer.hours = &newer.Instruments, nil
 		err = newer.check()
 	}
 	if c.outdated = err != nil; err == nil {

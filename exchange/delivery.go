@@ -20,7 +20,7 @@ const (
 // are fenced.
 func (r *recovery) startDelivery() error {
 	last := r.lastIncarnation()
-	r.known.Incarnation = max(last, r.incarnation)
+	r.known.Incarnation, r.known.IDs = max(last, r.incarnation), max(r.known.IDs, r.incarnation)
 	if r.isTakeover() { // its outbox begins where the fenced streams end
 		r.known.NeedsShards = false
 	}

@@ -77,7 +77,7 @@ func (x *Exchange) keepInstruments() {
 			continue
 		case changed:
 			wanted = set.Instruments
-			x.phases.Set(set.Calendars)
+			x.phases.Set(&set)
 		case why == nil, !errors.Is(why, errUnowned) && x.router.Day() == day && time.Since(tried) < postponedEvery:
 			continue
 		}

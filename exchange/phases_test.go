@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -73,4 +74,75 @@ func TestInstrumentsFollowTheirCalendar(t *testing.T) {
 		t.Errorf("after the last session: %+v", r)
 	}
 	mustRebuild(t, storage.Map(), closeDrained(t, x))
+}
+
+// withHours is contracts, but the last one has an auction from 09:00 to 09:10, UTC, and trades until 11:00.
+func withHours(names ...string) string {
+	return contracts(names...) + `    calendar: hours
+calendars:
+  hours:
+    time_zone: UTC
+    sessions: [{auction: "09:00-09:10"}, {continuous: "09:10-11:00"}]
+`
+}
+
+// inAuction starts an exchange whose IF2501 has crossed orders in its auction. at sets the clock.
+func inAuction(t *testing.T, config *Config, file contractFile) (x *Exchange, at func(hour, minute int)) {
+	t.Helper()
+	clock := new(atomic.Int64)
+	at = func(hour, minute int) { clock.Store(time.Date(2025, 1, 2, hour, minute, 0, 0, time.UTC).UnixNano()) }
+	at(9, 5)
+	file.write(withHours("IC2501", "IF2501"))
+	config.Clock, config.InstrumentFile = clock.Load, file.path
+	x = open(t, *config)
+	fund(t, x)
+	for account, side := range map[uint64]record.Side{1: record.Buy, 2: record.Sell} {
+		if r := x.Router().Submit(&core.NewOrder{Instrument: symbols[0], Account: account, Side: side, Offset: record.Open, Price: 19607, Volume: 1}); r.Status != core.Resting {
+			t.Fatalf("%+v", r)
+		}
+	}
+	return x, at
+}
+
+func mustCollect(t *testing.T, x *Exchange) {
+	t.Helper()
+	if view, _ := x.Router().Instrument(symbols[0]); view.Phase.Now != record.Auction || view.Volume != 0 {
+		t.Fatalf("%s, %d lots traded; want the auction to go on", view.Phase.Now, view.Volume)
+	}
+}
+
+// A contract with orders or positions stays listed when the file loses it. It must not trade around the clock then.
+func TestARemovedContractKeepsItsHours(t *testing.T) {
+	config, file := testConfig(t, startStorage(t, 1).Map()), contractFile{t, filepath.Join(t.TempDir(), "instruments.yaml")}
+	x, at := inAuction(t, &config, file)
+	file.write(contracts("IC2501", "IH2501"))
+	awaitListed(t, x, "IC2501", "IF2501", "IH2501")
+	x.phases.Follow(x.Router())
+	mustCollect(t, x)
+	at(9, 10)
+	awaitPhase(t, x, symbols[0], record.Continuous)
+	closeDrained(t, x)
+
+	x = open(t, config) // it knows only when the phase ends
+	at(11, 0)
+	awaitPhase(t, x, symbols[0], record.Closed)
+}
+
+// A standby knows nothing of the contracts that came after its start, if the file is faulty when it takes over.
+func TestATakeoverWithAFaultyFileEndsNoAuction(t *testing.T) {
+	m, file := startStorage(t, 1).Map(), contractFile{t, filepath.Join(t.TempDir(), "instruments.yaml")}
+	active, passive := testConfig(t, m), testConfig(t, m)
+	x, _ := inAuction(t, &active, file)
+	closeDrained(t, x)
+	file.write("instruments: [")
+	passive.Clock, passive.InstrumentFile = active.Clock, file.path
+	passive.Instruments.Instruments = passive.Instruments.Instruments[1:]
+	s := follow(t, passive)
+	caughtUp(t, s, x.Published())
+	y, err := s.TakeOver(t.Context(), passive)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer y.Close()
+	mustCollect(t, y)
 }

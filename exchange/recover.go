@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,12 +97,25 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := r.forgetLost(b.GlobalSeq()); err != nil {
+		return err
+	}
 	if r.config.Yield != nil && r.recovery.Fenced {
 		if err := r.config.Yield(ctx, r.fenced); err != nil {
 			return err
 		}
 	}
 	return r.enter(b)
+}
+
+// forgetLost removes what is remembered of states that an accepted loss may have taken away. The records end at
+// globalSeq. Without that, the next ordinary start would find records missing.
+func (r *recovery) forgetLost(globalSeq uint64) error {
+	if !r.config.AcceptLoss || r.isTakeover() { // a standby remembers only what the shards hold
+		return nil
+	}
+	r.known.GlobalSeq, r.known.Hash = 0, ""
+	return errors.Join(r.checkpoints.RemoveAfter(globalSeq), r.known.Store())
 }
 
 // isTakeover reports whether this is a takeover by a standby. A problem that can wait must not prevent one.
@@ -478,11 +492,11 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 		return err
 	}
 	ex.SetLiveOrdersMax(r.config.LiveOrdersMax)
-	if r.incarnation > 0 { // otherwise it continues its own outbox, which has every id that was handed out
-		ex.BeginIDs(r.incarnation)
+	if r.known.IDs > 0 { // a start without the shards continues its range: the outbox has every id of it that was handed out
+		ex.BeginIDs(r.known.IDs)
 	}
 	clock := r.clock(b.Latest())
-	r.phases.Set(r.config.Instruments.Calendars)
+	r.phases.Set(cmp.Or(r.config.hours, &r.config.Instruments))
 	ex.Follow(&r.phases)
 	if err := r.list(listing.Opening{Exchange: ex, Clock: clock}); err != nil {
 		return err

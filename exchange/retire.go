@@ -28,7 +28,11 @@ func LastIncarnation(config Config) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return max(known.Incarnation, 1), nil
+	last := max(known.Incarnation, 1)
+	if grant, err := subscriber.ReadGrant(config.OutboxDir); err == nil { // after a start without the shards, only this has it
+		last = max(last, grant.Incarnation)
+	}
+	return last, nil
 }
 
 // Succeeded reports whether another exchange has taken over since the last use of Config.OutboxDir. It also returns
@@ -47,7 +51,10 @@ func Succeeded(ctx context.Context, config Config) (yes bool, err error) {
 	}
 	defer func() { err = errors.Join(err, disconnect()) }()
 	stored, err := readEnds(ctx, c, config.StorageWait)
-	return incarnationOf(stored) > own, err
+	for _, end := range stored { // not incarnationOf: the incarnations that a restore skips prove no successor
+		yes = yes || subscriber.IncarnationOf(end.Epoch) > own
+	}
+	return yes, err
 }
 
 // Retire removes the outbox and the state file of a stopped exchange after another has taken over. It keeps the

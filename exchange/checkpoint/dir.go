@@ -136,6 +136,17 @@ func (d Dir) RemoveOne(globalSeq uint64) error {
 	return nil
 }
 
+// RemoveAfter removes the checkpoints that are later than a global sequence number.
+func (d Dir) RemoveAfter(globalSeq uint64) error {
+	globalSeqs, err := d.list()
+	for _, later := range globalSeqs {
+		if later > globalSeq {
+			err = errors.Join(err, d.RemoveOne(later))
+		}
+	}
+	return err
+}
+
 // Remove removes all checkpoints.
 func (d Dir) Remove() error {
 	if err := os.RemoveAll(d.Path); err != nil {

@@ -83,8 +83,9 @@ func (t *Instrument) FormatAverage(turnover, lots int64) string {
 // String writes the price as a decimal.
 func (f FinalPrice) String() string { return formatScaled(f.Units, int(f.Decimals)) }
 
-// ValidDay reports whether day is a date as yyyymmdd.
+// ValidDay reports whether day is a date as yyyymmdd, after 1 January 1970. The lake counts days from there, and takes
+// 0 for none.
 func ValidDay(day uint32) bool {
 	_, err := time.Parse("20060102", fmt.Sprint(day))
-	return err == nil
+	return err == nil && day > 19700101
 }

@@ -5,11 +5,13 @@ package phases
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync/atomic"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/core"
+	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/sleep"
@@ -21,7 +23,7 @@ type Calendars = map[record.Symbol]*calendar.Calendar
 
 // Scheduler begins the phases when they are due. Call Set and Begin first; then it is safe for concurrent use.
 type Scheduler struct {
-	calendars atomic.Pointer[Calendars]
+	calendars atomic.Pointer[Calendars] // nil for an instrument that trades at all times; no entry if that is unknown
 	log       *slog.Logger
 }
 
@@ -42,8 +44,32 @@ func (k *Scheduler) Begin(e *core.Exchange, now int64, log *slog.Logger) {
 	}
 }
 
-// Set replaces the calendars.
-func (k *Scheduler) Set(c Calendars) { k.calendars.Store(&c) }
+// Set replaces the calendars of the set's instruments. Others keep theirs, because they stay listed while they have
+// orders or positions. Calls must not overlap.
+func (k *Scheduler) Set(set *order.Set) {
+	all := Calendars{}
+	if before := k.calendars.Load(); before != nil {
+		maps.Copy(all, *before)
+	}
+	for i := range set.Instruments {
+		all[set.Instruments[i].Symbol] = set.Calendars[set.Instruments[i].Symbol]
+	}
+	k.calendars.Store(&all)
+}
+
+// after returns the phase that follows p. If an instrument had trading hours and they are unknown now, it finishes p and
+// then stays closed.
+func (k *Scheduler) after(instrument record.Symbol, p calendar.Phase, now int64) calendar.Phase {
+	c, known := (*k.calendars.Load())[instrument]
+	switch {
+	case known:
+		return c.After(p, now)
+	case p.Ends == 0 || now < p.Ends:
+		return p
+	}
+	k.log.Warn("the instrument file gives no trading hours, so the instrument is closed until it does", "instrument", instrument.String())
+	return calendar.Phase{Now: record.Closed}
+}
 
 // At returns the phase of an instrument at a time in Unix nanoseconds.
 func (k *Scheduler) At(instrument record.Symbol, now int64) calendar.Phase {
@@ -80,7 +106,7 @@ func (k *Scheduler) Follow(r *router.Router) (next time.Duration) {
 func (k *Scheduler) follow(e *core.Exchange, now int64, instrument record.Symbol) (res core.Receipt, left time.Duration) {
 	for {
 		v, _ := e.Instrument(instrument)
-		to := (*k.calendars.Load())[instrument].After(v.Phase, now)
+		to := k.after(instrument, v.Phase, now)
 		res = e.SetPhase(now, instrument, to)
 		switch {
 		case res.Reason != risk.OK || to.Ends == 0:

@@ -39,7 +39,8 @@ func keep(t *testing.T, now int64) *kept {
 		t.Fatal(err)
 	}
 	k := &kept{t: t, sink: gateway.NewMemory(1<<10, 0), terms: set.Instruments[0], now: now}
-	k.scheduler.Set(Calendars{k.terms.Symbol: c})
+	set.Calendars = Calendars{k.terms.Symbol: c}
+	k.scheduler.Set(&set)
 	ex := core.New(gateway.New(k.sink, gateway.Options{HeadroomRecords: 8}))
 	ex.Follow(&k.scheduler)
 	k.scheduler.Begin(ex, now, slog.New(slog.DiscardHandler))

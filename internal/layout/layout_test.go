@@ -96,7 +96,7 @@ var allowed = map[string][]string{
 		"record", "exchange/answers", "exchange/order", "exchange/account", "exchange/risk", "exchange/matching", "exchange/gateway", "exchange/snapshot",
 		"exchange/calendar", "exchange/frozen", "exchange/market", "exchange/participant", "exchange/recorded", "exchange/request", "exchange/trigger",
 	},
-	"exchange/phases":                  {"record", "exchange/calendar", "exchange/core", "exchange/risk", "exchange/router"},
+	"exchange/phases":                  {"record", "exchange/calendar", "exchange/core", "exchange/order", "exchange/risk", "exchange/router"},
 	"exchange/router":                  {"record", "exchange/account", "exchange/answers", "exchange/calendar", "exchange/core", "exchange/gateway", "exchange/order", "exchange/risk"},
 	"exchange/listing":                 {"internal/atomicfile", "record", "exchange/core", "exchange/order", "exchange/risk"},
 	"exchange/checkpoint/checkpointpb": {},
