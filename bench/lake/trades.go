@@ -106,7 +106,7 @@ func (m *maker) add(ctx context.Context, t *tables.Table, rows map[record.Symbol
 	if err != nil {
 		return "", err
 	}
-	if _, err := warehouse.Append(ctx, loaded, m.through, file); err != nil {
+	if _, err := warehouse.Append(ctx, loaded, warehouse.State{Through: m.through}, file); err != nil {
 		return "", err
 	}
 	u, err := url.Parse(file.Path)

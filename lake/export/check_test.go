@@ -69,18 +69,18 @@ func TestDamagedFilesAreFound(t *testing.T) {
 	}
 }
 
-// A compaction would give damaged content a new, valid checksum.
+// A compaction would give damaged content a new, valid checksum. It takes the other files.
 func TestADamagedFileIsNotCompacted(t *testing.T) {
 	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())
 	x := newExporter(s, l)
-	for _, part := range laketest.Parts(laketest.Day(t, 5, 1000), 2) {
+	for _, part := range laketest.Parts(laketest.Day(t, 5, 1000), 3) {
 		s.Store(t, part)
 		if _, err := x.Once(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	files, err := l.Files(t.Context(), tables.OrderEvents)
-	if err != nil || len(files) != 2 {
+	if err != nil || len(files) != 3 {
 		t.Fatalf("%d files, %v", len(files), err)
 	}
 	u, err := url.Parse(files[0].Path)
@@ -94,7 +94,7 @@ func TestADamagedFileIsNotCompacted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n, err := x.Compact(t.Context(), tables.OrderEvents); n != 0 || !errors.As(err, new(warehouse.Damage)) {
+	if n, err := x.Compact(t.Context(), tables.OrderEvents); n != 2 || !errors.As(err, new(warehouse.Damage)) {
 		t.Errorf("%d files were compacted: %v", n, err)
 	}
 }

@@ -70,7 +70,7 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 }
 
 // tidy compacts a table and expires its old snapshots. It expires them even if compaction fails, because a
-// damaged file makes every compaction fail.
+// damaged file makes every compaction return an error.
 func (x *Exporter) tidy(ctx context.Context, t *tables.Table) error {
 	_, err := x.Compact(ctx, t)
 	return errors.Join(err, x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error {
@@ -159,23 +159,32 @@ func (x *Exporter) commitOnce(ctx context.Context, t *tables.Table, do func(cont
 }
 
 // Compact compacts small files of a table until few are left, and returns how many files
-// it has replaced. The rows do not change.
+// it has replaced. The rows do not change. It leaves damaged and missing files out, and names them in its error.
 func (x *Exporter) Compact(ctx context.Context, t *tables.Table) (replaced int, err error) {
+	var damage error
+	damaged := make(map[string]bool)
 	for {
 		files, err := x.Lake.Files(ctx, t)
 		if err != nil {
-			return replaced, err
+			return replaced, errors.Join(damage, err)
 		}
+		files = slices.DeleteFunc(files, func(f warehouse.File) bool { return damaged[f.Path] })
 		group := smallFiles(files, tables.DayOf(time.Now().UnixNano()))
 		if group == nil {
-			return replaced, nil
+			return replaced, damage
 		}
 		if err := x.compactGroup(ctx, t, group); err != nil {
 			left, listErr := x.Lake.Files(ctx, t)
-			if listErr != nil || hasAll(left, group) {
-				return replaced, err
+			if listErr == nil && !hasAll(left, group) {
+				continue // another writer has compacted some of them
 			}
-			continue // another writer has compacted some of them
+			damage = errors.Join(damage, err)
+			d, is := errors.AsType[warehouse.Damage](err)
+			if !is {
+				return replaced, damage
+			}
+			damaged[d.Path] = true
+			continue
 		}
 		replaced += len(group)
 		x.metrics.compacted.Add(float64(len(group)))

@@ -18,6 +18,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"github.com/apache/iceberg-go/table/compaction"
 
+	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -553,4 +554,50 @@ func TestTheLakeIsSetBackDuringAnExport(t *testing.T) {
 			checkContent(t, l, records)
 		})
 	}
+}
+
+// An exporter that stops within a batch leaves some tables ahead of the lake's end. After a restore from that lake, the
+// exchange gives those numbers to other records.
+func TestRowsOfAnAbandonedHistoryAreNoticed(t *testing.T) {
+	lost, restored, dir := laketest.StartShards(t, 1), laketest.StartShards(t, 1), t.TempDir()
+	l, parts := openLake(t, dir), laketest.Parts(laketest.Day(t, 1, 2000), 2)
+	terms, aside := filepath.Join(dir, warehouse.Namespace, tables.TermsTable.Name), t.TempDir()
+	export := func(s *laketest.Shards, records []record.Record) error {
+		s.Store(t, records)
+		_, err := newExporter(s, l).Once(t.Context())
+		return err
+	}
+	if err := errors.Join(export(lost, parts[0]), os.CopyFS(aside, os.DirFS(terms)), export(lost, parts[1]), os.RemoveAll(terms), os.CopyFS(terms, os.DirFS(aside))); err != nil {
+		t.Fatal(err)
+	}
+	other := slices.Clone(parts[1])
+	for i := range other {
+		other[i].Time++
+	}
+	if err := export(restored, slices.Concat(parts[0], other)); !errors.Is(err, history.ErrOtherExchange) {
+		t.Errorf("the export goes on: %v", err)
+	}
+	if err := export(lost, nil); err != nil {
+		t.Errorf("with the same history: %v", err)
+	}
+	checkContent(t, l, slices.Concat(parts...))
+}
+
+// A loss may be accepted days after it happened. The cut and the records that it voids are then of different days.
+func TestAHistoryCutOnALaterDay(t *testing.T) {
+	s, l := laketest.StartShards(t, 1), openLake(t, t.TempDir())
+	records := laketest.Day(t, 1, 300)
+	for records[len(records)-1].Flags&record.FlagLast != 0 { // tear a transaction
+		records = records[:len(records)-1]
+	}
+	b, err := rebuild.Run(t.Context(), &rebuild.Slice{Records: records})
+	if !errors.Is(err, rebuild.ErrTorn) {
+		t.Fatal(err)
+	}
+	records = append(records, b.Cut(records[len(records)-1].Time+int64(24*time.Hour))...)
+	s.Store(t, records)
+	if _, err := newExporter(s, l).Once(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	checkContent(t, l, records)
 }

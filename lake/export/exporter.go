@@ -19,6 +19,7 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +34,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 const (
@@ -173,6 +175,12 @@ func (x *Exporter) place(ctx context.Context) (uint64, error) {
 	if err := follower.Check(ctx, state.Last); err != nil {
 		return 0, fmt.Errorf("lake %s: %w", x.Lake.Root(), err)
 	}
+	// A restore from this lake ends at state.Through, and the exchange then gives the next numbers to other records.
+	for _, name := range slices.Compact(state.Ahead) {
+		if err := follower.Check(ctx, name); err != nil {
+			return 0, fmt.Errorf("lake %s has rows of an unfinished export after record %d: %w", x.Lake.Root(), state.Through, err)
+		}
+	}
 	x.metrics.through.Set(float64(state.Through))
 	clear(x.tables)
 	x.madeAll = false
@@ -203,7 +211,7 @@ func (x *Exporter) Once(ctx context.Context) (uint64, error) {
 
 // permanent reports whether a retry cannot fix the error.
 func permanent(err error) bool {
-	for _, target := range []error{streams.ErrNoAnswer, history.ErrOtherExchange, warehouse.ErrIncomplete, warehouse.ErrMoved} {
+	for _, target := range []error{streams.ErrNoAnswer, history.ErrOtherExchange, warehouse.ErrIncomplete, warehouse.ErrMoved, rpcerr.ErrTrimmed} {
 		if errors.Is(err, target) {
 			return true
 		}
@@ -353,12 +361,11 @@ func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, err
 	return loaded, err
 }
 
-// written is a data file that may not be committed yet. Its path is "" if there are no
-// rows to write.
+// written holds the data files of a table, which may not be committed yet: one for each day that has rows.
 type written struct {
-	warehouse.File
+	files []warehouse.File
 	made  bool
-	after uint64 // the file has the rows of the batch after this global sequence number
+	after uint64 // the files have the rows of the batch after this global sequence number
 	sent  bool   // a commit may have succeeded, even if it returned an error
 }
 
@@ -385,17 +392,14 @@ func (x *Exporter) attempt(ctx context.Context, t *tables.Table, file *written) 
 			return false, err
 		}
 	}
-	var files []warehouse.File
-	if file.Path != "" {
-		files = append(files, file.File)
-	}
 	file.sent = true
+	state := warehouse.State{Through: x.batch.Through, Last: history.NameOf(x.batch.Last)}
 	if last {
 		others := maps.Clone(x.tables)
 		delete(others, t)
-		loaded, err = warehouse.Complete(ctx, loaded, warehouse.State{Through: x.batch.Through, Last: history.NameOf(x.batch.Last)}, others, files...)
+		loaded, err = warehouse.Complete(ctx, loaded, state, others, file.files...)
 	} else {
-		loaded, err = warehouse.Append(ctx, loaded, x.batch.Through, files...)
+		loaded, err = warehouse.Append(ctx, loaded, state, file.files...)
 	}
 	if err != nil {
 		file.sent = !errors.Is(err, table.ErrCommitFailed)
@@ -406,8 +410,8 @@ func (x *Exporter) attempt(ctx context.Context, t *tables.Table, file *written) 
 	return true, nil
 }
 
-// write writes the batch's rows after a global sequence number to a new file. Without
-// such rows it writes no file.
+// write writes the batch's rows after a global sequence number to new files. Without
+// such rows it writes none.
 func (x *Exporter) write(ctx context.Context, t *tables.Table, loaded *table.Table, after uint64, file *written) error {
 	*file = written{sent: file.sent}
 	groups, err := x.batch.Groups(t, after, func(sym record.Symbol) (tables.Scale, error) { return x.follower.Scale(ctx, sym) })
@@ -419,19 +423,22 @@ func (x *Exporter) write(ctx context.Context, t *tables.Table, loaded *table.Tab
 	if err != nil {
 		return err
 	}
-	rows := 0
-	for i := range groups {
-		rows += len(groups[i].Records)
+	for day, groups := range tables.ByDay(groups) {
+		rows := 0
+		for i := range groups {
+			rows += len(groups[i].Records)
+		}
+		b := bytes.NewBuffer(make([]byte, 0, rows*usualBytesPerRow))
+		if _, err := t.Write(b, groups, money); err != nil {
+			return err
+		}
+		f, err := x.Lake.Write(ctx, loaded, dataPath(loaded, day, fmt.Sprintf("%d-%d-%s", after+1, x.batch.Through, uuid.New())), b.Bytes())
+		if err != nil {
+			return err
+		}
+		file.files = append(file.files, f)
+		x.metrics.bytes.Add(float64(b.Len()))
 	}
-	b := bytes.NewBuffer(make([]byte, 0, rows*usualBytesPerRow))
-	if _, err := t.Write(b, groups, money); err != nil {
-		return err
-	}
-	path := dataPath(loaded, x.batch.Day, fmt.Sprintf("%d-%d-%s", after+1, x.batch.Through, uuid.New()))
-	if file.File, err = x.Lake.Write(ctx, loaded, path, b.Bytes()); err != nil {
-		return err
-	}
-	x.metrics.bytes.Add(float64(b.Len()))
 	file.made, file.after = true, after
 	return nil
 }

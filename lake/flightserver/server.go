@@ -4,9 +4,11 @@
 package flightserver
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net"
+	"runtime/debug"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
@@ -14,7 +16,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"
 	"github.com/countinghouse/countinghouse/lake/query"
@@ -60,7 +64,7 @@ func New(engine *query.Engine, config Config) (*Server, error) {
 		}
 	}
 	g := newGate(config.Access)
-	options := []grpc.ServerOption{grpc.ChainUnaryInterceptor(g.unary), grpc.ChainStreamInterceptor(g.stream)}
+	options := append(surviving(config.Log), grpc.ChainUnaryInterceptor(g.unary), grpc.ChainStreamInterceptor(g.stream))
 	switch rules := &config.Access; {
 	case rules.TLS != nil && rules.Passwords == "":
 		options = append(options, grpc.Creds(rules.TLS.Server()))
@@ -70,6 +74,27 @@ func New(engine *query.Engine, config Config) (*Server, error) {
 	s := &Server{config: config, grpc: grpc.NewServer(options...), handler: h}
 	flight.RegisterFlightServiceServer(s.grpc, flightsql.NewFlightServer(h))
 	return s, nil
+}
+
+// surviving returns interceptors that turn a panic into the error of its call. The library panics at some malformed
+// messages.
+func surviving(log *slog.Logger) []grpc.ServerOption {
+	catch := func(method string, err *error) {
+		if p := recover(); p != nil {
+			log.Error("a call panicked", "method", method, "panic", p, "stack", string(debug.Stack()))
+			*err = status.Error(codes.Internal, "the request could not be handled; the server's log has the details")
+		}
+	}
+	return []grpc.ServerOption{
+		grpc.ChainUnaryInterceptor(func(ctx context.Context, in any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (_ any, err error) {
+			defer catch(info.FullMethod, &err)
+			return next(ctx, in)
+		}),
+		grpc.ChainStreamInterceptor(func(server any, s grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) (err error) {
+			defer catch(info.FullMethod, &err)
+			return next(server, s)
+		}),
+	}
 }
 
 // Serve answers the clients of a listener until Close, which closes the listener.

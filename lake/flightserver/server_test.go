@@ -110,6 +110,7 @@ func TestServer(t *testing.T) {
 	t.Run("catalog", func(t *testing.T) { testCatalog(t, e) })
 	t.Run("long rows", func(t *testing.T) { testLongRows(t, e) })
 	t.Run("bounds", func(t *testing.T) { testBounds(t, e) })
+	t.Run("empty message", func(t *testing.T) { testEmptyMessage(t, e) })
 	t.Run("access", func(t *testing.T) { testAccess(t, e) })
 }
 
@@ -304,4 +305,18 @@ func testLongRows(t *testing.T, e *query.Engine) {
 			}
 		}
 	})
+}
+
+// The library panics at a message without a descriptor. That must end the call, not the process.
+func testEmptyMessage(t *testing.T, e *query.Engine) {
+	put, err := connect(t, serve(t, e, Config{}), insecure.NewCredentials()).Client.DoPut(t.Context())
+	if err == nil {
+		err = put.Send(&flight.FlightData{})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := put.Recv(); status.Code(err) != codes.Internal {
+		t.Error(err)
+	}
 }

@@ -17,7 +17,9 @@ import (
 const (
 	// messageBytesMax bounds the size of a client's message.
 	messageBytesMax = 16 << 20
-	scramSHA256     = "SCRAM-SHA-256"
+	// loginBytesMax bounds it before the client is authenticated.
+	loginBytesMax = 10 << 10
+	scramSHA256   = "SCRAM-SHA-256"
 )
 
 func (s *Server) serve(conn net.Conn) {
@@ -93,12 +95,13 @@ func (c *session) greet() (*pgproto3.StartupMessage, error) {
 
 // login authenticates the client and sends the parameters that it expects.
 func (c *session) login(m *pgproto3.StartupMessage) error {
-	c.backend.SetMaxBodyLen(messageBytesMax)
+	c.backend.SetMaxBodyLen(loginBytesMax)
 	c.user = m.Parameters["user"]
 	if err := c.authenticate(); err != nil {
 		c.server.metrics.denials.Inc()
 		return err
 	}
+	c.backend.SetMaxBodyLen(messageBytesMax)
 	if name := m.Parameters["database"]; name != databaseName && name != c.user && name != "" {
 		return &failure{code: invalidCatalogName, message: "there is no database " + quoteName(name), hint: "The only one is " + databaseName + "."}
 	}

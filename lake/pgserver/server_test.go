@@ -10,9 +10,13 @@ import (
 	"os/exec"
 	"sync"
 	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
+	"github.com/countinghouse/countinghouse/lake/pgserver/access"
 	"github.com/countinghouse/countinghouse/lake/query"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
@@ -107,7 +111,7 @@ func TestServer(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *query.Engine){
 		"sessions": testSessions, "recordings": testRecordings, "psql": testPsql, "types": testTypes, "parameters": testParameters, "errors": testErrors,
 		"bounds": testBounds, "idle": testIdle, "cursors": testCursors, "cursors of SQL": testCursorsOfSQL, "access": testAccess, "prepared statements": testPreparedStatements,
-		"panic": testPanic,
+		"panic": testPanic, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, e) })
 	}
@@ -134,4 +138,59 @@ func TestTimeoutWhileShardsAreAway(t *testing.T) {
 	if _, err := conn.Exec(t.Context(), "SELECT count(*) FROM trades"); codeOf(err) != queryCanceled {
 		t.Errorf("a statement that waits for the shards: %v", err)
 	}
+}
+
+// startUp connects as a client that speaks the protocol itself, and returns after the first message of type M.
+func startUp[M pgproto3.BackendMessage](t *testing.T, address string) (net.Conn, *pgproto3.Frontend) {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	_ = conn.SetDeadline(time.Now().Add(loginTimeout / 2))
+	client := pgproto3.NewFrontend(conn, conn)
+	client.Send(&pgproto3.StartupMessage{ProtocolVersion: pgproto3.ProtocolVersionNumber, Parameters: map[string]string{"user": "reader"}})
+	await[M](t, client)
+	return conn, client
+}
+
+// await sends what is pending, and reads up to the next message of type M.
+func await[M pgproto3.BackendMessage](t *testing.T, client *pgproto3.Frontend) {
+	t.Helper()
+	for err := client.Flush(); ; {
+		var m pgproto3.BackendMessage
+		if err == nil {
+			m, err = client.Receive()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, is := m.(M); is {
+			return
+		}
+	}
+}
+
+// A stranger cannot make the server reserve megabytes.
+func testLongLogin(t *testing.T, e *query.Engine) {
+	_, address := serve(t, e, Config{Access: access.Rules{Passwords: passwordFile(t, map[string]string{"reader": "secret"})}})
+	conn, client := startUp[*pgproto3.AuthenticationSASL](t, address)
+	if _, err := conn.Write([]byte{'p', 0, 0x10, 0, 0}); err != nil { // announces 1 MiB
+		t.Fatal(err)
+	}
+	await[*pgproto3.ErrorResponse](t, client)
+}
+
+// Answers do not pile up in memory while a client sends no Sync.
+func testAnswersWithoutSync(t *testing.T, e *query.Engine) {
+	_, address := serve(t, e, Config{})
+	_, client := startUp[*pgproto3.ReadyForQuery](t, address)
+	sendParse(client, "s", "select 1")
+	client.SendDescribe(&pgproto3.Describe{ObjectType: 'S', Name: "s"})
+	await[*pgproto3.RowDescription](t, client)
+	for range unflushedMax {
+		client.SendClose(&pgproto3.Close{ObjectType: 'S', Name: "s"})
+	}
+	await[*pgproto3.CloseComplete](t, client)
 }

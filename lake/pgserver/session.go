@@ -20,6 +20,7 @@ import (
 const (
 	statementsMax = 1000 // prepared statements of a session
 	portalsMax    = 8    // open portals of a session; each has a connection to the engine
+	unflushedMax  = 256  // messages whose short answers are kept until the client asks for them
 )
 
 // The transaction states of PostgreSQL's protocol. Clients cannot write, so a
@@ -69,7 +70,7 @@ func (c *session) run() {
 		return
 	}
 	skip := false // after an error, until the next Sync
-	for {
+	for n := 1; ; n++ {
 		_ = c.conn.SetReadDeadline(time.Now().Add(c.server.config.IdleTimeout))
 		m, err := c.backend.Receive()
 		if err != nil {
@@ -101,7 +102,10 @@ func (c *session) run() {
 			}
 			if err = c.extended(m); err != nil {
 				c.fail(err)
-				skip, err = true, c.backend.Flush()
+				skip = true
+			}
+			if _, long := m.(*pgproto3.Describe); skip || long || n%unflushedMax == 0 {
+				err = c.backend.Flush()
 			}
 		}
 		if err != nil || c.server.ctx.Err() != nil {

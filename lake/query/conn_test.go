@@ -166,6 +166,9 @@ func TestPrepare(t *testing.T) {
 		"with a as (copy (select 1) to '" + c.engine.dir + "/x.csv') select 1":                                        ErrReadOnly,
 		"with a as (/* /* */ COPY (select 1) to '" + c.engine.dir + "/x.csv') select 1 -- */ */":                      ErrReadOnly,
 		"from json_execute_serialized_sql(json_serialize_sql('with a as (co' || 'py (select 1) to ''x'') select 1'))": ErrReadOnly,
+		"from query\u00a0('select 1')": ErrReadOnly, "from query\v('select 1')": ErrReadOnly, // DuckDB takes both for spaces
+		"call register_external_resource_type('a')": ErrReadOnly,
+		"from `query`('select 1')":                  ErrReadOnly, "select 1 as query, (2)": nil,
 		`from "query" ('select 1')`: ErrReadOnly, "call dbgen(sf = 1)": ErrReadOnly, "select 1 as query": nil,
 		"explain select 1": nil, "explain analyze from trades": nil, "explain (format json) select 1": nil, "explain (select 1)": nil,
 	} {

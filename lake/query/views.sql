@@ -6,6 +6,11 @@ CREATE OR REPLACE TEMP MACRO as_period(period) AS CASE WHEN coalesce(try_cast(pe
 CREATE OR REPLACE TEMP MACRO as_moment(moment) AS CASE WHEN try_cast(moment AS TIMESTAMPTZ) IS NULL
   THEN error('"' || coalesce(CAST(moment AS VARCHAR), 'null') || '" is no time: use such as ''2026-12-14 10:30'', which is in UTC, or now()') ELSE try_cast(moment AS TIMESTAMPTZ) END;
 
+-- In a pair with a quote asset, fees and frozen amounts count that asset's minor units, but the columns put the
+-- currency's decimal point into them. This moves it to the asset's.
+CREATE OR REPLACE TEMP MACRO in_asset(amount, decimals) AS
+  CAST(replace(CAST(amount AS VARCHAR), '.', '') AS DECIMAL(19, 0)) * CAST(pow(10, -decimals) AS DECIMAL(13, 12));
+
 -- Prices of trades in steps of time, such as bars('1m') or bars('1 hour'); vwap is the
 -- average price weighted by volume. All times are in UTC, so the steps are found without
 -- a time zone: with one, time_bucket takes most of the query's time.
@@ -84,7 +89,7 @@ SELECT account, asset, CAST(units AS DECIMAL(19, 0)) * CAST(pow(10, -decimals) A
 FROM last JOIN assets USING (asset) WHERE units <> 0 ORDER BY account, asset;
 
 -- All that happened to an order. remaining is what was left of its volume afterwards, fee
--- what the account paid for a trade, reason why it was cancelled, or for which price it waits.
+-- what the account paid for a trade (quote_fee if that was in a quote asset), reason why it was cancelled, or for which price it waits.
 CREATE OR REPLACE TEMP MACRO order_life(id) AS TABLE
 WITH steps AS (
   SELECT global_seq, time, instrument, event, account, side, price, volume, NULL AS fee, coalesce(reason, trigger || ' to ' || shown(trigger_price)) AS reason FROM order_events WHERE order_id = id
@@ -93,10 +98,13 @@ WITH steps AS (
   UNION ALL
   SELECT global_seq, time, instrument, 'trade', taker_account, taker_side, price, volume, taker_fee, NULL FROM trades WHERE taker_order_id = id
 ), since AS (
-  SELECT *, count(*) FILTER (event IN ('insert', 'amend', 'trigger')) OVER (ORDER BY global_seq) AS version FROM steps
+  SELECT *, count(*) FILTER (event IN ('insert', 'amend', 'trigger')) OVER (ORDER BY global_seq) AS version FROM steps LEFT JOIN (
+    SELECT instrument, coalesce(any_value(quote_decimals), 0) AS quote_decimals FROM trading_states WHERE quote IS NOT NULL GROUP BY instrument
+  ) USING (instrument)
 )
 SELECT time, instrument, event, account, side, price, volume,
-       if(event = 'cancel', 0, first_value(volume) OVER w - coalesce(sum(volume) FILTER (event = 'trade') OVER w, 0))::BIGINT AS remaining, fee, reason, global_seq
+       if(event = 'cancel', 0, first_value(volume) OVER w - coalesce(sum(volume) FILTER (event = 'trade') OVER w, 0))::BIGINT AS remaining,
+       if(quote_decimals IS NULL, fee, NULL) AS fee, reason, global_seq, in_asset(fee, quote_decimals) AS quote_fee
 FROM since WINDOW w AS (PARTITION BY version ORDER BY global_seq) ORDER BY global_seq;
 
 -- The trading days of an account: what came in, what went out, what it earned and paid. exchanged is the money that it got for

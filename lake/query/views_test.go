@@ -228,7 +228,7 @@ func TestAssetsAreTheExchangesOwn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	btc, eth := order.Asset{Name: record.MustSymbol("BTC"), Decimals: 2}, order.Asset{Name: record.MustSymbol("ETH"), Decimals: 4}
+	btc, eth := order.Asset{Name: record.MustSymbol("BTC"), Decimals: 8}, order.Asset{Name: record.MustSymbol("ETH"), Decimals: 4}
 	now, memory := laketest.Start.UnixNano(), gateway.NewMemory(1<<10, 0)
 	ex := core.New(gateway.New(memory, gateway.Options{HeadroomRecords: -1, Currency: set.Currency, CurrencyDecimals: set.Decimals}))
 	for i, pair := range []order.Pair{{Base: btc, BaseLot: 50}, {Base: eth, Quote: btc, BaseLot: 3}} {
@@ -279,6 +279,13 @@ func TestAssetsAreTheExchangesOwn(t *testing.T) {
 		if got, want := one[string](t, s, fmt.Sprintf(sum, id)), "0.00 true "+money(a.Balance); got != want {
 			t.Errorf("the statement of account %d says %s, want %s", id, got, want)
 		}
+	}
+	records := memory.Records()
+	slices.Reverse(records)
+	trade := records[slices.IndexFunc(records, func(r record.Record) bool { return r.Type == record.TypeTradeExecuted })].TradeExecuted()
+	life := fmt.Sprintf("select concat_ws(' ', fee, quote_fee) from order_life(%d) where event = 'trade'", trade.TakerOrderID)
+	if got, want := one[string](t, s, life), btc.Format(trade.TakerFee)+"0000"; got != want || trade.TakerFee == 0 {
+		t.Errorf("the fee in BTC is %s, want %s", got, want)
 	}
 	if n := one[int64](t, s, "select count(*) from positions_at(now() + interval 1 year)"); n != 0 {
 		t.Errorf("%d positions in instruments that have none", n)

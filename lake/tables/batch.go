@@ -124,3 +124,20 @@ func (b *Batch) Groups(t *Table, after uint64, scale func(record.Symbol) (Scale,
 	slices.SortFunc(out, func(a, b Group) int { return strings.Compare(a.Instrument, b.Instrument) })
 	return out, nil
 }
+
+// ByDay splits groups by the UTC day of their rows, because a data file belongs to one day. There are several if a
+// history cut comes a day or more after the records that it voids. Rows keep their order.
+func ByDay(groups []Group) map[int64][]Group {
+	days := make(map[int64][]Group)
+	for _, g := range groups {
+		for rest := g.Records; len(rest) > 0; rest = rest[len(g.Records):] {
+			day := DayOf(rest[0].Time)
+			g.Records = rest
+			if n := slices.IndexFunc(rest, func(r *record.Record) bool { return DayOf(r.Time) != day }); n > 0 {
+				g.Records = rest[:n]
+			}
+			days[day] = append(days[day], g)
+		}
+	}
+	return days
+}

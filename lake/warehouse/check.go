@@ -18,7 +18,7 @@ import (
 )
 
 // ErrDamaged means that data files of the lake were removed or changed.
-var ErrDamaged = fmt.Errorf("files of the lake are %w: put them back from a copy, or export to a new lake, which gets all records that are still in the shards", record.ErrCorrupt)
+var ErrDamaged = fmt.Errorf("files of the lake are %w: put them back from a copy, or, unless the shards were trimmed, export to a new lake", record.ErrCorrupt)
 
 // Damage describes a damaged data file.
 type Damage struct {

@@ -86,11 +86,11 @@ func (l *Lake) Write(ctx context.Context, t *table.Table, name string, content [
 	return fileOf(t.Schema(), data), create(ctx, io, name, content)
 }
 
-// Append commits files and marks the table as complete up to through. The files must hold all rows up to through that
+// Append commits files and marks the table as complete up to s.Through. The files must hold all rows up to there that
 // the table lacks; there may be no files. Append does not retry: after an error another writer may have committed
 // first, or this commit may have succeeded.
-func Append(ctx context.Context, t *table.Table, through uint64, files ...File) (*table.Table, error) {
-	return appendNoting(ctx, t, through, nil, files)
+func Append(ctx context.Context, t *table.Table, s State, files ...File) (*table.Table, error) {
+	return appendNoting(ctx, t, s.Through, iceberg.Properties{lastProperty: s.Last}, files)
 }
 
 func appendNoting(ctx context.Context, t *table.Table, through uint64, more iceberg.Properties, files []File) (*table.Table, error) {

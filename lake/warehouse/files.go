@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -26,8 +27,6 @@ import (
 	"github.com/aws/smithy-go/middleware"
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
-
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
 )
 
 // files is the storage of a lake. The context of open bounds every operation on the file
@@ -38,7 +37,7 @@ type files struct {
 	aws   *aws.Config       // nil for a directory
 }
 
-// answerTimeout bounds the wait for S3 to begin its answer, so that one lost request does not stop trimming or
+// answerTimeout bounds how long S3 may be silent, before or within its answer, so that one lost request does not stop trimming or
 // compaction for ever. Tests shorten it.
 var answerTimeout = time.Minute
 
@@ -57,7 +56,15 @@ func newFiles(ctx context.Context, root string) (files, error) {
 		transport = b
 	}
 	shared := transport.GetTransport()
-	shared.ResponseHeaderTimeout = answerTimeout
+	shared.ResponseHeaderTimeout = answerTimeout // with HTTP/2 the connection may be busy with others
+	dial, silence := shared.DialContext, answerTimeout
+	shared.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return impatient{c, silence}, nil
+	}
 	// Given a BuildableClient, each S3 client would open its own connections.
 	config.HTTPClient = &http.Client{
 		Transport:     shared,
@@ -68,6 +75,22 @@ func newFiles(ctx context.Context, root string) (files, error) {
 	})
 	f.aws = config
 	return f, nil
+}
+
+// impatient is a connection that fails when it has neither read nor written for a while.
+type impatient struct {
+	net.Conn
+	silence time.Duration
+}
+
+func (c impatient) Read(b []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.silence)) // if it fails, so does the read
+	return c.Conn.Read(b)
+}
+
+func (c impatient) Write(b []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.silence)) // also for the read that waits during an upload
+	return c.Conn.Write(b)
 }
 
 // shortened is an error with another text.
@@ -149,7 +172,7 @@ func (l *Lake) MakeRoot() error {
 	if err != nil || u.Scheme != "file" {
 		return err
 	}
-	if err := os.MkdirAll(u.Path, 0o755); err != nil {
+	if err := makeDir(u.Path); err != nil {
 		return err
 	}
 	f, err := os.CreateTemp(u.Path, ".new-*")
@@ -186,6 +209,9 @@ func (f *files) open(ctx context.Context) (fullIO, error) {
 	if err != nil {
 		return nil, err
 	}
+	if local, is := io.(iceio.LocalFS); is {
+		return syncedFS{local}, nil
+	}
 	full, ok := io.(fullIO)
 	if !ok {
 		return nil, fmt.Errorf("lake %s: %T cannot be written to", f.root, io)
@@ -205,9 +231,13 @@ type fullIO interface {
 // WalkDir for buckets: WalkDir takes no context, so storage that hangs would block the
 // caller forever.
 func list(ctx context.Context, from fullIO, dir, prefix string) (names []string, err error) {
+	u, err := url.Parse(dir)
+	if err != nil {
+		return nil, err
+	}
 	remote, ok := from.(*blobfs.FileIO)
 	if !ok {
-		entries, err := os.ReadDir(strings.TrimPrefix(dir, "file://"))
+		entries, err := os.ReadDir(u.Path)
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, nil
 		}
@@ -217,10 +247,6 @@ func list(ctx context.Context, from fullIO, dir, prefix string) (names []string,
 			}
 		}
 		return names, err
-	}
-	u, err := url.Parse(dir)
-	if err != nil {
-		return nil, err
 	}
 	objects := remote.List(&blob.ListOptions{Prefix: strings.TrimPrefix(u.Path, "/") + "/" + prefix, Delimiter: "/"})
 	for {
@@ -267,25 +293,4 @@ func createObject(ctx context.Context, remote *blobfs.FileIO, name string, conte
 		return fmt.Errorf("%s: %w", name, fs.ErrExist)
 	}
 	return nil
-}
-
-// createLinked gives a file its name only when all of its content is on disk.
-func createLinked(path string, content []byte) error {
-	dir := filepath.Dir(path)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	tmp, err := os.CreateTemp(dir, ".new-*")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(tmp.Name()) }()
-	_, err = tmp.Write(content)
-	if err = errors.Join(err, tmp.Chmod(0o644), tmp.Sync(), tmp.Close()); err != nil {
-		return err
-	}
-	if err := os.Link(tmp.Name(), path); err != nil {
-		return err // wraps fs.ErrExist
-	}
-	return atomicfile.SyncDir(dir)
 }

@@ -69,6 +69,9 @@ func (l *Lake) OpenFile(ctx context.Context, f File) (*Opened, error) {
 // ReadFile returns the content of a data file. If its size or checksum is wrong, the error is a Damage.
 func (l *Lake) ReadFile(ctx context.Context, f File) ([]byte, error) {
 	b, err := l.Get(ctx, f.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = errors.Join(Damage{Path: f.Path, Bytes: f.Bytes, Missing: true}, err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -59,7 +59,7 @@ func TestOneCommitterWins(t *testing.T) {
 						t.Fatal(err)
 					}
 					running.Go(func() {
-						next, err := Append(t.Context(), present, uint64(committers*round+c+1), written)
+						next, err := Append(t.Context(), present, State{Through: uint64(committers*round + c + 1)}, written)
 						mu.Lock()
 						defer mu.Unlock()
 						if err == nil {
@@ -103,10 +103,10 @@ func TestThroughDoesNotFall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Append(t.Context(), made, 200); err != nil {
+	if _, err := Append(t.Context(), made, State{Through: 200}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Append(t.Context(), made, 100); !errors.Is(err, table.ErrCommitFailed) {
+	if _, err := Append(t.Context(), made, State{Through: 100}); !errors.Is(err, table.ErrCommitFailed) {
 		t.Errorf("up to 100 after up to 200: %v", err)
 	}
 }
@@ -153,7 +153,7 @@ func TestCommitIsMadeThoughAnAnswerIsLost(t *testing.T) {
 			t.Fatal(err)
 		}
 		proxy.Plan(bucket, plan)
-		_, err = Append(t.Context(), made, 1)
+		_, err = Append(t.Context(), made, State{Through: 1})
 		return proxy.Release(bucket), err
 	}
 	requests, err := commit("none", s3test.Plan{})

@@ -21,6 +21,9 @@ type State struct {
 	// Last identifies the record with that number, so that records of another exchange
 	// are never appended; see history.NameOf.
 	Last string
+	// Ahead identifies the last records of tables that have rows after Through, because an exporter has not finished its
+	// commits. Only Contents and State set it.
+	Ahead []string
 }
 
 const (
@@ -31,7 +34,7 @@ const (
 )
 
 // ErrIncomplete means that a table of the lake has lost rows.
-var ErrIncomplete = errors.New("the lake is damaged: a table lacks rows that it had; restore it, or export to a new lake")
+var ErrIncomplete = errors.New("the lake is damaged: a table lacks rows that it had; restore it, or, unless the shards were trimmed, export to a new lake")
 
 // State returns how far the lake is complete. If a table has lost rows since then, the
 // error wraps ErrIncomplete.
@@ -64,6 +67,13 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 		return State{}, nil, err
 	}
 	for i, t := range tables.All[:len(all)-1] {
+		has, err := Through(all[i])
+		if err != nil {
+			return State{}, nil, err
+		}
+		if has > s.Through {
+			s.Ahead = append(s.Ahead, all[i].Properties()[lastProperty])
+		}
 		text, ok := last.Properties()[eachProperty+t.Name]
 		if !ok {
 			continue
@@ -72,8 +82,8 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 		if err != nil {
 			return State{}, nil, fmt.Errorf("table %s: property %s%s: %w", last.Location(), eachProperty, t.Name, err)
 		}
-		if has, err := Through(all[i]); err != nil || has < wanted {
-			return State{}, nil, errors.Join(err, fmt.Errorf("%w: table %s has its rows up to record %d, and had them up to %d", ErrIncomplete, t.Name, has, wanted))
+		if has < wanted {
+			return State{}, nil, fmt.Errorf("%w: table %s has its rows up to record %d, and had them up to %d", ErrIncomplete, t.Name, has, wanted)
 		}
 	}
 	return s, all, nil

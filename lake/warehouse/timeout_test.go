@@ -9,20 +9,35 @@ import (
 )
 
 func TestARequestThatS3NeverAnswersEnds(t *testing.T) {
+	t.Run("no header", func(t *testing.T) { stalls(t, func(http.ResponseWriter) {}) })
+	t.Run("half a body", func(t *testing.T) {
+		stalls(t, func(w http.ResponseWriter) {
+			w.Header().Set("Content-Length", "1000")
+			w.(http.Flusher).Flush()
+		})
+	})
+}
+
+// stalls reads a file from a server that falls silent after begin.
+func stalls(t *testing.T, begin func(http.ResponseWriter)) {
 	defer func(d time.Duration) { answerTimeout = d }(answerTimeout)
 	answerTimeout = 50 * time.Millisecond
-	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	silent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if begin(w); r.Method != http.MethodHead {
+			<-r.Context().Done()
+		}
+	}))
 	defer silent.Close()
 	for name, value := range map[string]string{
 		"AWS_ENDPOINT_URL_S3": silent.URL, "AWS_REGION": "test", "AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "AWS_MAX_ATTEMPTS": "1",
 	} {
 		t.Setenv(name, value)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	l, err := Open(ctx, "s3://bucket/lake", Options{})
 	if err == nil {
-		err = l.Remove(ctx, "s3://bucket/lake/file")
+		_, err = l.Get(ctx, "s3://bucket/lake/file")
 	}
 	if err == nil || ctx.Err() != nil {
 		t.Errorf("got %v", err)
