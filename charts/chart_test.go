@@ -16,6 +16,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/pod-security-admission/api"
@@ -447,4 +448,14 @@ func TestDashboardIsWhole(t *testing.T) {
 		}
 	}
 	t.Logf("%d panels", len(board.Panels))
+}
+
+// The operator asks the exchanges which of them stands by.
+func TestTheOperatorMayReachTheExchanges(t *testing.T) {
+	objects := render(t, "fullnameOverride: x\noperator: {networkPolicy: {enabled: true}}")
+	if !slices.ContainsFunc(find[networkingv1.NetworkPolicy](t, objects, "NetworkPolicy", "x-operator").Spec.Egress, func(r networkingv1.NetworkPolicyEgressRule) bool {
+		return len(r.To) > 0 && r.To[0].PodSelector.MatchLabels[resource.LabelComponent] == "exchange" && r.Ports[0].Port.IntVal == 7071
+	}) {
+		t.Error("its network policy has no rule for that")
+	}
 }

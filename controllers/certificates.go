@@ -115,7 +115,7 @@ func (p *pass) authority(ctx context.Context) (*certificates.State, error) {
 		return nil, nil
 	}
 	p.authoritySecret = have
-	return state, nil
+	return state.At(p.now()), nil
 }
 
 // found creates a cluster's authority. If an earlier one was lost, the new one is phased in like a rotation, so that

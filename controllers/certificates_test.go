@@ -320,6 +320,28 @@ func TestCertificatesGrowOld(t *testing.T) {
 	t.Logf("%d certificates of a reader in six hours", len(seen))
 }
 
+// checkedAdmin reaches the members only with certificates that they accept.
+type checkedAdmin struct{ *world }
+
+func (a checkedAdmin) Status(ctx context.Context, id string) (*storagepb.StatusResponse, error) {
+	if why := a.certs.refuses(a.secret(built.RoleSecret("demo", "operator")).Data, a.certs.mounted[id]); why != "" {
+		return nil, errors.New(why)
+	}
+	return a.world.Status(ctx, id)
+}
+
+// If the operator was down until the authority expired, the cluster heals once it is back.
+func TestAnExpiredAuthorityIsReplaced(t *testing.T) {
+	w := newWorld(t)
+	w.runs(1)
+	w.admin = checkedAdmin{w}
+	w.pass(defaultAuthorityLifetime + time.Hour)
+	w.waits(3)
+	w.broken = nil // nobody could talk at first
+	w.waits(1)
+	w.expect()
+}
+
 // The certificates of a paused shard are renewed.
 func TestPausedShardKeepsItsCertificates(t *testing.T) {
 	w := newWorld(t)

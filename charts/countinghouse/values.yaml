@@ -57,8 +57,8 @@ operator:
     # Keep drains from taking away all operators at once; needs two or more replicas.
     enabled: false
   networkPolicy:
-    # Allow ingress only to metrics and health, and egress only to DNS, the API server and
-    # storage nodes.
+    # Allow ingress only to metrics and health, and egress only to DNS, the API server,
+    # storage nodes and the exchanges' health.
     enabled: false
     # The API server's real port, behind the kubernetes Service.
     apiServerPort: 6443
@@ -247,7 +247,8 @@ history:
     # Secret with the endpoint's CAs in ca.crt; public CAs when empty.
     authoritiesSecretName: ""
   # Trim records from the shards after this time, such as 168h, once they are verified in the
-  # lake. Never when empty.
+  # lake. Never when empty. Once records are trimmed, keep it set, however high: only then does the
+  # exporter serve the checkpoints that an exchange with an empty volume needs.
   keepHot: ""
   # Commit interval.
   interval: 3s

@@ -39,6 +39,14 @@ spec:
               app.kubernetes.io/component: storage-node
       ports:
         - {protocol: TCP, port: 7100}
+    - to:
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels:
+              app.kubernetes.io/name: countinghouse
+              app.kubernetes.io/component: exchange
+      ports:
+        - {protocol: TCP, port: 7071}
 ---
 # Source: countinghouse/templates/exchange.yaml
 apiVersion: policy/v1

@@ -303,3 +303,22 @@ func TestBadWords(t *testing.T) {
 		}
 	}
 }
+
+// An instrument that the shard was refused is in its spec, and rightly on none of its members.
+func TestVerifyWithARefusedInstrument(t *testing.T) {
+	w := newWorld(t)
+	w.healthy()
+	w.change(func(s *v1.InstrumentShard) { s.Spec.Instruments = append(s.Spec.Instruments, "OTHERS") })
+	if out, err := w.execute("", "verify", "futures"); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestVerifyOfALostMemberIsNoSuccess(t *testing.T) {
+	w := newWorld(t)
+	w.healthy()
+	w.loseQuorum()
+	if out, err := w.execute("", "verify", "futures", "futures-0"); program.ExitCode(err) != program.ExitUnavailable {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

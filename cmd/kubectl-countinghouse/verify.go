@@ -83,8 +83,11 @@ func (s *session) verify(ctx context.Context, p *output.Printer, shard *v1.Instr
 		reachable = reachable && one.Error == ""
 		all = append(all, one)
 	}
+	if len(all) == 0 {
+		return program.Exit(program.ExitUnavailable, fmt.Errorf("nothing of shard %s was checked: a member that is lost or leaving has no data to check; see kubectl countinghouse status", shard.Name))
+	}
 	if member == "" && reachable && len(all) > 1 {
-		all = append(all, compare(ctx, p, c))
+		all = append(all, compare(ctx, p, c, shard))
 	}
 	return printVerdicts(p, shard.Name, all)
 }
@@ -105,10 +108,12 @@ func verifyMember(ctx context.Context, p *output.Printer, c *client.Client, shar
 	return out
 }
 
-func compare(ctx context.Context, p *output.Printer, c *client.Client) verdict {
+func compare(ctx context.Context, p *output.Printer, c *client.Client, shard *v1.InstrumentShard) verdict {
 	p.Progress("comparing the members")
 	out := verdict{Target: "all of them", Findings: []string{}, Notes: []string{}}
-	result, err := replicas.Compare(ctx, c, c.Map().Shards[0], compareWait)
+	owned := c.Map().Shards[0]
+	owned.Instruments = shard.Status.Instruments // the spec may name some that belong to other shards
+	result, err := replicas.Compare(ctx, c, owned, compareWait)
 	if err != nil {
 		out.Error = err.Error()
 		return out

@@ -38,7 +38,7 @@ type State struct {
 	Generation int64
 	// Token identifies the request that caused the last rotation. It is empty if the authority's age caused it.
 	Token string
-	// Signing issues certificates; nil while Introducing if its key was lost.
+	// Signing issues certificates; nil while Introducing if its key was lost, or it has expired.
 	Signing *Authority
 	// Next is the authority that is being introduced.
 	Next *Authority
@@ -66,6 +66,17 @@ func Resume(cluster string, trusted []*x509.Certificate, generation int64, now t
 		Step: Introducing, Generation: generation + 1, Next: next,
 		Trusted: append(slices.Clone(trusted), next.cert),
 	}, nil
+}
+
+// At returns the state without a signing authority that has expired while the next one is introduced. Nobody accepts
+// its certificates, so nobody could confirm the step.
+func (s *State) At(now time.Time) *State {
+	if s.Step != Introducing || s.Signing == nil || now.Before(s.Signing.cert.NotAfter) {
+		return s
+	}
+	out := *s
+	out.Signing = nil
+	return &out
 }
 
 // Due reports whether the next authority must be introduced because of the current one's

@@ -261,3 +261,16 @@ func TestPeersAreNamedWithTheirAddresses(t *testing.T) {
 		t.Errorf("%s", strings.Join(args, "\n"))
 	}
 }
+
+// The lake's claim can usually be attached to one node only, and the exporter has it.
+func TestARestoreRunsBesideTheLake(t *testing.T) {
+	s := shard()
+	s.Spec.Restore = &v1.RestoreSpec{Image: "lake", ClaimName: "records-history-lake"}
+	pod, err := Restore(s)
+	if err != nil || pod.Spec.Affinity == nil {
+		t.Fatal("no affinity", err)
+	}
+	if term := pod.Spec.Affinity.PodAffinity.PreferredDuringSchedulingIgnoredDuringExecution[0].PodAffinityTerm; term.LabelSelector.MatchLabels[LabelComponent] != "history" {
+		t.Errorf("%+v", term)
+	}
+}

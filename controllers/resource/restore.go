@@ -68,6 +68,13 @@ func Restore(s *v1.InstrumentShard) (*corev1.Pod, error) {
 	mount("shards", "/shards", corev1.VolumeSource{ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: ShardMap(s.Spec.Cluster)}}})
 	if r.ClaimName != "" {
 		mount("lake", lakeMount, corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: r.ClaimName}})
+		// Most volumes can be attached to one node only, and the chart's exporter may have this one.
+		pod.Spec.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{
+			PreferredDuringSchedulingIgnoredDuringExecution: []corev1.WeightedPodAffinityTerm{{Weight: 100, PodAffinityTerm: corev1.PodAffinityTerm{
+				TopologyKey:   corev1.LabelHostname,
+				LabelSelector: &metav1.LabelSelector{MatchLabels: map[string]string{LabelName: pod.Labels[LabelName], LabelComponent: "history"}},
+			}}},
+		}}
 	}
 	if NodeSecret(s) != "" {
 		c.Args = append(c.Args, "--tls-dir=/tls")

@@ -263,3 +263,10 @@ instruments:
 		t.Error("a final price of zero looks like none")
 	}
 }
+
+// The lake would store 1 January 1970 as no date at all, and a restored order with it could not be replayed.
+func TestValidDaysBeginAfterTheEpoch(t *testing.T) {
+	if ValidDay(19700101) || !ValidDay(19700102) {
+		t.Error("the first valid day is not 19700102")
+	}
+}
