@@ -313,3 +313,17 @@ func TestQuorumIsLostWhileAMemberJoins(t *testing.T) {
 	w.converge()
 	w.expect()
 }
+
+// A fenced member does not answer, on purpose. Somebody wants to look at its volume.
+func TestScalingInSparesAFencedMember(t *testing.T) {
+	w := newWorld(t)
+	w.runs(5)
+	w.annotate(v1.AnnotationFence, "futures-0")
+	w.converge()
+	w.problems["futures-0"] = "it does not answer the leader"
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Replicas = 3 })
+	w.converge()
+	if len(w.members) != 3 || !w.claim("futures-0") {
+		t.Errorf("%s", w.place())
+	}
+}

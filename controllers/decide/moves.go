@@ -70,13 +70,13 @@ func NextMove(members []v1.MemberStatus, raft *View, replicas int32) Move {
 }
 
 // surplus returns the voter that a shard with too many gives up: the youngest that is impaired, or else the youngest.
-// The healthy copies must be the ones that stay. A fenced member is unready on purpose, and somebody wants its volume.
+// The healthy copies must be the ones that stay. A fenced member is silent on purpose, and somebody wants its volume.
 func surplus(members []v1.MemberStatus, raft *View) (id string) {
 	for _, m := range slices.Backward(members) {
 		if !Stays(&m) {
 			continue
 		}
-		if raft.Members[m.ID].GetProblem() != "" || !m.Ready && !m.Fenced {
+		if !m.Fenced && (raft.Members[m.ID].GetProblem() != "" || !m.Ready) {
 			return m.ID
 		}
 		id = cmp.Or(id, m.ID)

@@ -1425,7 +1425,9 @@ type OrderStatusResponse struct {
 	// again with resend and durable.
 	Answer *OrderResponse `protobuf:"bytes,1,opt,name=answer,proto3" json:"answer,omitempty"`
 	// The order's current state; unset if it is no longer live.
-	Live          *LiveOrder `protobuf:"bytes,2,opt,name=live,proto3" json:"live,omitempty"`
+	Live *LiveOrder `protobuf:"bytes,2,opt,name=live,proto3" json:"live,omitempty"`
+	// The order's instrument.
+	Instrument    string `protobuf:"bytes,3,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1472,6 +1474,13 @@ func (x *OrderStatusResponse) GetLive() *LiveOrder {
 		return x.Live
 	}
 	return nil
+}
+
+func (x *OrderStatusResponse) GetInstrument() string {
+	if x != nil {
+		return x.Instrument
+	}
+	return ""
 }
 
 type LiveOrdersRequest struct {
@@ -5529,10 +5538,13 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x12OrderStatusRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12&\n" +
 	"\x0fclient_order_id\x18\x02 \x01(\x04R\rclientOrderId\x12*\n" +
-	"\x11client_order_text\x18\x03 \x01(\tR\x0fclientOrderText\"\x91\x01\n" +
+	"\x11client_order_text\x18\x03 \x01(\tR\x0fclientOrderText\"\xb1\x01\n" +
 	"\x13OrderStatusResponse\x12@\n" +
 	"\x06answer\x18\x01 \x01(\v2(.countinghouse.exchange.v1.OrderResponseR\x06answer\x128\n" +
-	"\x04live\x18\x02 \x01(\v2$.countinghouse.exchange.v1.LiveOrderR\x04live\"\xa3\x01\n" +
+	"\x04live\x18\x02 \x01(\v2$.countinghouse.exchange.v1.LiveOrderR\x04live\x12\x1e\n" +
+	"\n" +
+	"instrument\x18\x03 \x01(\tR\n" +
+	"instrument\"\xa3\x01\n" +
 	"\x11LiveOrdersRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +

@@ -94,7 +94,7 @@ func (e *orderEntry) orderStatus(r *pb.OrderStatusRequest) (*pb.OrderStatusRespo
 			r.Account, id, answers.Kept))
 	}
 	res := requests.Repeat(&answer)
-	out := &pb.OrderStatusResponse{Answer: e.response(answer.Instrument.String(), &res, nil)}
+	out := &pb.OrderStatusResponse{Answer: e.response(answer.Instrument.String(), &res, nil), Instrument: answer.Instrument.String()}
 	if o, ok := router.Order(answer.Instrument, answer.OrderID); ok {
 		view, _ := router.Instrument(answer.Instrument)
 		out.Live = liveOrder(answer.Instrument, e.tickOf(answer.Instrument), view.Seq, &o)

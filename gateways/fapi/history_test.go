@@ -439,16 +439,45 @@ func TestAnOrderThatOnlyTheExchangeKnows(t *testing.T) {
 	if got := get(t, f.server(), (*Server).order, "symbol=IF2501&origClientOrderId=c"); !strings.Contains(got, "-1007") || !strings.Contains(got, "orderId "+id) {
 		t.Error(got)
 	}
+	if got := get(t, f.server(), (*Server).order, "symbol=IC2501&origClientOrderId=c"); !strings.Contains(got, "-2013") {
+		t.Errorf("in another instrument: %s", got)
+	}
 }
 
 // A failover can undo a fill or a cancel that was not stored yet.
 func TestFinishedOrdersAreForgottenInAGap(t *testing.T) {
 	gap := &trader{
-		Server: start(t).server(), account: 1, orders: map[uint64]*state{7: {id: 7, status: statusFilled}}, done: []uint64{7},
+		Server: start(t).server(), account: 1, orders: map[uint64]*state{7: {id: 7, status: statusFilled}},
 		byClient: map[uint64]uint64{}, fresh: make(chan struct{}), changed: make(chan struct{}),
 	}
 	gap.lose(status.Error(codes.Unavailable, "another exchange has taken over"))
 	if o, _ := gap.find(7, 0); o != nil {
 		t.Errorf("still known: %+v", o)
+	}
+}
+
+// amnesic is an exchange that has forgotten all client order ids.
+type amnesic struct{ pb.OrderEntryClient }
+
+func (amnesic) OrderStatus(context.Context, *pb.OrderStatusRequest, ...grpc.CallOption) (*pb.OrderStatusResponse, error) {
+	return nil, status.Error(codes.NotFound, "no such request")
+}
+
+func TestClientOrderIDsOutlastAGap(t *testing.T) {
+	f := start(t)
+	s := f.server()
+	s.entry = amnesic{s.entry}
+	f.submit(2, pb.Side_SIDE_SELL, "3900", 1, "b")
+	if _, err := s.submit(limitOrder(t, map[string]string{"newClientOrderId": "c"})); err != nil {
+		t.Fatal(err)
+	}
+	f.submit(2, pb.Side_SIDE_BUY, "3800", 1, "d") // durable, so all earlier ones are too
+	bot, err := s.trader(t.Context(), 1)
+	if err == nil {
+		bot.lose(errMissed)
+		err = bot.load(t.Context())
+	}
+	if got := get(t, s, (*Server).order, "symbol=IF2501&origClientOrderId=c"); err != nil || !strings.Contains(got, `"status":"FILLED"`) {
+		t.Error(got, err)
 	}
 }

@@ -203,14 +203,19 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 	if o != nil {
 		return o, nil
 	}
+	confirmed := false
 	if client != 0 {
-		got, err := s.entry.OrderStatus(ctx, &pb.OrderStatusRequest{Account: account, ClientOrderId: client})
-		if status.Code(err) == codes.NotFound {
-			return nil, nil
-		} else if err != nil {
+		switch got, err := s.entry.OrderStatus(ctx, &pb.OrderStatusRequest{Account: account, ClientOrderId: client}); {
+		case status.Code(err) == codes.NotFound: // the exchange remembers only recent requests
+			id = t.idOf(client)
+		case err != nil:
 			return nil, err
+		case got.Instrument == in.Name:
+			id, confirmed = got.Answer.OrderId, true
 		}
-		id = got.Answer.OrderId
+		if id == 0 {
+			return nil, nil
+		}
 	}
 	var again <-chan time.Time // for the shard, which sends no event
 	for late := time.After(lagMax); ; {
@@ -220,7 +225,7 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 		if o, err := s.stored(ctx, account, in.Name, in.Ticks, id, math.MaxUint64); o != nil || err != nil {
 			return o, err
 		}
-		if client != 0 {
+		if confirmed {
 			again = time.After(retryPause)
 		}
 		select {
@@ -228,7 +233,7 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 			_, changed = t.find(id, 0)
 		case <-again:
 		case <-late:
-			if client != 0 { // the exchange has confirmed it: a client that hears otherwise orders again
+			if confirmed { // a client that hears "does not exist" orders again
 				return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was taken, and has the orderId %d, but no records of it are found in %s yet", id, in.Name)
 			}
 			return nil, nil

@@ -121,7 +121,7 @@ func (o *state) apply(r *record.Record, name names.Name) {
 		o.trigger, o.triggerPrice = pb.Trigger(b.Trigger), b.TriggerPrice
 	case record.TypeOrderTriggered:
 		if b := r.OrderInsert(); b.Trigger != 0 { // otherwise the order is re-entered after a settlement
-			o.price, o.last, o.triggered = b.Price, r.Time, r.Time
+			o.price, o.offset, o.last, o.triggered = b.Price, pb.Offset(b.Offset), r.Time, r.Time
 		}
 	case record.TypeOrderAmend:
 		b := r.OrderAmend()

@@ -49,13 +49,16 @@ type trader struct {
 	used     time.Time                 // guarded by mu, like what follows
 	orders   map[uint64]*state         // all live orders, and the most recently finished
 	byClient map[uint64]uint64         // order ids by client order id
-	done     []uint64                  // ids of finished orders, oldest first
+	done     []finished                // oldest first
 	fresh    chan struct{}             // closed while orders is in sync with the exchange
 	changed  chan struct{}             // closed by the next change
 	refused  error                     // the exchange's permanent error for this account, if any
 	sockets  map[*socket.Socket]string // subscribers, with their listen keys
 	touched  map[string]bool           // instruments that were traded since the last ACCOUNT_UPDATE
 }
+
+// finished identifies an order that is done.
+type finished struct{ id, client uint64 }
 
 // trader returns an account's trader once it knows the account's live orders.
 func (s *Server) trader(ctx context.Context, account uint64) (*trader, error) {
@@ -211,8 +214,10 @@ func (t *trader) lose(err error) (refused bool) {
 	default:
 	}
 	for id, o := range t.orders {
-		if !o.done() || t.options.Storage != nil { // a failover can undo fills and cancels, so the shards know better
-			t.drop(id)
+		if !o.done() {
+			t.drop(id, o.client.Number)
+		} else if t.options.Storage != nil { // a failover can undo fills and cancels, so the shards know better
+			delete(t.orders, id)
 		}
 	}
 	for k := range t.sockets {
@@ -228,13 +233,18 @@ func (t *trader) change() {
 }
 
 // drop forgets an order. REQUIRES: mu held.
-func (t *trader) drop(id uint64) {
-	if o := t.orders[id]; o != nil {
-		if t.byClient[o.client.Number] == id {
-			delete(t.byClient, o.client.Number)
-		}
-		delete(t.orders, id)
+func (t *trader) drop(id, client uint64) {
+	if t.byClient[client] == id {
+		delete(t.byClient, client)
 	}
+	delete(t.orders, id)
+}
+
+// idOf returns the id of an order by its client order id, 0 if it is unknown here.
+func (t *trader) idOf(client uint64) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.byClient[client]
 }
 
 // find returns a copy of an order by its id, or by its client order id if that is not 0; nil if it is unknown here.
@@ -326,7 +336,7 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 		t.keep(o)
 	case pb.ExecutionKind_EXECUTION_KIND_TRIGGERED:
 		if what = "NEW"; o != nil {
-			o.price, o.last, o.triggered = b.Price, e.Time, e.Time
+			o.price, o.offset, o.last, o.triggered = b.Price, b.Offset, e.Time, e.Time
 		}
 	case pb.ExecutionKind_EXECUTION_KIND_AMENDED:
 		if what = "AMENDMENT"; o != nil {
@@ -367,9 +377,9 @@ func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, ma
 func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what string, more object) {
 	o.seq = e.Seq
 	if o.done() {
-		if t.done = append(t.done, o.id); len(t.done) > doneMax {
-			if oldest := t.orders[t.done[0]]; oldest != nil && oldest.done() { // a failover may have revived it
-				t.drop(oldest.id)
+		if t.done = append(t.done, finished{o.id, o.client.Number}); len(t.done) > doneMax {
+			if oldest := t.orders[t.done[0].id]; oldest == nil || oldest.done() { // a failover may have revived it
+				t.drop(t.done[0].id, t.done[0].client)
 			}
 			t.done = t.done[1:]
 		}

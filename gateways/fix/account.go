@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -43,8 +44,9 @@ type account struct {
 	began  time.Time     // when the gateway began to follow it
 	ready  chan struct{} // closed when load has ended
 
-	unread unread.Orders
-	sent   sent.List
+	allowed atomic.Bool // the exchange has shown the account, so it is the participant's
+	unread  unread.Orders
+	sent    sent.List
 
 	mu       sync.Mutex
 	taking   map[string]*sync.Mutex // by instrument, see takes; guarded by mu, like what follows
@@ -54,7 +56,7 @@ type account struct {
 	done     []uint64               // ids of finished orders, oldest first
 
 	sendMu  sync.Mutex       // taken with mu or records.mu held, and only for a moment
-	clients map[*trader]bool // guarded by sendMu
+	clients map[*trader]bool // true if the login itself is for this account; guarded by sendMu
 }
 
 // takes returns the lock that is held while a record of an instrument is applied. That may wait for the instrument's
@@ -84,7 +86,7 @@ func (a *account) await(ctx context.Context) (refused bool, err error) {
 }
 
 // join subscribes a client to an account's reports.
-func (s *Server) join(id uint64, c *trader) (*account, error) {
+func (s *Server) join(id uint64, c *trader, own bool) (*account, error) {
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
 	a, err := s.followed(id)
@@ -93,7 +95,7 @@ func (s *Server) join(id uint64, c *trader) (*account, error) {
 	}
 	a.sendMu.Lock()
 	defer a.sendMu.Unlock()
-	a.clients[c] = true
+	a.clients[c] = own
 	return a, nil
 }
 
@@ -145,6 +147,7 @@ func (a *account) load() {
 		live, err := a.resting(a.server.running)
 		if err == nil {
 			cut = a.begin(live)
+			a.allowed.Store(true)
 			return
 		}
 		switch status.Code(err) {
@@ -286,7 +289,7 @@ func (a *account) take(in *instrument, id uint64, r *record.Record, name names.N
 	case o == nil && r.Type == record.TypeOrderInsert:
 		o = &state{In: in, Announced: time.Now()}
 	case o == nil: // the order predates the subscription
-		if o = a.before(in, id, r.Seq); o == nil {
+		if o = a.before(in, id, r); o == nil {
 			return
 		}
 	}
@@ -316,7 +319,7 @@ func (a *account) take(in *instrument, id uint64, r *record.Record, name names.N
 func (a *account) late(in *instrument, id uint64, r *record.Record, name names.Name) {
 	was := &state{In: in}
 	if r.Type != record.TypeOrderInsert {
-		was = a.before(in, id, r.Seq)
+		was = a.before(in, id, r)
 	}
 	if was == nil {
 		return
@@ -337,26 +340,24 @@ func (a *account) sendReport(in *instrument, r *record.Record, body wire.Body) {
 	again := r.Time < a.server.records.started.Load() // another gateway may have sent it
 	a.sendMu.Lock()
 	defer a.sendMu.Unlock()
-	for c := range a.clients {
-		c.out.Send(outlet.Report{Account: a.id, Instrument: in.Name, Seq: r.Seq, Body: body, Again: again})
+	for c, own := range a.clients {
+		if own || a.allowed.Load() { // other logins may name any account
+			c.out.Send(outlet.Report{Account: a.id, Instrument: in.Name, Seq: r.Seq, Body: body, Again: again})
+		}
 	}
 }
 
 // before returns an order as it was before a record.
-func (a *account) before(in *instrument, id, seq uint64) *state {
+func (a *account) before(in *instrument, id uint64, r *record.Record) *state {
 	end, ask := a.unread.Until(id)
 	for ask {
-		o, err := a.server.past.History(a.server.running, in, id, seq)
-		if o != nil && o.Account != 0 { // otherwise only its trades are known
-			return o
-		}
+		o, err := a.server.past.Before(a.server.running, a.id, in, id, r)
 		if err == nil {
-			a.server.options.Log.Error("an execution report is left out: the first record of the order was trimmed", "instrument", in.Name, "order", id, "seq", seq)
-			return nil
+			return o
 		}
 		if !time.Now().Before(end) {
 			a.unread.Add(id)
-			a.server.options.Log.Error("execution reports of an order are left out: the shard can not read its records", "instrument", in.Name, "order", id, "seq", seq, "error", err)
+			a.server.options.Log.Error("execution reports of an order are left out: the shard can not read its records", "instrument", in.Name, "order", id, "seq", r.Seq, "error", err)
 			return nil
 		}
 		a.server.options.Log.Warn("execution reports wait for the records of an order", "instrument", in.Name, "order", id, "error", err)

@@ -832,10 +832,11 @@ func (r *request) refuseChange(f *faults.Fault) {
 // visible returns the account that a rejected message names, or nil unless it is followed and the client may see its orders.
 func (r *request) visible() *account {
 	account, err := r.accountID()
-	if err != nil || r.holder.May(pb.OrderEntry_OrderStatus_FullMethodName) != nil {
+	a := r.trader.server.follower(account)
+	if err != nil || a == nil || !a.allowed.Load() || r.holder.May(pb.OrderEntry_OrderStatus_FullMethodName) != nil {
 		return nil
 	}
-	return r.trader.server.follower(account)
+	return a
 }
 
 // subject returns the order that a cancel or replace names, if it is known here. With either set, it falls back to

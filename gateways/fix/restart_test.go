@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange/clientid"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -261,4 +263,41 @@ func TestAStopDoesNotReleaseHeldReports(t *testing.T) {
 	b.awaitLogon(false)
 	b.next("35=8|150=0|11=first|")
 	b.next("35=8|150=0|11=missed|")
+}
+
+// foreign is an exchange that refuses account 1, once release is closed.
+type foreign stalled
+
+func (x foreign) Invoke(ctx context.Context, method string, in, out any, options ...grpc.CallOption) error {
+	err := stalled(x).Invoke(ctx, method, in, out, options...)
+	if r, is := in.(*pb.LiveOrdersRequest); is && r.Account == 1 {
+		return status.Error(codes.PermissionDenied, "the account belongs to another participant")
+	}
+	return err
+}
+
+// The gateway can read all records. Only the exchange knows whether an account is the client's.
+func TestNoReportsBeforeTheAccountIsAllowed(t *testing.T) {
+	f := start(t)
+	x := foreign{f.options.Exchange, make(chan struct{})}
+	f.options.Exchange = x
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("desk", g.Addr().String())
+	b.send("35=AF|1=1|584=x|585=7|")
+	for g.follower(1) == nil {
+		time.Sleep(time.Millisecond)
+	}
+	in, err := g.instrument(t.Context(), "IF2501")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(g.followRecords(t.Context()), g.awaitStart(t.Context(), in)); err != nil {
+		t.Fatal(err)
+	}
+	f.rest(1, "secret")
+	for secret, _ := clientid.Of("secret"); g.follower(1).find(0, secret) == nil; {
+		time.Sleep(time.Millisecond)
+	}
+	close(x.release)
+	b.next("35=j|")
 }

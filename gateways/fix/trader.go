@@ -82,6 +82,9 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 		t.note(in)
 	}
 	if h.Account == 0 {
+		if s.SeqReset {
+			t.out.End(t.out.Hold()) // a replay that has failed still holds reports back
+		}
 		return
 	}
 	if !s.SeqReset { // the session resends what the client has missed, and awaitAccount is already waiting for an unopened account
@@ -196,7 +199,7 @@ func (t *trader) follow(id uint64) (*account, error) {
 	if len(t.accounts) >= clientAccountsMax {
 		return nil, fmt.Errorf("Account (1): the session has %d accounts already: log on with another SenderCompID (49)", clientAccountsMax)
 	}
-	a, err := t.server.join(id, t)
+	a, err := t.server.join(id, t, id == t.holder.Account)
 	if err == nil {
 		t.accounts[id] = a
 	}

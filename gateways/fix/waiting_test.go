@@ -202,7 +202,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := (&account{server: g.Server}).before(in, o.OrderId, 0); got == nil || !got.Cut || got.Status != reports.PartlyFilled || got.Volume != 3 || got.Filled != 2 {
+	if got := (&account{server: g.Server}).before(in, o.OrderId, new(record.Record)); got == nil || !got.Cut || got.Status != reports.PartlyFilled || got.Volume != 3 || got.Filled != 2 {
 		t.Errorf("the shard has %+v", got)
 	}
 
@@ -376,7 +376,7 @@ func TestAnUnreadableOrderIsWaitedForOnce(t *testing.T) {
 		unreadable := &instrument{Instrument: &pb.Instrument{Name: "no name that a shard could have"}}
 		began := time.Now()
 		for seq := range uint64(100) {
-			if a.before(unreadable, 7, seq) != nil {
+			if a.before(unreadable, 7, &record.Record{Header: record.Header{Seq: seq}}) != nil {
 				t.Fatal("the order was read")
 			}
 		}
@@ -415,4 +415,22 @@ func TestAnUnreadableRestingOrderBarsNobody(t *testing.T) {
 			t.Errorf("%+v, %v", o, a.refused)
 		}
 	})
+}
+
+// A fill is reported although the order's first record was trimmed, and the list of live orders is ahead of the shard.
+func TestALateRecordOfATrimmedOrderIsReported(t *testing.T) {
+	f := start(t)
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	b.send("35=D|55=IF2501|54=2|77=O|40=2|44=3900|38=3|11=listed|")
+	b.next("35=8|150=0|11=listed|")
+	f.trade(pb.Side_SIDE_BUY, 1)
+	b.next("35=8|150=F|14=1|")
+	f.forget(record.TypeTradeExecuted)
+	a := g.follower(1)
+	a.mu.Lock()
+	clear(a.orders) // as if it had been filled before the list was made
+	a.mu.Unlock()
+	f.trade(pb.Side_SIDE_BUY, 2)
+	b.next("35=8|150=F|54=2|32=2|31=3900.0|")
 }

@@ -1385,6 +1385,9 @@ components:
                     allOf:
                         - $ref: '#/components/schemas/LiveOrder'
                     description: The order's current state; unset if it is no longer live.
+                instrument:
+                    type: string
+                    description: The order's instrument.
         Position:
             type: object
             properties:

@@ -141,6 +141,15 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 	return err
 }
 
+// Before returns an account's order as it was before one of its records. If its first records were trimmed, it is what
+// a replay would make of it.
+func (r *Reader) Before(ctx context.Context, account uint64, in *listed.Instrument, id uint64, rec *record.Record) (*reports.Order, error) {
+	if o, err := r.History(ctx, in, id, rec.Seq); err != nil || o != nil && o.Account != 0 { // otherwise only its trades are known
+		return o, err
+	}
+	return r.atFirst(ctx, account, in, id, rec.Seq, rec)
+}
+
 // atFirst returns an order's state before first, which is its first stored record at or after from.
 func (r *Reader) atFirst(ctx context.Context, account uint64, in *listed.Instrument, id, from uint64, first *record.Record) (*reports.Order, error) {
 	o, before := &reports.Order{In: in, ID: id, Account: account, Status: reports.New, Cut: true}, &reports.Order{}
