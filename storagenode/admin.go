@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store"
@@ -41,8 +42,14 @@ func membership(index uint64, err error) (*storagepb.MembershipResponse, error) 
 	return &storagepb.MembershipResponse{MembershipIndex: index}, nil
 }
 
+// addressBytesMax is the length of the longest host name, and a port.
+const addressBytesMax = 253 + len(":65535")
+
 // AddLearner serves storagepb.AdminServer.
 func (a *admin) AddLearner(ctx context.Context, req *storagepb.AddLearnerRequest) (*storagepb.MembershipResponse, error) {
+	if len(req.Id) > replica.MaxIDBytes || len(req.Address) > addressBytesMax { // every snapshot holds them
+		return nil, asStatus(rpcerr.New(storagepb.Code_CODE_INVALID, "id, address: %d and %d bytes; use at most %d and %d", len(req.Id), len(req.Address), replica.MaxIDBytes, addressBytesMax))
+	}
 	return membership(a.server.replica.AddLearner(ctx, req.Id, req.Address, req.PrevIndex))
 }
 
@@ -81,6 +88,9 @@ func (a *admin) SafeToRestart(ctx context.Context, req *storagepb.SafeToRestartR
 
 // AssignInstruments serves storagepb.AdminServer.
 func (a *admin) AssignInstruments(ctx context.Context, req *storagepb.AssignInstrumentsRequest) (*storagepb.AssignInstrumentsResponse, error) {
+	if n := len(req.Instruments); n > sharddir.InstrumentsMax { // a larger entry might not fit into the log
+		return nil, asStatus(rpcerr.New(storagepb.Code_CODE_INVALID, "instruments: %d; a shard owns at most %d, use more shards", n, sharddir.InstrumentsMax))
+	}
 	instruments := make([]record.Symbol, len(req.Instruments))
 	for i, name := range req.Instruments {
 		var err error

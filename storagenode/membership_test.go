@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -404,4 +405,15 @@ func TestALeaderWithDamagedDataHandsOver(t *testing.T) {
 		t.Errorf("read from the leader: %v", err)
 	}
 	write(t, c.leader(), "A", 2, 100, 10)
+}
+
+// No request may make an entry that the log, the network or a snapshot cannot hold.
+func TestOversizedAdminRequests(t *testing.T) {
+	leader := newCluster(t, 1, patient).leader()
+	for _, r := range []*storagepb.AddLearnerRequest{{Id: strings.Repeat("x", 1000), Address: "127.0.0.1:1"}, {Id: "x", Address: strings.Repeat("x", 1000) + ":1"}} {
+		_, err := leader.admin().AddLearner(testContext(t), r)
+		wantRefusal(t, err, rpcerr.ErrInvalid)
+	}
+	_, err := leader.admin().AssignInstruments(testContext(t), &storagepb.AssignInstrumentsRequest{Instruments: slices.Repeat([]string{"A"}, 70_000)})
+	wantRefusal(t, err, rpcerr.ErrInvalid)
 }

@@ -259,6 +259,9 @@ func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Conte
 			}
 			return last.failed(s.def.Name, ctx.Err())
 		}
+		if errors.As(err, new(errYield)) {
+			return err
+		}
 		again := s.wrongNode(address, err) && !redialed
 		redialed = redialed || again
 		if !canRetry(err) && !again {

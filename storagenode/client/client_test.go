@@ -230,6 +230,9 @@ func TestScanAndGet(t *testing.T) {
 	if err := c.Scan(bounded(t), testSymbol, Range{}, Replica{}, func([]record.Record) error { return stop }); !errors.Is(err, stop) {
 		t.Errorf("the reader's own error must end the scan: %v", err)
 	}
+	if err := c.Scan(bounded(t), testSymbol, Range{Limit: 1}, Replica{}, func([]record.Record) error { return rpcerr.ErrUnavailable }); !errors.Is(err, rpcerr.ErrUnavailable) {
+		t.Errorf("also one that looks like the shard's: %v", err)
+	}
 	if err := c.Scan(bounded(t), record.MustSymbol("NONE"), Range{}, Replica{}, seqs(&got)); err == nil || !strings.Contains(err.Error(), "NONE") {
 		t.Errorf("got %v", err)
 	}

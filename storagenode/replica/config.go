@@ -121,7 +121,7 @@ type Config struct {
 
 const (
 	defaultHeartbeatTimeout = time.Second
-	maxIDBytes              = 128
+	MaxIDBytes              = 128 // bounds the names of cluster, shard and member
 )
 
 func (c Config) withDefaults() Config {
@@ -173,8 +173,8 @@ func (c *Config) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	for _, f := range []struct{ field, value string }{{"Cluster", c.Cluster}, {"Shard", c.Shard}, {"ID", c.ID}} {
-		if f.value == "" || len(f.value) > maxIDBytes {
-			bad("%s: %q: give a name of 1 to %d bytes", f.field, f.value, maxIDBytes)
+		if f.value == "" || len(f.value) > MaxIDBytes {
+			bad("%s: %q: give a name of 1 to %d bytes", f.field, f.value, MaxIDBytes)
 		}
 	}
 	if c.Address == "" {

@@ -16,8 +16,9 @@ const (
 	shardVersion    = 1
 	shardHeaderSize = 32
 	shardEntrySize  = 32
-	// InstrumentsMax is the maximum number of instruments of a shard.
-	InstrumentsMax = 1 << 17
+	// InstrumentsMax is the maximum number of instruments of a shard. Their list is no longer than the largest batch, so
+	// it fits into every log.
+	InstrumentsMax = 1 << 16
 	shardBytesMax  = shardHeaderSize + InstrumentsMax*shardEntrySize + 4
 )
 
