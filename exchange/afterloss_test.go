@@ -3,6 +3,7 @@ package exchange
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -94,4 +95,65 @@ func TestAnAcceptedLossIsForgotten(t *testing.T) {
 	want := closeDrained(t, x)
 	config.AcceptLoss = false
 	mustEqual(t, "the next start", want, state(t, open(t, config)))
+}
+
+// A standby has applied records that are then lost. The next exchange gives their numbers to others, and the standby must
+// not go on from its own as if nothing had happened.
+func TestAStandbySplicesNoHistories(t *testing.T) {
+	storage := startStorage(t, 1)
+	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
+	passive.CheckpointEvery = time.Millisecond
+	rest := func(orders int) core.State {
+		x := open(t, active)
+		for range orders {
+			restingID(t, x)
+		}
+		return closeDrained(t, x)
+	}
+	traded(t, active, 1)
+	data, backup := storage.Of("s1")[0].DataDir, t.TempDir()
+	up := down(t, storage, "s1")
+	if err := copyFiles(backup, data); err != nil {
+		t.Fatal(err)
+	}
+	up()
+	s := follow(t, passive)
+	defer s.Close()
+	lost := rest(5)
+	caughtUp(t, s, lost.GlobalSeq)
+	await := func(what string, holds func() bool) {
+		for ctx := bounded(t); !holds(); time.Sleep(time.Millisecond) {
+			if ctx.Err() != nil {
+				t.Fatalf("the standby never %s", what)
+			}
+		}
+	}
+	await("saves its state", func() bool { return s.Stats().Checkpoint.Newest == lost.GlobalSeq })
+	restarted := passive
+	restarted.OutboxDir, restarted.AcceptLoss = filepath.Join(t.TempDir(), "outbox"), true
+	up = down(t, storage, "s1")
+	if err := errors.Join(copyFiles(CheckpointDir(restarted).Path, CheckpointDir(passive).Path), os.RemoveAll(data), copyFiles(data, backup), os.RemoveAll(active.OutboxDir)); err != nil {
+		t.Fatal(err)
+	}
+	up()
+	await("notices the loss", s.doubts.Load)
+
+	active.AcceptLoss = true
+	want := rest(10)
+	await("fails", func() bool {
+		select {
+		case <-s.Failed():
+			return true
+		default:
+			return false
+		}
+	})
+	if !errors.Is(s.Err(), ErrDiverged) {
+		t.Error(s.Err())
+	}
+	for name, config := range map[string]Config{"after it has failed": passive, "restarted with AcceptLoss": restarted} {
+		again := follow(t, config)
+		mustEqual(t, name, want, caughtUp(t, again, want.GlobalSeq))
+		again.Close()
+	}
 }

@@ -82,6 +82,9 @@ func (x *Exchange) fenceLater(last uint64) {
 	loggedAt := time.Time{}
 	for pause := fencePauseMin; x.alive.Err() == nil; pause = min(2*pause, fencePauseMax) {
 		incarnation, oldest, err := x.tryFence(x.alive, last)
+		if err == nil && x.config.Yield != nil { // the grant lets this exchange get a lease
+			err = x.config.Yield(x.alive, time.Now())
+		}
 		if err == nil {
 			err = x.grant(incarnation)
 		}

@@ -97,7 +97,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := r.forgetLost(b.GlobalSeq()); err != nil {
+	if err := errors.Join(r.checkShards(), r.forgetLost(b.GlobalSeq())); err != nil {
 		return err
 	}
 	if r.config.Yield != nil && r.recovery.Fenced {
@@ -106,6 +106,17 @@ func (r *recovery) run(ctx context.Context) (err error) {
 		}
 	}
 	return r.enter(b)
+}
+
+// checkShards returns an error if a shard with records has entered the map during the start. Its instruments would
+// trade, and their orders count as durable without it.
+func (r *recovery) checkShards() error {
+	for sym, end := range r.stored {
+		if s := r.client.Map().ShardOf(sym.String()); end.Seq > 0 && s != nil && r.config.Shards.Shard(s.Name) == nil {
+			return fmt.Errorf("%w: shard %s has entered the shard map during the start: start again", ErrShards, s.Name)
+		}
+	}
+	return nil
 }
 
 // forgetLost removes what is remembered of states that an accepted loss may have taken away. The records end at

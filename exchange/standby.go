@@ -42,6 +42,8 @@ type Standby struct {
 	saved       checkpoint.Newest
 	spare       atomic.Pointer[outbox.Spare] // nil unless the standby is part of a pair
 
+	doubts  atomic.Bool   // the shards have lacked records since last was compared with them
+	last    record.Record // the last one applied, zero before the first; owned by run
 	needed  atomic.Uint64 // see Need
 	hurry   chan struct{} // see Reaches
 	end     context.CancelFunc
@@ -116,6 +118,9 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 			err = errTrimmedStart(s.checkpoints, err)
 		}
 	}
+	if err == nil && config.AcceptLoss {
+		err = s.checkpoints.RemoveAfter(s.saved.GlobalSeq())
+	}
 	if err == nil && config.Lease != nil {
 		o := config.outboxOptions()
 		o.Cursors = append(o.Cursors, recoveryCursor)
@@ -169,7 +174,9 @@ func (s *Standby) load(ctx context.Context, fetchNewer fetcher) (*streams.Follow
 		return nil, err
 	}
 	after := uint64(0)
-	if from != nil {
+	if s.config.AcceptLoss { // its own may include lost records
+		from = nil
+	} else if from != nil {
 		after = from.GlobalSeq
 	}
 	if newer := fetchNewer(ctx, after); newer != nil {
@@ -196,6 +203,11 @@ var errLost = errors.New("shards lack records that they had acknowledged: this e
 
 // read applies what the shards hold.
 func (s *Standby) read(ctx context.Context, f *streams.Follower) error {
+	if s.doubts.Load() {
+		if err := s.recheck(ctx); err != nil {
+			return err
+		}
+	}
 	stored, err := f.Read(ctx, func(t streams.Transactions) (err error) {
 		s.router.Exclusive(func() {
 			for _, r := range t.Records {
@@ -203,17 +215,41 @@ func (s *Standby) read(ctx context.Context, f *streams.Follower) error {
 					return
 				}
 			}
+			s.last = *t.Records[len(t.Records)-1]
 			s.lag.set(s.rebuilt.GlobalSeq())
 		})
 		return diverged(err)
 	})
 	switch {
 	case f.Lost():
+		s.doubts.Store(s.last.Seq > 0)
 		return errors.Join(errLost, err)
 	case err == nil || stored > 0:
 		s.lag.heard(stored)
 	}
 	return err
+}
+
+// recheck returns nil if the shards have the last record that was applied. After an accepted loss, another record may
+// have its numbers. Any earlier loss would show as a history cut.
+func (s *Standby) recheck(ctx context.Context) error {
+	var stored record.Record
+	ctx, cancel := context.WithTimeout(ctx, s.config.StorageWait)
+	defer cancel()
+	err := s.client.Scan(ctx, s.last.Instrument, client.Range{FromSeq: s.last.Seq, ToSeq: s.last.Seq}, client.Replica{}, func(rs []record.Record) error {
+		stored = rs[0]
+		return nil
+	})
+	switch {
+	case err != nil:
+		return err
+	case stored.Seq == 0:
+		return errLost
+	case stored != s.last:
+		return errors.Join(fmt.Errorf("%w: the shards have lost %s, and hold another record in its place: start the standby again", ErrDiverged, &s.last), s.checkpoints.Remove())
+	}
+	s.doubts.Store(false)
+	return nil
 }
 
 // run follows until ctx ends, or until the records can not be applied.

@@ -701,3 +701,46 @@ func TestRetireFollowsTheShardMap(t *testing.T) {
 		t.Errorf("%+v, %v", lost, err)
 	}
 }
+
+// An exchange that fences only after its start must wait for the other one's lease, like any other.
+func TestALateFenceYields(t *testing.T) {
+	storage := startStorage(t, 1)
+	config := testConfig(t, storage.Map())
+	traded(t, config, 1)
+	up, yields, expired := down(t, storage, "s1"), make(chan struct{}), make(chan struct{})
+	config.OfflineAfter, config.Yield = 50*time.Millisecond, func(context.Context, time.Time) error {
+		close(yields)
+		<-expired
+		return nil
+	}
+	x := open(t, config)
+	defer close(expired)
+	up()
+	select {
+	case <-yields:
+	case <-bounded(t).Done():
+		t.Fatal("it does not wait")
+	}
+	if err := x.Writes(bounded(t)); !errors.Is(err, ErrShards) {
+		t.Errorf("it could get a lease meanwhile: %v", err)
+	}
+}
+
+// Durability is tracked for the shards that a start was given. It must not trade an instrument of another one.
+func TestAShardAppearsDuringAStart(t *testing.T) {
+	whole := startStorage(t, 1).Map()
+	traded(t, testConfig(t, whole), 1)
+	config := testConfig(t, &client.Map{Cluster: whole.Cluster, Shards: whole.Shards[:1:1]})
+	config.Instruments.Instruments = config.Instruments.Instruments[:1]
+	c, err := client.New(whole, config.Client) // as if Config.Follow had been fast
+	if err := errors.Join(err, config.complete()); err != nil {
+		t.Fatal(err)
+	}
+	x, err := start(t.Context(), config, c, nil)
+	if err == nil {
+		x.Close()
+	}
+	if !errors.Is(err, ErrShards) || !strings.Contains(err.Error(), "s2") {
+		t.Errorf("got %v", err)
+	}
+}

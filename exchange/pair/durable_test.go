@@ -2,14 +2,22 @@ package pair
 
 import (
 	"context"
+	"errors"
+	"net"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
+	"github.com/countinghouse/countinghouse/exchange"
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
@@ -78,5 +86,50 @@ func TestNoTakeoverWithAnIncompleteShardMap(t *testing.T) {
 	until("the standby takes over", tookOver)
 	if a, _ := w.current[standby].Load().Router().Account(3); a.ID != 3 {
 		t.Errorf("a durable account is lost:\n%s", w.logs[standby])
+	}
+}
+
+// opening is a partner that is active, but never gets through its start.
+type opening struct {
+	pb.UnimplementedPairServer
+	asked chan struct{}
+}
+
+func (p opening) Heartbeat(context.Context, *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+	signal(p.asked)
+	return &pb.HeartbeatResponse{Role: pb.PairRole_PAIR_ROLE_ACTIVE, Priority: 1 << 62}, nil
+}
+
+// The partner's start may fail because a restored shard lacks records that only this exchange's outbox has.
+func TestTheOutboxStaysUntilThePartnerTrades(t *testing.T) {
+	w := newWorld(t, 1)
+	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
+	x, err := exchange.Open(t.Context(), config)
+	if err == nil {
+		_, err = x.Close()
+	}
+	l, err2 := net.Listen("tcp", "127.0.0.1:0")
+	if err := errors.Join(err, err2); err != nil {
+		t.Fatal(err)
+	}
+	partner, other := opening{asked: make(chan struct{})}, grpc.NewServer()
+	pb.RegisterPairServer(other, partner)
+	go other.Serve(l)
+	defer other.Stop()
+	n := newNode(t, l.Addr().String())
+	s, err := server.New(server.Options{Pair: n})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _ = n.Run(ctx, config, s) })
+	defer running.Wait()
+	defer cancel()
+	for range 5 {
+		<-partner.asked
+	}
+	if last, err := exchange.LastIncarnation(config); last == 0 {
+		t.Errorf("the outbox is gone: %v", err)
 	}
 }

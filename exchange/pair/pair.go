@@ -362,7 +362,7 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 	n.mu.Lock()
 	n.priority = last<<priorityRandomBits | uint64(rand.Uint32())
 	n.mu.Unlock()
-	first := n.startsActive(ctx, n.priority)
+	first := n.awaitTurn(ctx)
 	for ctx.Err() == nil {
 		var x *exchange.Exchange
 		var err error
@@ -386,7 +386,7 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 			n.log.Warn("this exchange can not start yet", "because", err)
 			n.become(pb.PairRole_PAIR_ROLE_STARTING, nil)
 			sleep.For(ctx, 2*n.config.TakeoverAfter)
-			first = n.startsActive(ctx, n.priority)
+			first = n.awaitTurn(ctx)
 		case errors.Is(err, errSuperseded) || errors.Is(err, subscriber.ErrFenced) || errors.Is(err, exchange.ErrShards):
 			if errors.Is(err, subscriber.ErrFenced) {
 				n.noteFenced()
@@ -406,6 +406,19 @@ const (
 	// over from a partner that is merely slow would interrupt trading.
 	patience = 8
 )
+
+// awaitTurn is startsActive, but an exchange with an outbox stands by only once the partner takes requests. A standby
+// gives up its outbox, and the partner's start may fail for lack of records that only this outbox has.
+func (n *Node) awaitTurn(ctx context.Context) (active bool) {
+	for ; !n.startsActive(ctx, n.priority); n.pause(ctx) {
+		asking, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/3)
+		yields := n.priority>>priorityRandomBits == 0 || n.partnerTakes(asking)
+		if cancel(); yields {
+			return false
+		}
+	}
+	return true
+}
 
 // startsActive reports whether this exchange should start as the active one. It does if the partner does not answer, if
 // it was active before and the partner has not taken over, or if both are starting and it has the higher priority.
@@ -469,7 +482,7 @@ func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 		}
 	}
 	c.Yield = func(ctx context.Context, fenced time.Time) error {
-		if left {
+		if left && fenced.Sub(confirmed) < n.config.TakeoverAfter { // later it may be back, unheard
 			return nil
 		}
 		until := fenced.Add(n.config.TakeoverAfter / 3 * 21 / 20) // the shards may have extended the lease until then
@@ -616,7 +629,7 @@ func (n *Node) untilDue() time.Duration {
 func (n *Node) postpone() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.confirmed = time.Now()
+	n.confirmed, n.left = time.Now(), false
 }
 
 // heard reports whether this standby has had a heartbeat from an active partner.

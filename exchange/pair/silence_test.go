@@ -32,3 +32,17 @@ func TestAStandbyThatWasFrozenListensFirst(t *testing.T) {
 		t.Errorf("it takes over from an exchange that was never silent:\n%s\n%s", w.logs[0], w.logs[1])
 	}
 }
+
+// A partner that left long ago may be back, with a lease from the shards.
+func TestAnOldFarewellSparesNoWait(t *testing.T) {
+	n := newNode(t, "127.0.0.1:1")
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	now := time.Now()
+	if err := n.settings(now, true).Yield(ended, now); err != nil {
+		t.Errorf("it waits although the partner has just left: %v", err)
+	}
+	if n.settings(now.Add(-time.Minute), true).Yield(ended, now.Add(time.Minute)) == nil {
+		t.Error("it does not wait")
+	}
+}
