@@ -3,7 +3,6 @@ package exchange
 import (
 	"errors"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -129,10 +128,8 @@ func TestAStandbySplicesNoHistories(t *testing.T) {
 		}
 	}
 	await("saves its state", func() bool { return s.Stats().Checkpoint.Newest == lost.GlobalSeq })
-	restarted := passive
-	restarted.OutboxDir, restarted.AcceptLoss = filepath.Join(t.TempDir(), "outbox"), true
 	up = down(t, storage, "s1")
-	if err := errors.Join(copyFiles(CheckpointDir(restarted).Path, CheckpointDir(passive).Path), os.RemoveAll(data), copyFiles(data, backup), os.RemoveAll(active.OutboxDir)); err != nil {
+	if err := errors.Join(os.RemoveAll(data), copyFiles(data, backup), os.RemoveAll(active.OutboxDir)); err != nil {
 		t.Fatal(err)
 	}
 	up()
@@ -151,9 +148,7 @@ func TestAStandbySplicesNoHistories(t *testing.T) {
 	if !errors.Is(s.Err(), ErrDiverged) {
 		t.Error(s.Err())
 	}
-	for name, config := range map[string]Config{"after it has failed": passive, "restarted with AcceptLoss": restarted} {
-		again := follow(t, config)
-		mustEqual(t, name, want, caughtUp(t, again, want.GlobalSeq))
-		again.Close()
-	}
+	again := follow(t, passive)
+	defer again.Close()
+	mustEqual(t, "its next start", want, caughtUp(t, again, want.GlobalSeq))
 }

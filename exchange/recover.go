@@ -113,7 +113,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 func (r *recovery) checkShards() error {
 	for sym, end := range r.stored {
 		if s := r.client.Map().ShardOf(sym.String()); end.Seq > 0 && s != nil && r.config.Shards.Shard(s.Name) == nil {
-			return fmt.Errorf("%w: shard %s has entered the shard map during the start: start again", ErrShards, s.Name)
+			return fmt.Errorf("shard %s has entered the shard map during the start: start again", s.Name) // not ErrShards, which is retried with the same map
 		}
 	}
 	return nil

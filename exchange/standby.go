@@ -118,9 +118,6 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 			err = errTrimmedStart(s.checkpoints, err)
 		}
 	}
-	if err == nil && config.AcceptLoss {
-		err = s.checkpoints.RemoveAfter(s.saved.GlobalSeq())
-	}
 	if err == nil && config.Lease != nil {
 		o := config.outboxOptions()
 		o.Cursors = append(o.Cursors, recoveryCursor)
@@ -174,9 +171,7 @@ func (s *Standby) load(ctx context.Context, fetchNewer fetcher) (*streams.Follow
 		return nil, err
 	}
 	after := uint64(0)
-	if s.config.AcceptLoss { // its own may include lost records
-		from = nil
-	} else if from != nil {
+	if from != nil {
 		after = from.GlobalSeq
 	}
 	if newer := fetchNewer(ctx, after); newer != nil {

@@ -740,7 +740,7 @@ func TestAShardAppearsDuringAStart(t *testing.T) {
 	if err == nil {
 		x.Close()
 	}
-	if !errors.Is(err, ErrShards) || !strings.Contains(err.Error(), "s2") {
+	if err == nil || errors.Is(err, ErrShards) || !strings.Contains(err.Error(), "shard s2 has entered") {
 		t.Errorf("got %v", err)
 	}
 }

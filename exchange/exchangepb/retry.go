@@ -1,3 +1,4 @@
+// Package exchangepb is the exchange's gRPC protocol; see exchange.proto.
 package exchangepb
 
 // Inconclusive reports whether the answer leaves open what became of the request, so that it must be sent again. retry

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -89,14 +90,18 @@ func TestNoTakeoverWithAnIncompleteShardMap(t *testing.T) {
 	}
 }
 
-// opening is a partner that is active, but never gets through its start.
+// opening is a partner that is active, but never gets through its start. With away set, it has failed to reach the shards.
 type opening struct {
 	pb.UnimplementedPairServer
 	asked chan struct{}
+	away  *atomic.Bool
 }
 
 func (p opening) Heartbeat(context.Context, *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
 	signal(p.asked)
+	if p.away.Load() {
+		return &pb.HeartbeatResponse{Role: pb.PairRole_PAIR_ROLE_STARTING, Priority: 1 << 62}, nil
+	}
 	return &pb.HeartbeatResponse{Role: pb.PairRole_PAIR_ROLE_ACTIVE, Priority: 1 << 62}, nil
 }
 
@@ -112,11 +117,12 @@ func TestTheOutboxStaysUntilThePartnerTrades(t *testing.T) {
 	if err := errors.Join(err, err2); err != nil {
 		t.Fatal(err)
 	}
-	partner, other := opening{asked: make(chan struct{})}, grpc.NewServer()
+	partner, other := opening{asked: make(chan struct{}), away: new(atomic.Bool)}, grpc.NewServer()
 	pb.RegisterPairServer(other, partner)
 	go other.Serve(l)
 	defer other.Stop()
-	n := newNode(t, l.Addr().String())
+	n, stands := newNode(t, l.Addr().String()), make(chan struct{}, 1)
+	n.config.OnStandby = func(*exchange.Standby) { signal(stands) }
 	s, err := server.New(server.Options{Pair: n})
 	if err != nil {
 		t.Fatal(err)
@@ -131,5 +137,11 @@ func TestTheOutboxStaysUntilThePartnerTrades(t *testing.T) {
 	}
 	if last, err := exchange.LastIncarnation(config); last == 0 {
 		t.Errorf("the outbox is gone: %v", err)
+	}
+	partner.away.Store(true)
+	select {
+	case <-stands:
+	case <-time.After(time.Minute):
+		t.Error("it waits for a partner that cannot reach the shards")
 	}
 }

@@ -407,14 +407,23 @@ const (
 	patience = 8
 )
 
-// awaitTurn is startsActive, but an exchange with an outbox stands by only once the partner takes requests. A standby
-// gives up its outbox, and the partner's start may fail for lack of records that only this outbox has.
+// awaitTurn is startsActive, but an exchange with an outbox stands by only once the partner takes requests, or has
+// failed to reach the shards. A standby gives up its outbox, and the partner's start may fail for lack of records that
+// only this outbox has.
 func (n *Node) awaitTurn(ctx context.Context) (active bool) {
+	opening := uint64(0) // the priority of the partner's process that was seen active
 	for ; !n.startsActive(ctx, n.priority); n.pause(ctx) {
 		asking, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/3)
 		yields := n.priority>>priorityRandomBits == 0 || n.partnerTakes(asking)
 		if cancel(); yields {
 			return false
+		}
+		switch answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_STARTING); {
+		case err != nil:
+		case answer.Role == pb.PairRole_PAIR_ROLE_ACTIVE:
+			opening = answer.Priority
+		case answer.Role == pb.PairRole_PAIR_ROLE_STARTING && answer.Priority == opening && opening != 0:
+			return false // any other failure ends the process, and the next has another priority
 		}
 	}
 	return true

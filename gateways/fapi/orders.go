@@ -210,7 +210,7 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 			id = t.idOf(client)
 		case err != nil:
 			return nil, err
-		case got.Instrument == in.Name:
+		case cmp.Or(got.Instrument, in.Name) == in.Name: // an older exchange does not say
 			id, confirmed = got.Answer.OrderId, true
 		}
 		if id == 0 {

@@ -351,8 +351,11 @@ func (a *account) sendReport(in *instrument, r *record.Record, body wire.Body) {
 func (a *account) before(in *instrument, id uint64, r *record.Record) *state {
 	end, ask := a.unread.Until(id)
 	for ask {
-		o, err := a.server.past.Before(a.server.running, a.id, in, id, r)
+		o, err := a.server.past.Before(a.server.running, a.id, in, id, r, a.allowed.Load())
 		if err == nil {
+			if o == nil {
+				a.server.options.Log.Error("an execution report is left out: the first record of the order was trimmed", "instrument", in.Name, "order", id, "seq", r.Seq)
+			}
 			return o
 		}
 		if !time.Now().Before(end) {

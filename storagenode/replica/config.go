@@ -121,7 +121,8 @@ type Config struct {
 
 const (
 	defaultHeartbeatTimeout = time.Second
-	MaxIDBytes              = 128 // bounds the names of cluster, shard and member
+	// MaxIDBytes bounds the names of cluster, shard and member.
+	MaxIDBytes = 128
 )
 
 func (c Config) withDefaults() Config {

@@ -142,10 +142,13 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 }
 
 // Before returns an account's order as it was before one of its records. If its first records were trimmed, it is what
-// a replay would make of it.
-func (r *Reader) Before(ctx context.Context, account uint64, in *listed.Instrument, id uint64, rec *record.Record) (*reports.Order, error) {
+// a replay would make of it, or nil unless loaded says that Live knows all live orders.
+func (r *Reader) Before(ctx context.Context, account uint64, in *listed.Instrument, id uint64, rec *record.Record, loaded bool) (*reports.Order, error) {
 	if o, err := r.History(ctx, in, id, rec.Seq); err != nil || o != nil && o.Account != 0 { // otherwise only its trades are known
 		return o, err
+	}
+	if !loaded { // an order that still rests would be taken for filled
+		return nil, nil
 	}
 	return r.atFirst(ctx, account, in, id, rec.Seq, rec)
 }
