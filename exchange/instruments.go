@@ -7,8 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -91,9 +94,30 @@ func (x *Exchange) keepInstruments() {
 	}
 }
 
+// sameDay is a router that postpones listings once another day is settled. Changed terms hold the price limits of the
+// day on which they were compared, and would bring those back.
+type sameDay struct {
+	*router.Router
+	day uint32
+}
+
+func (l sameDay) ListInstrument(terms order.Instrument) (res core.Receipt, err error) {
+	err = &risk.Error{Reason: risk.Unavailable}
+	res = l.Control(func(now int64, e *core.Exchange) (res core.Receipt) {
+		if e.Day() != l.day {
+			err = &risk.Error{Reason: risk.BadTerms, Detail: fmt.Sprintf("instrument %s: a settlement came in between", terms.Symbol)}
+			return core.Receipt{Reason: risk.BadTerms}
+		}
+		res, err = e.ListInstrument(now, terms)
+		return res
+	})
+	return res, err
+}
+
 // follow lists and delists instruments while trading goes on. The error says what is postponed.
 func (x *Exchange) follow(wanted []order.Instrument) error {
-	c, err := listing.Difference(x.router, wanted, x.config.InstrumentFile != "")
+	list := sameDay{x.router, x.router.Day()}
+	c, err := listing.Difference(list, wanted, x.config.InstrumentFile != "")
 	if err != nil {
 		return err
 	}
@@ -123,7 +147,7 @@ func (x *Exchange) follow(wanted []order.Instrument) error {
 			return err
 		}
 	}
-	done, postponed, err := c.Apply(x.router)
+	done, postponed, err := c.Apply(list)
 	if done > 0 {
 		x.config.Log.Info("instruments were listed, changed or delisted", "number", done)
 	}

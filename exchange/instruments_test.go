@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
+	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -219,5 +220,20 @@ func TestClusterTakesNewInstruments(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
+	}
+}
+
+// Changed terms carry the price limits of the day on which they were compared.
+func TestTermsThatASettlementOvertakes(t *testing.T) {
+	config := storageless(testConfig(t, noStorage()))
+	x := open(t, config)
+	settle(t, x, 20250102)
+	list := sameDay{x.router, x.router.Day()}
+	view, _ := x.router.Instrument(symbols[0])
+	view.Terms.MaxOrderVolume++
+	settle(t, x, 20250103)
+	changes := listing.Changes{List: []order.Instrument{view.Terms}}
+	if done, postponed, err := changes.Apply(list); done != 0 || len(postponed) != 1 || err != nil {
+		t.Error(done, postponed, err)
 	}
 }

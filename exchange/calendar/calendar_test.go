@@ -142,6 +142,7 @@ func TestCalendarsThatCanNotBe(t *testing.T) {
 		"sessions[4]: match: \"15\"":                 func(f *File) { f.Sessions[4].Match = "15" },
 		"sessions[4]: auction: \"14:57-15:00\" ends": func(f *File) { f.Sessions[4].Match = "14:58" },
 		"sessions[3]: it begins before":              func(f *File) { f.Sessions[3].Continuous = "11:00-14:57" },
+		"sessions[4]: an auction must not":           func(f *File) { f.Sessions[3] = Session{Auction: "14:50-14:57"} },
 		"sessions[4]: night:":                        func(f *File) { f.Sessions[4].Night = true },
 		"sessions: the last one ends after":          func(f *File) { f.Sessions[4].Auction = "14:57-20:56" },
 	} {

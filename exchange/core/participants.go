@@ -96,11 +96,16 @@ func (e *Exchange) overLimit(m *market.Market, o, old *order.Order) (why risk.Re
 	switch {
 	case limits.OrderLots > 0 && o.Remaining > limits.OrderLots:
 		return risk.OrderLots, o.Remaining, limits.OrderLots
-	case !m.Terms.InCurrency(): // the other limits are in the exchange's currency
-		return risk.OK, 0, 0
-	case limits.OrderValue > 0 && value > limits.OrderValue:
+	case m.Terms.InCurrency() && limits.OrderValue > 0 && value > limits.OrderValue: // it is in the exchange's currency
 		return risk.OrderValue, value, limits.OrderValue
-	case limits.Margin == 0 || !o.Offset.Opens():
+	}
+	return e.overMargin(m, o, old)
+}
+
+// overMargin is overLimit for the limit of margin alone.
+func (e *Exchange) overMargin(m *market.Market, o, old *order.Order) (why risk.Reason, needed, available int64) {
+	limits := e.participants.Limits(o.AccountIndex)
+	if limits == nil || limits.Margin == 0 || !o.Offset.Opens() || !m.Terms.InCurrency() {
 		return risk.OK, 0, 0
 	}
 	needed = e.ledger.Commits(m.Index, o, old) - o.FrozenFee

@@ -71,7 +71,7 @@ func (e *Exchange) enter(m *market.Market, p calendar.Phase) {
 func (e *Exchange) cover(now int64, m *market.Market) bool {
 	m.Book.Collect(true)
 	short, undo := frozen.Recompute(e.ledger, m.Index, m.Book, &m.Terms, func(d, o *order.Order) bool {
-		limit, _, _ := e.overLimit(m, d, o)
+		limit, _, _ := e.overMargin(m, d, o)
 		return limit != risk.CreditLimit && m.CheckFunds(e.ledger, e.marks, d, o) != risk.InsufficientFunds
 	})
 	undo()

@@ -20,10 +20,11 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 		if first := e.answered(draft.AccountIndex, n.Account, n.ClientOrderID); first != nil {
 			return e.again(now, m, n, &draft, first)
 		}
-		if n.ValidUntil != 0 && n.ValidUntil <= e.day {
+		if n.ValidUntil != 0 && n.ValidUntil <= e.passed(m, e.day) {
 			return e.Refuse(now, n, risk.BadDay)
 		}
-		if draft.Offset == record.Net && e.mustClose(m, draft) {
+		// A stop order decides when it triggers, unless its account may place only closing orders.
+		if draft.Offset == record.Net && (n.Trigger == 0 || e.participants.Refuses(draft.AccountIndex, record.Net)) && e.mustClose(m, draft) {
 			draft.Offset = m.Terms.Closes(record.CloseAny)
 		}
 		if e.participants.Refuses(draft.AccountIndex, draft.Offset) {

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -12,8 +13,9 @@ import (
 // outbox filled up.
 func (e *Exchange) endDay(now int64, day uint32) (canceled int, ok bool) {
 	for _, m := range e.markets {
-		n, ok := e.cancelAll(now, m, m.EndWith(day), func(o *order.Order) record.CancelReason {
-			if m.Outlives(o.TimeInForce, m.Until[o.ID], day) {
+		passed := e.passed(m, day)
+		n, ok := e.cancelAll(now, m, m.EndWith(day, passed), func(o *order.Order) record.CancelReason {
+			if m.Outlives(o.TimeInForce, m.Until[o.ID], day, passed) {
 				return record.CancelCarried
 			}
 			return record.CancelEndOfDay
@@ -23,6 +25,15 @@ func (e *Exchange) endDay(now int64, day uint32) (canceled int, ok bool) {
 		}
 	}
 	return canceled, true
+}
+
+// passed returns a number below the next trading day's once day is settled, and not below any earlier date. An
+// instrument without trading hours may be settled on any day.
+func (e *Exchange) passed(m *market.Market, day uint32) uint32 {
+	if day == 0 || m.Phase == (calendar.Phase{}) {
+		return day
+	}
+	return e.calendars.DayAfter(m.Terms.Symbol, day) - 1
 }
 
 // cancelAll cancels orders, up to settleChunk per transaction. It returns the number cancelled for good; ok is false if

@@ -70,7 +70,11 @@ func (m *Market) CheckMakers(p *account.Position, d *order.Order, cancelOwn bool
 func (m *Market) CheckFunds(l *account.Ledger, marks []int64, d, old *order.Order) risk.Reason {
 	more := l.Commits(m.Index, d, old)
 	a, inCurrency := l.Account(d.AccountIndex), m.Terms.InCurrency()
-	if r := risk.Funds(a, m.Terms.Commits(d.Offset), more); r != risk.OK && inCurrency {
+	cash := more
+	if d.Offset.Opens() && !m.Terms.Spot() { // floating profits may pay for margin, but not for what can be withdrawn
+		cash = 0
+	}
+	if r := risk.Funds(a, m.Terms.Commits(d.Offset), cash); r != risk.OK && inCurrency {
 		return r
 	}
 	// Floating losses never exceed Worth, so most accounts need not add them up.

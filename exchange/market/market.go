@@ -152,9 +152,9 @@ func (m *Market) Release(o *order.Order) {
 	m.Book.Release(o)
 }
 
-// Outlives reports whether an order survives the settlement of day.
-func (m *Market) Outlives(tif record.TimeInForce, until, day uint32) bool {
-	return !m.Terms.ExpiresBy(day) && (tif == record.GTC || tif == record.GTD && until > day)
+// Outlives reports whether an order survives the settlement of day. No date up to passed has any more trading.
+func (m *Market) Outlives(tif record.TimeInForce, until, day, passed uint32) bool {
+	return !m.Terms.ExpiresBy(day) && (tif == record.GTC || tif == record.GTD && until > passed)
 }
 
 // AllOutlive reports whether the book has no day orders.
@@ -163,10 +163,10 @@ func (m *Market) AllOutlive() bool {
 }
 
 // EndWith returns the live orders that the settlement of day cancels, and the resting orders that it carries over.
-func (m *Market) EndWith(day uint32) []*order.Order {
+func (m *Market) EndWith(day, passed uint32) []*order.Order {
 	orders := m.Book.All()
 	for _, s := range m.Stops.All() {
-		if !m.Outlives(s.TimeInForce, s.ValidUntil, day) {
+		if !m.Outlives(s.TimeInForce, s.ValidUntil, day, passed) {
 			orders = append(orders, &s.Order)
 		}
 	}
