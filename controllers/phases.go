@@ -27,7 +27,8 @@ func (p *pass) accept(ctx context.Context) error {
 		return err
 	}
 	st := p.status()
-	st.Instruments, st.RefusedInstruments = decide.Instruments(p.shard, all.Items)
+	own, refused := decide.Instruments(p.shard, all.Items)
+	st.Instruments, st.RefusedInstruments = slices.Sorted(slices.Values(append(own, decide.Unreleased(p.shard, p.raft)...))), refused
 	return nil
 }
 
@@ -218,7 +219,7 @@ func (p *pass) markLeaving(ctx context.Context, pod *corev1.Pod) error {
 // started once.
 func (p *pass) formation(m *v1.MemberStatus) resource.Formation {
 	f := resource.Formation{Recover: p.recoveryToken(m.ID), Fenced: p.getsFenced(m.ID)}
-	if !m.First {
+	if !m.First || p.status().Bootstrapped { // by now the other first members may be gone, and it would form a shard of its own
 		return f
 	}
 	for _, other := range p.status().Members {

@@ -3,6 +3,7 @@ package controllers
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/controllers/decide"
 	built "github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -388,7 +390,10 @@ type keeper struct {
 	records int
 }
 
-func (k *keeper) AssignInstruments(context.Context, []string) error {
+func (k *keeper) AssignInstruments(ctx context.Context, names []string) error {
+	if slices.Contains(names, "IC2501") {
+		return k.world.AssignInstruments(ctx, names)
+	}
 	k.records++
 	return rpcerr.New(storagepb.Code_CODE_INVALID, "instrument IC2501 holds %d records and can not be taken off the shard's list", k.records)
 }
@@ -400,7 +405,7 @@ func TestInstrumentWithRecordsStays(t *testing.T) {
 	w.runs(3)
 	w.admin = &keeper{world: w}
 	w.spec(func(s *v1.InstrumentShardSpec) {
-		s.Instruments, s.Image = []string{"IF2501"}, "countinghouse:next"
+		s.Instruments, s.Image = []string{"IF2501", "NEW"}, "countinghouse:next"
 	})
 	w.converge()
 	want, err := built.SpecHash(w.shard())
@@ -414,6 +419,14 @@ func TestInstrumentWithRecordsStays(t *testing.T) {
 	}
 	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionReconciling); c.Status != "True" || !strings.Contains(c.Message, "IC2501 holds") {
 		t.Errorf("%+v", c)
+	}
+	// The shard map comes from the status. Without the instrument no exchange could start.
+	if all := []string{"IC2501", "IF2501", "NEW"}; !slices.Equal(w.shard().Status.Instruments, all) || !slices.Equal(w.owned, all) {
+		t.Errorf("the status has %v, the shard %v", w.shard().Status.Instruments, w.owned)
+	}
+	other := &v1.InstrumentShard{Spec: v1.InstrumentShardSpec{Cluster: "demo", Instruments: []string{"IC2501"}}}
+	if own, _ := decide.Instruments(other, []v1.InstrumentShard{*w.shard()}); len(own) > 0 {
+		t.Error("another shard gets the instrument")
 	}
 }
 
@@ -503,5 +516,40 @@ func TestAMemberThatNeverStartsIsStated(t *testing.T) {
 				t.Errorf("%d writes while nothing changes", writes)
 			}
 		})
+	}
+}
+
+// A shard is deleted and created again to restore it. Another one that names its instrument must not get that meanwhile.
+func TestARefusalOutlastsTheOwner(t *testing.T) {
+	w := newWorld(t)
+	w.runs(1)
+	other := v1.InstrumentShard{ObjectMeta: metav1.ObjectMeta{Name: "options", UID: "uid-0"}, Spec: v1.InstrumentShardSpec{Cluster: "demo", Instruments: []string{"IC2501"}}}
+	_, other.Status.RefusedInstruments = decide.Instruments(&other, []v1.InstrumentShard{*w.shard()})
+	if own, _ := decide.Instruments(&other, nil); len(own) > 0 {
+		t.Error("it takes the instrument of a deleted shard")
+	}
+	again := w.shard()
+	again.Status = v1.InstrumentShardStatus{}
+	if _, refused := decide.Instruments(again, []v1.InstrumentShard{other}); len(refused) > 0 {
+		t.Errorf("the owner is refused %v", refused)
+	}
+	again.Spec.Instruments = nil
+	if own, _ := decide.Instruments(&other, []v1.InstrumentShard{*again}); len(own) == 0 {
+		t.Error("it does not get an instrument that the owner has given up")
+	}
+}
+
+// The first members may have been replaced by the time that one of them starts. With the rest as its peers, it would form
+// a second Raft group.
+func TestALateFirstMemberFormsNoShard(t *testing.T) {
+	w := newWorld(t)
+	w.dead["futures-2"] = true
+	w.createShard(3)
+	w.converge()
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Image = "countinghouse:next" })
+	w.converge()
+	c := w.pod("futures-2").Spec.Containers[0]
+	if c.Image != "countinghouse:next" || strings.Contains(strings.Join(c.Args, " "), "--peers") {
+		t.Errorf("%s %v", c.Image, c.Args)
 	}
 }

@@ -10,7 +10,8 @@ import (
 )
 
 // Instruments splits the instruments in a shard's spec into own and refused. An instrument is refused if another
-// shard of the cluster owns it. all may contain the shard itself.
+// shard of the cluster owns it, or did when that shard was deleted: it may come back with the records. all may contain
+// the shard itself.
 func Instruments(shard *v1.InstrumentShard, all []v1.InstrumentShard) (own []string, refused []v1.RefusedInstrument) {
 	first := make(map[string]*v1.InstrumentShard, len(shard.Spec.Instruments)) // shard with the best claim, by instrument
 	for _, name := range shard.Spec.Instruments {
@@ -21,7 +22,7 @@ func Instruments(shard *v1.InstrumentShard, all []v1.InstrumentShard) (own []str
 		if other.UID == shard.UID || other.Spec.Cluster != shard.Spec.Cluster {
 			continue
 		}
-		for _, name := range other.Spec.Instruments {
+		for _, name := range slices.Concat(other.Spec.Instruments, other.Status.Instruments) {
 			if by := first[name]; by != nil && comesFirst(other, by, name) {
 				first[name] = other
 			}
@@ -30,6 +31,10 @@ func Instruments(shard *v1.InstrumentShard, all []v1.InstrumentShard) (own []str
 	for _, name := range slices.Sorted(slices.Values(shard.Spec.Instruments)) {
 		if by := first[name]; by != shard {
 			refused = append(refused, v1.RefusedInstrument{Name: name, Owner: by.Name})
+			continue
+		}
+		if was := refusedFor(shard, name); was != "" && !slices.ContainsFunc(all, func(s v1.InstrumentShard) bool { return s.Name == was }) {
+			refused = append(refused, v1.RefusedInstrument{Name: name, Owner: was})
 			continue
 		}
 		own = append(own, name)
@@ -42,7 +47,33 @@ func comesFirst(a, b *v1.InstrumentShard, name string) bool {
 	if has := slices.Contains(a.Status.Instruments, name); has != slices.Contains(b.Status.Instruments, name) {
 		return has
 	}
+	if yielded := refusedFor(a, name) != ""; yielded != (refusedFor(b, name) != "") {
+		return !yielded
+	}
 	return older(a, b)
+}
+
+// refusedFor returns the shard for whose sake s was refused an instrument, or "".
+func refusedFor(s *v1.InstrumentShard, name string) string {
+	for _, r := range s.Status.RefusedInstruments {
+		if r.Name == name {
+			return r.Owner
+		}
+	}
+	return ""
+}
+
+// Unreleased returns the instruments that the spec has lost and the shard may still hold. They stay in its status, and
+// so in the shard map, because they may have records. v is nil if no leader answers.
+func Unreleased(s *v1.InstrumentShard, v *View) []string {
+	if !s.Status.Bootstrapped {
+		return nil
+	}
+	names := without(s.Status.Instruments, s.Spec.Instruments)
+	if v == nil {
+		return names
+	}
+	return without(names, without(names, v.Instruments))
 }
 
 func older(a, b *v1.InstrumentShard) bool {

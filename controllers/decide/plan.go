@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
@@ -148,23 +149,20 @@ func (p *planner) instruments() {
 		p.warn("instrument %s is refused: shard %s has it already, or is older", r.Name, r.Owner)
 	}
 	gained, lost := without(own, have), without(have, own)
-	var what []string
 	if len(gained) > 0 {
-		what = append(what, "gains "+Summary(gained))
+		p.step(StepInstruments, "", "the shard gains %s", Summary(gained))
 	}
 	if len(lost) > 0 {
-		what = append(what, "loses "+Summary(lost))
-		p.warn("the shard keeps instruments that hold records: it refuses the whole list while one of %s does", strings.Join(lost, ", "))
-	}
-	if len(what) > 0 {
-		p.step(StepInstruments, "", "the shard %s", strings.Join(what, " and "))
+		p.step(StepInstruments, "", "the shard loses %s", Summary(lost))
+		p.warn("the shard keeps instruments that hold records: it loses none while one of %s does", strings.Join(lost, ", "))
 	}
 }
 
 // without returns the names in a that are not in b.
 func without(a, b []string) (out []string) {
+	others := sets.New(b...)
 	for _, name := range a {
-		if !slices.Contains(b, name) {
+		if !others.Has(name) {
 			out = append(out, name)
 		}
 	}

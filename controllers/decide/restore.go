@@ -64,6 +64,10 @@ func List(s *v1.InstrumentShard, v *View) []string {
 		names = append(names, storage.RestoreStream)
 	}
 	slices.Sort(names)
+	// Removals come last and alone, because the shard refuses the whole list if one of them has records.
+	if v != nil && slices.Equal(names, v.Instruments) {
+		return without(names, Unreleased(s, v))
+	}
 	return names
 }
 
