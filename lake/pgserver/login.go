@@ -70,7 +70,7 @@ func (c *session) greet() (*pgproto3.StartupMessage, error) {
 				return nil, err
 			}
 		case *pgproto3.SSLRequest:
-			if config == nil {
+			if config == nil || c.tls != nil {
 				if _, err := c.conn.Write([]byte("N")); err != nil {
 					return nil, err
 				}

@@ -16,8 +16,11 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"
 	"github.com/countinghouse/countinghouse/lake/query"
 )
@@ -64,6 +67,10 @@ func (c Config) withDefaults() Config {
 const (
 	// loginTimeout bounds the time from connecting until the login is complete.
 	loginTimeout = 30 * time.Second
+	// loginsMax is how many connections may be open beyond Config.ConnectionsMax, to log in or to cancel a statement.
+	loginsMax = 256
+	// acceptPause is the wait for a free file descriptor.
+	acceptPause = 100 * time.Millisecond
 	// trustPoll is how often the certificates of connected clients are verified again.
 	trustPoll = time.Second
 )
@@ -78,6 +85,7 @@ type Server struct {
 	ctx  context.Context // ends with the server
 	stop context.CancelFunc
 	done sync.WaitGroup // everything that Close waits for
+	open atomic.Int64   // connections, logged in or not
 
 	mu        sync.Mutex
 	listeners map[net.Listener]struct{}
@@ -123,10 +131,16 @@ func (s *Server) Serve(l net.Listener) error {
 			}
 			return ErrClosed
 		}
+		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+			sleep.For(s.ctx, acceptPause)
+			continue
+		}
 		if err != nil {
 			return err
 		}
-		if !s.begin(func() { s.serve(conn) }) {
+		if s.open.Add(1) > int64(s.config.ConnectionsMax+loginsMax) || !s.begin(func() { s.serve(conn); s.open.Add(-1) }) {
+			s.metrics.refused.Inc()
+			s.open.Add(-1)
 			conn.Close()
 		}
 	}

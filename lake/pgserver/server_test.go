@@ -8,7 +8,9 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/pgserver/access"
 	"github.com/countinghouse/countinghouse/lake/query"
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
@@ -111,7 +114,7 @@ func TestServer(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *query.Engine){
 		"sessions": testSessions, "recordings": testRecordings, "psql": testPsql, "types": testTypes, "parameters": testParameters, "errors": testErrors,
 		"bounds": testBounds, "idle": testIdle, "cursors": testCursors, "cursors of SQL": testCursorsOfSQL, "access": testAccess, "prepared statements": testPreparedStatements,
-		"panic": testPanic, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,
+		"panic": testPanic, "hostile texts": testHostileTexts, "no descriptors": testNoDescriptors, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, e) })
 	}
@@ -193,4 +196,40 @@ func testAnswersWithoutSync(t *testing.T, e *query.Engine) {
 		client.SendClose(&pgproto3.Close{ObjectType: 'S', Name: "s"})
 	}
 	await[*pgproto3.CloseComplete](t, client)
+}
+
+// A text is split into tokens before any limit of time or memory applies.
+func testHostileTexts(t *testing.T, e *query.Engine) {
+	_, address := serve(t, e, Config{})
+	conn := connect(t, address)
+	if _, err := conn.Exec(t.Context(), "select 1"+strings.Repeat(",", textBytesMax)); codeOf(err) != limitExceeded {
+		t.Errorf("a long text: %.100v", err)
+	}
+	if n := len(sqltext.Tokens(strings.Repeat("+", 100_000))); n != 100_000 { // in linear time, or the test times out
+		t.Errorf("%d tokens", n)
+	}
+}
+
+// crowded is a listener whose first Accept finds no free descriptor.
+type crowded struct {
+	net.Listener
+	failed bool
+}
+
+func (l *crowded) Accept() (net.Conn, error) {
+	if !l.failed {
+		l.failed = true
+		return nil, &net.OpError{Op: "accept", Err: syscall.EMFILE}
+	}
+	return l.Listener.Accept()
+}
+
+func testNoDescriptors(t *testing.T, e *query.Engine) {
+	s, _ := serve(t, e, Config{})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go s.Serve(&crowded{Listener: l})
+	startUp[*pgproto3.ReadyForQuery](t, l.Addr().String())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -20,7 +21,9 @@ import (
 const (
 	statementsMax = 1000 // prepared statements of a session
 	portalsMax    = 8    // open portals of a session; each has a connection to the engine
-	unflushedMax  = 256  // messages whose short answers are kept until the client asks for them
+	// textBytesMax bounds the text of statements. Its tokens take up to 40 times as much memory.
+	textBytesMax = 256 << 10
+	unflushedMax = 256 // messages whose short answers are kept until the client asks for them
 )
 
 // The transaction states of PostgreSQL's protocol. Clients cannot write, so a
@@ -264,9 +267,19 @@ func (c *session) prepare(tokens []sqltext.Token, parameters []uint32) (*stateme
 
 var errFailed = &failure{code: failedTransaction, message: "the transaction has failed", hint: "End it by ROLLBACK."}
 
+func statementsOf(text string) ([][]sqltext.Token, error) {
+	if len(text) > textBytesMax {
+		return nil, &failure{code: limitExceeded, message: fmt.Sprintf("the statement has more than %d bytes", textBytesMax), hint: "Pass long lists as parameters."}
+	}
+	return sqltext.Statements(sqltext.Tokens(text)), nil
+}
+
 // simpleQuery runs all statements of a text.
 func (c *session) simpleQuery(text string) error {
-	all := sqltext.Statements(sqltext.Tokens(text))
+	all, err := statementsOf(text)
+	if err != nil {
+		return err
+	}
 	if len(all) == 0 {
 		c.backend.Send(&pgproto3.EmptyQueryResponse{})
 	}
@@ -356,7 +369,10 @@ func (c *session) portal(name string) (*portal, error) {
 }
 
 func (c *session) parse(m *pgproto3.Parse) error {
-	all := sqltext.Statements(sqltext.Tokens(m.Query))
+	all, err := statementsOf(m.Query)
+	if err != nil {
+		return err
+	}
 	if len(all) > 1 {
 		return &failure{code: syntaxError, message: "a prepared statement can not have several commands"}
 	}

@@ -169,7 +169,9 @@ func TestPrepare(t *testing.T) {
 		"from query\u00a0('select 1')": ErrReadOnly, "from query\v('select 1')": ErrReadOnly, // DuckDB takes both for spaces
 		"call register_external_resource_type('a')": ErrReadOnly,
 		"from `query`('select 1')":                  ErrReadOnly, "select 1 as query, (2)": nil,
-		`from "query" ('select 1')`: ErrReadOnly, "call dbgen(sf = 1)": ErrReadOnly, "select 1 as query": nil,
+		"EXPLAIN (ANALYZE --\r) CREATE TABLE t AS WITH a AS (SELECT 1\n) SELECT 1": ErrReadOnly, "-- why\n/* so */ explain select 1": nil,
+		"from enable_profiling(save_location = 'x.txt')": ErrReadOnly,
+		`from "query" ('select 1')`:                      ErrReadOnly, "call dbgen(sf = 1)": ErrReadOnly, "select 1 as query": nil,
 		"explain select 1": nil, "explain analyze from trades": nil, "explain (format json) select 1": nil, "explain (select 1)": nil,
 	} {
 		if _, err := c.Prepare(t.Context(), text, nil); !errors.Is(err, want) {

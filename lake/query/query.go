@@ -18,7 +18,7 @@ var ErrReadOnly = errors.New("only queries are answered: SELECT, WITH, FROM, VAL
 // as SQL or keep it for later, which may assemble any of this from pieces. It also searches strings and
 // comments, so that it does not depend on where DuckDB sees them end. DuckDB has many kinds of quotes and spaces, so
 // between a name and its arguments anything counts that is no word or comma.
-var writing = regexp.MustCompile(`(?i)\b(copy|json_execute_serialized_sql|dbgen|dsdgen|\w+_external_resource(_type)?)\b|\bquery[^\w,]*(\(|/\*|--)`)
+var writing = regexp.MustCompile(`(?i)\b(copy|json_execute_serialized_sql|dbgen|dsdgen|enable_profiling|force_checkpoint|\w+_external_resource(_type)?)\b|\bquery[^\w,]*(\(|/\*|--)`)
 
 // refuseWriting returns an error for a text that may write.
 func refuseWriting(text string) error {

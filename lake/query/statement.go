@@ -1,8 +1,10 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -207,40 +209,17 @@ func (c *Conn) explainsQuery(text string) bool {
 	return t != bindings.StatementTypeExplain && isQuery(t)
 }
 
+// explaining splits an EXPLAIN into its options and its statement. It allows no quotes and only simple comments before
+// the statement, so that DuckDB cannot see it begin elsewhere.
+var explaining = regexp.MustCompile(`(?is)^(?:\s|--[^\r\n]*[\r\n]|/\*[^*/]*\*/)*explain\b\s*(?:analyze\b\s*)?(\([a-z_,\s]*\))?\s*(.*)$`)
+
 // explained returns the statement that an EXPLAIN explains.
 func explained(text string) (inner string, ok bool) {
-	tokens := sqltext.Tokens(text)
-	if len(tokens) == 0 || !tokens[0].Is("explain") {
+	parts := explaining.FindStringSubmatch(text)
+	if parts == nil {
 		return "", false
 	}
-	tokens = tokens[1:]
-	if len(tokens) > 0 && tokens[0].Is("analyze") {
-		tokens = tokens[1:]
-	}
-	if rest := afterOptions(tokens); len(rest) > 0 {
-		tokens = rest
-	}
-	return sqltext.Join(tokens), true
-}
-
-// afterOptions returns the tokens after a leading pair of parentheses, or all tokens if there is none.
-func afterOptions(tokens []sqltext.Token) []sqltext.Token {
-	depth := 0
-	for i, t := range tokens {
-		switch {
-		case t.Is("("):
-			depth++
-		case t.Is(")"):
-			depth--
-		}
-		if depth == 0 {
-			if i > 0 {
-				return tokens[i+1:]
-			}
-			break
-		}
-	}
-	return tokens
+	return cmp.Or(parts[2], parts[1]), true // parentheses alone hold the statement
 }
 
 // changes reports whether a text begins like a statement that changes data or settings.

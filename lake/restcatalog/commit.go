@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
@@ -46,6 +47,9 @@ func (h *Handler) commit(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	metadata, location, err := h.lake.CommitChecked(r.Context(), t, request.Requirements, request.Updates, func(before, after *table.Table) error {
+		if err := checkSnapshots(before, after); err != nil {
+			return err
+		}
 		return h.checkRows(r.Context(), before, after)
 	})
 	if err != nil {
@@ -76,6 +80,26 @@ func commitFailure(name string, err error) error {
 	return &failure{http.StatusInternalServerError, "CommitStateUnknownException", err.Error()}
 }
 
+// aheadMax is how far a client's clock may be ahead. A later snapshot would make the exporter's next ones look too old.
+const aheadMax = 30 * time.Second
+
+// checkSnapshots rejects snapshots that take the id of another, or that would keep later ones out.
+func checkSnapshots(before, after *table.Table) error {
+	all := after.Metadata().Snapshots()
+	for _, s := range all {
+		switch was := before.SnapshotByID(s.SnapshotID); {
+		case was != nil && (was.ManifestList != s.ManifestList || was.SequenceNumber != s.SequenceNumber || was.TimestampMs != s.TimestampMs):
+			return refuse("snapshot %d exists, and has other content", s.SnapshotID)
+		case was != nil:
+		case time.Until(time.UnixMilli(s.TimestampMs)) > aheadMax:
+			return refuse("snapshot %d is dated %s: check the client's clock", s.SnapshotID, time.UnixMilli(s.TimestampMs).UTC().Format(time.RFC3339))
+		case s.SequenceNumber > before.Metadata().LastSequenceNumber()+int64(len(all)):
+			return refuse("snapshot %d skips sequence numbers", s.SnapshotID)
+		}
+	}
+	return nil
+}
+
 // checkRows rejects a commit that changes the rows of the main branch.
 func (h *Handler) checkRows(ctx context.Context, before, after *table.Table) error {
 	was, is := before.CurrentSnapshot(), after.CurrentSnapshot()
@@ -94,8 +118,8 @@ func (h *Handler) checkRows(ctx context.Context, before, after *table.Table) err
 		if is.ParentSnapshotID != nil {
 			parent = after.SnapshotByID(*is.ParentSnapshotID)
 		}
-		if parent == nil && was != nil {
-			return refuse("the main branch's new snapshot does not follow its present one, %d", was.SnapshotID)
+		if parent == nil && was != nil || parent != nil && parent.SequenceNumber >= is.SequenceNumber { // also ends a circle
+			return refuse("the main branch's new snapshot does not follow its present one")
 		}
 		if err := h.checkStep(fs, before.Location(), parent, is); err != nil {
 			return err

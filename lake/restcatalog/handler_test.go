@@ -3,6 +3,7 @@ package restcatalog
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/iceberg-go"
@@ -378,5 +380,29 @@ func TestClientAppendsIfAllowed(t *testing.T) {
 	}
 	if got, want := count(t, s.load(t, "trades")), 2*s.want(tables.Trades); got != want {
 		t.Errorf("%d rows, want %d", got, want)
+	}
+}
+
+// Clients choose the ids, times and parents of their snapshots.
+func TestForgedSnapshots(t *testing.T) {
+	s := newSite(t, Options{})
+	now := s.load(t, "trades").CurrentSnapshot()
+	add := func(id, parent int64, at time.Time) string {
+		return fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":%d,"parent-snapshot-id":%d,"sequence-number":%d,"timestamp-ms":%d,"manifest-list":%q,"summary":{"operation":"replace"}}}`,
+			id, parent, now.SequenceNumber+1, at.UnixMilli(), now.ManifestList)
+	}
+	main := func(id int64) string {
+		return fmt.Sprintf(`{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%d}`, id)
+	}
+	remove := fmt.Sprintf(`{"action":"remove-snapshot-ref","ref-name":"main"},{"action":"remove-snapshots","snapshot-ids":[%d]}`, now.SnapshotID)
+	for name, updates := range map[string][]string{
+		"the current id again": {remove, add(now.SnapshotID, 1, time.Now()), main(now.SnapshotID)},
+		"from the future":      {add(7, now.SnapshotID, time.Now().AddDate(50, 0, 0))},
+		"its own parent":       {add(7, 7, time.Now()), main(7)},
+	} {
+		body := `{"requirements":[],"updates":[` + strings.Join(updates, ",") + "]}"
+		if code, _, text := s.ask(t, http.MethodPost, "/v1/namespaces/"+warehouse.Namespace+"/tables/trades", body); code != http.StatusForbidden {
+			t.Fatalf("%s: %d %.200s", name, code, text)
+		}
 	}
 }

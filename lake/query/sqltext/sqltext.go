@@ -113,7 +113,7 @@ func spaceLen(s string) int {
 		case i < len(s) && strings.IndexByte(" \t\r\n\f\v", s[i]) >= 0:
 			i++
 		case strings.HasPrefix(s[i:], "--"):
-			end := strings.IndexByte(s[i:], '\n')
+			end := strings.IndexAny(s[i:], "\r\n")
 			if end < 0 {
 				return len(s)
 			}
@@ -191,13 +191,16 @@ func numberLen(s string) int {
 	return i
 }
 
+// operatorBytesMax is the longest operator of PostgreSQL. Without a bound, a run of signs would take quadratic time.
+const operatorBytesMax = 63
+
 func operatorLen(s string) int {
 	i := 1
-	for i < len(s) && isOperator(s[i]) && !strings.HasPrefix(s[i:], "--") && !strings.HasPrefix(s[i:], "/*") {
+	for i < min(len(s), operatorBytesMax) && isOperator(s[i]) && !strings.HasPrefix(s[i:], "--") && !strings.HasPrefix(s[i:], "/*") {
 		i++
 	}
 	// As in PostgreSQL, a sign after another operator is a separate token: a=-1.
-	for i > 1 && (s[i-1] == '-' || s[i-1] == '+') && !strings.ContainsAny(s[:i], "~!@#%^&|`") {
+	for whole := strings.ContainsAny(s[:i], "~!@#%^&|`"); !whole && i > 1 && (s[i-1] == '-' || s[i-1] == '+'); {
 		i--
 	}
 	return i
