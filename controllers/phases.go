@@ -18,8 +18,8 @@ import (
 )
 
 // accept determines which instruments the shard owns. If two shards of a cluster name the
-// same instrument, its current owner keeps it, with the records. If none or both own it,
-// the older shard gets it.
+// same instrument, its current owner keeps it, with the records. If none or both own it, a shard that was
+// refused it before loses; otherwise the older shard gets it. Instruments that are still being removed stay in the status.
 func (p *pass) accept(ctx context.Context) error {
 	var all v1.InstrumentShardList
 	// Every reconciliation reads all shards: do not copy or modify them.

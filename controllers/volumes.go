@@ -239,7 +239,7 @@ func (p *pass) setOwned(ctx context.Context, claim *corev1.PersistentVolumeClaim
 	return client.IgnoreNotFound(p.patchClaim(ctx, claim, want))
 }
 
-// patchClaim changes claim into want, in memory only if the API server has: later phases rely on what they see there.
+// patchClaim patches claim to match want. It updates *claim only if the patch succeeds, because later phases rely on it.
 func (p *pass) patchClaim(ctx context.Context, claim, want *corev1.PersistentVolumeClaim) error {
 	err := p.r.Patch(ctx, want, client.MergeFromWithOptions(claim, client.MergeFromWithOptimisticLock{}))
 	if err == nil {

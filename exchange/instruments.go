@@ -94,8 +94,8 @@ func (x *Exchange) keepInstruments() {
 	}
 }
 
-// sameDay is a router that postpones listings once another day is settled. Changed terms hold the price limits of the
-// day on which they were compared, and would bring those back.
+// sameDay is a router that postpones a listing if a settlement has happened since the changes were computed. The changed
+// terms contain the price limits from before that settlement, and would overwrite the new ones.
 type sameDay struct {
 	*router.Router
 	day uint32

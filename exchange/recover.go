@@ -119,8 +119,8 @@ func (r *recovery) checkShards() error {
 	return nil
 }
 
-// forgetLost removes what is remembered of states that an accepted loss may have taken away. The records end at
-// globalSeq. Without that, the next ordinary start would find records missing.
+// forgetLost runs after an accepted loss. It removes the checkpoints after globalSeq, where the records now end, and
+// clears the position in the state file. Otherwise the next normal start would report missing records.
 func (r *recovery) forgetLost(globalSeq uint64) error {
 	if !r.config.AcceptLoss || r.isTakeover() { // a standby remembers only what the shards hold
 		return nil
@@ -503,7 +503,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 		return err
 	}
 	ex.SetLiveOrdersMax(r.config.LiveOrdersMax)
-	if r.known.IDs > 0 { // a start without the shards continues its range: the outbox has every id of it that was handed out
+	if r.known.IDs > 0 { // a start without the shards stays in the previous id range: the outbox has every id issued from it
 		ex.BeginIDs(r.known.IDs)
 	}
 	clock := r.clock(b.Latest())

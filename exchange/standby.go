@@ -42,7 +42,7 @@ type Standby struct {
 	saved       checkpoint.Newest
 	spare       atomic.Pointer[outbox.Spare] // nil unless the standby is part of a pair
 
-	doubts  atomic.Bool   // the shards have lacked records since last was compared with them
+	doubts  atomic.Bool   // set when the shards have lost records; cleared once recheck finds last in them
 	last    record.Record // the last one applied, zero before the first; owned by run
 	needed  atomic.Uint64 // see Need
 	hurry   chan struct{} // see Reaches

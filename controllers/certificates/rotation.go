@@ -68,8 +68,8 @@ func Resume(cluster string, trusted []*x509.Certificate, generation int64, now t
 	}, nil
 }
 
-// At returns the state without a signing authority that has expired while the next one is introduced. Nobody accepts
-// its certificates, so nobody could confirm the step.
+// At returns the state as of now: while Introducing, it drops the signing authority if that has expired. Nobody accepts
+// an expired authority's certificates, so the rotation would never finish.
 func (s *State) At(now time.Time) *State {
 	if s.Step != Introducing || s.Signing == nil || now.Before(s.Signing.cert.NotAfter) {
 		return s

@@ -53,7 +53,7 @@ func comesFirst(a, b *v1.InstrumentShard, name string) bool {
 	return older(a, b)
 }
 
-// refusedFor returns the shard for whose sake s was refused an instrument, or "".
+// refusedFor returns the owner of an instrument that the status of s lists as refused, or "" if it is not listed.
 func refusedFor(s *v1.InstrumentShard, name string) string {
 	for _, r := range s.Status.RefusedInstruments {
 		if r.Name == name {

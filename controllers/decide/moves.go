@@ -69,8 +69,8 @@ func NextMove(members []v1.MemberStatus, raft *View, replicas int32) Move {
 	return Move{}
 }
 
-// surplus returns the voter that a shard with too many gives up: the youngest that is impaired, or else the youngest.
-// The healthy copies must be the ones that stay. A fenced member is silent on purpose, and somebody wants its volume.
+// surplus returns the voter to remove when scaling in: the newest impaired one, so that the healthy copies stay, or else
+// the newest. A fenced member does not count as impaired: it was stopped on purpose.
 func surplus(members []v1.MemberStatus, raft *View) (id string) {
 	for _, m := range slices.Backward(members) {
 		if !Stays(&m) {

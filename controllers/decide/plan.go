@@ -154,7 +154,7 @@ func (p *planner) instruments() {
 	}
 	if len(lost) > 0 {
 		p.step(StepInstruments, "", "the shard loses %s", Summary(lost))
-		p.warn("the shard keeps instruments that hold records: it loses none while one of %s does", strings.Join(lost, ", "))
+		p.warn("the shard keeps instruments that hold records: if any of %s has records, none of them is removed", strings.Join(lost, ", "))
 	}
 }
 

@@ -82,7 +82,7 @@ func follows(before, s *session) error {
 	case s.inDay(s.begins) < before.inDay(before.match):
 		return errors.New("it begins before the previous one has ended; list them in the order of the trading day")
 	case s.inDay(s.begins) == before.inDay(before.match) && s.phase == record.Auction && before.phase == record.Auction:
-		return errors.New("an auction must not begin at the match of the one before, which would not take place: leave a minute between them")
+		return errors.New("an auction must not begin at the previous auction's match time, or that match would be skipped: leave a minute between them")
 	}
 	return nil
 }

@@ -74,7 +74,7 @@ func Restore(s *Snapshot) (*Replayer, error) {
 		}
 	}
 	for _, m := range e.markets {
-		if m.Phase == calendar.Begun && m.Book.Crossed() { // others in that phase only wait for their next
+		if m.Phase == calendar.Begun && m.Book.Crossed() { // if the book is not crossed, the auction has already been matched
 			e.matched = m
 		}
 	}

@@ -27,8 +27,8 @@ func (e *Exchange) endDay(now int64, day uint32) (canceled int, ok bool) {
 	return canceled, true
 }
 
-// passed returns a number below the next trading day's once day is settled, and not below any earlier date. An
-// instrument without trading hours may be settled on any day.
+// passed returns the cutoff for GTD orders when day is settled: the next trading day as yyyymmdd, minus 1 (not always a
+// valid date). For an instrument without trading hours it returns day, because any date can be a trading day.
 func (e *Exchange) passed(m *market.Market, day uint32) uint32 {
 	if day == 0 || m.Phase == (calendar.Phase{}) {
 		return day

@@ -1,9 +1,9 @@
 // Package exchangepb is the exchange's gRPC protocol; see exchange.proto.
 package exchangepb
 
-// Inconclusive reports whether the answer leaves open what became of the request, so that it must be sent again. retry
-// says that an earlier attempt may have been executed: the exchange applies its limits before it looks for that one. r
-// may be nil.
+// Inconclusive reports whether the request's outcome is still unknown, so it must be sent again. Set retry if an earlier
+// attempt may have been executed. A rate limit or overload rejection then proves nothing, because the exchange checks
+// those limits before it deduplicates. r may be nil.
 func (r *OrderResponse) Inconclusive(retry bool) bool {
 	switch r.GetRejectReason() {
 	case "unavailable", "uncertain":

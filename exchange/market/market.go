@@ -152,7 +152,7 @@ func (m *Market) Release(o *order.Order) {
 	m.Book.Release(o)
 }
 
-// Outlives reports whether an order survives the settlement of day. No date up to passed has any more trading.
+// Outlives reports whether an order survives the settlement of day. A GTD order does if until is after the cutoff, passed.
 func (m *Market) Outlives(tif record.TimeInForce, until, day, passed uint32) bool {
 	return !m.Terms.ExpiresBy(day) && (tif == record.GTC || tif == record.GTD && until > passed)
 }
@@ -191,7 +191,7 @@ func (m *Market) Closers(d *order.Order, resting int) []*order.Order {
 func (m *Market) RecordsMax(o *order.Order, own []*order.Order) int {
 	reach := *o
 	for _, gone := range own {
-		if gone.Side != o.Side { // with the others' lots, a FOK order could look unfillable
+		if gone.Side != o.Side { // counting orders on o's own side could make a FOK order look unfillable
 			reach.Remaining += gone.Remaining
 		}
 	}

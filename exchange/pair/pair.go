@@ -491,7 +491,7 @@ func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 		}
 	}
 	c.Yield = func(ctx context.Context, fenced time.Time) error {
-		if left && fenced.Sub(confirmed) < n.config.TakeoverAfter { // later it may be back, unheard
+		if left && fenced.Sub(confirmed) < n.config.TakeoverAfter { // after that, the partner may have restarted unnoticed
 			return nil
 		}
 		until := fenced.Add(n.config.TakeoverAfter / 3 * 21 / 20) // the shards may have extended the lease until then

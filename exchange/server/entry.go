@@ -203,7 +203,7 @@ func (e *orderEntry) refused(r *request, why risk.Reason, bad *reject) *pb.Order
 	return out
 }
 
-// overloaded rejects a request for which no wait can be reserved. The drop copy hears of it, unless a stranger sent it.
+// overloaded rejects a request when too many wait for durability. The drop copy reports it if the caller may use the account.
 func (e *orderEntry) overloaded(who caller, r *request) *pb.OrderResponse {
 	out := e.refused(r, risk.Overloaded, nil)
 	if e.mayUse(who, r.account) != risk.OK {

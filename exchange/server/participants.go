@@ -45,8 +45,8 @@ func (c caller) attach(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, participantKey, c.participant)
 }
 
-// mayUse returns risk.OK if the caller may use an account. A trader may use none that is not open here: by the time its
-// request runs, the account may be somebody else's. Only the active exchange knows that an account does not exist.
+// mayUse returns risk.OK if the caller may use an account. A trader is refused any account that is not open here: by the time
+// the request runs, it may be another participant's. Only the active exchange knows that an account does not exist.
 func (s *Server) mayUse(c caller, account uint64) risk.Reason {
 	if !c.trader {
 		return risk.OK

@@ -29,8 +29,8 @@ type State struct {
 	Time      time.Time `json:"time"`
 	// Incarnation is the one that the subscriber used last.
 	Incarnation uint64 `json:"incarnation"`
-	// IDs is the incarnation in whose range order and trade ids were last begun. The records show it only once an id of
-	// that range is used.
+	// IDs is the incarnation that selects the current range of order and trade ids. It is stored here because the
+	// records do not show the range until an id from it is used.
 	IDs uint64 `json:"ids,omitempty"`
 	// NeedsShards is set from the first start after a machine crash until a start has compared outbox and shards. Only
 	// the shards know what the outbox lost.

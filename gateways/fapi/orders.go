@@ -217,7 +217,7 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 			return nil, nil
 		}
 	}
-	var again <-chan time.Time // for the shard, which sends no event
+	var again <-chan time.Time // polls the shard, which does not announce new records
 	for late := time.After(lagMax); ; {
 		if o, _ := t.find(id, 0); o != nil {
 			return o, nil

@@ -17,7 +17,7 @@ var ErrReadOnly = errors.New("only queries are answered: SELECT, WITH, FROM, VAL
 // WITH a AS (COPY … TO …), functions that create tables, and functions that run a string
 // as SQL or keep it for later, which may assemble any of this from pieces. It also searches strings and
 // comments, so that it does not depend on where DuckDB sees them end. DuckDB has many kinds of quotes and spaces, so
-// between a name and its arguments anything counts that is no word or comma.
+// the pattern allows any characters except word characters and commas between a function's name and its arguments.
 var writing = regexp.MustCompile(`(?i)\b(copy|json_execute_serialized_sql|dbgen|dsdgen|enable_profiling|force_checkpoint|\w+_external_resource(_type)?)\b|\bquery[^\w,]*(\(|/\*|--)`)
 
 // refuseWriting returns an error for a text that may write.

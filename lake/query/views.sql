@@ -6,8 +6,8 @@ CREATE OR REPLACE TEMP MACRO as_period(period) AS CASE WHEN coalesce(try_cast(pe
 CREATE OR REPLACE TEMP MACRO as_moment(moment) AS CASE WHEN try_cast(moment AS TIMESTAMPTZ) IS NULL
   THEN error('"' || coalesce(CAST(moment AS VARCHAR), 'null') || '" is no time: use such as ''2026-12-14 10:30'', which is in UTC, or now()') ELSE try_cast(moment AS TIMESTAMPTZ) END;
 
--- In a pair with a quote asset, fees and frozen amounts count that asset's minor units, but the columns put the
--- currency's decimal point into them. This moves it to the asset's.
+-- In a pair with a quote asset, fees and frozen amounts are in that asset's minor units, but the columns use the
+-- currency's decimals. This rescales such an amount to the asset's decimals.
 CREATE OR REPLACE TEMP MACRO in_asset(amount, decimals) AS
   CAST(replace(CAST(amount AS VARCHAR), '.', '') AS DECIMAL(19, 0)) * CAST(pow(10, -decimals) AS DECIMAL(13, 12));
 

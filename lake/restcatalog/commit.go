@@ -83,7 +83,7 @@ func commitFailure(name string, err error) error {
 // aheadMax is how far a client's clock may be ahead. A later snapshot would make the exporter's next ones look too old.
 const aheadMax = 30 * time.Second
 
-// checkSnapshots rejects snapshots that take the id of another, or that would keep later ones out.
+// checkSnapshots rejects a snapshot that reuses an id, or whose time or sequence number would make later commits fail.
 func checkSnapshots(before, after *table.Table) error {
 	all := after.Metadata().Snapshots()
 	for _, s := range all {

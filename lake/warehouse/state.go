@@ -21,8 +21,8 @@ type State struct {
 	// Last identifies the record with that number, so that records of another exchange
 	// are never appended; see history.NameOf.
 	Last string
-	// Ahead identifies the last records of tables that have rows after Through, because an exporter has not finished its
-	// commits. Only Contents and State set it.
+	// Ahead identifies the last record of each table that is ahead of Through. That happens while an exporter has committed
+	// only some tables of a batch. Only Contents and State set it.
 	Ahead []string
 }
 

@@ -141,8 +141,8 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 	return err
 }
 
-// Before returns an account's order as it was before one of its records. If its first records were trimmed, it is what
-// a replay would make of it, or nil unless loaded says that Live knows all live orders.
+// Before returns an account's order as it was before one of its records. If the order's first records were trimmed, Before
+// reconstructs it as a replay would. That requires loaded, which means that Live knows all live orders; otherwise it returns nil.
 func (r *Reader) Before(ctx context.Context, account uint64, in *listed.Instrument, id uint64, rec *record.Record, loaded bool) (*reports.Order, error) {
 	if o, err := r.History(ctx, in, id, rec.Seq); err != nil || o != nil && o.Account != 0 { // otherwise only its trades are known
 		return o, err
