@@ -66,7 +66,7 @@ var changes = map[string]struct {
 	"larger volumes":   {from: 3, change: func(s *v1.InstrumentShardSpec) { s.Storage.Size = resource.MustParse("20Gi") }},
 	"more instruments": {from: 3, change: func(s *v1.InstrumentShardSpec) { s.Instruments = append(s.Instruments, "IH2501") }},
 	"another instrument": {from: 3, change: func(s *v1.InstrumentShardSpec) { s.Instruments = []string{"IH2501"} },
-		warns: "while one of IC2501, IF2501 does"},
+		warns: "if any of IC2501, IF2501 has records"},
 	"a lost volume":            {from: 3, change: func(*v1.InstrumentShardSpec) {}, before: func(w *world) { w.loseAndNotice("futures-1") }},
 	"a lost volume, and more":  {from: 3, change: func(s *v1.InstrumentShardSpec) { s.Replicas = 5 }, before: func(w *world) { w.loseAndNotice("futures-1") }},
 	"a lost volume, and fewer": {from: 5, change: func(s *v1.InstrumentShardSpec) { s.Replicas = 3 }, before: func(w *world) { w.loseAndNotice("futures-1") }},
