@@ -45,6 +45,7 @@ func (s *Server) serve(conn net.Conn) {
 		c.fatal(err)
 		return
 	}
+	s.arrived(conn)
 	defer s.remove(c)
 	s.metrics.accepted.Inc()
 	s.config.Log.Info("a client is connected", "client", conn.RemoteAddr().String(), "user", c.user, "application", c.settings.get("application_name"))

@@ -15,8 +15,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -67,7 +67,8 @@ func (c Config) withDefaults() Config {
 const (
 	// loginTimeout bounds the time from connecting until the login is complete.
 	loginTimeout = 30 * time.Second
-	// loginsMax is how many connections may be open beyond Config.ConnectionsMax, to log in or to cancel a statement.
+	// loginsMax bounds the connections that have not logged in yet. One more closes the oldest, so that idle
+	// connections cannot keep users out.
 	loginsMax = 256
 	// acceptPause is the wait for a free file descriptor.
 	acceptPause = 100 * time.Millisecond
@@ -85,10 +86,10 @@ type Server struct {
 	ctx  context.Context // ends with the server
 	stop context.CancelFunc
 	done sync.WaitGroup // everything that Close waits for
-	open atomic.Int64   // connections, logged in or not
 
 	mu        sync.Mutex
 	listeners map[net.Listener]struct{}
+	arriving  []net.Conn          // not logged in yet, oldest first
 	sessions  map[uint32]*session // by the process ID that a cancel request contains
 }
 
@@ -138,11 +139,7 @@ func (s *Server) Serve(l net.Listener) error {
 		if err != nil {
 			return err
 		}
-		if s.open.Add(1) > int64(s.config.ConnectionsMax+loginsMax) || !s.begin(func() { s.serve(conn); s.open.Add(-1) }) {
-			s.metrics.refused.Inc()
-			s.open.Add(-1)
-			conn.Close()
-		}
+		s.begin(conn)
 	}
 }
 
@@ -153,15 +150,30 @@ func (s *Server) listen(l net.Listener) bool {
 	return s.ctx.Err() == nil
 }
 
-// begin runs f in a goroutine that Close waits for, unless the server is closed.
-func (s *Server) begin(f func()) bool {
+// begin serves a connection in a goroutine that Close waits for, unless the server is closed.
+func (s *Server) begin(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
-		return false
+		conn.Close()
+		return
 	}
-	s.done.Go(f)
-	return true
+	if s.arriving = append(s.arriving, conn); len(s.arriving) > loginsMax {
+		s.metrics.refused.Inc()
+		s.arriving[0].Close()
+		s.arriving = slices.Delete(s.arriving, 0, 1)
+	}
+	s.done.Go(func() {
+		defer s.arrived(conn)
+		s.serve(conn)
+	})
+}
+
+// arrived notes that a connection has logged in or ended.
+func (s *Server) arrived(conn net.Conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.arriving = slices.DeleteFunc(s.arriving, func(c net.Conn) bool { return c == conn })
 }
 
 // Close ends all connections and statements, and waits until they have ended.

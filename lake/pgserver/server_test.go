@@ -114,7 +114,7 @@ func TestServer(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *query.Engine){
 		"sessions": testSessions, "recordings": testRecordings, "psql": testPsql, "types": testTypes, "parameters": testParameters, "errors": testErrors,
 		"bounds": testBounds, "idle": testIdle, "cursors": testCursors, "cursors of SQL": testCursorsOfSQL, "access": testAccess, "prepared statements": testPreparedStatements,
-		"panic": testPanic, "hostile texts": testHostileTexts, "no descriptors": testNoDescriptors, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,
+		"panic": testPanic, "hostile texts": testHostileTexts, "no descriptors": testNoDescriptors, "silent strangers": testSilentStrangers, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, e) })
 	}
@@ -207,6 +207,23 @@ func testHostileTexts(t *testing.T, e *query.Engine) {
 	}
 	if n := len(sqltext.Tokens(strings.Repeat("+", 100_000))); n != 100_000 { // in linear time, or the test times out
 		t.Errorf("%d tokens", n)
+	}
+}
+
+// Connections that never log in must not keep users out.
+func testSilentStrangers(t *testing.T, e *query.Engine) {
+	_, address := serve(t, e, Config{ConnectionsMax: 2})
+	before := connect(t, address)
+	for range loginsMax + 10 {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+	}
+	startUp[*pgproto3.ReadyForQuery](t, address)
+	if _, err := before.Exec(t.Context(), "select 1"); err != nil {
+		t.Errorf("a user who had logged in: %v", err)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -167,15 +168,15 @@ func TestPrepare(t *testing.T) {
 		"with a as (/* /* */ COPY (select 1) to '" + c.engine.dir + "/x.csv') select 1 -- */ */":                      ErrReadOnly,
 		"from json_execute_serialized_sql(json_serialize_sql('with a as (co' || 'py (select 1) to ''x'') select 1'))": ErrReadOnly,
 		"from query\u00a0('select 1')": ErrReadOnly, "from query\v('select 1')": ErrReadOnly, // DuckDB takes both for spaces
-		"call register_external_resource_type('a')": ErrReadOnly,
-		"from `query`('select 1')":                  ErrReadOnly, "select 1 as query, (2)": nil,
+		"call register_external_resource_type('a')": ErrReadOnly, "select 1" + strings.Repeat(" ", textBytesMax): errLong,
+		"from `query`('select 1')": ErrReadOnly, "select 1 as query, (2)": nil,
 		"EXPLAIN (ANALYZE --\r) CREATE TABLE t AS WITH a AS (SELECT 1\n) SELECT 1": ErrReadOnly, "-- why\n/* so */ explain select 1": nil,
 		"from enable_profiling(save_location = 'x.txt')": ErrReadOnly,
 		`from "query" ('select 1')`:                      ErrReadOnly, "call dbgen(sf = 1)": ErrReadOnly, "select 1 as query": nil,
 		"explain select 1": nil, "explain analyze from trades": nil, "explain (format json) select 1": nil, "explain (select 1)": nil,
 	} {
 		if _, err := c.Prepare(t.Context(), text, nil); !errors.Is(err, want) {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("%.200s: %v", text, err)
 		}
 	}
 }

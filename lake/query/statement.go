@@ -30,10 +30,18 @@ type Statement struct {
 	text string
 }
 
+// textBytesMax bounds the text of a statement, because no limit of time or memory applies while it is split into tokens.
+const textBytesMax = 1 << 20
+
+var errLong = fmt.Errorf("the statement has more than %d bytes: pass long lists as parameters", textBytesMax)
+
 // Prepare checks a query and determines its columns and parameters. types are the SQL
 // types of the parameters. Missing and empty ones are inferred. A question mark stands
 // for the next parameter.
 func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*Statement, error) {
+	if len(text) > textBytesMax {
+		return nil, errLong
+	}
 	if c.seen == nil {
 		if err := c.refresh(ctx); err != nil {
 			return nil, err
@@ -49,8 +57,9 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 	if len(types) > count {
 		types = types[:count]
 	}
+	lists := listParameters(tokens)
 	for i := range types {
-		if types[i] == "" && isList(tokens, i+1) {
+		if types[i] == "" && lists["$"+strconv.Itoa(i+1)] {
 			types[i] = "VARCHAR[]" // DuckDB does not infer lists; lists of numbers need a cast
 		}
 	}
@@ -114,15 +123,15 @@ func numberParameters(tokens []sqltext.Token) (highest int) {
 	return highest
 }
 
-// isList reports whether a parameter is a list, as in "= ANY($1)".
-func isList(tokens []sqltext.Token, number int) bool {
-	name := "$" + strconv.Itoa(number)
+// listParameters returns the parameters that are lists, as in "= ANY($1)".
+func listParameters(tokens []sqltext.Token) map[string]bool {
+	lists := map[string]bool{}
 	for i := 2; i+1 < len(tokens); i++ {
-		if tokens[i].Text == name && tokens[i+1].Is(")") && tokens[i-1].Is("(") && (tokens[i-2].Is("any") || tokens[i-2].Is("all")) {
-			return true
+		if tokens[i].Kind == sqltext.Parameter && tokens[i+1].Is(")") && tokens[i-1].Is("(") && (tokens[i-2].Is("any") || tokens[i-2].Is("all")) {
+			lists[tokens[i].Text] = true
 		}
 	}
-	return false
+	return lists
 }
 
 // castParameters adds casts to the parameters of a statement. All values are bound as

@@ -93,6 +93,8 @@ func checkSnapshots(before, after *table.Table) error {
 		case was != nil:
 		case time.Until(time.UnixMilli(s.TimestampMs)) > aheadMax:
 			return refuse("snapshot %d is dated %s: check the client's clock", s.SnapshotID, time.UnixMilli(s.TimestampMs).UTC().Format(time.RFC3339))
+		case s.SequenceNumber <= before.Metadata().LastSequenceNumber():
+			return refuse("snapshot %d has a sequence number that is already used", s.SnapshotID)
 		case s.SequenceNumber > before.Metadata().LastSequenceNumber()+int64(len(all)):
 			return refuse("snapshot %d skips sequence numbers", s.SnapshotID)
 		}

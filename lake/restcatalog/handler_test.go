@@ -399,6 +399,8 @@ func TestForgedSnapshots(t *testing.T) {
 		"the current id again": {remove, add(now.SnapshotID, 1, time.Now()), main(now.SnapshotID)},
 		"from the future":      {add(7, now.SnapshotID, time.Now().AddDate(50, 0, 0))},
 		"its own parent":       {add(7, 7, time.Now()), main(7)},
+		"an old sequence number": {fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":7,"sequence-number":0,"timestamp-ms":%d,"manifest-list":%q,"summary":{"operation":"replace"}}}`,
+			time.Now().UnixMilli(), now.ManifestList)},
 	} {
 		body := `{"requirements":[],"updates":[` + strings.Join(updates, ",") + "]}"
 		if code, _, text := s.ask(t, http.MethodPost, "/v1/namespaces/"+warehouse.Namespace+"/tables/trades", body); code != http.StatusForbidden {
