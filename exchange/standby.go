@@ -194,7 +194,7 @@ func (s *Standby) load(ctx context.Context, fetchNewer fetcher) (*streams.Follow
 
 // errLost keeps a standby from taking over, which would void records that were acknowledged as durable.
 var errLost = errors.New("shards lack records that they had acknowledged: this exchange does not take over before the other one has " +
-	"delivered them again from its outbox; if that is lost, go on without them with --accept-loss")
+	"delivered them again from its outbox; if that is lost, give both exchanges empty directories and start with --accept-loss")
 
 // read applies what the shards hold.
 func (s *Standby) read(ctx context.Context, f *streams.Follower) error {

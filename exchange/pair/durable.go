@@ -39,7 +39,7 @@ func (n *Node) lacksDurable(applied uint64) bool {
 	case time.Since(n.lacksSince) > lacksLogEvery:
 		n.lacksSince = time.Now()
 		n.log.Error("no takeover yet, because it would void durable records: check that the shard map lists every shard; "+
-			"if a shard has lost them, bring the other exchange back, or restart this one with --accept-loss",
+			"if a shard has lost them, bring the other exchange back, or give both empty directories and start with --accept-loss",
 			"applied", applied, "durable", n.durable)
 	}
 	return true

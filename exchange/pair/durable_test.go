@@ -132,13 +132,23 @@ func TestTheOutboxStaysUntilThePartnerTrades(t *testing.T) {
 	running.Go(func() { _ = n.Run(ctx, config, s) })
 	defer running.Wait()
 	defer cancel()
-	for range 5 {
-		<-partner.asked
+	for _, away := range []bool{false, true} {
+		partner.away.Store(away)
+		for range 20 {
+			<-partner.asked
+		}
+		if last, err := exchange.LastIncarnation(config); last == 0 || len(stands) > 0 {
+			t.Fatalf("the outbox is given up, though nobody has taken over: %v", err)
+		}
 	}
-	if last, err := exchange.LastIncarnation(config); last == 0 {
-		t.Errorf("the outbox is gone: %v", err)
+	successor := config
+	successor.OutboxDir = filepath.Join(t.TempDir(), "outbox")
+	if x, err = exchange.Open(t.Context(), successor); err == nil {
+		_, err = x.Close()
 	}
-	partner.away.Store(true)
+	if err != nil {
+		t.Fatal(err)
+	}
 	select {
 	case <-stands:
 	case <-time.After(time.Minute):

@@ -408,7 +408,7 @@ const (
 )
 
 // awaitTurn is startsActive, but an exchange with an outbox stands by only once the partner takes requests, or has
-// failed to reach the shards. A standby gives up its outbox, and the partner's start may fail for lack of records that
+// taken over and now fails to reach the shards. A standby gives up its outbox, and the partner's start may fail for lack of records that
 // only this outbox has.
 func (n *Node) awaitTurn(ctx context.Context) (active bool) {
 	opening := uint64(0) // the priority of the partner's process that was seen active
@@ -422,8 +422,11 @@ func (n *Node) awaitTurn(ctx context.Context) (active bool) {
 		case err != nil:
 		case answer.Role == pb.PairRole_PAIR_ROLE_ACTIVE:
 			opening = answer.Priority
-		case answer.Role == pb.PairRole_PAIR_ROLE_STARTING && answer.Priority == opening && opening != 0:
-			return false // any other failure ends the process, and the next has another priority
+		case answer.Role == pb.PairRole_PAIR_ROLE_STARTING && answer.Priority == opening && opening > n.priority:
+			// Any other failure ends the process, and the next has another priority.
+			if yes, err := exchange.Succeeded(ctx, n.base); yes && err == nil {
+				return false
+			}
 		}
 	}
 	return true
