@@ -553,3 +553,20 @@ func TestALateFirstMemberFormsNoShard(t *testing.T) {
 		t.Errorf("%s %v", c.Image, c.Args)
 	}
 }
+
+// A status can be lost, as when the resource is restored from a backup.
+func TestInstrumentWithRecordsReturnsToTheStatus(t *testing.T) {
+	w := newWorld(t)
+	w.runs(3)
+	w.admin = &keeper{world: w}
+	s := w.shard()
+	s.Status.Instruments = []string{"IF2501"}
+	if err := w.client.Status().Update(t.Context(), s); err != nil {
+		t.Fatal(err)
+	}
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Instruments = []string{"IF2501", "NEW"} })
+	w.converge()
+	if all := []string{"IC2501", "IF2501", "NEW"}; !slices.Equal(w.shard().Status.Instruments, all) || !slices.Equal(w.owned, all) {
+		t.Errorf("the status has %v, the shard %v", w.shard().Status.Instruments, w.owned)
+	}
+}

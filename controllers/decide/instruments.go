@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // Instruments splits the instruments in a shard's spec into own and refused. An instrument is refused if another
@@ -69,11 +70,10 @@ func Unreleased(s *v1.InstrumentShard, v *View) []string {
 	if !s.Status.Bootstrapped {
 		return nil
 	}
-	names := without(s.Status.Instruments, s.Spec.Instruments)
 	if v == nil {
-		return names
+		return without(s.Status.Instruments, s.Spec.Instruments)
 	}
-	return without(names, without(names, v.Instruments))
+	return without(without(v.Instruments, s.Spec.Instruments), []string{storage.RestoreStream})
 }
 
 func older(a, b *v1.InstrumentShard) bool {
