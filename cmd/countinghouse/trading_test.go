@@ -73,6 +73,18 @@ func TestReplayOfSmallFiles(t *testing.T) {
 	if got["expected_trades"] == 0.0 || got["reproduced_trades"] == 0.0 || got["skipped_rows"] == 0.0 {
 		t.Errorf("%s", out)
 	}
+	// Order ids are unique only within a file.
+	out, progress, err = execute(t, "replay", "--format", "lobster", lobster+"message.csv", lobster+"message.csv",
+		"--book", lobster+"book.csv", "--book", lobster+"book.csv", "--no-kill", "-o", "json", "--names", "A,B")
+	if err != nil {
+		t.Fatalf("%v\n%s", err, progress)
+	}
+	if twice := checkReport(t, out, "expected_trades", "reproduced_trades", "unknown_orders", "skipped_rows"); twice["reproduced_trades"] != 2*got["reproduced_trades"].(float64) {
+		t.Errorf("one file reproduces %v trades; twice:\n%s", got["reproduced_trades"], out)
+	}
+	if _, _, err := execute(t, "replay", "--format", "l3", os.DevNull); err == nil || !strings.Contains(err.Error(), "read twice") {
+		t.Errorf("no regular file: %v", err)
+	}
 }
 
 func TestBadTradingInput(t *testing.T) {

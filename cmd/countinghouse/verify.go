@@ -70,6 +70,9 @@ func newVerify(s *settings) *cobra.Command {
 			} else if all, err = verifyLive(cmd.Context(), p, &t, records); err != nil {
 				return err
 			}
+			if err := cmd.Context().Err(); err != nil {
+				return err // interrupted: the verdicts are incomplete
+			}
 			return printVerdicts(p, all)
 		},
 	}

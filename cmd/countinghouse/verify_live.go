@@ -36,7 +36,7 @@ func verifyLive(ctx context.Context, p *output.Printer, t *target, records bool)
 		}
 	}
 	if records {
-		all = append(all, compareRecords(ctx, p, c))
+		all = append(all, compareRecords(ctx, p, c, t))
 	}
 	return all, nil
 }
@@ -74,9 +74,9 @@ func compareShard(ctx context.Context, p *output.Printer, c *client.Client, shar
 }
 
 // compareRecords reads everything from all replicas.
-func compareRecords(ctx context.Context, p *output.Printer, c *client.Client) verdict {
+func compareRecords(ctx context.Context, p *output.Printer, c *client.Client, t *target) verdict {
 	v := verdict{Target: "all records", Cluster: c.Map().Cluster, Findings: []finding{}}
-	result, err := auditAll(ctx, p, c)
+	result, err := auditAll(ctx, p, c, t)
 	if err != nil {
 		v.Error = err.Error()
 		return v
@@ -106,15 +106,16 @@ func compareRecords(ctx context.Context, p *output.Printer, c *client.Client) ve
 	return v
 }
 
-func auditAll(ctx context.Context, p *output.Printer, c *client.Client) (audit.Result, error) {
+func auditAll(ctx context.Context, p *output.Printer, c *client.Client, t *target) (audit.Result, error) {
 	streams, err := audit.Streams(c.Map())
 	if err != nil {
 		return audit.Result{}, err
 	}
 	var last uint64
 	for _, s := range c.Map().Shards {
-		held, err := c.Instruments(ctx, s.Name, client.Replica{})
-		if err != nil {
+		asking, cancel := t.bounded(ctx)
+		held, err := c.Instruments(asking, s.Name, client.Replica{})
+		if cancel(); err != nil {
 			return audit.Result{}, err
 		}
 		for _, st := range held.Instruments {

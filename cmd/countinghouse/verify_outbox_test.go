@@ -98,3 +98,14 @@ func TestVerifyOutboxWithoutControl(t *testing.T) {
 		t.Errorf("a directory of neither kind: %v", err)
 	}
 }
+
+func TestVerifyLeavesAForeignLockAlone(t *testing.T) {
+	lock := filepath.Join(t.TempDir(), "LOCK")
+	if err := os.WriteFile(lock, []byte("4711"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, _, err := execute(t, "verify", filepath.Dir(lock), "-o", "json")
+	if left, _ := os.ReadFile(lock); err == nil || !strings.Contains(out, "is not the data directory") || string(left) != "4711" {
+		t.Errorf("%v; the file holds %q\n%s", err, left, out)
+	}
+}

@@ -257,6 +257,13 @@ func TestAnotherLayoutIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	again.Close()
+	// The map of a real cluster may lie in the directory.
+	if err := os.Remove(filepath.Join(o.Dir, addressFile)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := plan(o); !errors.Is(err, ErrLayout) {
+		t.Errorf("somebody else's shard map: %v", err)
+	}
 }
 
 func TestEndsAreNotified(t *testing.T) {

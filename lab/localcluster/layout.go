@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -38,6 +39,9 @@ func (c *Cluster) keepLayout() error {
 	}
 	if err != nil {
 		return fmt.Errorf("local cluster: %w", err)
+	}
+	if _, err := os.Stat(filepath.Join(c.options.Dir, addressFile)); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("local cluster: %s: %w: no local cluster wrote this shard map; choose another directory", path, ErrLayout)
 	}
 	if difference := c.options.differsFrom(kept); difference != "" {
 		return fmt.Errorf("local cluster: %s: %w: %s; start it as it was, or choose another directory", path, ErrLayout, difference)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -73,6 +74,13 @@ func (v *verification) lock() (unlock func(), err error) {
 	path := v.fs.PathJoin(v.dir, datadir.LockFile)
 	if _, err := v.fs.Stat(path); err != nil {
 		return nil, fmt.Errorf("%s is not the data directory of a storage node: %w", v.dir, err)
+	}
+	// Other programs have a LOCK file too, and locking empties it.
+	if !slices.ContainsFunc([]string{datadir.IdentityFile, datadir.StableFile, datadir.WalDir}, func(name string) bool {
+		_, err := v.fs.Stat(v.path(name))
+		return err == nil
+	}) {
+		return nil, fmt.Errorf("%s is not the data directory of a storage node: it has no %s", v.dir, datadir.IdentityFile)
 	}
 	closer, err := v.fs.Lock(path)
 	if err != nil {

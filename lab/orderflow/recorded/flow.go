@@ -34,6 +34,7 @@ type Flow struct {
 	Refused map[risk.Reason]uint64
 
 	accounts uint64
+	orders   uint64 // submitted so far; the client order id, because a recording's ids are unique only within its file
 	streams  []*stream
 	first    int64
 	clock    atomic.Int64 // time of the event that is being replayed
@@ -132,8 +133,9 @@ func (f *Flow) submit(to Exchange, s *stream) {
 	if ev.Side == record.Sell {
 		account += f.accounts
 	}
+	f.orders++
 	n := core.NewOrder{
-		Instrument: s.symbol, Account: account, ClientOrderID: ev.Order, Side: ev.Side, Offset: record.Open,
+		Instrument: s.symbol, Account: account, ClientOrderID: f.orders, Side: ev.Side, Offset: record.Open,
 		Kind: ev.OrderKind, TimeInForce: ev.TimeInForce, Price: ev.Price, Volume: ev.Volume,
 	}
 	res := f.retry(func() core.Result { return to.Submit(&n) })

@@ -76,6 +76,11 @@ func Read(o Options, files []string, reading func(file string)) (*Recording, err
 		if len(o.Books) > 0 {
 			in.book = o.Books[i]
 		}
+		for _, name := range []string{in.file, in.book} {
+			if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+				return nil, fmt.Errorf("%s is not a regular file: a recording is read twice, so save it to a file first", name)
+			}
+		}
 		if err := r.survey(in, i); err != nil {
 			return nil, err
 		}
