@@ -46,7 +46,7 @@ type Exchange struct {
 	client     *client.Client
 	outbox     *outbox.Writer
 	delivery   *subscriber.Tracker // knows what is durable
-	hold       *outbox.Hold        // nil with an external subscriber
+	hold       *subscriber.Hold    // nil with an external subscriber
 	subscriber *subscriber.Process // nil with an external subscriber
 	router     *router.Router
 	gateway    atomic.Pointer[gateway.Gateway]

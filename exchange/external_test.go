@@ -12,7 +12,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/held"
-	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
@@ -236,7 +235,7 @@ func TestInternalBesideAnotherProcess(t *testing.T) {
 	_, stop := carry(t, config)
 	fund(t, x)
 	closeDrained(t, x)
-	if _, err := Open(t.Context(), config); !errors.Is(err, outbox.ErrSubscribed) {
+	if _, err := Open(t.Context(), config); !errors.Is(err, subscriber.ErrSubscribed) {
 		t.Fatalf("beside a subscriber it started with %v", err)
 	}
 	if err := stop(); err != nil {
@@ -247,7 +246,7 @@ func TestInternalBesideAnotherProcess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := p.Run(t.Context()); !errors.Is(err, outbox.ErrSubscribed) {
+	if err := p.Run(t.Context()); !errors.Is(err, subscriber.ErrSubscribed) {
 		t.Errorf("beside an exchange that carries itself: %v", err)
 	}
 }

@@ -209,8 +209,8 @@ func (r *recovery) holdDelivery() (err error) {
 	if r.config.ExternalSubscriber || r.hold != nil {
 		return nil
 	}
-	r.hold, err = outbox.HoldSubscriber(r.config.OutboxDir)
-	if errors.Is(err, outbox.ErrSubscribed) {
+	r.hold, err = subscriber.TakeHold(r.config.OutboxDir)
+	if errors.Is(err, subscriber.ErrSubscribed) {
 		return fmt.Errorf("%w: end it, or leave the delivery to it with --subscriber=external", err)
 	}
 	return err

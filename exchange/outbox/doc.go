@@ -9,13 +9,12 @@
 //
 //	LOCK                 flock'ed by the writer; its pid in decimal
 //	LOCK.cursors         flock'ed while cursors or segments are added or removed
-//	LOCK.subscriber      flock'ed by the subscriber; its pid in decimal
 //	control              one page: identity, open count, published counter
 //	segment-<number>     records; number counts from 0, 20 decimal digits
 //	cursor-<name>        one page per reader: everything up to here is done
 //	spare-<number>       a segment being created or recycled; safe to delete
 //
-// Package exchange/subscriber also keeps the file "grant" and two sockets there.
+// Package exchange/subscriber also keeps the files "grant" and "LOCK.subscriber" and two sockets there.
 //
 // All integers are little-endian. A file whose length differs from that given here is damaged.
 //
@@ -94,8 +93,6 @@ import (
 var (
 	// ErrLocked means that another writer has the outbox open.
 	ErrLocked = errors.New("another process writes here")
-	// ErrSubscribed means that another process is the outbox's subscriber.
-	ErrSubscribed = errors.New("another process is the subscriber")
 	// ErrWrongCluster means that the outbox belongs to another exchange.
 	ErrWrongCluster = errors.New("belongs to another cluster")
 	// ErrDamaged wraps record.ErrCorrupt, and means that the fault is in a file of the outbox.

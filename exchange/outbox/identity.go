@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
@@ -42,33 +41,3 @@ func Identify(dir string) (Identity, error) {
 	}
 	return Identity{Cluster: h.cluster, OpenCount: h.openCount, ThisBoot: h.bootID == boot}, nil
 }
-
-// Hold is the subscriber's lock on an outbox. One process has it at a time.
-type Hold struct {
-	path string
-	file *os.File
-}
-
-// HoldSubscriber takes the subscriber's lock on the outbox in dir, which must exist. If another process has it, the
-// error wraps ErrSubscribed and names that process.
-func HoldSubscriber(dir string) (*Hold, error) {
-	path := filepath.Join(filepath.Clean(dir), subscriberLockName)
-	f, err := files.LockSigned(path, ErrSubscribed)
-	if err != nil {
-		return nil, fmt.Errorf("outbox %s: %w", dir, err)
-	}
-	return &Hold{path: path, file: f}, nil
-}
-
-// Valid reports whether the lock still belongs to the outbox in dir. The directory may have been replaced.
-func (h *Hold) Valid() bool {
-	own, err := h.file.Stat()
-	if err != nil {
-		return false
-	}
-	there, err := os.Stat(h.path)
-	return err == nil && os.SameFile(own, there)
-}
-
-// Close releases the lock.
-func (h *Hold) Close() error { return h.file.Close() }

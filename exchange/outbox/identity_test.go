@@ -2,10 +2,7 @@ package outbox
 
 import (
 	"errors"
-	"fmt"
-	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
@@ -28,42 +25,6 @@ func TestIdentify(t *testing.T) {
 		if err := w.Close(); err != nil {
 			t.Fatal(err)
 		}
-	}
-}
-
-func TestHoldSubscriber(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "outbox")
-	if _, err := HoldSubscriber(dir); err == nil {
-		t.Error("held without a directory")
-	}
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	h, err := HoldSubscriber(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := HoldSubscriber(dir); !errors.Is(err, ErrSubscribed) || !strings.Contains(err.Error(), fmt.Sprint("process ", os.Getpid())) {
-		t.Errorf("held twice: %v", err)
-	}
-	if !h.Valid() {
-		t.Error("not valid")
-	}
-	if err := os.Rename(dir, dir+".moved"); err != nil {
-		t.Fatal(err)
-	}
-	if h.Valid() {
-		t.Error("valid without its directory")
-	}
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	other, err := HoldSubscriber(dir)
-	if err != nil || h.Valid() || !other.Valid() {
-		t.Errorf("another directory: %v", err)
-	}
-	if err := errors.Join(h.Close(), other.Close()); err != nil {
-		t.Error(err)
 	}
 }
 

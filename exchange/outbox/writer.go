@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	lockName           = "LOCK"
-	subscriberLockName = "LOCK.subscriber"
+	lockName = "LOCK"
 )
 
 // Writer publishes records. Reserve, Next and Commit are for one goroutine. They neither allocate nor enter the kernel,

@@ -29,7 +29,7 @@
 //     It opens all streams of its shard. If the shard reports a higher epoch of the same
 //     incarnation, it retries with the tenure after that epoch's. The sender of an earlier
 //     Process is then fenced, and ends with ErrSuperseded. Tenures need no file.
-//   - A lock in the outbox's directory, see outbox.HoldSubscriber, keeps a second Process
+//   - A lock in the outbox's directory, see TakeHold, keeps a second Process
 //     out to begin with.
 //
 // A grant expires when a writer reopens the outbox or the machine goes down. The Process then

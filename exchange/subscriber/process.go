@@ -40,7 +40,7 @@ type ProcessConfig struct {
 	Options Options
 	// Hold is the outbox's subscriber lock, if the caller has taken it already. The Process then serves only this
 	// outbox: if it cannot be opened, Run fails instead of waiting for another.
-	Hold *outbox.Hold
+	Hold *Hold
 	// Lost, if set, returns how many records the exchange has dropped.
 	Lost func() uint64
 	// Waiting, if set, gives the metrics of the senders while there are none.
@@ -56,7 +56,7 @@ type Process struct {
 	config  ProcessConfig
 	changes *dirwatch.Watch // of the outbox; set by Run
 	recheck time.Duration
-	hold    *outbox.Hold
+	hold    *Hold
 	failed  outbox.Identity // of the outbox when the senders stopped for good
 	cause   error           // valid with failed
 
@@ -80,7 +80,7 @@ func NewProcess(c ProcessConfig) (*Process, error) {
 }
 
 // Run delivers records until ctx is done, and then returns nil. It fails if another process
-// delivers this outbox (outbox.ErrSubscribed, ErrSuperseded), or if the outbox and the shard
+// delivers this outbox (ErrSubscribed, ErrSuperseded), or if the outbox and the shard
 // map belong to different exchanges (outbox.ErrWrongCluster, ErrOtherShards).
 func (p *Process) Run(ctx context.Context) error {
 	defer p.release()
@@ -145,7 +145,7 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 		p.release()
 	}
 	if p.hold == nil {
-		if p.hold, err = outbox.HoldSubscriber(dir); errors.Is(err, fs.ErrNotExist) {
+		if p.hold, err = TakeHold(dir); errors.Is(err, fs.ErrNotExist) {
 			return nil, "the outbox was just removed", nil
 		} else if err != nil {
 			return nil, "", fmt.Errorf("%w: only one may run; stop that one first", err)

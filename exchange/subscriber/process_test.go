@@ -272,7 +272,7 @@ func TestNoProcessBesideAnother(t *testing.T) {
 	r.grant(1)
 	first := r.carry()
 	first.awaitWord("")
-	if err := r.carry().ended(); !errors.Is(err, outbox.ErrSubscribed) {
+	if err := r.carry().ended(); !errors.Is(err, ErrSubscribed) {
 		t.Errorf("the second one ended with %v", err)
 	}
 	if err := first.stop(); err != nil {
@@ -423,7 +423,7 @@ func TestATrackerEndsItsWaits(t *testing.T) {
 // The internal subscriber waits for a cursor that a killed process has not released yet.
 func TestACursorIsReleasedLate(t *testing.T) {
 	r := newRig(t)
-	hold, err := outbox.HoldSubscriber(r.dir)
+	hold, err := TakeHold(r.dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -108,7 +108,7 @@ var allowed = map[string][]string{
 	"exchange/statefile": {"internal/atomicfile", "record", "exchange/rebuild"},
 	"exchange/streams":   {"record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"exchange/subscriber": {
-		"internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+		"internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"exchange/held":   {"record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
 	"exchange":        {"internal/atomicfile", "internal/hugepages", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
