@@ -45,7 +45,7 @@ func (c *ownCatalog) newest(ctx context.Context, io fullIO, id table.Identifier)
 	if hint, err := io.ReadFile(c.hintPath(id)); err == nil {
 		version, _ = strconv.Atoi(strings.TrimSpace(string(hint)))
 	}
-	there, err := exists(io, c.versionPath(id, max(version, 1)))
+	there, err := exists(io, c.versionPath(id, version))
 	if err != nil {
 		return 0, err
 	}
@@ -54,7 +54,7 @@ func (c *ownCatalog) newest(ctx context.Context, io fullIO, id table.Identifier)
 			return 0, err
 		}
 	}
-	for version = max(version, 1); ; version++ {
+	for ; ; version++ {
 		if more, err := exists(io, c.versionPath(id, version+1)); err != nil || !more {
 			return version, err
 		}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/apache/iceberg-go/table"
 )
 
 func TestCheckpointsInADirectoryWithAnOddName(t *testing.T) {
@@ -42,5 +44,23 @@ func TestManifestsAreSynced(t *testing.T) {
 		if err := manifest.Close(); (err != nil) != fails {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// A power failure can empty the hint, and undo the removal of some old versions only.
+func TestAnEmptyHintIsNotVersionOne(t *testing.T) {
+	l := open(t, t.TempDir())
+	io, err := l.open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, id := &ownCatalog{l.files}, table.Identifier{Namespace, "odd"}
+	for _, name := range []string{c.hintPath(id), c.versionPath(id, 1), c.versionPath(id, 400)} {
+		if err := io.WriteFile(name, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if version, err := c.newest(t.Context(), io, id); version != 400 {
+		t.Errorf("version %d, %v", version, err)
 	}
 }
