@@ -163,7 +163,7 @@ func (p *Process) look() (grant *Grant, waits string, err error) {
 	case err != nil:
 		return nil, err.Error(), nil
 	}
-	if err := g.Fits(p.config.Shards); err != nil {
+	if err := g.Fits(p.config.Storage.Shards()); err != nil {
 		return nil, "", err
 	}
 	return g, "", nil

@@ -343,6 +343,22 @@ func TestDivergedIsReported(t *testing.T) {
 	}
 }
 
+// The map may have grown since the process started.
+func TestAGrantIsComparedWithTheCurrentMap(t *testing.T) {
+	r := newRig(t)
+	r.grant(1)
+	first := testMap()
+	first.Shards = first.Shards[:1]
+	p, err := NewProcess(ProcessConfig{OutboxDir: r.dir, Shards: first, Storage: r.fake})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.release()
+	if g, waits, err := p.look(); g == nil {
+		t.Errorf("waits for %q: %v", waits, err)
+	}
+}
+
 func TestAnotherMapOrClusterEndsTheProcess(t *testing.T) {
 	r := newRig(t)
 	m := testMap()

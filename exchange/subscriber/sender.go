@@ -143,6 +143,7 @@ func (sd *sender) endSession() {
 	if sd.link != nil {
 		sd.link.close()
 	}
+	sd.stats.inFlight.Store(0)
 }
 
 // runSession delivers records until the first error.

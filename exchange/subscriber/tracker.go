@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -100,12 +101,16 @@ func (t *Tracker) Add(shard string) error {
 
 // poll wakes the waiters whose records have become durable.
 func (t *Tracker) poll() {
-	senders := *t.senders.Load()
-	lowest := senders[0].cursor.GlobalSeq()
-	for _, sd := range senders[1:] {
-		lowest = min(lowest, sd.cursor.GlobalSeq())
+	for {
+		senders, lowest := t.senders.Load(), uint64(math.MaxUint64)
+		for _, sd := range *senders {
+			lowest = min(lowest, sd.cursor.GlobalSeq())
+		}
+		if t.senders.Load() == senders { // otherwise the cursors may have passed records of a shard that was just added
+			t.whole.raise(lowest)
+			return
+		}
 	}
-	t.whole.raise(lowest)
 }
 
 // calmFor is how long a Tracker without waiters ignores the senders after they have woken it. They move their cursors
