@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/listing"
+	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/phases"
 	"github.com/countinghouse/countinghouse/exchange/router"
@@ -59,6 +60,7 @@ type Exchange struct {
 	checkpointed subscriber.Known // the stream ends of the checkpoint that the start used; zero for none
 	saved        checkpoint.Newest
 	phases       phases.Scheduler
+	reloaded     atomic.Pointer[order.Set] // the instrument file as last read; nil before that
 	verifying    atomic.Bool
 	verified     atomic.Uint64 // global sequence number of the last verified checkpoint
 	mismatches   atomic.Uint64 // checkpoints that failed verification
@@ -161,8 +163,14 @@ func (x *Exchange) Fanout() *gateway.Fanout { return x.gateway.Load().Fanout() }
 // Client returns the client of the storage nodes, for reading.
 func (x *Exchange) Client() *client.Client { return x.client }
 
-// Config returns the configuration with its defaults filled in.
-func (x *Exchange) Config() Config { return x.config }
+// Config returns the configuration with its defaults filled in, and with the current calendars.
+func (x *Exchange) Config() Config {
+	c := x.config
+	if set := x.reloaded.Load(); set != nil {
+		c.Instruments.Calendars = set.Calendars
+	}
+	return c
+}
 
 // Recovery returns what Open found and did.
 func (x *Exchange) Recovery() Recovery { return x.recovery }

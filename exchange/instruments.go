@@ -81,6 +81,7 @@ func (x *Exchange) keepInstruments() {
 		case changed:
 			wanted = set.Instruments
 			x.phases.Set(&set)
+			x.reloaded.Store(&set)
 		case why == nil, !errors.Is(why, errUnowned) && x.router.Day() == day && time.Since(tried) < postponedEvery:
 			continue
 		}

@@ -117,6 +117,9 @@ func TestARemovedContractKeepsItsHours(t *testing.T) {
 	x, at := inAuction(t, &config, file)
 	file.write(contracts("IC2501", "IH2501"))
 	awaitListed(t, x, "IC2501", "IF2501", "IH2501")
+	if stale := x.Config().Instruments.Calendars; len(stale) > 0 { // settlements are checked against them
+		t.Errorf("the calendars of the start are still in force: %v", stale)
+	}
 	x.phases.Follow(x.Router())
 	mustCollect(t, x)
 	at(9, 10)

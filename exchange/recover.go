@@ -174,6 +174,7 @@ func (r *recovery) after() uint64 {
 func (c *Config) outboxOptions() outbox.Options {
 	return outbox.Options{
 		Cluster: c.Shards.Cluster, SegmentRecords: c.SegmentRecords, QuotaBytes: c.QuotaBytes, Keep: true, Cursors: subscriber.CursorNames(c.Shards),
+		TemporaryCursors: []string{recoveryCursor, fenceCursor},
 	}
 }
 
@@ -188,9 +189,6 @@ func (r *recovery) openOutbox(startGlobalSeq uint64) (err error) {
 	}
 	if r.outbox == nil {
 		if r.outbox, err = outbox.Open(dir, o); err != nil {
-			return err
-		}
-		if err := errors.Join(held.DropCursor(dir, fenceCursor), held.DropCursor(dir, recoveryCursor)); err != nil {
 			return err
 		}
 	}
@@ -421,6 +419,9 @@ func (r *recovery) replayCounting(ctx context.Context, replayed *atomic.Uint64) 
 		before = r.base.Records()
 	}
 	b, err := run.Run(ctx, src)
+	if errors.Is(err, held.ErrIncomplete) {
+		return nil, fmt.Errorf("%w, and this start needs them: %w", ErrShards, err)
+	}
 	if err != nil && b != nil {
 		err = r.cut(b, err)
 	}
@@ -435,7 +436,7 @@ func (r *recovery) replayCounting(ctx context.Context, replayed *atomic.Uint64) 
 func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 	if r.stored == nil {
 		r.recovery.FromOutbox = true
-		own, err := r.history.Records(r.after(), nil)
+		own, err := r.history.All(r.after())
 		return streams.Open(ctx, r.client, nil, own), err
 	}
 	cursors, err := r.history.Delivered(r.config.Shards)

@@ -106,6 +106,7 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 	w, err := outbox.Open(config.OutboxDir, outbox.Options{
 		// No SegmentRecords: the outbox is only read, and the setting may have changed.
 		Cluster: config.Shards.Cluster, QuotaBytes: config.QuotaBytes, Cursors: subscriber.CursorNames(config.Shards),
+		TemporaryCursors: []string{recoveryCursor, fenceCursor},
 		BootChanged: func() error { // the exchange may yet start from this outbox
 			known, err := statefile.Load(config.OutboxDir, config.Shards.Cluster)
 			if err != nil {
@@ -118,9 +119,6 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 		return lost, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	if err := held.DropCursor(config.OutboxDir, recoveryCursor); err != nil {
-		return lost, err
-	}
 	h, err := held.Open(config.OutboxDir, recoveryCursor, config.Shards)
 	if err != nil {
 		return lost, err
@@ -178,7 +176,7 @@ func firstMissing(ctx context.Context, c *client.Client, h *held.History) (first
 // count adds to l all records from the start of the transaction that contains missing. The exchange that took over
 // continued after the previous transaction.
 func count(l *loss.Loss, h *held.History, missing uint64) error {
-	src, err := h.Records(0, nil)
+	src, err := h.Kept()
 	if err != nil {
 		return err
 	}

@@ -129,8 +129,15 @@ func (d Dir) load(globalSeq uint64) (string, *core.Snapshot, error) {
 }
 
 // RemoveOne removes the checkpoint of a global sequence number.
-func (d Dir) RemoveOne(globalSeq uint64) error {
-	if err := os.Remove(d.file(globalSeq)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+func (d Dir) RemoveOne(globalSeq uint64) error { return remove(d.file(globalSeq)) }
+
+// remove also syncs the removal. A checkpoint of an abandoned history must not come back after a power failure.
+func remove(path string) error {
+	err := os.RemoveAll(path)
+	if err == nil {
+		err = atomicfile.SyncDir(filepath.Dir(path))
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
 	return nil
@@ -148,9 +155,4 @@ func (d Dir) RemoveAfter(globalSeq uint64) error {
 }
 
 // Remove removes all checkpoints.
-func (d Dir) Remove() error {
-	if err := os.RemoveAll(d.Path); err != nil {
-		return fmt.Errorf("checkpoint: %w", err)
-	}
-	return nil
-}
+func (d Dir) Remove() error { return remove(d.Path) }

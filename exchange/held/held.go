@@ -35,8 +35,8 @@ type History struct {
 	compared atomic.Uint64 // grows while a comparison advances
 }
 
-// Open creates a cursor that keeps the outbox's records until Close. The caller must first drop any cursor of that name
-// that an earlier process left behind; see DropCursor.
+// Open creates a cursor that keeps the outbox's records until Close. The name must be among the outbox's
+// TemporaryCursors, or a killed process would keep the outbox from ever recycling.
 func Open(dir, cursor string, m *client.Map) (*History, error) {
 	reader, err := outbox.OpenReader(dir, cursor)
 	if err != nil {
@@ -58,14 +58,6 @@ func Open(dir, cursor string, m *client.Map) (*History, error) {
 func (h *History) Close() error {
 	err := h.Reader.Close()
 	return errors.Join(err, outbox.RemoveCursor(h.dir, h.cursor))
-}
-
-// DropCursor removes a cursor that a killed exchange left behind. It would keep the outbox from ever recycling.
-func DropCursor(dir, cursor string) error {
-	if err := outbox.RemoveCursor(dir, cursor); err != nil && !errors.Is(err, outbox.ErrNotFound) {
-		return err
-	}
-	return nil
 }
 
 // Delivered returns, for each shard, the global sequence number up to which all its records are durable.
@@ -97,12 +89,22 @@ func (h *History) Oldest() map[string]int64 {
 	return times
 }
 
-// Records returns the outbox's records after a global sequence number. If cursors is set, it omits delivered ones.
-func (h *History) Records(after uint64, cursors map[string]uint64) (rebuild.Source, error) {
+// ErrIncomplete means that the outbox has lost records, so that it cannot be replayed without the shards.
+var ErrIncomplete = errors.New("the outbox lost delivered records when the machine went down")
+
+// All returns every record after a global sequence number. The source fails with ErrIncomplete if one is lost.
+func (h *History) All(after uint64) (rebuild.Source, error) {
+	return h.source(after, &outboxSource{h: h, strict: true})
+}
+
+// Kept returns the records that the outbox still has, delivered or not.
+func (h *History) Kept() (rebuild.Source, error) { return h.source(0, &outboxSource{h: h}) }
+
+func (h *History) source(after uint64, s *outboxSource) (rebuild.Source, error) {
 	if err := h.Reader.Seek(max(after, h.Reader.Cursor())); err != nil {
 		return nil, err
 	}
-	return &outboxSource{h: h, cursors: cursors}, nil
+	return s, nil
 }
 
 // Undelivered returns the undelivered records after a global sequence number.
@@ -111,7 +113,7 @@ func (h *History) Undelivered(after uint64, cursors map[string]uint64) (rebuild.
 	for _, globalSeq := range cursors {
 		lowest = min(lowest, globalSeq)
 	}
-	return h.Records(max(after, lowest), cursors)
+	return h.source(max(after, lowest), &outboxSource{h: h, cursors: cursors})
 }
 
 // chunkRecords is how many records are read at once.
@@ -120,11 +122,12 @@ const chunkRecords = 1 << 14
 type outboxSource struct {
 	h       *History
 	cursors map[string]uint64 // nil for all records
+	strict  bool              // a void is an error
 	records []record.Record
 	at      int
 }
 
-// Next returns the next record, passing over voids.
+// Next returns the next wanted record.
 func (s *outboxSource) Next() (*record.Record, error) {
 	for {
 		if s.at == len(s.records) {
@@ -146,11 +149,11 @@ func (s *outboxSource) Next() (*record.Record, error) {
 }
 
 func (s *outboxSource) wanted(r *record.Record) (bool, error) {
-	if outbox.Void(r) {
-		return false, nil
-	}
-	if s.cursors == nil {
-		return true, nil
+	switch void := outbox.Void(r); {
+	case void && s.strict:
+		return false, fmt.Errorf("%w: it lacks record %d", ErrIncomplete, r.GlobalSeq)
+	case void || s.cursors == nil:
+		return !void, nil
 	}
 	shard, ok := s.h.owner[r.Instrument]
 	if !ok {

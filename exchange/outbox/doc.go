@@ -3,7 +3,7 @@
 //
 // The writer fills records in place and publishes a whole transaction with one atomic store. It never enters the
 // kernel. Published records survive a crash of the process at any instant. They may not survive a crash of the machine,
-// because nothing is synced. DESIGN.md explains both.
+// because they are not synced. DESIGN.md explains both.
 //
 // A directory holds
 //

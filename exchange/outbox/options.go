@@ -45,6 +45,8 @@ type Options struct {
 	// Cursors lists cursors to create if they are missing, positioned before the oldest record kept. So nothing is
 	// recycled before their readers have started.
 	Cursors []string
+	// TemporaryCursors lists cursors that do not outlive the writer's process. Open removes them first.
+	TemporaryCursors []string
 	// BootID identifies the current boot of the machine. If it differs from that of the last Open, the machine went
 	// down in between. Default: the kernel's boot id.
 	BootID string

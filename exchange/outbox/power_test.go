@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -234,6 +235,42 @@ func TestPowerFailureAtEveryStep(t *testing.T) {
 	}
 }
 
+// A cursor is on the disk before the segments that it has passed are gone. Otherwise recovery would find a gap in front
+// of it, and cut all later records.
+func TestNoCursorFallsBehindTheSegments(t *testing.T) {
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	rng := rand.New(rand.NewPCG(seed, 0))
+	dir := filepath.Join(memoryDir(t), "play")
+	s, d := newScript(t, dir, 64), newDisk(t, dir, rng)
+	gone := 0
+	stepping(s.run, func(at files.Step, path, _ string) error {
+		d.before(at, path, capture(t, dir))
+		number, isSegment := strings.CutPrefix(filepath.Base(path), "segment-")
+		if !isSegment || at != files.StepRename && at != files.StepRemove {
+			return nil
+		}
+		h, err := readHeader(d.current[controlName].current)
+		n, err2 := strconv.ParseUint(number, 10, 64)
+		must(t, errors.Join(err, err2))
+		for _, name := range []string{"cursor-a", "cursor-b"} {
+			if now, _ := decodeCursor(d.current[name].current); now < h.last(n) {
+				return nil // recovery removes what was never published
+			}
+		}
+		gone++
+		for _, name := range []string{"cursor-a", "cursor-b"} {
+			if safe, _ := decodeCursor(d.current[name].synced); safe < h.last(n) {
+				t.Errorf("segment %d goes, and %s may return to %d", n, name, safe)
+			}
+		}
+		return nil
+	})
+	if gone == 0 {
+		t.Error("no segment was recycled")
+	}
+}
+
 // mustRecoverPrefix opens an outbox after a reboot and describes the outcome.
 func (m *moment) mustRecoverPrefix(t *testing.T, dir, boot string) string {
 	t.Helper()
@@ -251,6 +288,15 @@ func (m *moment) mustRecoverPrefix(t *testing.T, dir, boot string) string {
 	}
 	for name := range m.expect.cursors {
 		m.mustServePrefix(t, dir, name)
+	}
+	// The next start, and a reader that comes later, must find nothing that the failure has torn.
+	stop(t, w)
+	if w, err = openWriter(dir, o); err != nil {
+		t.Fatalf("%v: in the same boot: %v", m, err)
+	}
+	m.mustServePrefix(t, dir, "later")
+	if err := RemoveCursor(dir, "later"); err != nil {
+		t.Fatal(err)
 	}
 	before := w.Published()
 	publish(t, w, 3)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,7 +38,8 @@ type preallocator struct {
 	keep   int        // segments kept after every cursor has passed them; see Options.Keep
 	live   []*segment // by number without gaps; only run and newPreallocator touch it
 	ring   []atomic.Pointer[segment]
-	public *atomic.Uint64 // published
+	public *atomic.Uint64    // published
+	synced map[string]uint64 // by cursor, a position that is on the disk
 
 	freshAt    uint64 // value of published at the last freshen
 	freshSince time.Time
@@ -62,7 +64,7 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 	k := &preallocator{
 		freshFor: freshFor, dir: dir, h: &rec.control.header, ahead: uint64(o.AheadSegments), quota: o.quotaSegments(), keep: o.keepSegments(),
 		live: rec.segments, public: rec.control.published, freshAt: rec.control.published.Load(),
-		ring: make([]atomic.Pointer[segment], o.AheadSegments+2),
+		synced: map[string]uint64{}, ring: make([]atomic.Pointer[segment], o.AheadSegments+2),
 		kick: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	current := k.h.number(k.public.Load() + 1)
@@ -224,8 +226,11 @@ func (k *preallocator) recycle(number uint64) (*segment, error) {
 		return nil, err
 	}
 	defer lock.Close()
-	passed, err := k.passed()
-	if err != nil || passed == 0 || passed <= k.keep && len(k.live) < k.quota {
+	keep := k.keep
+	if len(k.live) >= k.quota {
+		keep = 0
+	}
+	if passed, err := k.passed(keep); passed == 0 {
 		return nil, err
 	}
 	s, err := k.live[0].recycle(k.dir, k.h, number)
@@ -270,17 +275,26 @@ func (k *preallocator) freshen(published uint64) bool {
 	return err == nil
 }
 
-// passed returns how many of the oldest segments no reader needs. Without a
-// cursor all are needed. The caller holds the cursor lock.
-func (k *preallocator) passed() (int, error) {
-	oldest, err := oldestCursor(k.dir)
-	if err != nil || oldest.Name == "" {
-		return 0, err
-	}
-	done, writing := min(oldest.GlobalSeq, k.public.Load()), k.writing.Load()
+// passed returns how many of the oldest segments no reader needs, less keep. Without a cursor all are needed. It first
+// syncs any cursor that a power failure could return into them: recovery would cut everything after the gap. The
+// caller holds the cursor lock.
+func (k *preallocator) passed(keep int) (int, error) {
+	cursors, err := ListCursors(k.dir)
+	done, writing := min(slowest(cursors).GlobalSeq, k.public.Load()), k.writing.Load()
 	n := 0
 	for n < len(k.live) && k.live[n].number < writing && k.h.last(k.live[n].number) <= done {
 		n++
+	}
+	if n -= keep; err != nil || n <= 0 {
+		return 0, err
+	}
+	for _, c := range cursors {
+		if k.synced[c.Name] < k.h.last(k.live[n-1].number) {
+			if err := files.Sync(cursorPath(k.dir, c.Name)); err != nil {
+				return 0, err
+			}
+			k.synced[c.Name] = c.GlobalSeq
+		}
 	}
 	return n, nil
 }
@@ -290,16 +304,15 @@ func (k *preallocator) trim() {
 	if !k.surplus() {
 		return
 	}
-	spare := max(spareSegments, k.keep)
 	lock, err := files.Lock(filepath.Join(k.dir, cursorLockName))
 	if err != nil {
 		k.setError(&k.trimErr, err)
 		return
 	}
 	defer lock.Close()
-	n, err := k.passed()
+	n, err := k.passed(max(spareSegments, k.keep))
 	gone := 0
-	for ; err == nil && gone < n-spare; gone++ {
+	for ; err == nil && gone < n; gone++ {
 		err = files.Remove(segmentPath(k.dir, k.live[gone].number))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			err = fmt.Errorf("outbox: %w", err)
@@ -358,17 +371,10 @@ func (k *preallocator) unmapAll() {
 	k.live = nil
 }
 
-// oldestCursor returns the cursor that is furthest behind, or a zero Cursor.
-func oldestCursor(dir string) (Cursor, error) {
-	cursors, err := ListCursors(dir)
-	if err != nil {
-		return Cursor{}, err
+// slowest returns the cursor that is furthest behind, or a zero Cursor.
+func slowest(cursors []Cursor) Cursor {
+	if len(cursors) == 0 {
+		return Cursor{}
 	}
-	var oldest Cursor
-	for _, c := range cursors {
-		if oldest.Name == "" || c.GlobalSeq < oldest.GlobalSeq {
-			oldest = c
-		}
-	}
-	return oldest, nil
+	return slices.MinFunc(cursors, func(a, b Cursor) int { return cmp.Compare(a.GlobalSeq, b.GlobalSeq) })
 }

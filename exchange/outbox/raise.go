@@ -75,6 +75,16 @@ func (r *recovered) fillVoids(from, to uint64) error {
 		return fmt.Errorf("outbox %s: global sequence numbers %d to %d are used elsewhere but lost here, and earlier records are still unread; "+
 			"bridging the gap takes %d segments and QuotaBytes allows %d: raise it, or drain the outbox first", r.dir, from+1, to, need, r.options.quotaSegments())
 	}
+	if err := r.writeVoids(from, to); err != nil {
+		return err
+	}
+	r.control.publish(to)
+	return r.control.sync()
+}
+
+// writeVoids writes and syncs a void for each sequence number in (from, to].
+func (r *recovered) writeVoids(from, to uint64) error {
+	h := &r.control.header
 	for g := from + 1; g <= to; g++ {
 		s := r.segment(h.number(g))
 		if s == nil {
@@ -95,6 +105,5 @@ func (r *recovered) fillVoids(from, to uint64) error {
 			return err
 		}
 	}
-	r.control.publish(to)
-	return r.control.sync()
+	return nil
 }

@@ -181,7 +181,7 @@ func (r *Reader) SetCursor(globalSeq uint64) {
 
 // Rewind moves cursor and position back to before the earliest retained record for which wanted returns yes; see
 // Options.Keep. It reports whether there was one. It calls wanted for the records behind the cursor, newest first,
-// while more is true. It also stops at a damaged record, because recovery does not check records behind the cursor.
+// while more is true. It also stops at a damaged record.
 func (r *Reader) Rewind(wanted func(*record.Record) (yes, more bool)) (bool, error) {
 	if r.err != nil {
 		return false, r.err

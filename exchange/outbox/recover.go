@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -124,6 +125,11 @@ func (r *recovered) recover() error {
 	if err := removeSpares(r.dir); err != nil {
 		return err
 	}
+	for _, name := range r.options.TemporaryCursors {
+		if err := files.Remove(cursorPath(r.dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("outbox: %w", err)
+		}
+	}
 	if r.cursors, err = ListCursors(r.dir); err != nil {
 		return err
 	}
@@ -209,15 +215,8 @@ func (r *recovered) mapSegments() error {
 
 // needed returns the number of the lowest segment that a reader still needs.
 func (r *recovered) needed() uint64 {
-	if len(r.cursors) == 0 {
-		return 0
-	}
-	oldest := r.cursors[0].GlobalSeq
-	for _, c := range r.cursors {
-		oldest = min(oldest, c.GlobalSeq)
-	}
 	h := &r.control.header
-	return h.number(max(oldest, h.base) + 1)
+	return h.number(max(slowest(r.cursors).GlobalSeq, h.base) + 1)
 }
 
 // withGood adds to err which records before the bad segment are good, and how many were published.
@@ -287,7 +286,7 @@ func (r *recovered) checkPublished() error {
 	}
 	if first := r.oldest() + 1; first <= published && r.segment(h.number(first)) == nil {
 		return fmt.Errorf("outbox: %s: %w: the file is missing, and %s at offset %d or %d says that its reader is at %d",
-			segmentPath(r.dir, h.number(first)), ErrDamaged, cursorPath(r.dir, r.oldestName()), cursorA, cursorB, first-1)
+			segmentPath(r.dir, h.number(first)), ErrDamaged, cursorPath(r.dir, slowest(r.cursors).Name), cursorA, cursorB, first-1)
 	}
 	if err := s.checkSlot(h.slot(published), published); err != nil {
 		return fmt.Errorf("outbox: %s: offset %d: published %d does not fit %s: %w", r.control.path, publishedOffset, published, segmentPath(r.dir, last), err)
@@ -303,44 +302,48 @@ func (r *recovered) revalidate() error {
 	if g < h.base {
 		return fmt.Errorf("outbox: %s: %w: a cursor at %d is below the base %d", r.control.path, ErrDamaged, g, h.base)
 	}
+	if err := r.voidLost(g); err != nil {
+		return err
+	}
 	whole, last := r.walk(g)
 	r.report.CutRecords = max(before, last) - whole
 	r.control.publish(whole)
 	return r.control.sync()
 }
 
-// oldest returns the position of the oldest cursor, or without cursors the position before the first segment.
-func (r *recovered) oldest() uint64 {
-	oldest := r.control.header.base
-	if len(r.segments) > 0 {
-		oldest = r.control.header.first(r.segments[0].number) - 1
-	}
-	for i, c := range r.cursors {
-		if i == 0 || c.GlobalSeq < oldest {
-			oldest = c.GlobalSeq
+// voidLost gives up the kept records up to the last one, at or before g, that is not intact. The kernel may have written
+// a cursor back before the records that it has passed. What remains has no gaps, so it can be delivered again.
+func (r *recovered) voidLost(g uint64) error {
+	h := &r.control.header
+	for i, s := range slices.Backward(r.segments) {
+		for at := min(g, h.last(s.number)); at >= h.first(s.number); at-- {
+			if s.checkWhole(h.slot(at), at) == nil && !Void(&s.slots[h.slot(at)]) {
+				continue
+			}
+			for _, older := range r.segments[:i] {
+				files.Unmap(older.data)
+			}
+			r.segments = r.segments[i:] // clearTail removes the others' files
+			return r.writeVoids(h.first(s.number)-1, at)
 		}
 	}
-	return oldest
+	return nil
 }
 
-// oldestName returns the name of the cursor that oldest looks at.
-func (r *recovered) oldestName() string {
-	for _, c := range r.cursors {
-		if c.GlobalSeq == r.oldest() {
-			return c.Name
-		}
+// oldest returns the position of the oldest cursor, or without cursors the position before the first segment.
+func (r *recovered) oldest() uint64 {
+	switch {
+	case len(r.cursors) > 0:
+		return slowest(r.cursors).GlobalSeq
+	case len(r.segments) > 0:
+		return r.control.header.first(r.segments[0].number) - 1
 	}
-	return ""
+	return r.control.header.base
 }
 
 // drained reports whether every cursor has reached published.
 func (r *recovered) drained(published uint64) bool {
-	for _, c := range r.cursors {
-		if c.GlobalSeq < published {
-			return false
-		}
-	}
-	return len(r.cursors) > 0
+	return len(r.cursors) > 0 && r.oldest() >= published
 }
 
 func (r *recovered) segment(number uint64) *segment {
@@ -354,7 +357,7 @@ func (r *recovered) segment(number uint64) *segment {
 }
 
 // clearTail removes everything beyond published: whole files, and slots of the last segment. A later recovery could
-// otherwise mistake it for records.
+// otherwise mistake it for records. It also removes the segments that were dropped.
 func (r *recovered) clearTail() error {
 	h, published := &r.control.header, r.control.published.Load()
 	next := h.number(published + 1)
@@ -370,7 +373,9 @@ func (r *recovered) clearTail() error {
 		if err := files.Remove(segmentPath(r.dir, n)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("outbox: %w", err)
 		}
-		r.forget(n)
+		if r.segment(n) != nil { // files before the mapped ones are removed too, and must not take them along
+			r.forget(n)
+		}
 	}
 	if s := r.segment(next); s != nil {
 		return s.clearFrom(r.dir, h.slot(published+1))

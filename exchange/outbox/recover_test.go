@@ -488,3 +488,85 @@ func FuzzControlAndCursorPages(f *testing.F) {
 		_ = checkSegmentHeader(page, &h, 3)
 	})
 }
+
+// delivered returns a closed outbox that keeps 100 records, of which all readers are done with the first 90.
+func delivered(t *testing.T) (dir string, o Options) {
+	t.Helper()
+	dir, o = filepath.Join(t.TempDir(), "outbox"), wide()
+	o.Keep = true
+	w := open(t, dir, o)
+	for range 20 {
+		publish(t, w, 5)
+	}
+	for _, name := range o.Cursors {
+		r := openReader(t, dir, name)
+		r.SetCursor(90)
+		r.Close()
+	}
+	w.Close()
+	return dir, o
+}
+
+// mustServe checks that a new reader gets voids up to record voids, and then all records up to last.
+func mustServe(t *testing.T, dir string, voids, last uint64) {
+	t.Helper()
+	r := openReader(t, dir, "new")
+	defer r.Close()
+	if r.Position() > voids {
+		t.Fatalf("the first record is %d, want %d", r.Position()+1, voids+1)
+	}
+	for g := r.Position() + 1; g <= last; g++ {
+		if rs := r.PeekWhole(1); len(rs) == 0 || Void(&rs[0]) != (g <= voids) {
+			t.Fatalf("record %d: %v %+v", g, r.Err(), rs)
+		}
+		r.Advance(1)
+	}
+}
+
+func TestALostSegmentBehindTheCursorsCostsNoUnreadRecord(t *testing.T) {
+	for name, lose := range map[string]func(path string){
+		"missing":   func(path string) { _ = os.Remove(path) },
+		"no header": func(path string) { patch(t, path, 0, make([]byte, 64)) },
+	} {
+		for _, boot := range []string{testBoot, "next"} {
+			t.Run(name+"/"+boot, func(t *testing.T) {
+				dir, o := delivered(t)
+				lose(segmentPath(dir, 1))
+				o.BootID = boot
+				open(t, dir, o)
+				mustServe(t, dir, 64, 100)
+			})
+		}
+	}
+}
+
+// The kernel may write a cursor back before the records that it has passed.
+func TestRecordsBehindTheCursorsThatNeverReachedTheDisk(t *testing.T) {
+	for _, c := range []struct {
+		torn        []uint64
+		voids, last uint64
+	}{{[]uint64{3, 40}, 40, 100}, {[]uint64{64}, 64, 100}, {[]uint64{90}, 90, 100}, {[]uint64{90, 91}, 90, 90}} {
+		t.Run(fmt.Sprint(c.torn), func(t *testing.T) {
+			dir, o := delivered(t)
+			for _, g := range c.torn {
+				tear(t, dir, g, 0, 128)
+			}
+			o.BootID = "next"
+			open(t, dir, o).Close()
+			if got := open(t, dir, o).Published(); got != c.last {
+				t.Errorf("%d records are published, want %d", got, c.last)
+			}
+			mustServe(t, dir, c.voids, c.last)
+		})
+	}
+}
+
+// A cursor that only the writer's process uses is at the oldest record. Left behind, it must not make damage there count.
+func TestATemporaryCursorIsIgnored(t *testing.T) {
+	dir, o := delivered(t)
+	openReader(t, dir, "replay").Close()
+	tear(t, dir, 40, 0, 128)
+	o.BootID, o.TemporaryCursors = "next", []string{"replay", "absent"}
+	open(t, dir, o)
+	mustServe(t, dir, 40, 100)
+}

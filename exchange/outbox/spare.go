@@ -126,6 +126,9 @@ func Remove(dir string) error {
 	if err := files.Rename(dir, aside); err != nil {
 		return err
 	}
+	if err := files.SyncDir(filepath.Dir(aside)); err != nil { // or a power failure could undo the rename alone
+		return err
+	}
 	_ = os.RemoveAll(aside) // fails if a subscriber is just creating its socket
 	return os.RemoveAll(aside)
 }

@@ -292,11 +292,11 @@ func (w *Writer) Stats() Stats {
 		LastError:     w.preallocator.lastError(),
 	}
 	s.SegmentBytes = int64(s.Segments) * w.options.segmentBytes()
-	oldest, err := oldestCursor(w.dir)
+	cursors, err := ListCursors(w.dir)
 	if err != nil {
 		s.LastError = err
 	}
-	s.OldestCursor = oldest
-	s.FreeRecords = w.preallocator.free(oldest, s.Published)
+	s.OldestCursor = slowest(cursors)
+	s.FreeRecords = w.preallocator.free(s.OldestCursor, s.Published)
 	return s
 }

@@ -154,6 +154,22 @@ func SyncMap(path string, data []byte) error {
 	return nil
 }
 
+// Sync waits until the file at path is on disk, including what other processes have stored through a mapping.
+func Sync(path string) error {
+	f, err := os.Open(path)
+	if err == nil {
+		defer f.Close()
+		err = calling(StepSync, path)
+	}
+	if err == nil {
+		err = unix.Fdatasync(int(f.Fd()))
+	}
+	if err != nil {
+		return fmt.Errorf("outbox: sync %s: %w", path, err)
+	}
+	return nil
+}
+
 // steppedFS is an atomicfile.FS whose calls are steps.
 type steppedFS struct{}
 
