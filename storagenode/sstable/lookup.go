@@ -49,8 +49,7 @@ type idSearch struct {
 	last  int // the last record chosen
 	at    [placesAtOnce]int
 
-	page    int // the page unpacked into records; only records[:loaded] is valid
-	loaded  int
+	page    int // the page unpacked into records
 	records [pageRecords]record.Record
 }
 
@@ -59,7 +58,7 @@ var searches = sync.Pool{New: func() any { return new(idSearch) }}
 
 func (l *idSearch) begin(t *Table, id record.ID, yield func([]record.Record) error) {
 	l.table, l.id, l.hash, l.yield = t, id, uint32(hashID(id)>>32), yield
-	l.stats, l.block, l.found, l.last, l.page, l.loaded = LookupStats{}, -1, 0, -1, -1, 0
+	l.stats, l.block, l.found, l.last, l.page = LookupStats{}, -1, 0, -1, -1
 }
 
 func (l *idSearch) end() {
@@ -144,19 +143,13 @@ func (l *idSearch) record(i int) error {
 }
 
 // load returns the i-th record of the table. i rises from call to call, and several records may be in the same page.
-// The first call for a page unpacks it only up to record i; a second call unpacks all of it.
 func (l *idSearch) load(i int) ([]record.Record, error) {
 	page, at := i/pageRecords, i%pageRecords
-	if page != l.page || at >= l.loaded {
-		n := at + 1
-		if page == l.page {
-			n = l.table.pageCount(page)
-		}
-		l.page, l.loaded = page, 0
-		if err := l.table.readPage(page, l.records[:n]); err != nil {
+	if page != l.page {
+		if err := l.table.readPage(page, l.records[:l.table.pageCount(page)]); err != nil {
 			return nil, err
 		}
-		l.loaded = n
+		l.page = page
 	}
 	return l.records[at : at+1], nil
 }

@@ -46,10 +46,9 @@ func (t *Table) checkPages() error {
 	return nil
 }
 
-// unpackPage fills rs with the first records of a page. count is the number of records
-// in the page.
-func (t *Table) unpackPage(page, count int, rs []record.Record, packed []byte) error {
-	if len(packed) == count*record.Size {
+// unpackPage fills rs with all records of a page.
+func (t *Table) unpackPage(page int, rs []record.Record, packed []byte) error {
+	if len(packed) == len(rs)*record.Size {
 		copy(record.SliceBytes(rs), packed)
 		return nil
 	}
@@ -57,40 +56,24 @@ func (t *Table) unpackPage(page, count int, rs []record.Record, packed []byte) e
 	if err != nil {
 		return t.pageError(page, "%v", err)
 	}
-	if len(rs) == count && n != len(packed) {
+	if n != len(packed) {
 		return t.pageError(page, "%d bytes behind the last record", len(packed)-n)
 	}
 	return nil
 }
 
-// readPage fills rs with the first records of a page.
+// readPage fills rs with all records of a page, and verifies their checksum. It does so every time, because the kernel
+// may have evicted the page and read it from the disk again.
 func (t *Table) readPage(page int, rs []record.Record) error {
-	from, to, count := t.pageOffset(page), t.pageOffset(page+1), t.pageCount(page)
-	if t.mapped != nil && t.pageOK.has(page) {
-		return t.unpackPage(page, count, rs, t.mapped[from:to])
-	}
-	whole := rs
-	if len(rs) < count {
-		whole = make([]record.Record, count)
-	}
-	if err := t.firstPage(page, whole, from, to); err != nil {
-		return err
-	}
-	copy(rs, whole)
-	return nil
-}
-
-// firstPage fills rs with all records of a page that was not read before, and verifies
-// their checksum.
-func (t *Table) firstPage(page int, rs []record.Record, from, to int64) error {
+	from, to := t.pageOffset(page), t.pageOffset(page+1)
 	var unpacked error
 	if t.mapped == nil {
 		packed := make([]byte, to-from)
 		if err := t.readAt(packed, from); err != nil {
 			return err
 		}
-		unpacked = t.unpackPage(page, len(rs), rs, packed)
-	} else if err := t.firstLook(func() { unpacked = t.unpackPage(page, len(rs), rs, t.mapped[from:to]) }); err != nil {
+		unpacked = t.unpackPage(page, rs, packed)
+	} else if err := t.guarded(func() { unpacked = t.unpackPage(page, rs, t.mapped[from:to]) }); err != nil {
 		return err
 	}
 	if unpacked != nil {
@@ -100,7 +83,9 @@ func (t *Table) firstPage(page int, rs []record.Record, from, to int64) error {
 	if got := crc32.Checksum(record.SliceBytes(rs), record.Castagnoli); got != want {
 		return t.pageError(page, "CRC32C of the records is %08x, stored is %08x", got, want)
 	}
-	t.pageOK.set(page)
+	if !t.pageOK.has(page) {
+		t.pageOK.set(page)
+	}
 	return nil
 }
 
@@ -123,7 +108,7 @@ func (t *Table) unpack(i, from, to int, buf *Buffer) ([]record.Record, error) {
 		advise(b, unix.MADV_POPULATE_READ)
 	}
 	skipped := from / pageRecords * pageRecords
-	rs := buf.room(to - skipped)
+	rs := buf.room((last-first)*pageRecords + t.pageCount(last))
 	for rest, page := rs, first; len(rest) > 0; page++ {
 		n := min(pageRecords, len(rest))
 		if err := t.readPage(page, rest[:n]); err != nil {
@@ -131,5 +116,5 @@ func (t *Table) unpack(i, from, to int, buf *Buffer) ([]record.Record, error) {
 		}
 		rest = rest[n:]
 	}
-	return rs[from-skipped:], nil
+	return rs[from-skipped : to-skipped], nil
 }

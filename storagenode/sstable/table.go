@@ -35,8 +35,8 @@ type Table struct {
 	mapped []byte   // the whole file, or nil
 	file   vfs.File // nil if the file is mapped
 	index  []byte
-	// A set bit means that the checksum of this page of records or ids was verified.
-	// Invariant: no byte of the mapping leaves the package while its bit is clear.
+	// A set bit means that this page of records or ids was read and found intact. Such pages are not prefetched, and
+	// pages of ids are not verified again.
 	pageOK bitset
 	idOK   bitset
 
@@ -335,13 +335,13 @@ func (t *Table) blockError(i int, err error) error {
 
 // checksum returns the checksum of b, a part of the mapping that was not read before.
 func (t *Table) checksum(b []byte) (crc uint32, err error) {
-	err = t.firstLook(func() { crc = crc32.Checksum(b, record.Castagnoli) })
+	err = t.guarded(func() { crc = crc32.Checksum(b, record.Castagnoli) })
 	return crc, err
 }
 
-// firstLook calls look, which reads a part of the mapping for the first time. A disk error raises a fault there, which
-// firstLook returns as an error.
-func (t *Table) firstLook(look func()) (err error) {
+// guarded calls look, which reads a part of the mapping. A disk error raises a fault there, which
+// guarded returns as an error.
+func (t *Table) guarded(look func()) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {

@@ -723,3 +723,25 @@ func TestARecordWithAnIDTwiceIsFoundOnce(t *testing.T) {
 		t.Errorf("%d of %d records, %v", len(seqs), len(rs), err)
 	}
 }
+
+// The kernel may evict a page, and get other bytes when it reads it again.
+func TestDamageAfterTheFirstRead(t *testing.T) {
+	dir, rs := t.TempDir(), flow(1, 1000)
+	write(t, vfs.Default, dir, "a.sst", rs)
+	table := open(t, vfs.Default, filepath.Join(dir, "a.sst"))
+	f, err := os.OpenFile(table.path, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	for at := range table.pageOffset(1) {
+		for range 2 { // damage, then repair
+			if got, err := table.Read(1, pageRecords, new(Buffer)); err == nil && !slices.Equal(got, rs[:pageRecords]) {
+				t.Fatalf("damage at offset %d is served", at)
+			}
+			if _, err := f.WriteAt([]byte{table.mapped[at] ^ 1}, at); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
