@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -471,4 +472,43 @@ func TestASnapshotOfAShardWithoutStreams(t *testing.T) {
 		t.Fatal(err)
 	}
 	release()
+}
+
+// noRenames is a file system whose renames fail while full is set.
+type noRenames struct {
+	vfs.FS
+	full bool
+}
+
+func (fs *noRenames) Rename(from, to string) error {
+	if fs.full {
+		return syscall.ENOSPC
+	}
+	return fs.FS.Rename(from, to)
+}
+
+// Two leaders may have different tables of one name. Appending to a link would damage the member's own table.
+func TestALinkIsNotTheBeginningOfAnotherTable(t *testing.T) {
+	fs := &noRenames{FS: vfs.NewMem()}
+	s := openTest(t, fs, time.Now)
+	_, r, err := s.Open(take(t, s, tabled(t, fs), 99))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	own, _, err := ReadHeader(bytes.NewReader(r.(interface{ Head() []byte }).Head()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	other := *own
+	other.Files = slices.Clone(own.Files)
+	for i := range other.Files {
+		other.Files[i].Size++
+	}
+	for _, h := range []*Header{&other, own, &other} {
+		fs.full = h == own
+		if held, _, err := s.staging.hold(h); len(held) > 0 || (err != nil) != fs.full {
+			t.Errorf("holds %v: %v", held, err)
+		}
+	}
 }

@@ -202,6 +202,7 @@ func (g *staging) hold(h *Header) (held []Held, size int64, err error) {
 	local, done := g.local()
 	defer done()
 	wanted := make(map[string]bool, len(h.Files))
+	have := make([]int64, len(h.Files))
 	again := before[sharddir.ListingName] == listingOf(h)
 	for i, f := range h.Files {
 		if wanted[f.Path] {
@@ -211,15 +212,8 @@ func (g *staging) hold(h *Header) (held []Held, size int64, err error) {
 		// SHARD and the manifests end with their own checksum, so they all have the same whole-file CRC. Only the
 		// listing shows whether a staged one belongs to this snapshot.
 		same := before[f.Path] == f && (again || sharddir.IsTable(f.Path))
-		n, err := g.heldOf(f, same)
-		if err == nil && n < f.Size && local.files[f.Path] == f {
-			n, err = g.link(local.id, f)
-		}
-		if err != nil {
+		if have[i], err = g.heldOf(f, same); err != nil {
 			return nil, 0, err
-		}
-		if n > 0 {
-			held, size = append(held, Held{i, n}), size+n
 		}
 	}
 	for name := range before {
@@ -229,7 +223,22 @@ func (g *staging) hold(h *Header) (held []Held, size int64, err error) {
 			}
 		}
 	}
-	return held, size, g.note(h)
+	// Links come last. Under the old header one could pass for the beginning of another table, and be appended to.
+	if err := g.note(h); err != nil {
+		return nil, 0, err
+	}
+	for i, f := range h.Files {
+		n := have[i]
+		if n < f.Size && local.files[f.Path] == f {
+			if n, err = g.link(local.id, f); err != nil {
+				return nil, 0, err
+			}
+		}
+		if n > 0 {
+			held, size = append(held, Held{i, n}), size+n
+		}
+	}
+	return held, size, nil
 }
 
 // listingOf returns the entry of the snapshot's listing, which names all other files.

@@ -24,7 +24,7 @@ var (
 )
 
 // Remedy is the advice at the end of a CorruptError's message.
-const Remedy = "keep a copy of the directory, remove this member from the shard and let it rejoin with an empty data directory"
+const Remedy = "keep the directory, and replace this member with one that has a new id, a new address and --join"
 
 // CorruptError says which file is damaged, where, and how. It matches
 // record.ErrCorrupt.
