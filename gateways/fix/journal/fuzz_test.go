@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"maps"
 	"os"
 	"testing"
@@ -18,7 +19,11 @@ func FuzzLoad(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content []byte) {
 		file := d.File("one")
 		defer file.Remove()
-		if err := os.WriteFile(file.path, content, 0o600); err != nil {
+		lines := bytes.Split(content, []byte("\n"))
+		for i := 1; i < len(lines); i++ {
+			lines[i] = append(sum(lines[i]), lines[i]...)
+		}
+		if err := os.WriteFile(file.path, bytes.Join(lines, []byte("\n")), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		was := file.Load()

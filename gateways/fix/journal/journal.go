@@ -1,7 +1,8 @@
 // Package journal stores FIX sessions in files, so that they survive a restart: their sequence numbers, and the
 // messages that can be resent.
 //
-// Each session has a file with one line of JSON per change. Files are synced only when the directory is closed. They
+// Each session has a file with one line of JSON per change. Each line but the first begins with the CRC32C of its JSON, in
+// 8 hex digits. Files are synced only when the directory is closed. They
 // survive a killed process. After a reboot or on another machine, they are valid only if the last process closed the
 // directory.
 package journal
@@ -14,6 +15,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -76,6 +78,33 @@ type line struct {
 	In      int64    `json:",omitempty"`
 	Out     int64    `json:",omitempty"`
 	Note    string   `json:",omitempty"`
+}
+
+// sumDigits is the length of a line's checksum.
+const sumDigits = 8
+
+func sum(text []byte) []byte {
+	return fmt.Appendf(nil, "%08x", crc32.Checksum(text, record.Castagnoli))
+}
+
+// encode returns the line as it is written.
+func (l line) encode() ([]byte, error) {
+	text, err := json.Marshal(l)
+	if l.Version == 0 {
+		text = append(sum(text), text...)
+	}
+	return append(text, '\n'), err
+}
+
+// decode reads a line without its newline.
+func (l *line) decode(text []byte, first bool) error {
+	if !first {
+		if len(text) < sumDigits || !bytes.Equal(text[:sumDigits], sum(text[sumDigits:])) {
+			return fmt.Errorf("%w: the checksum differs", record.ErrCorrupt)
+		}
+		text = text[sumDigits:]
+	}
+	return json.Unmarshal(text, l)
 }
 
 const (
@@ -265,7 +294,7 @@ func (f *File) Load() *State {
 	lines := bytes.Split(content, []byte("\n"))
 	for i, text := range lines[:len(lines)-1] { // a torn last line is safe to drop: its message was never sent
 		var l line
-		if err := json.Unmarshal(text, &l); err != nil {
+		if err := l.decode(text, i == 0); err != nil {
 			f.dir.log.Warn("a FIX session is not known any more, because its file is damaged", "file", f.path, "line", i+1, "error", err)
 			return nil
 		}
@@ -294,10 +323,16 @@ func (f *File) Replace(s *State) {
 	}
 	f.close()
 	var b bytes.Buffer
-	out := json.NewEncoder(&b)
-	err := errors.Join(out.Encode(line{Version: version, Boot: f.dir.boot}), out.Encode(line{Now: s}))
+	var err error
+	put := func(l line) {
+		text, bad := l.encode()
+		b.Write(text)
+		err = errors.Join(err, bad)
+	}
+	put(line{Version: version, Boot: f.dir.boot})
+	put(line{Now: s})
 	for i := range s.Sent {
-		err = errors.Join(err, out.Encode(line{Sent: &s.Sent[i]}))
+		put(line{Sent: &s.Sent[i]})
 	}
 	if err == nil {
 		err = atomicfile.WriteUnsynced(f.path, b.Bytes(), 0o600)
@@ -334,11 +369,11 @@ func (f *File) add(l line) {
 	if f == nil || f.to == nil {
 		return
 	}
-	text, err := json.Marshal(l)
+	text, err := l.encode()
 	if err == nil {
-		_, err = f.to.Write(append(text, '\n'))
+		_, err = f.to.Write(text)
 	}
-	if f.bytes += len(text) + 1; err != nil {
+	if f.bytes += len(text); err != nil {
 		f.fail(err)
 	}
 }

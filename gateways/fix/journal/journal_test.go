@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -58,12 +59,14 @@ func TestKilledAtAnyByte(t *testing.T) {
 			t.Fatalf("%d bytes: %+v, want %+v", n, *got, want)
 		}
 	}
-	content[least+1] = 'x'
-	if err := os.WriteFile(f.path, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if f.Load() != nil {
-		t.Error("a session is known whose file is damaged")
+	for i := bytes.IndexByte(content, '\n'); i < len(content)-1; i++ {
+		content[i] ^= 1
+		if err := os.WriteFile(f.path, content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if content[i] ^= 1; f.Load() != nil {
+			t.Errorf("a session is known whose byte %d is damaged", i)
+		}
 	}
 	if f.Remove(); f.Load() != nil {
 		t.Error("a session that was removed is known")
