@@ -102,7 +102,7 @@ func (f *Follower) Check(ctx context.Context, name string) error {
 		})
 	}
 	if err == nil && found != name {
-		err = fmt.Errorf("%w: name their lake, or an empty place for a new one; instead of record %q they have %q", ErrOtherExchange, name, found)
+		err = fmt.Errorf("%w: name their lake, or an empty place for a new one unless they were trimmed; instead of record %q they have %q", ErrOtherExchange, name, found)
 	}
 	return err
 }

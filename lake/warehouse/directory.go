@@ -16,7 +16,7 @@ import (
 // the metadata, which is synced, would name empty files.
 type syncedFS struct{ iceio.LocalFS }
 
-// Create returns a file that Close syncs. Its name becomes durable with the metadata, which is in the same directory.
+// Create returns a file that Close syncs, with its name.
 func (syncedFS) Create(name string) (iceio.FileWriter, error) {
 	u, err := url.Parse(name)
 	if err != nil {
@@ -34,7 +34,9 @@ func (syncedFS) Create(name string) (iceio.FileWriter, error) {
 
 type syncedFile struct{ *os.File }
 
-func (f syncedFile) Close() error { return errors.Join(f.Sync(), f.File.Close()) }
+func (f syncedFile) Close() error {
+	return errors.Join(f.Sync(), f.File.Close(), atomicfile.SyncDir(filepath.Dir(f.Name())))
+}
 
 // makeDir is os.MkdirAll, but the new directories are durable.
 func makeDir(dir string) error {

@@ -6,7 +6,10 @@ import (
 	"slices"
 	"testing"
 
+	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
 func TestCheckpointsInADirectoryWithAnOddName(t *testing.T) {
@@ -62,5 +65,21 @@ func TestAnEmptyHintIsNotVersionOne(t *testing.T) {
 	}
 	if version, err := c.newest(t.Context(), io, id); version != 400 {
 		t.Errorf("version %d, %v", version, err)
+	}
+}
+
+func TestAnotherCatalogsManifestsAreSynced(t *testing.T) {
+	l := open(t, t.TempDir())
+	made, err := l.Make(t.Context(), tables.Trades, 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plain := table.New(made.Identifier(), made.Metadata(), made.MetadataLocation(), iceio.LoadFSFunc(nil, l.Root()), nil)
+	own, err := remoteCatalog{fs: l.fsOf}.own(plain, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if files, err := own.FS(t.Context()); files != (syncedFS{}) {
+		t.Errorf("%T, %v", files, err)
 	}
 }

@@ -88,8 +88,29 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 			return nil, fmt.Errorf("%w %s: %w", ErrCatalog, o.CatalogURL, err)
 		}
 	}
-	l.Catalog = remote
+	l.Catalog = remoteCatalog{remote, l.fsOf}
 	return l, nil
+}
+
+// remoteCatalog gives a REST catalog's tables the lake's own file system, which syncs what it writes.
+type remoteCatalog struct {
+	*rest.Catalog
+	fs table.FSysF
+}
+
+func (c remoteCatalog) own(t *table.Table, err error) (*table.Table, error) {
+	if err != nil || !strings.HasPrefix(t.Location(), "file:") { // for S3, the catalog may hand out credentials
+		return t, err
+	}
+	return table.New(t.Identifier(), t.Metadata(), t.MetadataLocation(), c.fs, c), nil
+}
+
+func (c remoteCatalog) LoadTable(ctx context.Context, id table.Identifier) (*table.Table, error) {
+	return c.own(c.Catalog.LoadTable(ctx, id))
+}
+
+func (c remoteCatalog) CreateTable(ctx context.Context, id table.Identifier, schema *iceberg.Schema, options ...catalog.CreateTableOpt) (*table.Table, error) {
+	return c.own(c.Catalog.CreateTable(ctx, id, schema, options...))
 }
 
 // Root returns the URL of the lake.
