@@ -34,6 +34,7 @@ func (r *recovery) startDelivery() error {
 		return err
 	}
 	r.delivery = f
+	r.recovery.Drained = r.stored != nil && f.Durable() >= r.outbox.Published() // before the grant lets a subscriber deliver
 	r.background.Go(func() { f.Run(r.alive) })
 	if r.incarnation == 0 {
 		x := r.Exchange // the goroutine must not keep the recovery alive
@@ -41,7 +42,6 @@ func (r *recovery) startDelivery() error {
 	} else if err := r.grant(r.incarnation); err != nil {
 		return err
 	}
-	r.recovery.Drained = r.stored != nil && f.Durable() >= r.outbox.Published()
 	if r.config.ExternalSubscriber {
 		return nil
 	}

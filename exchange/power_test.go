@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -143,4 +144,80 @@ func TestDeliveredRecordsThatNeverReachedTheDisk(t *testing.T) {
 	down(t, storage, storage.Map().Shards[0].Name)
 	config.OfflineAfter = 50 * time.Millisecond
 	mustRefuse(t, config, ErrShards, "lacks record 1")
+}
+
+// One shard is down when the power fails. The other's cursor has passed records that are now lost.
+func TestPowerFailuresWithABacklog(t *testing.T) {
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	rng := rand.New(rand.NewPCG(seed, 0))
+	storage := startStorage(t, 1)
+	config := testConfig(t, storage.Map())
+	config.SegmentRecords, config.QuotaBytes, config.CheckpointEvery = 512, 8<<20, -1
+	x := open(t, config)
+	fund(t, x)
+	durable := closeDrained(t, x)
+	for round := range 8 {
+		earlier, failing := copyOf(t, config), config
+		failing.CloseWait = 200 * time.Millisecond
+		x = open(t, failing)
+		state, err := os.ReadFile(statefile.Path(config.OutboxDir))
+		if err != nil {
+			t.Fatal(err)
+		}
+		up := down(t, storage, storage.Map().Shards[round%2].Name)
+		trade(x, rng, 200)
+		for range 50 * rng.IntN(3) { // a tail for one shard alone
+			x.Router().Deposit(1, 1, 0)
+		}
+		if _, err := x.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(statefile.Path(config.OutboxDir), state, 0o644); err != nil { // as without a Close
+			t.Fatal(err)
+		}
+		losePages(t, rng, config.OutboxDir, earlier.OutboxDir)
+		reboot(t, config)
+		up()
+		if x, err = Open(t.Context(), config); err != nil {
+			if !strings.Contains(err.Error(), "--accept-loss") {
+				t.Fatalf("round %d: %v", round, err)
+			}
+			accepting := config
+			accepting.AcceptLoss = true
+			x = open(t, accepting)
+		}
+		if cut := x.Recovery().Cut; x.Recovery().GlobalSeq < durable.GlobalSeq || cut != nil && cut.From < durable.GlobalSeq {
+			t.Errorf("round %d: %d records were durable; %+v", round, durable.GlobalSeq, x.Recovery())
+		}
+		durable = closeDrained(t, x)
+	}
+	c := open(t, config).Client()
+	built, err := Rebuild(t.Context(), c, RebuildOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustEqual(t, "the rebuild", durable, built.State)
+}
+
+// Only the state file remembers that the machine went down.
+func TestWithoutAStateFileTheShardsAreNeeded(t *testing.T) {
+	config := rebooted(t)
+	mustRefuse(t, config, ErrShards, "machine went down")
+	if err := os.Remove(statefile.Path(config.OutboxDir)); err != nil {
+		t.Fatal(err)
+	}
+	mustRefuse(t, config, ErrShards, "state file is missing")
+}
+
+// Without a state file the machine may have gone down, so the shards may be ahead.
+func TestShardsAheadWithoutAStateFile(t *testing.T) {
+	config := testConfig(t, startStorage(t, 1).Map())
+	traded(t, config, 1)
+	behind := copyOf(t, config)
+	want := traded(t, config, 2).State
+	if err := os.Remove(statefile.Path(behind.OutboxDir)); err != nil {
+		t.Fatal(err)
+	}
+	mustEqual(t, "the state", want, state(t, open(t, behind)))
 }

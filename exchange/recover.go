@@ -198,6 +198,10 @@ func (r *recovery) openOutbox(startGlobalSeq uint64) (err error) {
 	if startGlobalSeq == 0 {
 		r.recovery.Outbox = r.outbox.Recovery()
 	}
+	if found := r.outbox.Recovery(); found.CutRecords > 0 {
+		r.config.Log.Warn("the outbox lost its last records when the machine went down; those that no shard has are lost",
+			"records", found.CutRecords, "after", found.Published)
+	}
 	r.history, err = held.Open(dir, recoveryCursor, r.config.Shards)
 	return err
 }
@@ -231,6 +235,8 @@ func (r *recovery) shardsNeeded() string {
 		return "the machine went down since the outbox was last checked, and only the shards know what it lost"
 	case r.empty() && !r.config.Init:
 		return "the outbox is empty; if this is the cluster's first start and nothing is stored, declare it with --init"
+	case r.known.Missing() && r.recovery.Outbox.Published > 0:
+		return "the state file is missing, which would say whether the machine went down"
 	case r.history.Reader.Cursor() > r.after():
 		return fmt.Sprintf("the outbox holds no records before %d any more", r.history.Reader.Cursor()+1)
 	case r.outbox.Published() < r.after():
@@ -308,7 +314,7 @@ func (r *recovery) checkAhead() error {
 	case r.empty() && r.config.Init:
 		return fmt.Errorf("%w: --init declares a first start, but the shards hold records up to global sequence number %d: start without it to continue from there",
 			ErrDiverged, stored)
-	case !r.empty() && !r.known.NeedsShards:
+	case !r.empty() && !r.known.NeedsShards && !r.known.Missing():
 		return r.behind(stored, own, " although the machine did not go down")
 	}
 	return nil

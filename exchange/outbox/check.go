@@ -13,11 +13,8 @@ func Void(r *record.Record) bool { return r.Type == 0 }
 
 // checkSlot checks that slot i of s holds record g, intact and with valid values.
 func (s *segment) checkSlot(i, g uint64) error {
-	if err := s.checkWhole(i, g); err != nil {
+	if err := s.checkWhole(i, g); err != nil || Void(&s.slots[i]) {
 		return err
-	}
-	if Void(&s.slots[i]) {
-		return nil
 	}
 	if err := s.slots[i].Check(); err != nil {
 		return fmt.Errorf("%w: offset %d: record %d: %w", ErrDamaged, slotOffset(i), g, err)

@@ -52,17 +52,15 @@ func (h *header) encode() []byte {
 	return b
 }
 
-var errHeaderCopy = errors.New("checksum differs")
-
 func decodeHeader(b []byte) (header, error) {
 	if string(b[:8]) != controlMagic {
 		return header{}, fmt.Errorf("magic %q, not %q", b[:8], controlMagic)
 	}
+	if binary.LittleEndian.Uint32(b[252:]) != crc32.Checksum(b[:252], record.Castagnoli) {
+		return header{}, errors.New("checksum differs")
+	}
 	if v := binary.LittleEndian.Uint32(b[8:]); v > formatVersion {
 		return header{}, fmt.Errorf("%w %d (this build reads version %d)", ErrVersion, v, formatVersion)
-	}
-	if binary.LittleEndian.Uint32(b[252:]) != crc32.Checksum(b[:252], record.Castagnoli) {
-		return header{}, errHeaderCopy
 	}
 	h := header{
 		segmentRecords: uint64(binary.LittleEndian.Uint32(b[12:])),
@@ -90,22 +88,17 @@ func readHeader(page []byte) (header, error) {
 	case errA != nil && errB != nil:
 		return header{}, fmt.Errorf("%w: both copies of the header: offset 0: %w; offset %d: %w", ErrDamaged, errA, headerCopyB, errB)
 	case errA != nil:
-		b.openCount += skipOver(page[:headerBytes])
+		b.openCount++
 		return b, nil
 	case errB != nil:
-		a.openCount += skipOver(page[headerCopyB : headerCopyB+headerBytes])
+		if a.generation > 1 || page[headerCopyB] != 0 { // otherwise it was never written
+			a.openCount++
+		}
 		return a, nil
 	case b.generation > a.generation:
 		return b, nil
 	}
 	return a, nil
-}
-
-func skipOver(damaged []byte) uint64 {
-	if len(bytes.TrimLeft(damaged, "\x00")) == 0 {
-		return 0 // never written
-	}
-	return 1
 }
 
 // control is the mapped control file.

@@ -270,9 +270,8 @@ func (o *original) reboot(t *testing.T, g uint64) {
 			}
 		}
 	}
-	raised := max(want, o.cursors["b"]) // that cursor is beyond the cut
-	if rep := w.Recovery(); !rep.BootChanged || rep.CutRecords != o.published-want || rep.Published != raised {
-		t.Fatalf("%v: recovered %+v, want %d and %d cut", o, rep, raised, o.published-want)
+	if rep := w.Recovery(); !rep.BootChanged || rep.CutRecords != o.published-want || rep.Published != want {
+		t.Fatalf("%v: recovered %+v, want %d and %d cut", o, rep, want, o.published-want)
 	}
 }
 

@@ -175,6 +175,11 @@ func (m *moment) mustServePrefix(t *testing.T, dir, cursor string) {
 	defer r.Close()
 	var last record.Record
 	whole := func() bool {
+		for _, passed := range m.expect.cursors { // what a reader has passed stays, even half a transaction
+			if slices.Contains(passed, last.GlobalSeq) {
+				return true
+			}
+		}
 		return last.GlobalSeq == 0 || Void(&last) || last.GlobalSeq == m.expect.open || slices.Contains(m.expect.ends, last.GlobalSeq)
 	}
 	for rs := r.Peek(); len(rs) > 0; rs = r.Peek() {

@@ -31,15 +31,16 @@ const (
 
 // preallocator prepares segments before the writer needs them. Its goroutine does everything that can block in the kernel.
 type preallocator struct {
-	dir    string
-	h      *header
-	ahead  uint64
-	quota  int
-	keep   int        // segments kept after every cursor has passed them; see Options.Keep
-	live   []*segment // by number without gaps; only run and newPreallocator touch it
-	ring   []atomic.Pointer[segment]
-	public *atomic.Uint64    // published
-	synced map[string]uint64 // by cursor, a position that is on the disk
+	dir      string
+	h        *header
+	ahead    uint64
+	quota    int
+	keep     int        // segments kept after every cursor has passed them; see Options.Keep
+	live     []*segment // by number without gaps; only run and newPreallocator touch it
+	ring     []atomic.Pointer[segment]
+	public   *atomic.Uint64    // published
+	synced   map[string]uint64 // by cursor, a position that is on the disk
+	syncedAt time.Time
 
 	freshAt    uint64 // value of published at the last freshen
 	freshSince time.Time
@@ -64,7 +65,7 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 	k := &preallocator{
 		freshFor: freshFor, dir: dir, h: &rec.control.header, ahead: uint64(o.AheadSegments), quota: o.quotaSegments(), keep: o.keepSegments(),
 		live: rec.segments, public: rec.control.published, freshAt: rec.control.published.Load(),
-		synced: map[string]uint64{}, ring: make([]atomic.Pointer[segment], o.AheadSegments+2),
+		ring: make([]atomic.Pointer[segment], o.AheadSegments+2),
 		kick: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	current := k.h.number(k.public.Load() + 1)
@@ -287,6 +288,9 @@ func (k *preallocator) passed(keep int) (int, error) {
 	}
 	if n -= keep; err != nil || n <= 0 {
 		return 0, err
+	}
+	if time.Since(k.syncedAt) > k.freshFor { // a cursor may have been rewound, and written back, since
+		k.synced, k.syncedAt = map[string]uint64{}, time.Now()
 	}
 	for _, c := range cursors {
 		if k.synced[c.Name] < k.h.last(k.live[n-1].number) {

@@ -130,12 +130,11 @@ func (r *recovered) recover() error {
 			return fmt.Errorf("outbox: %w", err)
 		}
 	}
+	r.report.BootChanged = r.control.header.bootID != r.options.BootID
+	r.report.PublishedBefore = r.control.published.Load()
 	if r.cursors, err = ListCursors(r.dir); err != nil {
 		return err
 	}
-	before := r.control.published.Load()
-	r.report.PublishedBefore = before
-	r.report.BootChanged = r.control.header.bootID != r.options.BootID
 	if err := r.mapSegments(); err != nil {
 		return err
 	}
@@ -306,6 +305,15 @@ func (r *recovered) revalidate() error {
 		return err
 	}
 	whole, last := r.walk(g)
+	// A cursor also passes records that are not for its reader, so it does not prove that they are stored anywhere.
+	for i, c := range r.cursors {
+		if c.GlobalSeq > whole {
+			if err := r.moveCursor(c.Name, whole); err != nil {
+				return err
+			}
+			r.cursors[i].GlobalSeq, last = whole, max(last, c.GlobalSeq)
+		}
+	}
 	r.report.CutRecords = max(before, last) - whole
 	r.control.publish(whole)
 	return r.control.sync()

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -205,10 +206,12 @@ func TestGlobalSeqsKnownElsewhereAreNotUsedAgain(t *testing.T) {
 		publish(t, w, 5)
 	}
 	a := openReader(t, dir, "a")
-	a.SetCursor(90)
+	a.SetCursor(95) // proves nothing: it may have passed records that are not its own
 	a.Close()
 	w.Close()
-	w = reopenAfterBoot(t, dir, wide(), func() { tear(t, dir, 41, 0, 128) })
+	stored := wide()
+	stored.StartGlobalSeq = 90
+	w = reopenAfterBoot(t, dir, stored, func() { tear(t, dir, 41, 0, 128) })
 	rep := w.Recovery()
 	if rep.Published != 90 || rep.VoidRecords != 50 {
 		t.Fatalf("%+v", rep)
@@ -328,7 +331,7 @@ func must(t *testing.T, err error) {
 func TestOpeningRisesAlsoWhenAHeaderCopyIsDamaged(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "outbox")
 	last := uint64(0)
-	for i := range 6 {
+	for i := range 12 {
 		w := open(t, dir, small())
 		if w.OpenCount() <= last {
 			t.Fatalf("opening %d after %d", w.OpenCount(), last)
@@ -340,7 +343,7 @@ func TestOpeningRisesAlsoWhenAHeaderCopyIsDamaged(t *testing.T) {
 			if w.control.header.generation%2 == 0 {
 				off = headerCopyB
 			}
-			patch(t, filepath.Join(dir, controlName), off+20, []byte{0xff})
+			patch(t, filepath.Join(dir, controlName), off+[]int64{20, 0, 8}[i/2%3], [][]byte{{0xff}, make([]byte, headerBytes), {9}}[i/2%3])
 		}
 	}
 }
@@ -360,8 +363,10 @@ func TestDamageIsNamed(t *testing.T) {
 		{"control short", func(t *testing.T, dir string) { must(t, os.Truncate(control(dir), 100)) }, ErrDamaged, []string{"control", "100 bytes"}},
 		{"control gone", func(t *testing.T, dir string) { must(t, os.Remove(control(dir))) }, ErrDamaged, []string{"control", "missing"}},
 		{"control of a later version", func(t *testing.T, dir string) {
-			patch(t, control(dir), 8, []byte{9})
-			patch(t, control(dir), headerCopyB+8, []byte{9})
+			b := (&header{generation: 9}).encode()
+			b[8] = 9
+			binary.LittleEndian.PutUint32(b[252:], crc32.Checksum(b[:252], record.Castagnoli))
+			patch(t, control(dir), 0, b)
 		}, ErrVersion, []string{"control", "version 9"}},
 		{"counter flipped up", func(t *testing.T, dir string) { setPublished(t, dir, 77|1<<20) }, ErrDamaged, []string{"missing", "records 1 to"}},
 		{"counter flipped a little", func(t *testing.T, dir string) { setPublished(t, dir, 78) }, ErrDamaged, []string{"published 78", "segment-"}},
@@ -569,4 +574,13 @@ func TestATemporaryCursorIsIgnored(t *testing.T) {
 	o.BootID, o.TemporaryCursors = "next", []string{"replay", "absent"}
 	open(t, dir, o)
 	mustServe(t, dir, 40, 100)
+}
+
+// A shard that was added while the machine was down has no records, so it does not need those that are lost.
+func TestANewCursorMakesNoDamageCount(t *testing.T) {
+	dir, o := delivered(t)
+	tear(t, dir, 20, 0, 128)
+	o.BootID, o.Cursors = "next", append(o.Cursors, "c")
+	open(t, dir, o)
+	mustServe(t, dir, 20, 100)
 }

@@ -44,6 +44,7 @@ type State struct {
 
 	path    string
 	checked bool
+	missing bool
 }
 
 const stateFormat = 1
@@ -62,11 +63,15 @@ func (s *State) Path() string { return s.path }
 // Checked reports whether Compare has found the known state.
 func (s *State) Checked() bool { return s.checked }
 
+// Missing reports whether Load found no file.
+func (s *State) Missing() bool { return s.missing }
+
 // Load reads the state file. If it is missing, the state is empty.
 func Load(outboxDir, cluster string) (*State, error) {
 	s := New(outboxDir, cluster)
 	b, err := os.ReadFile(s.path)
 	if errors.Is(err, fs.ErrNotExist) {
+		s.missing = true
 		return s, nil
 	}
 	if err != nil {
@@ -83,8 +88,8 @@ func Load(outboxDir, cluster string) (*State, error) {
 		return nil, fmt.Errorf("state file %s: belongs to cluster %q, this is %q: name another outbox directory", s.path, read.Cluster, cluster)
 	}
 	if want, err := read.checksum(); err != nil || want != read.CRC32C {
-		return nil, fmt.Errorf("state file %s: %w: its CRC32C is %s, it says %q; remove it to start without the comparison, "+
-			"but not after the machine went down: without it the exchange may start without asking the shards", s.path, record.ErrCorrupt, want, read.CRC32C)
+		return nil, fmt.Errorf("state file %s: %w: its CRC32C is %s, it says %q; remove it to start without the comparison",
+			s.path, record.ErrCorrupt, want, read.CRC32C)
 	}
 	return &read, nil
 }

@@ -101,19 +101,16 @@ func TestLaterRecordAndBatch(t *testing.T) {
 func TestLaterOutbox(t *testing.T) {
 	for name, c := range map[string]struct {
 		file  string
-		at    []int
 		crcAt int
 	}{
-		"control": {"control", []int{8, 512 + 8}, 0}, // the version is checked before the checksum
-		"segment": {"segment-00000000000000000000", []int{8}, 32},
-		"cursor":  {"cursor-a", []int{8}, 0},
+		"control": {"control", 252},
+		"segment": {"segment-00000000000000000000", 32},
+		"cursor":  {"cursor-a", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "outbox")
 			writeOutbox(t, dir)
-			for _, at := range c.at {
-				patch(t, filepath.Join(dir, c.file), at, c.crcAt)
-			}
+			patch(t, filepath.Join(dir, c.file), 8, c.crcAt)
 			_, err := outbox.Open(dir, outboxOptions())
 			refused(t, err, outbox.ErrVersion, c.file, "version 2", "version 1")
 		})
