@@ -53,8 +53,9 @@ type Config struct {
 // Engine answers queries. It is safe for concurrent use.
 type Engine struct {
 	Config
-	dir string
-	db  *sql.DB
+	dir  string
+	lock *os.File // of dir
+	db   *sql.DB
 	// native is a second handle of the same database, for connections that stream; see
 	// Conn.
 	native  bindings.Database
@@ -88,11 +89,11 @@ func Open(c Config) (*Engine, error) {
 	if c.Progress == nil {
 		c.Progress = func(string, ...any) {}
 	}
-	dir, err := os.MkdirTemp(c.Dir, "countinghouse-sql-")
+	dir, lock, err := makeScratch(c.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("temporary files: %w: set TMPDIR to a directory where this user may create files", err)
 	}
-	e := &Engine{Config: c, dir: dir, refreshing: make(chan struct{}, 1), copies: make(map[string]*ownFile)}
+	e := &Engine{Config: c, dir: dir, lock: lock, refreshing: make(chan struct{}, 1), copies: make(map[string]*ownFile)}
 	e.metrics = metrics.New("sql")
 	e.files = e.metrics.Gauge("files_bytes", "Bytes of copies of the lake's files, and of rows that came from the shards.")
 	if err := e.start(); err != nil {
@@ -169,7 +170,7 @@ func (e *Engine) Close() error {
 		bindings.Close(&e.native)
 	}
 	e.unboundMemory()
-	return errors.Join(err, os.RemoveAll(e.dir))
+	return errors.Join(err, os.RemoveAll(e.dir), e.lock.Close())
 }
 
 // quote returns s as an SQL string literal.
