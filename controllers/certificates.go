@@ -290,6 +290,13 @@ func (p *pass) advance(ctx context.Context, state *certificates.State, own *core
 		}
 		return p.replace(ctx, next)
 	}
+	if state.Premature(p.now()) {
+		next, err := state.Begin(p.shard.Spec.Cluster, state.Token, p.now(), p.policy())
+		if err != nil {
+			return err
+		}
+		return p.replace(ctx, next)
+	}
 	if confirmed, err := p.confirm(ctx, state, own); !confirmed || err != nil {
 		return err
 	}

@@ -342,6 +342,25 @@ func TestAnExpiredAuthorityIsReplaced(t *testing.T) {
 	w.expect()
 }
 
+// An authority that was made while the operator's clock was ahead never issues a certificate.
+func TestAnAuthorityFromTheFutureIsReplaced(t *testing.T) {
+	w := newWorld(t)
+	w.runs(1)
+	w.admin = checkedAdmin{w}
+	right := w.certs.clock
+	w.certs.clock = right.Add(defaultAuthorityLifetime * 3 / 4)
+	w.reconcileOnce()
+	w.certs.clock = right
+	w.waits(3)
+	w.broken = nil // nobody could talk at first
+	w.waits(5)
+	w.expect()
+	trusted, err := certificates.ParseBundle(w.secret("futures-node-tls").Data[identity.TrustFile])
+	if err != nil || len(trusted) != 1 || trusted[0].NotBefore.After(w.certs.clock) {
+		t.Errorf("%d authorities, the first from %v: %v", len(trusted), trusted[0].NotBefore, err)
+	}
+}
+
 // The certificates of a paused shard are renewed.
 func TestPausedShardKeepsItsCertificates(t *testing.T) {
 	w := newWorld(t)

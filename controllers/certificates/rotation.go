@@ -85,6 +85,12 @@ func (s *State) Due(now time.Time) bool {
 	return s.Step == Steady && due(s.Signing.cert, now)
 }
 
+// Premature reports whether the authority being introduced is not valid yet, because the clock was ahead when it was
+// made. Nobody would accept its certificates, so Begin must replace it.
+func (s *State) Premature(now time.Time) bool {
+	return s.Step == Introducing && now.Before(s.Next.cert.NotBefore)
+}
+
 // due reports whether two thirds of a certificate's lifetime have passed.
 func due(c *x509.Certificate, now time.Time) bool {
 	life := c.NotAfter.Sub(c.NotBefore)
@@ -92,7 +98,7 @@ func due(c *x509.Certificate, now time.Time) bool {
 }
 
 // Begin introduces the next authority, because its time has come or a token requests it.
-// REQUIRES: the state is Steady.
+// REQUIRES: the state is Steady or Premature.
 func (s *State) Begin(cluster, token string, now time.Time, p Policy) (*State, error) {
 	next, err := NewAuthority(cluster, now, p.Authority)
 	if err != nil {
