@@ -85,6 +85,7 @@ func (osFS) SyncDir(dir string) error     { return SyncDir(dir) }
 // WriteUnsynced is Write without syncs, for a file that is irrelevant after a machine crash.
 func WriteUnsynced(path string, content []byte, mode os.FileMode) error {
 	if err := os.WriteFile(path+".tmp", content, mode); err != nil {
+		_ = os.Remove(path + ".tmp")
 		return err
 	}
 	return os.Rename(path+".tmp", path)

@@ -179,10 +179,7 @@ func (d *Dir) adopt() error {
 			return nil
 		}
 		if err = cmp.Or(err, checkVersion(first), notClosed); err == nil {
-			err = rewrite(name, slices.Concat(own, content[len(first):]))
-		}
-		if err == nil {
-			return nil
+			return rewrite(name, slices.Concat(own, content[len(first):])) // after a failure, the next start tries again
 		}
 		d.log.Warn("a FIX session from another boot, machine or version is reset", "file", name, "error", err)
 		return os.Remove(name)

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bytes"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -178,5 +179,26 @@ func TestAnotherVersionIsNotRead(t *testing.T) {
 	}
 	if s := open(t, path).File("one").Load(); s != nil {
 		t.Errorf("version 2 is read as %+v", s)
+	}
+}
+
+func TestASessionThatCannotBeAdoptedYetStays(t *testing.T) {
+	path := t.TempDir()
+	d, err := openOn("a", path, time.Hour, 3, quiet)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := d.File("one")
+	f.Replace(&State{In: 7})
+	obstacle := filepath.Join(f.path+".tmp", "in the way")
+	if err := errors.Join(d.Close(), os.MkdirAll(obstacle, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	d.boot = "b"
+	if err := d.adopt(); err == nil {
+		t.Error("adopted")
+	}
+	if err := errors.Join(os.RemoveAll(filepath.Dir(obstacle)), d.adopt()); err != nil || f.Load() == nil {
+		t.Errorf("the session is gone: %v", err)
 	}
 }
