@@ -228,13 +228,15 @@ func noteBoot(known *statefile.State) error {
 // empty reports whether the outbox never held a record.
 func (r *recovery) empty() bool { return r.outbox.Published() == 0 }
 
+const emptyOutbox = "the outbox is empty; if this is the cluster's first start and nothing is stored, declare it with --init"
+
 // shardsNeeded returns why the start needs the shards, or "" if it does not.
 func (r *recovery) shardsNeeded() string {
 	switch {
 	case r.known.NeedsShards:
 		return "the machine went down since the outbox was last checked, and only the shards know what it lost"
 	case r.empty() && !r.config.Init:
-		return "the outbox is empty; if this is the cluster's first start and nothing is stored, declare it with --init"
+		return emptyOutbox
 	case r.known.Missing() && r.recovery.Outbox.Published > 0:
 		return "the state file is missing, which would say whether the machine went down"
 	case r.history.Reader.Cursor() > r.after():
@@ -548,5 +550,8 @@ func (r *recovery) checkMoney(has order.Asset) error {
 // clock returns the exchange's clock, which never goes back before the latest record.
 func (r *recovery) clock(latest int64) func() int64 {
 	now := r.config.Clock
+	if ahead := time.Duration(latest - now()); ahead > time.Minute {
+		r.config.Log.Warn("the latest record is ahead of the clock: trading time stands still until the clock reaches it", "ahead", ahead)
+	}
 	return func() int64 { return max(now(), latest) }
 }

@@ -202,3 +202,25 @@ func count(l *loss.Loss, h *held.History, missing uint64) error {
 		l.Add(r)
 	}
 }
+
+// Unused reports whether there is neither an outbox nor a state file.
+func Unused(config Config) bool {
+	_, err := os.Stat(statefile.Path(config.OutboxDir))
+	return errors.Is(err, os.ErrNotExist) && !outbox.Is(config.OutboxDir)
+}
+
+// ReachShards returns nil once all shards answer. After Config.StorageWait the error wraps ErrShards.
+func ReachShards(ctx context.Context, config Config) (err error) {
+	if err := config.complete(); err != nil {
+		return err
+	}
+	c, disconnect, err := config.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer (&Exchange{config: config}).report(ctx, func() Progress { return Progress{Phase: PhaseShards} })()
+	if _, err = readEnds(ctx, c, config.StorageWait); err != nil {
+		err = fmt.Errorf("%w, and this start needs them: %s; waited %v: %w", ErrShards, emptyOutbox, config.StorageWait, err)
+	}
+	return errors.Join(err, disconnect())
+}

@@ -32,6 +32,10 @@ func (d Dir) Save(s *core.Snapshot) error {
 	if err := os.MkdirAll(d.Path, 0o755); err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
+	unfinished, _ := fs.Glob(os.DirFS(d.Path), "*"+suffix+".tmp") // of processes that were killed
+	for _, name := range unfinished {
+		_ = os.Remove(filepath.Join(d.Path, name))
+	}
 	err := atomicfile.WriteFrom(d.file(s.GlobalSeq), func(w io.Writer) error { return Write(w, d.Cluster, s) })
 	if err != nil {
 		return fmt.Errorf("checkpoint: %w", err)

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"os"
 	"reflect"
 	"slices"
 	"strconv"
@@ -130,5 +131,16 @@ func TestLateUpdatesAreReadBack(t *testing.T) {
 	}
 	if late := s.Markets[0].Late; !slices.Equal(late, []uint32{0}) {
 		t.Errorf("got %v", late)
+	}
+}
+
+func TestSaveRemovesWhatAKilledProcessLeft(t *testing.T) {
+	d := Dir{Path: t.TempDir(), Cluster: "test"}
+	left := d.file(7) + ".tmp"
+	if err := errors.Join(os.WriteFile(left, []byte("half"), 0o644), d.Save(&core.Snapshot{GlobalSeq: 8})); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(left); err == nil {
+		t.Error("it is still there")
 	}
 }

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"errors"
 	"path/filepath"
 	"testing"
 	"time"
@@ -85,4 +86,36 @@ func TestWhatIsKeptGoesWhenTheDiskIsFull(t *testing.T) {
 	if s := w.Stats(); s.LastError != nil || s.Segments > 6 {
 		t.Errorf("%+v", s)
 	}
+}
+
+// Only delivery frees the disk, so an outbox with a backlog must open on a full one.
+func TestABacklogOpensOnAFullDisk(t *testing.T) {
+	o := scriptOptions(32)
+	o.QuotaBytes, o.AheadSegments, o.Keep, o.Cursors = 32*segmentBytes(32), 2, true, []string{"r"}
+	must(t, o.complete())
+	dir := filepath.Join(memoryDir(t), "outbox")
+	w, err := openWriter(dir, o)
+	must(t, err)
+	for w.Reserve(1) {
+		fill(w.Next())
+		w.Commit()
+	}
+	stop(t, w)
+	stepping(func() {
+		w, err = openWriter(dir, o)
+		must(t, err)
+		defer stop(t, w)
+		if w.Reserve(1) || !errors.Is(w.Stats().LastError, unix.ENOSPC) {
+			t.Errorf("%+v", w.Stats())
+		}
+		openReader(t, dir, "r").SetCursor(w.Published())
+		if w.preallocator.prepare(); !w.Reserve(1) || w.preallocator.keep != o.keepSegments() {
+			t.Errorf("after the delivery: %+v", w.Stats())
+		}
+	}, func(s files.Step, _, _ string) error {
+		if s == files.StepAllocate {
+			return unix.ENOSPC
+		}
+		return nil
+	})
 }

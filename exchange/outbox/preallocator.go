@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 )
 
@@ -75,7 +77,8 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 		k.offer(k.live[n-1])
 	}
 	k.segments.Store(int64(len(k.live)))
-	if !k.prepareUpTo(min(k.ahead, AheadMin)) && k.lastError() != nil {
+	kept := len(k.live) > 0 // then a full disk is no failure: delivery frees segments, and run tries again
+	if !k.prepareUpTo(min(k.ahead, AheadMin)) && k.lastError() != nil && (!kept || !errors.Is(k.lastError(), unix.ENOSPC)) {
 		k.unmapAll()
 		return nil, k.lastError()
 	}
@@ -202,23 +205,23 @@ func (k *preallocator) stopping() bool {
 // nil, nil if neither is possible. Segments retained for Options.Keep are recycled only when the quota or the disk is
 // full.
 func (k *preallocator) obtain(number uint64) (*segment, error) {
-	s, err := k.recycle(number)
+	if len(k.live) >= k.quota {
+		return k.recycle(number, 0)
+	}
+	s, err := k.recycle(number, k.keep)
 	if s != nil || err != nil {
 		return s, err
 	}
-	if len(k.live) >= k.quota {
-		return nil, nil
-	}
-	s, err = createSegment(k.dir, k.h, number)
-	if err == nil {
+	if s, err = createSegment(k.dir, k.h, number); err == nil {
 		k.created.Add(1)
-	} else {
-		k.keep /= 2 // on a full disk, give up retained segments
+	} else if s, _ = k.recycle(number, 0); s != nil {
+		err = nil
 	}
 	return s, err
 }
 
-func (k *preallocator) recycle(number uint64) (*segment, error) {
+// recycle reuses the oldest segment if more than keep segments are passed.
+func (k *preallocator) recycle(number uint64, keep int) (*segment, error) {
 	if len(k.live) == 0 || k.live[0].number >= k.writing.Load() {
 		return nil, nil
 	}
@@ -227,10 +230,6 @@ func (k *preallocator) recycle(number uint64) (*segment, error) {
 		return nil, err
 	}
 	defer lock.Close()
-	keep := k.keep
-	if len(k.live) >= k.quota {
-		keep = 0
-	}
 	if passed, err := k.passed(keep); passed == 0 {
 		return nil, err
 	}

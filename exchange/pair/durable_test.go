@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/exchange/core"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
@@ -153,5 +154,93 @@ func TestTheOutboxStaysUntilThePartnerTrades(t *testing.T) {
 	case <-stands:
 	case <-time.After(time.Minute):
 		t.Error("it waits for a partner that cannot reach the shards")
+	}
+}
+
+// booting is a partner with an outbox that answers only once it is up.
+type booting struct {
+	pb.UnimplementedPairServer
+	up *atomic.Bool
+}
+
+func (p booting) Heartbeat(context.Context, *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+	if !p.up.Load() {
+		return nil, errors.New("not up yet")
+	}
+	return &pb.HeartbeatResponse{Role: pb.PairRole_PAIR_ROLE_STARTING, Priority: 1 << 62}, nil
+}
+
+// After a power failure of the whole site, the former standby may boot first.
+func TestAnExchangeWithoutAnOutboxGivesWay(t *testing.T) {
+	w := newWorld(t, 1)
+	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
+	x, err := exchange.Open(t.Context(), config)
+	if err == nil {
+		x.Router().OpenAccount(1)
+		_, err = x.Close()
+	}
+	l, err2 := net.Listen("tcp", "127.0.0.1:0")
+	if err := errors.Join(err, err2); err != nil {
+		t.Fatal(err)
+	}
+	partner, other := booting{up: new(atomic.Bool)}, grpc.NewServer()
+	pb.RegisterPairServer(other, partner)
+	go other.Serve(l)
+	defer other.Stop()
+	n := newNode(t, l.Addr().String())
+	n.base = config
+	n.base.OutboxDir = filepath.Join(t.TempDir(), "outbox")
+
+	n.base.Instruments.Currency = "USD" // fails after the fence
+	if _, err := n.open(t.Context()); !errors.Is(err, exchange.ErrConfig) {
+		t.Fatal(err)
+	}
+	if last, err := exchange.LastIncarnation(n.base); last != 0 || err != nil {
+		t.Errorf("a failed start has the rank %d: %v", last, err)
+	}
+
+	n.base.Instruments = w.set
+	partner.up.Store(true) // after this exchange has decided to start
+	if x, err := n.open(t.Context()); !errors.Is(err, errSuperseded) {
+		t.Errorf("%v, %v", x, err)
+	}
+}
+
+// A standby would void the records after the gap, though the partner's outbox may still fill it.
+func TestAFirstStartThatFindsAGapDoesNotStandBy(t *testing.T) {
+	w := newWorldOf(t, 1, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501"}, Replicas: 1},
+		localcluster.Shard{Name: "s2", Instruments: []string{record.AccountStream}, Replicas: 1})
+	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
+	config.CloseWait = time.Millisecond
+	x, err := exchange.Open(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer x.Close()
+	lagging := w.cluster.Of("s2")[0].ID
+	if err := errors.Join(x.WaitDurable(t.Context(), x.Router().OpenAccount(1).GlobalSeq), w.cluster.KillNode(lagging)); err != nil {
+		t.Fatal(err)
+	}
+	x.Router().Deposit(1, 1_000_000_00, 0)
+	symbol := record.MustSymbol("IF2501")
+	order := x.Router().Submit(&core.NewOrder{Instrument: symbol, Account: 1, Side: record.Buy, Offset: record.Open, Price: 19607, Volume: 1})
+	for stored := false; !stored; time.Sleep(time.Millisecond) {
+		held, err := x.Client().Instruments(t.Context(), "s1", client.Replica{})
+		if err != nil || order.Status != core.Resting {
+			t.Fatal(order, err)
+		}
+		for _, stream := range held.Instruments {
+			stored = stored || stream.LastGlobalSeq >= order.GlobalSeq
+		}
+	}
+	_, err = x.Close()
+	if err := errors.Join(err, w.cluster.StartNode(t.Context(), lagging)); err != nil {
+		t.Fatal(err)
+	}
+	n := newNode(t, "127.0.0.1:1")
+	n.base = config
+	n.base.OutboxDir = filepath.Join(t.TempDir(), "outbox")
+	if _, err := n.open(t.Context()); !errors.Is(err, exchange.ErrDiverged) || errors.Is(err, errSuperseded) {
+		t.Errorf("%v", err)
 	}
 }

@@ -517,10 +517,27 @@ func (n *Node) settings(confirmed time.Time, left bool) exchange.Config {
 // errSuperseded. It never discards its own records because the shards have lost some.
 func (n *Node) open(ctx context.Context) (*exchange.Exchange, error) {
 	n.become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
+	fresh := exchange.Unused(n.base) && !n.base.Init
+	if fresh {
+		// After a power failure the partner may come up while the shards are awaited. Its outbox may hold the only copy
+		// of records, so it goes first.
+		if err := exchange.ReachShards(ctx, n.settings(time.Time{}, false)); err != nil {
+			return nil, err
+		}
+		if answer, err := n.ask(ctx, pb.PairRole_PAIR_ROLE_ACTIVE); err == nil && answer.Priority>>priorityRandomBits > 0 &&
+			answer.Role != pb.PairRole_PAIR_ROLE_STANDBY {
+			return nil, fmt.Errorf("%w: only the other exchange has an outbox", errSuperseded)
+		}
+	}
 	x, err := exchange.Open(ctx, n.settings(time.Time{}, false))
 	if errors.Is(err, exchange.ErrDiverged) {
 		if other, askErr := exchange.Succeeded(ctx, n.base); other && askErr == nil {
-			return nil, fmt.Errorf("%w: %w", errSuperseded, err)
+			err = fmt.Errorf("%w: %w", errSuperseded, err)
+		}
+	}
+	if err != nil && fresh { // an outbox that never traded must not outrank the partner's at the next start
+		if _, retireErr := exchange.Retire(ctx, n.base); retireErr != nil {
+			n.log.Warn("the unused outbox stays", "error", retireErr)
 		}
 	}
 	return x, err
