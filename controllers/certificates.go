@@ -290,7 +290,7 @@ func (p *pass) advance(ctx context.Context, state *certificates.State, own *core
 		}
 		return p.replace(ctx, next)
 	}
-	if state.Premature(p.now()) {
+	if state.Stranded(p.now()) {
 		next, err := state.Begin(p.shard.Spec.Cluster, state.Token, p.now(), p.policy())
 		if err != nil {
 			return err

@@ -342,6 +342,22 @@ func TestAnExpiredAuthorityIsReplaced(t *testing.T) {
 	w.expect()
 }
 
+// The cluster may be switched off in any step of a rotation, for longer than an authority lives.
+func TestARotationOutlivesItsAuthority(t *testing.T) {
+	for steps := range 4 {
+		w := newWorld(t)
+		w.runs(1)
+		w.admin = checkedAdmin{w}
+		w.pass(defaultAuthorityLifetime * 3 / 4)
+		w.waits(steps)
+		w.pass(defaultAuthorityLifetime + time.Hour)
+		w.waits(5)
+		w.broken = nil // nobody could talk at first
+		w.waits(1)
+		w.expect()
+	}
+}
+
 // An authority that was made while the operator's clock was ahead never issues a certificate.
 func TestAnAuthorityFromTheFutureIsReplaced(t *testing.T) {
 	w := newWorld(t)

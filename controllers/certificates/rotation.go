@@ -85,10 +85,16 @@ func (s *State) Due(now time.Time) bool {
 	return s.Step == Steady && due(s.Signing.cert, now)
 }
 
-// Premature reports whether the authority being introduced is not valid yet, because the clock was ahead when it was
-// made. Nobody would accept its certificates, so Begin must replace it.
-func (s *State) Premature(now time.Time) bool {
-	return s.Step == Introducing && now.Before(s.Next.cert.NotBefore)
+// Stranded reports whether a rotation cannot finish, because its new authority is not valid now: it has expired, or it
+// was made while the clock was ahead. Begin must replace it.
+func (s *State) Stranded(now time.Time) bool {
+	switch s.Step {
+	case Introducing:
+		return now.Before(s.Next.cert.NotBefore) || !now.Before(s.Next.cert.NotAfter)
+	case Retiring:
+		return !now.Before(s.Signing.cert.NotAfter)
+	}
+	return false
 }
 
 // due reports whether two thirds of a certificate's lifetime have passed.
@@ -98,7 +104,7 @@ func due(c *x509.Certificate, now time.Time) bool {
 }
 
 // Begin introduces the next authority, because its time has come or a token requests it.
-// REQUIRES: the state is Steady or Premature.
+// REQUIRES: the state is Steady or Stranded.
 func (s *State) Begin(cluster, token string, now time.Time, p Policy) (*State, error) {
 	next, err := NewAuthority(cluster, now, p.Authority)
 	if err != nil {
