@@ -81,13 +81,17 @@ func shardEnds(ctx context.Context, shard *client.Shard, from client.Replica, as
 	if err != nil {
 		return nil, fmt.Errorf("shard %s: %w", shard.Name, err)
 	}
+	mapped := make(map[string]bool, len(shard.Instruments))
+	for _, name := range shard.Instruments {
+		mapped[name] = true
+	}
 	var list []End
 	for _, st := range answer.Instruments {
 		sym, err := record.MakeSymbol(st.Instrument)
 		if err != nil {
 			return nil, fmt.Errorf("shard %s: %w", shard.Name, err)
 		}
-		if !slices.Contains(shard.Instruments, st.Instrument) {
+		if !mapped[st.Instrument] {
 			if st.LastSeq == 0 {
 				continue
 			}

@@ -174,11 +174,16 @@ func (c *Client) extend(newer *Map) bool {
 	defer c.mu.Unlock()
 	old := c.Map()
 	m := &Map{Cluster: old.Cluster, Shards: slices.Clone(old.Shards)}
-	added := 0
+	added, had := 0, make(map[string]bool)
+	for i := range old.Shards {
+		for _, name := range old.Shards[i].Instruments {
+			had[name] = true
+		}
+	}
 	for i := range newer.Shards {
 		s := newer.Shards[i]
 		fresh := slices.Clone(s.Instruments)
-		fresh = slices.DeleteFunc(fresh, func(name string) bool { return old.ShardOf(name) != nil })
+		fresh = slices.DeleteFunc(fresh, func(name string) bool { return had[name] })
 		known := m.Shard(s.Name)
 		switch {
 		case known == nil && !c.closed:

@@ -2,14 +2,20 @@ package replica
 
 import (
 	"errors"
+	"os"
+	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/lab/diskfault"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
@@ -165,3 +171,31 @@ func TestADroppedEntryDoesNotVouchForASnapshot(t *testing.T) {
 type fullLog struct{ raft.LogStore }
 
 func (fullLog) StoreLogs([]*raft.Log) error { return unix.ENOSPC }
+
+// noRoomForSnapshots refuses the directories of as many snapshots as refusals says.
+type noRoomForSnapshots struct {
+	vfs.FS
+	refusals atomic.Int64
+}
+
+func (fs *noRoomForSnapshots) MkdirAll(dir string, mode os.FileMode) error {
+	if strings.Contains(dir, datadir.SnapshotsDir+"/") && fs.refusals.Add(-1) >= 0 {
+		return syscall.ENOSPC
+	}
+	return fs.FS.MkdirAll(dir, mode)
+}
+
+// Only a snapshot frees the space of trimmed records, and a trim asks for it once.
+func TestAFailedSnapshotIsTriedAgain(t *testing.T) {
+	m := newMachine()
+	fs := &noRoomForSnapshots{FS: m}
+	cfg, fatal := loneMember(m, fs)
+	cfg.SnapshotInterval, cfg.SnapshotEntries, cfg.SnapshotBytes = 5*time.Millisecond, 1<<20, 1<<30
+	r := reopen(t, cfg)
+	defer r.Close()
+	awaitOwner(t, r)
+	fs.refusals.Store(2)
+	r.wantSnapshot()
+	await(t, "a snapshot after two refusals", func() bool { return r.Status().SnapshotIndex > 0 && fs.refusals.Load() < 0 })
+	neverFatal(t, fatal)
+}

@@ -346,7 +346,8 @@ func (r *Replica) takeWantedSnapshots() {
 		select {
 		case <-r.wantsSnapshot:
 			if _, err := r.Snapshot(r.ctx); err != nil {
-				r.cfg.Logger.Warn("snapshot failed", "error", err)
+				r.cfg.Logger.Warn("snapshot failed; it is tried again", "error", err)
+				time.AfterFunc(r.cfg.SnapshotInterval, r.wantSnapshot) // on a full disk, no append would ask for it
 			}
 		case <-r.ctx.Done():
 			return
