@@ -84,7 +84,7 @@ type Config struct {
 	SnapshotEntries uint64
 	// SnapshotBytes triggers a snapshot too, after this many bytes of unpacked batches; default 512 MiB.
 	SnapshotBytes int64
-	// SnapshotInterval is how often the log entries are counted; default 30 s.
+	// SnapshotInterval is how often the log entries are counted, and a failed snapshot is retried; default 30 s.
 	SnapshotInterval time.Duration
 	// TrailingEntries is how many entries before a snapshot stay in the log, for
 	// followers that lag a little; default 1024.

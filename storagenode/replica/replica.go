@@ -342,15 +342,16 @@ func (r *Replica) wantSnapshot() {
 }
 
 func (r *Replica) takeWantedSnapshots() {
-	for {
+	for retry := (<-chan time.Time)(nil); r.ctx.Err() == nil; {
 		select {
+		case <-retry: // on a full disk, no append would ask again
+			r.wantSnapshot()
 		case <-r.wantsSnapshot:
 			if _, err := r.Snapshot(r.ctx); err != nil {
 				r.cfg.Logger.Warn("snapshot failed; it is tried again", "error", err)
-				time.AfterFunc(r.cfg.SnapshotInterval, r.wantSnapshot) // on a full disk, no append would ask for it
+				retry = time.After(r.cfg.SnapshotInterval)
 			}
 		case <-r.ctx.Done():
-			return
 		}
 	}
 }
