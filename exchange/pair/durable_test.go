@@ -201,7 +201,7 @@ func TestAnExchangeWithoutAnOutboxGivesWay(t *testing.T) {
 
 	n.base.Instruments = w.set
 	n.config.TakeoverAfter = time.Minute // a slow answer is still an answer
-	partner.up.Store(true) // after this exchange has decided to start
+	partner.up.Store(true)               // after this exchange has decided to start
 	if x, err := n.open(t.Context()); !errors.Is(err, errSuperseded) {
 		t.Errorf("%v, %v", x, err)
 	}
