@@ -78,5 +78,5 @@
 // <outbox>.state holds the last known state: a global sequence number and the hash of the state after that record. It
 // is replaced at shutdown, and whenever the state is copied for a checkpoint. It also notes if records were dropped,
 // after which every start fails with ErrDropped. Removing the file skips both checks; the next start then
-// proceeds as if the machine had gone down.
+// needs the shards.
 package exchange

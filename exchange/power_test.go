@@ -209,15 +209,3 @@ func TestWithoutAStateFileTheShardsAreNeeded(t *testing.T) {
 	}
 	mustRefuse(t, config, ErrShards, "state file is missing")
 }
-
-// Without a state file the machine may have gone down, so the shards may be ahead.
-func TestShardsAheadWithoutAStateFile(t *testing.T) {
-	config := testConfig(t, startStorage(t, 1).Map())
-	traded(t, config, 1)
-	behind := copyOf(t, config)
-	want := traded(t, config, 2).State
-	if err := os.Remove(statefile.Path(behind.OutboxDir)); err != nil {
-		t.Fatal(err)
-	}
-	mustEqual(t, "the state", want, state(t, open(t, behind)))
-}
