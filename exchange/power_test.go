@@ -50,7 +50,7 @@ func losePages(t *testing.T, rng *rand.Rand, dir, earlier string) {
 }
 
 // The shards have every record, so the exchange must start without help, whatever its outbox has lost.
-func TestPowerFailuresInARow(t *testing.T) {
+func TestMachineCrashesInARow(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -79,7 +79,7 @@ func TestPowerFailuresInARow(t *testing.T) {
 }
 
 // The records that were lost with a takeover are counted also if a power failure has left voids before them.
-func TestRetireAfterAPowerFailure(t *testing.T) {
+func TestRetireAfterAMachineCrash(t *testing.T) {
 	storage := startStorage(t, 1)
 	config := testConfig(t, storage.Map())
 	traded(t, config, 1)
@@ -147,7 +147,7 @@ func TestDeliveredRecordsThatNeverReachedTheDisk(t *testing.T) {
 }
 
 // One shard is down when the power fails. The other's cursor has passed records that are now lost.
-func TestPowerFailuresWithABacklog(t *testing.T) {
+func TestMachineCrashesWithABacklog(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
