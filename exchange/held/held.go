@@ -234,11 +234,12 @@ func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 				subscriber.ErrDiverged, r.Instrument, before.Seq, before.GlobalSeq, r.Seq, r.GlobalSeq)
 		}
 		last[r.Instrument] = r.Header
-		own, held := h.Reader.At(r.GlobalSeq)
-		if held = held && !outbox.Void(own); held && *own != *r {
+		own, ok := h.Reader.At(r.GlobalSeq)
+		inOutbox := ok && !outbox.Void(own)
+		if inOutbox && *own != *r {
 			return subscriber.Differ(h.owner[r.Instrument], r, own)
 		}
-		if !held && r.Type == record.TypeHistoryCut && r.HistoryCut().From < waiting.last && r.HistoryCut().To >= waiting.first {
+		if !inOutbox && r.Type == record.TypeHistoryCut && r.HistoryCut().From < waiting.last && r.HistoryCut().To >= waiting.first {
 			return fmt.Errorf("%w: another exchange has voided records %d to %d, of which the outbox %s still holds some; move it away to continue from the shards",
 				subscriber.ErrDiverged, r.HistoryCut().From+1, r.HistoryCut().To, h.dir)
 		}

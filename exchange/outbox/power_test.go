@@ -175,8 +175,10 @@ func (m *moment) mustServePrefix(t *testing.T, dir, cursor string) {
 	defer r.Close()
 	var last record.Record
 	whole := func() bool {
-		for _, passed := range m.expect.cursors { // what a reader has passed stays, even half a transaction
-			if slices.Contains(passed, last.GlobalSeq) {
+		// Only a new reader sees the records behind all cursors, which may end in the middle of a transaction.
+		_, known := m.expect.cursors[cursor]
+		for _, passed := range m.expect.cursors {
+			if !known && slices.Contains(passed, last.GlobalSeq) {
 				return true
 			}
 		}

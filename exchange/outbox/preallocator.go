@@ -77,8 +77,8 @@ func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, err
 		k.offer(k.live[n-1])
 	}
 	k.segments.Store(int64(len(k.live)))
-	kept := len(k.live) > 0 // then a full disk is no failure: delivery frees segments, and run tries again
-	if !k.prepareUpTo(min(k.ahead, AheadMin)) && k.lastError() != nil && (!kept || !errors.Is(k.lastError(), unix.ENOSPC)) {
+	hasSegments := len(k.live) > 0 // then it opens on a full disk too, because only delivery frees them
+	if !k.prepareUpTo(min(k.ahead, AheadMin)) && k.lastError() != nil && (!hasSegments || !errors.Is(k.lastError(), unix.ENOSPC)) {
 		k.unmapAll()
 		return nil, k.lastError()
 	}
@@ -275,9 +275,9 @@ func (k *preallocator) freshen(published uint64) bool {
 	return err == nil
 }
 
-// passed returns how many of the oldest segments no reader needs, less keep. Without a cursor all are needed. It first
-// syncs any cursor that a power failure could return into them: recovery would cut everything after the gap. The
-// caller holds the cursor lock.
+// passed returns how many of the oldest segments may be removed: those that all cursors have passed, less keep. It syncs
+// the cursors first. Otherwise a power failure could leave one before a missing segment, and recovery would discard all
+// later records. Without a cursor it returns 0. The caller holds the cursor lock.
 func (k *preallocator) passed(keep int) (int, error) {
 	cursors, err := ListCursors(k.dir)
 	done, writing := min(slowest(cursors).GlobalSeq, k.public.Load()), k.writing.Load()

@@ -17,7 +17,7 @@ import (
 type RecoveryReport struct {
 	Fresh bool // the outbox was created
 	// BootChanged means that the machine went down since the last Open, so that
-	// every record from the oldest cursor on was read again.
+	// the records were checked again.
 	BootChanged bool
 	// PublishedBefore is the counter as found in the control file. Published is its value after recovery, including
 	// voids.
@@ -381,7 +381,7 @@ func (r *recovered) clearTail() error {
 		if err := files.Remove(segmentPath(r.dir, n)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("outbox: %w", err)
 		}
-		if r.segment(n) != nil { // files before the mapped ones are removed too, and must not take them along
+		if r.segment(n) != nil { // for an older segment, forget would drop all later ones
 			r.forget(n)
 		}
 	}

@@ -14,9 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-const (
-	lockName = "LOCK"
-)
+const lockName = "LOCK"
 
 // Writer publishes records. Reserve, Next and Commit are for one goroutine. They neither allocate nor enter the kernel,
 // except when Commit wakes a waiter of Grown. The other methods are safe for concurrent use.

@@ -408,8 +408,8 @@ const (
 )
 
 // awaitTurn is startsActive, but an exchange with an outbox stands by only once the partner takes requests, or has
-// taken over and now fails to reach the shards. A standby gives up its outbox, and the partner's start may fail for lack of records that
-// only this outbox has.
+// taken over and now fails to reach the shards. A standby gives up its outbox, and the partner's start may fail for lack
+// of records that only this outbox has.
 func (n *Node) awaitTurn(ctx context.Context) (active bool) {
 	opening := uint64(0) // the priority of the partner's process that was seen active
 	for ; !n.startsActive(ctx, n.priority); n.pause(ctx) {

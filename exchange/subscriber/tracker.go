@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -102,8 +101,9 @@ func (t *Tracker) Add(shard string) error {
 // poll wakes the waiters whose records have become durable.
 func (t *Tracker) poll() {
 	for {
-		senders, lowest := t.senders.Load(), uint64(math.MaxUint64)
-		for _, sd := range *senders {
+		senders := t.senders.Load()
+		lowest := (*senders)[0].cursor.GlobalSeq()
+		for _, sd := range (*senders)[1:] {
 			lowest = min(lowest, sd.cursor.GlobalSeq())
 		}
 		if t.senders.Load() == senders { // otherwise the cursors may have passed records of a shard that was just added
