@@ -209,3 +209,17 @@ func TestWithoutAStateFileTheShardsAreNeeded(t *testing.T) {
 	}
 	mustRefuse(t, config, ErrShards, "state file is missing")
 }
+
+// The start itself sees the machine crash, so the shards may be ahead even without a state file. The same holds in a
+// takeover, which never has one.
+func TestShardsAheadAfterAMachineCrashWithoutAStateFile(t *testing.T) {
+	config := testConfig(t, startStorage(t, 1).Map())
+	traded(t, config, 1)
+	behind := copyOf(t, config)
+	want := traded(t, config, 2).State
+	if err := os.Remove(statefile.Path(behind.OutboxDir)); err != nil {
+		t.Fatal(err)
+	}
+	reboot(t, behind)
+	mustEqual(t, "the state", want, state(t, open(t, behind)))
+}

@@ -316,8 +316,6 @@ func (r *recovery) checkAhead() error {
 	case r.empty() && r.config.Init:
 		return fmt.Errorf("%w: --init declares a first start, but the shards hold records up to global sequence number %d: start without it to continue from there",
 			ErrDiverged, stored)
-	case !r.empty() && r.known.Missing():
-		return r.behind(stored, own, " and no state file says that the machine went down")
 	case !r.empty() && !r.known.NeedsShards:
 		return r.behind(stored, own, " although the machine did not go down")
 	}

@@ -89,7 +89,7 @@ func Load(outboxDir, cluster string) (*State, error) {
 	}
 	if want, err := read.checksum(); err != nil || want != read.CRC32C {
 		return nil, fmt.Errorf("state file %s: %w: its CRC32C is %s, it says %q; remove it to start without the comparison, "+
-			"but after a machine crash that start is refused if the shards are ahead of the outbox", s.path, record.ErrCorrupt, want, read.CRC32C)
+			"but after a machine crash that start may be refused if the shards are ahead of the outbox", s.path, record.ErrCorrupt, want, read.CRC32C)
 	}
 	return &read, nil
 }
