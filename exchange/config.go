@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -110,7 +111,7 @@ type Config struct {
 	// Progress, if set, is called about ten times a second during Open and Close. It must return quickly.
 	Progress func(Progress)
 	// Clock returns Unix nanoseconds. It is called by one goroutine at a time.
-	// Default: router.SystemClock.
+	// Default: wallclock.Fast.
 	Clock func() int64
 	// Log receives messages for operators. Default: nothing is logged.
 	Log *slog.Logger
@@ -154,7 +155,7 @@ func (c *Config) complete() error {
 		c.Progress = func(Progress) {}
 	}
 	if c.Clock == nil {
-		c.Clock = router.SystemClock()
+		c.Clock = wallclock.Fast()
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

@@ -296,7 +296,7 @@ func (x *Exchange) close() (out Closed, err error) {
 	switch {
 	case ex != nil:
 		s := ex.Snapshot()
-		s.Time = x.config.Clock()
+		s.Time = x.router.Now()
 		out.State = s.State()
 		err = x.note(out.State)
 		if out.Drained {
@@ -310,11 +310,12 @@ func (x *Exchange) close() (out Closed, err error) {
 
 // Stats is a snapshot of the exchange's statistics.
 type Stats struct {
-	Core       core.Totals
-	Outbox     outbox.Stats
-	Checkpoint Checkpoints
-	Subscriber subscriber.Stats   // of all senders together
-	Senders    []subscriber.Stats // by shard, in the order of the shard map
+	Core        core.Totals
+	Outbox      outbox.Stats
+	ClockOffset time.Duration // see router.Router.ClockOffset
+	Checkpoint  Checkpoints
+	Subscriber  subscriber.Stats   // of all senders together
+	Senders     []subscriber.Stats // by shard, in the order of the shard map
 }
 
 // Checkpoints identifies checkpoints by their global sequence numbers; 0 means none.
@@ -329,7 +330,7 @@ type Checkpoints struct {
 func (x *Exchange) Stats() Stats {
 	return Stats{
 		Core: x.router.Totals(), Outbox: x.outbox.Stats(),
-		Checkpoint: x.checkpointStats(),
+		Checkpoint: x.checkpointStats(), ClockOffset: x.router.ClockOffset(),
 		Subscriber: x.stats(), Senders: x.senders(),
 	}
 }

@@ -364,6 +364,7 @@ func (s *Standby) Stats() Stats {
 	globalSeq, stored := s.lag.globalSeq, s.lag.stored
 	s.lag.mu.Unlock()
 	out := Stats{Core: s.router.Totals(), Checkpoint: Checkpoints{Newest: s.saved.GlobalSeq(), Time: s.saved.Time()}}
+	out.ClockOffset = s.router.ClockOffset()
 	out.Outbox.Published, out.Subscriber.Cursor = globalSeq, globalSeq
 	out.Subscriber.LagRecords = max(stored, globalSeq) - globalSeq
 	return out

@@ -248,7 +248,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 	if b.Taken() != r.outbox.Published() {
 		return cause // the outbox itself has records that do not fit
 	}
-	records := b.Cut(r.config.Clock())
+	records := b.Cut(max(r.config.Clock(), b.Latest()))
 	out := &Cut{From: b.GlobalSeq(), To: b.Taken(), Records: make(map[record.Symbol]uint64), Cause: cause}
 	for i := range records {
 		out.Records[records[i].Instrument] = records[i].HistoryCut().Records

@@ -3024,6 +3024,12 @@ spec:
           annotations:
             summary: Books or accounts of {{ $labels.pod }} are not what its records say.
             runbook: docs/alerts.md#countinghousecheckpointfalse
+        - alert: CountinghouseClockWrong
+          expr: abs(countinghouse_exchange_clock_offset_seconds) > 5
+          labels: {severity: critical}
+          annotations:
+            summary: The time of {{ $labels.pod }} differs from its machine's clock.
+            runbook: docs/alerts.md#countinghouseclockwrong
         - alert: CountinghouseDeliveryStopped
           expr: countinghouse_subscriber_state{state=~"stopped|fenced|diverged|missing|failed"} == 1
           labels: {severity: critical}

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/pair"
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -41,6 +42,7 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
+	wallclock.Warn(log)
 	config, err := f.config(log)
 	if err != nil {
 		return err

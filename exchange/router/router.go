@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -34,10 +35,10 @@ type Router struct {
 const riskReasons = 64
 
 // New returns a router without an exchange. clock returns Unix nanoseconds
-// and is called under the lock; nil means the system's clock.
+// and is called under the lock; nil means wallclock.Fast.
 func New(clock func() int64) *Router {
 	if clock == nil {
-		clock = SystemClock()
+		clock = wallclock.Fast()
 	}
 	return &Router{clock: clock}
 }
@@ -96,6 +97,17 @@ func (r *Router) now() int64 {
 	r.last = max(r.last, r.clock())
 	return r.last
 }
+
+// Now returns the exchange's time in Unix nanoseconds, also after Close. No request had a later one.
+func (r *Router) Now() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.now()
+}
+
+// ClockOffset returns how far the exchange's time is ahead of the system's clock. It is positive while the time stands
+// still after a step back, and negative while a jump ahead is not followed.
+func (r *Router) ClockOffset() time.Duration { return time.Until(time.Unix(0, r.Now())) }
 
 // Submit is Exchange.Submit.
 func (r *Router) Submit(n *core.NewOrder) (res core.Result) {

@@ -25,6 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -85,7 +86,7 @@ func (t *Trimmer) Run(ctx context.Context) {
 
 // round trims until no records are due, unless another exporter is active.
 func (t *Trimmer) round(ctx context.Context) {
-	for now := time.Now(); t.Idle == nil || !t.Idle(); {
+	for now := wallclock.Now(); t.Idle == nil || !t.Idle(); {
 		through, err := t.Once(ctx, now)
 		if err != nil {
 			if ctx.Err() == nil {

@@ -107,6 +107,7 @@ var (
 	ageDesc          = desc("checkpoint_age_seconds", "Age of the newest checkpoint; 0 before the first.")
 	unverifiedDesc   = desc("unverified_records", "Records since the newest checkpoint that a replay has confirmed.")
 	mismatchesDesc   = desc("checkpoint_mismatches_total", "Checkpoints that differ from a replay of their records.")
+	clockDesc        = desc("clock_offset_seconds", "Exchange time minus system time: positive after the system clock went back, negative after it jumped ahead.")
 	backlogDesc      = desc("backlog_refused_total", "Requests refused because the outbox had no room.")
 	outboxFreeDesc   = desc("outbox_free_records", "Records that fit before the outbox's quota is used up.")
 	outboxUsedDesc   = desc("outbox_used_bytes", "Size of the outbox's files.")
@@ -127,7 +128,7 @@ func (x Exchange) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		ordersDesc, tradesDesc, publishedDesc, droppedDesc, backlogDesc, outboxFreeDesc, outboxUsedDesc,
 		outboxFilesDesc, quotaRefusedDesc, roomRefusedDesc, waitsDesc, subscribersDesc,
-		accountsDesc, stoppedDesc, instrumentsDesc, liveOrdersDesc, waitingDesc, replayDesc, ageDesc, unverifiedDesc, mismatchesDesc,
+		accountsDesc, stoppedDesc, instrumentsDesc, liveOrdersDesc, waitingDesc, replayDesc, ageDesc, unverifiedDesc, mismatchesDesc, clockDesc,
 	} {
 		ch <- d
 	}
@@ -160,6 +161,7 @@ func (x Exchange) Collect(ch chan<- prometheus.Metric) {
 		{ageDesc, prometheus.GaugeValue, CheckpointAge(&st)},
 		{unverifiedDesc, prometheus.GaugeValue, float64(st.Outbox.Published - min(st.Outbox.Published, st.Checkpoint.Verified))},
 		{mismatchesDesc, prometheus.CounterValue, float64(st.Checkpoint.Mismatches)},
+		{clockDesc, prometheus.GaugeValue, st.ClockOffset.Seconds()},
 		{waitsDesc, prometheus.GaugeValue, float64(x.Waits())},
 		{subscribersDesc, prometheus.GaugeValue, float64(x.Subscribers())},
 	} {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/reach"
 	restorecommand "github.com/countinghouse/countinghouse/lake/restore/command"
@@ -119,6 +120,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	wallclock.Warn(log)
 	ctx := cmd.Context()
 	lake, err := reach.OpenLake(ctx, f.lake, f.catalog)
 	if err != nil {

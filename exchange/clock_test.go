@@ -1,0 +1,28 @@
+package exchange
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// The checkpoint of a shutdown is all that the next start knows of the records' times.
+func TestTimeDoesNotGoBackAcrossARestart(t *testing.T) {
+	config := testConfig(t, startStorage(t, 1).Map())
+	var clock atomic.Int64
+	config.Clock = clock.Load
+	traded := time.Now().Add(time.Hour).UnixNano()
+	clock.Store(traded)
+	x := open(t, config)
+	fund(t, x)
+	clock.Store(time.Now().UnixNano())
+	closeDrained(t, x)
+
+	x = open(t, config)
+	if now := x.Router().Now(); now != traded {
+		t.Errorf("the time has gone back by %v", time.Duration(traded-now))
+	}
+	if offset := x.Stats().ClockOffset; offset < time.Minute || offset > time.Hour {
+		t.Errorf("the time is said to be %v ahead of the system's, not nearly an hour", offset)
+	}
+}
