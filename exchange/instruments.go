@@ -50,7 +50,7 @@ var errUnowned = errors.New("no shard takes its records: add it to one")
 // taken returns an error if no shard is ready for a new instrument's records. Listing it too soon would hold up durable
 // orders in all other instruments.
 func (x *Exchange) taken(ctx context.Context, instrument string) error {
-	shard := x.client.Map().ShardOf(instrument)
+	shard := x.client.ShardOf(instrument)
 	if shard == nil {
 		return errUnowned
 	}

@@ -112,7 +112,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 // trade, and their orders count as durable without it.
 func (r *recovery) checkShards() error {
 	for sym, end := range r.stored {
-		if s := r.client.Map().ShardOf(sym.String()); end.Seq > 0 && s != nil && r.config.Shards.Shard(s.Name) == nil {
+		if s := r.client.ShardOf(sym.String()); end.Seq > 0 && s != nil && r.config.Shards.Shard(s.Name) == nil {
 			return fmt.Errorf("shard %s has entered the shard map during the start: start again", s.Name) // not ErrShards, which is retried with the same map
 		}
 	}

@@ -131,7 +131,7 @@ func TestSlowCheckpointSource(t *testing.T) {
 // Fencing many streams may outlast StorageWait, which limits each call.
 func TestSlowFence(t *testing.T) {
 	shards := testShards(1)
-	for i := range 2 * fenceParallel { // three rounds
+	for i := range 2 * 1024 { // three calls
 		shards[1].Instruments = append(shards[1].Instruments, fmt.Sprintf("X%d", i))
 	}
 	config := testConfig(t, startShards(t, shards).Map())

@@ -23,8 +23,6 @@ import (
 const (
 	// fenceTriesMax bounds a start's attempts to fence. Each retry uses a higher incarnation.
 	fenceTriesMax = 8
-	// fenceParallel is how many streams are opened at a time.
-	fenceParallel = 64
 	// fenceTimeout is how long tryFence waits for an answer before it notes the error and retries.
 	fenceTimeout = 5 * time.Second
 	// notOwnedPause is the pause between retries while a shard does not know one of its instruments yet.
@@ -101,7 +99,7 @@ func (x *Exchange) Writes(ctx context.Context) error {
 	if own == 0 {
 		return fmt.Errorf("%w: they were not asked yet", ErrShards)
 	}
-	shard := x.client.Map().ShardOf(record.AccountStream)
+	shard := x.client.ShardOf(record.AccountStream)
 	has, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrShards, err)
@@ -147,46 +145,52 @@ func (x *Exchange) behind(stored, own uint64, although string) error {
 		"another exchange has written since; move the outbox away to continue from the shards", ErrDiverged, stored, x.config.OutboxDir, own, although)
 }
 
-// openAll opens all streams with the first session of an incarnation, and returns their ends. If a stream is already
-// open under that or a later incarnation, it returns an error and the highest such incarnation. wait bounds each call.
+// openAll opens all streams with the first session of an incarnation, and returns their ends. If it meets a stream that
+// is already open under that or a later incarnation, it returns an error and that incarnation. wait bounds each call.
 func openAll(ctx context.Context, c *client.Client, incarnation uint64, wait time.Duration) (ends streams.Ends, other uint64, err error) {
 	ends = make(streams.Ends)
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(fenceParallel)
 	for _, shard := range c.Map().Shards {
-		for _, name := range shard.Instruments {
-			g.Go(func() error {
-				ctx, cancel := context.WithTimeout(ctx, wait)
-				defer cancel()
-				sym := record.MustSymbol(name)
-				res, err := openOwned(ctx, c, sym, subscriber.Epoch(incarnation, 0))
+		rest := make([]record.Symbol, len(shard.Instruments))
+		for i, name := range shard.Instruments {
+			rest[i] = record.MustSymbol(name)
+		}
+		g.Go(func() error {
+			for len(rest) > 0 {
+				opened, err := openOwned(ctx, c, rest, subscriber.Epoch(incarnation, 0), wait)
+				if err != nil {
+					return err
+				}
 				mu.Lock()
-				defer mu.Unlock()
-				if err == nil {
-					end := streams.End{Symbol: sym, Seq: res.LastSeq, Epoch: res.Epoch}
+				for i, res := range opened {
+					end := streams.End{Symbol: rest[i], Seq: res.LastSeq, Epoch: res.Epoch}
 					if res.LastRecord != nil {
 						end.GlobalSeq = res.LastRecord.GlobalSeq
 					}
-					ends[sym] = end
+					ends[end.Symbol] = end
 				}
-				if refused := rpcerr.FromError(err); refused != nil && errors.Is(refused, rpcerr.ErrFenced) {
-					other = max(other, subscriber.IncarnationOf(refused.Epoch))
-				}
-				return err
-			})
-		}
+				mu.Unlock()
+				rest = rest[len(opened):]
+			}
+			return nil
+		})
 	}
 	err = g.Wait()
+	if refused := rpcerr.FromError(err); refused != nil && errors.Is(refused, rpcerr.ErrFenced) {
+		other = subscriber.IncarnationOf(refused.Epoch)
+	}
 	return ends, other, err
 }
 
-// openOwned opens a stream, and retries until ctx ends if the shard does not own it. A new shard may not know its
-// instruments yet; otherwise the shard map is wrong.
-func openOwned(ctx context.Context, c *client.Client, sym record.Symbol, epoch uint64) (client.OpenResult, error) {
+// openOwned is Client.OpenStreams, but retries for up to wait if the shard does not own the first stream. A new shard
+// may not know its instruments yet; otherwise the shard map is wrong.
+func openOwned(ctx context.Context, c *client.Client, syms []record.Symbol, epoch uint64, wait time.Duration) ([]client.OpenResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
 	var refused error
 	for {
-		res, err := c.OpenStream(ctx, sym, epoch)
+		res, err := c.OpenStreams(ctx, syms, epoch)
 		switch {
 		case errors.Is(err, rpcerr.ErrNotOwner):
 			refused = err

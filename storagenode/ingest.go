@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -26,50 +27,83 @@ type ingest struct {
 
 // OpenStream serves storagepb.IngestServer.
 func (i *ingest) OpenStream(ctx context.Context, req *storagepb.OpenStreamRequest) (*storagepb.OpenStreamResponse, error) {
-	sym, err := symbol(req.Instrument)
-	if err != nil {
-		return nil, err
+	var syms []record.Symbol
+	for _, name := range slices.Concat([]string{req.Instrument}, req.More[:min(len(req.More), openStreamsMax-1)]) {
+		sym, err := symbol(name)
+		if err != nil {
+			return nil, err
+		}
+		syms = append(syms, sym)
 	}
 	if req.Epoch == 0 {
 		return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "epoch: 0; epochs start at 1")
 	}
-	if err := i.admit(ctx); err != nil {
-		return nil, asStatus(err)
-	}
-	opened, err := i.server.replica.OpenStream(ctx, sym, req.Epoch)
+	owned, err := i.admit(ctx, syms)
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	out := &storagepb.OpenStreamResponse{Epoch: opened.Epoch, LastSeq: opened.LastSeq}
-	if opened.LastRecord != nil {
-		out.LastRecord = opened.LastRecord.Bytes()
+	// The caller will ask again for an instrument that the shard does not own yet, and all after it. Those must not be
+	// open then.
+	return i.open(ctx, syms[:max(owned, 1)], req.Epoch)
+}
+
+// openStreamsMax is how many streams one call opens.
+const openStreamsMax = 1024
+
+// open proposes all streams at once, so that they share the log's syncs. It answers for those before the first error.
+func (i *ingest) open(ctx context.Context, syms []record.Symbol, epoch uint64) (*storagepb.OpenStreamResponse, error) {
+	answers, errs := make([]*storagepb.OpenStreamResponse, len(syms)), make([]error, len(syms))
+	var all sync.WaitGroup
+	for k, sym := range syms {
+		all.Go(func() {
+			opened, err := i.server.replica.OpenStream(ctx, sym, epoch)
+			answers[k], errs[k] = &storagepb.OpenStreamResponse{Epoch: opened.Epoch, LastSeq: opened.LastSeq}, err
+			if opened.LastRecord != nil {
+				answers[k].LastRecord = opened.LastRecord.Bytes()
+			}
+		})
 	}
-	return out, nil
+	all.Wait()
+	if errs[0] != nil {
+		return nil, asStatus(errs[0])
+	}
+	for k := 1; k < len(syms) && errs[k] == nil; k++ {
+		answers[0].More = answers[1 : k+1]
+	}
+	return answers[0], nil
 }
 
 // admit rejects all writers except the restore while the shard is being restored. A stale read is enough: before a
 // restore the shard owns no instruments, and admit rejects that state too.
-func (i *ingest) admit(ctx context.Context) error {
+// It returns how many of syms, from the first on, the shard is known to own.
+func (i *ingest) admit(ctx context.Context, syms []record.Symbol) (owned int, err error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	if len(md.Get(transport.MetadataRestore)) > 0 {
-		return nil
+		return len(syms), nil
 	}
 	view, err := i.server.replica.Read(ctx, true)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer view.Release()
-	owned := view.Shard.Owned()
-	switch {
-	case len(owned) == 0:
-		if err := i.server.replica.CheckWritable(); err != nil { // report the cause, such as full disks
-			return err
-		}
-		return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet")
-	case slices.Contains(owned, restoreStream):
-		return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard is being restored from a backup: only the restore may write")
+	all := view.Shard.Owned()
+	owns := func(sym record.Symbol) bool {
+		_, found := slices.BinarySearchFunc(all, sym, record.Symbol.Compare)
+		return found
 	}
-	return nil
+	switch {
+	case len(all) == 0:
+		if err := i.server.replica.CheckWritable(); err != nil { // report the cause, such as full disks
+			return 0, err
+		}
+		return 0, rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet")
+	case owns(restoreStream):
+		return 0, rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard is being restored from a backup: only the restore may write")
+	}
+	for owned < len(syms) && owns(syms[owned]) {
+		owned++
+	}
+	return owned, nil
 }
 
 var restoreStream = record.MustSymbol(record.RestoreStream)

@@ -167,6 +167,37 @@ func TestOtherClustersAreRefused(t *testing.T) {
 	}
 }
 
+func TestOneCallOpensSeveralStreams(t *testing.T) {
+	leader := newCluster(t, 3, nil).leader()
+	open(t, leader, "B", 1)
+	stored(t, send(t, leader, batch(t, "B", 1, 1, 5)))
+	openAll := func(epoch uint64, names ...string) *storagepb.OpenStreamResponse {
+		t.Helper()
+		r, err := leader.ingest().OpenStream(testContext(t), &storagepb.OpenStreamRequest{Instrument: names[0], More: names[1:], Epoch: epoch})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	r := openAll(2, "A", "B")
+	if r.LastSeq != 0 || len(r.More) != 1 || r.More[0].Epoch != 2 || r.More[0].LastSeq != 5 || string(r.More[0].LastRecord) != string(records("B", 5, 1)[0].Bytes()) {
+		t.Fatalf("both streams: %v", r)
+	}
+	if got := send(t, leader, batch(t, "B", 1, 6, 1))[0].Error; got.GetCode() != storagepb.Code_CODE_FENCED {
+		t.Errorf("the earlier writer of the second stream: got %v, want FENCED", got)
+	}
+	if r := openAll(3, "A", "Z", "B"); len(r.More) != 0 {
+		t.Errorf("an answer for a stream of another shard: %v", r)
+	}
+	openAll(3, "B") // it came after that stream, so it is not open yet
+	openAll(5, "B")
+	if r := openAll(4, "A", "B"); r.Epoch != 4 || len(r.More) != 0 {
+		t.Errorf("an answer for a stream that is fenced: %v", r)
+	}
+	_, err := leader.ingest().OpenStream(testContext(t), &storagepb.OpenStreamRequest{Instrument: "A", More: []string{""}, Epoch: 9})
+	wantRefusal(t, err, rpcerr.ErrInvalid)
+}
+
 func TestBadRequestsNameTheField(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	leader := c.leader()

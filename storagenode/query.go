@@ -321,6 +321,10 @@ func (q *query) awaitNews(ctx context.Context, req *storagepb.InstrumentsRequest
 
 // Instruments serves storagepb.QueryServer.
 func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsRequest) (*storagepb.InstrumentsResponse, error) {
+	only, err := symbol(req.Instrument)
+	if err != nil && req.Instrument != "" {
+		return nil, err
+	}
 	began := time.Now()
 	if req.WaitMillis > 0 {
 		q.awaitNews(ctx, req)
@@ -331,7 +335,12 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 	}
 	defer view.Release()
 	out := &storagepb.InstrumentsResponse{AppliedIndex: view.AppliedIndex}
-	for _, st := range view.Shard.Instruments() {
+	for st := range view.Shard.Instruments() {
+		// The mark of a restore is never omitted: it says that the other streams are incomplete.
+		if (st.LastGlobalSeq < req.FromGlobalSeq || req.Instrument != "" && st.Instrument != only) && st.Instrument != restoreStream {
+			out.OmittedRecords += st.LastSeq
+			continue
+		}
 		out.Instruments = append(out.Instruments, &storagepb.InstrumentStats{
 			Instrument: st.Instrument.String(), Epoch: st.Epoch, LastSeq: st.LastSeq,
 			MemtableRecords: st.MemtableRecords, TableRecords: st.TableRecords, Tables: uint32(st.Tables),

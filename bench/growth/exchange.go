@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 	"time"
 
@@ -149,8 +150,8 @@ type still struct{ shards *client.Map }
 
 func (s still) Shards() *client.Map { return s.shards }
 
-func (still) OpenStream(_ context.Context, _ record.Symbol, epoch uint64) (client.OpenResult, error) {
-	return client.OpenResult{Epoch: epoch}, nil
+func (still) OpenStreams(_ context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error) {
+	return slices.Repeat([]client.OpenResult{{Epoch: epoch}}, len(syms)), nil
 }
 
 func (still) Append(ctx context.Context, _ string) (subscriber.Stream, error) {

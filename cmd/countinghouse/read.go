@@ -189,7 +189,7 @@ func tailStart(ctx context.Context, c *client.Client, sym record.Symbol, from cl
 	if fromSeq != 0 {
 		return fromSeq, nil
 	}
-	shard := c.Map().ShardOf(sym.String())
+	shard := c.ShardOf(sym.String())
 	if shard == nil {
 		return 1, nil // the read that follows says what is wrong
 	}

@@ -33,6 +33,7 @@ type Follower struct {
 	client  *client.Client
 	through uint64
 	next    map[record.Symbol]uint64 // seq to read next; nil before the first Read
+	records uint64                   // in all streams before next
 	news    news
 
 	lost bool // see Lost
@@ -55,6 +56,7 @@ func FollowAfter(c *client.Client, through uint64, last map[record.Symbol]uint64
 	f.next = make(map[record.Symbol]uint64, len(last))
 	for sym, seq := range last {
 		f.next[sym] = seq + 1
+		f.records += seq
 	}
 	return f
 }
@@ -97,10 +99,6 @@ func (f *Follower) Read(ctx context.Context, yield func(Transactions) error) (st
 	if err != nil {
 		return 0, err
 	}
-	f.lost = false
-	for sym, next := range f.next {
-		f.lost = f.lost || next > ends[sym].Seq+1
-	}
 	if stored = ends.GlobalSeq(); stored < f.through {
 		return stored, fmt.Errorf("the shards hold records up to %d, but %d were read before: is this the same exchange?", stored, f.through)
 	}
@@ -121,15 +119,50 @@ func (f *Follower) Read(ctx context.Context, yield func(Transactions) error) (st
 	return stored, f.read(in, yield)
 }
 
-// ends asks all shards for the last record of each stream.
+// ends returns the ends of the streams that may have new records, and updates lost. A cluster can have thousands of
+// streams that will never grow again, so it reads the other ends only if those streams differ from what it has read.
 func (f *Follower) ends(ctx context.Context) (Ends, error) {
+	if f.next != nil {
+		ends, omitted, err := f.ask(ctx, f.through)
+		if err != nil {
+			return nil, err
+		}
+		if f.hasRead(ends, omitted) {
+			f.lost = false
+			return ends, nil
+		}
+		f.news.forget()
+	}
+	ends, _, err := f.ask(ctx, 0)
+	if err != nil {
+		return nil, err
+	}
+	f.lost = false
+	for sym, next := range f.next {
+		f.lost = f.lost || next > ends[sym].Seq+1
+	}
+	return ends, nil
+}
+
+// hasRead reports whether the follower has read exactly the omitted records, and none beyond ends.
+func (f *Follower) hasRead(ends Ends, omitted uint64) bool {
+	for sym, end := range ends {
+		read := max(f.next[sym], 1) - 1
+		if read > end.Seq {
+			return false
+		}
+		omitted += read
+	}
+	return omitted == f.records
+}
+
+func (f *Follower) ask(ctx context.Context, first uint64) (ends Ends, omitted uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	ends, err := f.news.ends(ctx, f.client)
-	if err != nil {
+	if ends, omitted, err = f.news.ends(ctx, f.client, first); err != nil {
 		err = fmt.Errorf("%w (waited %v): %w", ErrNoAnswer, answerTimeout, err)
 	}
-	return ends, err
+	return ends, omitted, err
 }
 
 // locate finds the first record after through in each stream.
@@ -152,6 +185,9 @@ func (f *Follower) locate(ctx context.Context, ends Ends) error {
 		next[p.Symbol] = p.First
 	}
 	f.next = next
+	for _, seq := range next {
+		f.records += seq - 1
+	}
 	return nil
 }
 
@@ -185,6 +221,7 @@ func (f *Follower) read(in *Reader, yield func(Transactions) error) error {
 
 func (f *Follower) advance(whole []*record.Record) {
 	for _, r := range whole {
+		f.records += r.Seq + 1 - max(f.next[r.Instrument], 1)
 		f.next[r.Instrument] = r.Seq + 1
 	}
 	f.through = whole[len(whole)-1].GlobalSeq

@@ -19,11 +19,9 @@ type news struct {
 	applied map[string]uint64 // of the last answer, by shard
 }
 
-// ends is ReadEnds as a long poll. As soon as one shard has something new, the others are asked to answer too.
-func (n *news) ends(ctx context.Context, c *client.Client) (Ends, error) {
-	if n.wait == 0 {
-		return ReadEnds(ctx, c, nil)
-	}
+// ends is readEnds as a long poll, which may omit the streams that end before the global sequence number first. As soon
+// as one shard has something new, the others are asked to answer too.
+func (n *news) ends(ctx context.Context, c *client.Client, first uint64) (ends Ends, omitted uint64, err error) {
 	quiet, end := context.WithCancel(ctx)
 	defer end()
 	go func() {
@@ -34,11 +32,15 @@ func (n *news) ends(ctx context.Context, c *client.Client) (Ends, error) {
 		}
 	}()
 	leader := func(string) client.Replica { return client.Replica{} }
-	return readEnds(ctx, c.Map().Shards, leader, func(ctx context.Context, shard string, from client.Replica) (*storagepb.InstrumentsResponse, error) {
+	return readEnds(ctx, c, leader, func(ctx context.Context, shard string, _ client.Replica) (*storagepb.InstrumentsResponse, error) {
 		known := n.known(shard)
-		answer, err := c.AwaitInstruments(quiet, shard, from, known, n.wait)
+		atOnce := client.News{FromGlobalSeq: first}
+		if n.wait == 0 {
+			return c.AwaitInstruments(ctx, shard, atOnce)
+		}
+		answer, err := c.AwaitInstruments(quiet, shard, client.News{AfterIndex: known, Wait: n.wait, FromGlobalSeq: first})
 		if err != nil && quiet.Err() != nil && ctx.Err() == nil {
-			answer, err = c.Instruments(ctx, shard, from)
+			answer, err = c.AwaitInstruments(ctx, shard, atOnce)
 		}
 		if err == nil && answer.AppliedIndex != known {
 			end()

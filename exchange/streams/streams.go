@@ -48,60 +48,59 @@ func ReadEnds(ctx context.Context, c *client.Client, from func(shard string) cli
 	if from == nil {
 		from = func(string) client.Replica { return client.Replica{} }
 	}
-	return readEnds(ctx, c.Map().Shards, from, c.Instruments)
+	ends, _, err := readEnds(ctx, c, from, c.Instruments)
+	return ends, err
 }
 
 // asker has the signature of Client.Instruments.
 type asker func(ctx context.Context, shard string, from client.Replica) (*storagepb.InstrumentsResponse, error)
 
-func readEnds(ctx context.Context, shards []client.Shard, from func(shard string) client.Replica, ask asker) (Ends, error) {
-	answers := make([][]End, len(shards))
+// readEnds also returns the number of records in the streams that the answers omit.
+func readEnds(ctx context.Context, c *client.Client, from func(shard string) client.Replica, ask asker) (all Ends, omitted uint64, err error) {
+	shards := c.Map().Shards
+	answers := make([]*storagepb.InstrumentsResponse, len(shards))
+	replicas := make([]client.Replica, len(shards))
 	g, ctx := errgroup.WithContext(ctx)
 	for i := range shards {
-		g.Go(func() error {
-			var err error
-			answers[i], err = shardEnds(ctx, &shards[i], from(shards[i].Name), ask)
-			return err
+		g.Go(func() (err error) {
+			replicas[i] = from(shards[i].Name)
+			if answers[i], err = restored(ctx, shards[i].Name, replicas[i], ask); err != nil {
+				return fmt.Errorf("shard %s: %w", shards[i].Name, err)
+			}
+			return nil
 		})
 	}
 	if err := g.Wait(); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	all := make(Ends)
-	for _, answer := range answers {
-		for _, e := range answer {
-			all[e.Symbol] = e
+	all = make(Ends)
+	for i, answer := range answers {
+		if err := all.add(c, shards[i].Name, replicas[i], answer); err != nil {
+			return nil, 0, err
 		}
+		omitted += answer.OmittedRecords
 	}
-	return all, nil
+	return all, omitted, nil
 }
 
-func shardEnds(ctx context.Context, shard *client.Shard, from client.Replica, ask asker) ([]End, error) {
-	answer, err := restored(ctx, shard.Name, from, ask)
-	if err != nil {
-		return nil, fmt.Errorf("shard %s: %w", shard.Name, err)
-	}
-	mapped := make(map[string]bool, len(shard.Instruments))
-	for _, name := range shard.Instruments {
-		mapped[name] = true
-	}
-	var list []End
+// add adds the streams of a shard's answer.
+func (e Ends) add(c *client.Client, shard string, from client.Replica, answer *storagepb.InstrumentsResponse) error {
 	for _, st := range answer.Instruments {
 		sym, err := record.MakeSymbol(st.Instrument)
 		if err != nil {
-			return nil, fmt.Errorf("shard %s: %w", shard.Name, err)
+			return fmt.Errorf("shard %s: %w", shard, err)
 		}
-		if !mapped[st.Instrument] {
+		if owner := c.ShardOf(st.Instrument); owner == nil || owner.Name != shard {
 			if st.LastSeq == 0 {
 				continue
 			}
-			return nil, fmt.Errorf("shard %s holds %d records of %s, which the shard map does not give it: correct the shard map",
-				shard.Name, st.LastSeq, st.Instrument)
+			return fmt.Errorf("shard %s holds %d records of %s, which the shard map does not give it: correct the shard map",
+				shard, st.LastSeq, st.Instrument)
 		}
-		list = append(list, End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
-			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where})
+		e[sym] = End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
+			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where}
 	}
-	return list, nil
+	return nil
 }
 
 // restorePause is the polling interval for a shard that is being restored.

@@ -1,6 +1,7 @@
 package subscriber
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,6 +71,20 @@ func (f *fakeStorage) set(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
+}
+
+// OpenStreams opens up to three streams. Like a node, it tries them all, and answers for those before the first error.
+func (f *fakeStorage) OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) (opened []client.OpenResult, first error) {
+	for _, sym := range syms[:min(len(syms), 3)] {
+		res, err := f.OpenStream(ctx, sym, epoch)
+		if first = cmp.Or(first, err); first == nil {
+			opened = append(opened, res)
+		}
+	}
+	if len(opened) > 0 {
+		return opened, nil
+	}
+	return nil, first
 }
 
 func (f *fakeStorage) OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (client.OpenResult, error) {

@@ -343,13 +343,11 @@ func (sd *sender) passForeign() {
 
 // open opens a stream with this session's epoch, and resumes it at its end.
 func (sd *sender) open(ctx context.Context, s *stream) error {
-	ctx, cancel := context.WithTimeout(ctx, sd.options.OpenTimeout)
-	defer cancel()
-	res, err := sd.storage.OpenStream(ctx, s.sym, Epoch(sd.incarnation, sd.session))
+	ends, err := sd.openStreams(ctx, s)
 	if err != nil {
 		return sd.fenced(s, err)
 	}
-	return sd.resume(s, res)
+	return sd.resume(s, ends[0])
 }
 
 // fenced classifies an error of OpenStream. If the stream is open with an epoch of this

@@ -12,9 +12,8 @@ import (
 type Storage interface {
 	// Shards returns the current shard map. Shards and instruments may be added, but never change.
 	Shards() *client.Map
-	// OpenStream opens an instrument's stream with an epoch, as
-	// client.Client.OpenStream does.
-	OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (client.OpenResult, error)
+	// OpenStreams opens the first few of a shard's streams with an epoch, as client.Client.OpenStreams does.
+	OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error)
 	// Append starts a stream of batches to a shard's leader, until ctx ends.
 	Append(ctx context.Context, shard string) (Stream, error)
 	// Held returns the last seq of each stream of a shard. It omits streams last opened by a restore: until the sender
@@ -37,8 +36,8 @@ type clientStorage struct{ c *client.Client }
 
 func (s clientStorage) Shards() *client.Map { return s.c.Map() }
 
-func (s clientStorage) OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (client.OpenResult, error) {
-	return s.c.OpenStream(ctx, sym, epoch)
+func (s clientStorage) OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error) {
+	return s.c.OpenStreams(ctx, syms, epoch)
 }
 
 func (s clientStorage) Append(ctx context.Context, shard string) (Stream, error) {

@@ -761,19 +761,19 @@ func TestBadConfig(t *testing.T) {
 	}
 }
 
-// slowOpens is a shard that is slow to open each stream.
+// slowOpens is a shard that is slow to open streams.
 type slowOpens struct{ *fakeStorage }
 
-func (s slowOpens) OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (client.OpenResult, error) {
+func (s slowOpens) OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error) {
 	select {
 	case <-ctx.Done():
-		return client.OpenResult{}, ctx.Err()
+		return nil, ctx.Err()
 	case <-time.After(10 * time.Millisecond):
-		return s.fakeStorage.OpenStream(ctx, sym, epoch)
+		return s.fakeStorage.OpenStreams(ctx, syms, epoch)
 	}
 }
 
-// The timeout applies to each stream separately, however many streams the shard has.
+// The timeout applies to each call separately, however many streams the shard has.
 func TestManyStreamsTakeLongToOpen(t *testing.T) {
 	m := &client.Map{Cluster: "test", Shards: []client.Shard{{Name: "s1", Members: []client.Member{{ID: "s1-0", Address: "127.0.0.1:1"}}}}}
 	for i := range 400 {

@@ -5,25 +5,22 @@ import (
 	"errors"
 	"fmt"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
-
-// openParallel is how many streams of a shard are opened at a time.
-const openParallel = 16
 
 // begin opens all streams of the shard in a new, higher tenure, and compares their ends with
 // the outbox. From then on no earlier process can write to them.
 func (sd *sender) begin(ctx context.Context) error {
 	sd.session = max(sd.session, firstSession(1))
 	for {
-		ends, refused, err := sd.openAll(ctx)
+		ends, err := sd.openStreams(ctx, sd.sorted()...)
 		if err == nil {
 			return sd.adopt(ends)
 		}
-		if refused == nil {
+		refused := rpcerr.FromError(err)
+		if refused == nil || !errors.Is(refused, rpcerr.ErrFenced) {
 			return err
 		}
 		other := IncarnationOf(refused.Epoch)
@@ -40,35 +37,21 @@ func (sd *sender) begin(ctx context.Context) error {
 	}
 }
 
-// openAll opens all streams of the shard with the session's epoch. If some are open with a
-// higher epoch, it also returns the error with the highest. It stops at any other error.
-func (sd *sender) openAll(ctx context.Context) (ends []client.OpenResult, refused *rpcerr.Error, err error) {
-	streams := sd.sorted()
-	ends = make([]client.OpenResult, len(streams))
-	fenced := make([]*rpcerr.Error, len(streams))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(openParallel)
+// openStreams opens streams with the session's epoch, and returns their ends. It stops at the first error.
+func (sd *sender) openStreams(ctx context.Context, streams ...*stream) (ends []client.OpenResult, err error) {
+	syms := make([]record.Symbol, len(streams))
 	for i, s := range streams {
-		g.Go(func() (err error) {
-			ctx, cancel := context.WithTimeout(ctx, sd.options.OpenTimeout)
-			defer cancel()
-			ends[i], err = sd.storage.OpenStream(ctx, s.sym, Epoch(sd.incarnation, sd.session))
-			if r := rpcerr.FromError(err); r != nil && errors.Is(r, rpcerr.ErrFenced) {
-				fenced[i], err = r, nil
-			}
-			return err
-		})
+		syms[i] = s.sym
 	}
-	err = g.Wait()
-	for _, r := range fenced {
-		if r != nil && (refused == nil || r.Epoch > refused.Epoch) {
-			refused = r
+	for len(ends) < len(syms) {
+		ctx, cancel := context.WithTimeout(ctx, sd.options.OpenTimeout)
+		opened, err := sd.storage.OpenStreams(ctx, syms[len(ends):], Epoch(sd.incarnation, sd.session))
+		if cancel(); err != nil {
+			return nil, err
 		}
+		ends = append(ends, opened...)
 	}
-	if err == nil && refused != nil {
-		err = refused
-	}
-	return ends, refused, err
+	return ends, nil
 }
 
 // adopt resumes each stream at its end.

@@ -95,7 +95,7 @@ func (f *Follower) Check(ctx context.Context, name string) error {
 		return err
 	}
 	found := ""
-	if f.client.Map().ShardOf(instrument) != nil {
+	if f.client.ShardOf(instrument) != nil {
 		err = f.client.Scan(ctx, sym, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
 			found = NameOf(&rs[0])
 			return nil

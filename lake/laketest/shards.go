@@ -123,7 +123,7 @@ func (s *Shards) storeFrom(sym record.Symbol, rs []record.Record) error {
 	for len(rs) > 0 && rs[0].Seq <= opened.LastSeq {
 		rs = rs[1:]
 	}
-	to, err := s.Client.Append(ctx, s.Client.Map().ShardOf(sym.String()).Name)
+	to, err := s.Client.Append(ctx, s.Client.ShardOf(sym.String()).Name)
 	if err != nil {
 		return err
 	}

@@ -143,7 +143,7 @@ func (r *run) prepare(ctx context.Context) error {
 	}
 	total := uint64(0)
 	for _, sym := range wanted {
-		shard, stats := r.Client.Map().ShardOf(sym.String()), held[sym.String()]
+		shard, stats := r.Client.ShardOf(sym.String()), held[sym.String()]
 		if shard != nil && r.Shard != "" && shard.Name != r.Shard {
 			r.streams[sym] = &stream{shard: shard.Name, stays: true}
 			continue

@@ -81,7 +81,7 @@ const (
 
 // Client is safe for concurrent use.
 type Client struct {
-	m     atomic.Pointer[Map]
+	m     atomic.Pointer[indexedMap]
 	o     Options
 	hosts *hosts.Book
 	end   context.CancelFunc // stops the goroutines that LookAhead starts
@@ -109,7 +109,7 @@ func New(m *Map, o Options) (*Client, error) {
 	setDefault(&o.RetryPauseMax, defaultRetryPauseMax)
 	setDefault(&o.MembersEvery, defaultMembersEvery)
 	c := &Client{o: o, shards: make(map[string]*shard, len(m.Shards)), hosts: hosts.New(nil, o.Lookup)}
-	c.m.Store(m)
+	c.m.Store(index(m))
 	for i := range m.Shards {
 		c.add(&m.Shards[i])
 	}
@@ -160,7 +160,26 @@ func (c *Client) dialOptions(s *shard) []grpc.DialOption {
 
 // Map returns the shard map given to New, plus additions by Extend. Its member lists may be
 // stale; see CurrentMap.
-func (c *Client) Map() *Map { return c.m.Load() }
+func (c *Client) Map() *Map { return c.m.Load().Map }
+
+// ShardOf is Map().ShardOf in constant time.
+func (c *Client) ShardOf(instrument string) *Shard { return c.m.Load().owners[instrument] }
+
+// indexedMap is a Map with the owner of each instrument.
+type indexedMap struct {
+	*Map
+	owners map[string]*Shard
+}
+
+func index(m *Map) *indexedMap {
+	owners := make(map[string]*Shard)
+	for i := range m.Shards {
+		for _, name := range m.Shards[i].Instruments {
+			owners[name] = &m.Shards[i]
+		}
+	}
+	return &indexedMap{m, owners}
+}
 
 // Extend adds the new shards and instruments of a newer map. It ignores moves and removals.
 func (c *Client) Extend(newer *Map) {
@@ -174,16 +193,11 @@ func (c *Client) extend(newer *Map) bool {
 	defer c.mu.Unlock()
 	old := c.Map()
 	m := &Map{Cluster: old.Cluster, Shards: slices.Clone(old.Shards)}
-	added, had := 0, make(map[string]bool)
-	for i := range old.Shards {
-		for _, name := range old.Shards[i].Instruments {
-			had[name] = true
-		}
-	}
+	added := 0
 	for i := range newer.Shards {
 		s := newer.Shards[i]
 		fresh := slices.Clone(s.Instruments)
-		fresh = slices.DeleteFunc(fresh, func(name string) bool { return had[name] })
+		fresh = slices.DeleteFunc(fresh, func(name string) bool { return c.ShardOf(name) != nil })
 		known := m.Shard(s.Name)
 		switch {
 		case known == nil && !c.closed:
@@ -198,7 +212,7 @@ func (c *Client) extend(newer *Map) bool {
 		added++
 	}
 	if added > 0 {
-		c.m.Store(m)
+		c.m.Store(index(m))
 	}
 	return added > 0
 }
@@ -228,7 +242,7 @@ func (c *Client) shardByName(name string) (*shard, error) {
 
 // shardOf returns the shard that owns an instrument.
 func (c *Client) shardOf(sym record.Symbol) (*shard, error) {
-	if def := c.Map().ShardOf(sym.String()); def != nil {
+	if def := c.ShardOf(sym.String()); def != nil {
 		return c.shardByName(def.Name)
 	}
 	return nil, fmt.Errorf("no shard of cluster %s owns instrument %s: add it to the shard map", c.Map().Cluster, sym)

@@ -25,22 +25,48 @@ type OpenResult struct {
 // An attempt may take effect although its answer is lost. The retry then fails with CODE_FENCED and this same epoch. A
 // writer that finds its own incarnation in the error's epoch must raise its session and open again.
 func (c *Client) OpenStream(ctx context.Context, sym record.Symbol, epoch uint64) (OpenResult, error) {
-	s, err := c.shardOf(sym)
+	opened, err := c.OpenStreams(ctx, []record.Symbol{sym}, epoch)
 	if err != nil {
 		return OpenResult{}, err
+	}
+	return opened[0], nil
+}
+
+// openStreamsMax is how many streams OpenStreams names in one call. A node opens no more.
+const openStreamsMax = 1024
+
+// OpenStreams is OpenStream for one or more instruments of one shard. It returns the error of the first, or the results
+// of the first few: call it again for the rest. Some of those may be open already, as after a lost answer.
+func (c *Client) OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]OpenResult, error) {
+	s, err := c.shardOf(syms[0])
+	if err != nil {
+		return nil, err
+	}
+	req := &storagepb.OpenStreamRequest{Instrument: syms[0].String(), Epoch: epoch}
+	for _, sym := range syms[1:min(len(syms), openStreamsMax)] {
+		req.More = append(req.More, sym.String())
 	}
 	var answer *storagepb.OpenStreamResponse
 	err = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) error {
 		ctx, cancel := c.attempt(ctx)
 		defer cancel()
 		var err error
-		answer, err = storagepb.NewIngestClient(conn).OpenStream(ctx, &storagepb.OpenStreamRequest{Instrument: sym.String(), Epoch: epoch})
+		answer, err = storagepb.NewIngestClient(conn).OpenStream(ctx, req)
 		return err
 	})
-	if err != nil {
-		return OpenResult{}, fmt.Errorf("open stream %s: %w", sym, err)
+	if err == nil && len(answer.More) > len(req.More) {
+		err = fmt.Errorf("%w: %d answers for %d streams", record.ErrCorrupt, 1+len(answer.More), 1+len(req.More))
 	}
-	return openResult(sym, answer)
+	if err != nil {
+		return nil, fmt.Errorf("open stream %s: %w", syms[0], err)
+	}
+	opened := make([]OpenResult, 1+len(answer.More))
+	for i, a := range append([]*storagepb.OpenStreamResponse{answer}, answer.More...) {
+		if opened[i], err = openResult(syms[i], a); err != nil {
+			return nil, err
+		}
+	}
+	return opened, nil
 }
 
 func openResult(sym record.Symbol, answer *storagepb.OpenStreamResponse) (OpenResult, error) {

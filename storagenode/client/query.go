@@ -99,12 +99,12 @@ func (c *Client) Tail(ctx context.Context, sym record.Symbol, fromSeq uint64, fr
 
 // LastSeq returns the seq of the last record that an instrument's shard has, 0 for none.
 func (c *Client) LastSeq(ctx context.Context, sym record.Symbol, from Replica) (uint64, error) {
-	def := c.Map().ShardOf(sym.String())
+	def := c.ShardOf(sym.String())
 	if def == nil {
 		_, err := c.shardOf(sym)
 		return 0, err
 	}
-	answer, err := c.Instruments(ctx, def.Name, from)
+	answer, err := c.instruments(ctx, def.Name, from, &storagepb.InstrumentsRequest{Stale: from.stale(), Instrument: sym.String()})
 	if err != nil {
 		return 0, err
 	}
@@ -142,11 +142,17 @@ func (c *Client) Instruments(ctx context.Context, shardName string, from Replica
 	return c.instruments(ctx, shardName, from, &storagepb.InstrumentsRequest{Stale: from.stale()})
 }
 
-// AwaitInstruments is a long-polling Instruments: it waits for a change after the given applied_index.
-// wait is in whole milliseconds, and is cut to 10 s and to half of Options.AttemptTimeout.
-func (c *Client) AwaitInstruments(ctx context.Context, shardName string, from Replica, applied uint64, wait time.Duration) (*storagepb.InstrumentsResponse, error) {
-	return c.instruments(ctx, shardName, from, &storagepb.InstrumentsRequest{
-		Stale: from.stale(), AfterIndex: applied, WaitMillis: uint32(min(wait, c.o.AttemptTimeout/2).Milliseconds()),
+// News says what AwaitInstruments waits for, and what it may omit.
+type News struct {
+	AfterIndex    uint64        // the applied index of an earlier answer
+	Wait          time.Duration // whole milliseconds, cut to 10 s and to half of Options.AttemptTimeout; 0 for no wait
+	FromGlobalSeq uint64        // streams that end before it may be omitted
+}
+
+// AwaitInstruments is a long-polling Instruments, from the leader.
+func (c *Client) AwaitInstruments(ctx context.Context, shardName string, n News) (*storagepb.InstrumentsResponse, error) {
+	return c.instruments(ctx, shardName, Replica{}, &storagepb.InstrumentsRequest{
+		AfterIndex: n.AfterIndex, WaitMillis: uint32(min(n.Wait, c.o.AttemptTimeout/2).Milliseconds()), FromGlobalSeq: n.FromGlobalSeq,
 	})
 }
 

@@ -265,7 +265,10 @@ type OpenStreamRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	// Must be higher than every epoch the instrument was opened with.
-	Epoch         uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// Further instruments to open with the same epoch. The node may answer for only the first few, and does so before a
+	// refusal. Ask again for the rest. Like an attempt whose answer was lost, the call may have opened some of them.
+	More          []string `protobuf:"bytes,3,rep,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -314,6 +317,13 @@ func (x *OpenStreamRequest) GetEpoch() uint64 {
 	return 0
 }
 
+func (x *OpenStreamRequest) GetMore() []string {
+	if x != nil {
+		return x.More
+	}
+	return nil
+}
+
 type OpenStreamResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Epoch uint64                 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
@@ -321,7 +331,9 @@ type OpenStreamResponse struct {
 	LastSeq uint64 `protobuf:"varint,2,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
 	// The record at last_seq, for the writer to compare with its own; empty when
 	// last_seq is 0.
-	LastRecord    []byte `protobuf:"bytes,3,opt,name=last_record,json=lastRecord,proto3" json:"last_record,omitempty"`
+	LastRecord []byte `protobuf:"bytes,3,opt,name=last_record,json=lastRecord,proto3" json:"last_record,omitempty"`
+	// The answers for a prefix of OpenStreamRequest.more.
+	More          []*OpenStreamResponse `protobuf:"bytes,4,rep,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -373,6 +385,13 @@ func (x *OpenStreamResponse) GetLastSeq() uint64 {
 func (x *OpenStreamResponse) GetLastRecord() []byte {
 	if x != nil {
 		return x.LastRecord
+	}
+	return nil
+}
+
+func (x *OpenStreamResponse) GetMore() []*OpenStreamResponse {
+	if x != nil {
+		return x.More
 	}
 	return nil
 }
@@ -821,8 +840,12 @@ type InstrumentsRequest struct {
 	Stale bool                   `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
 	// If not 0, the member waits until it has applied an entry after after_index, for up to this many milliseconds,
 	// capped at 10,000.
-	WaitMillis    uint32 `protobuf:"varint,2,opt,name=wait_millis,json=waitMillis,proto3" json:"wait_millis,omitempty"`
-	AfterIndex    uint64 `protobuf:"varint,3,opt,name=after_index,json=afterIndex,proto3" json:"after_index,omitempty"`
+	WaitMillis uint32 `protobuf:"varint,2,opt,name=wait_millis,json=waitMillis,proto3" json:"wait_millis,omitempty"`
+	AfterIndex uint64 `protobuf:"varint,3,opt,name=after_index,json=afterIndex,proto3" json:"after_index,omitempty"`
+	// If set, the answer may omit all other instruments.
+	Instrument string `protobuf:"bytes,4,opt,name=instrument,proto3" json:"instrument,omitempty"`
+	// The answer may omit the instruments whose last record has a lower global sequence number.
+	FromGlobalSeq uint64 `protobuf:"varint,5,opt,name=from_global_seq,json=fromGlobalSeq,proto3" json:"from_global_seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -878,12 +901,28 @@ func (x *InstrumentsRequest) GetAfterIndex() uint64 {
 	return 0
 }
 
+func (x *InstrumentsRequest) GetInstrument() string {
+	if x != nil {
+		return x.Instrument
+	}
+	return ""
+}
+
+func (x *InstrumentsRequest) GetFromGlobalSeq() uint64 {
+	if x != nil {
+		return x.FromGlobalSeq
+	}
+	return 0
+}
+
 type InstrumentsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Instruments   []*InstrumentStats     `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
-	AppliedIndex  uint64                 `protobuf:"varint,2,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Instruments  []*InstrumentStats     `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
+	AppliedIndex uint64                 `protobuf:"varint,2,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	// The sum of last_seq over the omitted instruments.
+	OmittedRecords uint64 `protobuf:"varint,3,opt,name=omitted_records,json=omittedRecords,proto3" json:"omitted_records,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *InstrumentsResponse) Reset() {
@@ -926,6 +965,13 @@ func (x *InstrumentsResponse) GetInstruments() []*InstrumentStats {
 func (x *InstrumentsResponse) GetAppliedIndex() uint64 {
 	if x != nil {
 		return x.AppliedIndex
+	}
+	return 0
+}
+
+func (x *InstrumentsResponse) GetOmittedRecords() uint64 {
+	if x != nil {
+		return x.OmittedRecords
 	}
 	return 0
 }
@@ -2549,17 +2595,19 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x04term\x18\t \x01(\x04R\x04term\x12\x1b\n" +
 	"\tfirst_seq\x18\n" +
 	" \x01(\x04R\bfirstSeq\x12\x14\n" +
-	"\x05where\x18\v \x01(\tR\x05where\"I\n" +
+	"\x05where\x18\v \x01(\tR\x05where\"]\n" +
 	"\x11OpenStreamRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
 	"instrument\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\"f\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x12\n" +
+	"\x04more\x18\x03 \x03(\tR\x04more\"\xa8\x01\n" +
 	"\x12OpenStreamResponse\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x19\n" +
 	"\blast_seq\x18\x02 \x01(\x04R\alastSeq\x12\x1f\n" +
 	"\vlast_record\x18\x03 \x01(\fR\n" +
-	"lastRecord\"=\n" +
+	"lastRecord\x12@\n" +
+	"\x04more\x18\x04 \x03(\v2,.countinghouse.storage.v1.OpenStreamResponseR\x04more\"=\n" +
 	"\rAppendRequest\x12\x14\n" +
 	"\x05batch\x18\x01 \x01(\fR\x05batch\x12\x16\n" +
 	"\x06packed\x18\x02 \x01(\bR\x06packed\"\xbb\x01\n" +
@@ -2600,16 +2648,21 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"instrument\x18\x01 \x01(\tR\n" +
 	"instrument\x12\x19\n" +
 	"\bfrom_seq\x18\x02 \x01(\x04R\afromSeq\x12\x14\n" +
-	"\x05stale\x18\x03 \x01(\bR\x05stale\"l\n" +
+	"\x05stale\x18\x03 \x01(\bR\x05stale\"\xb4\x01\n" +
 	"\x12InstrumentsRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\x12\x1f\n" +
 	"\vwait_millis\x18\x02 \x01(\rR\n" +
 	"waitMillis\x12\x1f\n" +
 	"\vafter_index\x18\x03 \x01(\x04R\n" +
-	"afterIndex\"\x87\x01\n" +
+	"afterIndex\x12\x1e\n" +
+	"\n" +
+	"instrument\x18\x04 \x01(\tR\n" +
+	"instrument\x12&\n" +
+	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\xb0\x01\n" +
 	"\x13InstrumentsResponse\x12K\n" +
 	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12#\n" +
-	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\"\xef\x03\n" +
+	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12'\n" +
+	"\x0fomitted_records\x18\x03 \x01(\x04R\x0eomittedRecords\"\xef\x03\n" +
 	"\x0fInstrumentStats\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -2837,51 +2890,52 @@ var file_storagenode_storagepb_storage_proto_goTypes = []any{
 }
 var file_storagenode_storagepb_storage_proto_depIdxs = []int32{
 	0,  // 0: countinghouse.storage.v1.ErrorDetail.code:type_name -> countinghouse.storage.v1.Code
-	1,  // 1: countinghouse.storage.v1.AppendResponse.error:type_name -> countinghouse.storage.v1.ErrorDetail
-	12, // 2: countinghouse.storage.v1.InstrumentsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
-	15, // 3: countinghouse.storage.v1.Member.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
-	14, // 4: countinghouse.storage.v1.StatusResponse.members:type_name -> countinghouse.storage.v1.Member
-	15, // 5: countinghouse.storage.v1.StatusResponse.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
-	17, // 6: countinghouse.storage.v1.StatusResponse.recovery:type_name -> countinghouse.storage.v1.Recovery
-	14, // 7: countinghouse.storage.v1.Recovery.abandoned:type_name -> countinghouse.storage.v1.Member
-	31, // 8: countinghouse.storage.v1.TrimRequest.streams:type_name -> countinghouse.storage.v1.StreamTrim
-	2,  // 9: countinghouse.storage.v1.Ingest.OpenStream:input_type -> countinghouse.storage.v1.OpenStreamRequest
-	4,  // 10: countinghouse.storage.v1.Ingest.Append:input_type -> countinghouse.storage.v1.AppendRequest
-	7,  // 11: countinghouse.storage.v1.Query.Get:input_type -> countinghouse.storage.v1.GetRequest
-	8,  // 12: countinghouse.storage.v1.Query.Scan:input_type -> countinghouse.storage.v1.ScanRequest
-	9,  // 13: countinghouse.storage.v1.Query.Tail:input_type -> countinghouse.storage.v1.TailRequest
-	10, // 14: countinghouse.storage.v1.Query.Instruments:input_type -> countinghouse.storage.v1.InstrumentsRequest
-	13, // 15: countinghouse.storage.v1.Admin.Status:input_type -> countinghouse.storage.v1.StatusRequest
-	18, // 16: countinghouse.storage.v1.Admin.AddLearner:input_type -> countinghouse.storage.v1.AddLearnerRequest
-	19, // 17: countinghouse.storage.v1.Admin.Promote:input_type -> countinghouse.storage.v1.PromoteRequest
-	20, // 18: countinghouse.storage.v1.Admin.Remove:input_type -> countinghouse.storage.v1.RemoveRequest
-	22, // 19: countinghouse.storage.v1.Admin.TransferLeadership:input_type -> countinghouse.storage.v1.TransferLeadershipRequest
-	24, // 20: countinghouse.storage.v1.Admin.Snapshot:input_type -> countinghouse.storage.v1.SnapshotRequest
-	26, // 21: countinghouse.storage.v1.Admin.SafeToRestart:input_type -> countinghouse.storage.v1.SafeToRestartRequest
-	28, // 22: countinghouse.storage.v1.Admin.AssignInstruments:input_type -> countinghouse.storage.v1.AssignInstrumentsRequest
-	30, // 23: countinghouse.storage.v1.Admin.Trim:input_type -> countinghouse.storage.v1.TrimRequest
-	33, // 24: countinghouse.storage.v1.Admin.Verify:input_type -> countinghouse.storage.v1.VerifyRequest
-	3,  // 25: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
-	5,  // 26: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
-	6,  // 27: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
-	6,  // 28: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
-	6,  // 29: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
-	11, // 30: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
-	16, // 31: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
-	21, // 32: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
-	21, // 33: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
-	21, // 34: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
-	23, // 35: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
-	25, // 36: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
-	27, // 37: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
-	29, // 38: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
-	32, // 39: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
-	34, // 40: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
-	25, // [25:41] is the sub-list for method output_type
-	9,  // [9:25] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	3,  // 1: countinghouse.storage.v1.OpenStreamResponse.more:type_name -> countinghouse.storage.v1.OpenStreamResponse
+	1,  // 2: countinghouse.storage.v1.AppendResponse.error:type_name -> countinghouse.storage.v1.ErrorDetail
+	12, // 3: countinghouse.storage.v1.InstrumentsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
+	15, // 4: countinghouse.storage.v1.Member.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
+	14, // 5: countinghouse.storage.v1.StatusResponse.members:type_name -> countinghouse.storage.v1.Member
+	15, // 6: countinghouse.storage.v1.StatusResponse.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
+	17, // 7: countinghouse.storage.v1.StatusResponse.recovery:type_name -> countinghouse.storage.v1.Recovery
+	14, // 8: countinghouse.storage.v1.Recovery.abandoned:type_name -> countinghouse.storage.v1.Member
+	31, // 9: countinghouse.storage.v1.TrimRequest.streams:type_name -> countinghouse.storage.v1.StreamTrim
+	2,  // 10: countinghouse.storage.v1.Ingest.OpenStream:input_type -> countinghouse.storage.v1.OpenStreamRequest
+	4,  // 11: countinghouse.storage.v1.Ingest.Append:input_type -> countinghouse.storage.v1.AppendRequest
+	7,  // 12: countinghouse.storage.v1.Query.Get:input_type -> countinghouse.storage.v1.GetRequest
+	8,  // 13: countinghouse.storage.v1.Query.Scan:input_type -> countinghouse.storage.v1.ScanRequest
+	9,  // 14: countinghouse.storage.v1.Query.Tail:input_type -> countinghouse.storage.v1.TailRequest
+	10, // 15: countinghouse.storage.v1.Query.Instruments:input_type -> countinghouse.storage.v1.InstrumentsRequest
+	13, // 16: countinghouse.storage.v1.Admin.Status:input_type -> countinghouse.storage.v1.StatusRequest
+	18, // 17: countinghouse.storage.v1.Admin.AddLearner:input_type -> countinghouse.storage.v1.AddLearnerRequest
+	19, // 18: countinghouse.storage.v1.Admin.Promote:input_type -> countinghouse.storage.v1.PromoteRequest
+	20, // 19: countinghouse.storage.v1.Admin.Remove:input_type -> countinghouse.storage.v1.RemoveRequest
+	22, // 20: countinghouse.storage.v1.Admin.TransferLeadership:input_type -> countinghouse.storage.v1.TransferLeadershipRequest
+	24, // 21: countinghouse.storage.v1.Admin.Snapshot:input_type -> countinghouse.storage.v1.SnapshotRequest
+	26, // 22: countinghouse.storage.v1.Admin.SafeToRestart:input_type -> countinghouse.storage.v1.SafeToRestartRequest
+	28, // 23: countinghouse.storage.v1.Admin.AssignInstruments:input_type -> countinghouse.storage.v1.AssignInstrumentsRequest
+	30, // 24: countinghouse.storage.v1.Admin.Trim:input_type -> countinghouse.storage.v1.TrimRequest
+	33, // 25: countinghouse.storage.v1.Admin.Verify:input_type -> countinghouse.storage.v1.VerifyRequest
+	3,  // 26: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
+	5,  // 27: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
+	6,  // 28: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
+	6,  // 29: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
+	6,  // 30: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
+	11, // 31: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
+	16, // 32: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
+	21, // 33: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
+	21, // 34: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
+	21, // 35: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
+	23, // 36: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
+	25, // 37: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
+	27, // 38: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
+	29, // 39: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
+	32, // 40: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
+	34, // 41: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
+	26, // [26:42] is the sub-list for method output_type
+	10, // [10:26] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_storagenode_storagepb_storage_proto_init() }

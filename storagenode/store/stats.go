@@ -1,6 +1,10 @@
 package store
 
-import "github.com/countinghouse/countinghouse/record"
+import (
+	"iter"
+
+	"github.com/countinghouse/countinghouse/record"
+)
 
 // Stats describes the stored state of one instrument.
 type Stats struct {
@@ -39,15 +43,16 @@ func (in *instrument) stats() Stats {
 	return st
 }
 
-// Instruments returns the state of every owned instrument, sorted by name. Each entry is consistent, but the entries
+// Instruments yields the state of every owned instrument, sorted by name. Each entry is consistent, but the entries
 // are not taken at the same moment.
-func (s *Shard) Instruments() []Stats {
-	sorted := s.owned.Load().sorted
-	all := make([]Stats, len(sorted))
-	for i, in := range sorted {
-		all[i] = in.stats()
+func (s *Shard) Instruments() iter.Seq[Stats] {
+	return func(yield func(Stats) bool) {
+		for _, in := range s.owned.Load().sorted {
+			if !yield(in.stats()) {
+				return
+			}
+		}
 	}
-	return all
 }
 
 // Stats returns the state of one instrument. It fails with CODE_NOT_OWNER.

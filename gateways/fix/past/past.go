@@ -229,7 +229,7 @@ func (r *Reader) Since(ctx context.Context, in *listed.Instrument, from time.Tim
 // if the name was never listed.
 func (r *Reader) Former(ctx context.Context, k *listed.Known, name string) (*listed.Instrument, error) {
 	symbol, err := record.MakeSymbol(name)
-	if err != nil || r.Storage.Map().ShardOf(name) == nil {
+	if err != nil || r.Storage.ShardOf(name) == nil {
 		return nil, nil
 	}
 	in, terms, decimals := &pb.Instrument{Name: name, Expired: true}, order.Instrument{}, decimalsOf(k)

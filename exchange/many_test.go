@@ -1,0 +1,92 @@
+package exchange
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// Expired contracts keep their streams. Following and taking over must not cost a call, or an entry in each answer, for
+// every one of them.
+func TestIdleStreamsCostAStandbyLittle(t *testing.T) {
+	const idle = 1500
+	shards := testShards(1)
+	for i := range idle {
+		shards[1].Instruments = append(shards[1].Instruments, fmt.Sprintf("X%d", i))
+	}
+	m := startShards(t, shards).Map()
+	active, passive := testConfig(t, m), testConfig(t, m)
+	var opens, ends atomic.Int64
+	passive.Client.Dial = []grpc.DialOption{grpc.WithChainUnaryInterceptor(
+		func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+			err := invoke(ctx, method, req, reply, cc, opts...)
+			switch reply := reply.(type) {
+			case *storagepb.OpenStreamResponse:
+				opens.Add(1)
+			case *storagepb.InstrumentsResponse:
+				ends.Add(int64(len(reply.Instruments)))
+			}
+			return err
+		})}
+	x, rng := open(t, active), rand.New(rand.NewPCG(1, 2))
+	fund(t, x)
+	s := follow(t, passive)
+	for round := range 5 {
+		trade(x, rng, 50)
+		caughtUp(t, s, x.Published())
+		if round == 0 {
+			ends.Store(0)
+		}
+	}
+	if n := ends.Load(); n >= idle {
+		t.Errorf("the standby was sent the ends of %d streams while it followed 4", n)
+	}
+	y, err := s.TakeOver(t.Context(), passive)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer y.Close()
+	trade(y, rng, 50)
+	if err := y.WaitDrained(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	if n := opens.Load(); n > idle/20 {
+		t.Errorf("%d calls to open %d streams", n, idle)
+	}
+}
+
+// A follower is not sent the ends of streams without news, but must notice if one of them has become shorter.
+func TestAFollowerNoticesALossInAnIdleStream(t *testing.T) {
+	x := open(t, testConfig(t, startStorage(t, 1).Map()))
+	fund(t, x) // the last record is in the accounts' stream
+	if err := x.WaitDrained(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	ends, err := streams.ReadEnds(bounded(t), x.Client(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, shorter := range []record.Symbol{{}, symbols[1], record.MustSymbol(record.AccountStream)} {
+		read, want := ends.LastSeqs(), shorter != record.Symbol{}
+		if want {
+			read[shorter]++
+		}
+		f := streams.FollowAfter(x.Client(), x.Published(), read)
+		stored, err := f.Read(bounded(t), func(streams.Transactions) error { return nil })
+		if err != nil || stored != x.Published() || f.Lost() != want {
+			t.Errorf("%q is shorter: lost %t, %d of %d records stored, %v", shorter, f.Lost(), stored, x.Published(), err)
+		}
+	}
+	if seq, err := x.Client().LastSeq(bounded(t), symbols[1], client.Replica{}); err != nil || seq != ends[symbols[1]].Seq {
+		t.Errorf("the last seq of %s: %d, %v", symbols[1], seq, err)
+	}
+}
