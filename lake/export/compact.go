@@ -30,8 +30,7 @@ const (
 	// statesKept is how long snapshots of the tables stay readable. Each adds up to a kilobyte to the metadata, which
 	// every commit rewrites.
 	statesKept = 5 * time.Minute
-	// orphanAge is the minimum age of an unreferenced file before it counts as an orphan.
-	// It is longer than any commit takes.
+	// orphanAge is the minimum time for which an unreferenced file stays. It is longer than any commit takes.
 	orphanAge = 10 * time.Minute
 )
 
@@ -73,31 +72,32 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 // damaged file makes every compaction return an error.
 func (x *Exporter) tidy(ctx context.Context, t *tables.Table) error {
 	_, err := x.Compact(ctx, t)
-	return errors.Join(err, x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error {
-		if oldest(loaded) < 2*statesKept {
-			return nil
-		}
-		_, err := warehouse.Expire(ctx, loaded, statesKept)
-		return err
-	}))
+	return errors.Join(err, x.expire(ctx, t))
 }
 
-// oldest returns the age of the table's oldest snapshot, not counting the current one.
-func oldest(t *table.Table) time.Duration {
-	first := time.Now().UnixMilli()
-	for _, s := range t.Metadata().Snapshots() {
-		if s.SnapshotID != t.CurrentSnapshot().SnapshotID {
-			first = min(first, s.TimestampMs)
-		}
+// expire notes the time once every statesKept, and removes the snapshots that are dated before the previous note. The
+// monotonic clock measures the wait, so a wall clock that jumps ahead expires nothing early.
+func (x *Exporter) expire(ctx context.Context, t *tables.Table) error {
+	noted, known := x.noted[t]
+	if known && time.Since(noted) < statesKept {
+		return nil
 	}
-	return time.Since(time.UnixMilli(first))
+	if x.noted[t] = time.Now(); !known {
+		return nil
+	}
+	return x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error {
+		byWallClock := time.Since(noted.Round(0)) // includes any jump, like the ages of the snapshots
+		_, err := warehouse.Expire(ctx, loaded, max(statesKept, byWallClock))
+		return err
+	})
 }
 
 // orphans are the unreferenced files of each table, with the time when each was first
 // found.
 type orphans map[*tables.Table]map[string]time.Time
 
-// sweep removes files that have been unreferenced for Keep.
+// sweep removes files that it has seen unreferenced for Keep, and at least for orphanAge. A file's own date protects
+// no commit in flight, because the wall clock may jump ahead.
 func (x *Exporter) sweep(ctx context.Context, t *tables.Table, now time.Time) error {
 	loaded, err := x.Lake.Table(ctx, t)
 	if loaded == nil || err != nil {
@@ -113,7 +113,7 @@ func (x *Exporter) sweep(ctx context.Context, t *tables.Table, now time.Time) er
 		if !known {
 			first = now
 		}
-		if known && now.Sub(first) >= x.Keep {
+		if known && now.Sub(first) >= max(x.Keep, orphanAge) {
 			if err := x.Lake.Remove(ctx, name); err != nil {
 				return err
 			}

@@ -58,7 +58,7 @@ type Config struct {
 	// Interval is the time between two commits while records arrive; default 3 s.
 	Interval time.Duration
 	// Keep is how long unreferenced files stay, such as those that a compaction has
-	// replaced. Queries that are running may still read them. Default 1 h.
+	// replaced. Queries that are running may still read them. Default 1 h. They stay at least orphanAge.
 	Keep time.Duration
 	Log  *slog.Logger
 }
@@ -75,6 +75,7 @@ type Exporter struct {
 	standby  atomic.Bool // another exporter is active
 	madeAll  bool        // every table exists, with or without rows
 	orphans  orphans
+	noted    map[*tables.Table]time.Time // see expire
 	// committing is held from loading a table to the end of the commit. Otherwise the rare compactions would always
 	// lose against the frequent exports.
 	committing sync.Mutex
@@ -91,7 +92,10 @@ func New(c Config) *Exporter {
 	if c.Keep == 0 {
 		c.Keep = time.Hour
 	}
-	return &Exporter{Config: c, metrics: newMeters(), tables: make(map[*tables.Table]*table.Table), attemptTimeout: attemptTimeout}
+	return &Exporter{
+		Config: c, metrics: newMeters(), attemptTimeout: attemptTimeout,
+		tables: make(map[*tables.Table]*table.Table), noted: make(map[*tables.Table]time.Time),
+	}
 }
 
 // Run exports and compacts until ctx ends. It logs errors and retries.

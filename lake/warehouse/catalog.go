@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
@@ -114,6 +115,9 @@ func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Tabl
 		return nil, 0, err
 	}
 	metadata, err := table.ParseMetadataBytes(text)
+	if err == nil && time.Until(time.UnixMilli(metadata.LastUpdatedMillis())) > aheadMax {
+		metadata, err = table.ParseMetadataBytes(notAfter(text, time.Now()))
+	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("%s: %w", location, err)
 	}
@@ -121,6 +125,21 @@ func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Tabl
 		return nil, 0, fmt.Errorf("%w: table %s was made at %s", ErrMoved, c.tableRoot(id), metadata.Location())
 	}
 	return c.made(id, metadata, location), version, nil
+}
+
+// aheadMax is how far a table's last change may lie in the future. Beyond that, Iceberg rejects every commit.
+const aheadMax = time.Minute
+
+var timeField = regexp.MustCompile(`"(timestamp|last-updated)-ms":\s*\d+`)
+
+// notAfter lowers all times in a table's metadata to at most now. That undoes the effect of a writer whose clock was
+// ahead, and the next commit stores the result. No rows depend on these times: sequence numbers order the snapshots.
+func notAfter(metadata []byte, now time.Time) []byte {
+	return timeField.ReplaceAllFunc(metadata, func(field []byte) []byte {
+		key, value, _ := strings.Cut(string(field), ":")
+		ms, _ := strconv.ParseInt(strings.TrimSpace(value), 10, 64) // the metadata has been parsed before
+		return fmt.Appendf(nil, "%s:%d", key, min(ms, now.UnixMilli()))
+	})
 }
 
 // ErrMoved means that the lake is not where it was created. Iceberg tables refer to their

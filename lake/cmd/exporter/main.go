@@ -75,7 +75,7 @@ func newCommand() *cobra.Command {
 	fs.BoolVar(&f.once, "once", false, "export what the shards hold now, and end")
 	fs.VarP(&f.format, "output", "o", "with --once: \"table\" for people, \"json\" for machines")
 	fs.DurationVar(&f.interval, "interval", 3*time.Second, "`time` between two commits while records come")
-	fs.DurationVar(&f.keep, "keep-files", time.Hour, "`time` to keep unreferenced files for running queries")
+	fs.DurationVar(&f.keep, "keep-files", time.Hour, "`time` to keep unreferenced files for running queries; they stay at least 10m")
 	fs.StringVar(&f.catalogListen, "catalog-listen", "", "`host:port` to serve the Iceberg REST catalog on, for Trino, Spark and others (default: none)")
 	fs.StringVar(&f.catalogToken, "catalog-listen-token-file", "", "`file` with the token that clients of that catalog must show")
 	fs.DurationVar(&f.keepHot, "keep-hot", 0, "trim records from the shards after this `time`, such as 168h, once they are verified in the lake (default: never)")
