@@ -92,6 +92,8 @@ func failureOf(err error) *failure {
 		return f
 	case errors.Is(err, query.ErrReadOnly):
 		return errReadOnly
+	case errors.Is(err, query.ErrLong):
+		return &failure{code: limitExceeded, message: query.ErrLong.Error()}
 	case errors.Is(err, query.ErrMemory):
 		return &failure{code: outOfMemory, message: query.ErrMemory.Error()}
 	case errors.Is(err, query.ErrSpill):

@@ -202,7 +202,7 @@ func testAnswersWithoutSync(t *testing.T, e *query.Engine) {
 func testHostileTexts(t *testing.T, e *query.Engine) {
 	_, address := serve(t, e, Config{})
 	conn := connect(t, address)
-	if _, err := conn.Exec(t.Context(), "select 1"+strings.Repeat(",", textBytesMax)); codeOf(err) != limitExceeded {
+	if _, err := conn.Exec(t.Context(), "select 1"+strings.Repeat(",", query.TextBytesMax)); codeOf(err) != limitExceeded {
 		t.Errorf("a long text: %.100v", err)
 	}
 	if n := len(sqltext.Tokens(strings.Repeat("+", 100_000))); n != 100_000 { // in linear time, or the test times out

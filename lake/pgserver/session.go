@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -21,9 +20,7 @@ import (
 const (
 	statementsMax = 1000 // prepared statements of a session
 	portalsMax    = 8    // open portals of a session; each has a connection to the engine
-	// textBytesMax bounds the text of statements. Its tokens take up to 40 times as much memory.
-	textBytesMax = 256 << 10
-	unflushedMax = 256 // messages whose short answers are kept until the client asks for them
+	unflushedMax  = 256  // messages whose short answers are kept until the client asks for them
 )
 
 // The transaction states of PostgreSQL's protocol. Clients cannot write, so a
@@ -268,8 +265,8 @@ func (c *session) prepare(tokens []sqltext.Token, parameters []uint32) (*stateme
 var errFailed = &failure{code: failedTransaction, message: "the transaction has failed", hint: "End it by ROLLBACK."}
 
 func statementsOf(text string) ([][]sqltext.Token, error) {
-	if len(text) > textBytesMax {
-		return nil, &failure{code: limitExceeded, message: fmt.Sprintf("the statement has more than %d bytes", textBytesMax), hint: "Pass long lists as parameters."}
+	if len(text) > query.TextBytesMax {
+		return nil, query.ErrLong
 	}
 	return sqltext.Statements(sqltext.Tokens(text)), nil
 }

@@ -168,7 +168,7 @@ func TestPrepare(t *testing.T) {
 		"with a as (/* /* */ COPY (select 1) to '" + c.engine.dir + "/x.csv') select 1 -- */ */":                      ErrReadOnly,
 		"from json_execute_serialized_sql(json_serialize_sql('with a as (co' || 'py (select 1) to ''x'') select 1'))": ErrReadOnly,
 		"from query\u00a0('select 1')": ErrReadOnly, "from query\v('select 1')": ErrReadOnly, // DuckDB takes both for spaces
-		"call register_external_resource_type('a')": ErrReadOnly, "select 1" + strings.Repeat(" ", textBytesMax): errLong,
+		"call register_external_resource_type('a')": ErrReadOnly, "select 1" + strings.Repeat(" ", TextBytesMax): ErrLong,
 		"from `query`('select 1')": ErrReadOnly, "select 1 as query, (2)": nil,
 		"EXPLAIN (ANALYZE --\r) CREATE TABLE t AS WITH a AS (SELECT 1\n) SELECT 1": ErrReadOnly, "-- why\n/* so */ explain select 1": nil,
 		"from enable_profiling(save_location = 'x.txt')": ErrReadOnly,
@@ -177,6 +177,20 @@ func TestPrepare(t *testing.T) {
 	} {
 		if _, err := c.Prepare(t.Context(), text, nil); !errors.Is(err, want) {
 			t.Errorf("%.200s: %v", text, err)
+		}
+	}
+}
+
+// Every way to run a statement has the same bound for its text.
+func TestOneBoundForAllTexts(t *testing.T) {
+	c := connect(t)
+	fitting := "select 1" + strings.Repeat(" ", 256<<10-len("select 1"))
+	for text, want := range map[string]error{fitting: nil, fitting + " ": ErrLong} {
+		if _, err := c.Prepare(t.Context(), text, nil); !errors.Is(err, want) {
+			t.Errorf("prepare %d bytes: %v", len(text), err)
+		}
+		if _, err := c.engine.WriteParquet(t.Context(), text, t.TempDir()+"/out.parquet"); !errors.Is(err, want) {
+			t.Errorf("%d bytes to Parquet: %v", len(text), err)
 		}
 	}
 }

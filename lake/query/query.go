@@ -42,6 +42,9 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 
 // check returns an error unless the text is exactly one query.
 func (s *Session) check(query string) error {
+	if len(query) > TextBytesMax {
+		return ErrLong
+	}
 	if err := refuseWriting(query); err != nil {
 		return err
 	}

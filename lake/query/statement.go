@@ -30,17 +30,19 @@ type Statement struct {
 	text string
 }
 
-// textBytesMax bounds the text of a statement, because no limit of time or memory applies while it is split into tokens.
-const textBytesMax = 1 << 20
+// TextBytesMax bounds the text of a statement, because no limit of time or memory applies while it is split into tokens.
+// The tokens take up to 40 times as much memory.
+const TextBytesMax = 256 << 10
 
-var errLong = fmt.Errorf("the statement has more than %d bytes: pass long lists as parameters", textBytesMax)
+// ErrLong means that a statement's text exceeds TextBytesMax.
+var ErrLong = fmt.Errorf("the statement has more than %d bytes: pass long lists as parameters", TextBytesMax)
 
 // Prepare checks a query and determines its columns and parameters. types are the SQL
 // types of the parameters. Missing and empty ones are inferred. A question mark stands
 // for the next parameter.
 func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*Statement, error) {
-	if len(text) > textBytesMax {
-		return nil, errLong
+	if len(text) > TextBytesMax {
+		return nil, ErrLong
 	}
 	if c.seen == nil {
 		if err := c.refresh(ctx); err != nil {
