@@ -275,8 +275,11 @@ func (x *Exporter) compactGroup(ctx context.Context, t *tables.Table, group []wa
 		return err
 	}
 	x.metrics.bytes.Add(float64(b.Len()))
+	file := written{files: []warehouse.File{compacted}}
+	defer x.discard(ctx, &file)
 	return x.retried(ctx, t, func(ctx context.Context, loaded *table.Table) error {
-		_, err := warehouse.Replace(ctx, loaded, group, []warehouse.File{compacted})
+		_, err := warehouse.Replace(ctx, loaded, group, file.files)
+		file.offered(err)
 		return err
 	})
 }

@@ -320,6 +320,7 @@ func (x *Exporter) make(ctx context.Context, t *tables.Table) (*table.Table, err
 // commitTable makes a table complete up to the end of the batch. own is false if another exporter has done so.
 func (x *Exporter) commitTable(ctx context.Context, t *tables.Table) (own bool, err error) {
 	var file written
+	defer x.discard(ctx, &file)
 	err = x.repeat(ctx, t, func(ctx context.Context) (bool, error) { return x.attempt(ctx, t, &file) })
 	return file.sent, err
 }
@@ -371,6 +372,23 @@ type written struct {
 	made  bool
 	after uint64 // the files have the rows of the batch after this global sequence number
 	sent  bool   // a commit may have succeeded, even if it returned an error
+	taken bool   // a commit of these very files has succeeded, or may still succeed
+}
+
+// offered notes the result of a commit of the files.
+func (w *written) offered(err error) { w.taken = w.taken || !errors.Is(err, warehouse.ErrNotCommitted) }
+
+// discard removes files that no commit has taken. Every retry writes new files, which would pile up until a sweep
+// removes them.
+func (x *Exporter) discard(ctx context.Context, w *written) {
+	if w.taken {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, x.attemptTimeout)
+	defer cancel()
+	for _, f := range w.files {
+		_ = x.Lake.Remove(ctx, f.Path) // a sweep finds what is left
+	}
 }
 
 // attempt tries once to commit a table and reports whether the table is complete.
@@ -405,7 +423,7 @@ func (x *Exporter) attempt(ctx context.Context, t *tables.Table, file *written) 
 	} else {
 		loaded, err = warehouse.Append(ctx, loaded, state, file.files...)
 	}
-	if err != nil {
+	if file.offered(err); err != nil {
 		file.sent = !errors.Is(err, table.ErrCommitFailed)
 		return false, err
 	}
@@ -417,6 +435,7 @@ func (x *Exporter) attempt(ctx context.Context, t *tables.Table, file *written) 
 // write writes the batch's rows after a global sequence number to new files. Without
 // such rows it writes none.
 func (x *Exporter) write(ctx context.Context, t *tables.Table, loaded *table.Table, after uint64, file *written) error {
+	x.discard(ctx, file)
 	*file = written{sent: file.sent}
 	groups, err := x.batch.Groups(t, after, func(sym record.Symbol) (tables.Scale, error) { return x.follower.Scale(ctx, sym) })
 	if err != nil || len(groups) == 0 {

@@ -88,46 +88,36 @@ func (l *Lake) Write(ctx context.Context, t *table.Table, name string, content [
 
 // Append commits files and marks the table as complete up to s.Through. The files must hold all rows up to there that
 // the table lacks; there may be no files. Append does not retry: after an error another writer may have committed
-// first, or this commit may have succeeded.
+// first, or this commit may have succeeded, unless the error wraps ErrNotCommitted.
 func Append(ctx context.Context, t *table.Table, s State, files ...File) (*table.Table, error) {
 	return appendNoting(ctx, t, s.Through, iceberg.Properties{lastProperty: s.Last}, files)
 }
 
 func appendNoting(ctx context.Context, t *table.Table, through uint64, more iceberg.Properties, files []File) (*table.Table, error) {
 	note := iceberg.Properties{throughProperty: strconv.FormatUint(through, 10)}
-	tx := t.NewTransaction()
-	if err := tx.AssertRefSnapshotID(""); err != nil {
-		return nil, err
-	}
-	if len(files) > 0 {
-		if err := tx.AddDataFiles(ctx, dataOf(files), note, table.WithoutDuplicateCheck()); err != nil {
-			return nil, err
+	return commitFiles(ctx, t, func(tx *table.Transaction) error {
+		if len(files) > 0 {
+			if err := tx.AddDataFiles(ctx, dataOf(files), note, table.WithoutDuplicateCheck()); err != nil {
+				return err
+			}
 		}
-	}
-	maps.Copy(note, more)
-	if err := tx.SetProperties(note); err != nil {
-		return nil, err
-	}
-	return tx.Commit(ctx)
+		maps.Copy(note, more)
+		return tx.SetProperties(note)
+	})
 }
 
-// Replace commits compacted in place of old. Both must hold the same rows.
+// Replace commits compacted in place of old. Both must hold the same rows. Its errors are like those of Append.
 func Replace(ctx context.Context, t *table.Table, old, compacted []File) (*table.Table, error) {
-	tx := t.NewTransaction()
-	if err := tx.AssertRefSnapshotID(""); err != nil {
-		return nil, err
-	}
-	rewrite := tx.NewRewrite(iceberg.Properties{throughProperty: t.Properties()[throughProperty]})
-	for _, f := range old {
-		rewrite.DeleteFile(f.data)
-	}
-	for _, f := range compacted {
-		rewrite.AddDataFile(f.data)
-	}
-	if err := rewrite.Commit(ctx); err != nil {
-		return nil, err
-	}
-	return tx.Commit(ctx)
+	return commitFiles(ctx, t, func(tx *table.Transaction) error {
+		rewrite := tx.NewRewrite(iceberg.Properties{throughProperty: t.Properties()[throughProperty]})
+		for _, f := range old {
+			rewrite.DeleteFile(f.data)
+		}
+		for _, f := range compacted {
+			rewrite.AddDataFile(f.data)
+		}
+		return rewrite.Commit(ctx)
+	})
 }
 
 func dataOf(files []File) []iceberg.DataFile {
