@@ -134,3 +134,26 @@ func TestTwoFilesOfOneName(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// An order with an absurd price or volume is left outside the instrument's limits. The other orders are within them.
+func TestAnOutlierDoesNotSpoilAFile(t *testing.T) {
+	const usual = "1,1,0,236.47,20000000000,created,bid\n2,2,0,236.48,9,created,ask\n3,3,0,350.00,9,created,ask\n"
+	for _, outlier := range []string{
+		"4,4,0,999999999.00,1000000,created,ask\n",
+		"1,4,0,999999999.00,20000000000,changed,bid\n",
+		"4,4,0,0.01,900000000000000000,created,bid\n",
+	} {
+		for _, readable := range []bool{false, true} {
+			r := read(t, Options{Format: L3, PriceDecimals: 2, VolumeDecimals: 8, ReadableLots: readable}, fileOf(t, usual+outlier))
+			if terms := r.Instruments[0].Terms; terms.UpperLimit < 350_00 || terms.MaxOrderVolume < 20_000_000_000 {
+				t.Errorf("%s: prices up to %d, volumes up to %d", outlier, terms.UpperLimit, terms.MaxOrderVolume)
+			}
+			if !readable {
+				continue
+			}
+			if _, err := order.ParseSet([]byte(r.File())); err != nil {
+				t.Errorf("%s: %v", outlier, err)
+			}
+		}
+	}
+}

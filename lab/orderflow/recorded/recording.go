@@ -147,6 +147,12 @@ func (r *Recording) survey(in *Instrument, i int) error {
 		in.Skipped, in.Unknown = s.Stats().Skipped(), s.Stats().UnknownOrders
 	}
 	in.Terms = r.cash(name, in)
+	if in.largest > 0 && in.highest > order.MaxAmount/in.largest {
+		// No terms admit both the highest price and the largest volume. The limits keep room around the usual price,
+		// and the exchange rejects the outliers.
+		in.Terms.UpperLimit = min(in.highest, max(order.MaxAmount/in.largest, priceRoom*usual.medianPrice()))
+		in.Terms.MaxOrderVolume = min(in.largest, order.MaxAmount/in.Terms.UpperLimit)
+	}
 	if err := in.Terms.Check(); err != nil {
 		return fmt.Errorf("%s: %w", in.file, err)
 	}
@@ -170,7 +176,7 @@ func (r *Recording) cash(name record.Symbol, in *Instrument) order.Instrument {
 	}
 }
 
-// Set returns instruments with which an exchange accepts every recorded order.
+// Set returns instruments with which an exchange accepts the recorded orders, except for outliers in price or volume.
 func (r *Recording) Set() order.Set {
 	set := order.Set{Currency: "XXX", Decimals: min(r.options.PriceDecimals+r.options.VolumeDecimals, 12)}
 	for _, in := range r.Instruments {
