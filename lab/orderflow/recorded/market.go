@@ -26,10 +26,12 @@ const (
 type sizes struct {
 	prices map[int64]int // orders by price
 	digits [20]int       // orders by the digits of their volume
+	lots   int64         // of all orders, but at most order.MaxAmount
 }
 
 func (s *sizes) add(price, volume int64) {
 	s.prices[price]++
+	s.lots = min(s.lots+volume, order.MaxAmount)
 	s.digits[len(strconv.FormatInt(volume, 10))]++
 }
 

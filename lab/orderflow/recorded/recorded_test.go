@@ -137,9 +137,11 @@ func TestTwoFilesOfOneName(t *testing.T) {
 
 // An order with an absurd price or volume is left outside the instrument's limits. The other orders are within them.
 func TestAnOutlierDoesNotSpoilAFile(t *testing.T) {
-	const usual = "1,1,0,236.47,20000000000,created,bid\n2,2,0,236.48,9,created,ask\n3,3,0,350.00,9,created,ask\n"
+	const usual = "1,1,0,236.47,20000000000,created,bid\n2,2,0,236.48,9,created,ask\n3,3,0,350.00,20000000000,created,ask\n"
+	const usualLots = 40_000_000_009
 	for _, outlier := range []string{
 		"4,4,0,999999999.00,1000000,created,ask\n",
+		"4,4,0,576460.75,20000000000,created,ask\n", // the highest price at which one such order fits
 		"1,4,0,999999999.00,20000000000,changed,bid\n",
 		"4,4,0,0.01,900000000000000000,created,bid\n",
 	} {
@@ -147,6 +149,9 @@ func TestAnOutlierDoesNotSpoilAFile(t *testing.T) {
 			r := read(t, Options{Format: L3, PriceDecimals: 2, VolumeDecimals: 8, ReadableLots: readable}, fileOf(t, usual+outlier))
 			if terms := r.Instruments[0].Terms; terms.UpperLimit < 350_00 || terms.MaxOrderVolume < 20_000_000_000 {
 				t.Errorf("%s: prices up to %d, volumes up to %d", outlier, terms.UpperLimit, terms.MaxOrderVolume)
+			}
+			if upper := r.Instruments[0].Terms.UpperLimit; upper > order.MaxAmount/usualLots {
+				t.Errorf("%s: at a limit of %d, one account cannot hold the other orders", outlier, upper)
 			}
 			if !readable {
 				continue

@@ -147,10 +147,10 @@ func (r *Recording) survey(in *Instrument, i int) error {
 		in.Skipped, in.Unknown = s.Stats().Skipped(), s.Stats().UnknownOrders
 	}
 	in.Terms = r.cash(name, in)
-	if in.largest > 0 && in.highest > order.MaxAmount/in.largest {
-		// No terms admit both the highest price and the largest volume. The limits keep room around the usual price,
-		// and the exchange rejects the outliers.
-		in.Terms.UpperLimit = min(in.highest, max(order.MaxAmount/in.largest, priceRoom*usual.medianPrice()))
+	if usual.lots > 0 && in.highest > order.MaxAmount/usual.lots {
+		// The exchange values an account's lots at the upper price limit, so one absurd price would crowd out ordinary
+		// orders. The limits keep room around the usual price, and the exchange rejects the outliers.
+		in.Terms.UpperLimit = min(in.highest, max(order.MaxAmount/usual.lots, priceRoom*usual.medianPrice()))
 		in.Terms.MaxOrderVolume = min(in.largest, order.MaxAmount/in.Terms.UpperLimit)
 	}
 	if err := in.Terms.Check(); err != nil {
