@@ -13,8 +13,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // list lists new instruments and records changed terms. It records nothing if any instrument's tick has changed.
@@ -49,13 +50,13 @@ var errUnowned = errors.New("no shard takes its records: add it to one")
 
 // taken returns an error if no shard is ready for a new instrument's records. Listing it too soon would hold up durable
 // orders in all other instruments.
-func (x *Exchange) taken(ctx context.Context, instrument string) error {
-	shard := x.client.ShardOf(instrument)
+func (x *Exchange) taken(ctx context.Context, instrument record.Symbol) error {
+	shard := x.client.ShardOf(instrument.String())
 	if shard == nil {
 		return errUnowned
 	}
-	held, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
-	if err == nil && !slices.ContainsFunc(held.Instruments, func(s *storagepb.InstrumentStats) bool { return s.Instrument == instrument }) {
+	_, err := x.client.Instrument(ctx, instrument, client.Replica{})
+	if errors.Is(err, rpcerr.ErrNotOwner) {
 		err = errors.New("it does not know the instrument yet")
 	}
 	if err == nil {
@@ -129,7 +130,7 @@ func (x *Exchange) follow(wanted []order.Instrument) error {
 		if _, listed := x.router.Instrument(t.Symbol); listed {
 			return false
 		}
-		err := x.taken(ctx, t.Symbol.String())
+		err := x.taken(ctx, t.Symbol)
 		if err != nil {
 			waits = append(waits, fmt.Errorf("instrument %s: %w", t.Symbol, err))
 		}
@@ -144,6 +145,8 @@ func (x *Exchange) follow(wanted []order.Instrument) error {
 	// An exchange that has taken over has fenced the existing streams, but not one that begins now. So ask the shards
 	// first.
 	if c.Opens {
+		ctx, cancel := context.WithTimeout(x.alive, fenceTimeout) // the instruments may have used up the other one
+		defer cancel()
 		if err := x.Writes(ctx); err != nil {
 			return err
 		}

@@ -17,7 +17,6 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 const (
@@ -99,27 +98,24 @@ func (x *Exchange) Writes(ctx context.Context) error {
 	if own == 0 {
 		return fmt.Errorf("%w: they were not asked yet", ErrShards)
 	}
-	shard := x.client.ShardOf(record.AccountStream)
-	has, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
+	st, err := x.client.Instrument(ctx, record.MustSymbol(record.AccountStream), client.Replica{})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
-	return writes(has.Instruments, own)
+	return writes(st.Epoch, own)
 }
 
-// writes checks the epochs of the account shard's streams against the incarnation own. A restored shard has forgotten
-// its last writer, so it proves nothing until that writer has reopened it.
-func writes(streams []*storagepb.InstrumentStats, own uint64) error {
-	err := fmt.Errorf("%w: the shard of the accounts was restored, and this exchange has not written there since", ErrShards)
-	for _, st := range streams {
-		switch other := subscriber.IncarnationOf(st.Epoch); {
-		case other > own:
-			return fmt.Errorf("%w: it has incarnation %d, this exchange has %d", subscriber.ErrFenced, other, own)
-		case other == own && st.Instrument == record.AccountStream && !subscriber.Restored(st.Epoch):
-			err = nil
-		}
+// writes checks the epoch of the account stream against the incarnation own. One stream is enough, because a successor
+// opens them all before it waits for the lease. A restored shard has forgotten its last writer, so it proves nothing
+// until that writer has reopened it.
+func writes(epoch, own uint64) error {
+	switch other := subscriber.IncarnationOf(epoch); {
+	case other > own:
+		return fmt.Errorf("%w: it has incarnation %d, this exchange has %d", subscriber.ErrFenced, other, own)
+	case other < own || subscriber.Restored(epoch):
+		return fmt.Errorf("%w: the shard of the accounts was restored, and this exchange has not written there since", ErrShards)
 	}
-	return err
+	return nil
 }
 
 // tryFence makes one attempt to fence all earlier exchanges after a start without the shards. Nothing is delivered until

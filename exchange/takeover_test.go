@@ -665,7 +665,7 @@ func TestARestoredShardDoesNotSayWhoWrites(t *testing.T) {
 		{subscriber.RestoreEpoch(5), ErrShards},
 		{0, ErrShards},
 	} {
-		err := writes([]*storagepb.InstrumentStats{{Instrument: "X"}, {Instrument: record.AccountStream, Epoch: c.epoch}}, 7)
+		err := writes(c.epoch, 7)
 		if !errors.Is(err, c.want) {
 			t.Errorf("epoch %#x: %v, want %v", c.epoch, err, c.want)
 		}

@@ -3,6 +3,7 @@ package storagenode
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -335,12 +336,17 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 	}
 	defer view.Release()
 	out := &storagepb.InstrumentsResponse{AppliedIndex: view.AppliedIndex}
-	for st := range view.Shard.Instruments() {
-		// The mark of a restore is never omitted: it says that the other streams are incomplete.
-		if (st.LastGlobalSeq < req.FromGlobalSeq || req.Instrument != "" && st.Instrument != only) && st.Instrument != restoreStream {
-			out.OmittedRecords += st.LastSeq
-			continue
+	var list []store.Stats
+	if req.Instrument == "" {
+		list, out.OmittedRecords = view.Shard.Instruments(req.FromGlobalSeq)
+	}
+	// The mark of a restore is never omitted: it says that the other streams are incomplete.
+	for _, sym := range []record.Symbol{only, restoreStream} {
+		if st, err := view.Shard.Stats(sym); err == nil && !slices.ContainsFunc(list, func(st store.Stats) bool { return st.Instrument == sym }) {
+			list = append(list, st)
 		}
+	}
+	for _, st := range list {
 		out.Instruments = append(out.Instruments, &storagepb.InstrumentStats{
 			Instrument: st.Instrument.String(), Epoch: st.Epoch, LastSeq: st.LastSeq,
 			MemtableRecords: st.MemtableRecords, TableRecords: st.TableRecords, Tables: uint32(st.Tables),

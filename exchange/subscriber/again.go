@@ -183,10 +183,10 @@ func missing(shard string, gaps []gap) error {
 }
 
 // again rewinds the sender to the first record that the shard has lost. ends are the ends of
-// the streams, in the order of sorted.
-func (sd *sender) again(ends []client.OpenResult) error {
+// the streams, in the same order.
+func (sd *sender) again(streams []*stream, ends []client.OpenResult) error {
 	held, acked := make(map[record.Symbol]client.OpenResult, len(ends)), make(map[record.Symbol]uint64, len(ends))
-	for i, s := range sd.sorted() {
+	for i, s := range streams {
 		held[s.sym], acked[s.sym] = ends[i], s.durable
 		s.durable = ends[i].LastSeq
 	}

@@ -25,8 +25,9 @@ type fakeStorage struct {
 	held      map[record.Symbol]*fakeInstrument
 	rng       *rand.Rand // nil: no random faults
 	down      bool
-	hang      bool // take batches and never answer
-	loseOpen  int  // answers to OpenStream to lose
+	hang      bool           // take batches and never answer
+	loseOpen  int            // answers to OpenStream to lose
+	opens     map[string]int // calls of OpenStreams, by shard
 	flightMax int
 	sends     chan int       // if set, the record count of each batch that arrives
 	gate      chan struct{}  // if set, each batch waits for one token before it is handled
@@ -43,7 +44,7 @@ type fakeInstrument struct {
 var errDown = rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the fake is down")
 
 func newFake(t *testing.T, m *client.Map) *fakeStorage {
-	f := &fakeStorage{t: t, shards: m, held: map[record.Symbol]*fakeInstrument{}, mischief: map[string]int{}, live: map[*fakeStream]bool{}}
+	f := &fakeStorage{t: t, shards: m, held: map[record.Symbol]*fakeInstrument{}, mischief: map[string]int{}, opens: map[string]int{}, live: map[*fakeStream]bool{}}
 	for _, s := range m.Shards {
 		for _, name := range s.Instruments {
 			f.held[record.MustSymbol(name)] = &fakeInstrument{shard: s.Name}
@@ -75,6 +76,7 @@ func (f *fakeStorage) set(change func()) {
 
 // OpenStreams opens up to three streams. Like a node, it tries them all, and answers for those before the first error.
 func (f *fakeStorage) OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) (opened []client.OpenResult, first error) {
+	f.set(func() { f.opens[f.held[syms[0]].shard]++ })
 	for _, sym := range syms[:min(len(syms), 3)] {
 		res, err := f.OpenStream(ctx, sym, epoch)
 		if first = cmp.Or(first, err); first == nil {

@@ -87,10 +87,10 @@ func ReadGrant(dir string) (*Grant, error) {
 func (g *Grant) Fits(m *client.Map) error {
 	own := streamsOf(m)
 	for _, name := range slices.Sorted(maps.Keys(g.Shards)) {
-		has := func(stream string) bool { return slices.Contains(own[name], stream) }
-		if slices.IndexFunc(g.Shards[name], func(stream string) bool { return !has(stream) }) >= 0 {
-			return fmt.Errorf("%w: shard %s has the streams [%s], but [%s] for the exchange", ErrOtherShards, name,
-				strings.Join(own[name], " "), strings.Join(g.Shards[name], " "))
+		for _, stream := range g.Shards[name] {
+			if _, has := slices.BinarySearch(own[name], stream); !has {
+				return fmt.Errorf("%w: shard %s lacks the stream %s, which it has for the exchange", ErrOtherShards, name, stream)
+			}
 		}
 	}
 	return nil

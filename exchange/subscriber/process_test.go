@@ -366,7 +366,7 @@ func TestAnotherMapOrClusterEndsTheProcess(t *testing.T) {
 	if err := NewGrant(m, r.writer.OpenCount(), 1, Known{}).Write(r.dir); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.carry().ended(); !errors.Is(err, ErrOtherShards) || !strings.Contains(err.Error(), "shard s2 has the streams [C D], but [B C D]") {
+	if err := r.carry().ended(); !errors.Is(err, ErrOtherShards) || !strings.Contains(err.Error(), "shard s2 lacks the stream B") {
 		t.Errorf("another map: %v", err)
 	}
 	m = testMap()

@@ -45,6 +45,7 @@ type sender struct {
 	storage     Storage
 	reader      *outbox.Reader
 	streams     map[record.Symbol]*stream
+	used        []*stream              // the streams that records were read of
 	foreign     map[record.Symbol]bool // instruments that are known to be another shard's
 	unowned     bool                   // the next record's instrument has no shard yet
 
@@ -281,7 +282,7 @@ func (sd *sender) count(s *stream, r *record.Record) {
 	sd.seen = r.GlobalSeq
 	sd.stats.received.Add(1)
 	if s.received == 0 {
-		s.counted = r.Seq - 1
+		s.counted, sd.used = r.Seq-1, append(sd.used, s)
 	}
 	s.received = r.Seq
 	sd.countDurable(s)
@@ -341,13 +342,25 @@ func (sd *sender) passForeign() {
 	sd.moveCursor()
 }
 
-// open opens a stream with this session's epoch, and resumes it at its end.
-func (sd *sender) open(ctx context.Context, s *stream) error {
-	ends, err := sd.openStreams(ctx, s)
-	if err != nil {
-		return sd.fenced(s, err)
+// open opens a stream with this session's epoch, and resumes it at its end. It also opens the other streams that this
+// sender has read records of. After a leader change, each of them would otherwise wait for a commit of its own.
+func (sd *sender) open(ctx context.Context, first *stream) error {
+	streams := []*stream{first}
+	for _, s := range sd.used {
+		if !s.opened && s != first {
+			streams = append(streams, s)
+		}
 	}
-	return sd.resume(s, ends[0])
+	ends, err := sd.openStreams(ctx, streams...)
+	if err != nil {
+		return sd.fenced(streams[len(ends)], err)
+	}
+	for i, s := range streams {
+		if err := sd.resume(s, ends[i]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fenced classifies an error of OpenStream. If the stream is open with an epoch of this

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -759,6 +760,30 @@ func TestBadConfig(t *testing.T) {
 	if _, err := New(good); !errors.Is(err, outbox.ErrNotFound) {
 		t.Errorf("got %v", err)
 	}
+}
+
+// After a broken connection, the streams in use are opened together, not one commit after the other.
+func TestStreamsAreReopenedTogether(t *testing.T) {
+	r := newRig(t)
+	s, _ := r.start(1)
+	r.publish("B", "C", "D")
+	r.drain(s)
+	var broken []*fakeStream
+	r.fake.set(func() {
+		clear(r.fake.opens)
+		broken = slices.Collect(maps.Keys(r.fake.live))
+	})
+	for _, stream := range broken {
+		stream.kill(errDown)
+	}
+	r.publish("B", "C", "D")
+	r.drain(s)
+	r.compare()
+	r.fake.set(func() {
+		if n := r.fake.opens["s2"]; n != 1 {
+			t.Errorf("%d calls opened the three streams", n)
+		}
+	})
 }
 
 // slowOpens is a shard that is slow to open streams.

@@ -14,10 +14,10 @@ import (
 // the outbox. From then on no earlier process can write to them.
 func (sd *sender) begin(ctx context.Context) error {
 	sd.session = max(sd.session, firstSession(1))
-	for {
-		ends, err := sd.openStreams(ctx, sd.sorted()...)
+	for streams := sd.sorted(); ; {
+		ends, err := sd.openStreams(ctx, streams...)
 		if err == nil {
-			return sd.adopt(ends)
+			return sd.adopt(streams, ends)
 		}
 		refused := rpcerr.FromError(err)
 		if refused == nil || !errors.Is(refused, rpcerr.ErrFenced) {
@@ -37,7 +37,8 @@ func (sd *sender) begin(ctx context.Context) error {
 	}
 }
 
-// openStreams opens streams with the session's epoch, and returns their ends. It stops at the first error.
+// openStreams opens streams with the session's epoch, and returns their ends. After an error it returns the ends
+// of the streams before the one that failed.
 func (sd *sender) openStreams(ctx context.Context, streams ...*stream) (ends []client.OpenResult, err error) {
 	syms := make([]record.Symbol, len(streams))
 	for i, s := range streams {
@@ -47,7 +48,7 @@ func (sd *sender) openStreams(ctx context.Context, streams ...*stream) (ends []c
 		ctx, cancel := context.WithTimeout(ctx, sd.options.OpenTimeout)
 		opened, err := sd.storage.OpenStreams(ctx, syms[len(ends):], Epoch(sd.incarnation, sd.session))
 		if cancel(); err != nil {
-			return nil, err
+			return ends, err
 		}
 		ends = append(ends, opened...)
 	}
@@ -55,16 +56,16 @@ func (sd *sender) openStreams(ctx context.Context, streams ...*stream) (ends []c
 }
 
 // adopt resumes each stream at its end.
-func (sd *sender) adopt(ends []client.OpenResult) error {
-	for i, s := range sd.sorted() {
+func (sd *sender) adopt(streams []*stream, ends []client.OpenResult) error {
+	for i, s := range streams {
 		if err := sd.compare(s, ends[i]); err != nil {
 			return err
 		}
 	}
-	if err := sd.again(ends); err != nil {
+	if err := sd.again(streams, ends); err != nil {
 		return err
 	}
-	for i, s := range sd.sorted() {
+	for i, s := range streams {
 		if err := sd.resume(s, ends[i]); err != nil {
 			return err
 		}

@@ -99,21 +99,27 @@ func (c *Client) Tail(ctx context.Context, sym record.Symbol, fromSeq uint64, fr
 
 // LastSeq returns the seq of the last record that an instrument's shard has, 0 for none.
 func (c *Client) LastSeq(ctx context.Context, sym record.Symbol, from Replica) (uint64, error) {
+	st, err := c.Instrument(ctx, sym, from)
+	return st.GetLastSeq(), err
+}
+
+// Instrument returns the state of one instrument. It fails with rpcerr.ErrNotOwner if its shard does not know it.
+func (c *Client) Instrument(ctx context.Context, sym record.Symbol, from Replica) (*storagepb.InstrumentStats, error) {
 	def := c.ShardOf(sym.String())
 	if def == nil {
 		_, err := c.shardOf(sym)
-		return 0, err
+		return nil, err
 	}
 	answer, err := c.instruments(ctx, def.Name, from, &storagepb.InstrumentsRequest{Stale: from.stale(), Instrument: sym.String()})
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	for _, st := range answer.Instruments {
 		if st.Instrument == sym.String() {
-			return st.LastSeq, nil
+			return st, nil
 		}
 	}
-	return 0, fmt.Errorf("tail %s: %w", sym, rpcerr.ErrNotOwner)
+	return nil, fmt.Errorf("instrument %s: %w", sym, rpcerr.ErrNotOwner)
 }
 
 // Get finds the records of an instrument that carry an id, in order of seq. If trimmed records may carry it too, Get

@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -774,7 +773,7 @@ func TestReadersOutliveAReplacedStore(t *testing.T) {
 	if _, err := leader.install(donor, -1, nil); err != nil {
 		t.Fatal(err)
 	}
-	if len(slices.Collect(view.Shard.Instruments())) != 0 {
+	if list, _ := view.Shard.Instruments(0); len(list) != 0 {
 		t.Error("the old view shows the new store")
 	}
 	old := filepath.Join(follower.cfg.DataDir, "store-000001")

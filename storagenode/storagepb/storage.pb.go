@@ -842,7 +842,7 @@ type InstrumentsRequest struct {
 	// capped at 10,000.
 	WaitMillis uint32 `protobuf:"varint,2,opt,name=wait_millis,json=waitMillis,proto3" json:"wait_millis,omitempty"`
 	AfterIndex uint64 `protobuf:"varint,3,opt,name=after_index,json=afterIndex,proto3" json:"after_index,omitempty"`
-	// If set, the answer may omit all other instruments.
+	// If set, the answer may omit all other instruments, and from_global_seq has no effect.
 	Instrument string `protobuf:"bytes,4,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	// The answer may omit the instruments whose last record has a lower global sequence number.
 	FromGlobalSeq uint64 `protobuf:"varint,5,opt,name=from_global_seq,json=fromGlobalSeq,proto3" json:"from_global_seq,omitempty"`
@@ -919,7 +919,7 @@ type InstrumentsResponse struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Instruments  []*InstrumentStats     `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
 	AppliedIndex uint64                 `protobuf:"varint,2,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// The sum of last_seq over the omitted instruments.
+	// The sum of last_seq over the instruments that from_global_seq has omitted.
 	OmittedRecords uint64 `protobuf:"varint,3,opt,name=omitted_records,json=omittedRecords,proto3" json:"omitted_records,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

@@ -600,8 +600,8 @@ func TestTenThousandInstruments(t *testing.T) {
 	}
 	mustClose(t, s)
 	s = mustOpen(t, fs, dir, Options{})
-	if s.DurableIndex() != index || len(slices.Collect(s.Instruments())) != n {
-		t.Errorf("opened again: durable index %d, want %d; %d instruments", s.DurableIndex(), index, len(slices.Collect(s.Instruments())))
+	if list, _ := s.Instruments(0); s.DurableIndex() != index || len(list) != n {
+		t.Errorf("opened again: durable index %d, want %d; %d instruments", s.DurableIndex(), index, len(list))
 	}
 	mustClose(t, s)
 }

@@ -1,8 +1,6 @@
 package store
 
 import (
-	"iter"
-
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -43,16 +41,18 @@ func (in *instrument) stats() Stats {
 	return st
 }
 
-// Instruments yields the state of every owned instrument, sorted by name. Each entry is consistent, but the entries
-// are not taken at the same moment.
-func (s *Shard) Instruments() iter.Seq[Stats] {
-	return func(yield func(Stats) bool) {
-		for _, in := range s.owned.Load().sorted {
-			if !yield(in.stats()) {
-				return
-			}
+// Instruments returns the state of the owned instruments, sorted by name. It omits those that end before a global
+// sequence number, and returns the sum of their LastSeq. Each entry is consistent, but the entries are not taken at the
+// same moment.
+func (s *Shard) Instruments(fromGlobalSeq uint64) (list []Stats, omitted uint64) {
+	for _, in := range s.owned.Load().sorted {
+		if v := in.view.Load(); v.lastGlobalSeq < fromGlobalSeq {
+			omitted += v.lastSeq
+		} else {
+			list = append(list, in.stats())
 		}
 	}
+	return list, omitted
 }
 
 // Stats returns the state of one instrument. It fails with CODE_NOT_OWNER.
