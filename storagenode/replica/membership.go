@@ -118,7 +118,10 @@ func (r *Replica) Promote(ctx context.Context, id string, prev uint64) (uint64, 
 		return 0, unavailable("learner %s has not caught up: %s", id, why)
 	}
 	return r.change(index, prev, func(ra *raft.Raft, prev uint64) raft.IndexFuture {
-		return ra.AddVoter(s.ID, s.Address, prev, membershipTimeout)
+		f := ra.AddVoter(s.ID, s.Address, prev, membershipTimeout)
+		// Raft ignores the learner's acknowledgement if it comes early, so give it another entry to acknowledge.
+		ra.Barrier(membershipTimeout)
+		return f
 	})
 }
 
@@ -166,12 +169,7 @@ func (r *Replica) behind(id string) string {
 	return ""
 }
 
-func lagOf(last, match uint64) uint64 {
-	if match >= last {
-		return 0
-	}
-	return last - match
-}
+func lagOf(last, match uint64) uint64 { return last - min(match, last) }
 
 // quorumWithout says why the voters other than id could not reach a quorum, or "". If
 // removed is set, id does not count as a voter.

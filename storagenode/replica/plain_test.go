@@ -109,6 +109,7 @@ type yesMan struct {
 	mu         sync.Mutex
 	hang       bool
 	silent     bool       // it answers no heartbeats
+	rejects    bool       // it rejects entries, so the leader sends them again
 	hung       []raft.RPC // by serveInmem
 	last       uint64     // last index of the entries that it received
 	commit     uint64     // highest commit index that it received
@@ -134,6 +135,9 @@ func (y *yesMan) respond(command any) any {
 			}
 			return &raft.AppendEntriesResponse{Term: m.Term, LastLog: y.last, Success: true}
 		}
+		if y.rejects && len(m.Entries) > 0 {
+			return &raft.AppendEntriesResponse{Term: m.Term, LastLog: y.last}
+		}
 		y.appends++
 		bytes := 0
 		for _, e := range m.Entries {
@@ -153,6 +157,12 @@ func (y *yesMan) hold() {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	y.hang = true
+}
+
+func (y *yesMan) reject(on bool) {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	y.rejects = on
 }
 
 // seen is what a yesMan has received.
