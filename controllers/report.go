@@ -81,6 +81,10 @@ func (p *pass) describe(m *v1.MemberStatus) {
 		m.Pod, m.Ready = pod.Name, podstate.Ready(pod)
 		m.Fenced = pod.Annotations[resource.AnnotationFenced] != ""
 	}
+	// The member's last role would not do: a learner may have been promoted just before it was lost.
+	if m.Role == v1.RoleLost && p.raft != nil && !p.raft.Pending {
+		m.NonVoter = !p.raft.Members[m.ID].GetVoter()
+	}
 	if m.Role == v1.RoleLost || m.Role == v1.RoleLeaving {
 		return
 	}
@@ -114,6 +118,11 @@ func (p *pass) conditions() {
 	st := p.status()
 	ready, voters := decide.ReadyVoters(p.shard, p.raft, p.pods)
 	lost, _, _ := decide.QuorumLost(p.shard, p.raft)
+	for _, m := range st.Members {
+		if m.NonVoter { // it is lost too, though the quorum does not depend on it
+			lost++
+		}
+	}
 	switch {
 	case p.hibernates():
 		p.condition(v1.ConditionAvailable, false, v1.ReasonHibernated, "the shard takes no records while spec.hibernated is set")

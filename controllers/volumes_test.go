@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/controllers/decide"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -312,6 +313,61 @@ func TestQuorumIsLostWhileAMemberJoins(t *testing.T) {
 	w.recoverFrom("futures-0")
 	w.converge()
 	w.expect()
+}
+
+// loseAVoterAndALearner leaves two of three voters, and a lost learner that was to replace the third. No further member
+// starts.
+func (w *world) loseAVoterAndALearner() {
+	w.t.Helper()
+	w.runs(3)
+	w.cluster = func() { w.patient["futures-3"], w.dead["futures-4"] = 100, true }
+	w.lose("futures-0")
+	w.converge()
+	if m := w.members["futures-3"]; m == nil || m.Voter {
+		w.t.Fatalf("futures-3 is no learner:\n%s", w.place())
+	}
+	w.lose("futures-3")
+	w.converge()
+}
+
+func TestALostLearnerDoesNotCountForTheQuorum(t *testing.T) {
+	w := newWorld(t)
+	w.loseAVoterAndALearner()
+	if ready, voters := decide.ReadyVoters(w.shard(), nil, map[string]*corev1.Pod{"futures-1": w.pod("futures-1"), "futures-2": w.pod("futures-2")}); ready != 2 || voters != 3 {
+		t.Errorf("%d of %d voters are ready, want 2 of 3", ready, voters)
+	}
+	w.dead["futures-1"] = true // it keeps its volume
+	if err := w.client.Delete(t.Context(), w.pod("futures-1"), client.GracePeriodSeconds(0)); err != nil {
+		t.Fatal(err)
+	}
+	w.converge()
+	conditions := w.shard().Status.Conditions
+	if c := meta.FindStatusCondition(conditions, v1.ConditionQuorumLost); c.Status != metav1.ConditionFalse {
+		t.Errorf("%+v", c)
+	}
+	if c := meta.FindStatusCondition(conditions, v1.ConditionDegraded); !strings.Contains(c.Message, "2 have lost their volume") {
+		t.Errorf("%+v", c)
+	}
+	w.recoverFrom("futures-2")
+	w.converge()
+	if rec := w.shard().Status.Recovery; rec != nil {
+		t.Errorf("futures-1 has records that futures-2 may lack, and is abandoned: %+v", rec)
+	}
+}
+
+// The status may not show a promotion yet. If such a member did not count, the shard could never be recovered.
+func TestALearnerThatIsLostRightAfterItsPromotionCounts(t *testing.T) {
+	w := newWorld(t)
+	w.runs(1)
+	w.cluster = func() { w.patient["futures-1"] = 100 }
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Replicas = 3 })
+	w.converge()
+	w.members["futures-1"].Voter = true
+	w.lose("futures-1")
+	w.converge()
+	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionQuorumLost); c.Status != metav1.ConditionTrue {
+		t.Errorf("%+v", c)
+	}
 }
 
 // A fenced member does not answer, on purpose. Somebody wants to look at its volume.

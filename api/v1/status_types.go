@@ -119,6 +119,9 @@ type MemberStatus struct {
 	Volume string `json:"volume,omitempty"`
 	// First is set for the members that form the shard.
 	First bool `json:"first,omitempty"`
+	// NonVoter is set for a lost member once a leader has reported that it has no vote. Any other lost member counts
+	// towards the quorum.
+	NonVoter bool `json:"nonVoter,omitempty"`
 }
 
 // AnnotationRecoverFrom names the member from which a shard continues after it has

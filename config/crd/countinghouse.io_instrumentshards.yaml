@@ -1773,6 +1773,11 @@ spec:
                       description: ID of the member, which is the name of its pod
                         and of its volume claim.
                       type: string
+                    nonVoter:
+                      description: |-
+                        NonVoter is set for a lost member once a leader has reported that it has no vote. Any other lost member counts
+                        towards the quorum.
+                      type: boolean
                     pod:
                       description: Pod is the name of the member's pod, empty while
                         there is none.

@@ -34,7 +34,7 @@ func votes(members []v1.MemberStatus, raft *View) map[string]bool {
 	for _, m := range members {
 		led := m.Role == v1.RoleLeader || m.Role == v1.RoleFollower
 		known = known || led
-		votes[m.ID] = raft == nil && (led || m.Role == v1.RoleLost)
+		votes[m.ID] = raft == nil && (led || m.Role == v1.RoleLost && !m.NonVoter)
 	}
 	if !known {
 		return nil

@@ -15,8 +15,10 @@ func QuorumLost(shard *v1.InstrumentShard, raft *View) (lost, voters int32, is b
 	for _, m := range st.Members {
 		switch m.Role {
 		case v1.RoleLost:
-			lost++
-			voters++
+			if !m.NonVoter {
+				lost++
+				voters++
+			}
 		case v1.RoleLeader, v1.RoleFollower:
 			voters++
 		case v1.RoleJoining:
