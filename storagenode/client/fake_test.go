@@ -49,6 +49,10 @@ type fake struct {
 	calls   int
 	cluster []string
 	shard   []string
+
+	trimmed   uint64 // Get finds no record up to this seq, and says so at its end
+	getBreaks int    // not 0: after sending this many records, Get loses the leadership to successor
+	successor *fake
 }
 
 var testSymbol = record.MustSymbol("IF2501")
@@ -307,12 +311,21 @@ func (f *fake) Get(req *storagepb.GetRequest, stream grpc.ServerStreamingServer[
 	}
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()
-	for i := range f.g.records {
-		if f.g.records[i].Seq%req.OrderId == 0 {
-			if err := stream.Send(&storagepb.Records{Data: f.g.records[i].Bytes()}); err != nil {
-				return err
-			}
+	sent := 0
+	for _, r := range f.g.records[f.trimmed:] {
+		if r.Seq < req.FromSeq || r.Seq%req.OrderId != 0 || req.Limit != 0 && uint64(sent) == req.Limit {
+			continue
 		}
+		if err := stream.Send(&storagepb.Records{Data: r.Bytes()}); err != nil {
+			return err
+		}
+		if sent++; sent == f.getBreaks {
+			f.g.leader = f.successor
+			return rpcerr.ErrUnavailable
+		}
+	}
+	if max(req.FromSeq, 1) <= f.trimmed {
+		return rpcerr.ErrTrimmed
 	}
 	return nil
 }

@@ -127,9 +127,8 @@ func (c *Client) Instrument(ctx context.Context, sym record.Symbol, from Replica
 func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: id.FromSeq, limit: id.Limit}
 	return c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
-		if progress.full() {
-			return nil
-		}
+		// Each attempt repeats the whole request, even if the limit is reached: only the end of a stream says whether
+		// matches were trimmed.
 		ctx, quiet := watchQuiet(ctx, c.o.AttemptTimeout)
 		defer quiet.stop()
 		stream, err := storagepb.NewQueryClient(conn).Get(ctx, &storagepb.GetRequest{
@@ -244,6 +243,9 @@ func (p *resume) drain(stream receiver, yield Yield, dense bool) error {
 		}
 		for len(rs) > 0 && rs[0].Seq < p.next {
 			rs = rs[1:]
+		}
+		if p.limit != 0 { // after a trim, a repeated Get finds matches beyond those of the first attempt
+			rs = rs[:min(uint64(len(rs)), p.left())]
 		}
 		if len(rs) == 0 {
 			continue
