@@ -2,6 +2,8 @@ package replica
 
 import (
 	"errors"
+	"hash/crc32"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -18,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/store"
 )
 
 // onBoundedDisk returns the configuration of a shard of one on a disk of the given size.
@@ -197,5 +200,71 @@ func TestAFailedSnapshotIsTriedAgain(t *testing.T) {
 	fs.refusals.Store(2)
 	r.wantSnapshot()
 	await(t, "a snapshot after two refusals", func() bool { return r.Status().SnapshotIndex > 0 && fs.refusals.Load() < 0 })
+	neverFatal(t, fatal)
+}
+
+// noisyBatch returns a batch of 100 records that take room in a table too, and the chain after it.
+func noisyBatch(t *testing.T, first uint64, chain uint32) ([]byte, uint32) {
+	t.Helper()
+	rng := rand.New(rand.NewPCG(first, 0))
+	rs := make([]record.Record, 100)
+	for i := range rs {
+		r := &rs[i]
+		r.Version, r.Type, r.Seq, r.GlobalSeq = record.Version, record.TypeDeposit, first+uint64(i), first+uint64(i)
+		r.Instrument, r.Time = record.MustSymbol("A"), rng.Int64()
+		r.CashMove().Account = rng.Uint64()
+	}
+	b, err := record.AppendBatch(nil, 1, rs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b, crc32.Update(chain, record.Castagnoli, record.SliceBytes(rs))
+}
+
+// A trim frees space only with the next snapshot, which flushes the memtables first. So they must fit on a full disk,
+// even if their limit is far above the reserve.
+func TestATrimFreesAFullDisk(t *testing.T) {
+	cfg, disk, fatal := onBoundedDisk(4 << 20)
+	cfg.DiskReserveBytes, cfg.Store.MemtableBytesMax, cfg.Store.MemtableTotalBytesMax = 192<<10, 64<<20, 256<<20
+	cfg.SnapshotInterval, cfg.SnapshotEntries, cfg.SnapshotBytes = 20*time.Millisecond, 1<<20, 1<<30
+	r := reopen(t, cfg)
+	awaitOwner(t, r)
+	sym := record.MustSymbol("A")
+	if _, err := r.OpenStream(t.Context(), sym, 1); err != nil {
+		t.Fatal(err)
+	}
+	var last uint64
+	var chain uint32
+	for ; !r.disk.Full(); r.disk.Check() {
+		batch, next := noisyBatch(t, last+1, chain)
+		if _, err := r.ProposeBatch(t.Context(), batch).Wait(); errors.Is(err, rpcerr.ErrDiskFull) {
+			break
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		// This disk would fill within milliseconds, so give the flushes time.
+		await(t, "the memtables fit on the disk", func() bool {
+			return metric(t, r.machine.Shard(), "countinghouse_store_memtable_bytes") <= float64(disk.Free())
+		})
+		if last, chain = last+100, next; last == 5000 { // a snapshot holds the oldest table
+			if _, err := r.Snapshot(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	t.Logf("full after %d records, with %d bytes free", last, disk.Free())
+	v, err := r.Read(t.Context(), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := v.Shard.PlanTrim(sym, last, chain, "/lake")
+	v.Release()
+	if err == nil {
+		err = r.Trim(t.Context(), []store.StreamTrim{plan})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the trim frees the disk", func() bool { return disk.Free() > 3<<20 && r.CheckWritable() == nil })
 	neverFatal(t, fatal)
 }

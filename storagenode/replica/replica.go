@@ -263,7 +263,7 @@ func (r *Replica) openStore(newest *snapshots.Meta) (err error) {
 
 func (r *Replica) storeOptions() store.Options {
 	o := r.cfg.Store
-	o.OnFatal = r.fatal
+	o.Disk, o.OnFatal = r.disk, r.fatal
 	return o
 }
 

@@ -76,7 +76,7 @@ func (s *Shard) Append(index uint64, b record.Batch) (lastSeq uint64, err error)
 	total := s.memBytes.Add(after.mem.Bytes() - before.mem.Bytes())
 	if after.mem.Bytes() >= s.opts.MemtableBytesMax {
 		s.work.flush(in)
-	} else if total >= s.opts.MemtableTotalBytesMax {
+	} else if total >= s.opts.flushAtBytes() {
 		s.work.flushLargest()
 	}
 	return after.lastSeq, nil

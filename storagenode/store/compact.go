@@ -72,10 +72,11 @@ func (s *Shard) compactInstrument(in *instrument) {
 	for s.writable() == nil && !s.work.stopped() {
 		v := in.view.Load()
 		from, to := compactionRange(v.tables, s.opts.TableBytesMax)
-		if to == from {
+		parts := slices.Clone(v.tables[from:to])
+		// With manyTables, keeping the manifest within its limit matters more than the room.
+		if to == from || !s.hasRoomToCompact(parts) && len(v.tables) < manyTables {
 			return
 		}
-		parts := slices.Clone(v.tables[from:to])
 		meta, err := s.compactTables(in, parts)
 		switch {
 		case errors.Is(err, errClosed):
@@ -99,6 +100,17 @@ func (s *Shard) compactInstrument(in *instrument) {
 			return
 		}
 	}
+}
+
+// hasRoomToCompact reports whether a copy of the parts leaves the memtables their half of the free space. A compaction
+// may free nothing, because the last snapshot keeps the parts.
+func (s *Shard) hasRoomToCompact(parts []*table) bool {
+	var bytes uint64
+	for _, t := range parts {
+		bytes += uint64(t.meta.Size)
+	}
+	free := s.opts.Disk.FreeBytes()
+	return !s.opts.Disk.Full() && (free == 0 || bytes <= free/2)
 }
 
 func (s *Shard) compactTables(in *instrument, parts []*table) (sharddir.Table, error) {

@@ -211,3 +211,44 @@ func TestASyncThatFailsForWantOfRoomPoisons(t *testing.T) {
 	}
 	mustClose(t, s)
 }
+
+type fixedDisk struct {
+	free uint64
+	full bool
+}
+
+func (d *fixedDisk) FreeBytes() uint64 { return d.free }
+func (d *fixedDisk) Full() bool        { return d.full }
+
+// A snapshot keeps the parts of a compaction on the disk, so compacting would use up the reserve.
+func TestAFullDiskIsNotCompacted(t *testing.T) {
+	space := new(fixedDisk)
+	o := smallOptions(t)
+	o.Disk = space
+	s, disk := onBoundedDisk(t, o)
+	defer mustClose(t, s)
+	s.work.stop() // the test compacts by itself
+	s.work.ended.Store(false)
+	for i := range uint64(compactionTables) {
+		appendTo(t, s, i, i+1)
+		if err := s.Flush(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	snapshot := s.Snapshot()
+	_, err := snapshot.Persist("snap")
+	snapshot.Release()
+	if err != nil {
+		t.Fatal(err)
+	}
+	in, free := s.find0(symbols[0]), disk.Free()
+	for _, *space = range []fixedDisk{{free: 1 << 20, full: true}, {free: 1 << 10}} {
+		if s.compactInstrument(in); disk.Free() < free {
+			t.Errorf("%+v: a compaction has taken %d bytes", *space, free-disk.Free())
+		}
+	}
+	*space = fixedDisk{free: 1 << 20}
+	if s.compactInstrument(in); len(in.view.Load().tables) != 1 {
+		t.Errorf("%d tables on a disk with room, want 1", len(in.view.Load().tables))
+	}
+}

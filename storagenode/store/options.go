@@ -21,11 +21,27 @@ type Options struct {
 	OpenTablesMax int
 	// FullDiskRetry is the pause between attempts to write to a full disk; default 1 s.
 	FullDiskRetry time.Duration
+	// Disk reports the space on the shard's disk; by default it is unknown. The shard uses it to keep room for flushing
+	// its memtables, because a trim frees space only after they are flushed.
+	Disk Disk
 	// OnFatal is called once, on its own goroutine, with the first fatal error. The
 	// shard then takes no more writes, but still serves reads. The process should exit:
 	// the shard cannot make its memtables durable any more.
 	OnFatal func(error)
 }
+
+// Disk reports the space on a disk. Every Append asks, so the methods must be cheap.
+type Disk interface {
+	// FreeBytes returns the free space, or 0 if it is unknown.
+	FreeBytes() uint64
+	// Full reports whether the free space is below the reserve.
+	Full() bool
+}
+
+type unknownDisk struct{}
+
+func (unknownDisk) FreeBytes() uint64 { return 0 }
+func (unknownDisk) Full() bool        { return false }
 
 const (
 	defaultMemtableBytesMax      = 64 << 20
@@ -46,6 +62,15 @@ func (o Options) MemtablesMax() int64 {
 // calls it.
 func (o *Options) memtablesMax() int64 { return 2 * o.MemtableTotalBytesMax }
 
+// flushAtBytes returns the total size of the memtables at which the largest is flushed. It is at most half of the free
+// space, so that the memtables still fit when the disk is full.
+func (o *Options) flushAtBytes() int64 {
+	if half := o.Disk.FreeBytes() / 2; half > 0 {
+		return min(o.MemtableTotalBytesMax, int64(half))
+	}
+	return o.MemtableTotalBytesMax
+}
+
 func (o Options) withDefaults() Options {
 	if o.MemtableBytesMax <= 0 {
 		o.MemtableBytesMax = defaultMemtableBytesMax
@@ -61,6 +86,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.FullDiskRetry <= 0 {
 		o.FullDiskRetry = defaultFullDiskRetry
+	}
+	if o.Disk == nil {
+		o.Disk = unknownDisk{}
 	}
 	if o.OnFatal == nil {
 		o.OnFatal = func(error) {}

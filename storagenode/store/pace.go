@@ -78,5 +78,5 @@ func (p *pace) ahead(after time.Duration, appended uint64) bool {
 
 // hasToFlush reports whether somebody waits for a flush, or soon will.
 func (s *Shard) hasToFlush() bool {
-	return s.work.hurried.Load() > 0 || s.memBytes.Load() >= s.opts.MemtableTotalBytesMax || s.poison.Load() != nil
+	return s.work.hurried.Load() > 0 || s.memBytes.Load() >= s.opts.flushAtBytes() || s.poison.Load() != nil
 }

@@ -166,7 +166,7 @@ func (w *work) nextFlush(s *Shard) (*instrument, bool) {
 			w.flushes = w.flushes[1:]
 			return in, true
 		case w.largest:
-			if s.memBytes.Load() >= s.opts.MemtableTotalBytesMax {
+			if s.memBytes.Load() >= s.opts.flushAtBytes() {
 				return nil, true
 			}
 			w.largest = false
