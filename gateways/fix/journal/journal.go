@@ -119,12 +119,10 @@ type Dir struct {
 	lock       *os.File
 	log        *slog.Logger
 	closed     atomic.Bool
-	expires    time.Time // when the sessions of earlier processes expire, by the monotonic clock
 }
 
-// Open opens or creates a directory, and locks it against other processes. If it has more than most sessions, Open deletes
-// the oldest. The others can be loaded for the duration kept. Their files' dates do not count towards it, because the wall
-// clock may have jumped ahead.
+// Open opens or creates a directory, and locks it against other processes. It deletes sessions that were last written
+// more than kept ago. If more than most sessions remain, it deletes the oldest.
 func Open(path string, kept time.Duration, most int, log *slog.Logger) (*Dir, error) {
 	boot, err := kernel.BootID()
 	if err != nil {
@@ -144,8 +142,8 @@ func openOn(boot, path string, kept time.Duration, most int, log *slog.Logger) (
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: another gateway keeps its sessions here: give each a directory of its own: %w", path, err), lock.Close())
 	}
-	d := &Dir{path: path, boot: boot, lock: lock, log: log, expires: time.Now().Add(kept)}
-	if err = d.clean(most); err == nil {
+	d := &Dir{path: path, boot: boot, lock: lock, log: log}
+	if err = d.clean(kept, most); err == nil {
 		err = d.adopt()
 	}
 	if err != nil {
@@ -192,7 +190,7 @@ func (d *Dir) adopt() error {
 	return errors.Join(os.RemoveAll(closed), atomicfile.SyncDir(d.path))
 }
 
-// rewrite replaces a file durably. It keeps the modification time, by which clean finds the oldest sessions.
+// rewrite replaces a file durably. It keeps the modification time, by which sessions expire.
 func rewrite(name string, content []byte) error {
 	was, err := os.Stat(name)
 	if err != nil {
@@ -219,7 +217,7 @@ func (d *Dir) each(do func(name string) error) error {
 	return err
 }
 
-func (d *Dir) clean(most int) error {
+func (d *Dir) clean(kept time.Duration, most int) error {
 	names, err := d.glob("*" + suffix + "*") // including temporary files
 	if err != nil {
 		return err
@@ -232,7 +230,7 @@ func (d *Dir) clean(most int) error {
 	}
 	slices.SortFunc(names, func(a, b string) int { return written[b].Compare(written[a]) })
 	for i, name := range names {
-		if i >= most || filepath.Ext(name) != suffix {
+		if i >= most || filepath.Ext(name) != suffix || time.Since(written[name]) > kept {
 			if err := os.Remove(name); err != nil {
 				return err
 			}
@@ -277,9 +275,9 @@ type File struct {
 	bytes int
 }
 
-// Load returns the saved session, or nil if there is none or it has expired.
+// Load returns the saved session, or nil if there is none.
 func (f *File) Load() *State {
-	if f == nil || time.Now().After(f.dir.expires) {
+	if f == nil {
 		return nil
 	}
 	content, err := os.ReadFile(f.path)

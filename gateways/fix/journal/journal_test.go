@@ -202,22 +202,3 @@ func TestASessionThatCannotBeAdoptedYetStays(t *testing.T) {
 		t.Errorf("the session is gone: %v", err)
 	}
 }
-
-// If the wall clock has jumped ahead, all files look old. Only the time for which the gateway has run expires them.
-func TestTheWallClockExpiresNoSession(t *testing.T) {
-	path := t.TempDir()
-	d := open(t, path)
-	f := d.File("one")
-	f.Replace(&State{In: 7})
-	if err := errors.Join(d.Close(), os.Chtimes(f.path, time.Time{}, time.Now().AddDate(-1, 0, 0))); err != nil {
-		t.Fatal(err)
-	}
-	d = open(t, path)
-	if s := d.File("one").Load(); s == nil || s.In != 7 {
-		t.Errorf("the session is %+v", s)
-	}
-	d.expires = d.expires.Add(-time.Hour)
-	if s := d.File("one").Load(); s != nil {
-		t.Errorf("after the gateway has run for an hour, the session is %+v", s)
-	}
-}
