@@ -40,6 +40,9 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 	tick := time.NewTicker(compactEvery)
 	defer tick.Stop()
 	var swept, checked time.Time
+	for _, t := range tables.All { // a start believes the clock, or an exporter that restarts often would expire nothing
+		x.noted[t] = time.Now().Add(-statesKept)
+	}
 	for {
 		if time.Since(checked) >= checkEvery {
 			if err := x.Check(ctx); err != nil && ctx.Err() == nil {

@@ -42,7 +42,7 @@ func faultyLake(t *testing.T, dir string, fault *atomic.Pointer[commitFault]) *w
 
 // A catalog that keeps rejecting commits does not make the lake grow.
 func TestRejectedCommitsLeaveNoFiles(t *testing.T) {
-	for _, status := range []int{http.StatusForbidden, http.StatusConflict} {
+	for _, status := range []int{http.StatusForbidden, http.StatusBadRequest} {
 		t.Run(http.StatusText(status), func(t *testing.T) {
 			t.Parallel()
 			var fault atomic.Pointer[commitFault]
@@ -100,5 +100,21 @@ func TestDoubtfulCommitsKeepTheirFiles(t *testing.T) {
 	}
 	if n := len(filesIn(t, dir)) - before; n != 3 {
 		t.Errorf("%d new files, want the first attempt's data file, manifest and manifest list", n)
+	}
+}
+
+// A proxy repeats a commit. The repetition gets a conflict while the original is still on its way.
+func TestAConflictWithoutARivalKeepsTheFiles(t *testing.T) {
+	var fault atomic.Pointer[commitFault]
+	s, dir := laketest.StartShards(t, 1), t.TempDir()
+	x := newExporter(s, faultyLake(t, dir, &fault))
+	exportEach(t, s, x, laketest.Parts(laketest.Day(t, 1, 1000), 2)...)
+	before := len(filesIn(t, dir))
+	fault.Store(new(commitFault(func(func()) int { return http.StatusConflict })))
+	if _, err := x.Compact(t.Context(), tables.OrderEvents); err == nil {
+		t.Error("the compaction succeeded")
+	}
+	if after := len(filesIn(t, dir)); after <= before {
+		t.Errorf("the lake had %d files, and has %d", before, after)
 	}
 }

@@ -162,8 +162,8 @@ func Expire(ctx context.Context, t *table.Table, keep time.Duration) (*table.Tab
 	return tx.Commit(ctx)
 }
 
-// Orphans returns the files of a table that belong to no snapshot and are older than a given age, which must be longer
-// than any commit takes. A file becomes an orphan when a compaction has replaced it and its snapshots have expired, or
+// Orphans returns the files of a table that belong to no snapshot and are older than a given age. A commit that is under
+// way may still need them. A file becomes an orphan when a compaction has replaced it and its snapshots have expired, or
 // when the exporter that wrote it was killed or lost a race. Metadata versions are excluded, because they must be
 // removed in ascending order; see the package documentation.
 func Orphans(ctx context.Context, t *table.Table, older time.Duration) ([]string, error) {

@@ -23,7 +23,7 @@ var rejections = []error{
 func notCommitted(err error) error { return shortened{errors.Join(ErrNotCommitted, err), err.Error()} }
 
 // commitFiles commits what stage adds to a transaction, unless the table has a new snapshot by then. If the commit fails
-// for certain, commitFiles removes its manifests, and the error wraps ErrNotCommitted.
+// for certain, the error wraps ErrNotCommitted. If the catalog has rejected it, its manifests are removed too.
 func commitFiles(ctx context.Context, t *table.Table, stage func(*table.Transaction) error) (*table.Table, error) {
 	tx := t.NewTransaction()
 	if err := tx.AssertRefSnapshotID(""); err != nil {
@@ -41,21 +41,25 @@ func commitFiles(ctx context.Context, t *table.Table, stage func(*table.Transact
 		return nil, err
 	}
 	own := staged.CurrentSnapshot()
-	if own == nil || t.SnapshotByID(own.SnapshotID) != nil || !lacks(ctx, *t, own) { // a commit without files adds no snapshot
+	if own == nil || t.SnapshotByID(own.SnapshotID) != nil || !lacks(ctx, *t, own, err) { // a commit without files adds no snapshot
 		return nil, err
 	}
 	removeManifests(ctx, t, own)
 	return nil, notCommitted(err)
 }
 
-// lacks reloads a table and reports whether it certainly never had a snapshot: the snapshot's sequence number is unused,
-// or another snapshot has it. A rejection alone does not prove that. A proxy may have repeated a commit that succeeded,
-// and a writer that was paused may mistake its own version for one that was removed long ago.
-func lacks(ctx context.Context, t table.Table, own *table.Snapshot) bool {
+// lacks reloads a table and reports whether it will never have a snapshot whose commit was rejected. A rejection alone
+// does not prove that. A proxy may have repeated a commit that succeeded or is still running, and a writer that was paused
+// may mistake its own version for one that was removed long ago. So another snapshot must have the sequence number. An
+// unused number is enough unless the rejection was a conflict: a catalog gives the other answers to every repetition.
+func lacks(ctx context.Context, t table.Table, own *table.Snapshot, rejection error) bool {
 	if t.Refresh(ctx) != nil {
 		return false
 	}
-	return t.Metadata().LastSequenceNumber() < own.SequenceNumber || slices.ContainsFunc(t.Metadata().Snapshots(), func(s table.Snapshot) bool {
+	if t.Metadata().LastSequenceNumber() < own.SequenceNumber {
+		return !errors.Is(rejection, table.ErrCommitFailed)
+	}
+	return slices.ContainsFunc(t.Metadata().Snapshots(), func(s table.Snapshot) bool {
 		return s.SequenceNumber == own.SequenceNumber && s.SnapshotID != own.SnapshotID
 	})
 }
