@@ -26,3 +26,14 @@ func TestTimeDoesNotGoBackAcrossARestart(t *testing.T) {
 		t.Errorf("the time is said to be %v ahead of the system's, not nearly an hour", offset)
 	}
 }
+
+func TestAWrongClockWithoutRecordsIsForgotten(t *testing.T) {
+	config := testConfig(t, startStorage(t, 1).Map())
+	closeDrained(t, open(t, config))
+	ahead := config
+	ahead.Clock = func() int64 { return time.Now().AddDate(1, 0, 0).UnixNano() }
+	closeDrained(t, open(t, ahead))
+	if offset := open(t, config).Stats().ClockOffset; offset > time.Minute {
+		t.Errorf("the time is still %v ahead", offset)
+	}
+}

@@ -296,7 +296,7 @@ func (x *Exchange) close() (out Closed, err error) {
 	switch {
 	case ex != nil:
 		s := ex.Snapshot()
-		s.Time = x.router.Now()
+		s.Time = ex.Gateway().Latest()
 		out.State = s.State()
 		err = x.note(out.State)
 		if out.Drained {

@@ -79,10 +79,11 @@ func TestAFollowerNoticesALossInAnIdleStream(t *testing.T) {
 		read, want := ends.LastSeqs(), shorter != record.Symbol{}
 		if want {
 			read[shorter]++
+			read[symbols[2]]-- // another stream has taken the lost record's place
 		}
 		f := streams.FollowAfter(x.Client(), x.Published(), read)
 		stored, err := f.Read(bounded(t), func(streams.Transactions) error { return nil })
-		if err != nil || stored != x.Published() || f.Lost() != want {
+		if err != nil && !want || stored != x.Published() || f.Lost() != want {
 			t.Errorf("%q is shorter: lost %t, %d of %d records stored, %v", shorter, f.Lost(), stored, x.Published(), err)
 		}
 	}

@@ -504,7 +504,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 	}
 	gw := gateway.New(r.outbox, gateway.Options{
 		Policy: r.config.Policy, HeadroomRecords: r.config.HeadroomRecords,
-		Currency: r.config.Instruments.Currency, CurrencyDecimals: r.config.Instruments.Decimals,
+		Currency: r.config.Instruments.Currency, CurrencyDecimals: r.config.Instruments.Decimals, Latest: b.Latest(),
 	})
 	r.gateway.Store(gw)
 	ex, err := b.Exchange(gw)

@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"fmt"
+	"hash/fnv"
 	"strings"
 )
 
@@ -41,6 +42,13 @@ func (s Symbol) String() string {
 		return string(s[:i])
 	}
 	return string(s[:])
+}
+
+// Hash returns the 64-bit FNV-1a hash of the symbol's bytes, including the padding.
+func (s Symbol) Hash() uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write(s[:]) // never fails
+	return h.Sum64()
 }
 
 // Compare orders symbols by name, as slices.SortFunc needs it.

@@ -22,7 +22,8 @@ import (
 // ingest serves storagepb.IngestServer.
 type ingest struct {
 	storagepb.UnimplementedIngestServer
-	server *Server
+	server  *Server
+	opening chan struct{} // holds a token for each stream that is being opened, up to openStreamsMax
 }
 
 // OpenStream serves storagepb.IngestServer.
@@ -42,12 +43,12 @@ func (i *ingest) OpenStream(ctx context.Context, req *storagepb.OpenStreamReques
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	// The caller will ask again for an instrument that the shard does not own yet, and all after it. Those must not be
-	// open then.
+	// The caller will ask again for an instrument that the shard does not own yet, and all after it, so those must not
+	// be open by then. The first is proposed in any case: only the log can refuse it for certain.
 	return i.open(ctx, syms[:max(owned, 1)], req.Epoch)
 }
 
-// openStreamsMax is how many streams one call opens.
+// openStreamsMax is how many streams one call opens, and how many all calls open at a time.
 const openStreamsMax = 1024
 
 // open proposes all streams at once, so that they share the log's syncs. It answers for those before the first error.
@@ -55,7 +56,9 @@ func (i *ingest) open(ctx context.Context, syms []record.Symbol, epoch uint64) (
 	answers, errs := make([]*storagepb.OpenStreamResponse, len(syms)), make([]error, len(syms))
 	var all sync.WaitGroup
 	for k, sym := range syms {
+		i.opening <- struct{}{}
 		all.Go(func() {
+			defer func() { <-i.opening }()
 			opened, err := i.server.replica.OpenStream(ctx, sym, epoch)
 			answers[k], errs[k] = &storagepb.OpenStreamResponse{Epoch: opened.Epoch, LastSeq: opened.LastSeq}, err
 			if opened.LastRecord != nil {

@@ -338,7 +338,7 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 	out := &storagepb.InstrumentsResponse{AppliedIndex: view.AppliedIndex}
 	var list []store.Stats
 	if req.Instrument == "" {
-		list, out.OmittedRecords = view.Shard.Instruments(req.FromGlobalSeq)
+		list, out.OmittedSum = view.Shard.Instruments(req.FromGlobalSeq)
 	}
 	// The mark of a restore is never omitted: it says that the other streams are incomplete.
 	for _, sym := range []record.Symbol{only, restoreStream} {

@@ -121,7 +121,7 @@ func New(r *replica.Replica, o Options) *Server {
 	s.stopped, s.stop = context.WithCancel(context.Background())
 	s.grpc = grpc.NewServer(s.serverOptions()...)
 	r.Transport().Register(s.grpc)
-	storagepb.RegisterIngestServer(s.grpc, &ingest{server: s})
+	storagepb.RegisterIngestServer(s.grpc, &ingest{server: s, opening: make(chan struct{}, openStreamsMax)})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
 	storagepb.RegisterAdminServer(s.grpc, &admin{server: s})
 	grpc_health_v1.RegisterHealthServer(s.grpc, readiness{s.health, s})

@@ -42,7 +42,7 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	wallclock.Warn(log)
+	go wallclock.Watch(ctx, log)
 	config, err := f.config(log)
 	if err != nil {
 		return err

@@ -60,6 +60,8 @@ type Options struct {
 	// minor unit.
 	Currency         string
 	CurrencyDecimals int
+	// Latest is the time of the latest record before the gateway's first, in Unix nanoseconds.
+	Latest int64
 }
 
 // Stats are a gateway's counters.
@@ -86,6 +88,7 @@ type Gateway struct {
 	scratch  record.Record // stands in for a slot while a transaction is dropped
 	dropping bool
 	last     uint64 // global sequence number of the last record written
+	latest   int64  // its time
 	written  int    // records of the running transaction
 
 	// Only the core updates these counters. They are not atomic, because an atomic add would stall until the
@@ -100,10 +103,13 @@ func New(sink Sink, opts Options) *Gateway {
 	if opts.HeadroomRecords == 0 {
 		opts.HeadroomRecords = DefaultHeadroomRecords
 	}
-	g := &Gateway{sink: sink, policy: opts.Policy, headroom: max(opts.HeadroomRecords, 0), money: order.Asset{Decimals: uint8(opts.CurrencyDecimals)}}
+	g := &Gateway{sink: sink, latest: opts.Latest, policy: opts.Policy, headroom: max(opts.HeadroomRecords, 0), money: order.Asset{Decimals: uint8(opts.CurrencyDecimals)}}
 	copy(g.money.Name[:], opts.Currency)
 	return g
 }
+
+// Latest returns the time of the latest record, in Unix nanoseconds.
+func (g *Gateway) Latest() int64 { return g.latest }
 
 // Fanout returns the fanout to local listeners.
 func (g *Gateway) Fanout() *Fanout { return &g.fan }
@@ -193,7 +199,7 @@ func (g *Gateway) next(s *Stream, t record.Type, now int64) *record.Record {
 		r.Seq, r.GlobalSeq, g.last = s.Seq, globalSeq, globalSeq
 	}
 	r.Begin(t)
-	r.Time = now
+	r.Time, g.latest = now, now
 	r.Instrument = s.Symbol
 	return r
 }

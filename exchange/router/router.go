@@ -98,7 +98,7 @@ func (r *Router) now() int64 {
 	return r.last
 }
 
-// Now returns the exchange's time in Unix nanoseconds, also after Close. No request had a later one.
+// Now returns the exchange's time in Unix nanoseconds. No request had a later one.
 func (r *Router) Now() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -430,10 +430,10 @@ func (r *Router) State() (s core.State, ok bool) {
 
 // Snapshot is Exchange.Snapshot; nil without an exchange. took is how long it blocked other callers.
 func (r *Router) Snapshot() (s *core.Snapshot, took time.Duration) {
-	r.do(func(now int64, e *core.Exchange) {
+	r.do(func(_ int64, e *core.Exchange) {
 		began := time.Now()
 		s = e.Snapshot()
-		s.Time, took = now, time.Since(began)
+		s.Time, took = e.Gateway().Latest(), time.Since(began)
 	})
 	return s, took
 }

@@ -14,7 +14,7 @@ import (
 // pieces, so trading pauses only briefly. core.Restore turns it back into an exchange.
 type Snapshot struct {
 	GlobalSeq   uint64 // global sequence number of the last record that it reflects
-	Time        int64  // Unix nanoseconds; no record up to GlobalSeq is later. Set by router.Router
+	Time        int64  // of the latest record, in Unix nanoseconds. Set by router.Router
 	LastOrderID uint64
 	LastTradeID uint64
 	Orders      uint64 // accepted

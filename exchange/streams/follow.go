@@ -33,7 +33,7 @@ type Follower struct {
 	client  *client.Client
 	through uint64
 	next    map[record.Symbol]uint64 // seq to read next; nil before the first Read
-	records uint64                   // in all streams before next
+	sum     uint64                   // of all streams before next; see weighted
 	news    news
 
 	lost bool // see Lost
@@ -56,7 +56,7 @@ func FollowAfter(c *client.Client, through uint64, last map[record.Symbol]uint64
 	f.next = make(map[record.Symbol]uint64, len(last))
 	for sym, seq := range last {
 		f.next[sym] = seq + 1
-		f.records += seq
+		f.sum += weighted(sym, seq)
 	}
 	return f
 }
@@ -144,17 +144,21 @@ func (f *Follower) ends(ctx context.Context) (Ends, error) {
 	return ends, nil
 }
 
-// hasRead reports whether the follower has read exactly the omitted records, and none beyond ends.
+// hasRead reports whether the follower has read the omitted streams exactly to their ends, and no other beyond its end.
 func (f *Follower) hasRead(ends Ends, omitted uint64) bool {
 	for sym, end := range ends {
 		read := max(f.next[sym], 1) - 1
 		if read > end.Seq {
 			return false
 		}
-		omitted += read
+		omitted += weighted(sym, read)
 	}
-	return omitted == f.records
+	return omitted == f.sum
 }
+
+// weighted returns what records of a stream add to storagepb.InstrumentsResponse.OmittedSum. A plain count would not
+// notice that other streams have taken the place of lost records.
+func weighted(sym record.Symbol, records uint64) uint64 { return records * sym.Hash() }
 
 func (f *Follower) ask(ctx context.Context, first uint64) (ends Ends, omitted uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
@@ -185,8 +189,8 @@ func (f *Follower) locate(ctx context.Context, ends Ends) error {
 		next[p.Symbol] = p.First
 	}
 	f.next = next
-	for _, seq := range next {
-		f.records += seq - 1
+	for sym, seq := range next {
+		f.sum += weighted(sym, seq-1)
 	}
 	return nil
 }
@@ -221,7 +225,7 @@ func (f *Follower) read(in *Reader, yield func(Transactions) error) error {
 
 func (f *Follower) advance(whole []*record.Record) {
 	for _, r := range whole {
-		f.records += r.Seq + 1 - max(f.next[r.Instrument], 1)
+		f.sum += weighted(r.Instrument, r.Seq+1-max(f.next[r.Instrument], 1))
 		f.next[r.Instrument] = r.Seq + 1
 	}
 	f.through = whole[len(whole)-1].GlobalSeq

@@ -55,7 +55,7 @@ func ReadEnds(ctx context.Context, c *client.Client, from func(shard string) cli
 // asker has the signature of Client.Instruments.
 type asker func(ctx context.Context, shard string, from client.Replica) (*storagepb.InstrumentsResponse, error)
 
-// readEnds also returns the number of records in the streams that the answers omit.
+// readEnds also returns the checksum of the streams that the answers omit; see weighted.
 func readEnds(ctx context.Context, c *client.Client, from func(shard string) client.Replica, ask asker) (all Ends, omitted uint64, err error) {
 	shards := c.Map().Shards
 	answers := make([]*storagepb.InstrumentsResponse, len(shards))
@@ -78,7 +78,7 @@ func readEnds(ctx context.Context, c *client.Client, from func(shard string) cli
 		if err := all.add(c, shards[i].Name, replicas[i], answer); err != nil {
 			return nil, 0, err
 		}
-		omitted += answer.OmittedRecords
+		omitted += answer.OmittedSum
 	}
 	return all, omitted, nil
 }

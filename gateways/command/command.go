@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/web/watch"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
 	"github.com/countinghouse/countinghouse/version"
@@ -112,6 +113,7 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	go wallclock.Watch(ctx, log)
 	f.limits.AddressConnectionsMax = max(f.limits.ConnectionsMax/4, 1)
 	if f.stopGrace < 0 {
 		return fmt.Errorf("%w: --stop-grace: %v is negative", program.ErrUsage, f.stopGrace)

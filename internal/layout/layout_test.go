@@ -152,7 +152,7 @@ var allowed = map[string][]string{
 	"gateways/listed":         {"exchange/exchangepb", "exchange/order"},
 	"gateways/fix/outlet":     {"gateways/fix/session", "gateways/fix/wire"},
 	"gateways/fix/terms":      {"exchange/exchangepb", "gateways/fix/faults", "gateways/fix/tags", "gateways/fix/wire", "record"},
-	"gateways/fix/received":   {"gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire", "record"},
+	"gateways/fix/received":   {"internal/wallclock", "gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire", "record"},
 	"gateways/fix/reports":    {"exchange/exchangepb", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/wire", "gateways/listed", "gateways/names", "record"},
 	"gateways/fix/quotes": {
 		"exchange/exchangepb", "gateways/fix/books", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/wire", "gateways/listed", "gateways/tape", "internal/sleep", "record",
@@ -169,7 +169,7 @@ var allowed = map[string][]string{
 		"exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/atomicfile", "internal/program", "storagenode/client", "storagenode/rpcerr",
 	},
 	"gateways/command": {
-		"exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/program", "storagenode/client", "storagenode/client/mapfile", "version",
+		"exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/program", "internal/wallclock", "storagenode/client", "storagenode/client/mapfile", "version",
 	},
 
 	"api/v1":                   {},

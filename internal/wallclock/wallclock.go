@@ -5,15 +5,18 @@
 // goes on as before. It follows once the jump has lasted for as long as it is large, or for as long as the process had
 // run before it. The latter is for a machine that synchronizes its clock only after its programs have started.
 //
-// Steps back are followed at once. Sleeping, as a laptop does, is not a jump.
+// Steps back are followed at once. Sleeping, as a laptop does, is not a jump, but pausing a virtual machine usually is.
 package wallclock
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 // StepMax is the largest step ahead that is followed at once. It is NTP's panic threshold (RFC 5905, PANICT).
@@ -28,11 +31,26 @@ func Now() time.Time {
 	return system.Round(0).Add(-refused)
 }
 
-// Warn makes the clock log each jump that it does not follow, and the end of it.
-func Warn(log *slog.Logger) {
-	process.mu.Lock()
-	defer process.mu.Unlock()
-	process.log = log
+// Refused returns how far the system's clock is ahead of Now. It is safe for concurrent use.
+func Refused() time.Duration {
+	_, refused := process.now()
+	return refused
+}
+
+// watchEvery is how late a process that does not ask for the time notices a jump.
+const watchEvery = 10 * time.Second
+
+// Watch reads the clock until ctx ends, and logs each jump that is not followed. Without it, a jump would count only
+// from the next reading, which for a standby may be its takeover.
+func Watch(ctx context.Context, log *slog.Logger) { process.watch(ctx, log) }
+
+func (g *guard) watch(ctx context.Context, log *slog.Logger) {
+	g.mu.Lock()
+	g.log = log
+	g.mu.Unlock()
+	for sleep.Together(ctx, watchEvery) {
+		g.now()
+	}
 }
 
 // readSystem returns the system's time, and then the time since the machine started. Unlike Go's monotonic clock, that

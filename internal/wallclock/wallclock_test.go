@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -90,4 +91,21 @@ func TestAJumpIsLoggedWithoutWaiting(t *testing.T) {
 	if got := <-log; !strings.Contains(got, "followed again") {
 		t.Errorf("its end is logged as %q", got)
 	}
+}
+
+func TestAJumpCountsThoughNobodyAsksForTheTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		g := newGuard(func() (time.Time, time.Duration) {
+			if time.Since(began) < time.Minute {
+				return time.Now().Add(-2 * time.Hour), time.Since(began)
+			}
+			return time.Now(), time.Since(began)
+		})
+		go g.watch(t.Context(), slog.New(slog.DiscardHandler))
+		time.Sleep(time.Hour)
+		if _, refused := g.now(); refused != 0 {
+			t.Errorf("an hour after the clock was synchronized, it is %v behind", refused)
+		}
+	})
 }

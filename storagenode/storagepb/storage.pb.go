@@ -919,10 +919,11 @@ type InstrumentsResponse struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Instruments  []*InstrumentStats     `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
 	AppliedIndex uint64                 `protobuf:"varint,2,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// The sum of last_seq over the instruments that from_global_seq has omitted.
-	OmittedRecords uint64 `protobuf:"varint,3,opt,name=omitted_records,json=omittedRecords,proto3" json:"omitted_records,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// A checksum of the instruments that from_global_seq has omitted: the sum, modulo 2^64, of last_seq times the 64-bit
+	// FNV-1a hash of the name, padded with zeros to 16 bytes.
+	OmittedSum    uint64 `protobuf:"varint,3,opt,name=omitted_sum,json=omittedSum,proto3" json:"omitted_sum,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *InstrumentsResponse) Reset() {
@@ -969,9 +970,9 @@ func (x *InstrumentsResponse) GetAppliedIndex() uint64 {
 	return 0
 }
 
-func (x *InstrumentsResponse) GetOmittedRecords() uint64 {
+func (x *InstrumentsResponse) GetOmittedSum() uint64 {
 	if x != nil {
-		return x.OmittedRecords
+		return x.OmittedSum
 	}
 	return 0
 }
@@ -2658,11 +2659,12 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"instrument\x18\x04 \x01(\tR\n" +
 	"instrument\x12&\n" +
-	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\xb0\x01\n" +
+	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\xa8\x01\n" +
 	"\x13InstrumentsResponse\x12K\n" +
 	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12#\n" +
-	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12'\n" +
-	"\x0fomitted_records\x18\x03 \x01(\x04R\x0eomittedRecords\"\xef\x03\n" +
+	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12\x1f\n" +
+	"\vomitted_sum\x18\x03 \x01(\x04R\n" +
+	"omittedSum\"\xef\x03\n" +
 	"\x0fInstrumentStats\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +

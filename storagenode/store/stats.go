@@ -42,12 +42,12 @@ func (in *instrument) stats() Stats {
 }
 
 // Instruments returns the state of the owned instruments, sorted by name. It omits those that end before a global
-// sequence number, and returns the sum of their LastSeq. Each entry is consistent, but the entries are not taken at the
-// same moment.
+// sequence number, and returns their checksum; see storagepb.InstrumentsResponse.OmittedSum. Each entry is consistent,
+// but the entries are not taken at the same moment.
 func (s *Shard) Instruments(fromGlobalSeq uint64) (list []Stats, omitted uint64) {
 	for _, in := range s.owned.Load().sorted {
 		if v := in.view.Load(); v.lastGlobalSeq < fromGlobalSeq {
-			omitted += v.lastSeq
+			omitted += v.lastSeq * in.sym.Hash()
 		} else {
 			list = append(list, in.stats())
 		}

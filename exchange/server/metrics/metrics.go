@@ -104,7 +104,7 @@ var (
 	publishedDesc    = desc("published_records", "Global sequence number of the last record.")
 	droppedDesc      = desc("dropped_records_total", "Records lost under the policy drop.")
 	replayDesc       = desc("unsaved_records", "Records since the newest checkpoint, which the next start replays.")
-	ageDesc          = desc("checkpoint_age_seconds", "Age of the newest checkpoint; 0 before the first.")
+	ageDesc          = desc("checkpoint_age_seconds", "Age of the last record in the newest checkpoint; 0 before the first.")
 	unverifiedDesc   = desc("unverified_records", "Records since the newest checkpoint that a replay has confirmed.")
 	mismatchesDesc   = desc("checkpoint_mismatches_total", "Checkpoints that differ from a replay of their records.")
 	clockDesc        = desc("clock_offset_seconds", "Exchange time minus system time: positive after the system clock went back, negative after it jumped ahead.")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -46,6 +47,7 @@ func FromLogon(logon wire.Message) (has Reports, err error) {
 // Note returns a session note for FromSession: the session has reported on account from since on, and its client had
 // the reports in has at that time.
 func Note(account uint64, since time.Time, has Reports) string {
+	since = since.Add(-wallclock.Refused()) // it will be compared with the times of records
 	if has.Until.IsZero() {
 		has.Until = since.Add(-lateMax)
 	}

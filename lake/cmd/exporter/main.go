@@ -120,8 +120,8 @@ func (f *flags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	wallclock.Warn(log)
 	ctx := cmd.Context()
+	go wallclock.Watch(ctx, log)
 	lake, err := reach.OpenLake(ctx, f.lake, f.catalog)
 	if err != nil {
 		return err
