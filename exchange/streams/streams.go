@@ -193,9 +193,16 @@ func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
 	return parts, nil
 }
 
-// inFlightRecordsMax bounds the records of all streams that were requested but not
-// merged yet: 128 MiB.
-const inFlightRecordsMax = 1 << 20
+const (
+	// inFlightRecordsMax is divided among the streams, and gives the size of their requests: 128 MiB in all. Each stream
+	// is at most two requests ahead of the merge.
+	inFlightRecordsMax = 1 << 20
+	// portionRecordsMin is the smallest request of a stream that the merge has reached. The other streams keep to their
+	// share, because there may be thousands of them.
+	portionRecordsMin = 1024
+	// scansMax bounds the scans that wait for their first message. It is well below the default of a node's --queries-max.
+	scansMax = 64
+)
 
 // Reader yields the records of several streams in the order of their global sequence
 // numbers. A goroutine reads each stream. Next is not goroutine-safe. Records from the
@@ -211,15 +218,14 @@ type Reader struct {
 func Open(ctx context.Context, c *client.Client, parts []Part, extra ...rebuild.Source) *Reader {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &Reader{cancel: cancel, group: new(errgroup.Group)}
-	portion := max(uint64(inFlightRecordsMax/max(len(parts), 1)), 1024)
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return p.First > p.Seq })
+	share := uint64(max(inFlightRecordsMax/max(len(parts), 1), 1))
+	scans := make(chan struct{}, scansMax)
 	for _, p := range parts {
-		if p.First > p.Seq {
-			continue
-		}
-		src := &streamSource{sym: p.Symbol, chunks: make(chan []record.Record)}
+		src := &streamSource{sym: p.Symbol, scans: scans, chunks: make(chan []record.Record)}
 		extra = append(extra, src)
 		s.group.Go(func() error {
-			src.err = src.read(ctx, c, p, portion)
+			src.err = src.read(ctx, c, p, share)
 			close(src.chunks)
 			return nil
 		})
@@ -237,17 +243,21 @@ func (s *Reader) Close() {
 // streamSource yields one stream. Its reader is at most one message ahead.
 type streamSource struct {
 	sym    record.Symbol
+	scans  chan struct{} // semaphore, shared by the streams of a Reader
 	chunks chan []record.Record
 	chunk  []record.Record // the rest of the current chunk
 	err    error           // set before chunks is closed
 }
 
 // read requests one portion after the other, so that at most one is in flight.
-func (s *streamSource) read(ctx context.Context, c *client.Client, p Part, portion uint64) error {
-	for next := p.First; next <= p.Seq; next += portion {
+func (s *streamSource) read(ctx context.Context, c *client.Client, p Part, share uint64) error {
+	for next, portion := p.First, share; next <= p.Seq; next += portion {
+		if next-p.First >= 2*share { // the merge has used up the first portion
+			portion = max(share, portionRecordsMin)
+		}
 		r := client.Range{FromSeq: next, ToSeq: min(next+portion-1, p.Seq)}
 		want := r.ToSeq - r.FromSeq + 1
-		err := c.Scan(ctx, s.sym, r, p.From, func(rs []record.Record) error {
+		err := s.scan(ctx, c, r, p.From, func(rs []record.Record) error {
 			want -= uint64(len(rs))
 			select {
 			case s.chunks <- rs:
@@ -264,6 +274,22 @@ func (s *streamSource) read(ctx context.Context, c *client.Client, p Part, porti
 		}
 	}
 	return nil
+}
+
+// scan waits for its turn, and then scans. It gives up its place before it yields: yield waits for the merge, and the merge
+// may wait for a stream that has no place yet. With many streams a portion is one message, so the node is done by then.
+func (s *streamSource) scan(ctx context.Context, c *client.Client, r client.Range, from client.Replica, yield client.Yield) error {
+	select {
+	case s.scans <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	leave := sync.OnceFunc(func() { <-s.scans })
+	defer leave()
+	return c.Scan(ctx, s.sym, r, from, func(rs []record.Record) error {
+		leave()
+		return yield(rs)
+	})
 }
 
 func (s *streamSource) Next() (*record.Record, error) {
