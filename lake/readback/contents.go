@@ -312,33 +312,30 @@ func (c *Contents) LastOrderID() (id uint64) {
 	return id
 }
 
-// First returns the first record of a stream, nil if the lake has none.
-func (c *Contents) First(ctx context.Context, sym record.Symbol) (first *record.Record, err error) {
-	accounts := sym.String() == record.AccountStream
+// Firsts returns the first record of each stream that begins at or before a global sequence number. It reads each file at
+// most once.
+func (c *Contents) Firsts(ctx context.Context, through uint64) (map[record.Symbol]record.Record, error) {
+	firsts, accounts := make(map[record.Symbol]record.Record), record.MustSymbol(record.AccountStream)
 	for _, group := range c.groups {
 		for _, f := range group {
-			if !begins(f.table) || accounts && f.table == tables.TermsTable || !accounts && f.table == tables.CashMovements {
+			// Cash movements are many, and only the accounts' stream begins with one.
+			if _, found := firsts[accounts]; !begins(f.table) || f.First > through || found && f.table == tables.CashMovements {
 				continue
 			}
-			err := c.open(ctx, f, func(in *warehouse.Opened) error {
+			if err := c.open(ctx, f, func(in *warehouse.Opened) error {
 				return f.table.Read(in, in.Bytes, func(r *record.Record) error {
-					if r.Instrument != sym || r.Seq != 1 {
-						return nil
+					if r.Seq == 1 && r.GlobalSeq <= through {
+						firsts[r.Instrument] = *r
 					}
-					copied := *r
-					first = &copied
-					return errEnough
+					return nil
 				})
-			})
-			if first != nil || err != nil {
-				return first, err
+			}); err != nil {
+				return nil, err
 			}
 		}
 	}
-	return nil, nil
+	return firsts, nil
 }
-
-var errEnough = errors.New("enough was read")
 
 // open calls do with an open file. Errors name the file and, if it is damaged, how far the history is intact.
 func (c *Contents) open(ctx context.Context, f file, do func(*warehouse.Opened) error) error {
@@ -347,7 +344,7 @@ func (c *Contents) open(ctx context.Context, f file, do func(*warehouse.Opened) 
 		return c.damaged(f, err)
 	}
 	defer in.Close()
-	if err := do(in); err != nil && !errors.Is(err, errEnough) {
+	if err := do(in); err != nil {
 		return fmt.Errorf("%s: %w", f.Path, err)
 	}
 	return nil

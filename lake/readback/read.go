@@ -206,3 +206,5 @@ func (s *cursors) Pop() any {
 	*s = old[:len(old)-1]
 	return last
 }
+
+var errEnough = errors.New("enough was read")

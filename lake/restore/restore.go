@@ -74,7 +74,8 @@ type run struct {
 	Config
 	contents *readback.Contents
 	streams  map[record.Symbol]*stream
-	senders  map[string]*sender // by shard
+	senders  map[string]*sender              // by shard
+	firsts   map[record.Symbol]record.Record // of the lake's streams; nil until a shard turns out to have records
 	done     uint64
 }
 
@@ -202,12 +203,14 @@ func (r *run) checkFirst(ctx context.Context, sym record.Symbol, had *storagepb.
 	if had.LastGlobalSeq > r.Cut.GlobalSeq {
 		return fmt.Errorf("%w: %s ends with record %d there, after record %d: restore to empty shards", ErrNotEmpty, sym, had.LastGlobalSeq, r.Cut.GlobalSeq)
 	}
-	want, err := r.contents.First(ctx, sym)
-	if err != nil {
-		return err
+	if r.firsts == nil {
+		var err error
+		if r.firsts, err = r.contents.Firsts(ctx, r.Cut.GlobalSeq); err != nil {
+			return err
+		}
 	}
 	return r.Client.Scan(ctx, sym, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
-		if want == nil || rs[0] != *want {
+		if rs[0] != r.firsts[sym] {
 			return fmt.Errorf("%w: %s begins with another record: restore to empty shards", ErrNotEmpty, sym)
 		}
 		return nil
@@ -274,21 +277,9 @@ func (r *run) open(ctx context.Context) error {
 	if r.Shard == "" || r.Fence {
 		incarnation += incarnationsFenced
 	}
-	first := subscriber.RestoreEpoch(incarnation)
-	for sym, s := range r.streams {
-		if s.stays {
-			continue
-		}
-		for s.epoch = max(first, s.had.Epoch+1); ; {
-			_, err := r.Client.OpenStream(ctx, sym, s.epoch)
-			if err == nil {
-				break
-			}
-			by := fence(err)
-			if by == 0 {
-				return err
-			}
-			s.epoch = by + 1 // the response to our last attempt was lost, or another run was faster
+	for _, shard := range r.shards() {
+		if err := r.openShard(ctx, shard.Name, subscriber.RestoreEpoch(incarnation)); err != nil {
+			return err
 		}
 	}
 	held, err := r.held(ctx)
@@ -299,6 +290,29 @@ func (r *run) open(ctx context.Context) error {
 		if !s.stays {
 			s.had = held[sym.String()]
 		}
+	}
+	return nil
+}
+
+// openShard opens the streams of a shard, many in each call, with the given epoch or a higher one.
+func (r *run) openShard(ctx context.Context, shard string, epoch uint64) error {
+	var syms []record.Symbol
+	for sym, s := range r.streams {
+		if s.shard == shard {
+			syms, epoch = append(syms, sym), max(epoch, s.had.Epoch+1)
+		}
+	}
+	for len(syms) > 0 {
+		opened, err := r.Client.OpenStreams(ctx, syms, epoch)
+		if by := fence(err); by != 0 {
+			epoch = by + 1 // the response to our last attempt was lost, or another run was faster
+		} else if err != nil {
+			return err
+		}
+		for _, sym := range syms[:len(opened)] {
+			r.streams[sym].epoch = epoch
+		}
+		syms = syms[len(opened):]
 	}
 	return nil
 }
