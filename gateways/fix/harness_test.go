@@ -67,6 +67,7 @@ type fixture struct {
 	dir     string
 	cluster *localcluster.Cluster
 	remove  func(record.Symbol) error
+	list    func(record.Symbol) error
 }
 
 func start(t *testing.T) *fixture {
@@ -74,7 +75,7 @@ func start(t *testing.T) *fixture {
 	w := gatewaytest.Start(t, 1)
 	return &fixture{t, Options{
 		Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes, Access: passwords{}, Rate: 1000, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-	}, pb.NewOrderEntryClient(w.Exchange), t.TempDir(), w.Cluster, w.Delist}
+	}, pb.NewOrderEntryClient(w.Exchange), t.TempDir(), w.Cluster, w.Delist, w.List}
 }
 
 // trade sends an order for account 2 at 3921.4, over gRPC, and waits until the shard has its records.

@@ -25,14 +25,6 @@ const (
 	unreadMax = 1 << 20
 )
 
-// first returns the first record whose report the client may lack.
-func (s *Server) first(ctx context.Context, h *received.Reports, in *instrument) (seq uint64, err error) {
-	if last, known := h.Read[in.Name]; known {
-		return last + 1, nil
-	}
-	return s.past.Since(ctx, in, h.Until)
-}
-
 // awaitStart waits until the starting point of an instrument's live stream is fixed. All earlier records are in its
 // shard.
 func (s *Server) awaitStart(ctx context.Context, in *instrument) error {
@@ -75,7 +67,7 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 		replay(in)
 	}
 	for _, shard := range t.server.options.Storage.Map().Shards {
-		all.Go(func() error { return t.server.eachFormer(ctx, shard.Name, known, has, replay) })
+		all.Go(func() error { return t.eachFormer(ctx, shard.Name, known, has, hold, replay) })
 	}
 	switch err := all.Wait(); {
 	case errors.Is(err, errNewLogon):
@@ -92,22 +84,21 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 	}
 }
 
-// eachFormer calls yield with each delisted instrument of a shard whose reports a client may lack.
-func (s *Server) eachFormer(ctx context.Context, shard string, known *listed.Known, has map[uint64]received.Reports, yield func(*instrument)) error {
-	held, err := s.options.Storage.Instruments(ctx, shard, client.Replica{})
+// eachFormer calls yield with each delisted instrument of a shard whose reports a client may lack, and releases the others.
+func (t *trader) eachFormer(ctx context.Context, shard string, known *listed.Known, has map[uint64]received.Reports, hold int, yield func(*instrument)) error {
+	held, err := t.server.options.Storage.Instruments(ctx, shard, client.Replica{})
 	if err != nil {
 		return err
 	}
 	for _, st := range held.Instruments {
-		lacks := false
-		for _, h := range has {
-			last, named := h.Read[st.Instrument]
-			lacks = lacks || named && last < st.LastSeq || !named && st.LastTime >= h.Until.UnixNano()
-		}
-		if known.Find(st.Instrument) != nil || !lacks {
+		if known.Find(st.Instrument) != nil {
 			continue
 		}
-		in, err := s.past.Former(ctx, known, st.Instrument)
+		if !received.AnyLacks(has, st.Instrument, st.LastSeq, st.LastTime) {
+			t.out.Release(hold, st.Instrument, st.LastSeq) // if it is listed again, its old records are read again
+			continue
+		}
+		in, err := t.server.past.Former(ctx, known, st.Instrument)
 		if err != nil {
 			return err
 		}
@@ -150,12 +141,15 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]rece
 		err := t.server.past.EachExecution(ctx, account, in, 0, send)
 		if errors.Is(err, past.ErrTooMany) { // the history is too long: search only the recent records
 			var from uint64
-			if from, err = t.server.first(ctx, &h, in); err == nil {
+			if from, err = t.server.past.FirstLacked(ctx, &h, in); err == nil {
 				err = t.server.past.EachExecution(ctx, account, in, from, send)
 			}
 		}
 		if err != nil {
 			return err
+		}
+		if in.Expired && h.Read[in.Name] < last { // its last record makes no report, so each restart would search it again
+			t.out.Pass(hold, account, in.Name, last)
 		}
 	}
 	t.out.Release(hold, in.Name, last)

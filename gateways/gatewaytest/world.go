@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -40,6 +41,8 @@ type World struct {
 	Address  string // of the exchange
 	// Delist takes an instrument off the list.
 	Delist func(record.Symbol) error
+	// List puts a delisted instrument back on the list.
+	List func(record.Symbol) error
 }
 
 // Start starts a world that ends with the test. members is the number of the shard's replicas.
@@ -88,6 +91,11 @@ func (w *World) open(t *testing.T) {
 	t.Cleanup(func() { x.Close() })
 	w.Delist = func(name record.Symbol) error {
 		_, err := x.Router().Delist(name)
+		return err
+	}
+	w.List = func(name record.Symbol) error {
+		i := slices.IndexFunc(set.Instruments, func(in order.Instrument) bool { return in.Symbol == name })
+		_, err := x.Router().ListInstrument(set.Instruments[i])
 		return err
 	}
 	for id := uint64(1); id <= 2; id++ {

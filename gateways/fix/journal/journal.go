@@ -62,7 +62,7 @@ type State struct {
 	Out       int64             // exceeds every outgoing number used so far
 	Forgotten int64             `json:",omitempty"` // highest number of a message that can not be sent again
 	Notes     []string          `json:",omitempty"` // stored for the application
-	Cursors   map[string]uint64 `json:",omitempty"` // by Stream: Seq of the last message, even if that can not be sent again
+	Cursors   map[string]uint64 `json:",omitempty"` // by Stream: Seq of the last message, even if that can not be sent again, or of the last Cursor
 	Sent      []Message         `json:"-"`          // the messages that can be resent, ascending
 }
 
@@ -78,6 +78,13 @@ type line struct {
 	In      int64    `json:",omitempty"`
 	Out     int64    `json:",omitempty"`
 	Note    string   `json:",omitempty"`
+	Cursor  *cursor  `json:",omitempty"`
+}
+
+// cursor is a position in a stream that was reached without a message.
+type cursor struct {
+	Stream string
+	Seq    uint64
 }
 
 // sumDigits is the length of a line's checksum.
@@ -304,6 +311,8 @@ func (f *File) Load() *State {
 		case l.Sent != nil:
 			s.Sent = append(s.Sent, *l.Sent)
 			s.Cursors = l.Sent.Advance(s.Cursors)
+		case l.Cursor != nil:
+			s.Cursors = (&Message{Stream: l.Cursor.Stream, Seq: l.Cursor.Seq}).Advance(s.Cursors)
 		case l.Note != "":
 			s.Notes = append(s.Notes, l.Note)
 		default:
@@ -352,6 +361,9 @@ func (f *File) Bytes() int {
 
 // Sent notes a message that is about to be sent.
 func (f *File) Sent(m *Message) { f.add(line{Sent: m}) }
+
+// Cursor moves a stream's cursor without a message.
+func (f *File) Cursor(stream string, seq uint64) { f.add(line{Cursor: &cursor{stream, seq}}) }
 
 // In notes the number of the next message from the client.
 func (f *File) In(number int64) { f.add(line{In: number}) }

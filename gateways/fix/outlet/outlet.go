@@ -23,6 +23,7 @@ type Outlet struct {
 	held     []Report
 	released map[string]uint64 // by instrument whose replay is done: the last record replayed
 	holds    int               // counts the calls of Hold
+	resets   int               // of the session, at the last Hold
 }
 
 // Report is an ExecutionReport made from a record.
@@ -55,18 +56,24 @@ func (o *Outlet) Send(r Report) {
 	}
 }
 
-// send passes a report to the session, under the stream name "account instrument" that received.FromSession parses.
+// send passes a report to the session.
 func (o *Outlet) send(r *Report) {
-	o.session.Execution(strconv.FormatUint(r.Account, 10)+" "+r.Instrument, r.Seq, r.Body, r.Again)
+	o.session.Execution(stream(r.Account, r.Instrument), r.Seq, r.Body, r.Again)
 }
 
-// Hold holds back the reports of some accounts. It returns a token for Old, Release and End, which do nothing if Hold
-// was called again since, after a new logon.
+// stream returns the name of a session's cursor, which received.FromSession parses.
+func stream(account uint64, instrument string) string {
+	return strconv.FormatUint(account, 10) + " " + instrument
+}
+
+// Hold holds back the reports of some accounts. It returns a token for Old, Pass, Release and End, which do nothing if
+// Hold was called again since, after a new logon.
 func (o *Outlet) Hold(accounts ...uint64) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.holding, o.accounts, o.held, o.released = true, accounts, nil, map[string]uint64{}
 	o.holds++
+	o.resets = o.session.Resets()
 	return o.holds
 }
 
@@ -85,6 +92,15 @@ func (o *Outlet) Old(hold int, r Report) bool {
 		o.send(&r)
 	}
 	return hold == o.holds
+}
+
+// Pass notes that an account's reports of an instrument were replayed up to sequence number through. Call it before Release.
+func (o *Outlet) Pass(hold int, account uint64, instrument string, through uint64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if hold == o.holds {
+		o.session.Pass(o.resets, stream(account, instrument), through)
+	}
 }
 
 // Release sends an instrument's held reports, except those up to sequence number through, which the client has.

@@ -8,6 +8,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
@@ -223,6 +224,14 @@ func (r *Reader) Since(ctx context.Context, in *listed.Instrument, from time.Tim
 		return nil
 	})
 	return seq, err
+}
+
+// FirstLacked returns the sequence number of an instrument's first record whose report a client may lack.
+func (r *Reader) FirstLacked(ctx context.Context, h *received.Reports, in *listed.Instrument) (seq uint64, err error) {
+	if last, known := h.Read[in.Name]; known {
+		return last + 1, nil
+	}
+	return r.Since(ctx, in, h.Until)
 }
 
 // Former rebuilds a delisted instrument from the first records of its stream, which stay in its shard. It returns nil

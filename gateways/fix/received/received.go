@@ -107,3 +107,14 @@ func (h *Reports) Lacks(r *record.Record) bool {
 	}
 	return !time.Unix(0, r.Time).Before(h.Until)
 }
+
+// AnyLacks reports whether the client may lack a report of any account in an instrument. seq and nanos are the sequence
+// number and the time of the instrument's last record.
+func AnyLacks(has map[uint64]Reports, instrument string, seq uint64, nanos int64) bool {
+	for _, h := range has {
+		if last, known := h.Read[instrument]; known && last < seq || !known && nanos >= h.Until.UnixNano() {
+			return true
+		}
+	}
+	return false
+}

@@ -19,6 +19,9 @@ const (
 	keptBytesMax = 4 << 20
 	// fileBytesMax is the size at which a session's file is rewritten.
 	fileBytesMax = 4 * keptBytesMax
+	// cursorsMax is the number of cursors from which Pass adds no more. They must stay well below fileBytesMax, or each
+	// report would rewrite the file.
+	cursorsMax = 100_000
 	// gapMax is how long a client may take to fill a gap.
 	gapMax = 30 * time.Second
 	// skewMax is how far a client's clock may be off.
@@ -55,6 +58,7 @@ type Session struct {
 	file      *journal.File
 	notes     []string
 	cursors   map[string]uint64 // by stream; see Execution
+	resets    int               // how often this process has cleared the cursors
 	before    *Before           // until the first logon
 }
 
@@ -108,6 +112,27 @@ func (s *Session) Report(kind string, body wire.Body) { s.report(message{Kind: k
 // resent says that the client may have the report from an earlier session.
 func (s *Session) Execution(stream string, seq uint64, body wire.Body, resent bool) {
 	s.report(message{Kind: "8", Body: body, Resent: resent, Stream: stream, Seq: seq})
+}
+
+// Resets returns how often the session's sequence numbers were reset in this process.
+func (s *Session) Resets() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.resets
+}
+
+// Pass moves a stream's cursor forward to seq without a report. It does nothing if the session was reset since Resets
+// returned resets: the client may then lack reports that were sent before.
+func (s *Session) Pass(resets int, stream string, seq uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at, known := s.cursors[stream]
+	if resets != s.resets || at >= seq || !known && len(s.cursors) >= cursorsMax {
+		return
+	}
+	m := message{Stream: stream, Seq: seq}
+	s.cursors = m.Advance(s.cursors)
+	s.file.Cursor(stream, seq)
 }
 
 func (s *Session) report(m message) {
@@ -381,6 +406,7 @@ func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start 
 		// The session is unknown here, or the client wants a reset. A client that has kept counting is told to reset
 		// too.
 		s.begun, s.notes, s.cursors = time.Now(), nil, nil
+		s.resets++
 		s.restart()
 		if number == 1 {
 			s.in = 2

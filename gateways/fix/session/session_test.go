@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -707,5 +708,39 @@ func TestARewrittenFileCountsFinishedMessages(t *testing.T) {
 	s.advance(3)
 	if s.file.Replace(s.state()); s.file.Load().In != 2 {
 		t.Error("a request is counted before it is carried out, so a crash would lose it")
+	}
+}
+
+// Pass never moves a cursor back, adds none beyond the bound, and does not reach into the session that follows a reset.
+func TestPassMovesCursorsForward(t *testing.T) {
+	kept, _ := keep(t, "")
+	e := startWith(t, kept)
+	p := e.connect()
+	p.say(logon)
+	p.hear("35=A|")
+	s := e.all()[0]
+	cursors := func() map[string]uint64 { return kept.File("\x00THEM").Load().Cursors }
+	resets := s.Resets()
+	s.Pass(resets, "a", 7)
+	s.Pass(resets, "a", 6)
+	if got := cursors()["a"]; got != 7 {
+		t.Errorf("the cursor is at %d, want 7", got)
+	}
+	s.mu.Lock()
+	for i := range cursorsMax {
+		s.cursors[strconv.Itoa(i)] = 1
+	}
+	s.mu.Unlock()
+	s.Pass(resets, "a", 8)
+	s.Pass(resets, "b", 1)
+	if got := cursors(); len(got) != 1 || got["a"] != 8 {
+		t.Errorf("at the bound, the file has the cursors %v", got)
+	}
+	p = e.connect()
+	p.say(logon + "141=Y|")
+	p.hear("35=A|34=1|141=Y|")
+	s.Pass(resets, "a", 9)
+	if got := cursors(); len(got) != 0 {
+		t.Errorf("after a reset, the file has the cursors %v", got)
 	}
 }
