@@ -12,6 +12,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/outlet"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -115,7 +116,7 @@ func TestAFormerContractIsReplayedOnce(t *testing.T) {
 	}
 }
 
-// A name that is listed again is read from its first record. The client gets only the new reports.
+// The client gets only the new reports of a name that is listed again.
 func TestAFormerContractIsListedAgain(t *testing.T) {
 	f, b, address := formerly(t)
 	stop := f.resume(b, address, func() {})
@@ -130,4 +131,17 @@ func TestAFormerContractIsListedAgain(t *testing.T) {
 		b.next("35=8|150=0|11=unseen|")
 		b.next("35=8|150=4|11=unseen|")
 	})
+}
+
+// A name that was delisted before the gateway started must not bring back the reports of its former contract.
+func TestANewSessionGetsNoReportsOfAFormerContract(t *testing.T) {
+	f := start(t)
+	f.rest(1, "old")
+	f.withdraw()
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	b.send(strings.Replace(limit, "IF2501", "IC2501", 1) + "1=1|11=other|38=1|44=5800|")
+	b.next("35=8|150=0|11=other|")
+	f.relist("new")
+	b.next("35=8|150=0|11=new|")
 }

@@ -59,6 +59,9 @@ func (s *Server) followRecords(ctx context.Context) error {
 	}
 	s.records.begun = true
 	s.records.started.Store(time.Now().UnixNano())
+	for name, next := range ends { // also of delisted names, which may be listed again
+		s.records.read[name] = next - 1
+	}
 	for _, in := range known.All {
 		s.tailFrom(in, ends[in.Name])
 	}

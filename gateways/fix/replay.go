@@ -95,7 +95,7 @@ func (t *trader) eachFormer(ctx context.Context, shard string, known *listed.Kno
 			continue
 		}
 		if !received.AnyLacks(has, st.Instrument, st.LastSeq, st.LastTime) {
-			t.out.Release(hold, st.Instrument, st.LastSeq) // if it is listed again, its old records are read again
+			t.out.Release(hold, st.Instrument, st.LastSeq) // if it is listed again, its old records may be read again
 			continue
 		}
 		in, err := t.server.past.Former(ctx, known, st.Instrument)
