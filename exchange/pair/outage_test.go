@@ -17,6 +17,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -210,4 +211,30 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 			t.Error("it waits for the request")
 		}
 	})
+}
+
+// A takeover needs every shard, also one that has all its records and gets no new ones.
+func TestNoHandoverWithoutAnIdleShard(t *testing.T) {
+	w := newWorldOf(t, 1,
+		localcluster.Shard{Name: "s1", Instruments: []string{"IH2501"}, Replicas: 1},
+		localcluster.Shard{Name: "s2", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1})
+	w.takeoverAfter = 3 * time.Second // as in TestNoHandoverWithoutStorage
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	w.start(ctx, &running)
+	x := w.fund()
+	active, conn, other := w.connect(x)
+	awaitStandby(t, other)
+	if err := w.nodes[active].prepared(ctx); err != nil {
+		t.Fatal(err)
+	}
+	w.net.Impose(netfault.Fault{Blackhole: true}, append(netfault.Both(names[0], store), netfault.Both(names[1], store)...)...)
+	if _, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}); status.Code(err) != codes.FailedPrecondition {
+		t.Errorf("the handover: %v", err)
+	}
+	if r := x.Router().Deposit(1, 5, 77); r.Reason != risk.OK {
+		t.Errorf("after the attempt: %v", r.Reason)
+	}
 }

@@ -42,6 +42,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/server"
+	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/sleep"
@@ -236,14 +237,17 @@ func (n *Node) prepared(ctx context.Context) error {
 	}
 }
 
-// stored waits until the shards have the records up to published. It also checks that the accounts' shard answers now,
-// because an idle exchange delivered its records long ago.
+// stored waits until the shards have the records up to published. It also checks that all of them answer now,
+// because an idle one got its records long ago.
 func (n *Node) stored(ctx context.Context, x *exchange.Exchange, published uint64) error {
 	if err := x.WaitDurable(ctx, published); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter+prepareMax/2) // awaitSuccessor then asks the partner again
 	defer cancel()
+	if _, err := streams.ReadEnds(ctx, x.Client(), nil); err != nil {
+		return err
+	}
 	return x.Writes(ctx)
 }
 
