@@ -80,8 +80,8 @@ func (c *Snapshot) Release() {
 
 // Persist first makes the snapshot durable in the shard itself, so that DurableIndex
 // reaches Index. Then it writes the snapshot to dir: hard links to tables, manifests at
-// exactly Index, and last the file SNAPSHOT, which lists all others with size and
-// CRC32C.
+// exactly Index (links too, where the live ones are equal), and last the file SNAPSHOT,
+// which lists all others with size and CRC32C.
 //
 // dir must not exist. Its parent must exist, on the shard's file system. The shard must
 // stay open until Persist returns. After an error, dir may exist in part, without
@@ -110,6 +110,16 @@ func (c *Snapshot) Persist(dir string) (sharddir.Listing, error) {
 	if err := s.checkpoint(c.index); err != nil {
 		return sharddir.Listing{}, err
 	}
+	// The directories are synced last, so that the file system can commit all their links at once.
+	var syncs durable.Syncer
+	for i, cut := range c.cuts {
+		if len(parts[i]) > 0 {
+			syncs.Dir(fs, sharddir.InstrumentPath(fs, dir, cut.in.sym))
+		}
+	}
+	if err := syncs.Wait(); err != nil {
+		return sharddir.Listing{}, fmt.Errorf("snapshot: %w", err)
+	}
 	l, err := c.finish(dir, slices.Concat(parts...))
 	if err == nil {
 		s.metrics.snapshots.Add(1)
@@ -136,7 +146,7 @@ func (c *Snapshot) finish(dir string, files []sharddir.ListedFile) (sharddir.Lis
 }
 
 // persistCut makes one instrument durable and writes its part of the snapshot
-// directory.
+// directory. The caller must sync the instrument's directory there.
 func (c *Snapshot) persistCut(cut *cut, dir string) ([]sharddir.ListedFile, error) {
 	s, fs, in, v := c.shard, c.shard.fs, cut.in, cut.v
 	tables, whole, err := c.settle(cut)
@@ -172,7 +182,7 @@ func (c *Snapshot) persistCut(cut *cut, dir string) ([]sharddir.ListedFile, erro
 		}
 		list(meta)
 	}
-	file, err := v.manifest(in.sym, metas).Write(fs, to)
+	file, err := v.manifest(in.sym, metas).Link(fs, in.dir, to)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: %w", err)
 	}

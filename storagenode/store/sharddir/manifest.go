@@ -1,10 +1,12 @@
 package sharddir
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
 
+	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -220,6 +222,22 @@ func (m *Manifest) Write(fs vfs.FS, dir string) (ListedFile, error) {
 	}
 	b := m.encode()
 	return listed(listedPath(m.Instrument, manifestFile), b), durable.ReplaceFile(fs, fs.PathJoin(dir, manifestFile), b)
+}
+
+// Link puts the manifest into dir, the instrument's directory in a snapshot, and returns the file's entry in the
+// listing. If the manifest in the directory live has the same bytes, Link shares that file: it was synced before it got
+// its name, and Write never changes it in place. The caller must sync dir.
+func (m *Manifest) Link(fs vfs.FS, live, dir string) (ListedFile, error) {
+	b, path := m.encode(), fs.PathJoin(dir, manifestFile)
+	if err := fs.Link(fs.PathJoin(live, manifestFile), path); err != nil && !oserror.IsNotExist(err) {
+		return ListedFile{}, fmt.Errorf("manifest %s: link: %w", path, err)
+	}
+	// Compare after linking, because a flush may replace the live manifest at any time. Reading the file also keeps a
+	// damaged manifest out of the snapshot.
+	if linked, err := durable.ReadFile(fs, path, int64(len(b))); err != nil || !bytes.Equal(linked, b) {
+		return m.Write(fs, dir)
+	}
+	return listed(listedPath(m.Instrument, manifestFile), b), nil
 }
 
 func readManifest(fs vfs.FS, dir string, sym record.Symbol) (*Manifest, error) {
