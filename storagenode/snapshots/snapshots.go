@@ -64,8 +64,8 @@ type Options struct {
 	Logger   *slog.Logger
 }
 
-// Store keeps snapshots as directories, "<id>/META" and "<id>/data/…". Their tables are hard links to those of the live
-// store. Store keeps the newest snapshot, and older ones while they are read.
+// Store keeps snapshots as directories, "<id>/META" and "<id>/data/…". Most of their files are hard links to those of the
+// live store. Store keeps the newest snapshot, and older ones while they are read.
 //
 // It implements raft.SnapshotStore. A directory whose name begins with tmpPrefix is unfinished and is deleted at the
 // next start. The directory stagingName holds an incoming snapshot.
@@ -219,8 +219,8 @@ func (s *Store) MetaOf(r io.Reader) (Meta, error) {
 	return s.readMeta(h.ID)
 }
 
-// Link makes dir a copy of a snapshot's data and syncs it. It links the tables, which
-// never change, and copies the few small other files.
+// Link makes dir a copy of a snapshot's data and syncs it. It links all files: tables never
+// change, and a store replaces its other files by renaming.
 func (s *Store) Link(id, dir string) error {
 	from := s.path(id, dataDir)
 	listing, err := sharddir.ReadListing(s.o.FS, from)
@@ -239,10 +239,8 @@ func (s *Store) Link(id, dir string) error {
 			return err
 		}
 	}
-	for d := range dirs {
-		if err := durable.SyncDir(s.o.FS, d); err != nil {
-			return err
-		}
+	if err := syncDirs(s.o.FS, dirs); err != nil {
+		return err
 	}
 	return durable.SyncDir(s.o.FS, s.o.FS.PathDir(dir))
 }
@@ -255,14 +253,7 @@ func (s *Store) linkFile(from, to string, file sharddir.ListedFile, dirs map[str
 	if err := mkdirs(s.o.FS, to, s.o.FS.PathDir(target), dirs); err != nil {
 		return err
 	}
-	if sharddir.IsTable(file.Path) {
-		return s.o.FS.Link(source, target)
-	}
-	content, err := durable.ReadFile(s.o.FS, source, file.Size)
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(s.o.FS, target, content)
+	return s.o.FS.Link(source, target)
 }
 
 // Create implements raft.SnapshotStore.
@@ -392,13 +383,23 @@ func (s *Store) reap() {
 	if err != nil || len(metas) < 2 {
 		return
 	}
+	// Deleting thousands of directories takes seconds, and Damage and Pinned must not wait for it.
+	for _, gone := range s.retire(metas[1:]) {
+		if err := s.o.FS.RemoveAll(gone); err != nil {
+			s.o.Logger.Warn("cannot finish deleting an old snapshot: the next start does", "dir", gone, "error", err)
+		}
+	}
+}
+
+// retire renames the given snapshots, except those being read, and returns their new paths. A half-deleted directory
+// must not look like a snapshot.
+func (s *Store) retire(metas []Meta) (paths []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, m := range metas[1:] {
+	for _, m := range metas {
 		if s.pinned[m.Raft.ID] > 0 {
 			continue
 		}
-		// Rename first: a half-deleted directory must not look like a snapshot.
 		s.serial++
 		gone := s.path(fmt.Sprintf("%s%d", tmpPrefix, s.serial))
 		if err := s.o.FS.Rename(s.path(m.Raft.ID), gone); err != nil {
@@ -406,10 +407,9 @@ func (s *Store) reap() {
 			continue
 		}
 		delete(s.bad, m.Raft.ID)
-		if err := s.o.FS.RemoveAll(gone); err != nil {
-			s.o.Logger.Warn("cannot finish deleting an old snapshot: the next start does", "dir", gone, "error", err)
-		}
+		paths = append(paths, gone)
 	}
+	return paths
 }
 
 // Sink is a snapshot that is being written. Its data comes from Persist, or from the staged directory whose token is

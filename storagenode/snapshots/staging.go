@@ -30,6 +30,9 @@ const (
 	stagedList = "LIST"
 	// stagingKept is how long the files of an interrupted transfer are kept.
 	stagingKept = 10 * time.Minute
+	// smallFileBytesMax is the size up to which a received file is synced while the next ones are written. Larger files
+	// are synced one at a time, so that little data is unsynced.
+	smallFileBytesMax = 1 << 20
 )
 
 // staging receives a snapshot into a directory. The files of an interrupted transfer stay
@@ -47,6 +50,7 @@ type staging struct {
 	expiry *time.Timer // deletes the files of an interrupted transfer
 
 	checked map[string]File // complete files whose CRC was right, by path; guarded by busy
+	syncs   durable.Syncer  // of staged files, awaited before stage returns; guarded by busy
 }
 
 // unfinishedName reports whether the directory of that name is not a complete snapshot.
@@ -70,6 +74,7 @@ func (g *staging) stage(r io.Reader, size int64, want func(held []Held, size int
 	g.busy.Lock()
 	defer func() {
 		if err != nil {
+			err = errors.Join(err, g.awaitSyncs())
 			g.expire(stagingKept)
 			g.busy.Unlock()
 		}
@@ -223,6 +228,11 @@ func (g *staging) hold(h *Header) (held []Held, size int64, err error) {
 			}
 		}
 	}
+	if !again {
+		if err := g.syncRemovals(before); err != nil {
+			return nil, 0, err
+		}
+	}
 	// Links come last. Under the old header one could pass for the beginning of another table, and be appended to.
 	if err := g.note(h); err != nil {
 		return nil, 0, err
@@ -331,18 +341,27 @@ func (g *staging) note(h *Header) error {
 
 func (g *staging) file(name string) string { return g.path(dataDir, filepath.FromSlash(name)) }
 
-// remove deletes a staged file durably. If it came back after note, it would pass for a file of the new snapshot.
+// remove deletes a staged file. See syncRemovals.
 func (g *staging) remove(name string) error {
 	delete(g.checked, name)
-	fs := g.s.o.FS
-	err := fs.Remove(g.file(name))
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
+	if err := g.s.o.FS.Remove(g.file(name)); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	return durable.SyncDir(fs, fs.PathDir(g.file(name)))
+	return nil
+}
+
+// syncRemovals must precede the note of another snapshot. If a file of the earlier snapshot came back after a power
+// failure, it would pass for a file of the new one. It syncs all directories of the earlier snapshot, because an
+// interrupted attempt may have removed files too.
+func (g *staging) syncRemovals(before map[string]File) error {
+	fs, dirs := g.s.o.FS, make(map[string]bool)
+	for name := range before {
+		dir := fs.PathDir(g.file(name))
+		if _, err := fs.Stat(dir); !errors.Is(err, os.ErrNotExist) {
+			dirs[dir] = true
+		}
+	}
+	return syncDirs(fs, dirs)
 }
 
 // heldOf returns how many leading bytes of f are staged. same says whether the staged file is known to be a copy of f.
@@ -376,12 +395,29 @@ func (g *staging) check(f File) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	defer w.Close()
-	if err := w.Sync(); err != nil {
+	if err := g.syncAndClose(w, f); err != nil {
 		return false, err
 	}
 	g.markChecked(f)
 	return true, nil
+}
+
+// syncAndClose syncs and closes w, the staged file of f. A small file is durable only after awaitSyncs.
+func (g *staging) syncAndClose(w vfs.File, f File) error {
+	if f.Size > smallFileBytesMax {
+		return errors.Join(w.Sync(), w.Close())
+	}
+	g.syncs.File(w, g.file(f.Path))
+	return nil
+}
+
+// awaitSyncs waits until all checked files are durable. If a sync has failed, no file counts as checked any more.
+func (g *staging) awaitSyncs() error {
+	err := g.syncs.Wait()
+	if err != nil {
+		g.checked = nil
+	}
+	return err
 }
 
 func (g *staging) markChecked(f File) {
@@ -410,10 +446,11 @@ func (g *staging) unpack(h *Header, held []Held, r io.Reader) error {
 			return err
 		}
 	}
-	for d := range dirs {
-		if err := durable.SyncDir(fs, d); err != nil {
-			return err
-		}
+	if err := g.awaitSyncs(); err != nil {
+		return err
+	}
+	if err := syncDirs(fs, dirs); err != nil {
+		return err
 	}
 	known := func(f sharddir.ListedFile) bool {
 		return g.checked[f.Path] == File{Path: f.Path, Size: f.Size, CRC: f.CRC}
@@ -427,9 +464,16 @@ func (g *staging) unpack(h *Header, held []Held, r io.Reader) error {
 // unpackFile appends the missing bytes of a file. If the file's CRC is wrong, it deletes
 // the file.
 func (g *staging) unpackFile(f File, from int64, r io.Reader) error {
+	w, err := g.s.o.FS.OpenReadWrite(g.file(f.Path), vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return fmt.Errorf("snapshot file %s: %w", f.Path, err)
+	}
 	crc := crc32.New(record.Castagnoli)
-	if err := g.write(f, from, io.TeeReader(r, crc), crc); err != nil {
-		return fmt.Errorf("snapshot file %s: %w", f.Path, noEOF(err))
+	if err := writeRest(w, f, from, io.TeeReader(r, crc), crc); err != nil {
+		return fmt.Errorf("snapshot file %s: %w", f.Path, errors.Join(noEOF(err), w.Close()))
+	}
+	if err := g.syncAndClose(w, f); err != nil {
+		return fmt.Errorf("snapshot file %s: %w", f.Path, err)
 	}
 	if crc.Sum32() != f.CRC {
 		err := fmt.Errorf("snapshot file %s: %w: CRC32C is %08x, the header says %08x", f.Path, record.ErrCorrupt, crc.Sum32(), f.CRC)
@@ -439,14 +483,9 @@ func (g *staging) unpackFile(f File, from int64, r io.Reader) error {
 	return nil
 }
 
-// write copies the missing bytes of a file from r. It feeds crc only the bytes already staged. r must feed crc the new
-// bytes, because vfs.File may modify the buffer that it writes.
-func (g *staging) write(f File, from int64, r io.Reader, crc io.Writer) error {
-	w, err := g.s.o.FS.OpenReadWrite(g.file(f.Path), vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return err
-	}
-	defer w.Close()
+// writeRest copies the missing bytes of f from r to w. It feeds crc only the bytes already staged. r must feed crc the
+// new bytes, because vfs.File may modify the buffer that it writes.
+func writeRest(w vfs.File, f File, from int64, r io.Reader, crc io.Writer) error {
 	if _, err := io.Copy(crc, io.NewSectionReader(w, 0, from)); err != nil {
 		return err
 	}
@@ -470,7 +509,7 @@ func (g *staging) write(f File, from int64, r io.Reader, crc io.Writer) error {
 			return err
 		}
 	}
-	return w.Sync()
+	return nil
 }
 
 // room returns an error if a snapshot would use up the disk's reserve.

@@ -265,3 +265,12 @@ func mkdirs(fs vfs.FS, root, d string, seen map[string]bool) error {
 	}
 	return fs.MkdirAll(d, durable.DirMode)
 }
+
+// syncDirs makes the names in all of dirs durable.
+func syncDirs(fs vfs.FS, dirs map[string]bool) error {
+	var syncs durable.Syncer
+	for d := range dirs {
+		syncs.Dir(fs, d)
+	}
+	return syncs.Wait()
+}
