@@ -49,15 +49,25 @@ const (
 var errUnowned = errors.New("no shard takes its records: add it to one")
 
 // taken returns an error if no shard is ready for a new instrument's records. Listing it too soon would hold up durable
-// orders in all other instruments.
-func (x *Exchange) taken(ctx context.Context, instrument record.Symbol) error {
+// orders in all other instruments. writable remembers what each shard has said, so that a dead one is waited for once.
+func (x *Exchange) taken(instrument record.Symbol, writable map[string]error) error {
 	shard := x.client.ShardOf(instrument.String())
 	if shard == nil {
 		return errUnowned
 	}
-	_, err := x.client.Instrument(ctx, instrument, client.Replica{})
+	ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
+	defer cancel()
+	err, asked := writable[shard.Name]
+	if !asked {
+		err = x.client.Writable(ctx, *shard)
+	}
+	if err == nil {
+		_, err = x.client.Instrument(ctx, instrument, client.Replica{})
+	}
 	if errors.Is(err, rpcerr.ErrNotOwner) {
 		err = errors.New("it does not know the instrument yet")
+	} else {
+		writable[shard.Name] = err
 	}
 	if err == nil {
 		err = x.delivery.Add(shard.Name)
@@ -123,14 +133,13 @@ func (x *Exchange) follow(wanted []order.Instrument) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
-	defer cancel()
 	var waits []error
+	writable := make(map[string]error)
 	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {
 		if _, listed := x.router.Instrument(t.Symbol); listed {
 			return false
 		}
-		err := x.taken(ctx, t.Symbol)
+		err := x.taken(t.Symbol, writable)
 		if err != nil {
 			waits = append(waits, fmt.Errorf("instrument %s: %w", t.Symbol, err))
 		}
@@ -145,7 +154,7 @@ func (x *Exchange) follow(wanted []order.Instrument) error {
 	// An exchange that has taken over has fenced the existing streams, but not one that begins now. So ask the shards
 	// first.
 	if c.Opens {
-		ctx, cancel := context.WithTimeout(x.alive, fenceTimeout) // the instruments may have used up the other one
+		ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
 		defer cancel()
 		if err := x.Writes(ctx); err != nil {
 			return err

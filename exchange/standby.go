@@ -392,6 +392,11 @@ func (s *Standby) Reaches(ctx context.Context, d time.Duration) bool {
 	return true
 }
 
+// Writable is client.Client.Writable for all shards.
+func (s *Standby) Writable(ctx context.Context) error {
+	return s.client.Writable(ctx, s.client.Map().Shards...)
+}
+
 // Need tells the standby that a takeover waits for the records up to globalSeq, which are durable. If it is stuck at a
 // missing record, it looks for a history cut at once instead of after its pause.
 func (s *Standby) Need(globalSeq uint64) { s.needed.Store(globalSeq) }

@@ -2,9 +2,11 @@ package pair
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,10 +19,12 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // connect returns which member x is, and connections to it and to the other one.
@@ -236,5 +240,49 @@ func TestNoHandoverWithoutAnIdleShard(t *testing.T) {
 	}
 	if r := x.Router().Deposit(1, 5, 77); r.Reason != risk.OK {
 		t.Errorf("after the attempt: %v", r.Reason)
+	}
+}
+
+// A shard with full disks answers reads. A standby that fenced the other shards would stop the active exchange, and could
+// not start.
+func TestNoChangeOfRolesWhileAShardIsFull(t *testing.T) {
+	w := newWorld(t, 1)
+	w.takeoverAfter = 3 * time.Second // as in TestNoHandoverWithoutStorage
+	var full atomic.Bool
+	var told, opened atomic.Int64 // while it is full
+	w.intercept = func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		if full.Load() && method == storagepb.Ingest_OpenStream_FullMethodName {
+			opened.Add(1)
+		}
+		err := invoke(ctx, method, req, reply, cc, opts...)
+		if st, is := reply.(*storagepb.StatusResponse); is && full.Load() {
+			st.RefusesAppends = "the disk of the leader is full"
+			told.Add(1)
+		}
+		return err
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	w.start(ctx, &running)
+	active, conn, other := w.connect(w.fund())
+	awaitStandby(t, other)
+	full.Store(true)
+	if _, err := pb.NewPairClient(conn).Handover(ctx, &pb.HandoverRequest{}); !strings.Contains(fmt.Sprint(err), "is full") {
+		t.Fatalf("the handover: %v", err)
+	}
+
+	w.net.Impose(netfault.Fault{Blackhole: true}, netfault.Both(names[0], names[1])...)
+	for before := told.Load(); told.Load() < before+10 && opened.Load() == 0 && sleep.For(ctx, time.Millisecond); {
+	}
+	if opened.Load() > 0 {
+		t.Fatal("the standby has begun to take over")
+	}
+	full.Store(false)
+	for w.current[1-active].Load() == nil {
+		if !sleep.For(ctx, time.Millisecond) {
+			t.Fatal("the standby does not take over once there is room")
+		}
 	}
 }

@@ -42,7 +42,6 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/server"
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/sleep"
@@ -237,7 +236,7 @@ func (n *Node) prepared(ctx context.Context) error {
 	}
 }
 
-// stored waits until the shards have the records up to published. It also checks that all of them answer now,
+// stored waits until the shards have the records up to published. It also checks that all of them accept records now,
 // because an idle one got its records long ago.
 func (n *Node) stored(ctx context.Context, x *exchange.Exchange, published uint64) error {
 	if err := x.WaitDurable(ctx, published); err != nil {
@@ -245,7 +244,7 @@ func (n *Node) stored(ctx context.Context, x *exchange.Exchange, published uint6
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter+prepareMax/2) // awaitSuccessor then asks the partner again
 	defer cancel()
-	if _, err := streams.ReadEnds(ctx, x.Client(), nil); err != nil {
+	if err := x.Client().Writable(ctx, x.Client().Map().Shards...); err != nil {
 		return err
 	}
 	return x.Writes(ctx)
@@ -626,10 +625,17 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 	}
 }
 
+// reachesShards reports whether the standby could fence all shards. If it fenced only some, the other exchange would
+// stop and give up its backlog, and this one could not start.
 func (n *Node) reachesShards(ctx context.Context, s *exchange.Standby) bool {
-	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/20)
+	reaching, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/20)
 	defer cancel()
-	return s.Reaches(ctx, n.config.TakeoverAfter)
+	if !s.Reaches(reaching, n.config.TakeoverAfter) {
+		return false
+	}
+	asking, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter+prepareMax/2)
+	defer cancel()
+	return s.Writable(asking) == nil
 }
 
 // silent reports whether the active exchange has left, or has been silent for too long. The standby itself may have

@@ -68,6 +68,8 @@ type world struct {
 	takeoverAfter time.Duration
 	// membersEvery is client.Options.MembersEvery.
 	membersEvery time.Duration
+	// intercept, if set, sees the exchanges' unary calls.
+	intercept grpc.UnaryClientInterceptor
 	// external is exchange.Config.ExternalSubscriber.
 	external bool
 	// set and follow are exchange.Config.Instruments and Follow.
@@ -139,6 +141,9 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 			t.Fatal(err)
 		}
 		options := []grpc.DialOption{grpc.WithContextDialer(dial)}
+		if w.intercept != nil {
+			options = append(options, grpc.WithChainUnaryInterceptor(w.intercept))
+		}
 		logger := slog.New(slog.NewTextHandler(w.logs[i], nil))
 		n, err := New(Config{
 			Cluster: "test", Partner: addresses[1-i], Dial: options, TakeoverAfter: w.takeoverAfter, Log: logger,

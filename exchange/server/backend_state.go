@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -109,10 +110,16 @@ func (s *Server) begin(next *backendState) error {
 	return nil
 }
 
-// answerQuery answers a query. If current is set, the answer counts only if this exchange was active throughout. Otherwise
-// the query fails with Unavailable, and is forwarded to the other exchange.
+// silenceMax is how long a paired standby answers queries without hearing from the shards. An idle one hears every 2 s.
+const silenceMax = 5 * time.Second
+
+// answerQuery answers a query. If current is set, or a standby has lost touch with the shards, the answer counts only if this
+// exchange was active throughout. Otherwise the query fails with Unavailable, and is forwarded to the other exchange.
 func answerQuery[T any](s *Server, current bool, query func() (T, error)) (T, error) {
 	before := s.x.Load()
+	if standby, is := before.backend.(interface{ Silence() time.Duration }); is && s.options.Partner != nil {
+		current = current || standby.Silence() > silenceMax
+	}
 	out, err := query()
 	if current && (!before.active || s.x.Load() != before || !before.backend.Router().Takes()) {
 		var none T

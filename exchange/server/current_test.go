@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -27,16 +28,14 @@ func (c *counting) Invoke(ctx context.Context, method string, in, out any, o ...
 	return c.ClientConnInterface.Invoke(ctx, method, in, out, o...)
 }
 
-// An exchange that may have been replaced answers queries from its own state, unless the query sets current.
-func TestTheActiveExchangeAnswersWhatMustBeCurrent(t *testing.T) {
-	f := start(t, Options{})
-	other := &counting{ClientConnInterface: f.conn}
-
-	standby, err := New(Options{Partner: other})
+// serveStandby serves x as a standby, and connects to it.
+func serveStandby(t *testing.T, partner grpc.ClientConnInterface, x Backend) *grpc.ClientConn {
+	t.Helper()
+	standby, err := New(Options{Partner: partner})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := standby.StandBy(f.x); err != nil {
+	if err := standby.StandBy(x); err != nil {
 		t.Fatal(err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,7 +48,15 @@ func TestTheActiveExchangeAnswersWhatMustBeCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
+	t.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+// An exchange that may have been replaced answers queries from its own state, unless the query sets current.
+func TestTheActiveExchangeAnswersWhatMustBeCurrent(t *testing.T) {
+	f := start(t, Options{})
+	other := &counting{ClientConnInterface: f.conn}
+	conn := serveStandby(t, other, f.x)
 
 	var lease router.Lease
 	lease.Extend(time.Now().Add(time.Hour))
@@ -79,6 +86,25 @@ func TestTheActiveExchangeAnswersWhatMustBeCurrent(t *testing.T) {
 		if s, err := entry.OrderStatus(t.Context(), &pb.OrderStatusRequest{Account: 1, ClientOrderId: 7}); err != nil || s.Live == nil {
 			t.Errorf("%s: status %v, %v", name, s, err)
 		}
+	}
+}
+
+// outOfTouch is a standby that has not heard from the shards for a minute.
+type outOfTouch struct{ Backend }
+
+func (outOfTouch) Silence() time.Duration { return time.Minute }
+
+// One dead shard stops a standby's replay, while the active exchange trades on.
+func TestAStandbyWithoutTheShardsForwardsQueries(t *testing.T) {
+	f := start(t, Options{})
+	other := &counting{ClientConnInterface: f.conn}
+	conn := serveStandby(t, other, outOfTouch{f.x})
+	market := pb.NewMarketDataClient(conn)
+	_, bookErr := market.Book(t.Context(), &pb.BookRequest{Instrument: "IF2501"})
+	_, listErr := market.Instruments(t.Context(), &pb.InstrumentsRequest{})
+	_, accountErr := pb.NewAccountsClient(conn).Account(t.Context(), &pb.AccountRequest{Account: 1})
+	if err := errors.Join(bookErr, listErr, accountErr); err != nil || other.calls.Load() != 3 {
+		t.Errorf("%d of 3 queries were forwarded: %v", other.calls.Load(), err)
 	}
 }
 

@@ -101,7 +101,7 @@ func (m *marketData) Book(_ context.Context, r *pb.BookRequest) (*pb.BookSnapsho
 	if err != nil {
 		return nil, err
 	}
-	view, err := m.view(sym, depth)
+	view, err := answerQuery(m.Server, false, func() (core.BookView, error) { return m.view(sym, depth) })
 	if err != nil {
 		return nil, err
 	}

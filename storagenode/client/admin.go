@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -39,17 +41,32 @@ func (c *Client) Leader(ctx context.Context, shardName string) (*storagepb.Statu
 		return nil, err
 	}
 	var answer *storagepb.StatusResponse
-	err = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) error {
-		if err := c.askForLeader(ctx, s, conn); err != nil {
+	err = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
+		if answer, err = c.leaderStatus(ctx, s, conn); err != nil {
 			return err
 		}
-		ctx, cancel := c.attempt(ctx)
-		defer cancel()
-		var err error
-		answer, err = storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{})
-		return err
+		return s.met(answer)
 	})
-	return answer, err
+	if err != nil {
+		return nil, err
+	}
+	return answer, nil
+}
+
+// Writable returns nil once the leaders of the given shards have said that they accept records. A shard with full disks
+// still answers reads; the error then wraps rpcerr.ErrDiskFull. Writable searches for leaders until ctx is done.
+func (c *Client) Writable(ctx context.Context, shards ...Shard) error {
+	g, ctx := errgroup.WithContext(ctx)
+	for _, s := range shards {
+		g.Go(func() error {
+			st, err := c.Leader(ctx, s.Name)
+			if why := st.GetRefusesAppends(); why != "" {
+				return rpcerr.New(storagepb.Code_CODE_DISK_FULL, "shard %s accepts no records: %s", s.Name, why)
+			}
+			return err
+		})
+	}
+	return g.Wait()
 }
 
 // AddLearner adds a replica that receives the log but has no vote. If prevIndex is not 0, the change fails unless that

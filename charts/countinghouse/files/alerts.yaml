@@ -137,6 +137,13 @@ groups:
         annotations:
           summary: No exchange would take over from {{ $labels.pod }}.
           runbook: docs/alerts.md#countinghousenostandby
+      - alert: CountinghouseStandbyStale
+        expr: countinghouse_standby_silence_seconds > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby {{ $labels.pod }} does not hear from all shards, and cannot take over.
+          runbook: docs/alerts.md#countinghousestandbystale
       - alert: CountinghouseCheckpointOld
         expr: countinghouse_exchange_unsaved_records > 10e6
         for: 5m
