@@ -64,7 +64,7 @@ func (f *fixture) withdraw() {
 // relist lists IF2501 again, and places an order there.
 func (f *fixture) relist(order string) {
 	f.t.Helper()
-	if err := f.list(record.MustSymbol("IF2501")); err != nil {
+	if err := f.list(record.MustSymbol("IF2501"), 0); err != nil {
 		f.t.Fatal(err)
 	}
 	f.rest(1, order)
@@ -144,4 +144,35 @@ func TestANewSessionGetsNoReportsOfAFormerContract(t *testing.T) {
 	b.next("35=8|150=0|11=other|")
 	f.relist("new")
 	b.next("35=8|150=0|11=new|")
+}
+
+// A node allows only so many tails, and contracts expire all the time.
+func TestTheTailOfAnExpiredContractEnds(t *testing.T) {
+	f := start(t)
+	if err := f.list(record.MustSymbol("IF2501"), 20250102); err != nil {
+		t.Fatal(err)
+	}
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	b.send(limit + "1=1|11=last|38=1|44=3900|")
+	b.next("35=8|150=0|11=last|")
+	stale, err := g.listed.Known(t.Context(), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.settle(20250102)
+	b.next("35=8|11=last|151=0|")
+	tailed := func() bool {
+		g.records.mu.RLock()
+		defer g.records.mu.RUnlock()
+		return g.records.tailed["IF2501"]
+	}
+	for end := time.Now().Add(20 * time.Second); tailed(); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the stream is still read")
+		}
+	}
+	if g.followNew(stale.All); tailed() {
+		t.Error("a list from before the settlement has started the tail again")
+	}
 }

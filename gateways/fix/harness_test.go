@@ -67,7 +67,7 @@ type fixture struct {
 	dir     string
 	cluster *localcluster.Cluster
 	remove  func(record.Symbol) error
-	list    func(record.Symbol) error
+	list    func(record.Symbol, uint32) error
 }
 
 func start(t *testing.T) *fixture {

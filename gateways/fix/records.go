@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/countinghouse/countinghouse/gateways/fix/past"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/sleep"
@@ -119,7 +120,7 @@ func (s *Server) followNew(all []*instrument) {
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
 	for _, in := range all {
-		if !s.records.tailed[in.Name] && !in.Expired {
+		if !s.records.tailed[in.Name] && !in.Expired && in.LastSeq >= s.records.read[in.Name] { // the list may be older than the end
 			s.tailFrom(in, s.records.read[in.Name]+1)
 		}
 	}
@@ -141,7 +142,7 @@ func (s *Server) tailFrom(in *instrument, seq uint64) {
 
 var errDelisted = errors.New("the instrument has left the list")
 
-// tail reads an instrument's stream from next on until the instrument is delisted. It returns the last sequence number
+// tail reads an instrument's stream from next on until it expires or is delisted. It returns the last sequence number
 // read.
 func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last uint64) {
 	symbol, err := record.MakeSymbol(in.Name)
@@ -164,7 +165,7 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 		err := s.options.Storage.Tail(s.running, symbol, next, client.Replica{}, func(rs []record.Record) error {
 			for i := range rs {
 				next = rs[i].Seq + 1
-				if rs[i].Type == record.TypeTradingState && rs[i].TradingState().Delisted != 0 {
+				if past.Ends(&rs[i]) {
 					return errDelisted
 				}
 				s.deliver(in, &rs[i], texts.Read(&rs[i]))

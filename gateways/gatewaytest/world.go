@@ -41,8 +41,8 @@ type World struct {
 	Address  string // of the exchange
 	// Delist takes an instrument off the list.
 	Delist func(record.Symbol) error
-	// List puts a delisted instrument back on the list.
-	List func(record.Symbol) error
+	// List lists an instrument again, with a last trading day, yyyymmdd, or 0 for none.
+	List func(name record.Symbol, lastDay uint32) error
 }
 
 // Start starts a world that ends with the test. members is the number of the shard's replicas.
@@ -93,9 +93,11 @@ func (w *World) open(t *testing.T) {
 		_, err := x.Router().Delist(name)
 		return err
 	}
-	w.List = func(name record.Symbol) error {
+	w.List = func(name record.Symbol, lastDay uint32) error {
 		i := slices.IndexFunc(set.Instruments, func(in order.Instrument) bool { return in.Symbol == name })
-		_, err := x.Router().ListInstrument(set.Instruments[i])
+		terms := set.Instruments[i]
+		terms.LastDay = lastDay
+		_, err := x.Router().ListInstrument(terms)
 		return err
 	}
 	for id := uint64(1); id <= 2; id++ {

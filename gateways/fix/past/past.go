@@ -264,12 +264,16 @@ func (r *Reader) Former(ctx context.Context, k *listed.Known, name string) (*lis
 	return listed.Read(in, k.Currency)
 }
 
-// decimalsOf returns the decimals of the exchange's currency, taken from a listed instrument.
+// decimalsOf returns the decimals of the exchange's currency, which every asset that pays for an instrument has too.
 func decimalsOf(k *listed.Known) int {
-	for _, in := range k.All {
-		if in.Quote == "" {
-			return in.Money.Decimals
-		}
+	if len(k.All) == 0 {
+		return 2
 	}
-	return 2
+	return k.All[0].Money.Decimals
+}
+
+// Ends reports whether r ends its contract, by expiry or by delisting. No record after it makes a report, unless the name
+// is listed again.
+func Ends(r *record.Record) bool {
+	return r.Type == record.TypeSettlement && r.Settlement().Final != 0 || r.Type == record.TypeTradingState && r.TradingState().Delisted != 0
 }
