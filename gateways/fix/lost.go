@@ -3,6 +3,8 @@ package fix
 import (
 	"context"
 	"maps"
+	"sync"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -10,6 +12,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
 	"github.com/countinghouse/countinghouse/gateways/fix/sent"
+	"github.com/countinghouse/countinghouse/gateways/listed"
 )
 
 // expect records a request that is about to be sent. refuse notifies the client if the request is lost in a failover.
@@ -22,17 +25,23 @@ func (a *account) expect(number uint64, instrument string, refuse func(*faults.F
 // rejectLost rejects the requests that were lost in a failover.
 func (s *Server) rejectLost(ctx context.Context) {
 	s.records.mu.RLock()
-	read := maps.Clone(s.records.read)
-	all := make([]*account, 0, len(s.records.accounts))
-	for _, a := range s.records.accounts {
-		all = append(all, a)
-	}
+	all, read, tailed := maps.Clone(s.records.accounts), maps.Clone(s.records.read), maps.Clone(s.records.tailed)
 	s.records.mu.RUnlock()
+	now := time.Now() // before the list is fetched, so that the list reflects every doubtful request
+	current := sync.OnceValues(func() (*listed.Known, error) { return s.listed.Current(ctx) })
 	for _, a := range all {
-		certain, doubtful := a.sent.Lost(read)
+		certain, doubtful := a.sent.Lost(read, now)
 		for _, r := range doubtful {
-			_, err := s.entry.OrderStatus(ctx, &pb.OrderStatusRequest{Account: a.id, ClientOrderId: r.Number})
-			if status.Code(err) == codes.NotFound && a.sent.Remove(r) { // otherwise the shard lags, or the outcome is unknown
+			// The exchange forgets old answers, so NotFound alone proves nothing. If a record may still come, the stream decides.
+			known, err := current()
+			if err != nil {
+				break
+			}
+			if in := known.Find(r.Instrument); in != nil && in.LastSeq >= r.Seq || in == nil && tailed[r.Instrument] {
+				continue
+			}
+			_, err = s.entry.OrderStatus(ctx, &pb.OrderStatusRequest{Account: a.id, ClientOrderId: r.Number})
+			if status.Code(err) == codes.NotFound && a.sent.Remove(r) { // otherwise it was sent again, or the outcome is unknown
 				certain = append(certain, r)
 			}
 		}

@@ -12,9 +12,9 @@ import (
 type Request struct {
 	Number     uint64 // the client order id; several sessions may use the same one at once
 	Refuse     func() // tells the client that the request was lost
-	instrument string
+	Instrument string
+	Seq        uint64 // the request's last record, 0 until the exchange has answered
 	began      uint64 // how far the instrument's stream had been read when the request was sent
-	seq        uint64 // the request's last record, 0 until the exchange has answered
 	at         time.Time
 }
 
@@ -30,7 +30,7 @@ type List struct {
 // Add records a request that is about to be sent. began is how far the instrument's stream has been read. The caller
 // must pass the result to Answered.
 func (l *List) Add(number uint64, instrument string, began uint64, refuse func()) *Request {
-	r := &Request{Number: number, Refuse: refuse, instrument: instrument, began: began}
+	r := &Request{Number: number, Refuse: refuse, Instrument: instrument, began: began}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.requests == nil {
@@ -52,7 +52,7 @@ func (l *List) Answered(r *Request, seq uint64) (repeated bool) {
 		l.remove(r)
 		return seq != 0
 	}
-	r.seq, r.at = seq, time.Now()
+	r.Seq, r.at = seq, time.Now()
 	return false
 }
 
@@ -84,18 +84,18 @@ func (l *List) remove(r *Request) bool {
 	return true
 }
 
-// Lost returns the requests whose records are overdue, and removes those that are certainly lost. read says how far
-// each instrument's stream has been read.
-func (l *List) Lost(read map[string]uint64) (certain, doubtful []*Request) {
+// Lost returns the requests whose records are overdue at now, and removes those that are certainly lost. read says how
+// far each instrument's stream has been read.
+func (l *List) Lost(read map[string]uint64, now time.Time) (certain, doubtful []*Request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, same := range l.requests {
 		for _, r := range same {
 			switch {
-			case r.seq == 0:
-			case read[r.instrument] >= r.seq: // other records have taken its sequence number
+			case r.Seq == 0:
+			case read[r.Instrument] >= r.Seq: // other records have taken its sequence number
 				certain = append(certain, r)
-			case time.Since(r.at) > lostAfter:
+			case now.Sub(r.at) > lostAfter:
 				doubtful = append(doubtful, r)
 			}
 		}

@@ -1,6 +1,9 @@
 package sent
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // Of two sessions that send the same number at the same time, each gets the answer to its own request.
 func TestOneNumberTwice(t *testing.T) {
@@ -15,7 +18,7 @@ func TestOneNumberTwice(t *testing.T) {
 		t.Error("the second request has the first one's answer")
 	}
 	l.Recorded(7)
-	if certain, doubtful := l.Lost(map[string]uint64{"IF2501": 20}); len(certain)+len(doubtful) > 0 {
+	if certain, doubtful := l.Lost(map[string]uint64{"IF2501": 20}, time.Now()); len(certain)+len(doubtful) > 0 {
 		t.Error("what is recorded is lost")
 	}
 
@@ -23,7 +26,7 @@ func TestOneNumberTwice(t *testing.T) {
 	if l.Answered(lost, 21) {
 		t.Error("the first request with its number is a repetition")
 	}
-	certain, _ := l.Lost(map[string]uint64{"IF2501": 21})
+	certain, _ := l.Lost(map[string]uint64{"IF2501": 21}, time.Now())
 	for _, r := range certain {
 		r.Refuse()
 	}
