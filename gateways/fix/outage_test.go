@@ -2,7 +2,10 @@ package fix
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,7 +16,9 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
+	"github.com/countinghouse/countinghouse/gateways/fix/past"
 	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // noAnswers is an exchange that remembers no request. It lists IF2501 with lastSeq, or nothing if lastSeq is 0.
@@ -74,4 +79,60 @@ func TestAForgottenRequestIsNotTakenForLost(t *testing.T) {
 			})
 		})
 	}
+}
+
+// listing is an exchange that lists further instruments ahead of its own, once on is set.
+type listing struct {
+	grpc.ClientConnInterface
+	further []*pb.Instrument
+	on      atomic.Bool
+}
+
+func (x *listing) Invoke(ctx context.Context, method string, in, out any, options ...grpc.CallOption) error {
+	err := x.ClientConnInterface.Invoke(ctx, method, in, out, options...)
+	if list, is := out.(*pb.InstrumentsResponse); is && x.on.Load() {
+		list.Instruments = slices.Concat(x.further, list.Instruments)
+	}
+	return err
+}
+
+// The searches of a shard that is down wait for it. Reports from other shards do not wait behind them.
+func TestAShardThatIsDownTakesNoSlotsOfOthers(t *testing.T) {
+	f, b, address := interrupted(t, "one")
+	x := &listing{ClientConnInterface: f.options.Exchange}
+	down := client.Shard{Name: "s2", Members: []client.Member{{ID: "s2-0", Address: "127.0.0.1:1"}}}
+	for i := range 16 * past.SearchesMax { // enough to fill the slots first, in whatever order the searches start
+		name := fmt.Sprint("DOWN", i)
+		down.Instruments, x.further = append(down.Instruments, name), append(x.further, &pb.Instrument{Name: name, Tick: "1"})
+	}
+	shards := *f.cluster.Map()
+	shards.Shards = append(slices.Clone(shards.Shards), down)
+	storage, err := client.New(&shards, client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { storage.Close() })
+	f.options.Storage, f.options.Exchange = storage, x
+	release := f.stall()
+	g, _ := f.serve(address)
+	b.awaitLogon(false)
+	if err := g.followRecords(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	// The streams of instruments that are listed now have fixed starting points, as if the shard had failed later.
+	x.on.Store(true)
+	known, err := g.listed.Current(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.followNew(known.All)
+	for _, in := range known.All {
+		if err := g.awaitStart(t.Context(), in); err != nil {
+			t.Fatal(err)
+		}
+	}
+	release()
+	b.next("35=8|150=0|11=missed|")
+	b.send(limit + "11=later|38=1|44=3900|")
+	b.next("35=8|150=0|11=later|")
 }

@@ -18,12 +18,8 @@ import (
 // A client that begins a new session can say which reports it has. The missing ones are replayed from the same records
 // as the originals. New reports are held back meanwhile.
 
-const (
-	// searchesMax bounds the instruments that are replayed to a client concurrently.
-	searchesMax = 4
-	// unreadMax bounds the replayed reports that the client has not read yet, in bytes.
-	unreadMax = 1 << 20
-)
+// unreadMax bounds the replayed reports that the client has not read yet, in bytes.
+const unreadMax = 1 << 20
 
 // awaitStart waits until the starting point of an instrument's live stream is fixed. All earlier records are in its
 // shard.
@@ -52,14 +48,13 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 		}
 	}
 	var all errgroup.Group
-	searches := make(chan struct{}, searchesMax)
+	slots := past.Slots{Storage: t.server.options.Storage}
 	replay := func(in *instrument) {
 		all.Go(func() error {
-			if err := t.server.awaitStart(ctx, in); err != nil { // before taking a slot, so that a slow shard does not block others
+			if err := t.server.awaitStart(ctx, in); err != nil {
 				return err
 			}
-			searches <- struct{}{}
-			defer func() { <-searches }()
+			defer slots.Take(in.Name)()
 			return t.repeat(ctx, in, has, hold)
 		})
 	}
