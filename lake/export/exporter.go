@@ -235,7 +235,9 @@ func (x *Exporter) export(ctx context.Context) error {
 		x.batch.Add(t.Records, t.Voids)
 		return nil
 	})
-	x.metrics.stored.Set(float64(stored))
+	if !errors.Is(err, streams.ErrNoAnswer) { // without an answer, stored is 0, which would make the lag negative
+		x.metrics.stored.Set(float64(stored))
+	}
 	if err != nil {
 		return err
 	}
