@@ -79,19 +79,25 @@ type ownFile struct {
 }
 
 // take returns the newest cut, which the caller must release. If another caller is
-// already looking for new records, take waits for it, or until ctx ends.
+// already looking for new records, take waits for it, or until ctx ends. If that caller
+// fails, take fails with the same error: an attempt at a shard that is down takes long,
+// and callers would otherwise make theirs one after another.
 func (e *Engine) take(ctx context.Context) (*cut, error) {
+	earlier := e.failure.Load()
 	select {
 	case e.refreshing <- struct{}{}:
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
 	defer func() { <-e.refreshing }()
-	if err := e.refreshLake(ctx); err != nil {
-		return nil, fmt.Errorf("read the lake %s: %w", e.Lake.Root(), err)
+	if failure := e.failure.Load(); failure != earlier {
+		return nil, *failure
 	}
-	if err := e.refreshLive(ctx); err != nil {
-		return nil, fmt.Errorf("read the shards: %w", err)
+	if err := e.refresh(ctx); err != nil {
+		if ctx.Err() == nil { // a caller that gives up must not fail the others
+			e.failure.Store(&err)
+		}
+		return nil, err
 	}
 	next := &cut{complete: e.lake.complete, through: e.lake.complete, loaded: e.lake.loaded, lake: e.lake.files,
 		live: slices.Clone(e.live.files), copies: slices.Collect(maps.Values(e.copies))}
@@ -164,6 +170,16 @@ func (e *Engine) retire(old func(*ownFile) bool) {
 		}
 		return f.old
 	})
+}
+
+func (e *Engine) refresh(ctx context.Context) error {
+	if err := e.refreshLake(ctx); err != nil {
+		return fmt.Errorf("read the lake %s: %w", e.Lake.Root(), err)
+	}
+	if err := e.refreshLive(ctx); err != nil {
+		return fmt.Errorf("read the shards: %w", err)
+	}
+	return nil
 }
 
 func (e *Engine) refreshLake(ctx context.Context) error {

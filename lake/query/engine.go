@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 	"github.com/duckdb/duckdb-go/v2"
@@ -61,7 +62,8 @@ type Engine struct {
 	native  bindings.Database
 	bounded bool // boundMemory has succeeded
 
-	refreshing chan struct{} // holds a token while a goroutine looks for new records; guards live, lake, copies
+	refreshing chan struct{}         // holds a token while a goroutine looks for new records; guards live, lake, copies
+	failure    atomic.Pointer[error] // of the last refresh that failed; see take
 	live       live
 	lake       lakeState
 	copies     map[string]*ownFile // local copies of a remote lake's files, by path
