@@ -24,5 +24,5 @@ func (n *Newest) Copy(from *Newest) {
 // GlobalSeq returns the global sequence number of the last record that the checkpoint reflects, 0 if there is none.
 func (n *Newest) GlobalSeq() uint64 { return uint64(n.globalSeq.Load()) }
 
-// Time returns when it was taken, in Unix nanoseconds.
+// Time returns the time of its last record, in Unix nanoseconds.
 func (n *Newest) Time() int64 { return n.time.Load() }

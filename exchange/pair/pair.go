@@ -46,6 +46,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // Limits of Config.TakeoverAfter. Below TakeoverMin, the standby would mistake an ordinary pause of the active process
@@ -108,6 +109,7 @@ type Node struct {
 	durable        uint64    // HeartbeatRequest.DurableThrough, as sent while active or received as the standby
 	pendingDurable uint64    // replaces durable once its records are durable; see noteDurable
 	lacksSince     time.Time // see lacksDurable
+	unwritable     time.Time // when reachesShards last logged a shard that accepts no records
 
 	checkpoints atomic.Pointer[checkpoint.Dir] // nil before Run
 	refused     atomic.Bool                    // the partner rejects this exchange, because their settings differ
@@ -244,10 +246,17 @@ func (n *Node) stored(ctx context.Context, x *exchange.Exchange, published uint6
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter+prepareMax/2) // awaitSuccessor then asks the partner again
 	defer cancel()
-	if err := x.Client().Writable(ctx, x.Client().Map().Shards...); err != nil {
-		return err
+	// Like a shard that is down, a full one is waited for: its leadership may move to a member with room.
+	for full := error(nil); ; n.pause(ctx) {
+		switch err := x.Client().Writable(ctx, x.Client().Map().Shards...); {
+		case err == nil:
+			return x.Writes(ctx)
+		case ctx.Err() != nil || !errors.Is(err, rpcerr.ErrDiskFull):
+			return cmp.Or(full, err)
+		default:
+			full = err
+		}
 	}
-	return x.Writes(ctx)
 }
 
 // partnerTakes reports whether the partner accepts requests.
@@ -635,7 +644,18 @@ func (n *Node) reachesShards(ctx context.Context, s *exchange.Standby) bool {
 	}
 	asking, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter+prepareMax/2)
 	defer cancel()
-	return s.Writable(asking) == nil
+	asked := time.Now()
+	err := s.Writable(asking)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case err == nil:
+		n.wait.waited += time.Since(asked) // see awaitsBacklog
+	case ctx.Err() == nil && time.Since(n.unwritable) > time.Minute:
+		n.unwritable = time.Now()
+		n.log.Error("the other exchange is silent, but this one cannot take over", "because", err)
+	}
+	return err == nil
 }
 
 // silent reports whether the active exchange has left, or has been silent for too long. The standby itself may have

@@ -97,11 +97,15 @@ func (m *marketData) bookOf(r *pb.BookRequest) (sym record.Symbol, depth int, ti
 }
 
 func (m *marketData) Book(_ context.Context, r *pb.BookRequest) (*pb.BookSnapshot, error) {
+	return answerQuery(m.Server, false, func() (*pb.BookSnapshot, error) { return m.book(r) })
+}
+
+func (m *marketData) book(r *pb.BookRequest) (*pb.BookSnapshot, error) {
 	sym, depth, tick, err := m.bookOf(r)
 	if err != nil {
 		return nil, err
 	}
-	view, err := answerQuery(m.Server, false, func() (core.BookView, error) { return m.view(sym, depth) })
+	view, err := m.view(sym, depth)
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func (s *Server) rejectLost(ctx context.Context) {
 			if err != nil {
 				break
 			}
-			if in := known.Find(r.Instrument); in != nil && in.LastSeq >= r.Seq || in == nil && tailed[r.Instrument] {
+			if in := known.Find(r.Instrument); (in == nil || in.LastSeq >= r.Seq) && (tailed[r.Instrument] || in != nil && !in.Expired) {
 				continue
 			}
 			_, err = s.entry.OrderStatus(ctx, &pb.OrderStatusRequest{Account: a.id, ClientOrderId: r.Number})

@@ -52,7 +52,7 @@ func (s *Server) followRecords(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ends := s.ends(ctx)
+	ends := s.past.NextSeqs(ctx, endsMax)
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
 	if s.records.begun {
@@ -76,28 +76,6 @@ func (s *Server) followRecords(ctx context.Context) error {
 		}
 	})
 	return nil
-}
-
-// ends returns the next sequence number of each instrument's stream. It omits shards that do not answer within endsMax.
-func (s *Server) ends(ctx context.Context) map[string]uint64 {
-	ctx, cancel := context.WithTimeout(ctx, endsMax)
-	defer cancel()
-	all, mu, asked := map[string]uint64{}, sync.Mutex{}, sync.WaitGroup{}
-	for _, shard := range s.options.Storage.Map().Shards {
-		asked.Go(func() {
-			answer, err := s.options.Storage.Instruments(ctx, shard.Name, client.Replica{})
-			if err != nil {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			for _, st := range answer.Instruments {
-				all[st.Instrument] = st.LastSeq + 1
-			}
-		})
-	}
-	asked.Wait()
-	return all
 }
 
 // begins returns where to start reading an instrument whose shard did not answer followRecords: at the first record

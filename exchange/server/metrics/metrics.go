@@ -169,7 +169,7 @@ func (x Exchange) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// CheckpointAge returns the age of the newest checkpoint in seconds, 0 if there is none.
+// CheckpointAge returns the age of the newest checkpoint's last record in seconds, 0 if there is none.
 func CheckpointAge(st *exchange.Stats) float64 {
 	if st.Checkpoint.Time == 0 {
 		return 0
