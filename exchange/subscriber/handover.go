@@ -89,7 +89,7 @@ func (g *Grant) Fits(m *client.Map) error {
 	for _, name := range slices.Sorted(maps.Keys(g.Shards)) {
 		for _, stream := range g.Shards[name] {
 			if _, has := slices.BinarySearch(own[name], stream); !has {
-				return fmt.Errorf("%w: shard %s lacks the stream %s, which it has for the exchange", ErrOtherShards, name, stream)
+				return fmt.Errorf("%w: shard %s lacks the stream %s here: give the subscriber the exchange's shard map", ErrOtherShards, name, stream)
 			}
 		}
 	}

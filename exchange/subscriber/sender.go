@@ -45,7 +45,7 @@ type sender struct {
 	storage     Storage
 	reader      *outbox.Reader
 	streams     map[record.Symbol]*stream
-	used        []*stream              // the streams that records were read of
+	used        []*stream              // the streams from which this sender has read records
 	foreign     map[record.Symbol]bool // instruments that are known to be another shard's
 	unowned     bool                   // the next record's instrument has no shard yet
 
@@ -342,8 +342,8 @@ func (sd *sender) passForeign() {
 	sd.moveCursor()
 }
 
-// open opens a stream with this session's epoch, and resumes it at its end. It also opens the other streams that this
-// sender has read records of. After a leader change, each of them would otherwise wait for a commit of its own.
+// open opens a stream with this session's epoch, and resumes it at its end. It also opens the other streams in
+// use. After a leader change, each of them would otherwise wait for a commit of its own.
 func (sd *sender) open(ctx context.Context, first *stream) error {
 	streams := []*stream{first}
 	for _, s := range sd.used {
