@@ -176,11 +176,8 @@ func (m *moment) mustServePrefix(t *testing.T, dir, cursor string) {
 	var last record.Record
 	whole := func() bool {
 		// Only a new reader sees the records behind all cursors, which may end in the middle of a transaction.
-		_, known := m.expect.cursors[cursor]
-		for _, passed := range m.expect.cursors {
-			if !known && slices.Contains(passed, last.GlobalSeq) {
-				return true
-			}
+		if _, known := m.expect.cursors[cursor]; !known && slices.Contains(m.expect.passed, last.GlobalSeq) {
+			return true
 		}
 		return last.GlobalSeq == 0 || Void(&last) || last.GlobalSeq == m.expect.open || slices.Contains(m.expect.ends, last.GlobalSeq)
 	}

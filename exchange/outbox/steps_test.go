@@ -120,11 +120,12 @@ type expectation struct {
 	open    uint64   // end of the transaction that is being committed, 0 for none
 	voids   [2]uint64
 	cursors map[string][]uint64 // allowed values
+	passed  []uint64            // every value that a cursor was set to: a power failure may bring any of them back
 }
 
 func (e *expectation) clone() expectation {
 	c := *e
-	c.ends = slices.Clone(e.ends)
+	c.ends, c.passed = slices.Clone(e.ends), slices.Clone(e.passed)
 	c.cursors = map[string][]uint64{}
 	for name, values := range e.cursors {
 		c.cursors[name] = slices.Clone(values)
@@ -225,6 +226,7 @@ func (s *script) publish(n int) {
 
 func (s *script) setCursor(name string, globalSeq uint64) {
 	s.expect.cursors[name] = append(s.expect.cursors[name], globalSeq)
+	s.expect.passed = append(s.expect.passed, globalSeq)
 	s.readers[name].SetCursor(globalSeq)
 	s.expect.cursors[name] = []uint64{globalSeq}
 }
