@@ -235,7 +235,7 @@ TargetCompID=COUNTINGHOUSE
 		fields: ours.FieldTypeByTag,
 		t:      f.t, username: username, in: make(chan string, 10_000), logons: make(chan bool, 100), reports: map[string]string{},
 	}
-	initiator, err := quickfix.NewInitiator(b, quickfix.NewMemoryStoreFactory(), settings, quickfix.NewNullLogFactory())
+	initiator, err := quickfix.NewInitiator(b, &lockedStore{}, settings, quickfix.NewNullLogFactory())
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -245,6 +245,46 @@ TargetCompID=COUNTINGHOUSE
 	f.t.Cleanup(initiator.Stop)
 	b.awaitLogon(false)
 	return b
+}
+
+// lockedStore is the library's store in memory, with a lock: the library reads it for a resend while another goroutine
+// sends. It is its own factory, for one session.
+type lockedStore struct {
+	quickfix.MessageStore
+	mu sync.Mutex
+}
+
+func (s *lockedStore) Create(id quickfix.SessionID) (_ quickfix.MessageStore, err error) {
+	s.MessageStore, err = quickfix.NewMemoryStoreFactory().Create(id)
+	return s, err
+}
+
+func (s *lockedStore) NextSenderMsgSeqNum() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.MessageStore.NextSenderMsgSeqNum()
+}
+
+func (s *lockedStore) SaveMessageAndIncrNextSenderMsgSeqNum(number int, m []byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.MessageStore.SaveMessageAndIncrNextSenderMsgSeqNum(number, m)
+}
+
+func (s *lockedStore) Reset() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.MessageStore.Reset()
+}
+
+func (s *lockedStore) IterateMessages(from, to int, each func([]byte) error) error {
+	s.mu.Lock()
+	all, err := s.GetMessages(from, to)
+	s.mu.Unlock() // each waits for a sender, who may wait for mu
+	for i := 0; err == nil && i < len(all); i++ {
+		err = each(all[i])
+	}
+	return err
 }
 
 func (b *bot) OnCreate(id quickfix.SessionID)                    { b.id = id }
