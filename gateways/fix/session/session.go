@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,6 +18,8 @@ import (
 const (
 	// keptBytesMax bounds the reports of a session that can be sent again.
 	keptBytesMax = 4 << 20
+	// answerBytesMax bounds the answers of a connection that can be sent again.
+	answerBytesMax = keptBytesMax / 4
 	// fileBytesMax is the size at which a session's file is rewritten.
 	fileBytesMax = 4 * keptBytesMax
 	// cursorsMax is the number of cursors from which Pass adds no more. They must stay well below fileBytesMax, or each
@@ -50,6 +53,7 @@ type Session struct {
 	kept      []message // reports that can be sent again, ascending
 	keptBytes int
 	forgotten int64 // highest number of a report that is not kept any more
+	answers   answers
 	gap       gap
 	lost      bool // the client lacks messages that cannot be resent: its next logon resets the session
 	begun     time.Time
@@ -66,6 +70,22 @@ type message = journal.Message
 
 // size is about how many bytes it takes to keep a message, or to send it again.
 func size(m *message) int { return len(m.Body) + 160 }
+
+// answers are what Send has sent soon after a logon. A client that has missed messages may send requests before it asks
+// for a resend, and cannot use the answers until its gap is filled. A gap fill would make it drop them.
+type answers struct {
+	sent  []message // ascending
+	bytes int       // including those that did not fit
+	until time.Time // when they are dropped
+}
+
+// add keeps a message, unless it is too late or an earlier one did not fit.
+func (a *answers) add(m message) {
+	if a.bytes += size(&m); a.bytes <= answerBytesMax && m.At.Before(a.until) {
+		m.Body = slices.Clone(m.Body)
+		a.sent = append(a.sent, m)
+	}
+}
 
 // gap is a gap in a client's sequence numbers.
 type gap struct {
@@ -161,14 +181,18 @@ func (s *Session) evict() {
 	}
 }
 
-// Send sends a message that is never resent. Without a connection it is dropped.
+// Send sends a message that is of use only on the present connection. Without one it is dropped.
 func (s *Session) Send(kind string, body wire.Body) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.put(kind, body)
+	if s.link != nil {
+		m := message{Kind: kind, Number: s.out, At: time.Now(), Body: body}
+		s.answers.add(m)
+		s.send(&m)
+	}
 }
 
-// put is Send. REQUIRES: mu held.
+// put sends a message of the session layer, which is never resent. REQUIRES: mu held.
 func (s *Session) put(kind string, body wire.Body) {
 	if s.link != nil {
 		s.send(&message{Kind: kind, Number: s.out, At: time.Now(), Body: body})
@@ -239,8 +263,10 @@ func (s *Session) resend(m wire.Message) error {
 		s.lose()
 		return fmt.Errorf("BeginSeqNo (7): messages up to %d are not kept any more: log on again, which begins a new session, and say in RawData (96) which reports you have", s.forgotten)
 	}
-	for i := range s.kept {
-		if k := &s.kept[i]; k.Number >= from && k.Number <= to {
+	all := slices.Concat(s.kept, s.answers.sent)
+	slices.SortFunc(all, func(a, b message) int { return cmp.Compare(a.Number, b.Number) })
+	for i := range all {
+		if k := &all[i]; k.Number >= from && k.Number <= to {
 			s.skip(from, k.Number)
 			s.again(k)
 			from = k.Number + 1
@@ -393,6 +419,7 @@ func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start 
 		return start, err
 	}
 	s.login, s.link, s.left, s.checked, s.gap = login, l, time.Time{}, time.Now(), gap{}
+	s.answers = answers{until: time.Now().Add(gapMax)}
 	if s.lost {
 		s.in, s.lost = 0, false
 	}
@@ -429,7 +456,7 @@ func tooLow(expected, received int64) error {
 // restart begins to count at 1. REQUIRES: mu held.
 func (s *Session) restart() {
 	s.in, s.out, s.kept, s.keptBytes, s.forgotten, s.gap = 1, 1, nil, 0, 0, gap{}
-	s.reserved, s.noted = numbersAhead, s.in
+	s.reserved, s.noted, s.answers = numbersAhead, s.in, answers{}
 	s.file.Replace(s.state())
 }
 
@@ -499,7 +526,7 @@ func (s *Session) leave(l *link) {
 	defer s.mu.Unlock()
 	close(l.done)
 	if s.link == l {
-		s.link, s.left = nil, time.Now()
+		s.link, s.left, s.answers = nil, time.Now(), answers{}
 	}
 }
 
@@ -519,6 +546,9 @@ func (s *Session) tick(l *link) {
 		s.put("1", b)
 	case dead:
 		s.logout("no heartbeat came")
+	}
+	if time.Now().After(s.answers.until) {
+		s.answers.sent = nil
 	}
 	if s.gap.to != 0 && time.Since(s.gap.at) > gapMax {
 		s.logout(fmt.Sprintf("messages from %d on were asked for and did not come", s.in))

@@ -185,6 +185,33 @@ func TestReportsAreSentAgain(t *testing.T) {
 	last.hear("35=5|34=10|")
 }
 
+// A client may send requests after its Logon, before it asks for what it has missed. It cannot use the answers until that gap is
+// filled, so the resend must not skip them.
+func TestAnswersThatOvertakeAResendAreSentAgain(t *testing.T) {
+	e := start(t)
+	p := e.connect()
+	p.say(logon, "35=B|34=2|58=missed|")
+	p.hear("35=A|34=1|", "35=8|34=2|")
+	one := e.all()[0]
+	one.Send("W", wire.Body("58=stale\x01"))
+	next := e.connect()
+	next.say("35=A|34=3|108=30|")
+	next.hear("35=A|34=5|")
+	one.Send("W", wire.Body("58=snapshot\x01"))
+	next.say("35=B|34=4|58=report|", "35=1|34=5|112=here|")
+	next.hear("35=W|34=6|", "35=8|34=7|", "35=0|34=8|")
+	one.Send("X", wire.Body("58=change\x01"))
+	next.say("35=2|34=6|7=2|16=0|")
+	next.hear("35=X|34=9|43=", "35=8|34=2|43=Y|", "35=4|34=3|36=6|",
+		"35=W|34=6|43=Y|58=snapshot|", "35=8|34=7|43=Y|", "35=4|34=8|36=9|", "35=X|34=9|43=Y|58=change|")
+
+	// Only the first answers of a connection are kept.
+	one.Send("X", wire.Body("58="+strings.Repeat("x", answerBytesMax-200)+"\x01"))
+	one.Send("X", wire.Body("58=short\x01"))
+	next.say("35=2|34=7|7=10|16=0|")
+	next.hear("35=X|34=10|", "35=X|34=11|", "35=4|34=10|36=11|", "35=4|34=11|36=12|")
+}
+
 func TestGapsAreFilled(t *testing.T) {
 	e := start(t)
 	p := e.connect()

@@ -219,7 +219,9 @@ func (s *Session) handle(kind string, m wire.Message) error {
 	case "1":
 		var b wire.Body
 		b.Add(tags.TestReqID, m.Get(tags.TestReqID))
-		s.Send("0", b)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.put("0", b)
 	case "4":
 		return s.reset(m)
 	case "5":
