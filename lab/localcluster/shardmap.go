@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -43,8 +44,8 @@ func (c *Cluster) WriteMap() (string, error) {
 	return path, nil
 }
 
-// AwaitLeaders waits up to leaderWait until every shard has a leader. In a restarted cluster it also assigns new
-// instruments.
+// AwaitLeaders waits up to leaderWait until every shard has a leader and its instruments. In a restarted cluster it
+// assigns the new ones.
 func (c *Cluster) AwaitLeaders(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderWait)
 	defer cancel()
@@ -58,11 +59,27 @@ func (c *Cluster) AwaitLeaders(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("no leader in shard %s: %w", s.Name, err)
 		}
-		if !c.again {
-			continue
+		if c.again {
+			err = assign(ctx, asked, &s, leader.Id)
+		} else {
+			err = awaitInstruments(ctx, asked, &s)
 		}
-		if err := assign(ctx, asked, &s, leader.Id); err != nil {
+		if err != nil {
 			return fmt.Errorf("instruments of shard %s: %w", s.Name, err)
+		}
+	}
+	return nil
+}
+
+// awaitInstruments waits until the first leader of a new shard has committed the shard's instruments.
+func awaitInstruments(ctx context.Context, c *client.Client, s *Shard) error {
+	for len(s.Instruments) > 0 {
+		held, err := c.Instruments(ctx, s.Name, client.Replica{})
+		if err != nil || len(held.Instruments) > 0 {
+			return err
+		}
+		if !sleep.For(ctx, 5*time.Millisecond) {
+			return ctx.Err()
 		}
 	}
 	return nil
