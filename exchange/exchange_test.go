@@ -122,11 +122,17 @@ func TestQuotaReached(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	var live []core.CancelOrder
 	small := core.NewOrder{Instrument: symbols[0], Account: 1, Side: record.Buy, Offset: record.Open, Price: lowest(x, symbols[0]), Volume: 1}
-	for n := 0; x.Router().Submit(&small).Reason != risk.BacklogFull || x.Stats().Outbox.RefusedQuota == 0; n++ {
+	for n := 0; ; n++ {
 		if n > 100_000 {
 			t.Fatalf("the quota is never reached: %+v", x.Stats().Outbox)
 		}
-		request(x.Router(), rng, &live)
+		if x.Router().Submit(&small).Reason != risk.BacklogFull {
+			request(x.Router(), rng, &live)
+		} else if x.Stats().Outbox.RefusedQuota > 0 {
+			break
+		} else { // the preallocator is late; further cancels would use up the headroom
+			time.Sleep(time.Millisecond)
+		}
 	}
 	before := state(t, x)
 	for i := range 500 {

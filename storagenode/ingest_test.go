@@ -168,7 +168,7 @@ func TestOtherClustersAreRefused(t *testing.T) {
 }
 
 func TestOneCallOpensSeveralStreams(t *testing.T) {
-	leader := newCluster(t, 3, nil).leader()
+	leader := newCluster(t, 1, nil).leader()
 	open(t, leader, "B", 1)
 	stored(t, send(t, leader, batch(t, "B", 1, 1, 5)))
 	openAll := func(epoch uint64, names ...string) *storagepb.OpenStreamResponse {

@@ -142,6 +142,7 @@ func TestAppendsGoOnWhileASnapshotIsSent(t *testing.T) {
 	})
 	leader := c.leader()
 	write(t, leader, "A", 1, 200_000, 2000)
+	leader = c.leader() // the write follows a change
 	snapshot := takeSnapshot(t, leader)
 	if snapshot.Bytes < 4*pace {
 		t.Fatalf("a snapshot of %d bytes is sent too soon", snapshot.Bytes)

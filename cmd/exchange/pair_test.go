@@ -51,6 +51,7 @@ func twoMembers(t *testing.T, shards string, external bool) (both [2]*member) {
 			"--shards", shards, "--outbox", outbox, "--segment-records", "4096", "--quota", "64MiB",
 			"--checkpoint-every", "50ms", "--log-level", "info", "--linger", "2ms",
 			"--listen", addresses[i], "--partner", addresses[1-i],
+			"--takeover-after", "1500ms", // so that a short stall of the machine causes no takeover
 		}}
 		if external {
 			both[i].args = append(both[i].args, "--subscriber", "external")

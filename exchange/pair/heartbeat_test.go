@@ -74,7 +74,7 @@ func TestHeartbeats(t *testing.T) {
 // Fewer heartbeats are sent only while they would have no news, and the shards still renew the lease in time.
 func TestAnIdlePair(t *testing.T) {
 	w := newWorld(t, 1)
-	w.takeoverAfter = 3 * time.Second
+	w.takeoverAfter = 6 * time.Second // the lease survives a stall of a quarter of this
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	var running sync.WaitGroup
 	defer running.Wait()

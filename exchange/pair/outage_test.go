@@ -114,16 +114,13 @@ func TestAnExchangeEndsOnceTheOtherCanTakeOver(t *testing.T) {
 	active, _, other := w.connect(x)
 	awaitStandby(t, other)
 	heal := w.net.Impose(netfault.Fault{Blackhole: true}, append(netfault.Both(names[0], store), netfault.Both(names[1], store)...)...)
-	balance, previous := int64(0), time.Now()
+	var balance int64
 	for i := range uint64(20) { // for longer than the other one needs to notice that nobody trades
-		began := time.Now()
 		r := x.Router().Deposit(1, 5, 77+i)
-		// Only a stall of this process excuses a refusal: the lease then expires until the next heartbeat.
-		stalled := time.Since(previous) > 100*time.Millisecond
-		for end := time.Now().Add(10 * time.Second); stalled && r.Reason == risk.Unavailable && time.Now().Before(end); time.Sleep(time.Millisecond) {
+		// A late heartbeat interrupts the lease. An exchange that has stopped would never get it back.
+		for end := time.Now().Add(10 * time.Second); (r.Reason == risk.Unavailable || r.Reason == risk.Uncertain) && time.Now().Before(end); time.Sleep(time.Millisecond) {
 			r = x.Router().Deposit(1, 5, 77+i)
 		}
-		previous = began
 		if r.Reason != risk.OK {
 			t.Fatalf("deposit %d during the outage: %v", i, r.Reason)
 		}

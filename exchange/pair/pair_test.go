@@ -274,6 +274,7 @@ func TestHandover(t *testing.T) {
 
 func handOver(t *testing.T, delay time.Duration) {
 	w := newWorld(t, 1)
+	w.closeWait, w.takeoverAfter = 30*time.Second, 3*time.Second // if either runs out, orders may be lost
 	defer w.net.Impose(netfault.Fault{Delay: delay}, slices.Concat(netfault.Both(names[0], store), netfault.Both(names[1], store))...)()
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -286,7 +286,7 @@ func TestLostAnswers(t *testing.T) {
 	if got := submit(3, time.Minute); !strings.Contains(got, `"status":"NEW"`) {
 		t.Errorf("after three lost answers: %s", got)
 	}
-	if got := submit(1000, 200*time.Millisecond); !strings.Contains(got, "-1007") || !regexp.MustCompile(`origClientOrderId \d{19}`).MatchString(got) {
+	if got := submit(1000, 3*time.Second); !strings.Contains(got, "-1007") || !regexp.MustCompile(`origClientOrderId \d{19}`).MatchString(got) {
 		t.Errorf("without an answer: %s", got)
 	}
 	live, err := f.entry.LiveOrders(t.Context(), &pb.LiveOrdersRequest{Account: 1})

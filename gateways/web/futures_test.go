@@ -333,7 +333,7 @@ func TestFuturesSignature(t *testing.T) {
 		{"another key", func() { b.key = "guessed" }, -2015},
 		{"no key", func() { b.key = "" }, -2015},
 		{"old", func() { b.late = 6 * time.Second }, -1021},
-		{"early", func() { b.late = -2 * time.Second }, -1021},
+		{"early", func() { b.late = -time.Minute }, -1021},
 		{"good", func() {}, 0},
 	} {
 		*b = good

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	gometrics "github.com/hashicorp/go-metrics/compat"
 
@@ -30,7 +31,10 @@ func (s *dispatchStop) AddSampleWithLabels(key []string, _ float32, _ []gometric
 func promoteQuickLearner(t *testing.T, promote func(*Replica) error) (learner *yesMan, done <-chan error) {
 	t.Helper()
 	follower, learner := new(yesMan), new(yesMan)
-	r := leaderOf(t, func(c *Config) { c.Peers = append(c.Peers, datadir.Peer{ID: "dead", Address: "127.0.0.1:9"}) }, follower)
+	r := leaderOf(t, func(c *Config) {
+		c.Peers = append(c.Peers, datadir.Peer{ID: "dead", Address: "127.0.0.1:9"})
+		c.HeartbeatTimeout, c.LeaderLease = 2*time.Second, 2*time.Second // the quorum rests on one follower
+	}, follower)
 	tr, _ := servePeer(t, transport.Options{})
 	answerPeer(t, tr, learner.respond)
 	if _, err := r.AddLearner(t.Context(), "learner", string(tr.LocalAddr()), 0); err != nil {
