@@ -221,7 +221,7 @@ func (a *account) traded(o *state, retry bool) (stored bool, err error) {
 	ctx := a.server.running
 	if !retry {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, recallMax)
+		ctx, cancel = context.WithTimeout(ctx, a.server.recallWait)
 		defer cancel()
 	}
 	was, err := a.server.past.History(ctx, o.In, o.ID, o.Seq+1)

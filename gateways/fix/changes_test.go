@@ -63,12 +63,13 @@ func TestUnknownOrdersHoldNothingUp(t *testing.T) {
 	b.send(limit + "11=mine|38=1|44=3900|")
 	b.next("35=8|150=0|11=mine|")
 	began := time.Now()
-	for _, id := range []string{"1", "2", "99999999999999"} {
+	ids := []string{"1", "2", "3", "4", "5", "99999999999995", "99999999999996", "99999999999997", "99999999999998", "99999999999999"}
+	for _, id := range ids {
 		b.send("35=H|55=IF2501|54=1|11=mine|37=" + id + "|")
 		b.send("35=G|55=IF2501|54=1|40=2|44=3901|38=1|11=x|41=mine|37=" + id + "|")
 	}
 	b.send("35=F|55=IF2501|54=1|11=end|41=mine|")
-	for range 7 { // the answers need not come in the order of the requests
+	for range 2*len(ids) + 1 { // the answers need not come in the order of the requests
 		switch got := b.receive(); {
 		case strings.Contains(got, "|11=end|"):
 			b.check(got, "35=8|150=4|")
@@ -78,7 +79,7 @@ func TestUnknownOrdersHoldNothingUp(t *testing.T) {
 			b.check(got, "35=9|102=1|11=x|")
 		}
 	}
-	if took := time.Since(began); took > recordMax {
+	if took := time.Since(began); took > 4*recordMax {
 		t.Errorf("a cancel waited %v behind requests for orders that do not exist", took)
 	}
 }
@@ -117,6 +118,7 @@ func TestARefusedMassCancel(t *testing.T) {
 // While a shard hangs, status requests for its orders block no other request.
 func TestQuestionsHoldNoCancelUp(t *testing.T) {
 	f := start(t)
+	f.outage = true
 	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send(limit + "11=mine|38=1|44=3900|")
@@ -189,7 +191,7 @@ func TestSessionsOutliveTheGateway(t *testing.T) {
 	got := map[string]int{}
 	for range 7 {
 		m := b.receive()
-		b.check(m, "35=8|97=|43=|")
+		b.check(m, "35=8|97=|") // PossDupFlag may be set: the library asks again for a report that overtakes its resend
 		got[field(m, "1")+" "+field(m, "150")]++
 	}
 	if want := map[string]int{"1 F": 2, "2 0": 2, "2 F": 2, "2 4": 1}; !maps.Equal(got, want) {

@@ -146,6 +146,30 @@ func TestANewSessionGetsNoReportsOfAFormerContract(t *testing.T) {
 	b.next("35=8|150=0|11=new|")
 }
 
+// The same holds if the shard did not answer when the gateway started.
+func TestAFormerContractOfASilentShardIsNotReported(t *testing.T) {
+	f := start(t)
+	f.outage = true
+	f.rest(1, "old")
+	f.withdraw()
+	f.awaitStored()
+	member := f.cluster.Members()[0].ID
+	if !f.cluster.PauseNode(member) {
+		t.Fatal("the storage node does not stop")
+	}
+	time.Sleep(clockSkewMax) // so that the old records are not taken for recent ones
+	g, _ := f.serve(ports.For(t))
+	if err := g.followRecords(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	f.cluster.ResumeNode(member)
+	b := f.connect("one", g.Addr().String())
+	b.send(strings.Replace(limit, "IF2501", "IC2501", 1) + "1=1|11=other|38=1|44=5800|")
+	b.next("35=8|150=0|11=other|")
+	f.relist("new")
+	b.next("35=8|150=0|11=new|")
+}
+
 // A node allows only so many tails, and contracts expire all the time.
 func TestTheTailOfAnExpiredContractEnds(t *testing.T) {
 	f := start(t)

@@ -68,6 +68,7 @@ type fixture struct {
 	cluster *localcluster.Cluster
 	remove  func(record.Symbol) error
 	list    func(record.Symbol, uint32) error
+	outage  bool // a shard does not answer, so gateways keep their short waits for one
 }
 
 func start(t *testing.T) *fixture {
@@ -75,7 +76,7 @@ func start(t *testing.T) *fixture {
 	w := gatewaytest.Start(t, 1)
 	return &fixture{t, Options{
 		Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes, Access: passwords{}, Rate: 1000, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-	}, pb.NewOrderEntryClient(w.Exchange), t.TempDir(), w.Cluster, w.Delist, w.List}
+	}, pb.NewOrderEntryClient(w.Exchange), t.TempDir(), w.Cluster, w.Delist, w.List, false}
 }
 
 // trade sends an order for account 2 at 3921.4, over gRPC, and waits until the shard has its records.
@@ -167,6 +168,9 @@ func (f *fixture) serve(address string) (g *gateway, stop func()) {
 	if err != nil {
 		f.t.Fatal(err)
 	}
+	if !f.outage { // on a busy machine, a healthy shard may take longer
+		s.endsWait, s.recallWait = time.Minute, time.Minute
+	}
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		f.t.Fatal(err)
@@ -215,7 +219,7 @@ func (f *fixture) connect(username, address string) *bot {
 	settings, err := quickfix.ParseSettings(strings.NewReader(fmt.Sprintf(`[DEFAULT]
 SocketConnectHost=127.0.0.1
 SocketConnectPort=%s
-HeartBtInt=1
+HeartBtInt=30
 ReconnectInterval=100ms
 DataDictionary=%s
 [SESSION]

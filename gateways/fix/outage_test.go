@@ -112,7 +112,7 @@ func TestAShardThatIsDownTakesNoSlotsOfOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { storage.Close() })
-	f.options.Storage, f.options.Exchange = storage, x
+	f.options.Storage, f.options.Exchange, f.outage = storage, x, true
 	release := f.stall()
 	g, _ := f.serve(address)
 	b.awaitLogon(false)
@@ -120,6 +120,9 @@ func TestAShardThatIsDownTakesNoSlotsOfOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The streams of instruments that are listed now have fixed starting points, as if the shard had failed later.
+	g.records.mu.Lock()
+	g.records.silent = nil
+	g.records.mu.Unlock()
 	x.on.Store(true)
 	known, err := g.listed.Current(t.Context())
 	if err != nil {

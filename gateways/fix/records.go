@@ -3,6 +3,7 @@ package fix
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,7 @@ type records struct {
 	tailed   map[string]bool          // instruments whose streams are read
 	read     map[string]uint64        // last sequence number read, by instrument
 	starts   map[string]chan struct{} // closed once the stream's starting point is fixed
+	silent   []string                 // the shards that did not say where their streams ended when it began
 	begun    bool
 	started  atomic.Int64 // when it began, in Unix nanoseconds
 }
@@ -52,13 +54,13 @@ func (s *Server) followRecords(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ends := s.past.NextSeqs(ctx, endsMax)
+	ends, silent := s.past.NextSeqs(ctx, s.endsWait)
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
 	if s.records.begun {
 		return nil
 	}
-	s.records.begun = true
+	s.records.begun, s.records.silent = true, silent
 	s.records.started.Store(time.Now().UnixNano())
 	for name, next := range ends { // also of delisted names, which may be listed again
 		s.records.read[name] = next - 1
@@ -98,8 +100,14 @@ func (s *Server) followNew(all []*instrument) {
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
 	for _, in := range all {
-		if !s.records.tailed[in.Name] && !in.Expired && in.LastSeq >= s.records.read[in.Name] { // the list may be older than the end
-			s.tailFrom(in, s.records.read[in.Name]+1)
+		read, known := s.records.read[in.Name]
+		if s.records.tailed[in.Name] || in.Expired || in.LastSeq < read { // the list may be older than the end
+			continue
+		}
+		if shard := s.options.Storage.ShardOf(in.Name); !known && shard != nil && slices.Contains(s.records.silent, shard.Name) {
+			s.tailFrom(in, 0) // the stream may hold a former contract
+		} else {
+			s.tailFrom(in, read+1)
 		}
 	}
 }

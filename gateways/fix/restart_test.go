@@ -90,7 +90,7 @@ func TestTheReplayDoesNotWaitForOtherShards(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { storage.Close() })
-	f.options.Storage = storage
+	f.options.Storage, f.outage = storage, true
 	f.serve(address)
 	b.awaitLogon(false)
 	b.next("35=8|150=0|11=missed|")
@@ -146,6 +146,8 @@ func TestAnAccountIsOpenedAfterARestart(t *testing.T) {
 	f.options.Sessions, f.options.Access = t.TempDir(), passwords{later: 77}
 	g, stop := f.serve(ports.For(t))
 	b := f.connect("later", g.Addr().String())
+	b.send("35=x|320=list|559=4|") // from now on the gateway counts the client's Logout, so the order below is not a resent one
+	b.next("35=y|")
 	stop()
 	f.serve(g.Addr().String())
 	b.awaitLogon(false)

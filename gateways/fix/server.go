@@ -88,6 +88,8 @@ type Server struct {
 	answers  atomic.Uint64 // for ids of reports that have no record
 	searches chan struct{} // semaphore for searches of the shards
 
+	endsWait, recallWait time.Duration // endsMax and recallMax, except in tests
+
 	running context.Context // ends what follows the exchange and the shards
 	stop    context.CancelFunc
 	working sync.WaitGroup
@@ -100,6 +102,7 @@ func New(o Options) (*Server, error) {
 	}
 	s := &Server{
 		options: o, entry: pb.NewOrderEntryClient(o.Exchange), market: pb.NewMarketDataClient(o.Exchange), accounts: pb.NewAccountsClient(o.Exchange),
+		endsWait: endsMax, recallWait: recallMax,
 	}
 	if o.Sessions != "" {
 		var err error

@@ -321,6 +321,7 @@ func TestOldReportsAreTheSameFromAnywhere(t *testing.T) {
 // started during the outage too.
 func TestReportsOfAShardThatIsAwayComeLater(t *testing.T) {
 	f := start(t)
+	f.outage = true
 	g, stop := f.serve(ports.For(t))
 	b, address := f.connect("one", g.Addr().String()), g.Addr().String()
 	b.send(limit + "11=first|38=1|44=3900|")

@@ -273,26 +273,28 @@ func decimalsOf(k *listed.Known) int {
 	return k.All[0].Money.Decimals
 }
 
-// NextSeqs returns the next sequence number of each instrument's stream. It omits shards that do not answer within wait.
-func (r *Reader) NextSeqs(ctx context.Context, wait time.Duration) map[string]uint64 {
+// NextSeqs returns the next sequence number of each instrument's stream. It omits shards that do not answer within
+// wait, and returns their names.
+func (r *Reader) NextSeqs(ctx context.Context, wait time.Duration) (_ map[string]uint64, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	all, mu, asked := map[string]uint64{}, sync.Mutex{}, sync.WaitGroup{}
 	for _, shard := range r.Storage.Map().Shards {
 		asked.Go(func() {
 			answer, err := r.Storage.Instruments(ctx, shard.Name, client.Replica{})
-			if err != nil {
-				return
-			}
 			mu.Lock()
 			defer mu.Unlock()
+			if err != nil {
+				silent = append(silent, shard.Name)
+				return
+			}
 			for _, st := range answer.Instruments {
 				all[st.Instrument] = st.LastSeq + 1
 			}
 		})
 	}
 	asked.Wait()
-	return all
+	return all, silent
 }
 
 // Ends reports whether r ends its contract, by expiry or by delisting. No record after it makes a report, unless the name
