@@ -199,4 +199,9 @@ func TestTheTailOfAnExpiredContractEnds(t *testing.T) {
 	if g.followNew(stale.All); tailed() {
 		t.Error("a list from before the settlement has started the tail again")
 	}
+	f.awaitStored()
+	g, _ = f.serve(ports.For(t))
+	if err := g.followRecords(t.Context()); err != nil || tailed() {
+		t.Errorf("a gateway that starts after the expiry reads the stream: %v", err)
+	}
 }

@@ -66,7 +66,9 @@ func (s *Server) followRecords(ctx context.Context) error {
 		s.records.read[name] = next - 1
 	}
 	for _, in := range known.All {
-		s.tailFrom(in, ends[in.Name])
+		if !in.Expired || ends[in.Name] <= in.LastSeq { // otherwise no record would come to end the tail
+			s.tailFrom(in, ends[in.Name])
+		}
 	}
 	s.working.Go(func() {
 		for every := listEvery; sleep.For(s.running, every); {
