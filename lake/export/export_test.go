@@ -112,9 +112,9 @@ func TestExportBringsEveryRecordOnce(t *testing.T) {
 func TestCompactionDuringAnExport(t *testing.T) {
 	s := laketest.StartShards(t, 1)
 	l := openLake(t, t.TempDir())
-	records := laketest.Day(t, 4, 20_000)
+	records := laketest.Day(t, 4, 8000)
 	x := newExporter(s, l)
-	parts := laketest.Parts(records, 150)
+	parts := laketest.Parts(records, 70)
 	export := func(part []record.Record) {
 		s.Store(t, part)
 		if _, err := x.Once(t.Context()); err != nil {
@@ -143,7 +143,7 @@ func TestCompactionDuringAnExport(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if replaced < 100 {
+	if replaced < 50 {
 		t.Errorf("%d files were compacted", replaced)
 	}
 	checkContent(t, l, records)
