@@ -3,7 +3,6 @@ package child
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strconv"
@@ -87,9 +86,8 @@ func Command() ([]string, error) {
 }
 
 const (
-	shard     = "s"
-	pollTime  = time.Millisecond
-	ownedTime = 30 * time.Second
+	shard    = "s"
+	pollTime = time.Millisecond
 )
 
 // Node is a single-replica shard in a child process. Only Client is safe for concurrent use.
@@ -124,28 +122,11 @@ func Start(ctx context.Context, dir string, streams []history.Stream, args ...st
 		c.Close()
 		return nil, err
 	}
-	if err := errors.Join(c.AwaitLeaders(ctx), n.awaitInstruments(ctx)); err != nil {
+	if err := c.AwaitLeaders(ctx); err != nil {
 		n.Close()
 		return nil, err
 	}
 	return n, nil
-}
-
-// awaitInstruments waits until the shard's first leader has assigned its instruments.
-func (n *Node) awaitInstruments(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, ownedTime)
-	defer cancel()
-	for {
-		answer, err := n.Client.Instruments(ctx, shard, client.Replica{})
-		if err == nil && len(answer.Instruments) == len(n.Streams) {
-			return nil
-		}
-		select {
-		case <-time.After(pollTime):
-		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
-		}
-	}
 }
 
 // Close kills the node and the learner.
