@@ -109,6 +109,45 @@ func TestOrdersFlowWithoutStorage(t *testing.T) {
 	mustRebuild(t, storage.Map(), state(t, x))
 }
 
+// A start with a full outbox needs no shards: the records after the checkpoint stay, although they were delivered.
+func TestRestartWithAFullOutboxAndAShardDown(t *testing.T) {
+	storage := startStorage(t, 1)
+	config := testConfig(t, storage.Map())
+	config.SegmentRecords, config.HeadroomRecords, config.CheckpointEvery = 1024, 64, time.Hour
+	config.QuotaBytes = 16 * (1024*136 + 4096)
+	x, rng := open(t, config), rand.New(rand.NewPCG(3, 4))
+	fund(t, x)
+	if _, err := x.Close(); err != nil { // it leaves a checkpoint
+		t.Fatal(err)
+	}
+	x = open(t, config)
+	for x.Published() < 2500 {
+		trade(x, rng, 10)
+	}
+	if err := x.WaitDrained(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	up := down(t, storage, "s2")
+	for ctx := bounded(t); x.Stats().Outbox.RefusedQuota == 0; trade(x, rng, 10) {
+		if ctx.Err() != nil {
+			t.Fatalf("the quota is never reached: %+v", x.Stats().Outbox)
+		}
+	}
+	x.config.CloseWait = time.Millisecond
+	closed, err := x.Close()
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.OfflineAfter = 50 * time.Millisecond
+	x = open(t, config)
+	mustEqual(t, "the state", closed.State, state(t, x))
+	up()
+	if err := x.WaitDrained(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	mustRebuild(t, storage.Map(), state(t, x))
+}
+
 // When the quota is used up, orders are refused before matching and leave no trace. Cancels still get
 // through, and accepted orders are kept.
 func TestQuotaReached(t *testing.T) {

@@ -182,8 +182,11 @@ func (c *Config) outboxOptions() outbox.Options {
 func (r *recovery) openOutbox(startGlobalSeq uint64) (err error) {
 	dir, o := r.config.OutboxDir, r.config.outboxOptions()
 	o.StartGlobalSeq, o.BootChanged = startGlobalSeq, func() error { return noteBoot(r.known) }
+	if r.config.Policy != gateway.Drop { // no start follows a drop
+		o.Checkpoint = r.saved.GlobalSeq
+	}
 	if spare := r.standby.takeSpare(); spare != nil {
-		if r.outbox, err = spare.Open(startGlobalSeq, o.Cursors); err != nil { // for example, the directory is not empty
+		if r.outbox, err = spare.Open(o); err != nil { // for example, the directory is not empty
 			r.config.Log.Warn("the spare outbox cannot be used, so the takeover takes longer", "error", err)
 		}
 	}

@@ -56,6 +56,37 @@ func TestWhatIsDoneWithIsKept(t *testing.T) {
 	}
 }
 
+// A full outbox still has the records after the checkpoint, unless they take more than is retained. Stats counts their room as used.
+func TestRecordsAfterTheCheckpointOutlastTheQuota(t *testing.T) {
+	const segment, quota, delivered = 32, 16, 20 * 32
+	for checkpoint, first := range map[uint64]uint64{
+		delivered:             delivered + 1,
+		delivered - 1:         delivered - segment + 1,
+		delivered - 4*segment: delivered - 4*segment + 1,
+		delivered - 5*segment: delivered + 1,
+	} {
+		o := scriptOptions(segment)
+		o.QuotaBytes, o.AheadSegments, o.Keep, o.Cursors = quota*segmentBytes(segment), 2, true, []string{"r"}
+		o.Checkpoint = func() uint64 { return checkpoint }
+		must(t, o.complete())
+		w, err := openWriter(filepath.Join(memoryDir(t), "outbox"), o)
+		must(t, err)
+		r, promised := openReader(t, w.Dir(), "r"), uint64(0)
+		for w.preallocator.prepare(); w.Reserve(1); w.preallocator.prepare() {
+			fill(w.Next())
+			w.Commit()
+			if w.Published() <= delivered {
+				r.SetCursor(w.Published())
+				promised = w.Published() + w.Stats().FreeRecords
+			}
+		}
+		if kept := w.preallocator.h.first(w.preallocator.live[0].number); kept != first || w.Published() != first-1+quota*segment || w.Published() != promised {
+			t.Errorf("checkpoint %d: records %d to %d are kept, want them from %d to the promised %d", checkpoint, kept, w.Published(), first, promised)
+		}
+		stop(t, w)
+	}
+}
+
 // If the disk fills up before the quota, retained records are dropped to make room, and nothing is refused.
 func TestWhatIsKeptGoesWhenTheDiskIsFull(t *testing.T) {
 	const segment = 32

@@ -37,8 +37,11 @@ type Options struct {
 	// in full. Default: a quarter of the quota, but at least AheadMin and at most AheadMax.
 	AheadSegments int
 	// Keep retains segments that every cursor has passed, up to a quarter of the quota, for Reader.Rewind. They are
-	// recycled before the quota would block the writer.
+	// recycled before the quota would block the writer, except for Checkpoint.
 	Keep bool
+	// Checkpoint, if set, returns the record after which a start replays; any goroutine may call it. If Keep
+	// retains all later records, they stay even if the quota blocks the writer.
+	Checkpoint func() uint64
 	// StartGlobalSeq is the lowest value that Published may have after Open: the highest global sequence number that
 	// the shards are known to hold. A fresh outbox that replaces a lost one continues from there.
 	StartGlobalSeq uint64

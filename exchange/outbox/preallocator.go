@@ -37,8 +37,9 @@ type preallocator struct {
 	h        *header
 	ahead    uint64
 	quota    int
-	keep     int        // segments kept after every cursor has passed them; see Options.Keep
-	live     []*segment // by number without gaps; only run and newPreallocator touch it
+	keep     int           // segments kept after every cursor has passed them; see Options.Keep
+	saved    func() uint64 // Options.Checkpoint
+	live     []*segment    // by number without gaps; only run and newPreallocator touch it
 	ring     []atomic.Pointer[segment]
 	public   *atomic.Uint64    // published
 	synced   map[string]uint64 // by cursor, a position that is on the disk
@@ -66,7 +67,7 @@ type preallocator struct {
 func newPreallocator(dir string, o *Options, rec *recovered) (*preallocator, error) {
 	k := &preallocator{
 		freshFor: freshFor, dir: dir, h: &rec.control.header, ahead: uint64(o.AheadSegments), quota: o.quotaSegments(), keep: o.keepSegments(),
-		live: rec.segments, public: rec.control.published, freshAt: rec.control.published.Load(),
+		saved: o.Checkpoint, live: rec.segments, public: rec.control.published, freshAt: rec.control.published.Load(),
 		ring: make([]atomic.Pointer[segment], o.AheadSegments+2),
 		kick: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -203,13 +204,14 @@ func (k *preallocator) stopping() bool {
 
 // obtain recycles the oldest segment if every cursor has passed it, or else creates one if the quota allows. It returns
 // nil, nil if neither is possible. Segments retained for Options.Keep are recycled only when the quota or the disk is
-// full.
+// full, and those for Options.Checkpoint only when the disk is.
 func (k *preallocator) obtain(number uint64) (*segment, error) {
-	if len(k.live) >= k.quota {
+	atQuota := len(k.live) >= k.quota
+	if atQuota && (k.saved == nil || k.live[0].number != k.h.number(k.saved()+1)) {
 		return k.recycle(number, 0)
 	}
 	s, err := k.recycle(number, k.keep)
-	if s != nil || err != nil {
+	if s != nil || err != nil || atQuota {
 		return s, err
 	}
 	if s, err = createSegment(k.dir, k.h, number); err == nil {
@@ -356,8 +358,13 @@ func (k *preallocator) free(oldest Cursor, published uint64) uint64 {
 	if oldest.Name != "" {
 		kept = max(kept, oldest.GlobalSeq+1)
 	}
-	kept = min(kept, published+1)
-	end := k.h.last(k.h.number(kept) + uint64(k.quota) - 1)
+	first := k.h.number(min(kept, published+1))
+	if k.saved != nil {
+		if n := k.h.number(k.saved() + 1); n < first && first-n <= uint64(k.keep) {
+			first = n
+		}
+	}
+	end := k.h.last(first + uint64(k.quota) - 1)
 	return end - min(end, published)
 }
 

@@ -50,13 +50,13 @@ func (s *Spare) stopFilling() {
 	s.w.preallocator.stop = make(chan struct{})
 }
 
-// Open turns the spare into the outbox, whose first record follows startGlobalSeq. cursors are added to Options.Cursors. The
+// Open turns the spare into the outbox, with the StartGlobalSeq, Checkpoint and further Cursors of o. The
 // outbox's directory must be empty or absent. Its name is durable once the caller has synced the parent directory; until
 // then a crash of the machine may leave no outbox, but never a damaged one. After an error the spare is gone.
-func (s *Spare) Open(startGlobalSeq uint64, cursors []string) (*Writer, error) {
+func (s *Spare) Open(o Options) (*Writer, error) {
 	s.stopFilling()
 	w, k := s.w, s.w.preallocator
-	err := s.renumber(startGlobalSeq, cursors)
+	err := s.renumber(o.StartGlobalSeq, o.Cursors)
 	if err == nil {
 		_ = files.Remove(s.dir) // if it is not empty, Rename says so
 		err = files.Rename(w.dir, s.dir)
@@ -65,7 +65,7 @@ func (s *Spare) Open(startGlobalSeq uint64, cursors []string) (*Writer, error) {
 		return nil, errors.Join(fmt.Errorf("outbox %s: %w", s.dir, err), s.Discard())
 	}
 	w.dir, k.dir, w.control.path = s.dir, s.dir, filepath.Join(s.dir, controlName)
-	w.globalSeq, w.committed, w.room = startGlobalSeq, startGlobalSeq, k.room.Load()
+	w.globalSeq, w.committed, w.room, k.saved = o.StartGlobalSeq, o.StartGlobalSeq, k.room.Load(), o.Checkpoint
 	k.freshSince = time.Time{} // the kernel may have written the pages back since
 	w.start()
 	return w, nil

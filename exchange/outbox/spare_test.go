@@ -29,7 +29,7 @@ func TestASpareBecomesTheOutbox(t *testing.T) {
 		if Is(dir) {
 			t.Fatal("a spare counts as an outbox")
 		}
-		w, err := s.Open(1001, []string{"a", "b", "new"})
+		w, err := s.Open(Options{StartGlobalSeq: 1001, Cursors: []string{"a", "b", "new"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,7 +60,7 @@ func TestASpareIsSyncedBeforeItIsRenamed(t *testing.T) {
 	var mu sync.Mutex
 	var synced []string
 	stepping(func() {
-		if _, err := s.Open(7, nil); err == nil {
+		if _, err := s.Open(Options{StartGlobalSeq: 7}); err == nil {
 			t.Error("opened without a rename")
 		}
 	}, func(step files.Step, path, _ string) error {
@@ -87,7 +87,7 @@ func TestASpareIsSyncedBeforeItIsRenamed(t *testing.T) {
 func TestASpareReplacesNoOutbox(t *testing.T) {
 	dir := t.TempDir()
 	publish(t, open(t, dir, small()), 5)
-	if _, err := newSpare(t, dir).Open(100, nil); err == nil {
+	if _, err := newSpare(t, dir).Open(Options{StartGlobalSeq: 100}); err == nil {
 		t.Error("no error")
 	}
 	if n := readAll(t, openReader(t, dir, "a")); n != 5 {
