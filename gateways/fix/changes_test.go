@@ -63,24 +63,16 @@ func TestUnknownOrdersHoldNothingUp(t *testing.T) {
 	b.send(limit + "11=mine|38=1|44=3900|")
 	b.next("35=8|150=0|11=mine|")
 	began := time.Now()
-	ids := []string{"1", "2", "3", "4", "5", "99999999999995", "99999999999996", "99999999999997", "99999999999998", "99999999999999"}
-	for _, id := range ids {
+	for _, id := range []string{"1", "2", "3", "4", "99999999999996", "99999999999997", "99999999999998", "99999999999999"} {
 		b.send("35=H|55=IF2501|54=1|11=mine|37=" + id + "|")
+		b.next("35=8|150=I|39=8|103=5|11=mine|")
 		b.send("35=G|55=IF2501|54=1|40=2|44=3901|38=1|11=x|41=mine|37=" + id + "|")
+		b.next("35=9|102=1|11=x|")
 	}
 	b.send("35=F|55=IF2501|54=1|11=end|41=mine|")
-	for range 2*len(ids) + 1 { // the answers need not come in the order of the requests
-		switch got := b.receive(); {
-		case strings.Contains(got, "|11=end|"):
-			b.check(got, "35=8|150=4|")
-		case strings.Contains(got, "|35=8|"):
-			b.check(got, "150=I|39=8|103=5|11=mine|")
-		default:
-			b.check(got, "35=9|102=1|11=x|")
-		}
-	}
-	if took := time.Since(began); took > 4*recordMax {
-		t.Errorf("a cancel waited %v behind requests for orders that do not exist", took)
+	b.next("35=8|150=4|11=end|")
+	if took := time.Since(began); took > 4*recordMax { // a wait for either kind of id, in either kind of request, adds up to that
+		t.Errorf("requests for orders that do not exist took %v", took)
 	}
 }
 

@@ -191,17 +191,22 @@ func TestTheTailOfAnExpiredContractEnds(t *testing.T) {
 		defer g.records.mu.RUnlock()
 		return g.records.tailed["IF2501"]
 	}
-	for end := time.Now().Add(20 * time.Second); tailed(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the stream is still read")
+	awaitEnd := func() {
+		t.Helper()
+		for end := time.Now().Add(20 * time.Second); tailed(); time.Sleep(time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatal("the stream is still read")
+			}
 		}
 	}
+	awaitEnd()
 	if g.followNew(stale.All); tailed() {
 		t.Error("a list from before the settlement has started the tail again")
 	}
 	f.awaitStored()
-	g, _ = f.serve(ports.For(t))
-	if err := g.followRecords(t.Context()); err != nil || tailed() {
-		t.Errorf("a gateway that starts after the expiry reads the stream: %v", err)
+	g, _ = f.serve(ports.For(t)) // it starts after the expiry
+	if err := g.followRecords(t.Context()); err != nil {
+		t.Fatal(err)
 	}
+	awaitEnd()
 }

@@ -66,9 +66,7 @@ func (s *Server) followRecords(ctx context.Context) error {
 		s.records.read[name] = next - 1
 	}
 	for _, in := range known.All {
-		if !in.Expired || ends[in.Name] <= in.LastSeq { // otherwise no record would come to end the tail
-			s.tailFrom(in, ends[in.Name])
-		}
+		s.tailFrom(in, ends[in.Name])
 	}
 	s.working.Go(func() {
 		for every := listEvery; sleep.For(s.running, every); {
@@ -148,6 +146,9 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 	s.records.read[in.Name] = max(s.records.read[in.Name], next-1) // earlier records are never delivered
 	s.records.mu.Unlock()
 	close(starts)
+	if in.Expired && next > in.LastSeq { // no record would come to end the tail
+		return next - 1
+	}
 	var texts names.Reader
 	for s.running.Err() == nil {
 		err := s.options.Storage.Tail(s.running, symbol, next, client.Replica{}, func(rs []record.Record) error {

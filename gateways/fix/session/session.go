@@ -456,7 +456,7 @@ func tooLow(expected, received int64) error {
 // restart begins to count at 1. REQUIRES: mu held.
 func (s *Session) restart() {
 	s.in, s.out, s.kept, s.keptBytes, s.forgotten, s.gap = 1, 1, nil, 0, 0, gap{}
-	s.reserved, s.noted, s.answers = numbersAhead, s.in, answers{}
+	s.reserved, s.noted, s.answers = numbersAhead, s.in, answers{until: s.answers.until}
 	s.file.Replace(s.state())
 }
 
