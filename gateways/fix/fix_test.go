@@ -12,6 +12,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
+	"github.com/countinghouse/countinghouse/gateways/fix/terms"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/ports"
@@ -210,7 +211,7 @@ func FuzzRequest(f *testing.F) {
 	f.Add("35=AD|568=t|569=1|55=IF2501|580=1|60=20990101-00:00:00|")
 	f.Fuzz(func(t *testing.T, text string) {
 		m, err := wire.NewReader(bytes.NewReader(wire.Frame(wire.Body(strings.ReplaceAll(text, "|", "\x01")), nil)), 1<<16).Read()
-		if err != nil || kinds[m.Get(tags.MsgType)] == nil || kinds[m.Get(tags.MsgType)].check(m) != nil {
+		if k := kinds[m.Get(tags.MsgType)]; err != nil || k == nil || terms.CheckFields(m, k.name, k.uses, k.groups) != nil {
 			return
 		}
 		r := &request{Context: t.Context(), Message: m, trader: &trader{server: s}, holder: &Holder{}}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -381,7 +380,7 @@ func (t *trader) Take(m wire.Message, waited time.Duration) {
 	}
 	err := r.holder.May(k.method)
 	if err == nil {
-		err = k.check(m)
+		err = terms.CheckFields(m, k.name, k.uses, k.groups)
 	}
 	if err == nil && k.asks {
 		r.later(k.do)
@@ -407,33 +406,6 @@ func (r *request) fault(err error) *faults.Fault {
 		f.Text = "the exchange does not answer, and this had no effect: send it again later: " + status.Convert(err).Message()
 	}
 	return f
-}
-
-// groupCounts maps each repeating tag to its NumInGroup tag.
-var groupCounts = map[int]int{tags.Symbol: tags.NoRelatedSym, tags.MDEntryType: tags.NoMDEntryTypes, tags.TransactTime: tags.NoDates}
-
-// check rejects empty, unsupported and repeated fields, which would not have the effect that the client expects.
-func (k *kind) check(m wire.Message) error {
-	seen := map[int]int{}
-	for _, f := range m {
-		switch {
-		case f.Value == "":
-			return &faults.Fault{Tag: f.Tag, Session: 4, Text: fmt.Sprintf("tag %d: has no value", f.Tag)}
-		case slices.Contains(tags.Header, f.Tag) || slices.Contains(tags.Ignored, f.Tag) && !slices.Contains(k.uses, f.Tag):
-		case !slices.Contains(k.uses, f.Tag):
-			return &faults.Fault{Tag: f.Tag, Session: 2, Text: fmt.Sprintf("tag %d: is not supported in %s: leave it out", f.Tag, k.name)}
-		case seen[f.Tag] > 0 && !slices.Contains(k.groups, f.Tag):
-			return &faults.Fault{Tag: f.Tag, Session: 13, Text: fmt.Sprintf("tag %d: comes twice", f.Tag)}
-		}
-		seen[f.Tag]++
-	}
-	for _, tag := range k.groups {
-		count := groupCounts[tag]
-		if declared := m.Get(count); declared != "" && declared != strconv.Itoa(seen[tag]) {
-			return &faults.Fault{Tag: count, Session: 16, Text: fmt.Sprintf("tag %d: %.20q, but tag %d comes %d times", count, declared, tag, seen[tag])}
-		}
-	}
-	return nil
 }
 
 // refuseBusiness answers with a BusinessMessageReject.
