@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"runtime"
 	"strings"
@@ -17,6 +18,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/fix/session"
+	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/ports"
 )
@@ -255,8 +258,11 @@ func TestALateShardIsToldOf(t *testing.T) {
 	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	b.send("35=D|97=Y|" + limit[5:] + "11=taken|38=1|")
-	if got := b.next("35=j|379=taken|380=4|"); !strings.Contains(got, "ask for its status later") {
-		t.Errorf("no remedy in %s", got)
+	b.send("35=H|55=IF2501|54=1|11=taken|")
+	for range 2 {
+		if got := b.next("35=j|379=taken|380=4|"); !strings.Contains(got, "ask for its status later") {
+			t.Errorf("no remedy in %s", got)
+		}
 	}
 }
 
@@ -410,6 +416,35 @@ func TestAResentMassCancelSparesNewerOrders(t *testing.T) {
 	}
 	b.send("35=q|11=new|530=7|")
 	b.both("35=r|533=1|", "35=8|150=4|")
+}
+
+// A mass cancel that came behind a gap was dropped unread. Its repetition is the first attempt.
+func TestAMassCancelBehindAGapIsExecuted(t *testing.T) {
+	f := start(t)
+	g, _ := f.serve(ports.For(t))
+	f.rest(1, "quote")
+	c, err := net.Dial("tcp", g.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_ = c.SetDeadline(time.Now().Add(time.Minute))
+	cancel := "11=all|530=7|60=" + session.Time(time.Now()) + "|"
+	for _, m := range []string{"35=A|34=1|98=0|108=30|553=one|554=secret|", "35=q|34=3|" + cancel, "35=4|34=2|43=Y|123=Y|36=3|", "35=q|34=3|43=Y|" + cancel} {
+		m += "49=raw|56=" + CompID + "|52=" + session.Time(time.Now()) + "|"
+		if _, err := c.Write(wire.Frame(wire.Body(strings.ReplaceAll(m, "|", "\x01")), nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for in := wire.NewReader(c, 1<<20); ; {
+		m, err := in.Read()
+		if err != nil || m.Get(35) == "j" || m.Get(35) == "r" && m.Get(533) != "1" {
+			t.Fatal(m, err)
+		}
+		if m.Get(35) == "r" {
+			return
+		}
+	}
 }
 
 // The rate limit applies before the exchange looks for the first attempt.

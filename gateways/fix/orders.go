@@ -260,6 +260,9 @@ func (r *request) taken(a *account, number uint64) (handled bool, err error) {
 // Reports of the events that led to this status are sent first.
 func (r *request) reportStatus(a *account, id, number uint64) (handled bool, err error) {
 	in, err := r.instrument()
+	if err == nil {
+		err = r.awaitReplay(a, in.Name)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -360,8 +363,11 @@ func (r *request) find(a *account, in *instrument, id, number uint64) (*state, e
 		return o, err
 	}
 	seq, err := r.written(a, in, id, number)
-	if seq == 0 || err != nil || !r.trader.server.past.Await(r, in, seq, recordMax) {
+	if seq == 0 || err != nil {
 		return nil, err
+	}
+	if !r.trader.server.past.Await(r, in, seq, recordMax) {
+		return nil, errNotStored
 	}
 	return r.read(a, in, id)
 }
@@ -644,6 +650,9 @@ func (r *request) massStatus() error {
 		return err
 	}
 	a, err := r.account()
+	if err == nil {
+		err = r.awaitReplay(a, only)
+	}
 	if err != nil {
 		return err
 	}
@@ -683,9 +692,10 @@ func (r *request) which(tag int, name, value string) (string, error) {
 	return "", faults.Wrong(tag, name, value, "1 (of one Symbol) or 7 (all)")
 }
 
-// massCancel refuses a resent request. The exchange does not remember mass cancels, so it would cancel newer orders too.
+// massCancel refuses a resent request that may have been executed. The exchange does not remember mass cancels, so it
+// would cancel newer orders too.
 func (r *request) massCancel() error {
-	if r.isResend() {
+	if r.isResend() && !r.trader.session.Dropped(r.Message) {
 		return &faults.Fault{Unsure: true, Text: "PossDupFlag (43), PossResend (97): a resent mass cancel is not executed, because it could cancel newer orders: send a new one"}
 	}
 	if _, err := r.number(tags.ClOrdID, "ClOrdID"); err != nil {

@@ -38,6 +38,17 @@ func (s *Server) awaitStart(ctx context.Context, in *instrument) error {
 	}
 }
 
+// awaitReplay waits until the client has its missed reports of an instrument, or of all if it is empty. A status that
+// overtook them would make a filled order look cancelled.
+func (r *request) awaitReplay(a *account, instrument string) error {
+	for r.trader.out.Replays(a.id, instrument) {
+		if !sleep.For(r, reachEvery) {
+			return unsure("the reports that you have missed come first: ask again later, or for another Symbol (55)")
+		}
+	}
+	return nil
+}
+
 // catchUp replays the reports that a client lacks.
 func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 	ctx := t.server.running

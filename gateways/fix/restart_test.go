@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange/clientid"
@@ -18,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // rest places an order of an account over gRPC.
@@ -78,6 +80,36 @@ func TestAStopDuringTheReplayKeepsTheSession(t *testing.T) {
 	f.serve(address)
 	b.awaitLogon(false)
 	b.next("35=8|150=0|11=missed|97=|")
+}
+
+// A client that reconciles its orders by a status must have the reports that led to it.
+func TestAStatusComesAfterTheReplay(t *testing.T) {
+	for request, answer := range map[string]string{"35=AF|584=all|585=7|": "584=all|", "35=H|55=IF2501|54=1|11=first|790=one|": "790=one|"} {
+		t.Run(answer, func(t *testing.T) {
+			f, b, address := interrupted(t, "one")
+			replay := make(chan struct{})
+			storage, err := client.New(f.cluster.Map(), client.Options{AttemptTimeout: time.Minute, Dial: []grpc.DialOption{
+				grpc.WithTransportCredentials(insecure.NewCredentials()),
+				grpc.WithStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
+					if method != storagepb.Query_Tail_FullMethodName {
+						<-replay
+					}
+					return open(ctx, d, cc, method, o...)
+				}),
+			}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { storage.Close() })
+			f.options.Storage = storage
+			f.serve(address)
+			b.awaitLogon(false)
+			b.send(request)
+			time.AfterFunc(300*time.Millisecond, func() { close(replay) }) // an answer that does not wait is sent by then
+			b.next("35=8|150=0|11=missed|")
+			b.next("35=8|150=I|11=first|" + answer)
+		})
+	}
 }
 
 // A shard without a leader does not delay the reports of other shards.

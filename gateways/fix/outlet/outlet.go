@@ -84,6 +84,14 @@ func (o *Outlet) Holds(hold int) bool {
 	return hold == o.holds
 }
 
+// Replays reports whether an account's reports of an instrument, or of any if it is empty, are still held back.
+func (o *Outlet) Replays(account uint64, instrument string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	_, released := o.released[instrument]
+	return o.holding && !released && slices.Contains(o.accounts, account)
+}
+
 // Old sends a replayed report. It returns false if hold is no longer current.
 func (o *Outlet) Old(hold int, r Report) bool {
 	o.mu.Lock()

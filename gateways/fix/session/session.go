@@ -55,7 +55,8 @@ type Session struct {
 	forgotten int64 // highest number of a report that is not kept any more
 	answers   answers
 	gap       gap
-	lost      bool // the client lacks messages that cannot be resent: its next logon resets the session
+	dropped   [2]int64 // first and last number of the latest run of new messages that came too early on this connection
+	lost      bool     // the client lacks messages that cannot be resent: its next logon resets the session
 	begun     time.Time
 	reserved  int64 // the file reserves outgoing numbers below this
 	noted     int64 // the value of in that the file has; it excludes the message being handled
@@ -419,7 +420,7 @@ func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start 
 		return start, err
 	}
 	s.login, s.link, s.left, s.checked, s.gap = login, l, time.Time{}, time.Now(), gap{}
-	s.answers = answers{until: time.Now().Add(gapMax)}
+	s.answers, s.dropped = answers{until: time.Now().Add(gapMax)}, [2]int64{}
 	if s.lost {
 		s.in, s.lost = 0, false
 	}
@@ -456,7 +457,7 @@ func tooLow(expected, received int64) error {
 // restart begins to count at 1. REQUIRES: mu held.
 func (s *Session) restart() {
 	s.in, s.out, s.kept, s.keptBytes, s.forgotten, s.gap = 1, 1, nil, 0, 0, gap{}
-	s.reserved, s.noted, s.answers = numbersAhead, s.in, answers{until: s.answers.until}
+	s.reserved, s.noted, s.answers, s.dropped = numbersAhead, s.in, answers{until: s.answers.until}, [2]int64{}
 	s.file.Replace(s.state())
 }
 

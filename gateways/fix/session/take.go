@@ -117,7 +117,7 @@ func (s *Session) take(m wire.Message) error {
 		s.Logout("")
 		return nil
 	case number > expected:
-		s.early(number)
+		s.early(number, again)
 		return nil
 	}
 	s.advance(number + 1)
@@ -156,13 +156,28 @@ func (s *Session) advance(next int64) {
 }
 
 // early drops a message that is ahead of sequence, and requests a resend that includes it.
-func (s *Session) early(number int64) {
+func (s *Session) early(number int64, again bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !again {
+		if number != s.dropped[1]+1 { // a message in between may repeat one that was handled
+			s.dropped[0] = number
+		}
+		s.dropped[1] = number
+	}
 	s.gap.seen = max(s.gap.seen, number)
 	if s.gap.to == 0 {
 		s.ask(number)
 	}
+}
+
+// Dropped reports whether the message being handled is marked as resent only because its original came too early on this
+// connection. The application has then not seen it before.
+func (s *Session) Dropped(m wire.Message) bool {
+	number, _ := wire.Number(m.Get(tags.MsgSeqNum))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return m.Get(tags.PossResend) != "Y" && s.dropped[0] <= number && number <= s.dropped[1]
 }
 
 // ask sends a ResendRequest for everything from the expected number on. The gap extends to number. REQUIRES: mu held.
