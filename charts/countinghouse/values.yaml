@@ -195,6 +195,8 @@ gateway:
       className: ""
   service:
     type: ClusterIP
+    # A depth stream fits only the snapshots of the same pod. Use None if your load balancer refuses ClientIP.
+    sessionAffinity: ClientIP
     port: 443
     annotations: {}
   # debug, info, warn or error.

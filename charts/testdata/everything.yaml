@@ -2007,6 +2007,7 @@ metadata:
     team: records
 spec:
   type: LoadBalancer
+  sessionAffinity: ClientIP
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway

@@ -46,7 +46,9 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	defer context.AfterFunc(s.running, func() { k.End("the gateway stops: connect again") })()
 	if t != nil {
-		t.join(k, listenKey)
+		if !t.join(k, listenKey) {
+			k.End("the exchange's events have a gap: connect again")
+		}
 		defer t.leave(k)
 		go s.whileValid(ctx, k, listenKey)
 	}

@@ -39,14 +39,14 @@ func (s *Server) depth(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	b := s.topics.book(r, in.Name) // the client may apply the stream's deltas to this snapshot
+	if b == nil {
+		if b, err = s.market.Book(r, &pb.BookRequest{Instrument: in.Name, Depth: uint32(limit), NumbersOnly: true}); err != nil {
+			return nil, err
+		}
+		b = cmp.Or(s.topics.book(r, in.Name), b) // a stream may have begun meanwhile, from an earlier state
+	}
 	now := time.Now().UnixMilli()
-	if b := s.topics.book(r, in.Name); b != nil { // the client may apply the stream's deltas to this snapshot
-		return object{"lastUpdateId": b.Seq, "E": now, "T": now, "bids": prices.Levels(in, b.Bids, limit), "asks": prices.Levels(in, b.Asks, limit)}, nil
-	}
-	b, err := s.market.Book(r, &pb.BookRequest{Instrument: in.Name, Depth: uint32(limit), NumbersOnly: true})
-	if err != nil {
-		return nil, err
-	}
 	return object{"lastUpdateId": b.Seq, "E": now, "T": now, "bids": prices.Levels(in, b.Bids, limit), "asks": prices.Levels(in, b.Asks, limit)}, nil
 }
 

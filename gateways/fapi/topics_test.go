@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/fapi/socket"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 )
 
@@ -27,6 +28,41 @@ func (x *failingOver) Instruments(ctx context.Context, r *pb.InstrumentsRequest,
 		return nil, status.Error(codes.Unavailable, "the standby takes over")
 	}
 	return x.oneInstrument.Instruments(ctx, r)
+}
+
+// subscribedMeanwhile is an exchange that answers for a book only after a stream of that book has begun, at an earlier state.
+type subscribedMeanwhile struct {
+	oneInstrument
+	topics *topics
+}
+
+func (x subscribedMeanwhile) Book(context.Context, *pb.BookRequest, ...grpc.CallOption) (*pb.BookSnapshot, error) {
+	b := newBook(nil)
+	b.take(&pb.BookSnapshot{Seq: 5})
+	x.topics.known = map[string]*topic{"IF2501@depth": {book: b}}
+	return &pb.BookSnapshot{Seq: 7}, nil
+}
+
+// A delta is a net change. Applied to a snapshot from the middle of its span, it would leave the levels that came and went.
+func TestASnapshotFitsAStreamThatBeginsAtTheSameTime(t *testing.T) {
+	s := new(Server)
+	s.market = subscribedMeanwhile{topics: &s.topics}
+	s.listed = listed.New(s.market, slog.New(slog.DiscardHandler), strings.ToLower)
+	got, err := s.depth(&request{Context: t.Context(), Values: map[string]string{"symbol": "IF2501"}})
+	if err != nil || got.(object)["lastUpdateId"] != uint64(5) {
+		t.Errorf("%v, %v: want the stream's snapshot, 5", got, err)
+	}
+}
+
+// A connection that joins just after a gap would not hear of the events until the account is followed again.
+func TestAnAccountStreamDoesNotBeginInAGap(t *testing.T) {
+	account := &trader{fresh: make(chan struct{}), sockets: map[*socket.Socket]string{}}
+	if account.join(socket.New(socket.Options{}), "key") {
+		t.Error("it has joined")
+	}
+	if close(account.fresh); !account.join(socket.New(socket.Options{}), "key") || len(account.sockets) != 1 {
+		t.Errorf("%d have joined", len(account.sockets))
+	}
 }
 
 func TestStreamOfAllTickersSurvivesAFailover(t *testing.T) {

@@ -443,11 +443,17 @@ func (t *trader) publishAccount(ctx context.Context) {
 	}
 }
 
-// join subscribes a socket to the account's events.
-func (t *trader) join(k *socket.Socket, listenKey string) {
+// join subscribes a connection, unless the account's events have a gap at the moment.
+func (t *trader) join(k *socket.Socket, listenKey string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.sockets[k] = listenKey
+	select {
+	case <-t.fresh:
+		t.sockets[k] = listenKey
+		return true
+	default:
+		return false
+	}
 }
 
 func (t *trader) leave(k *socket.Socket) {

@@ -25,6 +25,7 @@ metadata:
   {{- end }}
 spec:
   type: {{ $g.service.type }}
+  sessionAffinity: {{ $g.service.sessionAffinity }}
   selector:
     {{- include "countinghouse.gatewaySelector" . | nindent 4 }}
   ports:
