@@ -379,9 +379,10 @@ type MarketDataClient interface {
 	// exchange takes over, this stream and Executions end with Unavailable: subscribe
 	// again.
 	Books(ctx context.Context, in *BookRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BookUpdate], error)
-	// Executions is the drop copy. From the time of the call, it sends every trade, every order that is accepted, amended
-	// or cancelled (including by a settlement), and every rejected order, cancel and amend. A reader that lags learns how
-	// many events it missed: with the next event or, if there is none, at once in a message without a kind.
+	// Executions is the drop copy. From its response headers on, it sends every trade, every order that is accepted,
+	// amended or cancelled (including by a settlement), and every rejected order, cancel and amend. So wait for the headers
+	// before you submit. A reader that lags learns how many events it missed: with the next event or, if there is none, at
+	// once in a message without a kind.
 	Executions(ctx context.Context, in *ExecutionsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Execution], error)
 }
 
@@ -464,9 +465,10 @@ type MarketDataServer interface {
 	// exchange takes over, this stream and Executions end with Unavailable: subscribe
 	// again.
 	Books(*BookRequest, grpc.ServerStreamingServer[BookUpdate]) error
-	// Executions is the drop copy. From the time of the call, it sends every trade, every order that is accepted, amended
-	// or cancelled (including by a settlement), and every rejected order, cancel and amend. A reader that lags learns how
-	// many events it missed: with the next event or, if there is none, at once in a message without a kind.
+	// Executions is the drop copy. From its response headers on, it sends every trade, every order that is accepted,
+	// amended or cancelled (including by a settlement), and every rejected order, cancel and amend. So wait for the headers
+	// before you submit. A reader that lags learns how many events it missed: with the next event or, if there is none, at
+	// once in a message without a kind.
 	Executions(*ExecutionsRequest, grpc.ServerStreamingServer[Execution]) error
 	mustEmbedUnimplementedMarketDataServer()
 }

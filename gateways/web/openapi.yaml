@@ -270,9 +270,10 @@ paths:
             tags:
                 - MarketData
             description: |-
-                Executions is the drop copy. From the time of the call, it sends every trade, every order that is accepted, amended
-                 or cancelled (including by a settlement), and every rejected order, cancel and amend. A reader that lags learns how
-                 many events it missed: with the next event or, if there is none, at once in a message without a kind.
+                Executions is the drop copy. From its response headers on, it sends every trade, every order that is accepted,
+                 amended or cancelled (including by a settlement), and every rejected order, cancel and amend. So wait for the headers
+                 before you submit. A reader that lags learns how many events it missed: with the next event or, if there is none, at
+                 once in a message without a kind.
             operationId: MarketData_Executions
             parameters:
                 - name: instrument
