@@ -115,7 +115,7 @@ func (m *marketData) book(r *pb.BookRequest) (*pb.BookSnapshot, error) {
 func (m *marketData) view(sym record.Symbol, depth int) (core.BookView, error) {
 	view, ok := m.x.Router().Book(sym, depth)
 	if !ok {
-		return view, statusOf(risk.Unavailable, "")
+		return view, statusOf(m.notListed(sym.String()).why, "")
 	}
 	return view, nil
 }

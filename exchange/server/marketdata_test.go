@@ -299,3 +299,18 @@ func TestReadersConnectAnew(t *testing.T) {
 		}
 	}
 }
+
+// Unavailable would tell a client to ask again, for ever.
+func TestTheBookOfADelistedInstrumentIsNotFound(t *testing.T) {
+	f := start(t, Options{})
+	request := &pb.BookRequest{Instrument: "IF2501", Depth: 1}
+	if _, err := f.data.Book(bounded(t), request); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.x.Router().Delist(record.MustSymbol("IF2501")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.data.Book(bounded(t), request); status.Code(err) != codes.NotFound {
+		t.Error(err)
+	}
+}
