@@ -258,3 +258,46 @@ func field(message, tag string) string {
 	value, _, _ := strings.Cut(after, "|")
 	return value
 }
+
+// An auction, or a large order, makes more trades at once than one message takes.
+func TestABurstOfTradesIsSentWhole(t *testing.T) {
+	const trades = 700
+	f := start(t)
+	accounts := pb.NewAccountsClient(f.options.Exchange)
+	for id := uint64(1); id <= 2; id++ {
+		if _, err := accounts.Deposit(t.Context(), &pb.CashRequest{Account: id, Money: "1000000000"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("several", g.Addr().String())
+	b.send("35=V|262=m|263=1|264=1|265=1|267=1|269=2|146=1|55=IF2501|")
+	b.next("35=W|262=m|268=0|")
+	submit := func(account uint64, side pb.Side, trigger string) {
+		o, err := f.entry.Submit(t.Context(), &pb.SubmitRequest{Instrument: "IF2501", Account: account, Side: side, Offset: pb.Offset_OFFSET_OPEN, Price: "3921.4", TriggerPrice: trigger, Volume: 1})
+		if err != nil || o.RejectReason != "" {
+			t.Fatal(o, err)
+		}
+	}
+	for range trades - 1 {
+		submit(1, pb.Side_SIDE_BUY, "3921.4")
+		submit(2, pb.Side_SIDE_SELL, "")
+	}
+	submit(2, pb.Side_SIDE_SELL, "")
+	submit(1, pb.Side_SIDE_BUY, "") // it triggers all the others
+	for got := 0; got < trades; {
+		got += strings.Count(b.next("35=X|262=m|"), "|269=2|")
+	}
+}
+
+// The gateway's list of instruments may be older than the delisting. The request is answered all the same.
+func TestTheBookOfADelistedInstrumentIsRefused(t *testing.T) {
+	f := start(t)
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("several", g.Addr().String())
+	b.send("35=x|320=all|559=4|")
+	b.next("35=y|")
+	f.delist("IF2501")
+	b.send("35=V|262=once|263=0|264=1|267=1|269=0|146=1|55=IF2501|")
+	b.next("35=Y|262=once|281=0|")
+}

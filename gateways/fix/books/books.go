@@ -7,6 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 )
 
@@ -37,6 +40,7 @@ type Book struct {
 
 	mu      sync.Mutex
 	now     *pb.BookSnapshot // nil before the first one; guarded by mu
+	gone    bool             // the exchange does not list the instrument; guarded by mu
 	changed chan struct{}    // closed by the next change; guarded by mu
 }
 
@@ -82,6 +86,9 @@ func (s *Set) follow(ctx context.Context, instrument string, b *Book) {
 				b.put(u.Book)
 			}
 		}
+		if status.Code(err) == codes.NotFound {
+			b.put(nil)
+		}
 		select {
 		case <-time.After(repeatEvery):
 		case <-ctx.Done():
@@ -89,10 +96,11 @@ func (s *Set) follow(ctx context.Context, instrument string, b *Book) {
 	}
 }
 
+// put stores a snapshot, or nil if the instrument is not listed.
 func (b *Book) put(now *pb.BookSnapshot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.now = now
+	b.now, b.gone = now, now == nil
 	close(b.changed)
 	b.changed = make(chan struct{})
 }
@@ -102,4 +110,11 @@ func (b *Book) Latest() (*pb.BookSnapshot, <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.now, b.changed
+}
+
+// Gone reports whether the exchange has said that the instrument is not listed.
+func (b *Book) Gone() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.gone
 }

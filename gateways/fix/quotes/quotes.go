@@ -3,6 +3,7 @@ package quotes
 
 import (
 	"context"
+	"math"
 	"strconv"
 	"time"
 
@@ -61,16 +62,22 @@ func (v *View) Run(ctx context.Context) {
 		var moved, traded <-chan struct{}
 		var trades []record.TradeExecuted
 		if v.Book != nil {
-			now, moved = v.Book.Latest()
+			if now, moved = v.Book.Latest(); v.Book.Gone() {
+				v.reject()
+				return
+			}
 		}
 		if v.Tape != nil {
-			trades, traded = v.Tape.After(v.trade, tradesMax)
+			trades, traded = v.Tape.After(v.trade, math.MaxInt)
 		}
 		if v.Session.Waiting() > waitingMax { // a later message covers the skipped changes
 			sleep.For(ctx, updatePause)
 			continue
 		}
 		if now != nil || v.Book == nil {
+			for ; v.begun && len(trades) > tradesMax; trades = trades[tradesMax:] {
+				v.sendUpdate(now, trades[:tradesMax])
+			}
 			v.sendUpdate(now, trades)
 			if v.Once || !sleep.For(ctx, updatePause) {
 				return
@@ -82,6 +89,15 @@ func (v *View) Run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// reject tells the client that the instrument has gone.
+func (v *View) reject() {
+	var b wire.Body
+	b.Add(tags.MDReqID, v.ID)
+	b.Add(tags.MDReqRejReason, "0") // unknown symbol
+	b.Add(tags.Text, "Symbol (55): "+v.In.Name+" is not listed any more; other symbols of the request go on")
+	v.Session.Report("Y", b)
 }
 
 // tradesMax bounds the trades in one message.

@@ -218,7 +218,7 @@ func (o *Order) entry() string {
 	if o.Trigger != 0 {
 		return "the last price reached StopPx (99)"
 	}
-	return "it was to come back into the book after a settlement or a change of charges"
+	return "it was checked again, for a settlement, an auction or a change of charges"
 }
 
 // rename gives the order the client order id of a request that changed it. It returns the previous one, or zero if it
