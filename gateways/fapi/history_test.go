@@ -3,6 +3,8 @@ package fapi
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -11,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -18,6 +21,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/exchange/clientid"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/params"
@@ -479,5 +483,90 @@ func TestClientOrderIDsOutlastAGap(t *testing.T) {
 	}
 	if got := get(t, s, (*Server).order, "symbol=IF2501&origClientOrderId=c"); err != nil || !strings.Contains(got, `"status":"FILLED"`) {
 		t.Error(got, err)
+	}
+}
+
+// A stop that triggers after the account was loaded stays triggered when its earlier history is read.
+func TestAListedStopStaysTriggered(t *testing.T) {
+	f := start(t)
+	o, err := f.entry.Submit(t.Context(), &pb.SubmitRequest{
+		Instrument: "IF2501", Account: 1, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_OPEN, Price: "3900", TriggerPrice: "3921.4", Volume: 1, Durable: true,
+	})
+	if err != nil || o.RejectReason != "" {
+		t.Fatal(o, err)
+	}
+	s := f.server()
+	account, err := s.trader(t.Context(), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.submit(2, pb.Side_SIDE_SELL, "3921.4", 1, "a")
+	f.submit(1, pb.Side_SIDE_BUY, "3921.4", 1, "b")
+	for now, changed := account.find(o.OrderId, 0); now.waits(); now, changed = account.find(o.OrderId, 0) {
+		<-changed
+	}
+	if got := get(t, s, conditional((*Server).conditionalOrder), fmt.Sprint("symbol=IF2501&algoId=", o.OrderId)); !strings.Contains(got, `"algoStatus":"TRIGGERED"`) {
+		t.Error(got)
+	}
+}
+
+// Other clients of the account may give an order a new id with every amend. Only the first and the latest are kept.
+func TestAmendsLeaveNoIDsBehind(t *testing.T) {
+	f := start(t)
+	account, err := f.server().trader(t.Context(), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, _ := strconv.ParseUint(f.submit(1, pb.Side_SIDE_BUY, "3900", 20, "first"), 10, 64)
+	for n := range int64(10) {
+		if o, err := f.entry.Amend(t.Context(), &pb.AmendRequest{Instrument: "IF2501", Account: 1, OrderId: id, ClientOrderId: uint64(1 + n), Price: "3900", Volume: 10 - n}); err != nil || o.RejectReason != "" {
+			t.Fatal(o, err)
+		}
+	}
+	for now, changed := account.find(id, 0); now == nil || now.volume > 1; now, changed = account.find(id, 0) {
+		<-changed
+	}
+	first, _ := clientid.Of("first")
+	if account.idOf(first) != id || account.idOf(10) != id || account.idOf(9) != 0 {
+		t.Errorf("orders by the first, the latest and an earlier id: %d, %d, %d", account.idOf(first), account.idOf(10), account.idOf(9))
+	}
+}
+
+// Only a stop that fails when it triggers is rejected. An order that has rested is cancelled.
+func TestAnOrderThatCannotReturnIsCanceled(t *testing.T) {
+	for trigger, want := range map[pb.Trigger]string{0: statusCanceled, 1: statusRejected} {
+		o := &state{trigger: trigger, status: statusNew}
+		if o.canceled(pb.CancelReason_CANCEL_REASON_FUNDS, 1); o.status != want {
+			t.Errorf("trigger %d: %s, want %s", trigger, o.status, want)
+		}
+	}
+}
+
+// A settlement changes the prices of a contract that has not traded.
+func TestTickersFollowASettlement(t *testing.T) {
+	f := start(t)
+	s := f.server()
+	for day, follow := range []func(context.Context, func(any)) error{
+		func(ctx context.Context, publish func(any)) error {
+			return s.followTicker(ctx, "IF2501", "24hrTicker", publish)
+		},
+		func(ctx context.Context, publish func(any)) error { return s.tickers(ctx, "24hrTicker", publish) },
+	} {
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		price := fmt.Sprint(3950+day, ".0")
+		settle := sync.OnceFunc(func() {
+			prices := map[string]string{"IF2501": price, "IC2501": "5800.0", "IH2501": "2600.0"}
+			if _, err := pb.NewControlClient(f.options.Exchange).Settle(ctx, &pb.SettleRequest{Day: uint32(20250102 + day), Prices: prices}); err != nil {
+				t.Error(err)
+			}
+		})
+		err := follow(ctx, func(message any) {
+			if settle(); strings.Contains(string(encode(message)), `"x":"`+price) {
+				cancel()
+			}
+		})
+		if cancel(); !errors.Is(err, context.Canceled) {
+			t.Errorf("stream %d has no new settlement price: %v", day, err)
+		}
 	}
 }

@@ -16,6 +16,7 @@ func decimalInt(n int64) string { return strconv.FormatInt(n, 10) }
 type state struct {
 	id            uint64
 	client        names.Name
+	first         uint64 // the first client order id that the account's trader saw
 	instrument    string
 	tick          order.Instrument // TickSize and Decimals only
 	seq           uint64           // last record of the instrument's stream that it reflects
@@ -75,7 +76,7 @@ func resting(l *pb.LiveOrder, in *instrument) *state {
 func (o *state) began(was *state) {
 	o.cost, o.priced, o.created, o.last, o.listed = o.cost+was.cost, o.priced+was.priced, was.created, max(o.last, was.last), 0
 	if was.trigger != 0 { // the list omits the trigger once the order rests
-		o.trigger, o.triggerPrice, o.triggered = was.trigger, was.triggerPrice, was.triggered
+		o.trigger, o.triggerPrice, o.triggered = was.trigger, was.triggerPrice, max(o.triggered, was.triggered)
 	}
 }
 
@@ -94,11 +95,11 @@ func (o *state) canceled(why pb.CancelReason, at int64) {
 		return // it comes back after the settlement
 	}
 	o.last, o.status = at, statusExpired
-	switch {
-	case why == pb.CancelReason_CANCEL_REASON_USER, why == pb.CancelReason_CANCEL_REASON_OWN, why == pb.CancelReason_CANCEL_REASON_STOPPED:
-		o.status = statusCanceled
-	case why >= pb.CancelReason_CANCEL_REASON_FUNDS:
+	switch failed := why >= pb.CancelReason_CANCEL_REASON_FUNDS && why != pb.CancelReason_CANCEL_REASON_STOPPED; {
+	case failed && o.waits():
 		o.status = statusRejected
+	case why == pb.CancelReason_CANCEL_REASON_USER, why >= pb.CancelReason_CANCEL_REASON_OWN:
+		o.status = statusCanceled
 	}
 }
 

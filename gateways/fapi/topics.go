@@ -146,8 +146,8 @@ func (s *Server) source(ctx context.Context, stream string) (name string, from s
 		if err != nil {
 			return "", nil, nil, err
 		}
-		return name, s.tapeSource(in, func(ctx context.Context, from *tape.Tape, t *topic) {
-			followTrades(ctx, in, kind, from, now.LastSeq, t.publish)
+		return name, s.tapeSource(in, func(ctx context.Context, from *tape.Tape, t *topic) error {
+			return followTrades(ctx, in, kind, from, now.LastSeq, t.publish)
 		}), nil, s.needsTapes()
 	case strings.HasPrefix(kind, "kline_"):
 		interval := strings.TrimPrefix(kind, "kline_")
@@ -155,8 +155,9 @@ func (s *Server) source(ctx context.Context, stream string) (name string, from s
 		if err == nil {
 			err = s.needsTapes()
 		}
-		return name, s.tapeSource(in, func(ctx context.Context, from *tape.Tape, t *topic) {
+		return name, s.tapeSource(in, func(ctx context.Context, from *tape.Tape, t *topic) error {
 			followBars(ctx, in, interval, length, from, t.publish)
+			return ctx.Err()
 		}), nil, err
 	}
 	return "", nil, nil, errcode.Fail(errcode.NotSupported, "stream %.60q: use depth, depth5, depth10, depth20, bookTicker, trade, aggTrade, kline_<interval>, ticker or miniTicker", stream)
@@ -170,7 +171,7 @@ func (s *Server) needsTapes() error {
 }
 
 // tapeSource returns a source that reads an instrument's trades.
-func (s *Server) tapeSource(in *instrument, follow func(context.Context, *tape.Tape, *topic)) source {
+func (s *Server) tapeSource(in *instrument, follow func(context.Context, *tape.Tape, *topic) error) source {
 	return func(ctx context.Context, t *topic) error {
 		now, err := s.now(ctx, in.Name) // for an up-to-date LastSeq
 		if err != nil {
@@ -181,15 +182,17 @@ func (s *Server) tapeSource(in *instrument, follow func(context.Context, *tape.T
 			return err
 		}
 		defer done()
-		follow(ctx, from, t)
-		return ctx.Err()
+		return follow(ctx, from, t)
 	}
 }
 
 // followTrades publishes each trade after seq.
-func followTrades(ctx context.Context, in *instrument, kind string, from *tape.Tape, seq uint64, publish func(any)) {
+func followTrades(ctx context.Context, in *instrument, kind string, from *tape.Tape, seq uint64, publish func(any)) error {
 	for {
 		next, changed := from.After(seq, math.MaxInt)
+		if from.Forgot(seq) {
+			return errcode.Fail(errcode.Busy, "more trades came at once than the gateway keeps")
+		}
 		for i := range next {
 			message := prices.With(prices.Trade(in, &next[i]), "e", kind)
 			message["s"], message["E"], message["t"] = in.Name, time.Now().UnixMilli(), next[i].TradeID
@@ -199,7 +202,7 @@ func followTrades(ctx context.Context, in *instrument, kind string, from *tape.T
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return
+			return ctx.Err()
 		}
 	}
 }
@@ -252,9 +255,17 @@ func tickerOf(in *instrument, event string) object {
 	return out
 }
 
-// tickers publishes the instruments that have traded.
+// figures are what changes a ticker: a trade, or a settlement.
+type figures struct {
+	volume        int64
+	last, settled string
+}
+
+func figuresOf(in *instrument) figures { return figures{in.Volume, in.LastPrice, in.SettlementPrice} }
+
+// tickers publishes the instruments whose figures have changed.
 func (s *Server) tickers(ctx context.Context, event string, publish func(any)) error {
-	before := map[string]int64{}
+	before := map[string]figures{}
 	for {
 		all, err := s.listed.Known(ctx, listed.Fresh)
 		if status.Code(err) == codes.Unavailable && sleep.For(ctx, tickerEvery) {
@@ -265,9 +276,9 @@ func (s *Server) tickers(ctx context.Context, event string, publish func(any)) e
 		}
 		var changed []object
 		for _, in := range all.All {
-			if v, has := before[in.Name]; !has || v != in.Volume {
+			if v, has := before[in.Name]; !has || v != figuresOf(in) {
 				changed = append(changed, tickerOf(in, event))
-				before[in.Name] = in.Volume
+				before[in.Name] = figuresOf(in)
 			}
 		}
 		if len(changed) > 0 {
@@ -280,14 +291,14 @@ func (s *Server) tickers(ctx context.Context, event string, publish func(any)) e
 }
 
 func (s *Server) followTicker(ctx context.Context, name, event string, publish func(any)) error {
-	for before := int64(-1); ; {
+	for before := (figures{volume: -1}); ; {
 		in, err := s.now(ctx, name)
 		if err != nil && status.Code(err) != codes.Unavailable {
 			return err
 		}
-		if err == nil && in.Volume != before {
+		if err == nil && figuresOf(in) != before {
 			publish(tickerOf(in, event))
-			before = in.Volume
+			before = figuresOf(in)
 		}
 		if !sleep.For(ctx, tickerEvery) {
 			return ctx.Err()

@@ -1,6 +1,7 @@
 package fapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,7 +59,7 @@ type trader struct {
 }
 
 // finished identifies an order that is done.
-type finished struct{ id, client uint64 }
+type finished struct{ id, first, client uint64 }
 
 // trader returns an account's trader once it knows the account's live orders.
 func (s *Server) trader(ctx context.Context, account uint64) (*trader, error) {
@@ -192,7 +193,7 @@ func (t *trader) load(ctx context.Context) error {
 
 // keep adds an order. REQUIRES: mu held.
 func (t *trader) keep(o *state) {
-	t.orders[o.id] = o
+	t.orders[o.id], o.first = o, cmp.Or(o.first, o.client.Number)
 	if o.client.Number != 0 {
 		t.byClient[o.client.Number] = o.id
 	}
@@ -215,7 +216,7 @@ func (t *trader) lose(err error) (refused bool) {
 	}
 	for id, o := range t.orders {
 		if !o.done() {
-			t.drop(id, o.client.Number)
+			t.drop(id, o.first, o.client.Number)
 		} else if t.options.Storage != nil { // a failover can undo fills and cancels, so the shards know better
 			delete(t.orders, id)
 		}
@@ -233,11 +234,17 @@ func (t *trader) change() {
 }
 
 // drop forgets an order. REQUIRES: mu held.
-func (t *trader) drop(id, client uint64) {
+func (t *trader) drop(id, first, client uint64) {
+	t.unname(id, first)
+	t.unname(id, client)
+	delete(t.orders, id)
+}
+
+// unname forgets a client order id, if it still belongs to an order. REQUIRES: mu held.
+func (t *trader) unname(id, client uint64) {
 	if t.byClient[client] == id {
 		delete(t.byClient, client)
 	}
-	delete(t.orders, id)
 }
 
 // idOf returns the id of an order by its client order id, 0 if it is unknown here.
@@ -340,7 +347,9 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 		}
 	case pb.ExecutionKind_EXECUTION_KIND_AMENDED:
 		if what = "AMENDMENT"; o != nil {
-			o.changed = e.Seq
+			if o.changed = e.Seq; o.client.Number != o.first { // each amend may bring a new id
+				t.unname(o.id, o.client.Number)
+			}
 			o.amended(name, b.Price, b.Volume, e.Time)
 			t.keep(o)
 		}
@@ -377,9 +386,9 @@ func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, ma
 func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what string, more object) {
 	o.seq = e.Seq
 	if o.done() {
-		if t.done = append(t.done, finished{o.id, o.client.Number}); len(t.done) > doneMax {
+		if t.done = append(t.done, finished{o.id, o.first, o.client.Number}); len(t.done) > doneMax {
 			if oldest := t.orders[t.done[0].id]; oldest == nil || oldest.done() { // a failover may have revived it
-				t.drop(t.done[0].id, t.done[0].client)
+				t.drop(t.done[0].id, t.done[0].first, t.done[0].client)
 			}
 			t.done = t.done[1:]
 		}

@@ -52,6 +52,7 @@ type Tape struct {
 	trades  []record.TradeExecuted // guarded by mu, like what follows
 	bars    []Bar
 	read    uint64        // seq of the last record read
+	forgot  uint64        // seq of the last trade that was dropped for room
 	changed chan struct{} // closed by the next trade
 	// trades and bars are complete from these times on, in Unix nanoseconds. Both are 0 before the first record.
 	tradesFrom, barsFrom int64
@@ -154,7 +155,7 @@ func (t *Tape) take(rs []record.Record) {
 		return
 	}
 	if over := len(t.trades) - tradesMax; over > 0 {
-		t.tradesFrom = t.trades[over-1].Time + 1
+		t.tradesFrom, t.forgot = t.trades[over-1].Time+1, t.trades[over-1].Seq
 		t.trades = slices.Delete(t.trades, 0, over)
 	}
 	if over := len(t.bars) - barsMax; over > 0 {
@@ -187,6 +188,13 @@ func (t *Tape) After(seq uint64, last int) ([]record.TradeExecuted, <-chan struc
 	defer t.mu.Unlock()
 	i, _ := slices.BinarySearchFunc(t.trades, seq+1, func(e record.TradeExecuted, seq uint64) int { return cmp.Compare(e.Seq, seq) })
 	return slices.Clone(t.trades[max(i, len(t.trades)-last):]), t.changed
+}
+
+// Forgot reports whether a trade after seq was dropped to make room for newer ones.
+func (t *Tape) Forgot(seq uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.forgot > seq
 }
 
 // reachEvery is the polling interval of Reach.

@@ -64,6 +64,9 @@ func TestATapeIsBounded(t *testing.T) {
 	if len(all) != tradesMax || all[0].Time != full.TradesFrom()+int64(time.Second)-1 || all[len(all)-1].Seq < n {
 		t.Errorf("%d trades from %d on, said to be all from %d on", len(all), all[0].Time, full.TradesFrom())
 	}
+	if full.Forgot(all[0].Seq-1) || !full.Forgot(1) {
+		t.Errorf("the oldest trade is %d, and trades up to %d are said to be forgotten", all[0].Seq, full.forgot)
+	}
 	if last, _ := full.After(n-10, 3); len(last) != 3 || last[2].Seq != all[len(all)-1].Seq {
 		t.Errorf("the last 3 trades: %+v", last)
 	}
