@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -280,6 +281,43 @@ func TestNoChangeOfRolesWhileAShardIsFull(t *testing.T) {
 	for w.current[1-active].Load() == nil {
 		if !sleep.For(ctx, time.Millisecond) {
 			t.Fatal("the standby does not take over once there is room")
+		}
+	}
+}
+
+// A takeover that stops halfway leaves streams that end unevenly, which only a standby may cut. So a stop lets it finish.
+func TestAStopLetsATakeoverFinish(t *testing.T) {
+	w := newWorld(t, 1)
+	w.takeoverAfter = time.Second
+	var stop atomic.Pointer[func()]
+	w.intercept = func(ctx context.Context, method string, in, out any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+		if end := stop.Load(); end != nil && method == storagepb.Ingest_OpenStream_FullMethodName {
+			(*end)()
+		}
+		return invoke(ctx, method, in, out, cc, options...)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	w.start(ctx, &running)
+	x := w.fund()
+	active, _, other := w.connect(x)
+	awaitStandby(t, other)
+	if err := x.WaitDrained(ctx); err != nil {
+		t.Fatal(err)
+	}
+	finished := func() int { return strings.Count(w.logs[1-active].String(), `msg="taken over"`) }
+	begun, before := w.takeovers(), finished()
+	stop.Store(new(func() {
+		if w.takeovers() > begun {
+			w.end[1-active]()
+		}
+	}))
+	defer w.net.Impose(netfault.Fault{Blackhole: true}, slices.Concat(netfault.Both(names[active], store), netfault.Both(names[0], names[1]))...)()
+	for end := time.Now().Add(20 * time.Second); finished() == before; time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("the takeover is not finished:\n%s", w.logs[1-active])
 		}
 	}
 }

@@ -622,7 +622,11 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		began := time.Now()
 		n.log.Warn("taking over", "left", left, "silence", time.Since(confirmed))
 		n.base.Shards = s.Shards() // the shards may have new instruments and members
-		x, err := s.TakeOver(ctx, n.settings(confirmed, left))
+		taking, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		forget := context.AfterFunc(ctx, func() { time.AfterFunc(takeoverGrace, cancel) })
+		x, err := s.TakeOver(taking, n.settings(confirmed, left))
+		forget()
+		cancel()
 		if err == nil {
 			n.lease.Extend(began.Add(n.config.TakeoverAfter / 3)) // opening the streams proves that nobody has fenced this exchange
 			n.takeover.Store(int64(time.Since(confirmed)))
@@ -633,6 +637,10 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		return x, err
 	}
 }
+
+// takeoverGrace is how long a takeover may go on after the node was told to stop. One that ends halfway can leave
+// streams that end unevenly, and a later start would refuse to cut them.
+const takeoverGrace = 5 * time.Second
 
 // reachesShards reports whether the standby could fence all shards. If it fenced only some, the other exchange would
 // stop and give up its backlog, and this one could not start.
