@@ -120,7 +120,7 @@ exchange:
   storageWait: 2m
   # How long shutdown waits for the outbox to be delivered.
   closeWait: 20s
-  # Allow for 5 s, closeWait, and the time to save the state.
+  # Allow for 5 s, closeWait (twice with a standby), and the time to save the state.
   terminationGracePeriodSeconds: 60
   # debug, info, warn or error.
   logLevel: info

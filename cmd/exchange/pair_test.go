@@ -3,8 +3,12 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -304,6 +308,29 @@ func TestSecondExchangeComesLater(t *testing.T) {
 	both[0].start(t)
 	awaitStandby(t, both[0])
 	if _, err := pb.NewAccountsClient(both[0].p.dial(t)).Account(t.Context(), &pb.AccountRequest{Account: 1}); err != nil {
+		t.Error(err)
+	}
+}
+
+// A closed terminal, or Ctrl-C on a pipeline, takes the reader of the output away. The exchange still stops in good order.
+func TestAHangupStopsTheExchangeInGoodOrder(t *testing.T) {
+	_, shards := storage(t)
+	cmd := exec.Command(self(t), "exchange", "--shards", shards, "--outbox", filepath.Join(t.TempDir(), "outbox"), "--listen", ports.For(t),
+		"--segment-records", "4096", "--quota", "64MiB", "--log-level", "info")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd.Stderr = cmd.Stdout
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // or the child would inherit that nohup ignores it
+	defer signal.Reset(syscall.SIGHUP)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	for lines := bufio.NewScanner(out); lines.Scan() && !strings.Contains(lines.Text(), "takes orders on"); {
+	}
+	if err := errors.Join(out.Close(), cmd.Process.Signal(syscall.SIGHUP), cmd.Wait()); err != nil {
 		t.Error(err)
 	}
 }

@@ -71,7 +71,10 @@ func New() *cobra.Command {
 			"error. On SIGTERM or SIGINT it stops taking orders, delivers what it can, saves its state and exits.",
 		Version: version.String(),
 		Args:    program.FlagsOnly,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return flagError(f.run(cmd.Context(), cmd)) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			program.CatchBrokenPipe() // Ctrl-C also ends a tee, and a log line must not cut the handover short
+			return flagError(f.run(cmd.Context(), cmd))
+		},
 	}
 	f.bind(cmd)
 	return cmd
@@ -113,7 +116,7 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.BoolVar(&f.init, "init", false, "declare the first start of a cluster without stored records; it may then start without storage")
 	fs.DurationVar(&f.storageWait, "storage-wait", 30*time.Second, "how long to wait for the shards that startup requires")
 	fs.DurationVar(&f.offlineAfter, "offline-after", 5*time.Second, "how long startup waits before it continues without unreachable shards, if checkpoint and outbox have all records")
-	fs.DurationVar(&f.closeWait, "close-wait", 5*time.Second, "how long shutdown waits for the outbox to be delivered")
+	fs.DurationVar(&f.closeWait, "close-wait", 5*time.Second, "how long shutdown waits for the outbox to be delivered, and before that for a standby")
 	fs.DurationVar(&f.checkpointEvery, "checkpoint-every", time.Minute, "how often a checkpoint is written beside the outbox; negative: only at shutdown")
 	fs.StringSliceVar(&f.checkpointsFrom, "checkpoints-from", nil, "host:port of exporters to fetch a checkpoint from if the start needs trimmed records; with --standby, of a pair's exchanges, which are asked first (default: none)")
 	fs.DurationVar(&f.stopGrace, "stop-grace", time.Second, "how long shutdown waits for calls to finish")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/signal"
 	"strings"
 	"syscall"
@@ -58,10 +59,21 @@ func ExitCode(err error) int {
 	return ExitFailed
 }
 
-// Run runs a command line until it finishes, or until SIGTERM or SIGINT cancels its context. It prints the error and
+// StopSignals ask a program to stop in good order: SIGTERM, SIGINT and, unless it was started with nohup, SIGHUP.
+var StopSignals = func() []os.Signal {
+	if signal.Ignored(syscall.SIGHUP) {
+		return []os.Signal{syscall.SIGTERM, syscall.SIGINT}
+	}
+	return []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP}
+}()
+
+// CatchBrokenPipe turns a write to a standard stream whose reader has gone into an error. By default it kills the process.
+func CatchBrokenPipe() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+
+// Run runs a command line until it finishes, or until one of StopSignals cancels its context. It prints the error and
 // returns the exit code.
 func Run(ctx context.Context, root *cobra.Command, args []string, stdout, stderr io.Writer) int {
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, syscall.SIGINT)
+	ctx, stop := signal.NotifyContext(ctx, StopSignals...)
 	defer stop()
 	root.SetArgs(args)
 	root.SetOut(stdout)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +25,7 @@ func Command() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			makeRoomForWriters()
 			// Handle signals here, because some programs that embed this command do not.
-			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, syscall.SIGINT)
+			ctx, stop := signal.NotifyContext(cmd.Context(), program.StopSignals...)
 			defer stop()
 			c.ready = cmd.OutOrStdout()
 			c.log = cmd.ErrOrStderr()

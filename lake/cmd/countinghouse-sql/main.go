@@ -31,9 +31,8 @@ import (
 )
 
 func main() {
-	// A reader such as head may exit before the output ends. Catching SIGPIPE turns this
-	// into a write error, so that temporary files are removed.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	// A reader such as head may exit before the output ends. Temporary files must still be removed.
+	program.CatchBrokenPipe()
 	err := program.Execute(context.Background(), newCommand())
 	if errors.Is(err, syscall.EPIPE) {
 		err = nil
@@ -173,6 +172,11 @@ func (f *flags) run(cmd *cobra.Command) error {
 		defer conn.Close()
 		return f.answer(ctx, cmd, &asker{flags: f, engine: e, conn: conn, printer: p, errors: cmd.ErrOrStderr()})
 	}
+	if f.serve.wanted() { // a prompt catches signals only during a query
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, program.StopSignals...)
+		defer stop()
+	}
 	if f.shards.Given() {
 		return f.shards.Run(ctx, log, answer)
 	}
@@ -265,7 +269,7 @@ func (a *asker) all(ctx context.Context, text string) error {
 
 // one runs one query. Ctrl-C cancels it.
 func (a *asker) one(ctx context.Context, q string) error {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stop := signal.NotifyContext(ctx, program.StopSignals...)
 	defer stop()
 	if a.timeout == 0 {
 		return a.ask(ctx, q)

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -56,10 +54,8 @@ func (s *serving) check() error {
 	return nil
 }
 
-// run serves until the process is interrupted or the shard map changes.
+// run serves until ctx ends, by a signal or a change of the shard map.
 func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards, log *slog.Logger) error {
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
-	defer stop()
 	rules := access.Rules{Passwords: s.passwords}
 	if shards.TLSDir != "" {
 		source, err := identity.Open(shards.TLSDir, identity.Options{Logger: log})
