@@ -68,7 +68,7 @@ func New() *cobra.Command {
 		Long: "Run an exchange in front of the shards that keep its records.\n\n" +
 			"It first recovers: it delivers what the outbox holds, rebuilds books and accounts from the shards, and\n" +
 			"compares them with the last known state. It prints one line when it takes orders, and logs to standard\n" +
-			"error. On SIGTERM or SIGINT it stops taking orders, delivers what it can, saves its state and exits.",
+			"error. On SIGTERM, SIGINT or SIGHUP it stops taking orders, delivers what it can, saves its state and exits.",
 		Version: version.String(),
 		Args:    program.FlagsOnly,
 		RunE: func(cmd *cobra.Command, _ []string) error {

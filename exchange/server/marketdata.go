@@ -113,9 +113,12 @@ func (m *marketData) book(r *pb.BookRequest) (*pb.BookSnapshot, error) {
 }
 
 func (m *marketData) view(sym record.Symbol, depth int) (core.BookView, error) {
-	view, ok := m.x.Router().Book(sym, depth)
-	if !ok {
-		return view, statusOf(m.notListed(sym.String()).why, "")
+	r := m.x.Router() // once, because a takeover may replace it
+	view, ok := r.Book(sym, depth)
+	if !ok && r.Instruments() == nil {
+		return view, statusOf(risk.Unavailable, "")
+	} else if !ok {
+		return view, statusOf(risk.UnknownInstrument, "")
 	}
 	return view, nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/version"
 )
 
-// Command returns the command that runs a node until SIGTERM or SIGINT.
+// Command returns the command that runs a node until SIGTERM, SIGINT or SIGHUP.
 func Command() *cobra.Command {
 	var c Config
 	cmd := &cobra.Command{
@@ -19,7 +19,7 @@ func Command() *cobra.Command {
 		Short: "Run one storage node: a member of a shard",
 		Long: "Run one storage node: a member of a shard.\n\n" +
 			"It prints one line with its address when it is ready for calls, and logs to standard error.\n" +
-			"On SIGTERM or SIGINT it hands leadership over and stops.",
+			"On SIGTERM, SIGINT or SIGHUP it hands leadership over and stops.",
 		Args:    program.FlagsOnly,
 		Version: version.String(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
