@@ -71,10 +71,15 @@ func (c *Cluster) AwaitLeaders(ctx context.Context) error {
 	return nil
 }
 
-// awaitInstruments waits until the first leader of a new shard has committed the shard's instruments.
+// awaitInstruments waits until the first leader of a new shard has committed the shard's instruments. With full
+// disks it cannot, and the first write will say so.
 func awaitInstruments(ctx context.Context, c *client.Client, s *Shard) error {
 	for len(s.Instruments) > 0 {
-		held, err := c.Instruments(ctx, s.Name, client.Replica{})
+		leader, err := c.Leader(ctx, s.Name)
+		if err != nil || leader.RefusesAppends != "" {
+			return err
+		}
+		held, err := c.Instruments(ctx, s.Name, client.Replica{Member: leader.Id})
 		if err != nil || len(held.Instruments) > 0 {
 			return err
 		}
