@@ -135,6 +135,20 @@ func TestForeignClusterIsRefusedByTheServer(t *testing.T) {
 	metric(t, server, "handshakes_refused_total", "Handshakes refused because of the peer's certificate.", "counter", "1")
 }
 
+// connect makes a call and waits until conn reports Ready, which gRPC may do only after the call.
+func connect(t *testing.T, conn *grpc.ClientConn) {
+	t.Helper()
+	if err := check(t, conn); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	conn.WaitForStateChange(ctx, connectivity.Connecting)
+	if state := conn.GetState(); state != connectivity.Ready {
+		t.Fatalf("the connection is %v", state)
+	}
+}
+
 // lost waits until conn has lost its connection.
 func lost(t *testing.T, conn *grpc.ClientConn) {
 	t.Helper()
@@ -156,9 +170,7 @@ func TestConnectionsEndWithTheirCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn := dial(t, serve(t, server, nil), identitytest.Source(t, ca, exchange).Client(node1))
-	if err := check(t, conn); err != nil {
-		t.Fatal(err)
-	}
+	connect(t, conn)
 	serverClock.skip(identitytest.Lifetime - time.Minute)
 	server.Sweep()
 	if conn.GetState() != connectivity.Ready || check(t, conn) != nil {
@@ -191,9 +203,7 @@ func TestConnectionsEndWithTheirAuthority(t *testing.T) {
 				}
 			}
 			conn := dial(t, serve(t, sources["server"], nil), sources["client"].Client(node1))
-			if err := check(t, conn); err != nil {
-				t.Fatal(err)
-			}
+			connect(t, conn)
 			for name, d := range dirs {
 				d.Put(identitytest.Pair(t, next, ids[name]), both)
 				sources[name].Refresh()

@@ -77,8 +77,8 @@ func TestMembersChangeUnderAStream(t *testing.T) {
 	d := g.start(t, "d", ports.For(t))
 	setMembers(t, c, d)
 	appendOne(t, a, 2)
-	if old.GetState() != connectivity.Ready {
-		t.Fatalf("the stream's connection is %v", old.GetState())
+	if old.GetState() == connectivity.Shutdown { // gRPC carries calls before it reports Ready
+		t.Fatal("the stream's connection is closed")
 	}
 	asked := fakes[0].callCount()
 	g.lead(d)
