@@ -217,7 +217,7 @@ func FuzzRequest(f *testing.F) {
 		r := &request{Context: t.Context(), Message: m, trader: &trader{server: s}, holder: &Holder{}}
 		o, errOrder := r.newOrder()
 		sub, all, errMarket := r.subscription()
-		from, to, errTrades := r.span()
+		from, to, errTrades := terms.Span(m)
 		_, errAccount := r.accountID()
 		for _, err := range []error{errOrder, errMarket, errTrades, errAccount} {
 			if err != nil && faults.Of(err).Text == "" {

@@ -9,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
+	"github.com/countinghouse/countinghouse/gateways/fix/terms"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -27,7 +28,7 @@ func (r *request) trades() error {
 	if which != "0" && which != "1" {
 		return faults.Wrong(tags.TradeRequestType, "TradeRequestType", which, "0 or 1 (all that match)")
 	}
-	from, to, err := r.span()
+	from, to, err := terms.Span(r.Message)
 	if err != nil {
 		return err
 	}
@@ -64,29 +65,6 @@ func (r *request) tradesHead() wire.Body {
 	b.Add(tags.TradeRequestID, r.Get(tags.TradeRequestID))
 	b.Add(tags.TradeRequestType, r.Get(tags.TradeRequestType))
 	return b
-}
-
-// span returns the requested time range, inclusive.
-func (r *request) span() (from, to time.Time, err error) {
-	var times []time.Time
-	for _, f := range r.Message {
-		if f.Tag == tags.TransactTime {
-			at, err := time.Parse("20060102-15:04:05", f.Value)
-			if err != nil {
-				return from, to, faults.Wrong(tags.TransactTime, "TransactTime", f.Value, "a time like 20261222-09:30:00.000")
-			}
-			times = append(times, at)
-		}
-	}
-	switch len(times) {
-	case 0:
-		return from, time.Now().Add(time.Hour), nil
-	case 1:
-		return times[0], time.Now().Add(time.Hour), nil
-	case 2:
-		return times[0], times[1].Add(time.Millisecond - 1), nil
-	}
-	return from, to, &faults.Fault{Tag: tags.TransactTime, Text: "TransactTime (60): give the time from which, and to which at most"}
 }
 
 // stored returns TradeCaptureReports, without their first fields, for an account's trades between two times.

@@ -210,3 +210,26 @@ func Side(m wire.Message) (pb.Side, error) {
 	}
 	return 0, faults.Wrong(tags.Side, "Side", m.Get(tags.Side), "1 (buy) or 2 (sell)")
 }
+
+// Span returns the time range that a request asks for, inclusive. Errors are of type *faults.Fault.
+func Span(m wire.Message) (from, to time.Time, err error) {
+	var times []time.Time
+	for _, f := range m {
+		if f.Tag == tags.TransactTime {
+			at, err := time.Parse("20060102-15:04:05", f.Value)
+			if err != nil {
+				return from, to, faults.Wrong(tags.TransactTime, "TransactTime", f.Value, "a time like 20261222-09:30:00.000")
+			}
+			times = append(times, at)
+		}
+	}
+	switch len(times) {
+	case 0:
+		return from, time.Now().Add(time.Hour), nil
+	case 1:
+		return times[0], time.Now().Add(time.Hour), nil
+	case 2:
+		return times[0], times[1].Add(time.Millisecond - 1), nil
+	}
+	return from, to, &faults.Fault{Tag: tags.TransactTime, Text: "TransactTime (60): give the time from which, and to which at most"}
+}
