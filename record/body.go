@@ -468,6 +468,9 @@ type HistoryCut struct {
 	_           [40]byte
 }
 
+// FirstVoid returns the sequence number of the first void record in the cut's stream. All from there up to the cut are void.
+func (c *HistoryCut) FirstVoid() uint64 { return c.Seq - min(c.Records, c.Seq) }
+
 // The typed views share the record's memory.
 
 // OrderInsert views r, whose Type is TypeOrderInsert or TypeOrderTriggered.

@@ -1,6 +1,9 @@
 package record
 
-import "unsafe"
+import (
+	"math"
+	"unsafe"
+)
 
 // IDKind says what an id names.
 type IDKind uint8
@@ -33,6 +36,10 @@ type ID struct {
 	Value uint64
 }
 
+// CutAccount is the account id by which HistoryCuts are found, although they are about no account. Without it, a reader
+// would have to scan the rest of a stream to learn whether a record is void. It is part of the format of sorted tables.
+const CutAccount = math.MaxUint64
+
 // MaxIDs is the largest number of ids that one record has.
 const MaxIDs = 5
 
@@ -60,6 +67,8 @@ func (r *Record) IDs(dst *[MaxIDs]ID) int {
 		add(AccountID, b.TakerAccount)
 	case TypeAccountUpdate, TypeAccountOpened, TypeDeposit, TypeWithdraw, TypeParticipantState:
 		add(AccountID, r.AccountOpened().Account) // at the same offset in all five
+	case TypeHistoryCut:
+		add(AccountID, CutAccount)
 	}
 	return n
 }
@@ -101,6 +110,8 @@ func (r *Record) hasAccount(id uint64) bool {
 		return b.MakerAccount == id || b.TakerAccount == id
 	case TypeAccountUpdate, TypeAccountOpened, TypeDeposit, TypeWithdraw, TypeParticipantState:
 		return r.AccountOpened().Account == id
+	case TypeHistoryCut:
+		return id == CutAccount
 	}
 	return false
 }
@@ -146,7 +157,7 @@ func indexTrade(rs []Record, id uint64) int {
 func indexAccount(rs []Record, id uint64) int {
 	for i := range rs {
 		a, o, t := rs[i].AccountOpened(), rs[i].OrderInsert(), rs[i].TradeExecuted()
-		if (a.Account == id || o.Account == id || t.MakerAccount == id || t.TakerAccount == id) && rs[i].hasAccount(id) {
+		if (a.Account == id || o.Account == id || t.MakerAccount == id || t.TakerAccount == id || id == CutAccount) && rs[i].hasAccount(id) {
 			return i
 		}
 	}

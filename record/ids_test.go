@@ -20,6 +20,7 @@ func TestIDs(t *testing.T) {
 		TypeWithdraw:       {{AccountID, 1}},
 
 		TypeParticipantState: {{AccountID, 1}},
+		TypeHistoryCut:       {{AccountID, CutAccount}},
 	}
 	for _, typ := range allTypes() {
 		r := sample(typ)
@@ -60,7 +61,7 @@ func TestIndexID(t *testing.T) {
 			}
 		}
 		for kind := range AccountID + 2 {
-			id := ID{kind, rng.Uint64N(8)}
+			id := ID{kind, rng.Uint64N(9) - 1} // wraps around to CutAccount
 			want := slices.IndexFunc(rs, func(r Record) bool { return r.HasID(id) })
 			if got := IndexID(rs, id); got != want {
 				t.Fatalf("seed %d, round %d: %s %d in %v: got %d, expected %d", seed, round, kind, id.Value, rs, got, want)

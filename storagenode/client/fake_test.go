@@ -313,7 +313,8 @@ func (f *fake) Get(req *storagepb.GetRequest, stream grpc.ServerStreamingServer[
 	defer f.g.mu.Unlock()
 	sent := 0
 	for _, r := range f.g.records[f.trimmed:] {
-		if r.Seq < req.FromSeq || r.Seq%req.OrderId != 0 || req.Limit != 0 && uint64(sent) == req.Limit {
+		matches := r.HasID(record.ID{Kind: record.AccountID, Value: req.Account}) || req.OrderId != 0 && r.Seq%req.OrderId == 0
+		if r.Seq < req.FromSeq || !matches || req.Limit != 0 && uint64(sent) == req.Limit {
 			continue
 		}
 		if err := stream.Send(&storagepb.Records{Data: r.Bytes()}); err != nil {

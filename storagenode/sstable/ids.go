@@ -103,6 +103,8 @@ func (b *idBuilder) add(rs []record.Record) {
 			put(record.AccountID, t.TakerAccount, accounts)
 		case record.TypeAccountUpdate, record.TypeAccountOpened, record.TypeDeposit, record.TypeWithdraw, record.TypeParticipantState:
 			put(record.AccountID, r.AccountOpened().Account, accounts)
+		case record.TypeHistoryCut:
+			put(record.AccountID, record.CutAccount, accounts)
 		}
 		at++
 	}

@@ -590,6 +590,7 @@ type GetRequest struct {
 	// Exactly one of the three is set.
 	OrderId uint64 `protobuf:"varint,2,opt,name=order_id,json=orderId,proto3" json:"order_id,omitempty"`
 	TradeId uint64 `protobuf:"varint,3,opt,name=trade_id,json=tradeId,proto3" json:"trade_id,omitempty"`
+	// 2^64 - 1 finds the history cuts, which say which records are void.
 	Account uint64 `protobuf:"varint,4,opt,name=account,proto3" json:"account,omitempty"`
 	// 0 for no limit.
 	Limit uint64 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
