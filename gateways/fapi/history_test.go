@@ -52,7 +52,10 @@ type fixture struct {
 
 func start(t *testing.T) *fixture {
 	t.Helper()
-	w := gatewaytest.Start(t, 1)
+	return fixtureOf(t, gatewaytest.Start(t, 1))
+}
+
+func fixtureOf(t *testing.T, w *gatewaytest.World) *fixture {
 	return &fixture{t, Options{
 		Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes, Access: everybody{}, CallMax: 10 * time.Second, ReadMax: time.Second,
 		Log: slog.New(slog.DiscardHandler),

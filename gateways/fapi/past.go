@@ -31,7 +31,7 @@ func (s *Server) stored(ctx context.Context, account uint64, instrument string, 
 		return nil, err
 	}
 	o, own, in := &state{instrument: instrument, tick: tick}, false, names.Reader{}
-	err = s.options.Storage.Get(ctx, symbol, client.ByID{Order: id, Limit: recordsMax}, client.Replica{}, func(rs []record.Record) error {
+	err = s.options.Storage.GetValid(ctx, symbol, client.ByID{Order: id, Limit: recordsMax}, client.Replica{}, func(rs []record.Record) error {
 		for i := range rs {
 			name := in.Read(&rs[i])
 			if rs[i].Seq > last {
@@ -156,7 +156,7 @@ func (s *Server) storedOrders(ctx context.Context, in *instrument, account uint6
 		return nil, err
 	}
 	found, read, texts := map[uint64]*state{}, 0, names.Reader{}
-	err = s.options.Storage.Get(ctx, symbol, client.ByID{Account: account, Limit: accountRecordsMax}, client.Replica{}, func(rs []record.Record) error {
+	err = s.options.Storage.GetValid(ctx, symbol, client.ByID{Account: account, Limit: accountRecordsMax}, client.Replica{}, func(rs []record.Record) error {
 		var ids [record.MaxIDs]record.ID
 		for i := range rs {
 			name := texts.Read(&rs[i])

@@ -144,7 +144,7 @@ func (s *Server) fromShard(r *request, in *instrument, p *span.Trades) error {
 	}
 	p.Found = nil
 	read := 0
-	err = s.options.Storage.Get(r, symbol, client.ByID{Account: p.Account, Limit: accountRecordsMax}, client.Replica{}, func(rs []record.Record) error {
+	err = s.options.Storage.GetValid(r, symbol, client.ByID{Account: p.Account, Limit: accountRecordsMax}, client.Replica{}, func(rs []record.Record) error {
 		for i := range rs {
 			if rs[i].Type == record.TypeTradeExecuted {
 				p.Take(rs[i].TradeExecuted())

@@ -130,6 +130,7 @@
    <field name='TotNumReports' required='N'/>
    <field name='LastRptRequested' required='N'/>
    <field name='ExecID' required='Y'/>
+   <field name='ExecRefID' required='N'/>
    <field name='ExecType' required='Y'/>
    <field name='OrdStatus' required='Y'/>
    <field name='WorkingIndicator' required='N'/>
@@ -310,6 +311,7 @@
   <field number='16' name='EndSeqNo' type='SEQNUM'/>
   <field number='17' name='ExecID' type='STRING'/>
   <field number='18' name='ExecInst' type='MULTIPLEVALUESTRING'/>
+  <field number='19' name='ExecRefID' type='STRING'/>
   <field number='21' name='HandlInst' type='CHAR'/>
   <field number='31' name='LastPx' type='PRICE'/>
   <field number='32' name='LastQty' type='QTY'/>

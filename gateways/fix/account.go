@@ -17,7 +17,6 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
 	"github.com/countinghouse/countinghouse/gateways/fix/sent"
 	"github.com/countinghouse/countinghouse/gateways/fix/unread"
-	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
@@ -301,10 +300,16 @@ func (a *account) take(in *instrument, id uint64, r *record.Record, name names.N
 		a.keep(o)
 		return
 	}
-	delete(a.byClient, e.Before.Number)
 	if r.Type != record.TypeTradeExecuted {
 		a.sent.Recorded(o.Name.Number)
 	}
+	a.change(o, e)
+	a.sendReport(r, o, e)
+}
+
+// change stores an order after an execution. REQUIRES: mu held.
+func (a *account) change(o *state, e *execution) {
+	delete(a.byClient, e.Before.Number)
 	a.keep(o)
 	if o.Done() {
 		if a.done = append(a.done, o.ID); len(a.done) > doneMax {
@@ -312,7 +317,19 @@ func (a *account) take(in *instrument, id uint64, r *record.Record, name names.N
 			a.done = a.done[1:]
 		}
 	}
-	a.sendReport(in, r, o.Report(e))
+}
+
+// retract puts an order back as it was before a void execution, and reports it. A nil account ignores it.
+func (a *account) retract(cut *record.Record, o state, e *execution) {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if now := a.orders[o.ID]; now == nil || now.Seq <= cut.Seq { // otherwise the list of live orders was faster
+		a.change(&o, e)
+	}
+	a.sendReport(cut, &o, e)
 }
 
 // late sends the report for a record that is already part of the order's state.
@@ -331,18 +348,19 @@ func (a *account) late(in *instrument, id uint64, r *record.Record, name names.N
 		a.sent.Recorded(name.Number)
 	}
 	if e != nil {
-		a.sendReport(in, r, was.Report(e))
+		a.sendReport(r, was, e)
 	}
 }
 
 // sendReport sends a record's report to the account's clients.
-func (a *account) sendReport(in *instrument, r *record.Record, body wire.Body) {
+func (a *account) sendReport(r *record.Record, o *state, e *execution) {
 	again := r.Time < a.server.records.started.Load() // another gateway may have sent it
+	report := outlet.Report{Account: a.id, Instrument: o.In.Name, Seq: r.Seq, Body: o.Report(e), Again: again, More: e.More}
 	a.sendMu.Lock()
 	defer a.sendMu.Unlock()
 	for c, own := range a.clients {
 		if own || a.allowed.Load() { // other logins may name any account
-			c.out.Send(outlet.Report{Account: a.id, Instrument: in.Name, Seq: r.Seq, Body: body, Again: again})
+			c.out.Send(report)
 		}
 	}
 }
@@ -377,9 +395,9 @@ func (a *account) keep(o *state) {
 	}
 }
 
-// drop forgets an order. REQUIRES: mu held.
+// drop forgets an order, unless a history cut has revived it. REQUIRES: mu held.
 func (a *account) drop(id uint64) {
-	if o := a.orders[id]; o != nil {
+	if o := a.orders[id]; o != nil && o.Done() {
 		delete(a.orders, id)
 		delete(a.byClient, o.Name.Number)
 	}

@@ -73,7 +73,10 @@ type fixture struct {
 
 func start(t *testing.T) *fixture {
 	t.Helper()
-	w := gatewaytest.Start(t, 1)
+	return fixtureOf(t, gatewaytest.Start(t, 1))
+}
+
+func fixtureOf(t *testing.T, w *gatewaytest.World) *fixture {
 	return &fixture{t, Options{
 		Exchange: w.Exchange, Storage: w.Storage, Tapes: w.Tapes, Access: passwords{}, Rate: 1000, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}, pb.NewOrderEntryClient(w.Exchange), t.TempDir(), w.Cluster, w.Delist, w.List, false}

@@ -318,7 +318,7 @@ func (r *request) search(a *account, in *instrument, number uint64) (id uint64, 
 	}
 	defer done()
 	err = r.trader.server.past.EachExecution(r, a.id, in, 0, func(_ *record.Record, o *state, e *execution) error {
-		if o.Name.Number == number || e.Before.Number == number {
+		if !e.Void && (o.Name.Number == number || e.Before.Number == number) {
 			id = o.ID
 			return errFound
 		}

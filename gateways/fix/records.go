@@ -153,6 +153,9 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 	for s.running.Err() == nil {
 		err := s.options.Storage.Tail(s.running, symbol, next, client.Replica{}, func(rs []record.Record) error {
 			for i := range rs {
+				if err := s.running.Err(); err != nil { // a report may have been left out, and the cursors must not pass it
+					return err
+				}
 				next = rs[i].Seq + 1
 				if past.Ends(&rs[i]) {
 					return errDelisted
@@ -217,6 +220,14 @@ func (s *Server) deliver(in *instrument, r *record.Record, name names.Name) {
 		b := r.TradeExecuted()
 		s.follower(b.MakerAccount).take(in, b.MakerOrderID, r, name)
 		s.follower(b.TakerAccount).take(in, b.TakerOrderID, r, name)
+	case record.TypeHistoryCut:
+		all, err := s.past.Retractions(s.running, in, r.HistoryCut(), func(id uint64) bool { return s.follower(id) != nil })
+		if err != nil && s.running.Err() == nil {
+			s.options.Log.Error("void execution reports are not retracted: the shard can not read their records", "instrument", in.Name, "seq", r.Seq, "error", err)
+		}
+		for i := range all {
+			s.follower(all[i].Order.Account).retract(r, all[i].Order, all[i].Execution)
+		}
 	}
 }
 

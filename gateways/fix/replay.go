@@ -133,10 +133,12 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]rece
 			if !h.Lacks(r) || r.Seq <= through || r.Seq > last {
 				return nil
 			}
-			if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Body: o.Report(e), Again: h.MayHave(r)}) {
+			if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Body: o.Report(e), Again: h.MayHave(r) || e.Retracts != "", More: e.More}) {
 				return errNewLogon
 			}
-			through = r.Seq
+			if !e.More {
+				through = r.Seq
+			}
 			for t.session.Waiting() > unreadMax {
 				if !sleep.For(ctx, retryPause) {
 					return ctx.Err()

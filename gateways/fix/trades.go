@@ -81,7 +81,7 @@ func (r *request) stored(account uint64, in *instrument, from, to time.Time) (fo
 		}
 	}
 	err = r.trader.server.past.EachExecution(r, account, in, first, func(rec *record.Record, o *state, e *execution) error {
-		if at := time.Unix(0, rec.Time); e.Kind == reports.Traded && !at.Before(from) && !at.After(to) {
+		if at := time.Unix(0, rec.Time); e.Kind == reports.Traded && !e.Void && !at.Before(from) && !at.After(to) {
 			found = append(found, o.Capture(e))
 		}
 		if len(found) > tradeReportsMax {

@@ -3,11 +3,13 @@ package gatewaytest
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,9 +17,11 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/countinghouse/countinghouse/exchange"
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/gateways/tape"
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -39,87 +43,128 @@ type World struct {
 	Tapes    *tape.Set
 	Exchange *grpc.ClientConn
 	Address  string // of the exchange
-	// Delist takes an instrument off the list.
-	Delist func(record.Symbol) error
-	// List lists an instrument again, with a last trading day, yyyymmdd, or 0 for none.
-	List func(name record.Symbol, lastDay uint32) error
+
+	set  order.Set
+	x    *exchange.Exchange
+	stop func() // stops x and its server
 }
 
 // Start starts a world that ends with the test. members is the number of the shard's replicas.
 func Start(t *testing.T, members int) *World {
 	t.Helper()
+	return start(t, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: members})
+}
+
+// StartSplit starts a world for Void: IH2501 is in a second shard.
+func StartSplit(t *testing.T) *World {
+	t.Helper()
+	return start(t,
+		localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1},
+		localcluster.Shard{Name: "s2", Instruments: []string{"IH2501"}, Replicas: 1})
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func start(t *testing.T, shards ...localcluster.Shard) *World {
+	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := &World{}
+	must(t, err)
+	w := &World{Address: ports.For(t)}
 	w.Cluster, err = localcluster.Start(t.Context(), localcluster.Options{
-		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self, "storagenode"},
-		Args:   []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304"},
-		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: members}},
+		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self, "storagenode"}, Shards: shards,
+		Args: []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304"},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(w.Cluster.Close)
-	if err := w.Cluster.AwaitLeaders(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if w.Storage, err = client.New(w.Cluster.Map(), client.Options{}); err != nil {
-		t.Fatal(err)
-	}
+	must(t, w.Cluster.AwaitLeaders(t.Context()))
+	w.Storage, err = client.New(w.Cluster.Map(), client.Options{})
+	must(t, err)
 	t.Cleanup(func() { w.Storage.Close() })
 	w.Tapes = tape.NewSet(w.Storage, slog.New(slog.DiscardHandler))
 	t.Cleanup(w.Tapes.Close)
+	w.set, err = order.DefaultSet()
+	must(t, err)
 	w.open(t)
+	for id := uint64(1); id <= 2; id++ {
+		w.x.Router().OpenAccount(id)
+		w.x.Router().Deposit(id, 1_000_000_000_00, id)
+	}
+	w.Exchange, err = grpc.NewClient(w.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	must(t, err)
+	t.Cleanup(func() { w.Exchange.Close() })
 	return w
 }
 
-// open starts the exchange.
+// open starts an exchange with an empty outbox.
 func (w *World) open(t *testing.T) {
 	t.Helper()
-	set, err := order.DefaultSet()
-	if err != nil {
-		t.Fatal(err)
-	}
 	x, err := exchange.Open(t.Context(), exchange.Config{
-		Shards: w.Cluster.Map(), Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, CloseWait: time.Second,
+		Shards: w.Cluster.Map(), Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, CloseWait: time.Second,
+		AcceptLoss: w.x != nil,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { x.Close() })
-	w.Delist = func(name record.Symbol) error {
-		_, err := x.Router().Delist(name)
-		return err
-	}
-	w.List = func(name record.Symbol, lastDay uint32) error {
-		i := slices.IndexFunc(set.Instruments, func(in order.Instrument) bool { return in.Symbol == name })
-		terms := set.Instruments[i]
-		terms.LastDay = lastDay
-		_, err := x.Router().ListInstrument(terms)
-		return err
-	}
-	for id := uint64(1); id <= 2; id++ {
-		x.Router().OpenAccount(id)
-		x.Router().Deposit(id, 1_000_000_000_00, id)
-	}
+	must(t, err)
 	s, err := server.New(server.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Start(x); err != nil {
-		t.Fatal(err)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	w.x, w.stop = x, sync.OnceFunc(func() {
+		s.Stop(100 * time.Millisecond)
+		x.Close()
+	})
+	t.Cleanup(w.stop)
+	must(t, s.Start(x))
+	l, err := net.Listen("tcp", w.Address)
+	must(t, err)
 	go func() { _ = s.Serve(l) }() // until Stop
-	t.Cleanup(func() { s.Stop(100 * time.Millisecond) })
-	w.Address = l.Addr().String()
-	if w.Exchange, err = grpc.NewClient(w.Address, grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
+}
+
+// Delist takes an instrument off the list.
+func (w *World) Delist(name record.Symbol) error {
+	_, err := w.x.Router().Delist(name)
+	return err
+}
+
+// List lists an instrument again, with a last trading day, yyyymmdd, or 0 for none.
+func (w *World) List(name record.Symbol, lastDay uint32) error {
+	i := slices.IndexFunc(w.set.Instruments, func(in order.Instrument) bool { return in.Symbol == name })
+	terms := w.set.Instruments[i]
+	terms.LastDay = lastDay
+	_, err := w.x.Router().ListInstrument(terms)
+	return err
+}
+
+// Void has the records of IF2501 that trade causes stored, and then voided: the exchange is lost with an earlier record of
+// the second shard, and another one takes its place. trade must not wait for durability. The history cut is stored when
+// Void returns. It needs a world from StartSplit.
+func (w *World) Void(t *testing.T, trade func()) {
+	t.Helper()
+	w.awaitDurable(t)
+	must(t, w.Cluster.KillNode("s2-0"))
+	lost, err := pb.NewOrderEntryClient(w.Exchange).Submit(t.Context(), &pb.SubmitRequest{
+		Instrument: "IH2501", Account: 2, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_OPEN, Price: "2600.0", Volume: 1,
+	})
+	if err != nil || lost.RejectReason != "" {
+		t.Fatal(lost, err)
+	}
+	trade()
+	symbol, stored := record.MustSymbol("IF2501"), errors.New("stored")
+	view, _ := w.x.Router().Instrument(symbol)
+	if err := w.Storage.Tail(t.Context(), symbol, view.Seq, client.Replica{}, func([]record.Record) error { return stored }); !errors.Is(err, stored) {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { w.Exchange.Close() })
+	w.stop()
+	must(t, w.Cluster.StartNode(t.Context(), "s2-0"))
+	w.open(t)
+	w.Exchange.ResetConnectBackoff()
+	w.awaitDurable(t)
+}
+
+// awaitDurable waits until the exchange answers, and the shards have all records so far.
+func (w *World) awaitDurable(t *testing.T) {
+	t.Helper()
+	_, err := pb.NewAccountsClient(w.Exchange).Deposit(t.Context(), &pb.CashRequest{Account: 2, Amount: 1, Durable: true}, grpc.WaitForReady(true))
+	must(t, err)
 }

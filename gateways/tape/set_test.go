@@ -3,6 +3,7 @@ package tape_test
 import (
 	"context"
 	"log/slog"
+	"math"
 	"sync"
 	"testing"
 	"time"
@@ -36,5 +37,52 @@ func TestATapeDoesNotWaitForLostRecords(t *testing.T) {
 		}
 		cancel()
 		running.Wait()
+	}
+}
+
+// Void trades leave the tape and its bars, whether it sees the cut happen or reads it later. The second cut is in the bar
+// of the first, unless the test happens to cross into the next.
+func TestVoidTradesLeaveTheTape(t *testing.T) {
+	w := gatewaytest.StartSplit(t)
+	trade := func(price string, volume int64) (seq uint64) {
+		for account, side := range []pb.Side{pb.Side_SIDE_BUY, pb.Side_SIDE_SELL} {
+			o, err := pb.NewOrderEntryClient(w.Exchange).Submit(t.Context(), &pb.SubmitRequest{
+				Instrument: "IF2501", Account: uint64(account + 1), Side: side, Offset: pb.Offset_OFFSET_OPEN, Price: price, Volume: volume,
+			})
+			if err != nil || o.RejectReason != "" {
+				t.Fatal(o, err)
+			}
+			seq = o.Seq
+		}
+		return seq
+	}
+	follow := func() *tape.Tape {
+		trades := tape.New(w.Storage, "IF2501", 1, slog.New(slog.DiscardHandler))
+		var running sync.WaitGroup
+		running.Go(func() { trades.Run(t.Context()) })
+		t.Cleanup(running.Wait)
+		return trades
+	}
+	early := follow()
+	trade("3921.4", 1)
+	w.Void(t, func() { trade("3930", 10) })
+	trade("3921.6", 2)
+	w.Void(t, func() { trade("3900", 20) })
+	last := trade("3921.8", 4)
+	for name, trades := range map[string]*tape.Tape{"early": early, "late": follow()} {
+		if !trades.Reach(t.Context(), last) {
+			t.Fatal("the tape has stopped")
+		}
+		var lots, inBars, low, high int64 = 0, 0, math.MaxInt64, 0
+		all, _ := trades.After(0, 10)
+		for i := range all {
+			lots += all[i].Volume
+		}
+		for _, b := range trades.Bars(tape.BarNanos, 0) {
+			inBars, low, high = inBars+b.Volume, min(low, b.Low), max(high, b.High)
+		}
+		if lots != 7 || inBars != 7 || high-low != 2 {
+			t.Errorf("the %s tape has %d lots, and %d in bars of a range of %d ticks; want 7, 7 and 2", name, lots, inBars, high-low)
+		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package tape follows the trades of instruments and aggregates them into bars. It reads the shards, so no failure of
-// an exchange or a leader drops or repeats a trade.
+// an exchange or a leader drops or repeats a trade. Trades that a takeover voids are taken out again.
 package tape
 
 import (
@@ -98,8 +98,20 @@ func (t *Tape) follow(ctx context.Context, symbol record.Symbol, last uint64, re
 	}
 	for advance(next); ctx.Err() == nil; {
 		err := t.storage.Tail(ctx, symbol, next, client.Replica{}, func(rs []record.Record) error {
-			t.take(rs)
-			advance(rs[len(rs)-1].Seq + 1)
+			for len(rs) > 0 {
+				if rs[0].Type == record.TypeHistoryCut {
+					if err := t.void(ctx, symbol, rs[0].HistoryCut().FirstVoid()); err != nil {
+						return err
+					}
+				}
+				n := 1
+				for n < len(rs) && rs[n].Type != record.TypeHistoryCut {
+					n++
+				}
+				t.take(rs[:n])
+				advance(rs[n-1].Seq + 1)
+				rs = rs[n:]
+			}
 			return nil
 		})
 		var refused *rpcerr.Error
@@ -164,6 +176,45 @@ func (t *Tape) take(rs []record.Record) {
 	}
 	close(t.changed)
 	t.changed = make(chan struct{})
+}
+
+// void drops the trades from seq first on, which a history cut has voided.
+func (t *Tape) void(ctx context.Context, symbol record.Symbol, first uint64) error {
+	// The tape may have forgotten valid trades of the bar in which the void records begin, so that bar is read again.
+	began, valid := int64(0), Tape{}
+	voids, err := t.storage.Voids(ctx, symbol, client.Replica{})
+	if err != nil {
+		return err
+	}
+	err = t.storage.Scan(ctx, symbol, client.Range{FromSeq: first, Limit: 1}, client.Replica{}, func(rs []record.Record) error {
+		began = rs[0].Time / BarNanos * BarNanos
+		return nil
+	})
+	if err == nil && first > 1 {
+		err = t.storage.Scan(ctx, symbol, client.Range{FromTime: began, ToSeq: first - 1}, client.Replica{}, func(rs []record.Record) error {
+			for i := range rs {
+				if rs[i].Type == record.TypeTradeExecuted && voids.CutOf(rs[i].Seq) == nil {
+					valid.draw(rs[i].TradeExecuted())
+				}
+			}
+			return nil
+		})
+	}
+	trimmed := errors.Is(err, rpcerr.ErrTrimmed)
+	if err != nil && !trimmed {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trades = slices.DeleteFunc(t.trades, func(e record.TradeExecuted) bool { return e.Seq >= first })
+	if n := len(t.bars); trimmed && n > 0 { // the bars can not be mended
+		t.barsFrom, t.bars = t.bars[n-1].Time+BarNanos, nil
+	} else {
+		t.bars = append(slices.DeleteFunc(t.bars, func(b Bar) bool { return b.Time >= began }), valid.bars...)
+	}
+	close(t.changed)
+	t.changed = make(chan struct{})
+	return nil
 }
 
 // draw adds a trade to its bar. REQUIRES: mu held.

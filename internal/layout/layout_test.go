@@ -158,13 +158,13 @@ var allowed = map[string][]string{
 		"exchange/exchangepb", "gateways/fix/books", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/wire", "gateways/listed", "gateways/tape", "internal/sleep", "record",
 	},
 	"gateways/fix/past": {
-		"exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/listed", "gateways/names", "internal/sleep", "record", "storagenode/client", "storagenode/rpcerr",
+		"exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/sleep", "record", "storagenode/client", "storagenode/rpcerr",
 	},
 	"gateways/fix": {
 		"exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
 		"storagenode/rpcerr",
 	},
-	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},
+	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/ports", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},
 	"gateways/web": {
 		"exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/atomicfile", "internal/program", "storagenode/client", "storagenode/rpcerr",
 	},

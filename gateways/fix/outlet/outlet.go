@@ -33,6 +33,7 @@ type Report struct {
 	Seq        uint64 // of the record
 	Body       wire.Body
 	Again      bool // another gateway may have sent it before
+	More       bool // the record makes another report
 }
 
 // New returns the outlet of a session.
@@ -58,7 +59,11 @@ func (o *Outlet) Send(r Report) {
 
 // send passes a report to the session.
 func (o *Outlet) send(r *Report) {
-	o.session.Execution(stream(r.Account, r.Instrument), r.Seq, r.Body, r.Again)
+	through := r.Seq
+	if r.More { // if the gateway ends now, the next one must repeat the record
+		through--
+	}
+	o.session.Execution(stream(r.Account, r.Instrument), through, r.Body, r.Again)
 }
 
 // stream returns the name of a session's cursor, which received.FromSession parses.

@@ -40,10 +40,11 @@ var ErrTooMany = errors.New("too many records")
 const historyMax = 5 * time.Second
 
 // History rebuilds an order from its records before a sequence number, or from all if that is 0. It returns nil if
-// there are none. If the first records may have been trimmed, the order is Cut, and only its trades may be known.
+// there are none. If the first records may have been trimmed, the order is Cut, and only its trades may be known. A void
+// record counts until its history cut, so a report is the same whenever it is made.
 func (r *Reader) History(ctx context.Context, in *listed.Instrument, id, before uint64) (*reports.Order, error) {
 	o, texts := &reports.Order{In: in, ID: id, Status: reports.New, Cut: true}, names.Reader{}
-	err := r.recordsOf(ctx, in, id, func(rec *record.Record) {
+	err := r.recordsOf(ctx, in, id, before, func(rec *record.Record) {
 		if name := texts.Read(rec); before == 0 || rec.Seq < before {
 			o.Apply(rec, name)
 		}
@@ -54,18 +55,24 @@ func (r *Reader) History(ctx context.Context, in *listed.Instrument, id, before 
 	return nil, err
 }
 
-// recordsOf calls yield with each stored record of an order. It returns rpcerr.ErrTrimmed if others may have been
-// trimmed.
-func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id uint64, yield func(*record.Record)) error {
+// recordsOf calls yield with each stored record of an order, except those that were void before a sequence number, or by
+// now if that is 0. It returns rpcerr.ErrTrimmed if others may have been trimmed.
+func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id, before uint64, yield func(*record.Record)) error {
 	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, historyMax)
 	defer cancel()
+	voids, err := r.Storage.Voids(ctx, symbol, client.Replica{})
+	if err != nil {
+		return err
+	}
 	return r.Storage.Get(ctx, symbol, client.ByID{Order: id}, client.Replica{}, func(rs []record.Record) error {
 		for i := range rs {
-			yield(&rs[i])
+			if cut := voids.CutOf(rs[i].Seq); cut == nil || before != 0 && before <= cut.Seq {
+				yield(&rs[i])
+			}
 		}
 		return nil
 	})
@@ -99,50 +106,6 @@ func (r *Reader) Await(ctx context.Context, in *listed.Instrument, seq uint64, m
 	}
 }
 
-// EachExecution calls yield with each stored event of an account's orders in an instrument, from sequence number from
-// on.
-func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.Instrument, from uint64, yield func(*record.Record, *reports.Order, *reports.Execution) error) error {
-	symbol, err := record.MakeSymbol(in.Name)
-	if err != nil {
-		return err
-	}
-	read, orders, texts := 0, map[uint64]*reports.Order{}, names.Reader{}
-	err = r.Storage.Get(ctx, symbol, client.ByID{Account: account, FromSeq: max(from, 1) - 1}, client.Replica{}, func(rs []record.Record) error {
-		if read += len(rs); read > accountRecordsMax {
-			return ErrTooMany
-		}
-		for i := range rs {
-			name := texts.Read(&rs[i])
-			id := orderOf(&rs[i], account)
-			if id == 0 || rs[i].Seq < from { // the record before from is read because it may hold the name
-				continue
-			}
-			o := orders[id]
-			if o == nil {
-				if o, err = r.atFirst(ctx, account, in, id, from, &rs[i]); err != nil {
-					return err
-				}
-				orders[id] = o
-			}
-			e := o.Apply(&rs[i], name)
-			if o.Done() {
-				delete(orders, id)
-			}
-			if e == nil {
-				continue
-			}
-			if err := yield(&rs[i], o, e); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if errors.Is(err, rpcerr.ErrTrimmed) { // older records are only in the lake
-		return nil
-	}
-	return err
-}
-
 // Before returns an account's order as it was before one of its records. If the order's first records were trimmed, Before
 // reconstructs it as a replay would. That requires loaded, which means that Live knows all live orders; otherwise it returns nil.
 func (r *Reader) Before(ctx context.Context, account uint64, in *listed.Instrument, id uint64, rec *record.Record, loaded bool) (*reports.Order, error) {
@@ -174,7 +137,7 @@ func (r *Reader) atFirst(ctx context.Context, account uint64, in *listed.Instrum
 	by := r.Live(account, id)
 	if by == nil {
 		known := false
-		err := r.recordsOf(ctx, in, id, func(next *record.Record) {
+		err := r.recordsOf(ctx, in, id, first.Seq, func(next *record.Record) {
 			known = known || next.Seq >= first.Seq && o.Precede(next)
 		})
 		if errors.Is(err, rpcerr.ErrTrimmed) {

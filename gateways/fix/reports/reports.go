@@ -34,6 +34,7 @@ const (
 	Replaced = "5"
 	Restated = "D" // the exchange changed the order unasked
 	Traded   = "F"
+	Untraded = "H" // trade cancel
 	Asked    = "I" // the response to a status request
 )
 
@@ -89,6 +90,9 @@ type Execution struct {
 	Maker         bool
 	Restated      string // ExecRestatementReason of an unsolicited change
 	Text          string
+	Void          bool   // a takeover has voided it, or it retracts such an execution
+	Retracts      string // the ExecID of the void execution
+	More          bool   // the same record makes another report for the account
 }
 
 // Values of ExecRestatementReason.
@@ -171,6 +175,27 @@ func (o *Order) Apply(r *record.Record, name names.Name) *Execution {
 	return e
 }
 
+// Retract undoes an execution that a history cut has voided. before and after are the order's states around it. It returns
+// the state that holds again, and what to report.
+func Retract(before, after Order, void Execution, cut *record.HistoryCut) (*Order, *Execution) {
+	o := &before
+	e := &Execution{Kind: Restated, Restated: byOther}
+	switch void.Kind {
+	case New:
+		o, e.Kind, e.Restated = &after, Canceled, byExchange
+		o.Status = Canceled
+	case Traded:
+		e, void.Kind = &void, Untraded
+	}
+	if after.Name.Number != o.Name.Number {
+		e.Before = after.Name
+	}
+	e.ID, e.Retracts, e.Void = void.ID+"-void", void.ID, true
+	e.Text = "the report in ExecRefID (19) is void: earlier records were lost with the machine of an exchange"
+	o.Seq, o.Last = cut.Seq, cut.Time
+	return o, e
+}
+
 // Precede infers an order's state before its first stored record, when there is no other source. Call it with each
 // record from that one on, until it returns true. If the records run out first, the order was filled.
 func (o *Order) Precede(r *record.Record) (known bool) {
@@ -238,6 +263,7 @@ func (o *Order) Report(e *Execution) wire.Body {
 	b.Add(tags.ClOrdID, o.Name.String())
 	b.Add(tags.OrigClOrdID, e.Before.String())
 	b.Add(tags.ExecID, e.ID)
+	b.Add(tags.ExecRefID, e.Retracts)
 	b.Add(tags.ExecType, e.Kind)
 	b.Add(tags.OrdStatus, o.Status)
 	b.Int(tags.Account, int64(o.Account))

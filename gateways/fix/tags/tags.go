@@ -14,6 +14,7 @@ const (
 	EndSeqNo            = 16
 	ExecID              = 17
 	ExecInst            = 18
+	ExecRefID           = 19
 	LastPx              = 31
 	LastQty             = 32
 	MsgSeqNum           = 34

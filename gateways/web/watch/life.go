@@ -44,10 +44,17 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 	if t == nil {
 		return nil, fmt.Errorf("instrument: %q is not listed", instrument)
 	}
+	voids, err := h.config.Storage.Voids(ctx, symbol, client.Replica{})
+	if err != nil {
+		return nil, err
+	}
 	var steps []Step
 	err = h.config.Storage.Get(ctx, symbol, client.ByID{Order: id, Limit: stepsMax}, client.Replica{}, func(rs []record.Record) error {
 		for i := range rs {
 			if s, is := step(&rs[i], id, t); is {
+				if voids.CutOf(s.Seq) != nil {
+					s.What += " (void after a takeover)"
+				}
 				steps = append(steps, s)
 			}
 		}

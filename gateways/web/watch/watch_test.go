@@ -33,7 +33,10 @@ type fixture struct {
 
 func start(t *testing.T) *fixture {
 	t.Helper()
-	w := gatewaytest.Start(t, 3)
+	return fixtureOf(t, gatewaytest.Start(t, 3))
+}
+
+func fixtureOf(t *testing.T, w *gatewaytest.World) *fixture {
 	hub := New(Config{
 		Exchange: w.Exchange, Exchanges: []Exchange{{w.Address, w.Exchange}}, Storage: w.Storage, Tapes: w.Tapes, Log: slog.New(slog.DiscardHandler),
 	})
@@ -132,6 +135,18 @@ func TestAPageSeesWhatHappens(t *testing.T) {
 		t.Fatal(err)
 	}
 	page.sees("journal", leader.Id+" is back")
+}
+
+func TestALifeShowsWhatIsVoid(t *testing.T) {
+	w := gatewaytest.StartSplit(t)
+	f := fixtureOf(t, w)
+	f.read("IF2501").sees("instruments", "IF2501")
+	maker := f.submit(1, pb.Side_SIDE_BUY, "3921.4", 3)
+	w.Void(t, func() { f.submit(2, pb.Side_SIDE_SELL, "3921.4", 1) })
+	steps, err := f.hub.Life(t.Context(), "IF2501", maker.OrderId)
+	if err != nil || len(steps) != 2 || steps[0].What != "came in" || steps[1].What != "traded (void after a takeover)" {
+		t.Errorf("%+v, %v", steps, err)
+	}
 }
 
 func (f *fixture) checkLives(maker, taker *pb.OrderResponse) {

@@ -1,0 +1,175 @@
+package past
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/countinghouse/countinghouse/gateways/fix/reports"
+	"github.com/countinghouse/countinghouse/gateways/fix/unread"
+	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/gateways/names"
+	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+)
+
+// Yield receives an execution, the record that makes it, and its order after it. An error ends the search.
+type Yield func(*record.Record, *reports.Order, *reports.Execution) error
+
+// EachExecution calls yield with each stored event of an account's orders in an instrument, from sequence number from
+// on. A history cut retracts the events that it voids, the newest first.
+func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.Instrument, from uint64, yield Yield) error {
+	symbol, err := record.MakeSymbol(in.Name)
+	if err != nil {
+		return err
+	}
+	voids, err := r.Storage.Voids(ctx, symbol, client.Replica{})
+	if err != nil {
+		return err
+	}
+	start := from // a cut needs the events that it retracts
+	for i := range voids {
+		if voids[i].Seq >= from {
+			start = min(start, voids[i].FirstVoid())
+		}
+	}
+	e := executions{orders: map[uint64]*reports.Order{}, voids: voids, from: from, yield: yield}
+	read, texts := 0, names.Reader{}
+	err = r.Storage.Get(ctx, symbol, client.ByID{Account: account, FromSeq: max(start, 1) - 1}, client.Replica{}, func(rs []record.Record) error {
+		if read += len(rs); read > accountRecordsMax {
+			return ErrTooMany
+		}
+		for i := range rs {
+			name := texts.Read(&rs[i])
+			id := orderOf(&rs[i], account)
+			if id == 0 || rs[i].Seq < start { // the record before start is read because it may hold the name
+				continue
+			}
+			if e.cut != nil && e.cut.Seq < rs[i].Seq {
+				if err := e.retract(); err != nil {
+					return err
+				}
+			}
+			if e.orders[id] == nil {
+				if e.orders[id], err = r.atFirst(ctx, account, in, id, start, &rs[i]); err != nil {
+					return err
+				}
+			}
+			if err := e.apply(id, &rs[i], name); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, rpcerr.ErrTrimmed) { // older records are only in the lake
+		return err
+	}
+	return e.retract()
+}
+
+// executions is the state of EachExecution.
+type executions struct {
+	orders map[uint64]*reports.Order // those that are live
+	voids  client.Voids
+	from   uint64
+	yield  Yield
+
+	cut  *record.HistoryCut // voids the last record that was applied, or is nil
+	void []step             // what cut retracts
+}
+
+// step is an execution with the states of its order around it.
+type step struct {
+	before, after reports.Order
+	execution     reports.Execution
+}
+
+func (e *executions) apply(id uint64, r *record.Record, name names.Name) error {
+	o := e.orders[id]
+	before := *o
+	event := o.Apply(r, name)
+	if o.Done() {
+		delete(e.orders, id)
+	}
+	if e.cut = e.voids.CutOf(r.Seq); event == nil {
+		return nil
+	}
+	if event.Void = e.cut != nil; event.Void {
+		e.void = append(e.void, step{before, *o, *event})
+	}
+	if r.Seq < e.from {
+		return nil
+	}
+	return e.yield(r, o, event)
+}
+
+// retract undoes the void executions so far.
+func (e *executions) retract() error {
+	void := e.void
+	e.void = nil
+	for i, s := range slices.Backward(void) {
+		o, event := reports.Retract(s.before, s.after, s.execution, e.cut)
+		if e.orders[o.ID] = o; o.Done() {
+			delete(e.orders, o.ID)
+		}
+		if event.More = i > 0; e.cut.Seq < e.from {
+			continue
+		}
+		if err := e.yield(&record.Record{Header: e.cut.Header}, o, event); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Retraction undoes an execution of Order, which is in the state that holds again.
+type Retraction struct {
+	Order     reports.Order
+	Execution *reports.Execution
+}
+
+// Retractions returns what a history cut retracts from the accounts for which wanted is true, in the order of
+// EachExecution. It waits for a shard that is down. It repeats other failures for unread.RetryFor.
+func (r *Reader) Retractions(ctx context.Context, in *listed.Instrument, cut *record.HistoryCut, wanted func(account uint64) bool) ([]Retraction, error) {
+	for end := time.Now().Add(unread.RetryFor); ; {
+		all, err := r.retractions(ctx, in, cut, wanted)
+		if err == nil || errors.Is(err, ErrTooMany) || errors.Is(err, rpcerr.ErrTrimmed) || time.Now().After(end) || !sleep.For(ctx, time.Second) {
+			return all, err
+		}
+	}
+}
+
+var errPassed = errors.New("the search has passed the cut")
+
+// retractions is one attempt of Retractions. If it fails for some accounts, it returns those of the others too.
+func (r *Reader) retractions(ctx context.Context, in *listed.Instrument, cut *record.HistoryCut, wanted func(uint64) bool) (all []Retraction, failed error) {
+	accounts := map[uint64]bool{}
+	failed = r.Storage.Scan(ctx, cut.Instrument, client.Range{FromSeq: cut.FirstVoid(), ToSeq: cut.Seq}, client.Replica{}, func(rs []record.Record) error {
+		var ids [record.MaxIDs]record.ID
+		for i := range rs {
+			for _, id := range ids[:rs[i].IDs(&ids)] {
+				if id.Kind == record.AccountID && wanted(id.Value) {
+					accounts[id.Value] = true
+				}
+			}
+		}
+		return nil
+	})
+	for _, account := range slices.Sorted(maps.Keys(accounts)) {
+		err := r.EachExecution(ctx, account, in, cut.Seq, func(rec *record.Record, o *reports.Order, e *reports.Execution) error {
+			if rec.Seq > cut.Seq {
+				return errPassed
+			}
+			all = append(all, Retraction{*o, e})
+			return nil
+		})
+		if err != nil && !errors.Is(err, errPassed) {
+			failed = err
+		}
+	}
+	return all, failed
+}

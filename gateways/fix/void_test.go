@@ -1,0 +1,89 @@
+package fix
+
+import (
+	"testing"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
+	"github.com/countinghouse/countinghouse/internal/ports"
+)
+
+// sell sends an order for account 2 at 3921.4, and does not wait for the shards.
+func (f *fixture) sell(volume int64) {
+	f.t.Helper()
+	o, err := f.entry.Submit(f.t.Context(), &pb.SubmitRequest{Instrument: "IF2501", Account: 2, Side: pb.Side_SIDE_SELL, Offset: pb.Offset_OFFSET_OPEN, Price: "3921.4", Volume: volume})
+	if err != nil || o.RejectReason != "" {
+		f.t.Fatal(o, err)
+	}
+}
+
+// A client that was told of orders, trades and cancels is told when they are voided, whether it is there at the time or not.
+// What it hears from then on agrees with the exchange.
+func TestVoidReportsAreRetracted(t *testing.T) {
+	for _, c := range []string{"at once", "by the next gateway"} {
+		t.Run(c, func(t *testing.T) {
+			w := gatewaytest.StartSplit(t)
+			f := fixtureOf(t, w)
+			f.options.Sessions = t.TempDir()
+			g, stop := f.serve(ports.For(t))
+			b := f.connect("one", g.Addr().String())
+			b.send(limit + "11=traded|38=5|")
+			b.next("35=8|150=0|11=traded|")
+			f.sell(1)
+			b.next("35=8|150=F|14=1|")
+			b.send("35=D|55=IF2501|54=1|40=2|44=3900|77=O|11=kept|38=2|")
+			b.next("35=8|150=0|11=kept|")
+
+			var ids []string
+			void := func(fields string) { ids = append(ids, field(b.next(fields), "17")) }
+			w.Void(t, func() {
+				f.sell(4)
+				void("35=8|150=F|39=2|11=traded|14=5|")
+				b.send("35=G|55=IF2501|54=1|40=2|44=3901|11=replaced|41=kept|38=3|")
+				void("35=8|150=5|11=replaced|")
+				b.send("35=F|55=IF2501|54=1|11=cancelled|41=replaced|38=3|")
+				void("35=8|150=4|11=cancelled|")
+				b.send("35=D|55=IF2501|54=1|40=2|44=3902|77=O|11=ghost|38=7|")
+				void("35=8|150=0|11=ghost|")
+				if c != "at once" {
+					stop()
+				}
+			})
+			if c != "at once" {
+				_, stop = f.serve(g.Addr().String())
+				b.awaitLogon(false)
+			}
+			b.next("35=8|150=4|39=4|11=ghost|151=0|378=8|19=" + ids[3] + "|")
+			b.next("35=8|150=D|39=0|11=replaced|41=cancelled|44=3901.0|151=3|19=" + ids[2] + "|")
+			b.next("35=8|150=D|39=0|11=kept|41=replaced|44=3900.0|151=2|19=" + ids[1] + "|")
+			b.next("35=8|150=H|39=1|11=traded|32=4|14=1|151=4|19=" + ids[0] + "|")
+
+			agrees := func(filled string) {
+				t.Helper()
+				b.send("35=AF|584=all|585=7|")
+				b.next("35=8|150=I|911=2|11=traded|39=1|6=3921.4|58=|14=" + filled + "|")
+				b.next("35=8|150=I|911=2|11=kept|39=0|44=3900.0|151=2|")
+			}
+			agrees("1")
+			f.sell(2)
+			b.next("35=8|150=F|39=1|11=traded|14=3|151=2|")
+			b.send("35=AD|568=x|569=0|55=IF2501|")
+			b.next("35=AQ|748=2|")
+			b.next("35=AE|32=1|")
+			b.next("35=AE|32=2|")
+
+			// The next gateway has only the shard's records, the void ones among them. It repeats nothing.
+			stop()
+			f.serve(g.Addr().String())
+			b.awaitLogon(false)
+			agrees("3")
+			w.Void(t, func() {
+				f.sell(1)
+				void("35=8|150=F|39=1|11=traded|14=4|")
+			})
+			b.next("35=8|150=H|39=1|11=traded|32=1|14=3|151=2|19=" + ids[4] + "|")
+			b.send("35=F|55=IF2501|54=1|11=cancelled|41=kept|38=2|")
+			b.next("35=8|150=4|39=4|11=cancelled|41=kept|38=2|44=3900.0|")
+		})
+	}
+}
