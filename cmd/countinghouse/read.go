@@ -23,6 +23,7 @@ type recordWriter struct {
 	format output.Format
 	only   map[record.Type]bool // nil: all
 	width  int                  // terminal width, to which lines are truncated; 0 for none
+	voids  client.Voids
 	header bool
 	cut    bool // a line was truncated
 	some   bool // a record was written
@@ -40,6 +41,9 @@ func (w *recordWriter) yield(rs []record.Record) error {
 			js, err := r.MarshalJSON()
 			if err != nil {
 				return err
+			}
+			if w.voids.CutOf(r.Seq) != nil {
+				js = append(js[:len(js)-1], `,"void":true}`...)
 			}
 			b.Write(js)
 			b.WriteByte('\n')
@@ -59,6 +63,9 @@ func (w *recordWriter) line(b *strings.Builder, r *record.Record) {
 	if w.width > 0 {
 		head = fmt.Sprintf("%8s  %-15s  %-13s %s", "seq", "time", "type", "fields")
 		line = fmt.Sprintf("%8d  %s  %-13s", r.Seq, time.Unix(0, r.Time).UTC().Format("15:04:05.000000"), r.Type)
+	}
+	if w.voids.CutOf(r.Seq) != nil {
+		line += " VOID"
 	}
 	for _, f := range r.Fields() {
 		line += fmt.Sprintf(" %s=%v", f.Name, f.Value)
@@ -252,12 +259,21 @@ func (s *settings) printRecords(cmd *cobra.Command, t *target, types *typesFlag,
 	w := &recordWriter{out: cmd.OutOrStdout(), format: s.format, only: only}
 	w.width, _ = output.Width(w.out)
 	ctx, started := untilFirst(cmd.Context(), t.timeout.orDefault())
-	err = read(ctx, c, sym, func(rs []record.Record) error {
-		started()
-		return w.yield(rs)
-	})
+	w.voids, err = c.Voids(ctx, sym, t.from())
+	unmarked := err // a damaged index must not prevent a scan
+	if ctx.Err() == nil {
+		err = read(ctx, c, sym, func(rs []record.Record) error {
+			started()
+			return w.yield(rs)
+		})
+	} else if err == nil {
+		err = ctx.Err()
+	}
 	if cause := context.Cause(ctx); err != nil && errors.Is(cause, errNoAnswer) {
 		err = fmt.Errorf("%w: %w", cause, err)
+	}
+	if unmarked != nil && w.some {
+		fmt.Fprintf(cmd.ErrOrStderr(), "records that a takeover has voided are not marked: %v\n", unmarked)
 	}
 	if note := w.closing(); err == nil && note != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), note)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"hash/crc32"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -199,6 +200,25 @@ func TestRecordsFitTheTerminal(t *testing.T) {
 			if n := utf8.RuneCountInString(line); width > 0 && n > width {
 				t.Errorf("width %d: a line of %d: %s", width, n, line)
 			}
+		}
+	}
+}
+
+func TestVoidRecordsAreMarked(t *testing.T) {
+	rs := make([]record.Record, 3)
+	for i := range rs {
+		rs[i].Header = record.Header{Version: record.Version, Type: record.TypeOrderInsert, Seq: uint64(i + 1), Instrument: record.MustSymbol("IF2501")}
+	}
+	voids := client.Voids{{Header: record.Header{Seq: 3}, Records: 1}}
+	var human, machine strings.Builder
+	for format, out := range map[output.Format]io.Writer{output.Human: &human, output.JSON: &machine} {
+		if err := (&recordWriter{out: out, format: format, voids: voids}).yield(rs); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, o := range objects(t, machine.String()) {
+		if line := strings.Split(human.String(), "\n")[i+1]; (o["void"] == true) != (i == 1) || strings.Contains(line, " VOID ") != (i == 1) {
+			t.Errorf("%v\n%s", o, line)
 		}
 	}
 }
