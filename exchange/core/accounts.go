@@ -32,7 +32,7 @@ func (e *Exchange) OpenAccountOf(now int64, id uint64, participant record.Symbol
 }
 
 func (e *Exchange) checkOpen(id uint64) risk.Reason {
-	if id == 0 || e.ledger.Len() >= account.MaxAccounts {
+	if id == 0 || id == record.CutAccount || e.ledger.Len() >= account.MaxAccounts {
 		return risk.BadAccount
 	}
 	if _, exists := e.ledger.Find(id); exists {

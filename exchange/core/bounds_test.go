@@ -208,3 +208,12 @@ func TestStopInLargeBook(t *testing.T) {
 		t.Errorf("%v allocations for each stop or resumption", n)
 	}
 }
+
+// Readers find history cuts under one account id.
+func TestReservedAccountIDs(t *testing.T) {
+	for _, id := range []uint64{0, record.CutAccount} {
+		if got := crowd(t, 1).OpenAccount(2, id).Reason; got != risk.BadAccount {
+			t.Errorf("account %d: %v", id, got)
+		}
+	}
+}

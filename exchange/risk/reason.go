@@ -95,7 +95,7 @@ const (
 	BadAmount
 	// AccountExists: an account of that id is open already.
 	AccountExists
-	// BadAccount: the account id is 0, or there is no room for another account.
+	// BadAccount: the account id is 0 or 2^64-1, or there is no room for another account.
 	BadAccount
 	// BadDay: a settlement's day, or an order's last day, is not a date after the last settled day.
 	BadDay
@@ -155,7 +155,7 @@ var names = [reasonLimit]struct{ name, message string }{
 	InsufficientFunds:    {"insufficient-funds", "the available funds do not cover it"},
 	BadAmount:            {"bad-amount", "the amount is not positive, or the balance is or would be too far from zero to be kept exactly"},
 	AccountExists:        {"account-exists", "an account of that id is open already"},
-	BadAccount:           {"bad-account", "the account id is 0, or there is no room for another account"},
+	BadAccount:           {"bad-account", "the account id is 0 or 2^64-1, or there is no room for another account"},
 	BadDay:               {"bad-day", "the day is not a date (yyyymmdd) after the day settled last"},
 	BadPrices:            {"bad-prices", "every listed instrument needs one settlement price within its daily limits"},
 	BadTerms:             {"bad-terms", "the instrument's terms cannot be traded on, or cannot replace those it has"},
