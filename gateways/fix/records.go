@@ -101,7 +101,7 @@ func (s *Server) followNew(all []*instrument) {
 	defer s.records.mu.Unlock()
 	for _, in := range all {
 		read, known := s.records.read[in.Name]
-		if s.records.tailed[in.Name] || in.Expired || in.LastSeq < read { // the list may be older than the end
+		if s.records.tailed[in.Name] || in.LastSeq < read || in.Expired && in.LastSeq == read { // the list may be older than the end
 			continue
 		}
 		if shard := s.options.Storage.ShardOf(in.Name); !known && shard != nil && slices.Contains(s.records.silent, shard.Name) {
@@ -157,10 +157,10 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 					return err
 				}
 				next = rs[i].Seq + 1
-				if past.Ends(&rs[i]) {
+				s.deliver(in, &rs[i], texts.Read(&rs[i]))
+				if in.Expired && next > in.LastSeq || !in.Expired && past.Ends(&rs[i]) { // an earlier expiry may be void
 					return errDelisted
 				}
-				s.deliver(in, &rs[i], texts.Read(&rs[i]))
 			}
 			s.records.mu.Lock()
 			defer s.records.mu.Unlock()

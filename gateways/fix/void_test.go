@@ -1,11 +1,16 @@
 package fix
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/fix/past"
+	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // sell sends an order for account 2 at 3921.4, and does not wait for the shards.
@@ -86,4 +91,64 @@ func TestVoidReportsAreRetracted(t *testing.T) {
 			b.next("35=8|150=4|39=4|11=cancelled|41=kept|38=2|44=3900.0|")
 		})
 	}
+}
+
+// An order that is older than the shard's records gets its valid terms back too, and void fills do not add to its size.
+func TestVoidReportsOfATrimmedOrder(t *testing.T) {
+	for name, want := range map[string][]string{
+		"followed":  {"2 of 5 at 3921.4", "2 of 9 at 3900.0", "2 of 5 at 3921.4", "0 of 5 at 3921.4", "5 of 5 at 3921.4"},
+		"forgotten": {"2 of 5 at 0.0", "0 of 5 at 0.0", "5 of 5 at 0.0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := gatewaytest.StartSplit(t)
+			f := fixtureOf(t, w)
+			g, stop := f.serve(ports.For(t))
+			b := f.connect("one", g.Addr().String())
+			b.send(limit + "11=old|38=5|")
+			id, _ := wire.Number(field(b.next("35=8|150=0|11=old|"), "37"))
+			in := g.follower(1).find(uint64(id), 0).In
+			var live *state // as the gateway has it when the cut comes
+			w.Void(t, func() {
+				f.sell(2)
+				b.next("35=8|150=F|14=2|")
+				if name == "followed" {
+					b.send("35=G|55=IF2501|54=1|40=2|44=3900|11=new|41=old|38=9|")
+					b.next("35=8|150=5|38=9|")
+					live = g.follower(1).find(uint64(id), 0)
+				}
+				stop()
+			})
+			f.trade(pb.Side_SIDE_SELL, 5)
+			f.forget(record.TypeTradeExecuted) // only now, because the next exchange had no checkpoint
+			var got []string
+			r := past.Reader{Storage: w.Storage, Live: func(_, _ uint64) *state { return live }}
+			err := r.EachExecution(t.Context(), 1, in, 0, func(_ *record.Record, o *state, _ *execution) error {
+				got = append(got, fmt.Sprintf("%d of %d at %s", o.Filled, o.Volume, in.Ticks.FormatPrice(o.Price)))
+				return nil
+			})
+			if err != nil || !slices.Equal(got, want) {
+				t.Errorf("%q, %v; want %q", got, err, want)
+			}
+		})
+	}
+}
+
+// The cut comes after a final settlement that it voids, and the contract has expired again before the gateway looks.
+func TestAVoidExpiryHidesNoReports(t *testing.T) {
+	w := gatewaytest.StartSplit(t)
+	f := fixtureOf(t, w)
+	if err := f.list(record.MustSymbol("IF2501"), 20250102); err != nil {
+		t.Fatal(err)
+	}
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	b.send(limit + "11=last|38=1|")
+	b.next("35=8|150=0|11=last|")
+	w.Void(t, func() {
+		f.settle(20250102)
+		b.next("35=8|150=C|11=last|")
+	})
+	f.settle(20250102)
+	b.next("35=8|150=D|39=0|11=last|")
+	b.next("35=8|150=C|11=last|")
 }

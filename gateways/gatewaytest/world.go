@@ -130,9 +130,9 @@ func (w *World) Delist(name record.Symbol) error {
 // List lists an instrument again, with a last trading day, yyyymmdd, or 0 for none.
 func (w *World) List(name record.Symbol, lastDay uint32) error {
 	i := slices.IndexFunc(w.set.Instruments, func(in order.Instrument) bool { return in.Symbol == name })
-	terms := w.set.Instruments[i]
-	terms.LastDay = lastDay
-	_, err := w.x.Router().ListInstrument(terms)
+	w.set.Instruments = slices.Clone(w.set.Instruments) // for the next exchange; the present one keeps its own
+	w.set.Instruments[i].LastDay = lastDay
+	_, err := w.x.Router().ListInstrument(w.set.Instruments[i])
 	return err
 }
 

@@ -137,7 +137,7 @@ func (r *Reader) atFirst(ctx context.Context, account uint64, in *listed.Instrum
 	by := r.Live(account, id)
 	if by == nil {
 		known := false
-		err := r.recordsOf(ctx, in, id, first.Seq, func(next *record.Record) {
+		err := r.recordsOf(ctx, in, id, 0, func(next *record.Record) {
 			known = known || next.Seq >= first.Seq && o.Precede(next)
 		})
 		if errors.Is(err, rpcerr.ErrTrimmed) {
@@ -155,7 +155,20 @@ func (r *Reader) atFirst(ctx context.Context, account uint64, in *listed.Instrum
 	if by.Status = reports.PartlyFilled; by.Filled == 0 {
 		by.Status = reports.New
 	}
-	return by, nil
+	filled, amended := by.Filled, false
+	err = r.recordsOf(ctx, in, id, by.Seq+1, func(next *record.Record) { // the first amend since has the terms
+		switch {
+		case amended || next.Seq < first.Seq || next.Seq > by.Seq:
+		case next.Type == record.TypeTradeExecuted:
+			filled += next.TradeExecuted().Volume
+		case next.Type == record.TypeOrderAmend:
+			by.Price, by.Volume, amended = next.OrderAmend().OldPrice, filled+next.OrderAmend().OldVolume, true
+		}
+	})
+	if errors.Is(err, rpcerr.ErrTrimmed) {
+		err = nil
+	}
+	return by, err
 }
 
 // orderOf returns the id of the account's order that a record is about, 0 for none.

@@ -25,8 +25,8 @@ type Reports struct {
 	sure  time.Time         // if not zero: from this time on, it has only the reports in Read
 }
 
-// execID matches the ExecID of a report made from a record.
-var execID = regexp.MustCompile(`^(.+)-([0-9]+)(-[mt])?$`)
+// execID matches the ExecID of a report made from a record. A retraction counts as the report that it retracts.
+var execID = regexp.MustCompile(`^(.+)-([0-9]+)(-[mt])?(-void)?$`)
 
 // FromLogon parses the RawData of a Logon.
 func FromLogon(logon wire.Message) (has Reports, err error) {

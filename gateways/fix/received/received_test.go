@@ -23,6 +23,7 @@ func TestWhatAClientLacks(t *testing.T) {
 		{"20261222-09:30:00.000", "IF2501", 1, at.Add(-2 * lateMax), false},
 		{"20261222-09:30:00.000 IF2501-4711-m", "IF2501", 4711, at, false},
 		{"20261222-09:30:00.000 IF2501-4711-m", "IF2501", 4712, at.Add(-2 * lateMax), true},
+		{"20261222-09:30:00.000 IF2501-4711-m-void", "IF2501", 4712, at.Add(-2 * lateMax), true},
 		{"20261222-09:30:00.000 IF2501-4711-m", "IC2501", 4712, at.Add(-2 * lateMax), false},
 		{"20261222-09:30:00.000 IF2501-99999999999999999999", "IF2501", 1, at, true}, // no record has such a number
 		{"20261222-09:30:00.000 refused", "IF2501", 1, at, true},
