@@ -122,20 +122,27 @@ func TestEveryRequestFails(t *testing.T) {
 	r := &trial{shards: laketest.StartShards(t, 1), server: server, proxy: s3test.NewProxy(t, server), records: twoDays(t)}
 	r.shards.Store(t, r.records)
 	s3test.Use(t, r.proxy.URL)
-	requests := r.run(t, "none", s3test.Plan{})
-	t.Logf("an export makes %d requests", requests)
+	all, writes := r.run(t, "none", s3test.Plan{}), r.run(t, "writes", s3test.Plan{Writes: true})
+	t.Logf("an export makes %d requests, of which %d write", all, writes)
+	if writes == 0 {
+		t.Fatal("no write was counted")
+	}
 	for name, c := range map[string]struct {
 		attempts string // of the S3 client for one request
 		plan     s3test.Plan
 	}{
 		"lost-and-repeated": {"3", s3test.Plan{Fault: s3test.Lost}},
 		"late":              {"1", s3test.Plan{Fault: s3test.Late, LateBy: 3}},
-		"late-to-the-end":   {"1", s3test.Plan{Fault: s3test.Late, LateBy: 1 << 30}},
+		"late-to-the-end":   {"1", s3test.Plan{Fault: s3test.Late, LateBy: 1 << 30, Writes: true}}, // it makes no difference how late a read is
 		"hanging":           {"1", s3test.Plan{Fault: s3test.Hanging}},
-		"killed":            {"1", s3test.Plan{Fault: s3test.Last}}, // after each request, which is the same as before the next
+		"killed":            {"1", s3test.Plan{Fault: s3test.Last, Writes: true}}, // after each write, which leaves the same as before the next
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("AWS_MAX_ATTEMPTS", c.attempts)
+			requests := all
+			if c.plan.Writes {
+				requests = writes
+			}
 			var running sync.WaitGroup
 			slots := make(chan struct{}, 16) // the exports mostly wait
 			for at := 1; at <= requests; at++ {

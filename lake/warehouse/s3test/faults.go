@@ -29,6 +29,8 @@ func (f Fault) String() string { return [...]string{"none", "lost", "late", "han
 type Plan struct {
 	Fault Fault
 	At    int // number of the request, counted from 1
+	// Writes counts only the requests that can change the bucket.
+	Writes bool
 	// LateBy is how many requests later a Late one is carried out. If fewer requests
 	// follow, Release carries it out.
 	LateBy int
@@ -131,7 +133,7 @@ func (p *Proxy) next(r *http.Request, forward func(context.Context) (*http.Respo
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	b := p.buckets[bucket]
-	if b == nil {
+	if b == nil || b.plan.Writes && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
 		return None, nil
 	}
 	b.requests++
