@@ -17,6 +17,7 @@ import (
 
 	"github.com/apache/iceberg-go/table"
 	"github.com/apache/iceberg-go/table/compaction"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/lake/history"
@@ -385,16 +386,23 @@ func TestTwoExportersAtOnce(t *testing.T) {
 
 	active, other := newExporter(s, openLake(t, location)), newExporter(s, openLake(t, location))
 	active.Interval, other.Interval = 200*time.Millisecond, 300*time.Millisecond
+	for _, x := range []*Exporter{active, other} { // both see the empty lake, however late they start
+		if _, err := x.turn(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
 	stop, stopOther := start(t, active), start(t, other)
-	// An exporter stands by when it finds records in the lake that another one exported. So records must keep coming.
-	tick := time.NewTicker(200 * time.Millisecond)
+	// Records keep coming, so that the exports overlap.
+	tick, deadline := time.NewTicker(200*time.Millisecond), time.Now().Add(2*time.Minute)
 	defer tick.Stop()
 	for ; !active.IsStandby() && !other.IsStandby(); <-tick.C {
-		if len(parts) == 1 {
+		if time.Now().After(deadline) {
 			t.Fatal("two exporters are at work, and neither stands by")
 		}
-		store(parts[0])
-		parts = parts[1:]
+		if len(parts) > 1 {
+			store(parts[0])
+			parts = parts[1:]
+		}
 	}
 	if active.IsStandby() {
 		other, stop = active, stopOther
@@ -436,6 +444,48 @@ func TestTheSlowerExporterStandsBy(t *testing.T) {
 	turn(same, true)
 	turn(fast, false)
 	turn(slow, false) // nobody has exported since
+}
+
+// Two exporters whose exports overlap never find the lake changed between two of their own. The one that is overtaken during
+// an export stands by, although it has read more.
+func TestAnOvertakenExporterStandsBy(t *testing.T) {
+	s, location := laketest.StartShards(t, 1), t.TempDir()
+	records := laketest.Day(t, 3, 400)
+	parts := laketest.Parts(records, 3)
+	// begin stores a part, and holds a turn of x after it has read the records. finish lets it commit them.
+	begin := func(x *Exporter, part []record.Record) (finish func() (other bool)) {
+		s.Store(t, part)
+		x.committing.Lock()
+		done := make(chan bool, 1)
+		go func() {
+			other, err := x.turn(t.Context())
+			if err != nil {
+				t.Error(err)
+			}
+			done <- other
+		}()
+		for testutil.ToFloat64(x.metrics.stored) != float64(part[len(part)-1].GlobalSeq) && len(done) == 0 {
+			time.Sleep(time.Millisecond)
+		}
+		return func() bool {
+			x.committing.Unlock()
+			return <-done
+		}
+	}
+	first, second := newExporter(s, openLake(t, location)), newExporter(s, openLake(t, location))
+	finishFirst := begin(first, parts[0])
+	finishSecond := begin(second, parts[1])
+	if finishFirst() {
+		t.Error("the exporter that committed first stands by")
+	}
+	finishFirst = begin(first, parts[2])
+	if !finishSecond() || !second.IsStandby() {
+		t.Error("the exporter that was overtaken does not stand by")
+	}
+	if finishFirst() {
+		t.Error("both exporters stand by")
+	}
+	checkContent(t, openLake(t, location), records)
 }
 
 // While records keep coming, each export covers all that were stored before it began. One starts every

@@ -51,6 +51,9 @@ const (
 	retryMax = 10 * time.Second
 )
 
+// errOvertaken ends an export of Run during which another exporter has advanced the lake.
+var errOvertaken = errors.New("another exporter has advanced the lake")
+
 // Config says what is exported and to which lake.
 type Config struct {
 	Client *client.Client
@@ -71,7 +74,7 @@ type Exporter struct {
 	tables   map[*tables.Table]*table.Table
 	batch    tables.Batch
 	mine     uint64      // the lake's end when this exporter last checked or committed
-	looked   bool        // whether mine is valid
+	looked   bool        // whether mine is valid; never in Once, which gives way to nobody
 	standby  atomic.Bool // another exporter is active
 	madeAll  bool        // every table exists, with or without rows
 	orphans  orphans
@@ -152,7 +155,11 @@ func (x *Exporter) turn(ctx context.Context) (other bool, err error) {
 	}
 	x.standby.Store(false)
 	x.mine, x.looked = through, true
-	return false, x.export(ctx)
+	if err = x.export(ctx); errors.Is(err, errOvertaken) {
+		x.follower = nil // it has read beyond the lake's end
+		return x.turn(ctx)
+	}
+	return false, err
 }
 
 // place returns the global sequence number up to which the lake is complete. If there is
@@ -196,6 +203,7 @@ func (x *Exporter) place(ctx context.Context) (uint64, error) {
 // global sequence number up to which the lake is complete. It does not retry after
 // permanent errors, such as streams.ErrNoAnswer.
 func (x *Exporter) Once(ctx context.Context) (uint64, error) {
+	x.looked = false
 	for attempt := 1; ; attempt++ {
 		_, err := x.place(ctx)
 		if err == nil {
@@ -338,7 +346,7 @@ func (x *Exporter) repeat(ctx context.Context, t *tables.Table, change func(cont
 			return nil
 		}
 		delete(x.tables, t) // load it again: the commit may have succeeded in spite of the error
-		if attempt == attemptsMax || ctx.Err() != nil {
+		if attempt == attemptsMax || ctx.Err() != nil || errors.Is(err, errOvertaken) {
 			return err
 		}
 		x.metrics.retries.Inc()
@@ -410,6 +418,11 @@ func (x *Exporter) attempt(ctx context.Context, t *tables.Table, file *written) 
 	if through >= x.batch.Through {
 		x.tables[t] = loaded
 		return true, nil
+	}
+	// If this exporter added the rest, two whose exports overlap would overtake each other for ever. Only the
+	// later one gives way, so the lake does not wait; the other one completes the rows that it leaves.
+	if last && x.looked && through > x.mine && !file.sent {
+		return false, errOvertaken
 	}
 	if after := max(through, x.batch.After); !file.made || file.after != after {
 		if err := x.write(ctx, t, loaded, after, file); err != nil {
