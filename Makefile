@@ -54,7 +54,7 @@ $(BIN)/fix-trade: gateways/fix/quickfix/trade.cpp | build
 gateways/fix/jspurefix/node_modules/.package-lock.json: gateways/fix/jspurefix/package-lock.json
 	cd gateways/fix/jspurefix && npm ci --ignore-scripts --no-audit --no-fund
 
-test-hard: ## repeat tests for TIME with the race detector, under load: run it after changing concurrent code (PKG=./storagenode/wal TEST_ARGS=-stall=250ms)
+test-hard: ## repeat tests for TIME with the race detector, under load: run it after changing concurrent code (PKG="./storagenode/wal ./lake/export" TEST_ARGS=-stall=250ms)
 	@$(GO) run ./internal/testrun -hard $(TIME) $(TEST_ARGS) $(PKG)
 
 kube: ## the Kubernetes API server and etcd that tests run against, from Go modules (minutes the first time)

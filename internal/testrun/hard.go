@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -34,6 +36,7 @@ const (
 // hardTest is a test that is repeated, alone in its process.
 type hardTest struct {
 	pkg, dir, binary, name string
+	step                   *step // its module and flags
 
 	next   int // runs of the next turn
 	runs   int
@@ -79,17 +82,47 @@ func buildTests(ctx context.Context, out *screen, tmp string, packages []string)
 	if len(packages) == 0 {
 		packages = []string{"./..."}
 	}
+	var tests []*hardTest
+	for _, s := range byModule(packages) {
+		found, err := s.buildTests(ctx, out, tmp)
+		if err != nil {
+			return nil, err
+		}
+		tests = append(tests, found...)
+	}
+	if len(tests) == 0 {
+		return nil, fmt.Errorf("no tests in %s", strings.Join(packages, " "))
+	}
+	return tests, nil
+}
+
+// byModule returns a step for the packages of the main module and one for those of the lake, if there are any.
+func byModule(packages []string) []step {
+	main, lake := step{flags: []string{"-race"}}, step{dir: "lake", flags: []string{"-race", "-short"}}
+	for _, p := range packages {
+		if rest, ok := strings.CutPrefix(p, "./lake/"); ok {
+			lake.packages = append(lake.packages, "./"+rest)
+		} else {
+			main.packages = append(main.packages, p)
+		}
+	}
+	return slices.DeleteFunc([]step{main, lake}, func(s step) bool { return len(s.packages) == 0 })
+}
+
+// buildTests builds the tests of the step's packages and lists them.
+func (s *step) buildTests(ctx context.Context, out *screen, tmp string) ([]*hardTest, error) {
 	const format = `{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.Dir}}{{end}}`
-	list, err := goCommand(ctx, append([]string{"list", "-f", format}, packages...)...).Output()
+	in := "-C=" + cmp.Or(s.dir, ".")
+	list, err := goCommand(ctx, append([]string{in, "list", "-f", format}, s.packages...)...).Output()
 	if err != nil {
 		return nil, commandError("list packages", err)
 	}
 	var tests []*hardTest
-	for i, line := range strings.Split(strings.TrimSpace(string(list)), "\n") {
-		pkg, dir, _ := strings.Cut(line, " ")
+	for line := range strings.Lines(string(list)) {
+		pkg, dir, _ := strings.Cut(strings.TrimSpace(line), " ")
 		out.Progress("building the tests of %s", short(pkg))
-		binary := filepath.Join(tmp, fmt.Sprintf("%d.test", i))
-		if _, err := goCommand(ctx, "test", "-c", "-race", "-o", binary, pkg).Output(); err != nil {
+		binary := filepath.Join(tmp, strings.ReplaceAll(short(pkg), "/", "-")+".test")
+		if _, err := goCommand(ctx, in, "test", "-c", "-race", "-o", binary, pkg).Output(); err != nil {
 			return nil, commandError("build the tests of "+short(pkg), err)
 		}
 		names := exec.CommandContext(ctx, binary, "-test.list", "^(Test|Fuzz|Example)")
@@ -99,11 +132,8 @@ func buildTests(ctx context.Context, out *screen, tmp string, packages []string)
 			return nil, commandError("list the tests of "+short(pkg), err)
 		}
 		for _, name := range strings.Fields(string(found)) {
-			tests = append(tests, &hardTest{pkg: pkg, dir: dir, binary: binary, name: name, next: 1})
+			tests = append(tests, &hardTest{pkg: pkg, dir: dir, binary: binary, name: name, step: s, next: 1})
 		}
-	}
-	if len(tests) == 0 {
-		return nil, fmt.Errorf("no tests in %s", strings.Join(packages, " "))
 	}
 	return tests, nil
 }
@@ -164,6 +194,9 @@ func (h *hardRun) turn(ctx context.Context, t *hardTest) {
 		}
 	}()
 	cmd := exec.CommandContext(ctx, t.binary, "-test.run", "^"+t.name+"$", "-test.count", fmt.Sprint(t.next), "-test.timeout", testTimeout.String(), "-test.v")
+	if slices.Contains(t.step.flags, "-short") {
+		cmd.Args = append(cmd.Args, "-test.short")
+	}
 	cmd.Dir, cmd.Env = t.dir, append(os.Environ(), "TMPDIR="+h.tmp, raceOptions())
 	// The processes that a test has started end with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -227,9 +260,8 @@ func (h *hardRun) print(tests []*hardTest, took time.Duration) error {
 		switch {
 		case t.failed > 0:
 			sum.failed++
-			s := step{flags: []string{"-race"}}
 			sum.again = append(sum.again, fmt.Sprintf("%s %s: %s of %s runs\n  %s", short(t.pkg), t.name, output.Count(t.failed), output.Count(t.runs),
-				strings.Replace(s.repeat(t.pkg, t.name), "-count=1", fmt.Sprintf("-count=%d", max(t.runs, 100)), 1)))
+				strings.Replace(t.step.repeat(t.pkg, t.name), "-count=1", fmt.Sprintf("-count=%d", max(t.runs, 100)), 1)))
 		case t.runs > 0:
 			sum.passed++
 		default:

@@ -153,3 +153,17 @@ func TestNothingIsLeftOut(t *testing.T) {
 		}
 	}
 }
+
+// The lake is a module of its own, so the go tool finds its packages only from there.
+func TestPackagesOfTheLakeAreRepeatedInItsModule(t *testing.T) {
+	var got []string
+	for _, s := range byModule([]string{"./lake/export", "./record", "./lake/query/..."}) {
+		got = append(got, s.dir+": "+strings.Join(s.packages, " "))
+	}
+	if want := []string{": ./record", "lake: ./export ./query/..."}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if steps := byModule([]string{"./lake/..."}); len(steps) != 1 {
+		t.Errorf("%d steps, want only the lake's", len(steps))
+	}
+}
