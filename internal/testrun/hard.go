@@ -113,7 +113,7 @@ func byModule(packages []string) []step {
 func (s *step) buildTests(ctx context.Context, out *screen, tmp string) ([]*hardTest, error) {
 	const format = `{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}} {{.Dir}}{{end}}`
 	in := "-C=" + cmp.Or(s.dir, ".")
-	list, err := goCommand(ctx, append([]string{in, "list", "-f", format}, s.packages...)...).Output()
+	list, err := goCommand(ctx, append([]string{in, "list", "-race", "-f", format}, s.packages...)...).Output()
 	if err != nil {
 		return nil, commandError("list packages", err)
 	}
@@ -193,7 +193,8 @@ func (h *hardRun) turn(ctx context.Context, t *hardTest) {
 			}
 		}
 	}()
-	cmd := exec.CommandContext(ctx, t.binary, "-test.run", "^"+t.name+"$", "-test.count", fmt.Sprint(t.next), "-test.timeout", testTimeout.String(), "-test.v")
+	// Each flag is one word, as go test passes it: a cobra command without arguments reads the process's, and skips only those.
+	cmd := exec.CommandContext(ctx, t.binary, "-test.run=^"+t.name+"$", fmt.Sprint("-test.count=", t.next), "-test.timeout="+testTimeout.String(), "-test.v")
 	if slices.Contains(t.step.flags, "-short") {
 		cmd.Args = append(cmd.Args, "-test.short")
 	}

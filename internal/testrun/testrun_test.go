@@ -167,3 +167,30 @@ func TestPackagesOfTheLakeAreRepeatedInItsModule(t *testing.T) {
 		t.Errorf("%d steps, want only the lake's", len(steps))
 	}
 }
+
+func TestHardRunsTestsAsGoTestDoes(t *testing.T) {
+	t.Chdir(writeModule(t, map[string]string{
+		"norace/x.go":      "package x\n",
+		"norace/x_test.go": "//go:build !race\n\n" + header + "func TestA(t *testing.T) {}\n",
+		"args/x_test.go": `package x
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestA(t *testing.T) {
+	for _, arg := range os.Args[1:] {
+		if !strings.HasPrefix(arg, "-test.") {
+			t.Error(arg)
+		}
+	}
+}
+`,
+	}))
+	out, said := capture()
+	if err := repeatAll(t.Context(), out, time.Second, 0, 7, nil); err != nil {
+		t.Errorf("%v\n%s", err, said)
+	}
+}
