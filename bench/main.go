@@ -41,7 +41,6 @@ import (
 var suites = []measure.Suite{handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), protocols.Suite(), waiting.Suite()}
 
 func main() {
-	child.Main()
 	for _, runChild := range []func() (was bool, err error){handoff.RunReaderChild, lake.RunExporterChild} {
 		if was, err := runChild(); was {
 			if err != nil {
@@ -54,6 +53,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
+	child.Cleanup()
 	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(program.ExitCode(err))

@@ -1,89 +1,14 @@
-// Package child starts this program again as storage nodes and other child processes, and writes to the nodes.
+// Package child runs the program countinghouse as storage nodes and other child processes, and writes to the nodes.
 package child
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"strconv"
 	"time"
 
 	"github.com/countinghouse/countinghouse/bench/history"
-	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
-	"github.com/countinghouse/countinghouse/exchange/command"
-	gateways "github.com/countinghouse/countinghouse/gateways/command"
-	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
-	"github.com/countinghouse/countinghouse/lab/restart"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/node"
 )
-
-// The first argument of a child process selects its role.
-const (
-	role      = "storage-node"
-	exchange  = "exchange"
-	gateway   = "gateway"
-	fillRole  = "fill"
-	startRole = "start"
-)
-
-// Subscriber is the first argument that runs this program as a subscriber.
-const Subscriber = "subscriber"
-
-// Main runs the process in its role and exits, if it was started with a command of this package. Otherwise it returns
-// at once.
-func Main() {
-	var err error
-	switch args := append(os.Args[1:], "", "", ""); args[0] {
-	case role:
-		os.Exit(node.Execute(context.Background(), os.Args[2:]))
-	case exchange:
-		os.Exit(program.Run(context.Background(), command.New(), os.Args[2:], os.Stdout, os.Stderr))
-	case gateway:
-		os.Exit(program.Run(context.Background(), gateways.New(), os.Args[2:], os.Stdout, os.Stderr))
-	case Subscriber:
-		os.Exit(program.Run(context.Background(), subscribercmd.Command(), os.Args[2:], os.Stdout, os.Stderr))
-	case fillRole:
-		var n uint64
-		if n, err = strconv.ParseUint(args[2], 10, 64); err == nil {
-			err = restart.Fill(context.Background(), args[1], n, os.Stdout)
-		}
-	case startRole:
-		err = restart.Start(context.Background(), args[1], os.Stdout)
-	default:
-		return
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "error:", err)
-		os.Exit(1)
-	}
-}
-
-// Program returns the command that runs this program as the exchange.
-func Program() ([]string, error) {
-	self, err := os.Executable()
-	return []string{self, exchange}, err
-}
-
-// Gateway returns the command that runs this program as a gateway.
-func Gateway() ([]string, error) {
-	self, err := os.Executable()
-	return []string{self, gateway}, err
-}
-
-// Exchange returns the commands that run this program as the exchanges of package restart.
-func Exchange() (fill, start []string, err error) {
-	self, err := os.Executable()
-	return []string{self, fillRole}, []string{self, startRole}, err
-}
-
-// Command returns the command that runs this program as a storage node, for a
-// localcluster.
-func Command() ([]string, error) {
-	self, err := os.Executable()
-	return []string{self, role}, err
-}
 
 const (
 	shard    = "s"
@@ -101,7 +26,7 @@ type Node struct {
 // Start starts a node in dir with further flags and waits until it leads
 // and takes records.
 func Start(ctx context.Context, dir string, streams []history.Stream, args ...string) (*Node, error) {
-	command, err := Command()
+	command, err := Command("node")
 	if err != nil {
 		return nil, err
 	}

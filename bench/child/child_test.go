@@ -2,7 +2,6 @@ package child
 
 import (
 	"context"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -12,8 +11,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	Main()
-	os.Exit(m.Run())
+	defer Cleanup()
+	m.Run()
 }
 
 func TestBatchesFor(t *testing.T) {

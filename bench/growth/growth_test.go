@@ -3,7 +3,6 @@ package growth
 import (
 	"io"
 	"math"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -13,8 +12,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	child.Main()
-	os.Exit(m.Run())
+	defer child.Cleanup()
+	m.Run()
 }
 
 // Every case completes at a small scale.

@@ -30,10 +30,13 @@ func restartBehind(ctx context.Context, dir string, records int) (s measure.Samp
 		{Name: "s1", Instruments: []string{"IF2501", record.AccountStream}, Replicas: 1},
 		{Name: "s2", Instruments: []string{"IC2501", "IH2501"}, Replicas: 1},
 	}}
-	if config.NodeCommand, err = child.Command(); err != nil {
+	if config.NodeCommand, err = child.Command("node"); err != nil {
 		return s, err
 	}
-	if config.Fill, config.Start, err = child.Exchange(); err != nil {
+	if config.Fill, err = child.Command("restart-check", "fill"); err != nil {
+		return s, err
+	}
+	if config.Start, err = child.Command("restart-check", "start"); err != nil {
 		return s, err
 	}
 	r, err := restart.Run(ctx, config)

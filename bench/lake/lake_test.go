@@ -16,7 +16,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	child.Main()
 	if was, err := RunExporterChild(); was {
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -24,7 +23,8 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	os.Exit(m.Run())
+	defer child.Cleanup()
+	m.Run()
 }
 
 // openDir returns a directory that the user of PostgreSQL can reach, unlike t.TempDir.

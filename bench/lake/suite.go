@@ -60,7 +60,7 @@ func compareExports(ctx context.Context, b *measure.Bench, day []record.Record, 
 		return err
 	}
 	defer remove()
-	command, err := child.Command()
+	command, err := child.Command("node")
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func compareStandby(ctx context.Context, b *measure.Bench, rate int, seconds flo
 // serveProcesses returns an opener that starts a single-member shard and one or two exchanges, each in its own process.
 func serveProcesses(ctx context.Context, standby bool) serviceOpener {
 	return func(f *flow, dir string) (*service, error) {
-		command, err := child.Command()
+		command, err := child.Command("node")
 		if err != nil {
 			return nil, err
 		}
@@ -82,7 +82,7 @@ func (f *flow) serveOn(ctx context.Context, c *localcluster.Cluster, set order.S
 	if standby {
 		outboxes[1], every = outboxes[0]+"-2", "1s"
 	}
-	program, err := child.Program()
+	program, err := child.Command("exchange")
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package protocols
 
 import (
 	"io"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -12,8 +11,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	child.Main()
-	os.Exit(m.Run())
+	defer child.Cleanup()
+	m.Run()
 }
 
 // Every order gets a report, over every protocol.

@@ -45,7 +45,7 @@ func start(ctx context.Context, dir string) (w *world, err error) {
 			err = errors.Join(err, w.close())
 		}
 	}()
-	node, err := child.Command()
+	node, err := child.Command("node")
 	if err != nil {
 		return w, err
 	}
@@ -62,7 +62,7 @@ func start(ctx context.Context, dir string) (w *world, err error) {
 	if err != nil {
 		return w, err
 	}
-	program, err := child.Program()
+	program, err := child.Command("exchange")
 	if err != nil {
 		return w, err
 	}
@@ -108,7 +108,7 @@ func (w *world) startGateway(ctx context.Context, dir, shards string) error {
 	if w.fix, err = w.cluster.FreeAddress(); err != nil {
 		return err
 	}
-	command, err := child.Gateway()
+	command, err := child.Command("gateway")
 	if err != nil {
 		return err
 	}

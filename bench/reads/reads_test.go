@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,8 +16,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	child.Main()
-	os.Exit(m.Run())
+	defer child.Cleanup()
+	m.Run()
 }
 
 // Every case completes with little data.

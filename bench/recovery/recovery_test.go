@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -13,8 +12,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	child.Main()
-	os.Exit(m.Run())
+	defer child.Cleanup()
+	m.Run()
 }
 
 // Every case completes with little data.

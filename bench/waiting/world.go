@@ -34,7 +34,7 @@ type world struct {
 }
 
 func (w *world) start(ctx context.Context, dir string, exchanges int) error {
-	node, err := child.Command()
+	node, err := child.Command("node")
 	if err != nil {
 		return err
 	}
@@ -67,14 +67,14 @@ func (w *world) startExchanges(dir string, n int) error {
 	if err != nil {
 		return err
 	}
-	program, err := child.Program()
+	program, err := child.Command("exchange")
 	if err != nil {
 		return err
 	}
 	var outboxes [2]string
 	for i := range n {
 		outboxes[i] = filepath.Join(dir, fmt.Sprint("outbox-", i))
-		s := exec.Command(program[0], child.Subscriber, "--outbox", outboxes[i], "--shards", shards, "--log-level=error")
+		s := exec.Command(program[0], "subscriber", "--outbox", outboxes[i], "--shards", shards, "--log-level=error")
 		s.Stderr = os.Stderr
 		s.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		if err := s.Start(); err != nil {
