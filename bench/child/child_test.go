@@ -2,7 +2,9 @@ package child
 
 import (
 	"context"
+	"debug/buildinfo"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,5 +81,27 @@ func TestAnEndlessLoadEndsWithItsContext(t *testing.T) {
 	}
 	if got, err := n.LastSeqs(t.Context(), ""); err != nil || got[0] < 100 || !slices.Equal(got, w.Last()) {
 		t.Errorf("stored %v, sent %v, %v", got, w.Last(), err)
+	}
+}
+
+// Packages of the peers would add their start-up time and their timers to the figures of our processes.
+func TestTheProgramLinksNoPeers(t *testing.T) {
+	command, err := Command()
+	if err != nil {
+		t.Fatal(err)
+	}
+	info, err := buildinfo.ReadFile(command[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := module + "/cmd/countinghouse"; info.Path != want {
+		t.Errorf("children run %s, expected %s", info.Path, want)
+	}
+	for _, m := range info.Deps {
+		for _, peer := range []string{"nats-io/", "dragonboat", "go.etcd.io/etcd/"} {
+			if strings.Contains(m.Path, peer) {
+				t.Errorf("the program links %s", m.Path)
+			}
+		}
 	}
 }
