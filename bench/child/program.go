@@ -15,9 +15,9 @@ const module = "github.com/countinghouse/countinghouse"
 var built string
 
 var build = sync.OnceValues(func() (program string, err error) {
-	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", module).CombinedOutput()
+	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", module).Output()
 	if err != nil {
-		return "", fmt.Errorf("finding the source of countinghouse: %w: %s: run the benchmarks with make bench", err, root)
+		return "", fmt.Errorf("finding the source of countinghouse: %w: run the benchmarks with make bench", err)
 	}
 	if built, err = os.MkdirTemp("", "bench-program-"); err != nil {
 		return "", err
@@ -32,8 +32,8 @@ var build = sync.OnceValues(func() (program string, err error) {
 // Command returns the command line that runs countinghouse with args. The first call builds the program, for which the
 // working directory must be in the repository. It is safe for concurrent use.
 //
-// The benchmark does not start itself instead, because it links the peers. Their packages take over 100 ms and 40 MB
-// to initialize, and one of them wakes the process every second.
+// The benchmark's own binary would distort the figures, because it links the peers. It takes over 100 ms and 40 MB to
+// initialize, and NATS wakes it every second.
 func Command(args ...string) ([]string, error) {
 	program, err := build()
 	return append([]string{program}, args...), err
