@@ -14,6 +14,7 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
+	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 )
 
@@ -52,7 +53,7 @@ func (p *pass) bootstrap(ctx context.Context) error {
 		return nil
 	case p.isForming() && p.podsEnd():
 		p.later("the volume claims of an earlier shard of this name, which never had records, are deleted")
-		return p.r.deleteClaims(ctx, slices.Collect(maps.Values(p.claims)))
+		return reclaim.DeleteClaims(ctx, p.r, slices.Collect(maps.Values(p.claims)))
 	case len(p.claims) > 0 && len(p.adoptable()) == 0:
 		p.stall("the existing volume claims belong to abandoned members, or not to the shard: nothing of an earlier shard is left to go on from; delete them to have another one formed: %s",
 			strings.Join(slices.Sorted(maps.Keys(p.claims)), ", "))

@@ -163,7 +163,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 // leave cleans up after a deleted shard.
 func (r *Reconciler) leave(ctx context.Context, shard types.NamespacedName) (ctrl.Result, error) {
-	err := errors.Join(r.dropClaims(ctx, shard), r.dropCertificates(ctx, shard.Namespace), r.leaveNamespace(ctx, shard.Namespace))
+	err := errors.Join(reclaim.DropForming(ctx, r, r.Uncached, shard), r.dropCertificates(ctx, shard.Namespace), r.leaveNamespace(ctx, shard.Namespace))
 	if apierrors.IsConflict(err) {
 		return ctrl.Result{RequeueAfter: requeueAtOnce}, nil
 	}

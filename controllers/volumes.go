@@ -12,11 +12,11 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
 )
@@ -197,7 +197,7 @@ func (p *pass) retain(ctx context.Context) error {
 		return nil // a claim without an owner may have the records of an earlier shard
 	}
 	if !p.shard.DeletionTimestamp.IsZero() && p.isForming() {
-		return nil // no claim has records: dropClaims deletes the rest once the shard is gone
+		return nil // no claim has records: reclaim.DropForming deletes the rest once the shard is gone
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.claims)) { // the one with AnnotationForming first
 		claim := p.claims[id]
@@ -248,13 +248,7 @@ func (p *pass) patchClaim(ctx context.Context, claim, want *corev1.PersistentVol
 	return err
 }
 
-// forming reports whether the claims belong to a shard that never finished bootstrapping.
-// Deleting it may have removed some, and no other shard could use the rest.
-func forming(claims []*corev1.PersistentVolumeClaim) bool {
-	return slices.ContainsFunc(claims, func(c *corev1.PersistentVolumeClaim) bool { return c.Annotations[resource.AnnotationForming] != "" })
-}
-
-func (p *pass) isForming() bool { return forming(slices.Collect(maps.Values(p.claims))) }
+func (p *pass) isForming() bool { return reclaim.Forming(slices.Collect(maps.Values(p.claims))) }
 
 // formed removes AnnotationForming once all claims follow the retention policy.
 func (p *pass) formed(ctx context.Context) error {
@@ -269,38 +263,6 @@ func (p *pass) formed(ctx context.Context) error {
 		want := claim.DeepCopy()
 		delete(want.Annotations, resource.AnnotationForming)
 		if err := p.patchClaim(ctx, claim, want); client.IgnoreNotFound(err) != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// dropClaims deletes the volume claims of a deleted shard that never finished bootstrapping.
-func (r *Reconciler) dropClaims(ctx context.Context, shard types.NamespacedName) error {
-	var all corev1.PersistentVolumeClaimList
-	if err := r.Uncached.List(ctx, &all, client.InNamespace(shard.Namespace), client.MatchingLabels(resource.ShardLabels(shard.Name))); err != nil {
-		return err
-	}
-	claims := make([]*corev1.PersistentVolumeClaim, len(all.Items))
-	for i := range all.Items {
-		claims[i] = &all.Items[i]
-	}
-	if !forming(claims) {
-		return nil
-	}
-	if err := r.Uncached.Get(ctx, shard, new(v1.InstrumentShard)); !apierrors.IsNotFound(err) {
-		return err // it was created again
-	}
-	return r.deleteClaims(ctx, claims)
-}
-
-// deleteClaims deletes volume claims, unless they have changed.
-func (r *Reconciler) deleteClaims(ctx context.Context, claims []*corev1.PersistentVolumeClaim) error {
-	for _, c := range claims {
-		if !c.DeletionTimestamp.IsZero() {
-			continue
-		}
-		if err := r.Delete(ctx, c, client.Preconditions{UID: &c.UID, ResourceVersion: &c.ResourceVersion}); client.IgnoreNotFound(err) != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-// Package reclaim decides whether persistent volumes outlast their claims.
+// Package reclaim decides whether persistent volumes outlast their claims, and deletes claims that never had records.
 package reclaim
 
 import (

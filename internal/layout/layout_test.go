@@ -181,7 +181,7 @@ var allowed = map[string][]string{
 	"controllers/departure":    {"api/v1", "internal/sleep"},
 	"controllers/podstate":     {"controllers/resource"},
 	"controllers/readers":      {"controllers/podstate", "controllers/resource", "controllers/retry"},
-	"controllers/reclaim":      {},
+	"controllers/reclaim":      {"api/v1", "controllers/resource"},
 	"controllers/retry":        {},
 	"controllers/shardmap":     {"api/v1", "controllers/resource", "controllers/retry", "storagenode/client"},
 	"controllers/shardmetrics": {"api/v1"},
