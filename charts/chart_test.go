@@ -62,7 +62,7 @@ func TestRendersAreSound(t *testing.T) {
 				} else {
 					seen[id] = true
 				}
-				if cluster := strings.HasPrefix(o.kind, "Cluster") || o.kind == "CustomResourceDefinition"; cluster == (o.namespace != "") {
+				if cluster := strings.HasPrefix(o.kind, "Cluster") || strings.HasPrefix(o.kind, "ValidatingAdmission") || o.kind == "CustomResourceDefinition"; cluster == (o.namespace != "") {
 					t.Errorf("%s %s has the namespace %q", o.kind, o.name, o.namespace)
 				}
 				spec, template := pod(o)

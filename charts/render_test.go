@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -108,6 +109,9 @@ var types = map[string]func() any{
 	"PodMonitor":               func() any { return new(map[string]any) },
 	"PrometheusRule":           func() any { return new(map[string]any) },
 	"Kustomization":            func() any { return new(map[string]any) },
+
+	"ValidatingAdmissionPolicy":        func() any { return new(admissionv1.ValidatingAdmissionPolicy) },
+	"ValidatingAdmissionPolicyBinding": func() any { return new(admissionv1.ValidatingAdmissionPolicyBinding) },
 }
 
 // parse reads the objects of a stream of YAML documents.

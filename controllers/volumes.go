@@ -199,6 +199,9 @@ func (p *pass) retain(ctx context.Context) error {
 	if !p.shard.DeletionTimestamp.IsZero() && p.isForming() {
 		return nil // no claim has records: reclaim.DropForming deletes the rest once the shard is gone
 	}
+	if err := p.prepareOwners(ctx); err != nil {
+		return err
+	}
 	for _, id := range slices.Sorted(maps.Keys(p.claims)) { // the one with AnnotationForming first
 		claim := p.claims[id]
 		owns := p.deletesClaims() && claim.Annotations[resource.AnnotationRecovery] == "" // abandoned ones always stay
@@ -209,6 +212,7 @@ func (p *pass) retain(ctx context.Context) error {
 			return err
 		}
 	}
+	p.status().OwnsClaims = p.deletesClaims()
 	if err := p.formed(ctx); err != nil {
 		return err
 	}
@@ -219,6 +223,22 @@ func (p *pass) retain(ctx context.Context) error {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// prepareOwners precedes a change of the claims' owner. The admission policy relies on status.ownsClaims, so that is
+// stored before the first claim gets an owner, and cleared only after the last one has lost it.
+func (p *pass) prepareOwners(ctx context.Context) error {
+	switch deletes := p.shard.Spec.Storage.Retention.WhenDeleted == v1.RetentionDelete; {
+	case deletes && !p.status().OwnsClaims:
+		p.status().OwnsClaims = true
+		if err := p.remember(ctx); err != nil {
+			p.status().OwnsClaims = false
+			return err
+		}
+	case !deletes && p.status().OwnsClaims: // the cache may lack an owner that was just added
+		return p.observeClaims(ctx, p.r.Uncached, p.own()...)
 	}
 	return nil
 }
@@ -270,7 +290,7 @@ func (p *pass) formed(ctx context.Context) error {
 }
 
 func (p *pass) deletesClaims() bool {
-	return !p.status().Bootstrapped || p.shard.Spec.Storage.Retention.WhenDeleted == v1.RetentionDelete
+	return !p.status().Bootstrapped || p.status().OwnsClaims && p.shard.Spec.Storage.Retention.WhenDeleted == v1.RetentionDelete
 }
 
 func (p *pass) isOwned(o client.Object) bool {

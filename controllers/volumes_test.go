@@ -383,3 +383,81 @@ func TestScalingInSparesAFencedMember(t *testing.T) {
 		t.Errorf("%s", w.place())
 	}
 }
+
+func (w *world) whenDeleted(policy v1.RetentionPolicy) {
+	w.spec(func(s *v1.InstrumentShardSpec) { s.Storage.Retention.WhenDeleted = policy })
+}
+
+// checkOwnsClaims checks what the admission policy relies on: if a shard with instruments owns a claim, its status says so.
+func (w *world) checkOwnsClaims() {
+	w.t.Helper()
+	var claims corev1.PersistentVolumeClaimList
+	if err := w.list(&claims); err != nil {
+		w.t.Fatal(err)
+	}
+	for _, c := range claims.Items {
+		if len(w.owned) > 0 && len(c.OwnerReferences) > 0 && !w.shard().Status.OwnsClaims {
+			w.t.Fatalf("after write %d, claim %s would be deleted with the shard, but status.ownsClaims is false", w.writes, c.Name)
+		}
+	}
+}
+
+func TestOwnsClaimsAfterEveryWrite(t *testing.T) {
+	w := newWorld(t)
+	w.afterWrite = w.checkOwnsClaims
+	w.createShard(3)
+	for _, policy := range []v1.RetentionPolicy{v1.RetentionDelete, v1.RetentionRetain, v1.RetentionDelete, v1.RetentionRetain} {
+		w.whenDeleted(policy)
+		w.converge()
+		if got := w.shard().Status.OwnsClaims; got != (policy == v1.RetentionDelete) {
+			t.Fatalf("%s: status.ownsClaims is %t", policy, got)
+		}
+		w.expect()
+	}
+}
+
+func TestOwnsClaimsWithOldClaimsInTheCache(t *testing.T) {
+	w := newWorld(t)
+	w.afterWrite = w.checkOwnsClaims
+	w.runs(3)
+	var unowned corev1.PersistentVolumeClaimList
+	if err := w.list(&unowned); err != nil {
+		t.Fatal(err)
+	}
+	w.whenDeleted(v1.RetentionDelete)
+	w.converge()
+	w.whenDeleted(v1.RetentionRetain)
+	w.cache = oldClaims(w, &unowned)
+	w.converge()
+	if w.shard().Status.OwnsClaims {
+		t.Error("the claims were not released")
+	}
+}
+
+func TestOwnsClaimsWhileWritesFail(t *testing.T) {
+	w, statusFails, patchFails := newWorld(t), false, false
+	w.afterWrite = w.checkOwnsClaims
+	w.refuse("patch", "*v1.PersistentVolumeClaim", &patchFails)
+	w.operator = interceptor.NewClient(w.operator, interceptor.Funcs{
+		SubResourceUpdate: func(ctx context.Context, c client.Client, name string, o client.Object, opts ...client.SubResourceUpdateOption) error {
+			if statusFails {
+				return errors.New("etcd is away")
+			}
+			return c.SubResource(name).Update(ctx, o, opts...)
+		},
+	})
+	w.runs(3)
+	w.whenDeleted(v1.RetentionDelete)
+	statusFails = true
+	if err := w.reconcile(); err == nil {
+		t.Error("no status was written")
+	}
+	statusFails = false
+	w.converge()
+	w.whenDeleted(v1.RetentionRetain)
+	patchFails = true
+	w.converge()
+	if !w.shard().Status.OwnsClaims {
+		t.Error("status.ownsClaims is false, but no claim was released")
+	}
+}

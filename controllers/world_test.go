@@ -90,6 +90,8 @@ type world struct {
 	lake      lakeWorld
 
 	mapObstacle string // why the shard map cannot be written
+
+	afterWrite func() // called after each write of the operator, if set
 }
 
 // lakeWorld holds the outcome of a shard's restores.
@@ -201,6 +203,9 @@ func (w *world) write(err error) error {
 		return err
 	}
 	w.writes++
+	if w.afterWrite != nil {
+		w.afterWrite()
+	}
 	if err == nil && w.writes == w.stopAt {
 		w.stop()
 		return context.Canceled

@@ -342,6 +342,8 @@ func (s *suite) active(t *testing.T) (active *corev1.Pod) {
 
 // uninstall removes the operator. Its shards keep running, and the next operator adopts them.
 func (s *suite) uninstall(t *testing.T) {
+	s.change(t, namespace, "futures", func(x *v1.InstrumentShard) { x.Spec.Storage.Retention.WhenDeleted = v1.RetentionDelete })
+	futures := s.settled(t, namespace, "futures")
 	before := s.podUIDs(t)
 	s.helm(t, "uninstall", release, "--wait", "--cascade=foreground", "--timeout=3m")
 	if err := s.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: exchangeName + "-0"}, new(corev1.Pod)); !apierrors.IsNotFound(err) {
@@ -365,10 +367,17 @@ func (s *suite) uninstall(t *testing.T) {
 	if err := s.Get(t.Context(), client.ObjectKeyFromObject(claim), claim); err != nil {
 		t.Errorf("the outbox's volume: %v", err)
 	}
+	s.change(t, namespace, "futures", func(x *v1.InstrumentShard) { x.Spec.Storage.Retention.WhenDeleted = v1.RetentionRetain })
+	if err := s.Delete(t.Context(), futures); !apierrors.IsForbidden(err) {
+		t.Fatalf("deleting a shard whose claims no operator has released: %v", err)
+	}
 	everywhere := s.values(t, func(v map[string]any) { v["watchNamespaces"] = []string{} })
 	s.helm(t, "install", release, chart, "--values="+everywhere, "--wait", "--timeout=3m")
 	for _, name := range []string{"accounts", "futures"} {
 		s.settled(t, namespace, name)
+	}
+	if err := s.Delete(t.Context(), futures, client.DryRunAll); err != nil {
+		t.Errorf("deleting a shard whose claims are released: %v", err)
 	}
 }
 

@@ -56,6 +56,10 @@ type InstrumentShardStatus struct {
 	// members only ever join.
 	Bootstrapped bool `json:"bootstrapped,omitempty"`
 
+	// OwnsClaims is true while deleting the shard may delete volume claims with records. It
+	// follows spec.storage.retention.whenDeleted.
+	OwnsClaims bool `json:"ownsClaims,omitempty"`
+
 	// Instruments that the shard owns.
 	//
 	// +listType=set

@@ -301,6 +301,61 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
 ---
+# Source: countinghouse/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: system-x-operator-retention
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+  annotations:
+    # Shards outlive the operator, and need the policy most when it is gone.
+    helm.sh/resource-policy: keep
+spec:
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - countinghouse.io
+      apiVersions:
+      - v1
+      operations:
+      - DELETE
+      resources:
+      - instrumentshards
+  validations:
+  - expression: '!oldObject.?status.?ownsClaims.orValue(false) || oldObject.spec.storage.retention.whenDeleted
+      == ''Delete'' || request.options.?propagationPolicy.orValue('''') == ''Orphan''
+      || namespaceObject.status.phase == ''Terminating'''
+    message: 'spec.storage.retention.whenDeleted is Retain, but the operator has not
+      released the volume claims yet, so they would be deleted too: try again, or, if
+      no operator runs, use --cascade=orphan, which keeps claims and pods'
+    reason: Forbidden
+---
+# Source: countinghouse/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: system-x-operator-retention
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+  annotations:
+    # Shards outlive the operator, and need the policy most when it is gone.
+    helm.sh/resource-policy: keep
+spec:
+  policyName: system-x-operator-retention
+  validationActions:
+  - Deny
+---
 # Source: countinghouse/templates/tests/test.yaml
 apiVersion: v1
 kind: Pod

@@ -1535,8 +1535,8 @@ spec:
                       whenDeleted:
                         default: Retain
                         description: |-
-                          WhenDeleted: the shard is deleted. After a change to Retain, delete the shard only once
-                          its claims no longer name it as their owner.
+                          WhenDeleted: the shard is deleted. A change to Retain has taken effect once
+                          status.ownsClaims is no longer true.
                         enum:
                         - Delete
                         - Retain
@@ -1823,6 +1823,11 @@ spec:
                   Operator is the lease, as namespace/name, that the active operator renews every few seconds. If the lease has
                   expired, the status is stale. Empty if the operator runs without a lease.
                 type: string
+              ownsClaims:
+                description: |-
+                  OwnsClaims is true while deleting the shard may delete volume claims with records. It
+                  follows spec.storage.retention.whenDeleted.
+                type: boolean
               readyReplicas:
                 description: ReadyReplicas is the number of members that are ready.
                 format: int32

@@ -1,0 +1,20 @@
+{{- /* Only a release that creates a ClusterRole is known to have the rights for cluster-wide objects. */}}
+{{- if and .Values.operator.enabled .Values.rbac.create (not .Values.watchNamespaces) }}
+{{- $name := printf "%s-%s-retention" .Release.Namespace (include "countinghouse.operator" .) }}
+{{- $policy := (.Files.Get "files/policy.yaml" | fromYaml).spec }}
+{{- $binding := dict "policyName" $name "validationActions" (list "Deny") }}
+{{- range $kind, $spec := dict "ValidatingAdmissionPolicy" $policy "ValidatingAdmissionPolicyBinding" $binding }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: {{ $kind }}
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "countinghouse.operatorLabels" $ | nindent 4 }}
+  annotations:
+    # Shards outlive the operator, and need the policy most when it is gone.
+    helm.sh/resource-policy: keep
+spec:
+  {{- toYaml $spec | nindent 2 }}
+{{- end }}
+{{- end }}
