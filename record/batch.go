@@ -83,7 +83,7 @@ func AppendBatch(dst []byte, epoch uint64, rs []Record) ([]byte, error) {
 	if epoch == 0 {
 		return dst, fmt.Errorf("batch: epoch 0; epochs start at 1")
 	}
-	if err := checkRun(rs, rs[0].Instrument, rs[0].Seq); err != nil {
+	if err := CheckRun(rs, rs[0].Instrument, rs[0].Seq); err != nil {
 		return dst, err
 	}
 	start := len(dst)
@@ -112,7 +112,7 @@ func ParseBatch(b []byte) (Batch, error) {
 	if err := batch.checkCRC(batchCRC(b)); err != nil {
 		return Batch{}, err
 	}
-	if err := checkRun(batch.Records, batch.Instrument, batch.FirstSeq); err != nil {
+	if err := CheckRun(batch.Records, batch.Instrument, batch.FirstSeq); err != nil {
 		return Batch{}, err
 	}
 	return batch, nil
@@ -169,8 +169,9 @@ func batchCRC(b []byte) uint32 {
 	return crc32.Update(crc, Castagnoli, b[48:])
 }
 
-// checkRun returns an error unless rs are valid records of one instrument, with consecutive seqs from first.
-func checkRun(rs []Record, instrument Symbol, first uint64) error {
+// CheckRun returns an error unless rs are valid records of one instrument, with consecutive seqs from first. For a
+// valid instrument, errors are those of Record.Check, or wrap ErrCorrupt.
+func CheckRun(rs []Record, instrument Symbol, first uint64) error {
 	if err := instrument.Check(); err != nil {
 		return err
 	}

@@ -43,6 +43,9 @@ const (
 // PackedSizeMin is the minimum size of a packed record in bytes.
 const PackedSizeMin = packedHeadBytes
 
+// packedSizeUsual is a little more than the mean size of an exchange's packed records.
+const packedSizeUsual = 32
+
 const (
 	packedLast  = 1 << 7
 	packedTypes = packedLast - 1
@@ -112,8 +115,7 @@ func packPortable(h *history, rs []Record, out []byte) (done, used int, odd uint
 // growPacked makes room for the given number of records of the usual size, and for one
 // of the maximum size.
 func growPacked(dst []byte, records int) []byte {
-	const usual = 32
-	out := make([]byte, len(dst), len(dst)+usual*records+packedWindow)
+	out := make([]byte, len(dst), len(dst)+packedSizeUsual*records+packedWindow)
 	copy(out, dst)
 	return out
 }
@@ -148,17 +150,16 @@ func packRecord(h *history, r *words, out *[packedWindow]byte) int {
 	return int(at)
 }
 
-// UnpackRecords fills rs from the start of packed and returns the number of bytes read.
-// first is the seq of the first record. UnpackRecords may read beyond packed, within
-// its capacity. Damaged input gives an error that wraps ErrCorrupt, or wrong records:
-// the caller must verify a checksum.
-func UnpackRecords(rs []Record, instrument Symbol, first uint64, packed []byte) (int, error) {
+// unpackAll fills rs from packed, which must hold nothing else. first is the seq of the first record. It may read beyond
+// packed, within its capacity. Damaged input gives an error that wraps ErrCorrupt, or wrong records: the caller must
+// verify a checksum.
+func unpackAll(rs []Record, instrument Symbol, first uint64, packed []byte) error {
 	var u unpacker
 	u.begin(instrument, first, packed)
 	if err := u.next(rs); err != nil {
-		return 0, err
+		return err
 	}
-	return len(packed) - len(u.rest), nil
+	return u.end()
 }
 
 // unpacker unpacks records piece by piece.

@@ -239,13 +239,16 @@ func TestUnpackRecordsFromTheFirstOn(t *testing.T) {
 	for _, in := range [][]byte{slices.Clip(packed), long[:len(packed)]} {
 		for n := 1; n <= len(rs); n++ {
 			got := make([]Record, n)
-			used, err := UnpackRecords(got, rs[0].Instrument, rs[0].Seq, in)
+			var u unpacker
+			u.begin(rs[0].Instrument, rs[0].Seq, in)
+			err := u.next(got)
+			used := len(in) - len(u.rest)
 			if err != nil || !slices.Equal(got, rs[:n]) || (used == len(packed)) != (n == len(rs)) {
 				t.Fatalf("%d records: %d of %d bytes, %v", n, used, len(packed), err)
 			}
 		}
 		got := make([]Record, len(rs)+1)
-		if _, err := UnpackRecords(got, rs[0].Instrument, rs[0].Seq, in); !errors.Is(err, ErrCorrupt) {
+		if err := unpackAll(got, rs[0].Instrument, rs[0].Seq, in); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("a record more than there are: %v", err)
 		}
 	}
@@ -295,7 +298,7 @@ func BenchmarkUnpackRecords(b *testing.B) {
 			}
 			b.SetBytes(int64(n) * Size)
 			for b.Loop() {
-				if _, err := UnpackRecords(rs, rs[0].Instrument, rs[0].Seq, packed); err != nil {
+				if err := unpackAll(rs, rs[0].Instrument, rs[0].Seq, packed); err != nil {
 					b.Fatal(err)
 				}
 			}

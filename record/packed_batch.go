@@ -41,17 +41,13 @@ func UnpackBatch(packed []byte) (Batch, error) {
 	if err != nil {
 		return Batch{}, err
 	}
-	raw := unclearedBatch(packed[:BatchHeaderSize], BatchHeaderSize+count*Size)
+	raw := uncleared(BatchHeaderSize + count*Size)
+	copy(raw, packed[:BatchHeaderSize])
 	rs, err := View(raw[BatchHeaderSize:])
 	if err != nil {
 		return Batch{}, err
 	}
-	var u unpacker
-	u.begin(b.Instrument, b.FirstSeq, slices.Clip(packed[BatchHeaderSize:]))
-	if err := u.next(rs); err != nil {
-		return Batch{}, err
-	}
-	if err := u.end(); err != nil {
+	if err := unpackAll(rs, b.Instrument, b.FirstSeq, slices.Clip(packed[BatchHeaderSize:])); err != nil {
 		return Batch{}, err
 	}
 	return ParseBatch(raw)
@@ -79,7 +75,7 @@ func CheckPacked(packed []byte) (Batch, error) {
 		}
 		crc = crc32.Update(crc, Castagnoli, SliceBytes(rs))
 		if invalid == nil {
-			invalid = checkRun(rs, b.Instrument, seq)
+			invalid = CheckRun(rs, b.Instrument, seq)
 		}
 		if seq == b.FirstSeq {
 			b.ends[0] = rs[0]
@@ -104,12 +100,11 @@ func parsePackedHeader(packed []byte) (b Batch, count int, err error) {
 	return b, count, nil
 }
 
-// unclearedBatch returns size bytes: the header, and uninitialised memory. Clearing it
-// would add a tenth to the time of filling it.
-func unclearedBatch(header []byte, size int) []byte {
+// uncleared returns size bytes of uninitialised memory. Clearing it would add a tenth to the time of filling it.
+func uncleared(size int) []byte {
 	var b strings.Builder // does not clear the memory it allocates, and nobody else has its string
 	b.Grow(size)
-	b.Write(header)
+	b.WriteByte(0) // an empty string need not point to the memory
 	return unsafe.Slice(unsafe.StringData(b.String()), size)
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/testlog"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
+	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -411,7 +412,11 @@ func collect(stream grpc.ServerStreamingClient[storagepb.Records]) ([]byte, erro
 		if err != nil {
 			return out, err
 		}
-		out = append(out, r.Data...)
+		rs, err := codec.RecordsOf(r)
+		if err != nil {
+			return out, err
+		}
+		out = append(out, record.SliceBytes(rs)...)
 	}
 }
 

@@ -48,35 +48,50 @@ func (s *Server) enter(kind string) (leave func(), err error) {
 	}, nil
 }
 
-// chunker packs records into messages.
+// chunker collects records into messages. Options.ChunkBytes bounds a message's unpacked size.
 type chunker struct {
 	server  *Server
 	stream  recordsStream
 	applied uint64
+	packed  bool // buf is a record.PageList; only for scans
 	buf     []byte
+	records int // in buf
 }
 
-// add copies the records, because a message outlives the memory that they are read from.
-// It sends each message that is full.
-func (c *chunker) add(rs []record.Record) error { return c.addBefore(rs, 0) }
-
-// addBefore is like add; ahead is how many records will follow rs. It lets each message be allocated at its final size.
-func (c *chunker) addBefore(rs []record.Record, ahead uint64) error {
-	more := int(min(ahead*record.Size, uint64(c.server.opts.ChunkBytes)))
-	for b := record.SliceBytes(rs); len(b) > 0; {
+// add copies the records, because a message outlives the memory that they are read from. It sends each message that
+// is full. from is the scan that has returned rs, or nil.
+func (c *chunker) add(rs []record.Record, from *store.Iterator) error {
+	full := c.server.opts.ChunkBytes / record.Size
+	for len(rs) > 0 {
 		if c.buf == nil {
-			c.buf = make([]byte, 0, min(len(b)+more, c.server.opts.ChunkBytes))
+			expected := uint64(len(rs))
+			if from != nil {
+				expected += from.Ahead()
+			}
+			c.begin(rs[0].Instrument, int(min(expected, uint64(full))))
 		}
-		n := min(len(b), c.server.opts.ChunkBytes-len(c.buf))
-		c.buf = append(c.buf, b[:n]...)
-		b = b[n:]
-		if len(c.buf) == c.server.opts.ChunkBytes {
-			if err := c.flush(); err != nil {
+		n := min(len(rs), full-c.records)
+		if !c.packed {
+			c.buf = append(c.buf, record.SliceBytes(rs[:n])...)
+		} else if err := from.Pack((*record.PageList)(&c.buf), rs[:n]); err != nil {
+			return err
+		}
+		if rs, c.records = rs[n:], c.records+n; c.records == full {
+			if err := c.send(); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// begin allocates a message for that many records.
+func (c *chunker) begin(instrument record.Symbol, records int) {
+	if c.packed {
+		c.buf = record.NewPageList(instrument, records)
+	} else {
+		c.buf = make([]byte, 0, records*record.Size)
+	}
 }
 
 func (c *chunker) flush() error {
@@ -89,9 +104,9 @@ func (c *chunker) flush() error {
 // send sends the buffer, even if it is empty. It does not reuse the buffer, because gRPC
 // may keep it.
 func (c *chunker) send() error {
-	m := &storagepb.Records{Data: c.buf, AppliedIndex: c.applied}
-	c.server.metrics.recordsRead.Add(float64(len(c.buf) / record.Size))
-	c.buf = nil
+	m := &storagepb.Records{Data: c.buf, AppliedIndex: c.applied, Packed: c.packed && c.records > 0}
+	c.server.metrics.recordsRead.Add(float64(c.records))
+	c.buf, c.records = nil, 0
 	return c.stream.Send(m)
 }
 
@@ -112,7 +127,7 @@ func (q *query) Get(req *storagepb.GetRequest, stream recordsStream) error {
 	}
 	defer view.Release()
 	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex}
-	err = view.Shard.Get(stream.Context(), selection, c.add)
+	err = view.Shard.Get(stream.Context(), selection, func(rs []record.Record) error { return c.add(rs, nil) })
 	if errors.Is(err, rpcerr.ErrTrimmed) { // send the matches that are still in the shard
 		err = errors.Join(c.flush(), err)
 	}
@@ -160,7 +175,7 @@ func (q *query) Scan(req *storagepb.ScanRequest, stream recordsStream) error {
 		return asStatus(err)
 	}
 	defer view.Release()
-	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex}
+	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex, packed: req.Packed}
 	_, err = scanInto(c, view, sym, store.ScanOptions{
 		FromSeq: req.FromSeq, ToSeq: req.ToSeq, FromTime: req.FromTime, ToTime: req.ToTime, Limit: req.Limit,
 	})
@@ -179,7 +194,7 @@ func scanInto(c *chunker, view *statemachine.View, sym record.Symbol, o store.Sc
 	defer it.Close()
 	for it.Next() {
 		rs := it.Records()
-		if err := c.addBefore(rs, it.Ahead()); err != nil {
+		if err := c.add(rs, it); err != nil {
 			return last, err
 		}
 		last = rs[len(rs)-1].Seq
@@ -204,7 +219,7 @@ func (q *query) Tail(req *storagepb.TailRequest, stream recordsStream) error {
 	if err != nil {
 		return err
 	}
-	t := &tail{c: &chunker{server: q.server, stream: stream}, sym: sym, next: req.FromSeq, stale: req.Stale}
+	t := &tail{c: &chunker{server: q.server, stream: stream, packed: req.Packed}, sym: sym, next: req.FromSeq, stale: req.Stale}
 	if err := t.begin(stream.Context()); err != nil {
 		return asStatus(err)
 	}

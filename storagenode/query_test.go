@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode"
+	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -36,9 +38,11 @@ func TestScanAndGet(t *testing.T) {
 		"empty":    {&storagepb.ScanRequest{Instrument: "C"}, nil},
 		"stale":    {&storagepb.ScanRequest{Instrument: "A", FromSeq: 1, ToSeq: 1, Stale: true}, at(1, 1)},
 	} {
-		got, err := scan(t, m, q.req)
-		if err != nil || !bytes.Equal(got, q.want) {
-			t.Errorf("%s: %d bytes, %v; want %d bytes", name, len(got), err, len(q.want))
+		for _, q.req.Packed = range []bool{false, true} {
+			got, err := scan(t, m, q.req)
+			if err != nil || !bytes.Equal(got, q.want) {
+				t.Errorf("%s, packed %t: %d bytes, %v; want %d bytes", name, q.req.Packed, len(got), err, len(q.want))
+			}
 		}
 	}
 	get := func(req *storagepb.GetRequest) []byte {
@@ -87,6 +91,36 @@ func TestScanAndGet(t *testing.T) {
 			}
 			break
 		}
+	}
+}
+
+// Packed messages are small, and unpack to no more than a plain one holds, from tables and from the memtable.
+func TestPackedMessages(t *testing.T) {
+	const perMessage, total = 333, 5000 // messages end within pages
+	m := newClusterOf(t, 1, storagenode.Options{ChunkBytes: perMessage * record.Size}, nil).leader()
+	write(t, m, "A", 1, total-1000, 100)
+	if _, err := m.admin().Snapshot(testContext(t), &storagepb.SnapshotRequest{}); err != nil { // writes a table
+		t.Fatal(err)
+	}
+	write(t, m, "A", 2, 1000, 600)
+	st, err := m.query().Instruments(testContext(t), &storagepb.InstrumentsRequest{Instrument: "A"})
+	if err != nil || st.Instruments[0].TableRecords == 0 {
+		t.Fatalf("no table: %v, %v", st, err)
+	}
+	stream, err := m.query().Tail(testContext(t), &storagepb.TailRequest{Instrument: "A", FromSeq: 7, Packed: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for next := uint64(7); next <= total; {
+		message, err := stream.Recv()
+		if err != nil {
+			t.Fatal(err)
+		}
+		rs, err := codec.RecordsOf(message)
+		if err != nil || len(rs) > perMessage || len(message.Data) > len(rs)*record.Size/4 || !slices.Equal(rs, records("A", next, len(rs))) {
+			t.Fatalf("at seq %d: %d records in %d bytes, %v", next, len(rs), len(message.Data), err)
+		}
+		next += uint64(len(rs))
 	}
 }
 

@@ -57,7 +57,7 @@ type Options struct {
 	StreamsMax uint32
 	// ReaderTimeout is how long a client may stop reading before the server ends its stream; default 1 min.
 	ReaderTimeout time.Duration
-	// ChunkBytes is the size in bytes of a Records message; default 1 MiB.
+	// ChunkBytes is the unpacked size in bytes of a Records message; default 1 MiB.
 	ChunkBytes int
 	// Version is the build that Status reports.
 	Version string

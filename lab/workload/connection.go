@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/lab/oracle"
-	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -61,7 +61,7 @@ type ascending struct {
 func (a *ascending) RecvMsg(m any) error {
 	err := a.ClientStream.RecvMsg(m)
 	if message, ok := m.(*storagepb.Records); ok && err == nil {
-		rs, _ := record.View(message.Data) // the client reports the error
+		rs, _ := codec.RecordsOf(message) // the client reports the error
 		for i := range rs {
 			if rs[i].Seq <= a.last {
 				a.found.Add(oracle.Duplicated, 1, "%s: %s sent seq %d after seq %d", rs[i].Instrument, a.node, rs[i].Seq, a.last)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -57,7 +58,7 @@ func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Repl
 		defer quiet.stop()
 		stream, err := storagepb.NewQueryClient(conn).Scan(ctx, &storagepb.ScanRequest{
 			Instrument: sym.String(), FromSeq: progress.next, ToSeq: r.ToSeq,
-			FromTime: r.FromTime, ToTime: r.ToTime, Limit: progress.left(), Stale: from.stale(),
+			FromTime: r.FromTime, ToTime: r.ToTime, Limit: progress.left(), Stale: from.stale(), Packed: true,
 		})
 		if err != nil {
 			return err
@@ -85,7 +86,7 @@ func (c *Client) Tail(ctx context.Context, sym record.Symbol, fromSeq uint64, fr
 		ctx, quiet := watchQuiet(ctx, tailQuietMax)
 		defer quiet.stop()
 		stream, err := storagepb.NewQueryClient(conn).Tail(ctx, &storagepb.TailRequest{
-			Instrument: sym.String(), FromSeq: progress.next, Stale: from.stale(),
+			Instrument: sym.String(), FromSeq: progress.next, Stale: from.stale(), Packed: true,
 		})
 		if err != nil {
 			return err
@@ -237,7 +238,7 @@ func (p *resume) drain(stream receiver, yield Yield, dense bool) error {
 		if err != nil {
 			return err
 		}
-		rs, err := record.View(message.Data)
+		rs, err := codec.RecordsOf(message)
 		if err != nil {
 			return fmt.Errorf("read %s: %w", p.sym, err)
 		}
@@ -263,12 +264,18 @@ func (p *resume) drain(stream receiver, yield Yield, dense bool) error {
 // check rejects records that do not match the request.
 func (p *resume) check(rs []record.Record, dense bool) error {
 	next := p.next
+	if dense {
+		if err := record.CheckRun(rs, p.sym, next); err != nil {
+			return fmt.Errorf("read %s: %w", p.sym, err)
+		}
+		return nil
+	}
 	for i := range rs {
 		r := &rs[i]
 		if err := r.Check(); err != nil {
 			return fmt.Errorf("read %s: %w", p.sym, err)
 		}
-		if r.Instrument != p.sym || r.Seq < next || dense && next != 0 && r.Seq != next {
+		if r.Instrument != p.sym || r.Seq < next {
 			return fmt.Errorf("read %s: %w: got %s seq %d, expected seq %d", p.sym, record.ErrCorrupt, r.Instrument, r.Seq, next)
 		}
 		next = r.Seq + 1

@@ -28,6 +28,7 @@ const (
 	packedField  protowire.Number = 2 // of AppendRequest
 	dataField    protowire.Number = 1 // of Records
 	appliedField protowire.Number = 2 // of Records
+	pagesField   protowire.Number = 3 // Records.packed
 )
 
 // Marshal implements encoding.CodecV2.
@@ -43,8 +44,25 @@ func (c Codec) Marshal(v any) (mem.BufferSlice, error) {
 		return out, nil
 	case *storagepb.AppendEntriesRequest:
 		return marshalEntries(m), nil
+	case *storagepb.Records:
+		return marshalRecords(m), nil
 	}
 	return c.CodecV2.Marshal(v)
+}
+
+func marshalRecords(m *storagepb.Records) mem.BufferSlice {
+	head := protowire.AppendVarint(protowire.AppendTag(make([]byte, 0, 24), appliedField, protowire.VarintType), m.AppliedIndex)
+	head = protowire.AppendVarint(protowire.AppendTag(head, pagesField, protowire.VarintType), protowire.EncodeBool(m.Packed))
+	head = protowire.AppendVarint(protowire.AppendTag(head, dataField, protowire.BytesType), uint64(len(m.Data)))
+	return mem.BufferSlice{mem.SliceBuffer(head), mem.SliceBuffer(m.Data)}
+}
+
+// RecordsOf returns the records of a message, packed or not. They may share its memory. Errors wrap record.ErrCorrupt.
+func RecordsOf(m *storagepb.Records) ([]record.Record, error) {
+	if m.Packed {
+		return record.PageList(m.Data).Unpack()
+	}
+	return record.View(m.Data)
 }
 
 // packedTail is the encoded packed field, which follows a packed batch.
@@ -86,6 +104,8 @@ func unmarshalRecords(data mem.BufferSlice, m *storagepb.Records) error {
 			m.Data = r.bytes()
 		case num == appliedField && typ == protowire.VarintType:
 			m.AppliedIndex = r.varint()
+		case num == pagesField && typ == protowire.VarintType:
+			m.Packed = r.varint() != 0
 		default:
 			r.skip(typ)
 		}

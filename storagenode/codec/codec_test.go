@@ -102,7 +102,11 @@ func TestEntriesAreReadFromPiecesOfAnySize(t *testing.T) {
 
 func TestRecordsAreReadFromPiecesOfAnySize(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 100, 2000} {
-		sent := &storagepb.Records{Data: bytes.Repeat([]byte{9}, n*record.Size), AppliedIndex: 300}
+		sent := &storagepb.Records{Data: bytes.Repeat([]byte{9}, n*record.Size), AppliedIndex: 300, Packed: n%2 == 1}
+		var standard storagepb.Records
+		if own, err := New().Marshal(sent); err != nil || proto.Unmarshal(own.Materialize(), &standard) != nil || !proto.Equal(&standard, sent) {
+			t.Fatalf("%d records: protobuf reads something else than was sent: %v", n, err)
+		}
 		batch := &storagepb.AppendRequest{Batch: sent.Data, Packed: n%2 == 0}
 		for _, size := range []int{1, 100, 16384, 1 << 20} {
 			var got storagepb.Records

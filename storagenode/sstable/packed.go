@@ -2,7 +2,6 @@ package sstable
 
 import (
 	"encoding/binary"
-	"hash/crc32"
 
 	"golang.org/x/sys/unix"
 
@@ -46,18 +45,35 @@ func (t *Table) checkPages() error {
 	return nil
 }
 
-// unpackPage fills rs with all records of a page.
-func (t *Table) unpackPage(page int, rs []record.Record, packed []byte) error {
-	if len(packed) == len(rs)*record.Size {
-		copy(record.SliceBytes(rs), packed)
-		return nil
+// withPage calls use with a page that is not verified, and valid only during the call.
+func (t *Table) withPage(page int, use func(record.Page)) error {
+	p := record.Page{FirstSeq: t.foot.FirstSeq + uint64(page)*pageRecords, Records: t.pageCount(page)}
+	p.CRC, _ = t.pageEntry(page)
+	from, to := t.pageOffset(page), t.pageOffset(page+1)
+	if t.mapped != nil {
+		p.Bytes = t.mapped[from:to]
+		return t.guarded(func() { use(p) })
 	}
-	n, err := record.UnpackRecords(rs, t.foot.Instrument, t.foot.FirstSeq+uint64(page)*pageRecords, packed)
-	if err != nil {
-		return t.pageError(page, "%v", err)
+	p.Bytes = make([]byte, to-from)
+	if err := t.readAt(p.Bytes, from); err != nil {
+		return err
 	}
-	if n != len(packed) {
-		return t.pageError(page, "%d bytes behind the last record", len(packed)-n)
+	use(p)
+	return nil
+}
+
+// Pack adds rs to l. They must be consecutive records that the table has returned. Whole pages are copied from the file,
+// which saves packing them again. An error is one of reading the file.
+func (t *Table) Pack(l *record.PageList, rs []record.Record) error {
+	for len(rs) > 0 {
+		at := int(rs[0].Seq - t.foot.FirstSeq)
+		page, n := at/pageRecords, min(len(rs), pageRecords-at%pageRecords)
+		if n < t.pageCount(page) {
+			l.Add(rs[:n])
+		} else if err := t.withPage(page, func(p record.Page) { l.AddPage(&p) }); err != nil {
+			return err
+		}
+		rs = rs[n:]
 	}
 	return nil
 }
@@ -65,23 +81,12 @@ func (t *Table) unpackPage(page int, rs []record.Record, packed []byte) error {
 // readPage fills rs with all records of a page, and verifies their checksum. It does so every time, because the kernel
 // may have evicted the page and read it from the disk again.
 func (t *Table) readPage(page int, rs []record.Record) error {
-	from, to := t.pageOffset(page), t.pageOffset(page+1)
-	var unpacked error
-	if t.mapped == nil {
-		packed := make([]byte, to-from)
-		if err := t.readAt(packed, from); err != nil {
-			return err
-		}
-		unpacked = t.unpackPage(page, rs, packed)
-	} else if err := t.guarded(func() { unpacked = t.unpackPage(page, rs, t.mapped[from:to]) }); err != nil {
+	var damage error
+	if err := t.withPage(page, func(p record.Page) { damage = p.Unpack(rs, t.foot.Instrument) }); err != nil {
 		return err
 	}
-	if unpacked != nil {
-		return unpacked
-	}
-	want, _ := t.pageEntry(page)
-	if got := crc32.Checksum(record.SliceBytes(rs), record.Castagnoli); got != want {
-		return t.pageError(page, "CRC32C of the records is %08x, stored is %08x", got, want)
+	if damage != nil {
+		return t.pageError(page, damage)
 	}
 	if !t.pageOK.has(page) {
 		t.pageOK.set(page)
@@ -89,8 +94,8 @@ func (t *Table) readPage(page int, rs []record.Record) error {
 	return nil
 }
 
-func (t *Table) pageError(page int, format string, args ...any) error {
-	c := t.corrupt(t.pageOffset(page), format, args...)
+func (t *Table) pageError(page int, damage error) error {
+	c := t.corrupt(t.pageOffset(page), "%v", damage)
 	c.Block = page / blockPages
 	c.FirstSeq = t.foot.FirstSeq + uint64(page)*pageRecords
 	c.LastSeq = c.FirstSeq + uint64(t.pageCount(page)) - 1

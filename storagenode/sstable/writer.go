@@ -100,7 +100,7 @@ func (w *Writer) addPage(rs []record.Record) error {
 	b, unchecked := record.SliceBytes(rs), rs[:1]
 	packed, ok := record.PackRecords(w.packed[:0], rs)
 	if w.packed = packed; !ok {
-		w.packed, unchecked = append(w.packed, b...), rs // unpackPage recognises plain records by their length
+		w.packed, unchecked = append(w.packed, b...), rs // record.Page recognises plain records by their length
 	}
 	if err := w.checkRun(unchecked); err != nil {
 		return err

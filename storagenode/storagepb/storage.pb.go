@@ -531,10 +531,12 @@ func (x *AppendResponse) GetError() *ErrorDetail {
 
 type Records struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Whole 128-byte records in the layout of package record.
+	// Whole 128-byte records in the layout of package record, unless packed is set.
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
 	// The Raft index that the answering replica had applied.
-	AppliedIndex  uint64 `protobuf:"varint,2,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	AppliedIndex uint64 `protobuf:"varint,2,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	// data is a page list; see record/pages.go.
+	Packed        bool `protobuf:"varint,3,opt,name=packed,proto3" json:"packed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -581,6 +583,13 @@ func (x *Records) GetAppliedIndex() uint64 {
 		return x.AppliedIndex
 	}
 	return 0
+}
+
+func (x *Records) GetPacked() bool {
+	if x != nil {
+		return x.Packed
+	}
+	return false
 }
 
 type GetRequest struct {
@@ -688,10 +697,12 @@ type ScanRequest struct {
 	// Inclusive; 0 for the last at the time of the call.
 	ToSeq uint64 `protobuf:"varint,3,opt,name=to_seq,json=toSeq,proto3" json:"to_seq,omitempty"`
 	// Unix nanoseconds, inclusive; 0 for no bound. Both kinds of bound apply.
-	FromTime      int64  `protobuf:"varint,4,opt,name=from_time,json=fromTime,proto3" json:"from_time,omitempty"`
-	ToTime        int64  `protobuf:"varint,5,opt,name=to_time,json=toTime,proto3" json:"to_time,omitempty"`
-	Limit         uint64 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
-	Stale         bool   `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`
+	FromTime int64  `protobuf:"varint,4,opt,name=from_time,json=fromTime,proto3" json:"from_time,omitempty"`
+	ToTime   int64  `protobuf:"varint,5,opt,name=to_time,json=toTime,proto3" json:"to_time,omitempty"`
+	Limit    uint64 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
+	Stale    bool   `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`
+	// Allows packed answers, which have about a quarter of the size, and checksums.
+	Packed        bool `protobuf:"varint,8,opt,name=packed,proto3" json:"packed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -775,12 +786,21 @@ func (x *ScanRequest) GetStale() bool {
 	return false
 }
 
+func (x *ScanRequest) GetPacked() bool {
+	if x != nil {
+		return x.Packed
+	}
+	return false
+}
+
 type TailRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	// 0: only records applied after the call.
-	FromSeq       uint64 `protobuf:"varint,2,opt,name=from_seq,json=fromSeq,proto3" json:"from_seq,omitempty"`
-	Stale         bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
+	FromSeq uint64 `protobuf:"varint,2,opt,name=from_seq,json=fromSeq,proto3" json:"from_seq,omitempty"`
+	Stale   bool   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"`
+	// As in ScanRequest.
+	Packed        bool `protobuf:"varint,4,opt,name=packed,proto3" json:"packed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -832,6 +852,13 @@ func (x *TailRequest) GetFromSeq() uint64 {
 func (x *TailRequest) GetStale() bool {
 	if x != nil {
 		return x.Stale
+	}
+	return false
+}
+
+func (x *TailRequest) GetPacked() bool {
+	if x != nil {
+		return x.Packed
 	}
 	return false
 }
@@ -2620,10 +2647,11 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x1b\n" +
 	"\tfirst_seq\x18\x03 \x01(\x04R\bfirstSeq\x12\x19\n" +
 	"\blast_seq\x18\x04 \x01(\x04R\alastSeq\x12;\n" +
-	"\x05error\x18\x05 \x01(\v2%.countinghouse.storage.v1.ErrorDetailR\x05error\"B\n" +
+	"\x05error\x18\x05 \x01(\v2%.countinghouse.storage.v1.ErrorDetailR\x05error\"Z\n" +
 	"\aRecords\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12#\n" +
-	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\"\xc3\x01\n" +
+	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12\x16\n" +
+	"\x06packed\x18\x03 \x01(\bR\x06packed\"\xc3\x01\n" +
 	"\n" +
 	"GetRequest\x12\x1e\n" +
 	"\n" +
@@ -2634,7 +2662,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\aaccount\x18\x04 \x01(\x04R\aaccount\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\x04R\x05limit\x12\x14\n" +
 	"\x05stale\x18\x06 \x01(\bR\x05stale\x12\x19\n" +
-	"\bfrom_seq\x18\a \x01(\x04R\afromSeq\"\xc1\x01\n" +
+	"\bfrom_seq\x18\a \x01(\x04R\afromSeq\"\xd9\x01\n" +
 	"\vScanRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -2644,13 +2672,15 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\tfrom_time\x18\x04 \x01(\x03R\bfromTime\x12\x17\n" +
 	"\ato_time\x18\x05 \x01(\x03R\x06toTime\x12\x14\n" +
 	"\x05limit\x18\x06 \x01(\x04R\x05limit\x12\x14\n" +
-	"\x05stale\x18\a \x01(\bR\x05stale\"^\n" +
+	"\x05stale\x18\a \x01(\bR\x05stale\x12\x16\n" +
+	"\x06packed\x18\b \x01(\bR\x06packed\"v\n" +
 	"\vTailRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
 	"instrument\x12\x19\n" +
 	"\bfrom_seq\x18\x02 \x01(\x04R\afromSeq\x12\x14\n" +
-	"\x05stale\x18\x03 \x01(\bR\x05stale\"\xb4\x01\n" +
+	"\x05stale\x18\x03 \x01(\bR\x05stale\x12\x16\n" +
+	"\x06packed\x18\x04 \x01(\bR\x06packed\"\xb4\x01\n" +
 	"\x12InstrumentsRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\x12\x1f\n" +
 	"\vwait_millis\x18\x02 \x01(\rR\n" +

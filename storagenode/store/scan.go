@@ -243,6 +243,15 @@ func (it *Iterator) release() {
 // The records are valid until Next or Close is called, and must not be changed.
 func (it *Iterator) Records() []record.Record { return it.cur }
 
+// Pack adds rs, a part of the current slice, to l. An error is one of reading a table.
+func (it *Iterator) Pack(l *record.PageList, rs []record.Record) error {
+	if it.open != nil {
+		return it.shard.read(it.open.Pack(l, rs))
+	}
+	l.Add(rs)
+	return nil
+}
+
 // Ahead returns how many records follow the current slice, as far as that is certain: 0 with time bounds.
 func (it *Iterator) Ahead() uint64 {
 	if it.timed || it.next > it.to {
