@@ -124,36 +124,43 @@ func (b *idBuilder) endGroup() {
 	out := b.room(int(g.size()))
 	b.size += g.size()
 	starts, places := out[:g.startsSize()], out[g.startsSize():]
-	n := buckets(g.places)
-	next := b.countBuckets(n)
-	for i, at := range next {
-		binary.LittleEndian.PutUint32(starts[placeSize*i:], at)
+	n := int(buckets(g.places))
+	b.starts = slices.Grow(b.starts[:0], n+1)[:n+1]
+	clear(b.starts)
+	rankKeys(b.keys, b.starts[1:])
+	sum := uint32(0)
+	for i, count := range b.starts {
+		sum += count
+		b.starts[i] = sum
+		binary.LittleEndian.PutUint32(starts[placeSize*i:], sum)
 	}
-	// Two loops are faster than one: no load has to wait for a store whose address is not known yet.
-	for i, key := range b.keys {
-		at := &next[bucketOf(uint32(key>>32), n)]
-		b.keys[i] = uint64(*at)<<32 | uint64(uint32(key>>16)&^fingerprintMask|uint32(key))
-		*at++
-	}
-	for _, key := range b.keys {
-		binary.LittleEndian.PutUint32(places[placeSize*(key>>32):], uint32(key))
-	}
+	placeKeys(places, b.keys, b.starts)
 	b.groups = append(b.groups, g)
 	b.keys, b.records, b.ranges = b.keys[:0], 0, IDRanges{}
 }
 
-// countBuckets returns the start of each of the n buckets, followed by the end of the
-// last one.
-func (b *idBuilder) countBuckets(n uint32) []uint32 {
-	b.starts = slices.Grow(b.starts[:0], int(n)+1)[:n+1]
-	clear(b.starts)
-	for _, key := range b.keys {
-		b.starts[bucketOf(uint32(key>>32), n)+1]++
+// rankBits hold the position of a place in its bucket, even if all places of a group are in one.
+const rankBits = 18
+
+var _ [1<<rankBits - groupPlacesMax]struct{}
+
+// rankKeys counts the keys of each bucket. It replaces each key with, from the top: its bucket, its position there, and
+// the 32 bits of its place. Ids repeat, so an increment often waits for the one before it; this way each key needs only one.
+func rankKeys(keys []uint64, counts []uint32) {
+	for i, key := range keys {
+		bucket := bucketOf(uint32(key>>32), uint32(len(counts)))
+		rank := counts[bucket]
+		counts[bucket] = rank + 1
+		keys[i] = uint64(bucket<<rankBits|rank)<<32 | uint64(uint32(key>>16)&^fingerprintMask|uint32(key))
 	}
-	for i := range n {
-		b.starts[i+1] += b.starts[i]
+}
+
+// placeKeys writes the places of keys from rankKeys. starts has the number of places before each bucket.
+func placeKeys(places []byte, keys []uint64, starts []uint32) {
+	for _, key := range keys {
+		at := placeSize * int(starts[key>>(32+rankBits)]+uint32(key>>32)&(1<<rankBits-1))
+		binary.LittleEndian.PutUint32(places[at:at+placeSize], uint32(key))
 	}
-	return b.starts
 }
 
 // room returns n bytes of memory for the next group.

@@ -745,3 +745,20 @@ func TestDamageAfterTheFirstRead(t *testing.T) {
 		}
 	}
 }
+
+// A group with the most ids possible, in three buckets.
+func TestAFullGroupOfTheSameIDs(t *testing.T) {
+	rs := flow(1, groupRecords)
+	for i := range rs {
+		rs[i].Type = record.TypeTradeExecuted
+		b := rs[i].TradeExecuted()
+		b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = 7, 7, 7, 7, 7
+	}
+	fs := vfs.NewMem()
+	write(t, fs, "", "a.sst", rs)
+	for _, kind := range []record.IDKind{record.OrderID, record.TradeID, record.AccountID} {
+		if seqs, _, err := lookup(open(t, fs, "a.sst"), record.ID{Kind: kind, Value: 7}); err != nil || len(seqs) != len(rs) {
+			t.Errorf("%s: %d of %d records, %v", kind, len(seqs), len(rs), err)
+		}
+	}
+}
