@@ -2,6 +2,8 @@ package orders
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/countinghouse/countinghouse/bench/measure"
@@ -50,8 +52,8 @@ func (t trial) run(b *measure.Bench) func(context.Context) (measure.Sample, erro
 			return measure.Sample{}, err
 		}
 		sample := t.measure(s)
-		if n := s.refused(); n > 0 { // for example, because the outbox was briefly full
-			sample.More["answered otherwise than drawn"] = float64(n)
+		if n := s.refused(); n > 0 {
+			return measure.Sample{}, errors.Join(fmt.Errorf("%d requests had another result than when they were drawn", n), s.close())
 		}
 		return sample, s.close()
 	}

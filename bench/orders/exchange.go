@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"sync"
+	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
@@ -40,9 +42,25 @@ type exchangeSystem struct {
 }
 
 func (s *exchangeSystem) do(r *request) {
-	if res := s.sender.send(r, s.router); (res.Reason == risk.OK) != r.taken {
+	reason := s.sender.send(r, s.router).Reason
+	if reason == risk.BacklogFull && s.lost == 0 {
+		reason = s.retry(r)
+	}
+	if (reason == risk.OK) != r.taken {
 		s.lost++
 	}
+}
+
+// roomWaitMax bounds how long a request waits for the outbox's next segment.
+const roomWaitMax = 30 * time.Second
+
+// retry repeats a request until the outbox has room, so that the wait counts as its time.
+func (s *exchangeSystem) retry(r *request) risk.Reason {
+	reason := risk.BacklogFull
+	for began := time.Now(); reason == risk.BacklogFull && time.Since(began) < roomWaitMax; runtime.Gosched() {
+		reason = s.sender.send(r, s.router).Reason
+	}
+	return reason
 }
 
 func (s *exchangeSystem) refused() int { return s.lost }

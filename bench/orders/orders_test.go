@@ -127,3 +127,32 @@ func TestRecords(t *testing.T) {
 		}
 	}
 }
+
+// haltingSink has no room at three of every hundred calls, once it is on.
+type haltingSink struct {
+	blindSink
+	on    bool
+	calls int
+}
+
+func (h *haltingSink) Reserve(int) bool {
+	h.calls++
+	return !h.on || h.calls%100 >= 3
+}
+
+// Refusing is faster than trading, so refusals must not count as orders.
+func TestARequestWaitsForRoomInTheOutbox(t *testing.T) {
+	f, err := drawFlow(3, 0, 2000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sink := new(haltingSink)
+	s, err := startExchange(f, sink, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sink.on = true
+	if saturate(s, f.measured); s.refused() != 0 {
+		t.Errorf("%d requests were answered otherwise", s.refused())
+	}
+}
