@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// A page is a run of consecutive records that is packed by itself. If it cannot be packed it holds the plain records,
-// which its length shows. Sorted tables consist of pages, and scans send them on unchanged, as a page list: the
+// A page is a run of consecutive records that is packed by itself. If it cannot be packed it holds the plain records, and
+// is then 128 bytes a record long. Sorted tables consist of pages. Scans send them on unchanged, as a page list: the
 // instrument's 16 bytes, and then for each page, little-endian,
 //
 //	offset  size  field

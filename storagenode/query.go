@@ -53,13 +53,13 @@ type chunker struct {
 	server  *Server
 	stream  recordsStream
 	applied uint64
-	packed  bool // buf is a record.PageList; only for scans
+	packed  bool // buf is a record.PageList
 	buf     []byte
 	records int // in buf
 }
 
 // add copies the records, because a message outlives the memory that they are read from. It sends each message that
-// is full. from is the scan that has returned rs, or nil.
+// is full. from is the scan that has returned rs; it may be nil unless c.packed is set.
 func (c *chunker) add(rs []record.Record, from *store.Iterator) error {
 	full := c.server.opts.ChunkBytes / record.Size
 	for len(rs) > 0 {

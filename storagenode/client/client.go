@@ -73,7 +73,7 @@ const (
 	reconnectPauseMax = 500 * time.Millisecond
 	keepaliveInterval = 10 * time.Second
 	keepaliveTimeout  = 3 * time.Second
-	streamWindowBytes = 4 << 20
+	streamWindowBytes = 1 << 20 // a node sees progress once per quarter of this, which is about one packed message
 	connWindowBytes   = 16 << 20
 	bufferBytes       = 128 << 10 // of a connection, each way
 	receiveBytesMax   = 16 << 20

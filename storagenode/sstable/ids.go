@@ -145,7 +145,7 @@ const rankBits = 18
 var _ [1<<rankBits - groupPlacesMax]struct{}
 
 // rankKeys counts the keys of each bucket. It replaces each key with, from the top: its bucket, its position there, and
-// the 32 bits of its place. Ids repeat, so an increment often waits for the one before it; this way each key needs only one.
+// the 32 bits of its place. With the position, placeKeys need not count again.
 func rankKeys(keys []uint64, counts []uint32) {
 	for i, key := range keys {
 		bucket := bucketOf(uint32(key>>32), uint32(len(counts)))

@@ -63,7 +63,7 @@ func (t *Table) withPage(page int, use func(record.Page)) error {
 }
 
 // Pack adds rs to l. They must be consecutive records that the table has returned. Whole pages are copied from the file,
-// which saves packing them again. An error is one of reading the file.
+// which saves packing them again. It fails only if the file cannot be read.
 func (t *Table) Pack(l *record.PageList, rs []record.Record) error {
 	for len(rs) > 0 {
 		at := int(rs[0].Seq - t.foot.FirstSeq)

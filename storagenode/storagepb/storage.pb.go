@@ -701,7 +701,7 @@ type ScanRequest struct {
 	ToTime   int64  `protobuf:"varint,5,opt,name=to_time,json=toTime,proto3" json:"to_time,omitempty"`
 	Limit    uint64 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"`
 	Stale    bool   `protobuf:"varint,7,opt,name=stale,proto3" json:"stale,omitempty"`
-	// Allows packed answers, which have about a quarter of the size, and checksums.
+	// Allows packed answers, which have about a fifth of the size, and checksums.
 	Packed        bool `protobuf:"varint,8,opt,name=packed,proto3" json:"packed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -243,7 +243,7 @@ func (it *Iterator) release() {
 // The records are valid until Next or Close is called, and must not be changed.
 func (it *Iterator) Records() []record.Record { return it.cur }
 
-// Pack adds rs, a part of the current slice, to l. An error is one of reading a table.
+// Pack adds rs, a part of the current slice, to l. It fails only if a table cannot be read.
 func (it *Iterator) Pack(l *record.PageList, rs []record.Record) error {
 	if it.open != nil {
 		return it.shard.read(it.open.Pack(l, rs))
