@@ -209,6 +209,9 @@ func (p *pass) retain(ctx context.Context) error {
 			continue
 		}
 		if err := p.setOwned(ctx, claim, owns); err != nil {
+			if !p.isForming() && !apierrors.IsConflict(err) {
+				p.status().OwnsClaims = true // an older operator may have added the owner
+			}
 			return err
 		}
 	}
@@ -227,8 +230,8 @@ func (p *pass) retain(ctx context.Context) error {
 	return nil
 }
 
-// prepareOwners precedes a change of the claims' owner. The admission policy relies on status.ownsClaims, so that is
-// stored before the first claim gets an owner, and cleared only after the last one has lost it.
+// prepareOwners stores status.ownsClaims before claims get an owner, and reads the claims again before they lose it.
+// The admission policy relies on that field being true for as long as any claim with records has an owner.
 func (p *pass) prepareOwners(ctx context.Context) error {
 	switch deletes := p.shard.Spec.Storage.Retention.WhenDeleted == v1.RetentionDelete; {
 	case deletes && !p.status().OwnsClaims:
@@ -236,6 +239,9 @@ func (p *pass) prepareOwners(ctx context.Context) error {
 		if err := p.remember(ctx); err != nil {
 			p.status().OwnsClaims = false
 			return err
+		}
+		if !p.status().OwnsClaims {
+			p.stall("whenDeleted: Delete has no effect, because the API server drops status.ownsClaims: upgrade the CRD")
 		}
 	case !deletes && p.status().OwnsClaims: // the cache may lack an owner that was just added
 		return p.observeClaims(ctx, p.r.Uncached, p.own()...)

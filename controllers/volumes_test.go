@@ -461,3 +461,39 @@ func TestOwnsClaimsWhileWritesFail(t *testing.T) {
 		t.Error("status.ownsClaims is false, but no claim was released")
 	}
 }
+
+// An older operator owns claims without saying so.
+func TestOwnsClaimsThatCannotBeReleased(t *testing.T) {
+	w, refused := newWorld(t), true
+	w.runs(3)
+	w.whenDeleted(v1.RetentionDelete)
+	w.converge()
+	shard := w.shard()
+	shard.Status.OwnsClaims = false
+	if err := w.client.Status().Update(t.Context(), shard); err != nil {
+		t.Fatal(err)
+	}
+	w.whenDeleted(v1.RetentionRetain)
+	w.refuse("patch", "*v1.PersistentVolumeClaim", &refused)
+	w.converge()
+	w.checkOwnsClaims()
+}
+
+func TestOwnsClaimsIsMissingInTheCRD(t *testing.T) {
+	w := newWorld(t)
+	w.afterWrite = w.checkOwnsClaims
+	w.operator = interceptor.NewClient(w.operator, interceptor.Funcs{
+		SubResourceUpdate: func(ctx context.Context, c client.Client, name string, o client.Object, opts ...client.SubResourceUpdateOption) error {
+			o.(*v1.InstrumentShard).Status.OwnsClaims = false
+			return c.SubResource(name).Update(ctx, o, opts...)
+		},
+	})
+	w.runs(3)
+	w.whenDeleted(v1.RetentionDelete)
+	if err := w.reconcile(); err != nil {
+		t.Fatal(err)
+	}
+	if c := meta.FindStatusCondition(w.shard().Status.Conditions, v1.ConditionStalled); c == nil || !strings.Contains(c.Message, "upgrade the CRD") {
+		t.Errorf("Stalled: %+v", c)
+	}
+}

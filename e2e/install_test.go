@@ -368,7 +368,7 @@ func (s *suite) uninstall(t *testing.T) {
 		t.Errorf("the outbox's volume: %v", err)
 	}
 	s.change(t, namespace, "futures", func(x *v1.InstrumentShard) { x.Spec.Storage.Retention.WhenDeleted = v1.RetentionRetain })
-	if err := s.Delete(t.Context(), futures); !apierrors.IsForbidden(err) {
+	if err := s.Delete(t.Context(), futures, client.DryRunAll); !apierrors.IsForbidden(err) {
 		t.Fatalf("deleting a shard whose claims no operator has released: %v", err)
 	}
 	everywhere := s.values(t, func(v map[string]any) { v["watchNamespaces"] = []string{} })

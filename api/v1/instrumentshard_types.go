@@ -302,8 +302,8 @@ type RetentionSpec struct {
 	//
 	// +kubebuilder:default=Delete
 	WhenScaled RetentionPolicy `json:"whenScaled,omitempty"`
-	// WhenDeleted: the shard is deleted. A change to Retain has taken effect once
-	// status.ownsClaims is no longer true.
+	// WhenDeleted: the shard is deleted. After a change to Retain, the claims outlast the
+	// shard once status.ownsClaims is no longer true.
 	//
 	// +kubebuilder:default=Retain
 	WhenDeleted RetentionPolicy `json:"whenDeleted,omitempty"`

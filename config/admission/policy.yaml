@@ -11,7 +11,7 @@ spec:
     resourceRules:
       - {apiGroups: [countinghouse.io], apiVersions: [v1], resources: [instrumentshards], operations: [DELETE]}
   validations:
-    # A namespace takes its claims with it anyway, and must not wait for an operator that it may have contained.
+    # Deleting the namespace deletes the claims anyway, and maybe the operator, so it does not wait.
     - expression: >-
         !oldObject.?status.?ownsClaims.orValue(false) ||
         oldObject.spec.storage.retention.whenDeleted == 'Delete' ||

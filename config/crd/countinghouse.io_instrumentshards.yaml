@@ -1535,8 +1535,8 @@ spec:
                       whenDeleted:
                         default: Retain
                         description: |-
-                          WhenDeleted: the shard is deleted. A change to Retain has taken effect once
-                          status.ownsClaims is no longer true.
+                          WhenDeleted: the shard is deleted. After a change to Retain, the claims outlast the
+                          shard once status.ownsClaims is no longer true.
                         enum:
                         - Delete
                         - Retain
