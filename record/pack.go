@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/bits"
+	"slices"
 	"unsafe"
 )
 
@@ -97,6 +98,39 @@ func PackRecords(dst []byte, rs []Record) ([]byte, bool) {
 		rs, dst = rs[done:], dst[:len(dst)+used]
 	}
 	return dst, true
+}
+
+// Repack is PackRecords for what PackedReader.Take has returned, and takes about two thirds of the time with AVX2.
+//
+// A packed record depends only on the record before it and on the last one of its type. So Repack packs the first
+// record of each type again, and copies all others.
+func Repack(dst []byte, rs []Record, packed []byte) []byte {
+	var h history
+	bit := func(t Type) uint { return 1 << (t % Type(len(h.bodies))) }
+	var ahead uint // the types whose first record is still to come
+	for i := range rs {
+		ahead |= bit(rs[i].Type)
+	}
+	done := 0 // bytes of packed
+	for i, at := 0, 0; ahead != 0; i++ {
+		end := at + packedSize(binary.LittleEndian.Uint64(packed[at:]))
+		if t := bit(rs[i].Type); ahead&t != 0 {
+			if i > 0 {
+				h.header[wordGlobalSeq], h.header[wordTime] = rs[i-1].GlobalSeq, uint64(rs[i-1].Time)
+			}
+			dst = slices.Grow(append(dst, packed[done:at]...), packedWindow)
+			_, used, _ := pack(&h, rs[i:i+1], dst[len(dst):cap(dst)]) // what was unpacked can be packed
+			dst, done, ahead = dst[:len(dst)+used], end, ahead&^t
+		}
+		at = end
+	}
+	return append(dst, packed[done:]...)
+}
+
+// packedSize returns the bytes of a packed record with a valid head. The multiplication sums the lengths in the top byte.
+func packedSize(head uint64) int {
+	const low = 0x0f0f0f0f0f0f00
+	return packedHeadBytes + int((head&low+head>>4&low)*0x0101010101010101>>56)
 }
 
 // packPortable packs records while out has packedWindow bytes left. It returns the number of records and of bytes. odd

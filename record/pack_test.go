@@ -139,6 +139,35 @@ func TestPackedBatchReadsBack(t *testing.T) {
 	}
 }
 
+func TestRepackWritesWhatPackingWould(t *testing.T) {
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	rnd := rand.New(rand.NewPCG(seed, 0))
+	for _, all := range [][]Record{run(MaxBatchRecords), scrambled(rnd, MaxBatchRecords)} {
+		packed, _ := mustPack(t, all)
+		b, err := CheckPacked(packed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for part := range MaxBatchRecords / PartRecords {
+			r := b.ReadPart(part)
+			for rest := all[part*PartRecords:][:PartRecords]; len(rest) > 0; {
+				n := 1 + rnd.IntN(1+rnd.IntN(2*pieceRecords))
+				rs, piece, err := r.Take(n)
+				if err != nil || len(rs) != min(n, len(rest), pieceRecords) {
+					t.Fatalf("%d records of %d: %v", len(rs), n, err)
+				}
+				want, _ := PackRecords([]byte("before"), rest[:len(rs)])
+				if got := Repack([]byte("before"), rs, slices.Clip(piece)); !bytes.Equal(got, want) {
+					t.Fatalf("%d records from seq %d:\n%x, want\n%x", len(rs), rest[0].Seq, got, want)
+				}
+				rest = rest[len(rs):]
+			}
+			r.Close()
+		}
+	}
+}
+
 func TestPackBatchAppends(t *testing.T) {
 	alone, b := mustPack(t, run(300))
 	for _, room := range []int{0, 100, 1 << 20} {

@@ -143,12 +143,18 @@ func (b *Batch) reader(part, count int) *PackedReader {
 // Next returns the next records, or none after the last. They are valid until Next or Close is called. Next verifies no
 // checksum. An error wraps ErrCorrupt and means that the batch has changed since it was checked.
 func (r *PackedReader) Next() ([]Record, error) {
-	rs := r.piece[:min(r.left, pieceRecords)]
+	rs, _, err := r.Take(pieceRecords)
+	return rs, err
+}
+
+// Take is Next for at most n records, n ≥ 1. It also returns their bytes in the batch, for Repack.
+func (r *PackedReader) Take(n int) (rs []Record, packed []byte, err error) {
+	rs, packed = r.piece[:min(n, r.left, pieceRecords)], r.u.rest
 	if err := r.u.next(rs); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	r.left -= len(rs)
-	return rs, nil
+	return rs, packed[:len(packed)-len(r.u.rest)], nil
 }
 
 // Close recycles the reader, which must not be used again.

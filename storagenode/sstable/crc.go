@@ -2,6 +2,7 @@ package sstable
 
 import (
 	"hash/crc32"
+	"math/bits"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -35,8 +36,23 @@ func CombineCRC(a, b uint32, lenB int64) uint32 {
 	return shiftCRC(a, lenB) ^ b
 }
 
+// pageShift[i][v] is shiftCRC over one page for the value v in byte i. The shift is linear, so four lookups replace the
+// multiplication that a writer would need for every page.
+var pageShift = func() (t [4][256]uint32) {
+	power := crcPowers[bits.TrailingZeros(8*pageSize)]
+	for i := range t {
+		for v := range t[i] {
+			t[i][v] = crcMultiply(uint32(v)<<(8*i), power)
+		}
+	}
+	return t
+}()
+
 // shiftCRC returns what a contributes to a checksum when n bytes follow it.
 func shiftCRC(a uint32, n int64) uint32 {
+	if n == pageSize {
+		return pageShift[0][byte(a)] ^ pageShift[1][byte(a>>8)] ^ pageShift[2][byte(a>>16)] ^ pageShift[3][a>>24]
+	}
 	for k := 3; n != 0; k, n = k+1, n>>1 { // a byte is x^8 = x^(2^3)
 		if n&1 != 0 {
 			a = crcMultiply(a, crcPowers[k])

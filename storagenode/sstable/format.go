@@ -17,10 +17,11 @@ const (
 	FooterSize = 256
 	// Version is the version of the table format that this package writes and reads.
 	Version = 1
+	// PageRecords is the number of records that are packed together.
+	PageRecords = pageSize / record.Size
 
 	magic           = "CHTABLE1"
 	pageSize        = 4096
-	pageRecords     = pageSize / record.Size
 	blockEntrySize  = 24
 	sumSize         = 4
 	pageEntrySize   = sumSize + 4
@@ -116,7 +117,7 @@ func (f *footer) pagesAt() int { return f.groupsAt() + int(f.groups)*groupEntryS
 
 func (f *footer) idSumsAt() int { return f.pagesAt() + f.recordPages()*pageEntrySize }
 
-func (f *footer) recordPages() int { return int((f.Records()-1)/pageRecords) + 1 }
+func (f *footer) recordPages() int { return int((f.Records()-1)/PageRecords) + 1 }
 
 func (f *footer) encode() []byte {
 	b := make([]byte, FooterSize)

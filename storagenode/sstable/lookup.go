@@ -50,7 +50,7 @@ type idSearch struct {
 	at    [placesAtOnce]int
 
 	page    int // the page unpacked into records
-	records [pageRecords]record.Record
+	records [PageRecords]record.Record
 }
 
 // searches recycles the memory of searches, which includes a page of records.
@@ -115,7 +115,7 @@ func (l *idSearch) ask(records []int) {
 		return
 	}
 	for _, i := range records {
-		if page := i / pageRecords; !l.table.pageOK.has(page) {
+		if page := i / PageRecords; !l.table.pageOK.has(page) {
 			advise(l.table.mapped[l.table.pageOffset(page):l.table.pageOffset(page+1)], unix.MADV_WILLNEED)
 		}
 	}
@@ -144,7 +144,7 @@ func (l *idSearch) record(i int) error {
 
 // load returns the i-th record of the table. i rises from call to call, and several records may be in the same page.
 func (l *idSearch) load(i int) ([]record.Record, error) {
-	page, at := i/pageRecords, i%pageRecords
+	page, at := i/PageRecords, i%PageRecords
 	if page != l.page {
 		if err := l.table.readPage(page, l.records[:l.table.pageCount(page)]); err != nil {
 			return nil, err

@@ -12,7 +12,7 @@ import (
 // needs. Its checksum covers the records, not the packed bytes. So it also reveals
 // errors in packing and unpacking.
 
-const blockPages = BlockRecords / pageRecords
+const blockPages = BlockRecords / PageRecords
 
 // pageEntry returns the checksum of a page's records and the page's offset in the file.
 func (t *Table) pageEntry(page int) (crc, start uint32) {
@@ -31,7 +31,7 @@ func (t *Table) pageOffset(page int) int64 {
 }
 
 func (t *Table) pageCount(page int) int {
-	return int(min(pageRecords, t.foot.Records()-uint64(page)*pageRecords))
+	return int(min(PageRecords, t.foot.Records()-uint64(page)*PageRecords))
 }
 
 // checkPages returns an error unless the pages fill the section of records.
@@ -47,7 +47,7 @@ func (t *Table) checkPages() error {
 
 // withPage calls use with a page that is not verified, and valid only during the call.
 func (t *Table) withPage(page int, use func(record.Page)) error {
-	p := record.Page{FirstSeq: t.foot.FirstSeq + uint64(page)*pageRecords, Records: t.pageCount(page)}
+	p := record.Page{FirstSeq: t.foot.FirstSeq + uint64(page)*PageRecords, Records: t.pageCount(page)}
 	p.CRC, _ = t.pageEntry(page)
 	from, to := t.pageOffset(page), t.pageOffset(page+1)
 	if t.mapped != nil {
@@ -67,7 +67,7 @@ func (t *Table) withPage(page int, use func(record.Page)) error {
 func (t *Table) Pack(l *record.PageList, rs []record.Record) error {
 	for len(rs) > 0 {
 		at := int(rs[0].Seq - t.foot.FirstSeq)
-		page, n := at/pageRecords, min(len(rs), pageRecords-at%pageRecords)
+		page, n := at/PageRecords, min(len(rs), PageRecords-at%PageRecords)
 		if n < t.pageCount(page) {
 			l.Add(rs[:n])
 		} else if err := t.withPage(page, func(p record.Page) { l.AddPage(&p) }); err != nil {
@@ -97,14 +97,14 @@ func (t *Table) readPage(page int, rs []record.Record) error {
 func (t *Table) pageError(page int, damage error) error {
 	c := t.corrupt(t.pageOffset(page), "%v", damage)
 	c.Block = page / blockPages
-	c.FirstSeq = t.foot.FirstSeq + uint64(page)*pageRecords
+	c.FirstSeq = t.foot.FirstSeq + uint64(page)*PageRecords
 	c.LastSeq = c.FirstSeq + uint64(t.pageCount(page)) - 1
 	return c
 }
 
 // unpack returns the records from … to−1 of block i.
 func (t *Table) unpack(i, from, to int, buf *Buffer) ([]record.Record, error) {
-	first, last := i*blockPages+from/pageRecords, i*blockPages+(to-1)/pageRecords
+	first, last := i*blockPages+from/PageRecords, i*blockPages+(to-1)/PageRecords
 	if t.mapped != nil && !t.pageOK.has(first) {
 		// Without this, a page fault would read and wait for as much as the device's
 		// read-ahead setting says, which may be megabytes.
@@ -112,10 +112,10 @@ func (t *Table) unpack(i, from, to int, buf *Buffer) ([]record.Record, error) {
 		advise(b, unix.MADV_WILLNEED)
 		advise(b, unix.MADV_POPULATE_READ)
 	}
-	skipped := from / pageRecords * pageRecords
-	rs := buf.room((last-first)*pageRecords + t.pageCount(last))
+	skipped := from / PageRecords * PageRecords
+	rs := buf.room((last-first)*PageRecords + t.pageCount(last))
 	for rest, page := rs, first; len(rest) > 0; page++ {
-		n := min(pageRecords, len(rest))
+		n := min(PageRecords, len(rest))
 		if err := t.readPage(page, rest[:n]); err != nil {
 			return nil, t.blockError(i, err)
 		}

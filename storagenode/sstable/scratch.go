@@ -32,7 +32,7 @@ func newScratch() *scratch {
 	case s := <-scratches:
 		return s
 	default:
-		return &scratch{buf: directio.Buffer(writeBytes)[:0], begun: make([]record.Record, 0, pageRecords)}
+		return &scratch{buf: directio.Buffer(writeBytes)[:0], begun: make([]record.Record, 0, PageRecords)}
 	}
 }
 

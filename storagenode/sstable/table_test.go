@@ -496,6 +496,9 @@ func TestCombineCRC(t *testing.T) {
 			b[i] = byte(rng.Uint32())
 		}
 		cut := rng.IntN(len(b) + 1)
+		if rng.IntN(2) == 0 {
+			cut = max(0, len(b)-pageSize)
+		}
 		sum := func(b []byte) uint32 { return crc32.Checksum(b, record.Castagnoli) }
 		if got := CombineCRC(sum(b[:cut]), sum(b[cut:]), int64(len(b)-cut)); got != sum(b) {
 			t.Fatalf("%d + %d bytes: %08x, want %08x", cut, len(b)-cut, got, sum(b))
@@ -736,7 +739,7 @@ func TestDamageAfterTheFirstRead(t *testing.T) {
 	defer f.Close()
 	for at := range table.pageOffset(1) {
 		for range 2 { // damage, then repair
-			if got, err := table.Read(1, pageRecords, new(Buffer)); err == nil && !slices.Equal(got, rs[:pageRecords]) {
+			if got, err := table.Read(1, PageRecords, new(Buffer)); err == nil && !slices.Equal(got, rs[:PageRecords]) {
 				t.Fatalf("damage at offset %d is served", at)
 			}
 			if _, err := f.WriteAt([]byte{table.mapped[at] ^ 1}, at); err != nil {

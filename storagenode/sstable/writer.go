@@ -66,17 +66,17 @@ func (w *Writer) tempPath() string { return w.path() + durable.TempSuffix }
 // All work on a page is done at once, while the page is in the nearest CPU cache.
 func (w *Writer) Append(rs []record.Record) error {
 	for len(rs) > 0 {
-		if len(w.begun) == 0 && len(rs) >= pageRecords {
-			if err := w.addPage(rs[:pageRecords]); err != nil {
+		if len(w.begun) == 0 && len(rs) >= PageRecords {
+			if err := w.addPage(rs[:PageRecords], nil); err != nil {
 				return err
 			}
-			rs = rs[pageRecords:]
+			rs = rs[PageRecords:]
 			continue
 		}
-		n := min(len(rs), pageRecords-len(w.begun))
+		n := min(len(rs), PageRecords-len(w.begun))
 		w.begun = append(w.begun, rs[:n]...)
 		rs = rs[n:]
-		if len(w.begun) == pageRecords {
+		if len(w.begun) == PageRecords {
 			if err := w.endPage(); err != nil {
 				return err
 			}
@@ -85,22 +85,34 @@ func (w *Writer) Append(rs []record.Record) error {
 	return nil
 }
 
+// AppendPacked is Append for what record.PackedReader.Take has returned; packed may be nil. If rs are exactly the
+// table's next page, it copies most of their packed bytes instead of packing them again.
+func (w *Writer) AppendPacked(rs []record.Record, packed []byte) error {
+	if len(w.begun) == 0 && len(rs) == PageRecords {
+		return w.addPage(rs, packed)
+	}
+	return w.Append(rs)
+}
+
 func (w *Writer) endPage() error {
-	err := w.addPage(w.begun)
+	err := w.addPage(w.begun, nil)
 	w.begun = w.begun[:0]
 	return err
 }
 
-// addPage writes a page of records and adds it to the index.
-func (w *Writer) addPage(rs []record.Record) error {
+// addPage writes a page of records and adds it to the index. packed is as for AppendPacked.
+func (w *Writer) addPage(rs []record.Record, packed []byte) error {
 	if w.foot.blocks == maxBlocks {
 		return fmt.Errorf("table %s: more than %d blocks", w.path(), maxBlocks)
 	}
 	// Packing succeeds only for consecutive records of one instrument, so then it is enough to check the first.
 	b, unchecked := record.SliceBytes(rs), rs[:1]
-	packed, ok := record.PackRecords(w.packed[:0], rs)
-	if w.packed = packed; !ok {
-		w.packed, unchecked = append(w.packed, b...), rs // record.Page recognises plain records by their length
+	if packed != nil {
+		w.packed = record.Repack(w.packed[:0], rs, packed)
+	} else if page, ok := record.PackRecords(w.packed[:0], rs); ok {
+		w.packed = page
+	} else {
+		w.packed, unchecked = append(page, b...), rs // record.Page recognises plain records by their length
 	}
 	if err := w.checkRun(unchecked); err != nil {
 		return err

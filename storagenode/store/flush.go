@@ -127,8 +127,8 @@ func writeTable(s *Shard, dir string, in *instrument, v *view, from uint64, chai
 		return sharddir.Table{}, err
 	}
 	pace := s.paceOfFlush()
-	err = v.mem.Each(from, func(rs []record.Record) error {
-		if err := w.Append(rs); err != nil {
+	err = v.mem.Each(from, func(rs []record.Record, packed []byte) error {
+		if err := w.AppendPacked(rs, packed); err != nil {
 			return err
 		}
 		pace.wrote(len(rs) * record.Size)

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/sstable"
 	"github.com/countinghouse/countinghouse/storagenode/store/memtable"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
@@ -60,6 +61,42 @@ func TestLargeBatchesStayPacked(t *testing.T) {
 	}
 	if err := s.Flush(); err != nil || s.memBytes.Load() != 0 {
 		t.Errorf("%d bytes are left after a flush, %v", s.memBytes.Load(), err)
+	}
+}
+
+// A difference with a leading zero byte unpacks to the same record. Packing would drop the byte, so it shows a copy.
+func TestAFlushCopiesPackedRecords(t *testing.T) {
+	const flushed, plain, total = 5, 3, 40 * sstable.PageRecords // pages and batches begin at different records
+	tableBytes := func(pad bool) uint64 {
+		s := opened(t, vfs.NewMem(), "shard", Options{})
+		defer mustClose(t, s)
+		appendPacked(t, s, 1, flushed)
+		if err := s.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		appendPacked(t, s, flushed+1, plain)
+		const first, n = flushed + plain + 1, total - plain
+		raw := packed(t, plainBatch(t, sym, 5, first, n)).Bytes
+		if pad {
+			lastHead := len(packed(t, plainBatch(t, sym, 5, first, n-1)).Bytes)
+			raw[lastHead+6] += 0x10 // the length of the last difference
+			raw = append(raw, 0)
+		}
+		b, err := memtable.ParsePacked(raw)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = s.Append(s.AppliedIndex()+1, b)
+		if err := errors.Join(err, s.Flush()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.Verify(t.Context(), func(f sharddir.Finding) { t.Errorf("%+v", f) }, nil); err != nil {
+			t.Fatal(err)
+		}
+		return s.metrics.flushBytes.Load()
+	}
+	if short, padded := tableBytes(false), tableBytes(true); padded != short+1 {
+		t.Errorf("tables of %d bytes, and of %d with one more in the batch", short, padded)
 	}
 }
 

@@ -130,7 +130,7 @@ func (v *view) chainAt(seq uint64, each func([]record.Record)) (uint32, error) {
 		return open.ChainAt(seq, each)
 	}
 	chain := v.flushedChain
-	err := v.mem.Each(0, func(rs []record.Record) error {
+	err := v.mem.Each(0, func(rs []record.Record, _ []byte) error {
 		if rs[0].Seq > seq {
 			return errEnough
 		}

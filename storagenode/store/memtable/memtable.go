@@ -94,11 +94,15 @@ func (m *Memtable) RunOf(seq uint64) *Run {
 // OpenBatchOf returns the open batch that holds seq. There must be one.
 func (m *Memtable) OpenBatchOf(seq uint64) []record.Record { return batchOf(m.open, seq) }
 
-// Each calls yield with the records of m.After(last) in order, until yield fails. The slice is valid only during the
-// call.
-func (m *Memtable) Each(last uint64, yield func([]record.Record) error) error {
+// A Visitor takes consecutive records, which are valid only during the call. packed is their bytes in a packed batch,
+// see record.Repack, or nil.
+type Visitor func(rs []record.Record, packed []byte) error
+
+// Each calls yield with the records of m.After(last) in order, until yield fails. It cuts packed batches at the pages
+// of a table that begins after last.
+func (m *Memtable) Each(last uint64, yield Visitor) error {
 	for _, r := range m.runs[m.position(last+1):] {
-		if err := r.each(yield); err != nil {
+		if err := r.each(last+1, yield); err != nil {
 			return err
 		}
 	}
@@ -107,14 +111,14 @@ func (m *Memtable) Each(last uint64, yield func([]record.Record) error) error {
 
 // Search is like Each for all records that carry id.
 func (m *Memtable) Search(id record.ID, yield func([]record.Record) error) error {
-	search := func(rs []record.Record) error {
+	search := func(rs []record.Record, _ []byte) error {
 		_, err := sstable.Select(rs, id, yield)
 		return err
 	}
 	for _, r := range m.runs {
 		x, err := r.indexed()
 		if err == nil && x.has(id) {
-			err = r.each(search)
+			err = r.each(r.first, search)
 		}
 		if err != nil {
 			return err
@@ -123,9 +127,9 @@ func (m *Memtable) Search(id record.ID, yield func([]record.Record) error) error
 	return eachBatch(m.open, search)
 }
 
-func eachBatch(batches [][]record.Record, yield func([]record.Record) error) error {
+func eachBatch(batches [][]record.Record, yield Visitor) error {
 	for _, rs := range batches {
-		if err := yield(rs); err != nil {
+		if err := yield(rs, nil); err != nil {
 			return err
 		}
 	}

@@ -38,23 +38,28 @@ func (r *Run) Times() (lo, hi int64, err error) {
 	return x.minTime, x.maxTime, nil
 }
 
-func (r *Run) each(yield func([]record.Record) error) error {
+// each yields the run's records. It cuts packed ones into pages, counted from sequence number origin.
+func (r *Run) each(origin uint64, yield Visitor) error {
 	if r.packed == nil {
 		return eachBatch(r.batches, yield)
 	}
 	c := r.Cursor()
 	defer c.Close()
 	for seq := r.first; seq <= r.last; {
-		rs, err := c.At(seq)
+		rs, packed, err := c.reader.Take(int(sstable.PageRecords - (seq-origin)%sstable.PageRecords))
 		if err != nil {
-			return err
+			return r.changed(err)
 		}
-		if err := yield(rs); err != nil {
+		if err := yield(rs, packed); err != nil {
 			return err
 		}
 		seq += uint64(len(rs))
 	}
 	return nil
+}
+
+func (r *Run) changed(err error) error {
+	return fmt.Errorf("instrument %s: records of seq %d to %d changed in memory: restart the process, the log has them: %w", r.packed.Instrument, r.first, r.last, err)
 }
 
 // Cursor moves forward through a run. Only one goroutine may use it. The zero value has no run.
@@ -84,7 +89,7 @@ func (c *Cursor) At(seq uint64) ([]record.Record, error) {
 	for {
 		rs, err := c.reader.Next()
 		if err != nil {
-			return nil, fmt.Errorf("instrument %s: records of seq %d to %d changed in memory: restart the process, the log has them: %w", r.packed.Instrument, r.first, r.last, err)
+			return nil, r.changed(err)
 		}
 		if lastSeqOf(rs) >= seq {
 			return rs, nil
@@ -141,7 +146,7 @@ func (r *Run) indexed() (*runIndex, error) {
 func (r *Run) makeIndex() (*runIndex, error) {
 	var ids [record.MaxIDs]record.ID
 	n := 0
-	err := r.each(func(rs []record.Record) error {
+	err := r.each(r.first, func(rs []record.Record, _ []byte) error {
 		for i := range rs {
 			n += rs[i].IDs(&ids)
 		}
@@ -154,7 +159,7 @@ func (r *Run) makeIndex() (*runIndex, error) {
 	for i := range x.ranges {
 		x.ranges[i].min = math.MaxUint64
 	}
-	return x, r.each(func(rs []record.Record) error {
+	return x, r.each(r.first, func(rs []record.Record, _ []byte) error {
 		for i := range rs {
 			x.minTime, x.maxTime = min(x.minTime, rs[i].Time), max(x.maxTime, rs[i].Time)
 			for _, id := range ids[:rs[i].IDs(&ids)] {
