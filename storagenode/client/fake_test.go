@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"testing"
@@ -251,7 +252,13 @@ func (f *fake) Instruments(ctx context.Context, req *storagepb.InstrumentsReques
 	return &storagepb.InstrumentsResponse{Instruments: []*storagepb.InstrumentStats{{Instrument: "IF2501", LastSeq: uint64(len(f.g.records))}}}, nil
 }
 
+// errNotPacked fails a client that does not ask for packed records. The fake sends plain ones anyway, as a node may.
+var errNotPacked = errors.New("the client did not ask for packed records")
+
 func (f *fake) Scan(req *storagepb.ScanRequest, stream grpc.ServerStreamingServer[storagepb.Records]) error {
+	if !req.Packed {
+		return errNotPacked
+	}
 	if err := f.admit(stream.Context(), req.Stale); err != nil {
 		return err
 	}
@@ -285,6 +292,9 @@ func (f *fake) send(stream grpc.ServerStreamingServer[storagepb.Records], seq, t
 
 // Tail ends with a refusal when the node is no longer the leader.
 func (f *fake) Tail(req *storagepb.TailRequest, stream grpc.ServerStreamingServer[storagepb.Records]) error {
+	if !req.Packed {
+		return errNotPacked
+	}
 	seq := req.FromSeq
 	for {
 		if err := f.admit(stream.Context(), req.Stale); err != nil {

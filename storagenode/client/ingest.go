@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -171,12 +172,7 @@ func (a *Appender) Leader() string { return a.address }
 // bytes, so do not modify them until the answer arrives, or ever after an error. It blocks
 // while the connection's window is full.
 func (a *Appender) Send(batch []byte) error {
-	if b, err := record.TrustBatch(batch); err == nil {
-		if packed, ok := record.PackBatch(nil, &b); ok {
-			return a.stream.Send(&storagepb.AppendRequest{Batch: packed, Packed: true})
-		}
-	}
-	return a.stream.Send(&storagepb.AppendRequest{Batch: batch})
+	return a.stream.SendMsg(codec.ToPack{AppendRequest: &storagepb.AppendRequest{Batch: batch}})
 }
 
 // Recv returns the next answer. After an error the stream is unusable, and the client forgets

@@ -35,19 +35,24 @@ const (
 func (c Codec) Marshal(v any) (mem.BufferSlice, error) {
 	switch m := v.(type) {
 	case *storagepb.AppendRequest:
-		head := protowire.AppendTag(make([]byte, 0, 8), batchField, protowire.BytesType)
-		head = protowire.AppendVarint(head, uint64(len(m.Batch)))
-		out := mem.BufferSlice{mem.SliceBuffer(head), mem.SliceBuffer(m.Batch)}
-		if m.Packed {
-			out = append(out, packedTail)
-		}
-		return out, nil
+		return marshalBatch(mem.SliceBuffer(m.Batch), m.Packed), nil
+	case ToPack:
+		return m.marshal(), nil
 	case *storagepb.AppendEntriesRequest:
 		return marshalEntries(m), nil
 	case *storagepb.Records:
 		return marshalRecords(m), nil
 	}
 	return c.CodecV2.Marshal(v)
+}
+
+func marshalBatch(batch mem.Buffer, packed bool) mem.BufferSlice {
+	head := protowire.AppendTag(make([]byte, 0, 8), batchField, protowire.BytesType)
+	head = protowire.AppendVarint(head, uint64(batch.Len()))
+	if packed {
+		return mem.BufferSlice{mem.SliceBuffer(head), batch, packedTail}
+	}
+	return mem.BufferSlice{mem.SliceBuffer(head), batch}
 }
 
 func marshalRecords(m *storagepb.Records) mem.BufferSlice {

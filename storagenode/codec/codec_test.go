@@ -68,6 +68,45 @@ func TestABatchIsSentWhereItLies(t *testing.T) {
 	}
 }
 
+// A packed batch keeps its memory until gRPC frees it, while others of any size come and go.
+func TestBatchesArePackedAsTheyAreSent(t *testing.T) {
+	marshal := func(batch []byte) mem.BufferSlice {
+		parts, err := New().Marshal(ToPack{&storagepb.AppendRequest{Batch: batch}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return parts
+	}
+	var held mem.BufferSlice
+	var want []byte
+	for _, n := range []int{1000, 1000, 1, record.MaxBatchRecords, 100, 1000, 1} {
+		rs := make([]record.Record, n)
+		for i := range rs {
+			rs[i].Begin(record.TypeOrderInsert)
+			rs[i].Instrument, rs[i].Seq, rs[i].GlobalSeq, rs[i].Time = record.MustSymbol("A"), uint64(i+1), uint64(i+1), int64(len(want)*i)
+		}
+		batch, err := record.AppendBatch(nil, 1, rs)
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := marshal(batch)
+		if !bytes.Equal(held.Materialize(), want) {
+			t.Fatalf("the message before that of %d records is not what protobuf writes", n)
+		}
+		held.Free()
+		b, _ := record.TrustBatch(batch)
+		packed, _ := record.PackBatch(nil, &b)
+		held, want = next, wire(t, &storagepb.AppendRequest{Batch: packed, Packed: true})
+
+		b.Records[n-1].Seq++
+		for _, damaged := range [][]byte{batch, batch[1:]} {
+			if !bytes.Equal(marshal(damaged).Materialize(), wire(t, &storagepb.AppendRequest{Batch: damaged})) {
+				t.Errorf("%d records: a damaged batch was not sent as it is", n)
+			}
+		}
+	}
+}
+
 func TestEntriesAreWrittenAsProtobufWritesThem(t *testing.T) {
 	for name, m := range requests() {
 		parts, err := New().Marshal(m)
