@@ -139,8 +139,12 @@ func (e *equity) next() request {
 	if e.rng.IntN(2) == 0 {
 		o.Side, away = record.Sell, -away
 	}
-	o.Price = min(max(e.middle-away, e.terms.LowerLimit), e.terms.UpperLimit)
+	o.Price = e.withinLimits(e.middle - away)
 	return request{order: o, kind: orderflow.Submit}
+}
+
+func (e *equity) withinLimits(price int64) int64 {
+	return min(max(price, e.terms.LowerLimit), e.terms.UpperLimit)
 }
 
 func (e *equity) distance() int64 {
@@ -174,7 +178,7 @@ func (e *equity) plan(r *request) {
 		amend := cancel
 		amend.at, amend.r.kind = e.drawn+(cancel.at-e.drawn)/2, orderflow.Amend
 		if e.rng.IntN(2) == 0 {
-			amend.r.order.Price += 2*e.rng.Int64N(2) - 1
+			amend.r.order.Price = e.withinLimits(r.order.Price + 2*e.rng.Int64N(2) - 1)
 		} else {
 			amend.r.order.Volume = max(1, r.order.Volume/2)
 		}

@@ -3,6 +3,7 @@ package orders
 import (
 	"testing"
 
+	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/lab/orderflow"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -48,6 +49,23 @@ func TestEquity(t *testing.T) {
 			if saturate(s, f.measured); s.refused() != 0 {
 				t.Errorf("%s: %s answered %d requests otherwise", kind, name, s.refused())
 			}
+		}
+	}
+}
+
+// In a long flow, a crash puts orders at the price limit. An amend beyond it would be refused, which ends the run.
+func TestAmendsStayWithinThePriceLimits(t *testing.T) {
+	_, e, err := drawEquity(static, 0, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 200 {
+		e.plan(&request{order: core.NewOrder{Price: e.terms.LowerLimit}})
+		e.plan(&request{order: core.NewOrder{Price: e.terms.UpperLimit}})
+	}
+	for _, p := range e.planned {
+		if price := p.r.order.Price; price < e.terms.LowerLimit || price > e.terms.UpperLimit {
+			t.Fatalf("an amend to %d; the limits are %d and %d", price, e.terms.LowerLimit, e.terms.UpperLimit)
 		}
 	}
 }
