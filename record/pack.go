@@ -19,9 +19,9 @@ import (
 //	              low four bits); to 0 where there is none
 //
 // Words are little-endian. A difference d is taken modulo 2^64, written as 2d, or as −2d−1 if it is negative, without
-// leading zero bytes. Version, seq and instrument are not stored: the reader knows them. Records are not packed if one
-// has an unexpected version, seq or instrument, or an unknown bit in its first word. Otherwise packing would silently
-// repair damaged records.
+// leading zero bytes. Readers accept such bytes, and Repack may pass them on. Version, seq and instrument are not stored:
+// the reader knows them. Records are not packed if one has an unexpected version, seq or instrument, or an unknown bit in
+// its first word. Otherwise packing would silently repair damaged records.
 
 // words is a record viewed as 16 words. Twelve are stored as differences; the reader derives the other four.
 type words [Size / 8]uint64
@@ -119,7 +119,7 @@ func Repack(dst []byte, rs []Record, packed []byte) []byte {
 				h.header[wordGlobalSeq], h.header[wordTime] = rs[i-1].GlobalSeq, uint64(rs[i-1].Time)
 			}
 			dst = slices.Grow(append(dst, packed[done:at]...), packedWindow)
-			_, used, _ := pack(&h, rs[i:i+1], dst[len(dst):cap(dst)]) // what was unpacked can be packed
+			_, used, _ := pack(&h, rs[i:i+1], dst[len(dst):cap(dst)]) // h has no seq or instrument to check against
 			dst, done, ahead = dst[:len(dst)+used], end, ahead&^t
 		}
 		at = end
@@ -134,7 +134,7 @@ func packedSize(head uint64) int {
 }
 
 // packPortable packs records while out has packedWindow bytes left. It returns the number of records and of bytes. odd
-// is not 0 if one of the records cannot be packed.
+// is not 0 if one of the records cannot be packed; it is written all the same, which Repack relies on.
 func packPortable(h *history, rs []Record, out []byte) (done, used int, odd uint64) {
 	for ; done < len(rs) && len(out)-used >= packedWindow; done++ {
 		r := (*words)(unsafe.Pointer(&rs[done]))

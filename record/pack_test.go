@@ -34,8 +34,8 @@ func mustPack(tb testing.TB, rs []Record) (packed []byte, b *Batch) {
 	return packed, b
 }
 
-// unpackBothWays is UnpackBatch. It fails the test unless CheckPacked and ReadPart give the same records, or the same kind
-// of error.
+// unpackBothWays is UnpackBatch. It fails the test unless CheckPacked, ReadPart and Repack give the same records, or the
+// same kind of error.
 func unpackBothWays(t *testing.T, packed []byte) (Batch, error) {
 	t.Helper()
 	want, wantErr := UnpackBatch(packed)
@@ -50,12 +50,16 @@ func unpackBothWays(t *testing.T, packed []byte) (Batch, error) {
 	for part := 0; part*PartRecords < got.Len(); part++ {
 		r := got.ReadPart(part)
 		for {
-			rs, err := r.Next()
+			rs, piece, err := r.Take(1 + len(all)%pieceRecords)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if len(rs) == 0 {
 				break
+			}
+			again := make([]Record, len(rs))
+			if err := unpackAll(again, got.Instrument, rs[0].Seq, Repack(nil, rs, piece)); err != nil || !slices.Equal(again, rs) {
+				t.Fatalf("%d records from seq %d differ after Repack: %v", len(rs), rs[0].Seq, err)
 			}
 			all = append(all, rs...)
 		}
@@ -204,6 +208,26 @@ func TestPackingMendsNothing(t *testing.T) {
 				t.Errorf("byte %d of record %d: %v", (i-BatchHeaderSize)%Size, (i-BatchHeaderSize)/Size, err)
 			}
 		}
+	}
+}
+
+// Another client's packer may write differences longer than they need to be.
+func TestPaddedDifferencesAreRead(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(1, 2))
+	packed, want := mustPack(t, scrambled(rnd, 500))
+	padded := bytes.Clone(packed[:BatchHeaderSize])
+	for rest := packed[BatchHeaderSize:]; len(rest) > 0; {
+		head, diffs := binary.LittleEndian.Uint64(rest), []byte(nil)
+		rest = rest[packedHeadBytes:]
+		for shift := 8; shift < packedHeadBits; shift += 4 {
+			n := head >> shift & 0xf
+			zeros := rnd.Uint64N(9 - n)
+			head, diffs, rest = head+zeros<<shift, slices.Concat(diffs, rest[:n], make([]byte, zeros)), rest[n:]
+		}
+		padded = append(binary.LittleEndian.AppendUint64(padded, head), diffs...)
+	}
+	if got, err := unpackBothWays(t, padded); err != nil || !bytes.Equal(got.Bytes, want.Bytes) {
+		t.Errorf("read back as something else: %v", err)
 	}
 }
 

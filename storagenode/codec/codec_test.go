@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 	"unsafe"
@@ -68,7 +69,7 @@ func TestABatchIsSentWhereItLies(t *testing.T) {
 	}
 }
 
-// A packed batch keeps its memory until gRPC frees it, while others of any size come and go.
+// A packed batch keeps its memory until gRPC frees it, while others of any size come and go. Then the memory is reused.
 func TestBatchesArePackedAsTheyAreSent(t *testing.T) {
 	marshal := func(batch []byte) mem.BufferSlice {
 		parts, err := New().Marshal(ToPack{&storagepb.AppendRequest{Batch: batch}})
@@ -79,7 +80,8 @@ func TestBatchesArePackedAsTheyAreSent(t *testing.T) {
 	}
 	var held mem.BufferSlice
 	var want []byte
-	for _, n := range []int{1000, 1000, 1, record.MaxBatchRecords, 100, 1000, 1} {
+	sizes, buffers := slices.Repeat([]int{1000, 1000, 1, record.MaxBatchRecords, 100}, 10), map[*byte]bool{}
+	for _, n := range sizes {
 		rs := make([]record.Record, n)
 		for i := range rs {
 			rs[i].Begin(record.TypeOrderInsert)
@@ -90,6 +92,7 @@ func TestBatchesArePackedAsTheyAreSent(t *testing.T) {
 			t.Fatal(err)
 		}
 		next := marshal(batch)
+		buffers[&next[1].ReadOnlyData()[0]] = true
 		if !bytes.Equal(held.Materialize(), want) {
 			t.Fatalf("the message before that of %d records is not what protobuf writes", n)
 		}
@@ -104,6 +107,9 @@ func TestBatchesArePackedAsTheyAreSent(t *testing.T) {
 				t.Errorf("%d records: a damaged batch was not sent as it is", n)
 			}
 		}
+	}
+	if len(buffers) == len(sizes) { // a sync.Pool may drop some
+		t.Error("no buffer was used twice")
 	}
 }
 

@@ -105,7 +105,7 @@ func (w *Writer) addPage(rs []record.Record, packed []byte) error {
 	if w.foot.blocks == maxBlocks {
 		return fmt.Errorf("table %s: more than %d blocks", w.path(), maxBlocks)
 	}
-	// Packing succeeds only for consecutive records of one instrument, so then it is enough to check the first.
+	// Only consecutive records of one instrument can be packed or unpacked, so then it is enough to check the first.
 	b, unchecked := record.SliceBytes(rs), rs[:1]
 	if packed != nil {
 		w.packed = record.Repack(w.packed[:0], rs, packed)
