@@ -90,7 +90,7 @@ func TestStartAfterACheckpoint(t *testing.T) {
 		if _, err := x.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if n := strings.Count(log.String(), "skipping a damaged checkpoint"); n != damaged {
+		if n := strings.Count(log.String(), "skipping an unreadable checkpoint"); n != damaged {
 			t.Errorf("%d damaged, %d named: %s", damaged, n, log)
 		}
 	}

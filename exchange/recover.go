@@ -139,7 +139,7 @@ func (r *recovery) loadCheckpoint() error {
 	}
 	s, damaged, err := r.checkpoints.Newest()
 	for _, err := range damaged {
-		r.config.Log.Warn("skipping a damaged checkpoint", "error", err)
+		r.config.Log.Warn("skipping an unreadable checkpoint", "error", err)
 	}
 	if err != nil || s == nil {
 		return err
@@ -510,6 +510,11 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 		Currency: r.config.Instruments.Currency, CurrencyDecimals: r.config.Instruments.Decimals, Latest: b.Latest(),
 	})
 	r.gateway.Store(gw)
+	if b.Money() == (order.Asset{}) && !r.isTakeover() { // an upgrade records the currency, so refuse a wrong file first
+		if _, err := listing.Difference(listing.Opening{Exchange: b.Watch(gw)}, r.config.Instruments.Instruments, false); err != nil {
+			return err
+		}
+	}
 	ex, err := b.Exchange(gw)
 	if err != nil {
 		return err

@@ -165,7 +165,7 @@ func permanent(err error) bool {
 func (s *Standby) load(ctx context.Context, fetchNewer fetcher) (*streams.Follower, error) {
 	from, damaged, err := s.checkpoints.Newest()
 	for _, err := range damaged {
-		s.config.Log.Warn("skipping a damaged checkpoint", "error", err)
+		s.config.Log.Warn("skipping an unreadable checkpoint", "error", err)
 	}
 	if err != nil {
 		return nil, err

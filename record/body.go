@@ -230,6 +230,8 @@ type AccountUpdate struct {
 
 // AccountOpened adds an account, in AccountStream. All other records give money in minor units of the account's
 // currency. The exception is an instrument with a Quote asset, whose margins and fees are in that asset.
+//
+// With Account 0 it opens nothing: it ends the records of release 715613b, which stated no currency.
 type AccountOpened struct {
 	Header
 	Account     uint64  // 48

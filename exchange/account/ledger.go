@@ -206,7 +206,13 @@ type Ledger struct {
 	owners owners
 	assets []*Asset // in the order in which instruments named them
 	pools  bool     // whether any instrument has ever had a pooled position limit
+
+	costsInTicks bool // see RoundCostsToTicks
 }
+
+// RoundCostsToTicks makes Fill round the cost of closed lots down to whole ticks, as release 715613b did. It is for
+// replays of that release's records.
+func (l *Ledger) RoundCostsToTicks(on bool) { l.costsInTicks = on }
 
 // book holds the positions in one instrument, by account index.
 //

@@ -128,7 +128,12 @@ func (l *Ledger) Fill(instrument int, o *order.Order, open, price, volume, fee i
 	closed, offset, h := b.closes(o, volume)
 	if closed > 0 {
 		today, history := h.split(b.terms.Closing, offset, closed)
-		profit := b.terms.Turnover(price*closed) - h.take(b.opened, Holder{o.AccountIndex, o.Side.Opposite()}, today, history)
+		cost := h.take(b.opened, Holder{o.AccountIndex, o.Side.Opposite()}, today, history)
+		if l.costsInTicks { // the fraction of a tick stays with the remaining lots
+			h.Leg(offset).Cost += cost % b.terms.TickValue
+			cost -= cost % b.terms.TickValue
+		}
+		profit := b.terms.Turnover(price*closed) - cost
 		if o.Side == record.Buy { // it closes a short position
 			profit = -profit
 		}

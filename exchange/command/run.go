@@ -170,7 +170,7 @@ func (f *flags) trade(ctx context.Context, cmd *cobra.Command, config exchange.C
 func opened(cmd *cobra.Command, x *exchange.Exchange, l net.Listener) {
 	r := x.Recovery()
 	x.Config().Log.Info("recovered", "records", r.Records, "checkpoint", r.Checkpoint, "from_outbox", r.FromOutbox, "drained", r.Drained,
-		"state_checked", r.StateChecked, "replay_took", r.ReplayTook)
+		"state_checked", r.StateChecked, "listed", r.Listed, "replay_took", r.ReplayTook)
 	fmt.Fprintf(cmd.OutOrStdout(), "exchange %s takes orders on %s; %d records so far\n", x.Config().Shards.Cluster, l.Addr(), r.GlobalSeq)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/exchange/internal/firstrelease"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/matching"
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -28,6 +29,11 @@ var ErrReplay = errors.New("record contradicts the state before it")
 type Replayer struct {
 	e         *Exchange
 	globalSeq uint64
+	time      int64 // of the last record applied
+
+	// firstRelease is set while the records follow the rules of the first release; see replay_first_release.go.
+	firstRelease  bool
+	firstListings map[record.Symbol]firstrelease.Listing // for HasHash
 
 	// incoming is the order that the current transaction inserted or moved. It enters the
 	// book only when the transaction ends.
@@ -57,7 +63,11 @@ func (p *Replayer) State() State { return p.Snapshot().State() }
 
 // Snapshot returns a copy of the exchange after the applied records. The last of them must
 // have ended a transaction.
-func (p *Replayer) Snapshot() *Snapshot { return p.e.snapshot(p.globalSeq) }
+func (p *Replayer) Snapshot() *Snapshot {
+	s := p.e.snapshot(p.globalSeq)
+	s.FirstRelease = p.firstRelease
+	return s
+}
 
 // Apply applies the next record. The caller must have checked its header, and that it
 // is next in its stream and in the global sequence. Errors wrap ErrReplay.
@@ -65,7 +75,7 @@ func (p *Replayer) Apply(r *record.Record) error {
 	if err := p.apply(r); err != nil {
 		return fmt.Errorf("%w: %w", ErrReplay, err)
 	}
-	p.globalSeq = r.GlobalSeq
+	p.globalSeq, p.time = r.GlobalSeq, r.Time
 	if r.Flags&record.FlagLast == 0 {
 		return nil
 	}
@@ -78,7 +88,7 @@ func (p *Replayer) Apply(r *record.Record) error {
 
 // remember keeps the answer to the request whose transaction ends with r.
 func (p *Replayer) remember(r *record.Record) {
-	if a := &p.answer; a.ID != 0 {
+	if a := &p.answer; a.ID != 0 && !p.firstRelease {
 		request.End(a, r)
 		p.e.keep(p.answerTo, a)
 	}
@@ -93,7 +103,7 @@ func (p *Replayer) Watch(gw *gateway.Gateway) *Exchange {
 }
 
 // Finish returns the exchange, which continues to write through gw. The sink of gw must
-// have published exactly the applied records.
+// have published exactly the applied records. If the first release wrote them, Finish records the upgrade.
 func (p *Replayer) Finish(gw *gateway.Gateway) (*Exchange, error) {
 	if p.incoming != nil {
 		return nil, fmt.Errorf("%w: the transaction of order %d has no end", ErrReplay, p.incoming.ID)
@@ -102,6 +112,9 @@ func (p *Replayer) Finish(gw *gateway.Gateway) (*Exchange, error) {
 		return nil, fmt.Errorf("%w: the outbox continues after record %d, the replay ends with %d", ErrReplay, at, p.globalSeq)
 	}
 	p.e.gw = gw
+	if err := p.upgrade(); err != nil {
+		return nil, err
+	}
 	return p.e, nil
 }
 
@@ -171,8 +184,13 @@ func (p *Replayer) applyAccount(r *record.Record) error {
 	switch r.Type {
 	case record.TypeAccountOpened:
 		b := r.AccountOpened()
+		upgrades := b.Account == upgradeAccount && (p.firstRelease || p.undecided() && p.e.ledger.Len() > 0)
 		p.e.money = order.Asset{Decimals: b.Decimals}
 		copy(p.e.money.Name[:], b.Currency[:])
+		if upgrades {
+			p.followFirstRelease(false)
+			return nil
+		}
 		return p.e.open(b.Account, b.Participant)
 	case record.TypeDeposit, record.TypeWithdraw:
 		return p.applyCash(r.Type, r.CashMove())
@@ -227,7 +245,10 @@ func (p *Replayer) applyLots(m *market.Market, typ record.Type, b *record.CashMo
 }
 
 func (p *Replayer) applyListing(r *record.Record) error {
-	terms := order.FromListed(r.InstrumentListed())
+	terms, err := p.readListing(r.InstrumentListed())
+	if err != nil {
+		return err
+	}
 	terms.Pair = p.e.former[terms.Symbol].Pair // the TradingState that follows confirms it
 	if m := p.e.bySymbol.Get(&terms.Symbol); m != nil {
 		terms.Stated = m.Terms.Stated

@@ -26,6 +26,9 @@ func (p *Replayer) applyInsert(m *market.Market, b *record.OrderInsert) error {
 	case !order.LastDayFits(b.TimeInForce, b.ValidUntil, p.e.day):
 		return fmt.Errorf("order %d is %s until %d, after day %d", b.OrderID, b.TimeInForce, b.ValidUntil, p.e.day)
 	}
+	if err := p.decideRelease(m, b); err != nil {
+		return err
+	}
 	d := recorded.Order(b, i)
 	if b.Trigger != 0 {
 		if err := p.applyStop(m, b, d); err != nil {
@@ -203,6 +206,9 @@ func (p *Replayer) applyAmend(m *market.Market, b *record.OrderAmend) error {
 	o, err := p.live(m, b.OrderID, b.Account)
 	if err != nil {
 		return err
+	}
+	if p.firstRelease {
+		o.Volume = o.Remaining
 	}
 	d := *o
 	d.Price, d.Volume, d.Remaining = b.Price, o.Volume-o.Remaining+b.Volume, b.Volume

@@ -95,7 +95,9 @@ func Restore(s *Snapshot) (*Replayer, error) {
 			*e.cash.Add(chunk[i].Account, chunk[i].ID) = chunk[i]
 		}
 	}
-	return &Replayer{e: e, globalSeq: s.GlobalSeq}, nil
+	p := &Replayer{e: e, globalSeq: s.GlobalSeq, time: s.Time}
+	p.followFirstRelease(s.FirstRelease)
+	return p, nil
 }
 
 func (e *Exchange) restore(s *Market) error {

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/seal"
@@ -16,7 +17,9 @@ func (s *segment) checkSlot(i, g uint64) error {
 	if err := s.checkWhole(i, g); err != nil || Void(&s.slots[i]) {
 		return err
 	}
-	if err := s.slots[i].Check(); err != nil {
+	if err := s.slots[i].Check(); errors.Is(err, ErrVersion) { // it is intact, so a later build wrote it
+		return fmt.Errorf("offset %d: record %d: %w", slotOffset(i), g, err)
+	} else if err != nil {
 		return fmt.Errorf("%w: offset %d: record %d: %w", ErrDamaged, slotOffset(i), g, err)
 	}
 	return nil

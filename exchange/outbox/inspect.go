@@ -64,7 +64,7 @@ func Is(dir string) bool {
 
 // Inspect checks every published record that the outbox in dir still has. It changes nothing and takes no lock. A
 // writer and readers may be running; segments that are recycled meanwhile are left out. It returns an error only if the
-// control file is unusable.
+// control file is unusable, or if a file has an unknown version.
 func Inspect(dir string) (*Info, error) {
 	dir = filepath.Clean(dir)
 	c, err := openControl(dir, unix.PROT_READ)
@@ -89,7 +89,9 @@ func Inspect(dir string) (*Info, error) {
 	}
 	behind := info.Published
 	for _, n := range numbers {
-		behind = info.checkSegment(dir, h, n, behind)
+		if behind, err = info.checkSegment(dir, h, n, behind); err != nil {
+			return nil, err
+		}
 	}
 	info.checkMissing(dir, h, numbers)
 	if now := c.published.Load(); behind > max(now, info.Published) {
@@ -133,6 +135,9 @@ func (info *Info) checkCursors(dir string) error {
 		if err == nil {
 			globalSeq, err = decodeCursor(page)
 		}
+		if errors.Is(err, ErrVersion) {
+			return fmt.Errorf("outbox: %s: %w", cursorPath(dir, name), err)
+		}
 		if err != nil {
 			info.problem(cursorPath(dir, name), 0, false, "%v", err)
 			continue
@@ -151,15 +156,18 @@ func (info *Info) checkCursors(dir string) error {
 }
 
 // checkSegment checks a segment's records. behind is the end of the last complete transaction found so far, published
-// or not. It returns the new value.
-func (info *Info) checkSegment(dir string, h *header, number, behind uint64) uint64 {
+// or not. It returns the new value, or an error for an unknown version.
+func (info *Info) checkSegment(dir string, h *header, number, behind uint64) (uint64, error) {
 	path := segmentPath(dir, number)
 	s, err := mapSegment(dir, h, number, unix.PROT_READ, 0)
+	if errors.Is(err, ErrVersion) {
+		return 0, err
+	}
 	if err != nil {
 		if _, gone := os.Stat(path); !errors.Is(gone, fs.ErrNotExist) && h.first(number) <= info.Published {
 			info.problem(path, 0, false, "%v; it held records %d to %d", err, h.first(number), min(h.last(number), info.Published))
 		}
-		return behind
+		return behind, nil
 	}
 	defer files.Unmap(s.data)
 	runs := runs{info: info, segment: s, path: path}
@@ -167,6 +175,9 @@ func (info *Info) checkSegment(dir string, h *header, number, behind uint64) uin
 		g := h.first(number) + i
 		err := s.checkSlot(i, g)
 		if g <= info.Published {
+			if errors.Is(err, ErrVersion) {
+				return 0, fmt.Errorf("outbox: %s: %w", path, err)
+			}
 			runs.add(i, g, err)
 			continue
 		}
@@ -179,10 +190,10 @@ func (info *Info) checkSegment(dir string, h *header, number, behind uint64) uin
 	}
 	runs.end()
 	if checkSegmentHeader(s.data, h, number) != nil { // recycled meanwhile
-		return behind
+		return behind, nil
 	}
 	runs.keep()
-	return behind
+	return behind, nil
 }
 
 // runs groups a segment's records into ranges of intact and of damaged ones.

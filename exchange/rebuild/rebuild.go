@@ -214,6 +214,9 @@ func (b *Rebuilder) GlobalSeq() uint64 { return b.replay.GlobalSeq() }
 // State returns the state after the last complete transaction.
 func (b *Rebuilder) State() core.State { return b.replay.State() }
 
+// HasHash reports whether hash is that of State, as the release that wrote the records noted it.
+func (b *Rebuilder) HasHash(hash string) bool { return b.replay.HasHash(hash) }
+
 // Snapshot returns a copy of the exchange after the last complete transaction.
 func (b *Rebuilder) Snapshot() *core.Snapshot {
 	s := b.replay.Snapshot()

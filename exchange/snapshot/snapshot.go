@@ -33,6 +33,9 @@ type Snapshot struct {
 	// Answers has the remembered answers, oldest first. It is shared with the exchange and must not be modified.
 	Answers [][]answers.Answer
 	Cash    [][]answers.Answer // the same for deposits and withdrawals
+
+	// FirstRelease means that release 715613b wrote the records so far, so a replay goes on by its rules.
+	FirstRelease bool
 }
 
 // Market is an instrument in a Snapshot.

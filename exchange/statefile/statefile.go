@@ -123,9 +123,9 @@ func (s *State) Compare(b *rebuild.Rebuilder) error {
 	if b.GlobalSeq() != s.GlobalSeq {
 		return fmt.Errorf("%w: %s notes a state after record %d, which does not end a transaction", ErrDiffers, s.path, s.GlobalSeq)
 	}
-	if hash := b.State().Hash(); hash != s.Hash {
+	if !b.HasHash(s.Hash) {
 		return fmt.Errorf("%w: the replay of records 1 to %d leads to state %.16s…, but %s notes %.16s… of %s",
-			ErrDiffers, s.GlobalSeq, hash, s.path, s.Hash, s.Time.Format(time.RFC3339))
+			ErrDiffers, s.GlobalSeq, b.State().Hash(), s.path, s.Hash, s.Time.Format(time.RFC3339))
 	}
 	s.checked = true
 	return nil

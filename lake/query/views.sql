@@ -65,7 +65,7 @@ WHERE long_today + long_history + short_today + short_history <> 0
 CREATE OR REPLACE TEMP MACRO balances_at(moment) AS TABLE
 WITH states AS (
   SELECT account, global_seq, balance FROM account_updates WHERE time <= as_moment(moment)
-  UNION ALL SELECT account, global_seq, balance FROM cash_movements WHERE time <= as_moment(moment)
+  UNION ALL SELECT account, global_seq, balance FROM cash_movements WHERE account <> 0 AND time <= as_moment(moment)
 )
 SELECT account, arg_max(balance, global_seq) AS balance FROM states GROUP BY account ORDER BY account;
 

@@ -198,7 +198,7 @@ func (t *Trimmer) base(ctx context.Context, held map[record.Symbol]*stream) (*re
 	for _, globalSeq := range globalSeqs {
 		s, err := t.load(ctx, globalSeq)
 		if errors.Is(err, record.ErrCorrupt) {
-			t.Log.Warn("skipping a damaged checkpoint", "error", err)
+			t.Log.Warn("skipping an unreadable checkpoint", "error", err)
 			continue
 		}
 		if err != nil {

@@ -151,6 +151,19 @@ func refuseForeignFiles(fs vfs.FS, dir string) error {
 
 func writeIdentity(fs vfs.FS, dir string, id Identity) error {
 	id.Format, id.Created = FormatVersion, time.Now().UTC().Truncate(time.Second)
+	return storeIdentity(fs, dir, id)
+}
+
+// RewriteIdentity stores the identity again, without the fields that only earlier releases know.
+func RewriteIdentity(fs vfs.FS, dir string) error {
+	id, err := ReadIdentity(fs, dir)
+	if err != nil {
+		return err
+	}
+	return storeIdentity(fs, dir, id)
+}
+
+func storeIdentity(fs vfs.FS, dir string, id Identity) error {
 	b, err := json.MarshalIndent(id, "", "  ")
 	if err != nil {
 		return err

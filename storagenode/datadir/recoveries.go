@@ -56,6 +56,16 @@ type Recovery struct {
 	Done      bool   `json:"done"`
 }
 
+// UnmarshalJSON also reads the keys that release 715613b had for Timeline and Abandoned.
+func (r *Recovery) UnmarshalJSON(b []byte) error {
+	type plain Recovery
+	return json.Unmarshal(b, &struct {
+		*plain
+		Generation *uint64 `json:"generation"`
+		GivenUp    *[]Peer `json:"given_up"`
+	}{(*plain)(r), &r.Timeline, &r.Abandoned})
+}
+
 type recoveries struct {
 	Format     int        `json:"format"`
 	Recoveries []Recovery `json:"recoveries"` // oldest first; only the last may be unfinished

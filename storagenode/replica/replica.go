@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/disk"
+	"github.com/countinghouse/countinghouse/storagenode/internal/boltlog"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
@@ -223,6 +224,9 @@ func (r *Replica) openWAL(newest *snapshots.Meta) (*wal.WAL, error) {
 	}
 	if newest != nil {
 		o.ReplayFrom = newest.Raft.Index
+	}
+	if err := boltlog.Migrate(r.fs, r.cfg.DataDir, o.ReplayFrom, o); err != nil {
+		return nil, err
 	}
 	w, err := wal.Open(r.fs, r.path(datadir.WalDir), o)
 	if err == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
@@ -46,27 +47,37 @@ func Verify(fs vfs.FS, dir string, report func(Finding)) (Summary, error) {
 		case unfinishedName(name):
 			report(Finding{File: path, What: "an unfinished snapshot; a start removes it", Harmless: true})
 		default:
-			sum.add(fs, dir, name, report)
+			if err := sum.add(fs, dir, name, report); err != nil {
+				return sum, err
+			}
 		}
 	}
 	return sum, nil
 }
 
-func (sum *Summary) add(fs vfs.FS, dir, name string, report func(Finding)) {
+// add checks one snapshot. It returns an error for an unknown version, which is no damage.
+func (sum *Summary) add(fs vfs.FS, dir, name string, report func(Finding)) error {
 	sum.Snapshots++
 	path := fs.PathJoin(dir, name)
 	meta, err := readMeta(fs, dir, name)
+	if errors.Is(err, record.ErrVersion) {
+		return err
+	}
 	if err != nil {
 		sum.Incomplete = true
 		report(Finding{File: fs.PathJoin(path, metaFile), What: fmt.Sprintf("%v; take another snapshot", err)})
-		return
+		return nil
 	}
 	sum.LastIndex = max(sum.LastIndex, meta.Raft.Index)
 	listing, err := sharddir.VerifyDir(fs, fs.PathJoin(path, dataDir))
+	if errors.Is(err, record.ErrVersion) {
+		return err
+	}
 	if err != nil {
 		report(Finding{File: path, What: fmt.Sprintf("%v; take another snapshot", err)})
-		return
+		return nil
 	}
 	sum.Files += uint64(len(listing.Files))
 	sum.Bytes += uint64(listing.Bytes())
+	return nil
 }

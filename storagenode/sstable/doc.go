@@ -52,7 +52,7 @@
 //
 //	offset size  field
 //	     0    8  magic "CHTABLE1"
-//	     8    2  version, 1
+//	     8    2  version, 1; 3 means the same
 //	    10    2  footer size, 256
 //	    12    2  record size, 128
 //	    14    2  block records, 512

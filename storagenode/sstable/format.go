@@ -20,6 +20,9 @@ const (
 	// PageRecords is the number of records that are packed together.
 	PageRecords = pageSize / record.Size
 
+	// firstReleaseVersion is the number that release 715613b gave the same layout. 2 is taken too: the next version is 4.
+	firstReleaseVersion = 3
+
 	magic           = "CHTABLE1"
 	pageSize        = 4096
 	blockEntrySize  = 24
@@ -165,8 +168,8 @@ func parseFooter(b []byte, size int64) (*footer, error) {
 	if got, want := crc32.Checksum(b[:footerCRCOffset], record.Castagnoli), le.Uint32(b[footerCRCOffset:]); got != want {
 		return nil, fmt.Errorf("%w: footer CRC32C is %08x, stored is %08x", record.ErrCorrupt, got, want)
 	}
-	if version := le.Uint16(b[8:]); version != Version {
-		return nil, fmt.Errorf("table %w %d (this build reads version %d)", record.ErrVersion, version, Version)
+	if version := le.Uint16(b[8:]); version != Version && version != firstReleaseVersion {
+		return nil, fmt.Errorf("table %w %d (this build reads version %d and %d)", record.ErrVersion, version, Version, firstReleaseVersion)
 	}
 	if le.Uint16(b[10:]) != FooterSize || le.Uint16(b[12:]) != record.Size || le.Uint16(b[14:]) != BlockRecords {
 		return nil, fmt.Errorf("table %w: footer %d, record %d, block %d", record.ErrVersion, le.Uint16(b[10:]), le.Uint16(b[12:]), le.Uint16(b[14:]))

@@ -142,3 +142,19 @@ func parseOwned(l *raft.Log) ([]record.Symbol, error) {
 	}
 	return out, nil
 }
+
+// CheckCommand returns the error that would stop a member when it decodes the command in l.
+func CheckCommand(l *raft.Log) error {
+	kind, err := kindOf(l)
+	switch kind {
+	case commandBatch, commandPackedBatch:
+		_, err = parseBatch(kind, l)
+	case commandOpenStream:
+		_, _, err = parseOpen(l)
+	case commandSetOwned:
+		_, err = parseOwned(l)
+	case commandTrim:
+		_, err = parseTrim(l)
+	}
+	return err
+}

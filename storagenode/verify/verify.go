@@ -8,8 +8,11 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
+	"github.com/countinghouse/countinghouse/storagenode/internal/boltlog"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/stablestore"
@@ -96,13 +99,21 @@ func (v *verification) found(f Finding) {
 	v.report(f)
 }
 
+// unreadable reports err as damage of the named file. An unknown version is no damage: it ends the check.
+func (v *verification) unreadable(name string, err error) error {
+	if errors.Is(err, record.ErrVersion) {
+		return err
+	}
+	v.found(Finding{File: v.path(name), What: err.Error()})
+	return nil
+}
+
 func (v *verification) path(name string) string { return v.fs.PathJoin(v.dir, name) }
 
 func (v *verification) identity() error {
 	id, err := datadir.ReadIdentity(v.fs, v.dir)
 	if err != nil {
-		v.found(Finding{File: v.path(datadir.IdentityFile), What: err.Error()})
-		return nil
+		return v.unreadable(datadir.IdentityFile, err)
 	}
 	v.sum.Cluster, v.sum.Shard, v.sum.ID = id.Cluster, id.Shard, id.ID
 	return nil
@@ -111,8 +122,9 @@ func (v *verification) identity() error {
 func (v *verification) recoveries() error {
 	all, err := datadir.ReadRecoveries(v.fs, v.dir)
 	if err != nil {
-		v.found(Finding{File: v.path(datadir.RecoveryFile), What: err.Error()})
-	} else if n := len(all); n > 0 && !all[n-1].Done {
+		return v.unreadable(datadir.RecoveryFile, err)
+	}
+	if n := len(all); n > 0 && !all[n-1].Done {
 		v.found(Finding{File: v.path(datadir.RecoveryFile), What: fmt.Sprintf("recovery %s was decided; the next start carries it out", all[n-1].Token), Harmless: true})
 	}
 	return nil
@@ -153,7 +165,28 @@ func (v *verification) lost() error {
 	return nil
 }
 
+// boltLog checks a log of the first release that the next start moves to the WAL.
+func (v *verification) boltLog() (err error) {
+	v.extent, err = boltlog.Read(v.path(boltlog.File), func(e *raft.Log) error {
+		v.sum.LogEntries++
+		v.sum.Bytes += uint64(len(e.Data))
+		return nil
+	})
+	v.sum.Files++
+	v.sum.LogFirst, v.sum.LogLast = v.extent.First, v.extent.Last
+	if !errors.Is(err, record.ErrCorrupt) {
+		return err
+	}
+	v.unknown = true
+	return v.unreadable(boltlog.File, err)
+}
+
 func (v *verification) log() error {
+	if found, err := boltlog.Exists(v.fs, v.dir); err != nil {
+		return err
+	} else if found {
+		return v.boltLog()
+	}
 	if _, err := v.fs.Stat(v.path(datadir.WalDir)); errors.Is(err, os.ErrNotExist) {
 		return nil // v.lost distinguishes a new node from one that has lost its log
 	}
@@ -173,11 +206,10 @@ func (v *verification) stable() error {
 	if v.fs != vfs.Default {
 		return nil
 	}
-	name := v.path(datadir.StableFile)
-	if err := stablestore.Check(name); err != nil {
-		v.found(Finding{File: name, What: err.Error()})
-	}
 	v.sum.Files++
+	if err := stablestore.Check(v.path(datadir.StableFile)); err != nil {
+		return v.unreadable(datadir.StableFile, err)
+	}
 	return nil
 }
 

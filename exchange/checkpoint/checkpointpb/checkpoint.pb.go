@@ -236,8 +236,10 @@ type Head struct {
 	// Of all accounts, empty if there are none.
 	Currency         string `protobuf:"bytes,11,opt,name=currency,proto3" json:"currency,omitempty"`
 	CurrencyDecimals uint32 `protobuf:"varint,12,opt,name=currency_decimals,json=currencyDecimals,proto3" json:"currency_decimals,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// Release 715613b wrote the records so far, so a replay goes on by its rules.
+	FirstRelease  bool `protobuf:"varint,13,opt,name=first_release,json=firstRelease,proto3" json:"first_release,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Head) Reset() {
@@ -352,6 +354,13 @@ func (x *Head) GetCurrencyDecimals() uint32 {
 		return x.CurrencyDecimals
 	}
 	return 0
+}
+
+func (x *Head) GetFirstRelease() bool {
+	if x != nil {
+		return x.FirstRelease
+	}
+	return false
 }
 
 type Account struct {
@@ -1388,7 +1397,7 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bdecimals\x18\x02 \x01(\rR\bdecimals\x12\x18\n" +
 	"\aaccount\x18\x03 \x03(\rR\aaccount\x12\x18\n" +
-	"\abalance\x18\x04 \x03(\x03R\abalance\"\xf8\x03\n" +
+	"\abalance\x18\x04 \x03(\x03R\abalance\"\x9d\x04\n" +
 	"\x04Head\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1404,7 +1413,8 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\x06trades\x18\n" +
 	" \x01(\x04R\x06trades\x12\x1a\n" +
 	"\bcurrency\x18\v \x01(\tR\bcurrency\x12+\n" +
-	"\x11currency_decimals\x18\f \x01(\rR\x10currencyDecimals\x1ab\n" +
+	"\x11currency_decimals\x18\f \x01(\rR\x10currencyDecimals\x12#\n" +
+	"\rfirst_release\x18\r \x01(\bR\ffirstRelease\x1ab\n" +
 	"\rDelistedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12;\n" +
 	"\x05value\x18\x02 \x01(\v2%.countinghouse.checkpoint.v1.DelistedR\x05value:\x028\x01\"U\n" +

@@ -299,7 +299,7 @@ func (f *File) Load() *State {
 	for i, text := range lines[:len(lines)-1] { // a torn last line is safe to drop: its message was never sent
 		var l line
 		if err := l.decode(text, i == 0); err != nil {
-			f.dir.log.Warn("a FIX session is not known any more, because its file is damaged", "file", f.path, "line", i+1, "error", err)
+			f.dir.log.Warn("a FIX session is not known any more, because its file cannot be read", "file", f.path, "line", i+1, "error", err)
 			return nil
 		}
 		switch {

@@ -64,7 +64,7 @@ func (c *Checker) foundErr(file string, err error) error {
 		return nil
 	case errors.As(err, &at):
 		c.Found(file, at.Offset, "%s", at.Error())
-	case errors.Is(err, record.ErrCorrupt), errors.Is(err, record.ErrVersion), oserror.IsNotExist(err):
+	case errors.Is(err, record.ErrCorrupt), oserror.IsNotExist(err):
 		c.Found(file, 0, "%v", err)
 	default:
 		return err
