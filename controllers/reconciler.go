@@ -150,6 +150,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if works, err := r.worksIn(ctx, req.Namespace); err != nil || !works {
 		return ctrl.Result{RequeueAfter: requeueLater}, err
 	}
+	readGivenUp(shard.Status.Recovery)
 	p := &pass{r: r, shard: shard, before: shard.Status.DeepCopy()}
 	err := p.run(ctx)
 	if apierrors.IsConflict(err) { // the cache was older than the last write

@@ -213,6 +213,7 @@ func (p *pass) summarize() {
 			message = cmp.Or(message, fmt.Sprintf("the pod of member %s does not start: %s", id, why))
 		}
 	}
+	p.reportProgressing()
 	// Each condition is set once: a change back and forth would be a new transition.
 	switch {
 	case message != "": // Stalled and Reconciling exclude each other; the operator tries again all the same

@@ -193,6 +193,13 @@ func (p *pass) resize(ctx context.Context, claim *corev1.PersistentVolumeClaim, 
 // operator. Until the shard is formed its claims are empty, and it owns them. After that the
 // retention policy decides.
 func (p *pass) retain(ctx context.Context) error {
+	if err := p.retainClaims(ctx); err != nil {
+		return err
+	}
+	return p.dropFinalizer(ctx)
+}
+
+func (p *pass) retainClaims(ctx context.Context) error {
 	if !p.status().Bootstrapped {
 		return nil // a claim without an owner may have the records of an earlier shard
 	}

@@ -179,6 +179,10 @@ type RecoveryStatus struct {
 	//
 	// +listType=set
 	Abandoned []string `json:"abandoned,omitempty"`
+	// GivenUp repeats abandoned under its first name.
+	//
+	// +listType=set
+	GivenUp []string `json:"givenUp,omitempty"`
 	// Phase of the recovery.
 	Phase RecoveryPhase `json:"phase"`
 }
@@ -225,6 +229,9 @@ const (
 	ConditionReady = "Ready"
 	// ConditionReconciling: the operator is changing the shard to match its spec.
 	ConditionReconciling = "Reconciling"
+	// ConditionProgressing is true while the shard waits for anything. Unlike ConditionReconciling, it stays true
+	// while the shard is stalled.
+	ConditionProgressing = "Progressing"
 	// ConditionStalled: the shard will not match its spec before somebody intervenes.
 	ConditionStalled = "Stalled"
 	// ConditionDegraded: a member is missing, not ready or damaged.

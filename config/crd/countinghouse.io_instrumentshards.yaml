@@ -1849,6 +1849,12 @@ spec:
                       again.
                     format: date-time
                     type: string
+                  givenUp:
+                    description: GivenUp repeats abandoned under its first name.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: set
                   phase:
                     description: Phase of the recovery.
                     enum:
