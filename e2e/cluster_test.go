@@ -56,10 +56,12 @@ type cluster struct {
 
 	kind        *kind.Provider // nil for an existing cluster
 	image       string
-	otherImage  string // the same image under another name, for a rollout; "" for none
 	traderImage string
 	lakeImage   string
 	out         string
+
+	// The suite installs the last release first, and upgrades from it.
+	releasedImage, releasedChart string
 }
 
 // newCluster creates a kind cluster with the images on its nodes, or uses an existing cluster.
@@ -81,6 +83,10 @@ func newCluster(t *testing.T) *cluster {
 		c.createKind(t)
 	} else {
 		c.image, c.traderImage, c.lakeImage = required(t, "E2E_IMAGE"), required(t, "E2E_TRADER_IMAGE"), required(t, "E2E_LAKE_IMAGE")
+		c.releasedImage, c.releasedChart = c.image, chart
+		if image := os.Getenv("E2E_RELEASE_IMAGE"); image != "" {
+			c.releasedImage, c.releasedChart = image, filepath.Join(releasedSource(t), chart)
+		}
 	}
 	if c.rest, err = clientcmd.BuildConfigFromFlags("", c.kubeconfig); err != nil {
 		t.Fatal(err)
@@ -111,7 +117,7 @@ func required(t *testing.T, name string) string {
 
 func (c *cluster) createKind(t *testing.T) {
 	t.Helper()
-	c.image, c.otherImage, c.traderImage, c.lakeImage = "countinghouse:e2e", "countinghouse:e2e-other", "countinghouse-trader:e2e", "countinghouse-lake:e2e"
+	c.image, c.releasedImage, c.traderImage, c.lakeImage = "countinghouse:e2e", "countinghouse:e2e-released", "countinghouse-trader:e2e", "countinghouse-lake:e2e"
 	c.buildImages(t)
 	c.kind = kind.NewProvider(kind.ProviderWithDocker())
 	c.kubeconfig = filepath.Join(t.TempDir(), "kubeconfig")
@@ -148,12 +154,14 @@ func (c *cluster) createKind(t *testing.T) {
 	c.loadImages(t)
 }
 
-// buildImages builds what runs in the cluster: the project's image, under two names
-// with two build stamps, the lake's and the trader's.
+// buildImages builds what runs in the cluster: the project's image, that of
+// the last release, the lake's and the trader's.
 func (c *cluster) buildImages(t *testing.T) {
 	t.Helper()
 	run(t, "..", nil, "make", "images", "IMAGE="+c.image)
-	run(t, "..", nil, "make", "images", "IMAGE="+c.otherImage, "GIT_DESC=other")
+	source := releasedSource(t)
+	c.releasedChart = filepath.Join(source, chart)
+	run(t, source, nil, "make", "images", "IMAGE="+c.releasedImage, "GIT_DESC="+os.Getenv("E2E_RELEASE"))
 	run(t, "..", nil, "make", "lake-image", "LAKE_IMAGE="+c.lakeImage)
 	dir := t.TempDir()
 	run(t, ".", []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-ldflags", "-s -w", "-o", filepath.Join(dir, "trader"), "./trader")
@@ -175,7 +183,7 @@ func (c *cluster) loadImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	loadOn(t, all, c.image, c.otherImage, c.traderImage)
+	loadOn(t, all, c.image, c.releasedImage, c.traderImage)
 	loadOn(t, []nodes.Node{first}, c.lakeImage)
 }
 

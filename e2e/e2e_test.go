@@ -28,6 +28,10 @@ type suite struct {
 	*cluster
 	trader *trader
 	out    map[string]any // figures for out/figures.json
+
+	installed string            // the image of the Helm release
+	unrotated *corev1.Secret    // a certificate from before the rotation
+	rotating  map[string]string // the members' pods when the rotation began
 }
 
 const (
@@ -48,34 +52,37 @@ func TestEverything(t *testing.T) {
 	for _, step := range []struct {
 		name string
 		run  func(*testing.T)
-		// quiet steps are before or after trading.
+		// quiet steps are before or after trading, or do not touch it.
 		quiet bool
 	}{
 		{"install", s.install, true},
 		{"shards", s.createShards, true},
 		{"exchange", s.startExchange, true},
+		{"upgrade", s.upgradeRelease, false},
+		{"image", s.rolloutImage, false}, // from here on nothing runs the last release
 		{"calm", s.trader.trades, false},
+		{"rotate", s.beginRotation, true}, // it waits for minutes, so the steps that restart no member run meanwhile
+		{"second-release", s.installSecond, true},
 		{"invalid", s.invalid, false},
 		{"plugin", s.looks, false},
 		{"history", s.exportHistory, false},
+		{"shard-added", s.addShard, true},
+		{"operator-stopped", s.stopOperator, false},
+		{"exchange-restarted", s.restartExchange, false},
+		{"rotated", s.endRotation, false},
 		{"shard-restored", s.restoreShard, false},
 		{"leader-killed", s.killLeaders, false},
 		{"without-dns", s.withoutDNS, false},
 		{"scale", s.scale, false},
 		{"standby", s.takeOver, false}, // from here on every shard survives the loss of a node
 		{"operator-killed", s.killOperator, false},
-		{"operator-stopped", s.stopOperator, false},
-		{"image", s.rolloutImage, false},
-		{"upgrade", s.upgrade, false},
+		{"cluster-wide", s.upgrade, false},
 		{"outage status", s.outageStatus, false},
 		{"claim-deleted", s.deleteClaim, false},
-		{"rotate", s.rotate, false},
 		{"quorum-lost", s.loseQuorum, false},
 		{"node-drained", s.drainNode, false},
 		{"node-paused", s.pauseNode, false},
 		{"node-stopped", s.stopNode, false},
-		{"exchange-restarted", s.restartExchange, false},
-		{"shard-added", s.addShard, true},
 		{"shards-deleted", s.deleteShards, true},
 		{"uninstall", s.uninstall, true},
 		{"namespace-deleted", s.deleteNamespace, true},
@@ -310,24 +317,6 @@ func (s *suite) killOperator(t *testing.T) {
 	s.settled(t, namespace, "index")
 	s.change(t, namespace, "index", func(x *v1.InstrumentShard) { x.Spec.Replicas = 3 })
 	s.settled(t, namespace, "index")
-}
-
-// rolloutImage gives a shard another image: every pod is replaced, one at a time.
-func (s *suite) rolloutImage(t *testing.T) {
-	if s.otherImage == "" {
-		t.Log("a cluster that was given has one image only: resources are changed in its place")
-	}
-	s.change(t, namespace, "futures", func(x *v1.InstrumentShard) {
-		if x.Spec.Image = s.otherImage; s.otherImage == "" {
-			x.Spec.Limits.Queries++
-		}
-	})
-	s.settled(t, namespace, "futures")
-	for _, p := range s.pods(t, namespace, "futures") {
-		if s.otherImage != "" && p.Spec.Containers[0].Image != s.otherImage {
-			t.Errorf("pod %s has image %s", p.Name, p.Spec.Containers[0].Image)
-		}
-	}
 }
 
 // deleteClaim takes a member's volume away: another member takes its place.

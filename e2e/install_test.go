@@ -48,7 +48,7 @@ func (s *suite) helm(t *testing.T, args ...string) string {
 // values of the release; change edits them.
 func (s *suite) values(t *testing.T, change func(map[string]any)) string {
 	t.Helper()
-	repository, tag, _ := strings.Cut(s.image, ":")
+	repository, tag, _ := strings.Cut(s.installed, ":")
 	v := map[string]any{
 		"image": map[string]any{"repository": repository, "tag": tag},
 		// The namespaced roles must be enough.
@@ -98,35 +98,38 @@ func withExchange(t *testing.T, pause string) func(map[string]any) {
 	}
 }
 
-// install installs the chart, in a namespace that admits restricted pods only.
+// install installs the last release's chart, in a namespace that admits restricted pods only.
 func (s *suite) install(t *testing.T) {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace, Labels: map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}}}
 	if err := s.Create(t.Context(), ns); err != nil {
 		t.Fatal(err)
 	}
-	s.helm(t, "install", release, chart, "--values="+s.values(t, nil), "--wait", "--timeout=3m")
+	s.installed = s.releasedImage
+	s.helm(t, "install", release, s.releasedChart, "--values="+s.values(t, nil), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
+}
 
-	// A second release in another namespace must not conflict over cluster-scoped objects.
+// installSecond installs a second release in another namespace, which must not conflict over cluster-scoped objects.
+func (s *suite) installSecond(t *testing.T) {
 	second := s.values(t, func(v map[string]any) { v["watchNamespaces"] = []string{"second"} })
 	elsewhere := "--namespace=second"
 	s.helm(t, "install", "second", chart, "--values="+second, "--wait", "--timeout=3m", "--create-namespace", elsewhere)
 	s.helm(t, "uninstall", "second", "--wait", "--timeout=3m", elsewhere)
 }
 
-// rotate rotates the CA while orders are taken. Nothing may restart.
-func (s *suite) rotate(t *testing.T) {
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "countinghouse-reader-tls"}}
-	read := func(ctx context.Context) error { return s.Get(ctx, client.ObjectKeyFromObject(secret), secret) }
-	if err := read(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	before, pods := secret.DeepCopy(), s.podUIDs(t)
+// beginRotation asks for a new CA while orders are taken.
+func (s *suite) beginRotation(t *testing.T) {
+	s.unrotated, s.rotating = s.readerCertificate(t), s.podUIDs(t)
 	s.change(t, namespace, "accounts", func(x *v1.InstrumentShard) {
 		x.Annotations = map[string]string{"countinghouse.io/rotate-certificates": "e2e"}
 	})
+}
+
+// endRotation waits until the old CA is gone. No member may have restarted.
+func (s *suite) endRotation(t *testing.T) {
+	before, pods, secret := s.unrotated, s.rotating, new(corev1.Secret)
 	await(t, 8*time.Minute, "the old authority is gone from the bundle", func(ctx context.Context) error {
-		if err := read(ctx); err != nil {
+		if err := s.Get(ctx, client.ObjectKeyFromObject(before), secret); err != nil {
 			return err
 		}
 		bundle := string(secret.Data["ca.crt"])
@@ -143,7 +146,7 @@ func (s *suite) rotate(t *testing.T) {
 
 // startExchange upgrades the release to one with an exchange, and starts the trader.
 func (s *suite) startExchange(t *testing.T) {
-	s.helm(t, "upgrade", release, chart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
+	s.helm(t, "upgrade", release, s.releasedChart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
 	delivers := func(pod int) string { // a sidecar of each exchange
 		return fmt.Sprintf("http://%s-%d.%s-pods.%s.svc:7072/metrics", exchangeName, pod, exchangeName, namespace)
@@ -157,7 +160,7 @@ func (s *suite) upgrade(t *testing.T) {
 	s.helm(t, "upgrade", release, chart, "--wait", "--timeout=3m", "--values="+s.values(t, func(v map[string]any) {
 		withExchange(t, "10s")(v)
 		v["watchNamespaces"] = []string{}
-		v["operator"] = operatorValues(map[string]any{"logLevel": "debug", "storageImage": s.otherImage})
+		v["operator"] = operatorValues(map[string]any{"logLevel": "debug"})
 	}))
 	s.change(t, namespace, "accounts", func(x *v1.InstrumentShard) { x.Annotations = map[string]string{"touched": "yes"} })
 	s.healthy(t)
