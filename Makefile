@@ -25,7 +25,7 @@ STAMP     := -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
 LDFLAGS   := -ldflags "$(STAMP)"
 
 .DEFAULT_GOAL := help
-.PHONY: help demo playground browser ccxt fix test test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
+.PHONY: help demo playground browser ccxt fix test test-all test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -36,8 +36,11 @@ demo: build ## trade on one machine while a storage leader and an exchange are k
 playground: build ## an exchange with a market that moves, and a page to watch it, until Ctrl-C
 	@$(BIN)/countinghouse playground
 
-test: ## run every test that needs no cluster, with the race detector where it makes sense
-	@$(GO) run ./internal/testrun -shards $(SHARDS) $(TEST_ARGS)
+test: ## test every package of the product in minutes, with fault sweeps as samples (SWEEP_SEED=TEXT: other samples)
+	@$(GO) run ./internal/testrun $(TEST_ARGS)
+
+test-all: ## what test leaves out: full sweeps, race detector, real API server with SHARDS shards, chart, S3 server, benchmarks' tests
+	@$(GO) run ./internal/testrun -all -shards $(SHARDS) $(TEST_ARGS)
 
 browser: build ## the page in a real browser (needs node, npm and chromium; pictures in bin/page)
 	cd gateways/web/browser && npm ci --no-audit --no-fund && node --test page.test.mjs
@@ -153,10 +156,10 @@ test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated 
 	CGO_ENABLED=0 GOARCH=arm64 TEST_EMULATOR=qemu-aarch64-static $(GO) test -count 1 -exec qemu-aarch64-static -skip 'TestFaultInMapping|TestPagesAhead' ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./exchange/outbox
 
 e2e: ## on a kind cluster that it creates: install, trade, and inject faults (Docker; KIND_NODE_IMAGE, see e2e/doc.go)
-	E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 40m .
+	E2E_RELEASE=$(RELEASE_COMMIT) E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 40m .
 
 e2e-long: ## e2e with as many kills and takeovers as the figures in docs/performance.md need (an hour and more)
-	E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .
+	E2E_RELEASE=$(RELEASE_COMMIT) E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .
 
 kind-up: images ## a kind cluster with the images on it, to try things on
 	$(GO) -C e2e run ./kindup -image $(IMAGE)

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/internal/sweep"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -38,23 +39,27 @@ func TestOperatorStoppedWhileItIsolates(t *testing.T) {
 // If the operator is stopped after any single write and started again, the shard ends in
 // the same state, and nothing forbidden happens on the way.
 func TestOperatorStoppedAfterEveryWrite(t *testing.T) {
+	sample := sweep.OneIn(t, 16)
 	for name, run := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			stopAfterEveryWrite(t, newWorld, run)
+			stopAfterEveryWrite(t, sample, newWorld, run)
 		})
 	}
 }
 
-func stopAfterEveryWrite(t *testing.T, newWorld func(*testing.T) *world, run func(*world)) {
+func stopAfterEveryWrite(t *testing.T, sample sweep.Sample, newWorld func(*testing.T) *world, run func(*world)) {
 	w := newWorld(t)
 	run(w)
 	want, stops := w.place(), 0
-	for at := 1; stopAfterWrite(t, newWorld(t), run, at, want); at++ {
+	for at := range sample.From(1) {
+		if !stopAfterWrite(t, newWorld(t), run, at, want) {
+			break
+		}
 		stops++
 	}
 	t.Logf("stopped after each of %d writes", stops)
-	if stops < 5 {
+	if w.writes < 5 || sample.Full() && stops < 5 {
 		t.Errorf("only %d writes", stops)
 	}
 }

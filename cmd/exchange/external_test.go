@@ -74,9 +74,6 @@ func (p *process) mustRun(t *testing.T) {
 // The exchange, the subscriber or both are killed at random instants while orders flow. Every answered order is stored once, and
 // an order reported as durable was already stored at that time.
 func TestEitherProcessIsKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))
@@ -133,9 +130,6 @@ func TestEitherProcessIsKilled(t *testing.T) {
 // The exchange trades while no subscriber runs and all storage is stopped. Its records are delivered later,
 // in whichever order the processes come back.
 func TestTradesWithoutSubscriberAndStorage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	w := newTwoProcesses(t, "--init")
 	p := mustStart(t, w.exchange...)
 	fund(t, p)
@@ -186,9 +180,6 @@ func tradeFor(t *testing.T, p *process, d time.Duration) []ack {
 
 // Published records are delivered while the exchange is down.
 func TestCarriesWithoutTheExchange(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	w := newTwoProcesses(t)
 	p := mustStart(t, w.exchange...)
 	fund(t, p)
@@ -222,9 +213,6 @@ func TestCarriesWithoutTheExchange(t *testing.T) {
 // A paused subscriber locks a second one out, which takes over once the first is dead. No external
 // subscriber delivers while the exchange does so itself.
 func TestOneSubscriberAtATime(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	w := newTwoProcesses(t)
 	p := mustStart(t, w.exchange...)
 	first := w.carry(t)
@@ -261,9 +249,6 @@ func TestOneSubscriberAtATime(t *testing.T) {
 
 // An exchange on another outbox fences the old one. The old subscriber stops writing and tells its exchange, which stops too.
 func TestAnotherExchangeTakesOver(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	w := newTwoProcesses(t)
 	old := mustStart(t, w.exchange...)
 	s := w.carry(t)
@@ -303,9 +288,6 @@ func newArgs(args []string, more ...string) []string {
 
 // The readiness check says whether the subscriber is delivering, or what it is waiting for.
 func TestSubscriberTellsWhatItWaitsFor(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	address := ports.For(t)
 	w := newTwoProcesses(t)
 	s := w.carry(t, "--metrics-listen", address)

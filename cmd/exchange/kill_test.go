@@ -120,9 +120,6 @@ func (tr *trader) request(id uint64) *pb.SessionRequest {
 // The exchange is killed twenty times while orders flow. After each restart its state equals an independent replay of the shards,
 // and every answered order is stored. Orders reported as durable are stored even before the restart.
 func TestKilledTwentyTimes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))

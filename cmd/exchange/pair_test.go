@@ -107,9 +107,6 @@ func spawnLines(t *testing.T, s *said, args ...string) *process {
 // One exchange of a pair takes orders. If it is killed or paused, the other takes over and no durable record is lost. With an
 // external subscriber, a kill of the exchange loses nothing at all.
 func TestPair(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	for _, external := range []bool{false, true} {
 		t.Run(fmt.Sprintf("external subscriber %t", external), func(t *testing.T) { testPair(t, external) })
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -70,6 +71,7 @@ func faults(try func(f *fault)) (n int) {
 // Each file system call of a start fails in turn. The start reports the error or does without the call, and the next
 // start finds everything intact.
 func TestStartWithAnErrorAtEveryCall(t *testing.T) {
+	sample := sweep.OneIn(t, 4)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -83,7 +85,9 @@ func TestStartWithAnErrorAtEveryCall(t *testing.T) {
 		if m.step != files.StepMkdir && rng.IntN(len(all)/4) != 0 { // all clean starts, and a sample of those after a kill
 			continue
 		}
-		starts++
+		if starts++; !sample.Has(starts - 1) {
+			continue
+		}
 		injected += faults(func(f *fault) {
 			m.image.restore(t, dir)
 			var w *Writer

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/internal/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -339,7 +340,7 @@ func TestPowerFailureDuringRecovery(t *testing.T) {
 		return nil
 	})
 	n, outcomes := 0, map[string]int{}
-	for i := range first {
+	for i := range sweep.OneIn(t, 8).Below(len(first)) {
 		m := &first[i]
 		for _, f := range m.failuresInRecovery(t, rng, dir) {
 			n++

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
+	"github.com/countinghouse/countinghouse/internal/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -400,7 +401,7 @@ func TestWriterStoppedAtEveryStep(t *testing.T) {
 	base := memoryDir(t)
 	all := moments(t, filepath.Join(base, "play"))
 	dir, seen, torn := filepath.Join(base, "again"), map[[32]byte]bool{}, 0
-	for i := range all {
+	for i := range sweep.OneIn(t, 8).Below(len(all)) {
 		m := &all[i]
 		m.mustRecover(t, dir)
 		seen[m.image.key()] = true
@@ -416,6 +417,7 @@ func TestWriterStoppedAtEveryStep(t *testing.T) {
 
 // If a recovery is stopped at any step, the next one still succeeds.
 func TestRecoveryStoppedAtEveryStep(t *testing.T) {
+	sample := sweep.OneIn(t, 8)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -443,7 +445,7 @@ func TestRecoveryStoppedAtEveryStep(t *testing.T) {
 			}
 			return nil
 		})
-		for j := range stops {
+		for j := range sample.Below(len(stops)) {
 			stops[j].mustRecover(t, again)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -57,6 +58,9 @@ func Main(m *testing.M) int {
 // starts the server, building it if necessary.
 func Config(t *testing.T) *rest.Config {
 	t.Helper()
+	if !strings.HasPrefix(t.Name(), "TestAPIServer") {
+		t.Fatal("begin the test's name with TestAPIServer, so that `make test` leaves it to `make test-all`")
+	}
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.env == nil && shared.err == nil {
@@ -86,7 +90,7 @@ func start() (*envtest.Environment, error) {
 	if dir == "" {
 		var err error
 		if dir, err = binaries.Build(context.Background(), os.Stderr); err != nil {
-			return nil, fmt.Errorf("no API server to test against (`make kube` builds it, and `make test` does so first): %w", err)
+			return nil, fmt.Errorf("no API server to test against (`make kube` builds it, and `make test-all` does so first): %w", err)
 		}
 	}
 	crds, err := crdDirectory()

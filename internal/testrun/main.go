@@ -1,4 +1,4 @@
-// Command testrun is what `make test` and `make test-hard` run: go test over
+// Command testrun is what `make test`, `make test-all` and `make test-hard` run: go test over
 // everything that needs no cluster, with progress while it builds, a count at the
 // end, and for each test that failed the command that repeats it.
 package main
@@ -19,7 +19,8 @@ import (
 
 func main() {
 	shards := flag.Int("shards", 1000, "InstrumentShards in the largest test of the operator")
-	fresh := flag.Bool("fresh", false, "run tests again that have passed and have not changed since")
+	rest := flag.Bool("all", false, "run what the quick tests leave out: full sweeps, the race detector, and tests that need other programs")
+	flag.Bool("fresh", true, "has no effect: results are never cached")
 	hard := flag.Duration("hard", 0, "instead of running every test once, repeat those of the packages named (default all) for this `long`")
 	seed := flag.Uint64("seed", uint64(time.Now().UnixNano()), "with -hard: decides the order of the tests")
 	stall := flag.Duration("stall", 0, "with -hard: stop each test for this `long` at random instants, as an overloaded host does")
@@ -30,10 +31,13 @@ func main() {
 	_, terminal := output.Width(os.Stderr)
 	s := &screen{Printer: output.New(output.Human, os.Stdout, os.Stderr), terminal: terminal}
 	var err error
-	if *hard > 0 {
+	switch {
+	case *hard > 0:
 		err = repeatAll(ctx, s, *hard, *stall, *seed, flag.Args())
-	} else {
-		err = runAll(ctx, s, steps(*shards, *fresh))
+	case *rest:
+		err = runAll(ctx, s, restSteps(*shards))
+	default:
+		err = runAll(ctx, s, quickSteps())
 	}
 	if err != nil && !errors.Is(err, errFailed) {
 		fmt.Fprintln(os.Stderr, err)

@@ -63,15 +63,14 @@ func (t *tally) print(out *screen, took time.Duration) error {
 	return errFailed
 }
 
-// reader tracks a step by parsing the go tool's output.
+// reader tracks one call of the go tool by parsing its output.
 type reader struct {
 	step *step
+	name string
 	out  *screen
 
 	mu      sync.Mutex // guards the fields below against the progress goroutine
 	tally   tally
-	begun   bool                // a test has started
-	done    int                 // packages
 	running map[string]*running // by package
 	built   map[string]string   // compiler output, by package
 	last    string              // the go tool's last own line
@@ -84,28 +83,18 @@ type running struct {
 	failed int
 }
 
-func newReader(s *step, out *screen) *reader {
-	return &reader{step: s, out: out, running: make(map[string]*running), built: make(map[string]string)}
+func newReader(s *step, name string, out *screen) *reader {
+	return &reader{step: s, name: name, out: out, running: make(map[string]*running), built: make(map[string]string)}
 }
 
-// doing says what the step does at present.
+// doing says what the call does at present.
 func (r *reader) doing() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.begun {
-		if r.last != "" {
-			return "building: " + r.last
-		}
-		return "building"
+	if r.last != "" {
+		return r.name + ": " + r.last
 	}
-	names := slices.Sorted(maps.Keys(r.running))
-	for i, n := range names {
-		names[i] = short(n)
-	}
-	if len(names) == 0 {
-		names = []string{"none, building the next"}
-	}
-	return fmt.Sprintf("%d packages done; running: %s", r.done, strings.Join(names, ", "))
+	return r.name
 }
 
 func short(pkg string) string { return strings.TrimPrefix(pkg, module+"/") }
@@ -143,7 +132,6 @@ func (r *reader) event(line []byte) {
 		p = &running{tests: make(map[string]*strings.Builder)}
 		r.running[e.Package] = p
 	}
-	r.begun = r.begun || e.Action == "run"
 	top, _, sub := strings.Cut(e.Test, "/")
 	switch {
 	case e.Action == "run" && !sub:
@@ -174,7 +162,7 @@ func (r *reader) testEnded(p *running, e *event) {
 	default:
 		return
 	}
-	r.tally.times = append(r.tally.times, timed{short(e.Package) + " " + e.Test, e.Elapsed})
+	r.tally.times = append(r.tally.times, timed{short(e.Package) + " " + e.Test + " (" + r.step.what + ")", e.Elapsed})
 	delete(p.tests, e.Test)
 }
 
@@ -199,7 +187,6 @@ func (r *reader) failed(pkg, test, text string) {
 
 func (r *reader) packageEnded(p *running, e *event) {
 	delete(r.running, e.Package)
-	r.done++
 	r.tally.passed += p.passed
 	if e.Action == "fail" {
 		// Tests were still running when the process died, or the race detector found something outside of any test.
@@ -216,7 +203,7 @@ func (r *reader) packageEnded(p *running, e *event) {
 		return
 	}
 	if p.passed > 0 {
-		r.out.Line("  %4d passed  %6.1f s  %s", p.passed, e.Elapsed, short(e.Package))
+		r.out.Line("  %4d passed  %6.1f s  %s (%s)", p.passed, e.Elapsed, short(e.Package), r.step.what)
 	}
 }
 
@@ -228,18 +215,14 @@ func text(b *strings.Builder) string {
 }
 
 // end handles the go tool's result. An error that no failed test explains counts as a failure.
-func (r *reader) end(err error) {
+func (r *reader) end(args []string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil || r.tally.failed > 0 {
 		return
 	}
 	r.tally.failed++
-	command := "go " + strings.Join(r.step.goArgs(), " ")
-	if r.step.dir != "" {
-		command = "go -C " + r.step.dir + strings.TrimPrefix(command, "go")
-	}
-	r.tally.again = append(r.tally.again, fmt.Sprintf("%s: %v\n  %s", r.step.what, err, command))
+	r.tally.again = append(r.tally.again, fmt.Sprintf("%s: %v\n  go %s", r.name, err, strings.Join(args, " ")))
 	for _, said := range r.built {
 		r.out.Line("%s", said)
 	}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -61,6 +60,7 @@ func TestB(t *testing.T) { t.Skip("not on a Sunday") }
 	}
 	text := said.String()
 	for _, want := range []string{
+		"something else: exit status 1\n  go run ./nowhere\n",
 		"one is not two", "no more", "undefined: undefined", "\n4 passed, 4 failed, 2 skipped\n", "skipped: good TestB: x_test.go:6: not on a Sunday\n",
 		"\nbad TestBad\n  go -C " + dir + " test -count=1 -timeout 1m -run '^TestBad$' ./bad\n", "\ndies TestDies\n", "\nbroken\n  go -C " + dir + " test -count=1 -timeout 1m ./broken\n",
 	} {
@@ -68,7 +68,7 @@ func TestB(t *testing.T) { t.Skip("not on a Sunday") }
 			t.Errorf("%q is missing", want)
 		}
 	}
-	if !strings.HasSuffix(text, "something else: exit status 1\n  go run ./nowhere\n") {
+	if last := text[strings.LastIndex(text, "\n  go ")+1:]; strings.Count(last, "\n") != 1 {
 		t.Error("the last line is not the command that repeats the last failure")
 	}
 	if t.Failed() {
@@ -84,7 +84,7 @@ func TestB(t *testing.T) { t.Skip("not on a Sunday") }
 func TestEverythingPasses(t *testing.T) {
 	dir := writeModule(t, map[string]string{"good/x_test.go": header + "func TestA(t *testing.T) {}\n", "bad/x_test.go": header + "func TestB(t *testing.T) { t.Error() }\n"})
 	out, said := capture()
-	all := step{what: "all", dir: dir, packages: []string{"./..."}, except: []string{"bad"}}
+	all := step{what: "all", dir: dir, packages: []string{"./..."}, picks: func(t test) bool { return t.pkg != "bad" }}
 	if err := runAll(t.Context(), out, []step{all}); err != nil {
 		t.Error(err)
 	}
@@ -119,38 +119,6 @@ func TestStalled(t *testing.T) {
 	cmd := exec.CommandContext(ctx, "sh", "-c", script)
 	if said, _ := runStalled(cmd, 400*time.Millisecond); string(said) != "stalled\n" || cmd.ProcessState.ExitCode() != 3 {
 		t.Errorf("%q, %v", said, cmd.ProcessState)
-	}
-}
-
-// Each test that is left out of one step is in another one.
-func TestNothingIsLeftOut(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-f", "{{.ImportPath}} {{.Dir}}", "../../...").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	runs := func(s step, path string) bool { // all tests of a package, or the exhaustive ones
-		return (len(s.which) == 0 || slices.Contains(s.which, "-run") && slices.Contains(s.which, exhaustive)) && slices.ContainsFunc(s.packages, func(of string) bool {
-			above, below := strings.CutSuffix(of, "...")
-			return of == path || below && strings.HasPrefix(path+"/", above)
-		})
-	}
-	name := regexp.MustCompile(`(?m)^func (` + exhaustive + `\w*)\(`)
-	for line := range strings.Lines(string(out)) {
-		pkg, dir, _ := strings.Cut(strings.TrimSpace(line), " ")
-		path := "./" + strings.TrimPrefix(pkg, module+"/")
-		files, err := filepath.Glob(filepath.Join(dir, "*_test.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if found := name.FindSubmatch(text); found != nil && !slices.ContainsFunc(steps(1, false), func(s step) bool { return s.dir == "" && runs(s, path) }) {
-				t.Errorf("%s of %s is in no step", found[1], path)
-			}
-		}
 	}
 }
 

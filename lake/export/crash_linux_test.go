@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/countinghouse/countinghouse/internal/sweep"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -85,7 +86,7 @@ func TestKilledAtEveryFile(t *testing.T) {
 	}
 	contents := readFiles(t, names)
 	t.Logf("an export makes %d files", len(names))
-	for killed := 0; killed <= len(names); killed++ {
+	for killed := range sweep.OneIn(t, 8).Below(len(names) + 1) {
 		for _, torn := range []bool{false, true} {
 			if torn && killed == len(names) {
 				break

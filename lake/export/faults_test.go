@@ -11,6 +11,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
+	"github.com/countinghouse/countinghouse/internal/sweep"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -115,9 +116,7 @@ func twoDays(t testing.TB) []record.Record {
 
 // The lake gets each record once, whichever storage request fails, and however.
 func TestEveryRequestFails(t *testing.T) {
-	if testing.Short() {
-		t.Skip("some hundred exports")
-	}
+	sample := sweep.OneIn(t, 32)
 	server := s3test.Memory(t)
 	r := &trial{shards: laketest.StartShards(t, 1), server: server, proxy: s3test.NewProxy(t, server), records: twoDays(t)}
 	r.shards.Store(t, r.records)
@@ -145,9 +144,9 @@ func TestEveryRequestFails(t *testing.T) {
 			}
 			var running sync.WaitGroup
 			slots := make(chan struct{}, 16) // the exports mostly wait
-			for at := 1; at <= requests; at++ {
+			for at := range sample.Below(requests) {
 				plan := c.plan
-				plan.At = at
+				plan.At = at + 1
 				slots <- struct{}{}
 				running.Go(func() {
 					defer func() { <-slots }()

@@ -312,7 +312,7 @@ func TestClientCompactsAndExpires(t *testing.T) {
 }
 
 // A client learns the bucket's endpoint from the catalog and can compact there.
-func TestClientCompactsInBucket(t *testing.T) {
+func TestClientCompactsOnVersitygw(t *testing.T) {
 	server := s3test.Versity(t)
 	if err := server.MakeBucket("lake"); err != nil {
 		t.Fatal(err)

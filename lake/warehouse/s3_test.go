@@ -34,53 +34,51 @@ func open(t testing.TB, location string) *Lake {
 // If several writers commit to the same version of a table, exactly one wins, on every
 // kind of storage.
 func TestOneCommitterWins(t *testing.T) {
+	t.Run("directory", func(t *testing.T) { oneCommitterWins(t, t.TempDir()) })
+	t.Run("memory", func(t *testing.T) { oneCommitterWins(t, bucket(t, s3test.Memory(t))) })
+}
+
+func TestOneCommitterWinsOnVersitygw(t *testing.T) { oneCommitterWins(t, bucket(t, s3test.Versity(t))) }
+
+func oneCommitterWins(t *testing.T, at string) {
 	const rounds, committers = 10, 4
 	rows := tradeFile(t)
-	for name, location := range map[string]func(t *testing.T) string{
-		"directory": func(t *testing.T) string { return t.TempDir() },
-		"memory":    func(t *testing.T) string { return bucket(t, s3test.Memory(t)) },
-		"versitygw": func(t *testing.T) string { return bucket(t, s3test.Versity(t)) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			at := location(t)
-			l := open(t, at)
-			present, err := l.Make(t.Context(), tables.Trades, 2)
+	l := open(t, at)
+	present, err := l.Make(t.Context(), tables.Trades, 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for round := range rounds {
+		var won []*table.Table
+		var mu sync.Mutex
+		var running sync.WaitGroup
+		for c := range committers {
+			file := fmt.Sprintf("%s/data/%d-%d.parquet", present.Location(), round, c)
+			written, err := l.Write(t.Context(), present, file, rows)
 			if err != nil {
 				t.Fatal(err)
 			}
-			for round := range rounds {
-				var won []*table.Table
-				var mu sync.Mutex
-				var running sync.WaitGroup
-				for c := range committers {
-					file := fmt.Sprintf("%s/data/%d-%d.parquet", present.Location(), round, c)
-					written, err := l.Write(t.Context(), present, file, rows)
-					if err != nil {
-						t.Fatal(err)
-					}
-					running.Go(func() {
-						next, err := Append(t.Context(), present, State{Through: uint64(committers*round + c + 1)}, written)
-						mu.Lock()
-						defer mu.Unlock()
-						if err == nil {
-							won = append(won, next)
-						} else if !errors.Is(err, table.ErrCommitFailed) {
-							t.Errorf("round %d: %v", round, err)
-						}
-					})
+			running.Go(func() {
+				next, err := Append(t.Context(), present, State{Through: uint64(committers*round + c + 1)}, written)
+				mu.Lock()
+				defer mu.Unlock()
+				if err == nil {
+					won = append(won, next)
+				} else if !errors.Is(err, table.ErrCommitFailed) {
+					t.Errorf("round %d: %v", round, err)
 				}
-				running.Wait()
-				if len(won) != 1 {
-					t.Fatalf("round %d: %d committers have won", round, len(won))
-				}
-				if present, err = open(t, at).Table(t.Context(), tables.Trades); err != nil {
-					t.Fatal(err)
-				}
-				if present.MetadataLocation() != won[0].MetadataLocation() {
-					t.Fatalf("round %d: the table is at %s, the winner made %s", round, present.MetadataLocation(), won[0].MetadataLocation())
-				}
-			}
-		})
+			})
+		}
+		running.Wait()
+		if len(won) != 1 {
+			t.Fatalf("round %d: %d committers have won", round, len(won))
+		}
+		if present, err = open(t, at).Table(t.Context(), tables.Trades); err != nil {
+			t.Fatal(err)
+		}
+		if present.MetadataLocation() != won[0].MetadataLocation() {
+			t.Fatalf("round %d: the table is at %s, the winner made %s", round, present.MetadataLocation(), won[0].MetadataLocation())
+		}
 	}
 }
 

@@ -62,14 +62,21 @@ func (p *process) kill() {
 	_ = p.cmd.Wait()
 }
 
+// TestMain lets the test binary serve as a storage node.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
+		os.Exit(Execute(context.Background(), os.Args[2:]))
+	}
+	os.Exit(m.Run())
+}
+
 // startProcesses starts a shard of three. args follow the default flags.
 func startProcesses(t *testing.T, args ...string) []*process {
 	t.Helper()
 	dir := t.TempDir()
-	program := filepath.Join(dir, "storagenode")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", program, "../../cmd/storagenode")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
+	program, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
 	}
 	var nodes []*process
 	var peers []string
@@ -87,7 +94,7 @@ func startProcesses(t *testing.T, args ...string) []*process {
 	}
 	for _, p := range nodes {
 		p.argv = []string{
-			program, "--cluster", "test", "--shard", "s1", "--id", p.id, "--listen", p.address, "--data-dir", filepath.Join(dir, p.id),
+			program, "storagenode", "--cluster", "test", "--shard", "s1", "--id", p.id, "--listen", p.address, "--data-dir", filepath.Join(dir, p.id),
 			"--peers", strings.Join(peers, ","), "--instruments", instrument, "--heartbeat-timeout", "300ms",
 			"--snapshot-entries", "200", "--trailing-entries", "16", "--segment-bytes", "2097152", "--memtable-bytes", "65536",
 			"--disk-reserve-bytes", "-1", "--ballast-bytes", "-1", "--log-level", "debug",

@@ -4,7 +4,7 @@ package stablestore
 
 // These tests do not run with the race detector. It checks the pointers that bbolt
 // takes from a damaged page, and ends the process in a way that can not be recovered
-// from. "make test" also runs them without it.
+// from. "make test" runs them without it.
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -55,8 +56,8 @@ func TestEveryFlippedByte(t *testing.T) {
 	}
 	const pageBytes, usedBytes = 4096, 128
 	found, harmless := 0, 0
-	for at, b := range good {
-		bits := []int{at % 8}
+	for at := range sweep.OneIn(t, 16).Below(len(good)) {
+		b, bits := good[at], []int{at % 8}
 		if at%pageBytes < usedBytes {
 			bits = []int{0, 1, 2, 3, 4, 5, 6, 7}
 		}

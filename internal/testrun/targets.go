@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var everything = []string{"./..."}
+
+// quickSteps is `make test`: every package of the product, with sweeps as samples.
+func quickSteps() []step {
+	short, picks := []string{"-short"}, func(t test) bool { return !t.needsTool() }
+	return []step{
+		{what: "quick", flags: short, packages: everything, picks: picks},
+		{what: "quick", dir: "lake", flags: short, packages: everything, picks: picks},
+	}
+}
+
+// restSteps is `make test-all`.
+func restSteps(shards int) []step {
+	race := []string{"-race", "-short"}
+	sweeps := func(t test) bool { return t.sweeps && !t.needsTool() }
+	tools := func(t test) bool { return t.needsTool() && t.name != manyShards }
+	return []step{
+		{what: "a Kubernetes API server and etcd", needs: []string{"run", "./internal/apiserver/build"}},
+		{what: "Helm", needs: []string{"tool", "-modfile=tools/helm/go.mod", "helm", "version", "--short"}},
+		{what: "versitygw, an S3 server", needs: []string{"tool", "-modfile=tools/versitygw/go.mod", "-n", "versitygw"}},
+		{what: "full sweeps", packages: everything, picks: sweeps},
+		{what: "full sweeps", dir: "lake", packages: everything, picks: sweeps},
+		{what: "race detector", flags: race, packages: everything, picks: test.mayRace},
+		{what: "race detector", dir: "lake", flags: race, packages: everything, picks: test.mayRace},
+		{what: "API server, Helm", packages: everything, picks: tools},
+		{what: "S3 server, npm", dir: "lake", packages: everything, picks: tools},
+		{what: "Prometheus", dir: "charts/alerts", packages: everything},
+		{what: "benchmarks", dir: "bench", packages: everything},
+		{
+			what: fmt.Sprint(shards, " shards"), packages: []string{"./controllers"}, picks: func(t test) bool { return t.name == manyShards },
+			args: []string{fmt.Sprint("-shards=", shards)}, alone: true,
+		},
+	}
+}
+
+const manyShards = "TestAPIServerManyShards"
+
+// needsTool reports whether the test needs a program that takes minutes to build, or comes from npm.
+func (t test) needsTool() bool {
+	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw")
+}
+
+// single are packages whose tests compute in one goroutine. The race detector would find nothing, and take ten times as
+// long.
+var single = []string{"controllers", "exchange/account", "exchange/core", "exchange/matching", "exchange/order", "exchange/rebuild"}
+
+// exhaustive matches the tests that inject every fault at every point. The race detector sees the same code in other tests.
+var exhaustive = regexp.MustCompile("EveryFlip|AtEvery|PowerFailure|EveryRequest")
+
+func (t test) mayRace() bool {
+	return !t.needsTool() && !slices.Contains(single, t.pkg) && !exhaustive.MatchString(t.name)
+}
