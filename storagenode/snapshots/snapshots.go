@@ -10,6 +10,7 @@ import (
 	"hash/crc32"
 	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -153,11 +154,25 @@ func (s *Store) List() ([]*raft.SnapshotMeta, error) {
 	return out, nil
 }
 
+// metas returns all snapshots, newest first. If one is reaped while they are read, it reads the directory again,
+// because the first listing may lack the successor.
 func (s *Store) metas() ([]Meta, error) {
-	names, err := s.o.FS.List(s.o.Dir)
-	if err != nil {
-		return nil, fmt.Errorf("snapshots in %s: %w", s.o.Dir, err)
+	var before []string
+	for {
+		names, err := s.o.FS.List(s.o.Dir)
+		if err != nil {
+			return nil, fmt.Errorf("snapshots in %s: %w", s.o.Dir, err)
+		}
+		slices.Sort(names)
+		metas, err := s.readMetas(names)
+		if !errors.Is(err, os.ErrNotExist) || slices.Equal(names, before) {
+			return metas, err
+		}
+		before = names
 	}
+}
+
+func (s *Store) readMetas(names []string) ([]Meta, error) {
 	var metas []Meta
 	for _, name := range names {
 		if unfinishedName(name) {
