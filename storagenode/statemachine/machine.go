@@ -167,9 +167,14 @@ func (m *Machine) noteReplay() {
 	}
 }
 
-// Reset makes the machine apply entries again after the log has dropped some. Call it
-// while no Raft instance runs.
-func (m *Machine) Reset() { m.lost = false }
+// Reset prepares the machine for a new Raft instance, which hands over the entries after the newest snapshot again.
+// The machine applies them even if the log had dropped some. Call it while no Raft instance runs.
+func (m *Machine) Reset() {
+	m.lost, m.handed = false, 0 // too low an index only delays snapshots
+	if newest, err := m.o.Snapshots.Newest(); err == nil && newest != nil {
+		m.handed = newest.Raft.Index
+	}
+}
 
 // Applied returns the index up to which readers see the effect of every entry, and a
 // channel that is closed when it grows.
