@@ -46,7 +46,13 @@ const (
 	interruptPause = 20 * time.Millisecond
 )
 
-func (r *Replica) raft() *raft.Raft { return r.current.Load().raft }
+// raft returns the current instance. It is never nil after Open.
+func (r *Replica) raft() *raft.Raft {
+	if i := r.current.Load(); i != nil {
+		return i.raft
+	}
+	return nil
+}
 
 func (r *Replica) startRaft() error {
 	r.logs.Reset()

@@ -154,7 +154,7 @@ func (r *Replica) openFiles() error {
 	if err := r.openStore(newest); err != nil {
 		return err
 	}
-	r.cfg.Transport.Log = r.logs
+	r.cfg.Transport.Log, r.cfg.Transport.Raft = r.logs, r.raft
 	r.transport = transport.New(r.cfg.Transport)
 	return nil
 }

@@ -100,10 +100,18 @@ func (t *Transport) messages(args *raft.AppendEntriesRequest) []*storagepb.Appen
 // errCompacted makes the library try again. It then finds that it has to send a snapshot.
 var errCompacted = errors.New("the entries were compacted while they were read")
 
-// AppendEntries implements raft.Transport.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+// checkRequest returns an error if the log may have changed while the library read the request from it.
+func (t *Transport) checkRequest(args *raft.AppendEntriesRequest) error {
 	if slices.ContainsFunc(args.Entries, raftlog.IsSynthetic) {
 		return errCompacted
+	}
+	return t.checkTerm(args.Term)
+}
+
+// AppendEntries implements raft.Transport.
+func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if err := t.checkRequest(args); err != nil {
+		return err
 	}
 	calls, p, err := t.member(id, target)
 	if err != nil {
@@ -178,8 +186,8 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 // AppendEntries implements raft.AppendPipeline. It blocks while PipelineMax
 // requests are unanswered.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	if slices.ContainsFunc(args.Entries, raftlog.IsSynthetic) {
-		return nil, errCompacted
+	if err := p.t.checkRequest(args); err != nil {
+		return nil, err
 	}
 	if len(args.Entries) == 0 && args.PrevLogEntry > 0 && args.PrevLogEntry == p.informed.Load() {
 		p.waitIdle(args.PrevLogEntry)

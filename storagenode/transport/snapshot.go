@@ -42,6 +42,9 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	if !ok {
 		return fmt.Errorf("snapshot to %s: %w: %T", id, errSnapshotSource, data)
 	}
+	if err := t.checkTerm(args.Term); err != nil {
+		return err
+	}
 	calls, p, err := t.member(id, target)
 	if err != nil {
 		return err
@@ -278,8 +281,12 @@ func (in *incoming) receive() (*storagepb.InstallSnapshotResponse, error) {
 	return in.install(token, log)
 }
 
-// decline returns an answer if the member does not need the snapshot, and an error if it must not install it.
+// decline returns an answer if the member does not need the snapshot or its sender is deposed, and an error if the
+// member must not install it.
 func (in *incoming) decline(log *slog.Logger) (*storagepb.InstallSnapshotResponse, error) {
+	if term := in.t.term(); term > in.req.Term {
+		return &storagepb.InstallSnapshotResponse{Term: term}, nil
+	}
 	switch has, err := in.t.hasSnapshot(in.handler, in.req.LastLogIndex, in.req.LastLogTerm); {
 	case err != nil:
 		log.Error("snapshot refused", "error", err)

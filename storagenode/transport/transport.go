@@ -112,6 +112,9 @@ type Options struct {
 	Lookup hosts.LookupFunc
 	// DialOptions are extra options for the connections to peers.
 	DialOptions []grpc.DialOption
+	// Raft returns the member's current Raft instance, nil before the first. Without it, the transport cannot tell that
+	// a term or a leadership has ended.
+	Raft func() *raft.Raft
 	// Log says which entries this member has on disk; default: all.
 	Log    DurableLog
 	Logger *slog.Logger
