@@ -127,16 +127,19 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	next := sent.Sub(began) + sleep.Left(max(t.opts.HeartbeatEvery, 1))
 	m, err := stream.call(calls, p.raft, t.messages(args), timeout)
 	if t.noteRefused(err) != nil {
+		t.forgetWrong(target, p, err)
 		if beats {
 			t.wakePipelines() // the follower may have restarted, and forgotten what is committed
+		} else {
+			t.awaitReturn(id, target, args.Term)
 		}
-		t.forgetWrong(target, p, err)
 		return fmt.Errorf("append entries to %s at %s: %w", id, target, err)
 	}
 	responseFromProto(m, resp)
 	t.progress.answered(id, args, resp)
 	if beats {
 		p.beat.Store(int64(next))
+		p.answered.Store(new(time.Now()))
 		if resp.Success && resp.Term == args.Term {
 			t.progress.followed(id, args.Term, sent)
 		}

@@ -2,8 +2,12 @@ package transport
 
 import (
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 var errTermEnded = errors.New("not sent: the request's term has ended")
@@ -33,4 +37,33 @@ func (t *Transport) checkTerm(term uint64) error {
 		return errTermEnded
 	}
 	return nil
+}
+
+// returnPause is how often awaitReturn looks for an answered heartbeat.
+const returnPause = 20 * time.Millisecond
+
+// awaitReturn delays the error of a failed call until the follower answers a heartbeat, or this member stops
+// replicating to it. The library doubles its pause after each error, up to 10 s, and nothing ends that pause. This way
+// an outage of any length is one error. A follower that answers heartbeats but fails to store entries still gets the
+// growing pauses.
+func (t *Transport) awaitReturn(id raft.ServerID, target raft.ServerAddress, term uint64) {
+	for failed := time.Now(); t.replicates(id, target, term); {
+		calls, p, err := t.peer(target)
+		if err != nil {
+			return
+		}
+		if at := p.answered.Load(); at != nil && at.After(failed) || !sleep.For(calls, returnPause) {
+			return
+		}
+	}
+}
+
+// replicates reports whether this member leads in the term, and has the follower at that address.
+func (t *Transport) replicates(id raft.ServerID, target raft.ServerAddress, term uint64) bool {
+	ra := t.instance()
+	if ra == nil || ra.State() != raft.Leader || ra.CurrentTerm() != term {
+		return false
+	}
+	f := ra.GetConfiguration()
+	return f.Error() == nil && slices.ContainsFunc(f.Configuration().Servers, func(s raft.Server) bool { return s.ID == id && s.Address == target })
 }

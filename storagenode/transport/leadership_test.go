@@ -133,3 +133,72 @@ func TestADeposedLeaderSendsNoSplicedRequest(t *testing.T) {
 		})
 	}
 }
+
+// outage ends just after the library has begun one of its longest pauses.
+const outage = 23 * time.Second
+
+func TestAReturnedFollowerGetsEntriesAtOnce(t *testing.T) {
+	for _, guarded := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, guarded, raft.Nonvoter)
+			<-r.raft.Load().LeaderCh()
+			time.Sleep(outage)
+			r.startFollower()
+			returned := time.Now()
+			for r.last.Load() == nil && time.Since(returned) < time.Minute {
+				time.Sleep(10 * time.Millisecond)
+			}
+			took := time.Since(returned)
+			t.Logf("guarded %t: entries after %v", guarded, took)
+			if guarded && took > 1500*time.Millisecond || !guarded && took < 5*time.Second {
+				t.Error("want at most 1.5 s with the guard, and at least 5 s without")
+			}
+		})
+	}
+}
+
+// The library ignores the term in the answer to a heartbeat, so the replicator must go on to learn it.
+func TestAFollowerThatReturnsInALaterTermDeposesTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, true, raft.Nonvoter)
+		<-r.raft.Load().LeaderCh()
+		time.Sleep(outage)
+		r.term.Store(9)
+		r.startFollower()
+		select {
+		case <-r.raft.Load().LeaderCh():
+		case <-time.After(2 * time.Second):
+			t.Error("it still leads")
+		}
+	})
+}
+
+// closedSource is a snapshot that notes its release.
+type closedSource struct {
+	bigSource
+	closed atomic.Bool
+}
+
+func (s *closedSource) Close() error { s.closed.Store(true); return nil }
+
+func TestAnAbsentFollowerPinsNoSnapshotAndIsAwaitedUntilItsRemoval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, true, raft.Nonvoter)
+		<-r.raft.Load().LeaderCh()
+		source, failed := new(closedSource), make(chan error, 1)
+		go func() {
+			failed <- r.leader.InstallSnapshot("m1", "127.0.0.1:2", &raft.InstallSnapshotRequest{Term: 2}, new(raft.InstallSnapshotResponse), source)
+		}()
+		time.Sleep(outage)
+		if len(failed) > 0 || !source.closed.Load() {
+			t.Errorf("calls ended: %d; snapshot released: %t", len(failed), source.closed.Load())
+		}
+		if err := r.raft.Load().RemoveServer("m1", 0, 0).Error(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * returnPause)
+		if len(failed) == 0 || <-failed == nil {
+			t.Error("the call has not failed")
+		}
+	})
+}

@@ -45,6 +45,17 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	if err := t.checkTerm(args.Term); err != nil {
 		return err
 	}
+	err := t.sendSnapshot(id, target, args, resp, source)
+	if err != nil {
+		if c, ok := data.(io.Closer); ok {
+			_ = c.Close() // or the snapshot would stay on disk while the follower is away; the library closes it again
+		}
+		t.awaitReturn(id, target, args.Term)
+	}
+	return err
+}
+
+func (t *Transport) sendSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, source snapshotSource) error {
 	calls, p, err := t.member(id, target)
 	if err != nil {
 		return err
