@@ -22,6 +22,7 @@ const (
 	CurrentFile  = "CURRENT"
 	StableFile   = "stable.db"
 	RecoveryFile = "RECOVERY"
+	AbstainFile  = "ABSTAIN" // empty; while it exists, the member does not vote
 	WalDir       = "wal"
 	SnapshotsDir = "snapshots"
 	storePrefix  = "store-"

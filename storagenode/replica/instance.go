@@ -275,6 +275,10 @@ func (r *Replica) leadEnded() {
 }
 
 func (r *Replica) beginToLead() {
+	if err := r.endAbstention(); err != nil { // a shard's only voter is elected without asking
+		r.fatal(err)
+		return
+	}
 	if err := r.confirmLead(r.ctx); err != nil {
 		return // leadership was lost again
 	}

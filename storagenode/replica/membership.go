@@ -111,7 +111,11 @@ func (r *Replica) Promote(ctx context.Context, id string, prev uint64) (uint64, 
 	case s.Suffrage == raft.Voter:
 		return index, nil
 	}
-	if why := r.behind(id); why != "" {
+	why := r.behind(id)
+	if why == "" && !r.transport.Progress(s.ID, r.raft().CurrentTerm()).CaughtUp { // it may still abstain from elections
+		why = "it lacks committed entries"
+	}
+	if why != "" {
 		if _, err := r.statusOf(ctx, string(s.Address)); err != nil {
 			why += fmt.Sprintf(" (asked at %s: %v)", s.Address, err)
 		}

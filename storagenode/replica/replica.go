@@ -52,6 +52,7 @@ type Replica struct {
 	metrics       *metrics
 	inFlight      *semaphore.Weighted
 	check         leaderCheck
+	abstention    abstention
 	budget        int64 // size of inFlight, in bytes
 	wantsSnapshot chan struct{}
 
@@ -113,6 +114,9 @@ func (r *Replica) open() error {
 	if err := r.recover(); err != nil {
 		return err
 	}
+	if err := r.openAbstention(); err != nil {
+		return err
+	}
 	if err := r.bootstrap(); err != nil {
 		return err
 	}
@@ -155,6 +159,7 @@ func (r *Replica) openFiles() error {
 		return err
 	}
 	r.cfg.Transport.Log, r.cfg.Transport.Raft = r.logs, r.raft
+	r.cfg.Transport.MayVote, r.cfg.Transport.OnCaughtUp = r.mayVote, r.endAbstention
 	r.transport = transport.New(r.cfg.Transport)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/storagenode/raftlog"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -62,9 +63,10 @@ const appendAnswersMax = 64
 
 // appendAnswer is an answer that waits until the log is on disk up to index.
 type appendAnswer struct {
-	message *storagepb.AppendEntriesResponse
-	index   uint64 // 0 if there is nothing to wait for
-	losses  uint64 // the log's Losses before Raft got the request
+	message  *storagepb.AppendEntriesResponse
+	index    uint64 // 0 if there is nothing to wait for
+	losses   uint64 // the log's Losses before Raft got the request
+	caughtUp bool   // see catchesUp
 }
 
 // await returns an error if the entries were dropped before they were on disk, even if
@@ -93,6 +95,11 @@ func (s *transportService) AppendEntries(stream appendServer) error {
 		case a := <-answers:
 			if err := a.await(stream.Context(), s.t.opts.Log); err != nil {
 				return err
+			}
+			if a.caughtUp {
+				if err := s.t.opts.OnCaughtUp(); err != nil {
+					return status.Error(codes.Unavailable, err.Error())
+				}
 			}
 			if err := stream.Send(a.message); err != nil {
 				return err
@@ -123,7 +130,11 @@ func (s *transportService) handOver(ctx context.Context, requests <-chan *storag
 			}
 			a.message = answer
 			if answer.Success {
-				a.index = m.PrevLogEntry + uint64(len(m.Entries))
+				last := raftlog.EntryID{Index: m.PrevLogEntry + uint64(len(m.Entries)), Term: m.PrevLogTerm}
+				if n := len(m.Entries); n > 0 {
+					last.Term = m.Entries[n-1].Term
+				}
+				a.index, a.caughtUp = last.Index, catchesUp(last, m.Term, m.LeaderCommitIndex)
 			}
 			select {
 			case answers <- a:
@@ -182,6 +193,9 @@ func (s *transportService) RequestVote(ctx context.Context, m *storagepb.Request
 	if err := s.t.admit(m.Term, m.Header); err != nil {
 		return nil, err
 	}
+	if err := s.t.opts.MayVote(m.LastLogIndex, false); err != nil {
+		return nil, err
+	}
 	header := headerFromProto(m.Header)
 	answer, err := s.t.deliver(ctx, &raft.RequestVoteRequest{
 		RPCHeader: header, Term: m.Term, Candidate: header.Addr,
@@ -197,6 +211,9 @@ func (s *transportService) RequestVote(ctx context.Context, m *storagepb.Request
 // RequestPreVote serves storagepb.RaftTransportServer.
 func (s *transportService) RequestPreVote(ctx context.Context, m *storagepb.RequestPreVoteRequest) (*storagepb.RequestPreVoteResponse, error) {
 	if err := s.t.admit(m.Term, m.Header); err != nil {
+		return nil, err
+	}
+	if err := s.t.opts.MayVote(m.LastLogIndex, true); err != nil {
 		return nil, err
 	}
 	answer, err := s.t.deliver(ctx, &raft.RequestPreVoteRequest{

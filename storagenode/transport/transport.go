@@ -115,6 +115,12 @@ type Options struct {
 	// Raft returns the member's current Raft instance, nil before the first. Without it, the transport cannot tell that
 	// a term or a leadership has ended.
 	Raft func() *raft.Raft
+	// MayVote returns an error if the member must not support a candidate whose log ends at lastIndex. The candidate may
+	// be the member itself. Default: it may.
+	MayVote func(lastIndex uint64, preVote bool) error
+	// OnCaughtUp is called before each acknowledgement that shows all committed entries to be on the member's disk. An
+	// error withholds the acknowledgement.
+	OnCaughtUp func() error
 	// Log says which entries this member has on disk; default: all.
 	Log    DurableLog
 	Logger *slog.Logger
@@ -131,6 +137,12 @@ func (o Options) withDefaults() Options {
 	o.SnapshotBytesPerSecond = cmp.Or(o.SnapshotBytesPerSecond, defaultSnapshotPace)
 	o.SnapshotChunkBytes = cmp.Or(o.SnapshotChunkBytes, SnapshotChunkBytesMax)
 	o.SnapshotChunkBytes = min(o.SnapshotChunkBytes, SnapshotChunkBytesMax)
+	if o.MayVote == nil {
+		o.MayVote = func(uint64, bool) error { return nil }
+	}
+	if o.OnCaughtUp == nil {
+		o.OnCaughtUp = func() error { return nil }
+	}
 	if o.Log == nil {
 		o.Log = syncedLog{}
 	}
@@ -404,6 +416,9 @@ func (t *Transport) Conn(address string) (grpc.ClientConnInterface, error) {
 
 // RequestVote implements raft.Transport.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if err := t.opts.MayVote(args.LastLogIndex, false); err != nil {
+		return err
+	}
 	return t.unary(id, target, func(ctx context.Context, c storagepb.RaftTransportClient) error {
 		r, err := c.RequestVote(ctx, &storagepb.RequestVoteRequest{
 			Header: headerToProto(args.RPCHeader), Term: args.Term,
@@ -419,6 +434,9 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 
 // RequestPreVote implements raft.WithPreVote.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if err := t.opts.MayVote(args.LastLogIndex, true); err != nil {
+		return err
+	}
 	return t.unary(id, target, func(ctx context.Context, c storagepb.RaftTransportClient) error {
 		r, err := c.RequestPreVote(ctx, &storagepb.RequestPreVoteRequest{
 			Header: headerToProto(args.RPCHeader), Term: args.Term,
