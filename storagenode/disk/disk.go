@@ -4,6 +4,7 @@
 //     may report success for the next sync.
 //   - A write that hangs stops the node too. Otherwise a leader could stay in office
 //     without answering anybody.
+//   - So does a needed file that somebody else deletes, moves or replaces.
 //   - A full disk does not. Disk deletes its ballast file and repeats the write. If that
 //     does not help, the write fails, and Full reports true until there is room again.
 //
@@ -44,6 +45,11 @@ type Options struct {
 	BallastBytes int64
 	// RoomBytes is the free space needed to leave the full state after a write has failed with ENOSPC.
 	RoomBytes int64
+	// Need classifies a path, relative to Dir, for CheckFiles; nil for no checks. The node must remove and replace needed
+	// files only through Disk.FS.
+	Need func(path string, isDir bool) Need
+	// OnVanished, if set, is called with the relative path of a vanished file, before OnFatal.
+	OnVanished func(path string)
 	// OnFatal is called with an error after which the node must stop, from any goroutine, perhaps more than once.
 	OnFatal func(error)
 	Logger  *slog.Logger
@@ -51,12 +57,13 @@ type Options struct {
 
 // Disk watches one disk. All methods may be called from any goroutine.
 type Disk struct {
-	o Options
+	o     Options
+	files *inventory
 
 	writeSeconds prometheus.Histogram
 	slowWrites   prometheus.Counter
 
-	failed atomic.Pointer[error] // the first failed sync: nothing more is written
+	failed atomic.Pointer[error] // the first failed sync or vanished file: nothing more is written
 
 	full       atomic.Bool
 	didNotFit  atomic.Bool   // a write did not fit, and there has been no room since
@@ -81,7 +88,7 @@ type call struct {
 // date.
 func New(o Options) *Disk {
 	d := &Disk{
-		o: o, calls: make(map[uint64]call), stop: make(chan struct{}),
+		o: o, files: newInventory(o), calls: make(map[uint64]call), stop: make(chan struct{}),
 		writeSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: "countinghouse", Subsystem: "replica", Name: "disk_write_seconds",
 			Help:    "Duration of the writes of the log and of term and vote, fsync included.",
@@ -192,7 +199,7 @@ func (d *Disk) noteSlow(what string, took time.Duration) {
 	}
 }
 
-// usable returns the error of the sync that failed, if one did.
+// usable returns the error of a failed sync or a vanished file, if there was one.
 func (d *Disk) usable() error {
 	if p := d.failed.Load(); p != nil {
 		return fmt.Errorf("nothing is written any more: %w", *p)

@@ -36,6 +36,7 @@ func (w *watchedFS) open(op, name string, open func() (vfs.File, error)) (vfs.Fi
 
 // Create implements vfs.FS.
 func (w *watchedFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	defer w.disk.files.forget(name)()
 	return w.open("create", name, func() (vfs.File, error) { return w.FS.Create(name, c) })
 }
 
@@ -46,6 +47,7 @@ func (w *watchedFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, opts ...
 
 // ReuseForWrite implements vfs.FS.
 func (w *watchedFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	defer w.disk.files.move(from, to)()
 	return w.open("reuse", to, func() (vfs.File, error) { return w.FS.ReuseForWrite(from, to, c) })
 }
 
@@ -65,11 +67,13 @@ func (w *watchedFS) Link(from, to string) error {
 
 // Rename implements vfs.FS.
 func (w *watchedFS) Rename(from, to string) error {
+	defer w.disk.files.move(from, to)()
 	return w.disk.change("rename", to, 1, func() error { return w.FS.Rename(from, to) })
 }
 
 // Remove implements vfs.FS.
 func (w *watchedFS) Remove(name string) error {
+	defer w.disk.files.forget(name)()
 	return w.disk.change("remove", name, 1, func() error { return w.FS.Remove(name) })
 }
 
@@ -78,6 +82,7 @@ func (w *watchedFS) RemoveAll(name string) error {
 	if err := w.disk.usable(); err != nil {
 		return err
 	}
+	defer w.disk.files.forget(name)()
 	return w.FS.RemoveAll(name)
 }
 

@@ -25,7 +25,7 @@ func (d *Disk) Full() bool { return d.full.Load() }
 // FreeBytes returns the free space at the last check.
 func (d *Disk) FreeBytes() uint64 { return d.free.Load() }
 
-// Watch checks the free space at every interval until Close. While the disk is full it calls whileFull at every
+// Watch checks the files and the free space at every interval until Close. While the disk is full it calls whileFull at every
 // interval, unless the previous call is still running.
 func (d *Disk) Watch(interval time.Duration, whileFull func()) {
 	d.background.Go(func() {
@@ -39,6 +39,7 @@ func (d *Disk) Watch(interval time.Duration, whileFull func()) {
 			}
 			select {
 			case <-time.After(sleep.Left(interval)):
+				d.CheckFiles()
 				d.Check()
 			case <-d.stop:
 				return

@@ -104,7 +104,7 @@ type Config struct {
 	// BallastBytes is the size of a file that is deleted when the disk is full, so that
 	// the node has room to recover; default 16 MiB, negative for none.
 	BallastBytes int64
-	// DiskCheckInterval is how often the free space is read; default 1 s.
+	// DiskCheckInterval is how often the free space is read and vanished files are looked for; default 1 s.
 	DiskCheckInterval time.Duration
 	// HungDiskTimeout is how long a write or sync of a file may take. After that the disk counts as hung and the node
 	// stops; default 10 s.
@@ -235,7 +235,7 @@ func (c *Config) checkTimeouts() error {
 	return nil
 }
 
-func (c *Config) disk(fatal func(error)) *disk.Disk {
+func (c *Config) disk(fatal func(error), vanished func(path string)) *disk.Disk {
 	segment := c.WAL.SegmentBytes
 	if segment == 0 {
 		segment = wal.DefaultSegmentBytes
@@ -243,7 +243,7 @@ func (c *Config) disk(fatal func(error)) *disk.Disk {
 	return disk.New(disk.Options{
 		FS: c.FS, Dir: c.DataDir, HungTimeout: c.HungDiskTimeout, SlowWrite: c.HeartbeatTimeout / 2,
 		ReserveBytes: c.DiskReserveBytes, BallastBytes: c.BallastBytes, RoomBytes: segment + max(c.BallastBytes, 0),
-		OnFatal: fatal, Logger: c.Logger,
+		Need: needOf, OnVanished: vanished, OnFatal: fatal, Logger: c.Logger,
 	})
 }
 

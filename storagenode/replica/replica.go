@@ -123,6 +123,7 @@ func (r *Replica) open() error {
 	if err := r.watchReplay(); err != nil {
 		return err
 	}
+	r.disk.CheckFiles()
 	if err := r.startRaft(); err != nil {
 		return err
 	}
@@ -137,7 +138,7 @@ func (r *Replica) open() error {
 
 func (r *Replica) openFiles() error {
 	// Set up the disk guard first: startup too must be able to free space on a full disk, and must not hang.
-	r.disk = r.cfg.disk(r.fatal)
+	r.disk = r.cfg.disk(r.fatal, r.noteVanished)
 	r.fs = r.disk.FS()
 	lock, err := datadir.Lock(r.fs, r.cfg.DataDir)
 	if err != nil {
