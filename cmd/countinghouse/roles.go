@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -30,25 +31,27 @@ func exchangeTransport(tlsDir string) (credentials.TransportCredentials, error) 
 	return source.Client(identity.Identity{Cluster: source.Self().Cluster, Role: identity.Exchange}), nil
 }
 
-// roles asks exchanges for their roles.
+// roles asks exchanges for their roles, all at once, so that a hung one does not use up the others' time.
 func (t *target) roles(ctx context.Context, addresses []string) ([]exchangeRole, error) {
 	transport, err := exchangeTransport(t.tlsDir)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]exchangeRole, len(addresses))
+	var asking sync.WaitGroup
+	defer asking.Wait()
 	for i, address := range addresses {
 		conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(transport))
 		if err != nil {
 			return nil, program.Exit(program.ExitUsage, err)
 		}
 		all[i].Address = address
-		if all[i].Role, err = pb.NewControlClient(conn).Role(ctx, &pb.RoleRequest{}); err != nil {
-			all[i].Error = err.Error()
-		}
-		if err := conn.Close(); err != nil {
-			return nil, err
-		}
+		asking.Go(func() {
+			defer conn.Close()
+			if all[i].Role, err = pb.NewControlClient(conn).Role(ctx, &pb.RoleRequest{}); err != nil {
+				all[i].Error = err.Error()
+			}
+		})
 	}
 	return all, nil
 }
