@@ -1,6 +1,8 @@
 package exchange
 
 import (
+	"errors"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -36,4 +38,25 @@ func TestAWrongClockWithoutRecordsIsForgotten(t *testing.T) {
 	if offset := open(t, config).Stats().ClockOffset; offset > time.Minute {
 		t.Errorf("the time is still %v ahead", offset)
 	}
+}
+
+func TestAStartFarAheadOfTheShardsIsRefused(t *testing.T) {
+	config := testConfig(t, startStorage(t, 1).Map())
+	ahead := func(d time.Duration) Config {
+		c := config
+		c.Clock, c.systemClock = func() int64 { return time.Now().Add(d).UnixNano() }, true
+		c.OfflineAfter = time.Minute
+		return c
+	}
+	if _, err := Open(t.Context(), ahead(time.Hour)); !errors.Is(err, ErrClock) {
+		t.Fatalf("an exchange: %v", err)
+	}
+	if _, err := Follow(t.Context(), ahead(time.Hour)); !errors.Is(err, ErrClock) {
+		t.Fatalf("a standby: %v", err)
+	}
+	if written, _ := os.ReadDir(config.OutboxDir); len(written) > 0 {
+		t.Errorf("the refused start wrote %v", written)
+	}
+	closeDrained(t, open(t, ahead(-time.Hour)))
+	closeDrained(t, open(t, ahead(time.Minute)))
 }

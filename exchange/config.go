@@ -38,6 +38,8 @@ type Config struct {
 	// outdated is set if InstrumentFile could not be read at the start. Instruments then apply only to an exchange that
 	// has listed none yet.
 	outdated bool
+	// systemClock is set if Clock is the default.
+	systemClock bool
 	// hours, if set, has newer calendars than Instruments: those of a file that could be read but not used.
 	hours *order.Set
 	// OutboxDir is the outbox's directory; its parent must exist. Required.
@@ -155,7 +157,7 @@ func (c *Config) complete() error {
 		c.Progress = func(Progress) {}
 	}
 	if c.Clock == nil {
-		c.Clock = wallclock.Fast()
+		c.Clock, c.systemClock = wallclock.Fast(), true
 	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

@@ -73,9 +73,10 @@ type Exchange struct {
 	cause  error         // why failed was closed
 	failed chan struct{} // closed when the exchange can not go on
 
-	closing  sync.Once
-	closed   Closed
-	closeErr error
+	closing     sync.Once
+	closed      Closed
+	closeErr    error
+	undelivered error
 }
 
 // Open recovers an exchange as the package's documentation describes. When it returns, the exchange accepts orders. ctx
@@ -89,6 +90,9 @@ func Open(ctx context.Context, config Config) (*Exchange, error) {
 	c, err := client.New(config.Shards, config.Client)
 	if err != nil {
 		return nil, err
+	}
+	if err := config.checkClock(ctx, c); err != nil {
+		return nil, errors.Join(err, c.Close())
 	}
 	return start(ctx, config, c, nil)
 }
@@ -273,6 +277,13 @@ type Closed struct {
 	Drained bool       // everything is on disk on a quorum; otherwise the rest waits in the outbox
 }
 
+// ErrUndelivered means that an exchange has stopped before the shards had all its records.
+var ErrUndelivered = errors.New("the exchange stopped with undelivered records")
+
+// Undelivered returns an error that wraps ErrUndelivered if Close has left records that are not durable. Call it after
+// Close.
+func (x *Exchange) Undelivered() error { return x.undelivered }
+
 // Close stops accepting requests, waits up to Config.CloseWait for the outbox to drain, saves the state, and stops.
 func (x *Exchange) Close() (Closed, error) {
 	x.closing.Do(func() { x.closed, x.closeErr = x.close() })
@@ -290,6 +301,10 @@ func (x *Exchange) close() (out Closed, err error) {
 	stop()
 	x.end()
 	x.background.Wait()
+	if durable, published := x.delivery.Durable(), x.outbox.Published(); !out.Drained && durable < published {
+		x.undelivered = fmt.Errorf("%w: records %d to %d may be only in %s; bring the shards back, and start this exchange again on that outbox",
+			ErrUndelivered, durable+1, published, x.config.OutboxDir)
+	}
 	if x.config.Leave != nil {
 		x.config.Leave(x.Backlog(x.Published()))
 	}

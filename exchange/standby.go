@@ -106,6 +106,9 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := config.checkClock(ctx, c); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
 	s := &Standby{
 		config: config, client: c, router: router.New(config.Clock), failed: make(chan struct{}), hurry: make(chan struct{}),
 		checkpoints: CheckpointDir(config),

@@ -114,7 +114,7 @@ func TestHelpNamesTheFlags(t *testing.T) {
 	}
 }
 
-// The program prints one line when it is ready, serves metrics, and shuts down cleanly on SIGTERM. While it runs, a second one on
+// The program prints one line when it is ready, serves metrics, and reports undelivered records on SIGTERM. While it runs, a second one on
 // the same outbox is refused.
 func TestProgram(t *testing.T) {
 	outbox := filepath.Join(t.TempDir(), "outbox")
@@ -137,7 +137,7 @@ func TestProgram(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code := p.terminate(t); code != program.ExitOK {
+	if code := p.terminate(t); code != program.ExitFailed || !strings.Contains(p.log.String(), "undelivered records: records 1 to ") {
 		t.Errorf("exit code %d: %s", code, p.log)
 	}
 	var noted struct {
@@ -237,7 +237,7 @@ func TestShardsThatComeLater(t *testing.T) {
 	if body := metricsOf(t, p); !strings.Contains(body, `countinghouse_shards_members{shard="s1"} 1`) {
 		t.Errorf("metrics: %.200s", body)
 	}
-	if code := p.terminate(t); code != program.ExitOK {
+	if code := p.terminate(t); code != program.ExitFailed || !strings.Contains(p.log.String(), "undelivered records: records 1 to ") {
 		t.Errorf("exit code %d: %s", code, p.log)
 	}
 }

@@ -121,6 +121,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	case err != nil:
 	case both != nil:
 		err = both.Run(running, config, s)
+		err = errors.Join(err, both.Undelivered())
 	case f.standby:
 		err = f.follow(running, cmd, config, s, l)
 	default:
@@ -163,6 +164,9 @@ func (f *flags) trade(ctx context.Context, cmd *cobra.Command, config exchange.C
 	s.Drain()
 	closed, closeErr := x.Close()
 	config.Log.Info("stopped", "global_seq", closed.State.GlobalSeq, "everything_delivered", closed.Drained)
+	if err == nil { // a failure has a remedy of its own
+		err = x.Undelivered()
+	}
 	return errors.Join(err, closeErr)
 }
 

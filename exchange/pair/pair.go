@@ -122,6 +122,8 @@ type Node struct {
 	unsure      *time.Timer                    // see scheduleRenewal
 	failed      atomic.Bool                    // the active exchange stopped with an error
 	handover    chan chan<- time.Time          // requests a handover; gets back the time at which it began
+
+	undelivered error // set by Run as it ends
 }
 
 // errHandover stops the active exchange so that the standby takes over.
@@ -264,6 +266,9 @@ func (n *Node) partnerTakes(ctx context.Context) bool {
 	answer, err := grpc_health_v1.NewHealthClient(n.conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{Service: server.ActiveService})
 	return err == nil && answer.Status == grpc_health_v1.HealthCheckResponse_SERVING
 }
+
+// Undelivered is exchange.Exchange.Undelivered for the exchange that was active when Run ended. Call it after Run.
+func (n *Node) Undelivered() error { return n.undelivered }
 
 // Close ends the connection to the partner.
 func (n *Node) Close() error { return n.conn.Close() }
@@ -797,6 +802,9 @@ func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	n.failed.Store(err != nil && !errors.Is(err, errHandover))
 	n.use(nil)
 	closed, closeErr := x.Close()
+	if ctx.Err() != nil {
+		n.undelivered = x.Undelivered()
+	}
 	n.base.Shards = x.Client().CurrentMap() // the shards may have new instruments and members
 	n.log.Info("stopped", "global_seq", closed.State.GlobalSeq, "everything_delivered", closed.Drained)
 	return errors.Join(err, closeErr)

@@ -29,8 +29,9 @@ func (r *Replica) Status() *storagepb.StatusResponse {
 		Cluster: r.cfg.Cluster, Shard: r.cfg.Shard, Id: r.cfg.ID, Address: r.cfg.Address,
 		State: stateName(ra.State()), Term: ra.CurrentTerm(), LeaderId: leaderID, LeaderAddress: leaderAddress,
 		LastIndex: ra.LastIndex(), CommitIndex: ra.CommitIndex(), AppliedIndex: applied, FirstIndex: first,
-		Receiving:     r.transport.Receiving(),
-		DiskFreeBytes: r.disk.FreeBytes(), DiskFull: r.disk.Full(),
+		ClockUnixNanos: r.cfg.WallClock().UnixNano(),
+		Receiving:      r.transport.Receiving(),
+		DiskFreeBytes:  r.disk.FreeBytes(), DiskFull: r.disk.Full(),
 		RefusesAppends: r.refusesAppends(),
 	}
 	if leaderID == "" {

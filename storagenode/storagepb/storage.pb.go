@@ -1430,9 +1430,11 @@ type StatusResponse struct {
 	// Known to the leader only: why it refuses appends; empty if it accepts them. The text has no changing numbers.
 	RefusesAppends string `protobuf:"bytes,27,opt,name=refuses_appends,json=refusesAppends,proto3" json:"refuses_appends,omitempty"`
 	// The term of the entry at last_index, or 0. It is set only while the member knows no leader.
-	LastTerm      uint64 `protobuf:"varint,28,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LastTerm uint64 `protobuf:"varint,28,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
+	// The node's wall clock. A starting exchange compares its own with it.
+	ClockUnixNanos int64 `protobuf:"varint,29,opt,name=clock_unix_nanos,json=clockUnixNanos,proto3" json:"clock_unix_nanos,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -1657,6 +1659,13 @@ func (x *StatusResponse) GetRefusesAppends() string {
 func (x *StatusResponse) GetLastTerm() uint64 {
 	if x != nil {
 		return x.LastTerm
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetClockUnixNanos() int64 {
+	if x != nil {
+		return x.ClockUnixNanos
 	}
 	return 0
 }
@@ -2737,7 +2746,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\x82\b\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xac\b\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x0e\n" +
@@ -2769,7 +2778,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x12certificate_issuer\x18\x19 \x01(\tR\x11certificateIssuer\x12-\n" +
 	"\x12membership_pending\x18\x1a \x01(\bR\x11membershipPending\x12'\n" +
 	"\x0frefuses_appends\x18\x1b \x01(\tR\x0erefusesAppends\x12\x1b\n" +
-	"\tlast_term\x18\x1c \x01(\x04R\blastTerm\"\xb6\x01\n" +
+	"\tlast_term\x18\x1c \x01(\x04R\blastTerm\x12(\n" +
+	"\x10clock_unix_nanos\x18\x1d \x01(\x03R\x0eclockUnixNanos\"\xb6\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\btimeline\x18\x02 \x01(\x04R\btimeline\x12\"\n" +
