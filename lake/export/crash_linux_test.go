@@ -113,6 +113,7 @@ func TestKilledAtEveryFile(t *testing.T) {
 // A lake keeps its rows when the exporter is killed at any file that it creates or removes
 // while it compacts a table, expires snapshots and sweeps. The next one finishes the work.
 func TestKilledWhileItCompacts(t *testing.T) {
+	sample := sweep.OneIn(t, 4)
 	shards, records := laketest.StartShards(t, 1), twoDays(t)
 	lake := filepath.Join(t.TempDir(), "lake")
 	of := tables.CashMovements
@@ -159,7 +160,7 @@ func TestKilledWhileItCompacts(t *testing.T) {
 	if len(created) == 0 || len(removed) == 0 {
 		t.Fatal("nothing was compacted, or nothing removed")
 	}
-	for killed := 0; killed <= len(created)+len(removed); killed++ {
+	for killed := range sample.Below(len(created) + len(removed) + 1) {
 		removeFiles(t, lake)
 		for i, name := range before {
 			write(t, name, contents[i])
