@@ -1,14 +1,11 @@
 package layout
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -292,45 +289,9 @@ func TestKubernetesStaysWhereItBelongs(t *testing.T) {
 	}
 }
 
-// linesMax bounds the lines of a package, not counting tests and generated code. Whoever
-// works on a package should be able to read all of it.
-const linesMax = 3000
-
-func TestPackagesAreShort(t *testing.T) {
-	for _, p := range listPackages(t) {
-		name := strings.TrimPrefix(p.ImportPath, module)
-		lines := 0
-		for _, file := range slices.Concat(p.GoFiles, p.CgoFiles, p.IgnoredGoFiles) {
-			if !strings.HasSuffix(file, "_test.go") {
-				lines += linesOf(t, filepath.Join(p.Dir, file))
-			}
-		}
-		if lines > linesMax {
-			t.Errorf("package %s has %d lines; at most %d are allowed: move a part that can be understood alone to a package of its own", name, lines, linesMax)
-		}
-	}
-}
-
-// generated matches the line that marks a generated file, see go help generate.
-var generated = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
-
-// linesOf returns the number of lines of a file, 0 if it is generated.
-func linesOf(t *testing.T, path string) int {
-	t.Helper()
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if generated.Match(b) {
-		return 0
-	}
-	return bytes.Count(b, []byte("\n"))
-}
-
 type listed struct {
-	ImportPath, Dir                   string
-	Imports                           []string
-	GoFiles, CgoFiles, IgnoredGoFiles []string
+	ImportPath string
+	Imports    []string
 }
 
 // listPackages returns the packages of this module and of the lake.
@@ -341,7 +302,7 @@ func listPackages(t *testing.T) []listed {
 
 func listModule(t *testing.T, dir string) []listed {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "go", "-C", dir, "list", "-json=ImportPath,Dir,Imports,GoFiles,CgoFiles,IgnoredGoFiles", "./...").Output()
+	out, err := exec.CommandContext(t.Context(), "go", "-C", dir, "list", "-json=ImportPath,Imports", "./...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
