@@ -29,30 +29,32 @@ const (
 // ErrUsage marks errors that end a command with ExitUsage.
 var ErrUsage = errors.New("usage")
 
-// exitError is an error that decides the exit code.
-type exitError struct {
-	error
-	code int
+// ExitError is an error that decides the exit code.
+type ExitError struct {
+	Code int
+	Err  error
 }
 
-func (e *exitError) Unwrap() error { return e.error }
+func (e *ExitError) Error() string { return e.Err.Error() }
+
+func (e *ExitError) Unwrap() error { return e.Err }
 
 // Exit wraps err with an exit code; a nil err stays nil.
 func Exit(code int, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &exitError{err, code}
+	return &ExitError{code, err}
 }
 
 // ExitCode returns the exit code for err, by default ExitFailed.
 func ExitCode(err error) int {
-	var e *exitError
+	var e *ExitError
 	switch {
 	case err == nil:
 		return ExitOK
 	case errors.As(err, &e):
-		return e.code
+		return e.Code
 	case errors.Is(err, ErrUsage):
 		return ExitUsage
 	}
@@ -110,6 +112,7 @@ func markBegun(cmd *cobra.Command, begun *bool) {
 	if work := cmd.RunE; work != nil {
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			*begun = true
+			noteDeprecated(cmd)
 			return work(cmd, args)
 		}
 	}

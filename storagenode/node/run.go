@@ -44,7 +44,7 @@ func Run(ctx context.Context, c Config) error {
 	if c.ready == nil {
 		c.ready = io.Discard
 	}
-	log, err := c.Log.Logger(c.log)
+	log, err := c.logger()
 	if err != nil {
 		return err
 	}
