@@ -25,7 +25,8 @@ func TestSchemaHasTheValues(t *testing.T) {
 }
 
 // ownedByOthers matches schema entries that the chart does not define. For example, Helm adds global to every chart.
-var ownedByOthers = regexp.MustCompile(`^(global|.*resources\.claims)$`)
+// Only values files of an earlier release set crds.
+var ownedByOthers = regexp.MustCompile(`^(global|crds|.*resources\.claims)$`)
 
 func compare(t *testing.T, prefix string, n *yamlv3.Node, schema map[string]any) {
 	t.Helper()

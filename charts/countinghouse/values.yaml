@@ -133,6 +133,8 @@ exchange:
     size: 10Gi
     # The cluster's default when empty.
     className: ""
+    # Deprecated: a claim to use instead of the chart's. It needs standby: false.
+    existingClaim: ""
   tls:
     # Connect to storage nodes with mTLS. The operator issues the certificates unless
     # the shards say otherwise.

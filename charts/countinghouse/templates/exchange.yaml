@@ -250,6 +250,10 @@ spec:
             - {name: tls, mountPath: /tls, readOnly: true}
             {{- end }}
       volumes:
+        {{- with $x.storage.existingClaim }}
+        - name: data
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
         # The operator writes it when the shards are formed, and changes it with their members.
         - name: shards
           configMap: {name: {{ $x.cluster }}-shards, optional: true}
@@ -287,6 +291,7 @@ spec:
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+  {{- if not $x.storage.existingClaim }}
   # What an outbox holds may be stored nowhere else yet: the claims stay when the chart is
   # uninstalled.
   volumeClaimTemplates:
@@ -301,6 +306,7 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ $x.storage.size }}}
+  {{- end }}
 {{- if $x.podDisruptionBudget.enabled }}
 ---
 apiVersion: policy/v1
