@@ -2,6 +2,7 @@ package storagenode
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -47,10 +48,13 @@ func (g identityGuard) check(ctx context.Context, method string) error {
 	return g.checkTimeline(md)
 }
 
+// metadataGeneration is the key under which clients of release 715613b send the timeline.
+const metadataGeneration = "countinghouse-generation"
+
 // checkTimeline refuses callers that know a later timeline of the shard: a recovery
 // has abandoned this member.
 func (g identityGuard) checkTimeline(md metadata.MD) error {
-	for _, v := range md.Get(transport.MetadataTimeline) {
+	for _, v := range slices.Concat(md.Get(transport.MetadataTimeline), md.Get(metadataGeneration)) {
 		theirs, err := strconv.ParseUint(v, 10, 64)
 		if err != nil {
 			return rpcerr.New(storagepb.Code_CODE_INVALID, "metadata %q: %q is not a number", transport.MetadataTimeline, v)

@@ -145,5 +145,5 @@ func FromError(err error) *Error {
 			return FromProto(p)
 		}
 	}
-	return nil
+	return fromRefusal(st)
 }
