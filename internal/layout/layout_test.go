@@ -21,6 +21,7 @@ const everywhere = "internal/sleep"
 var allowed = map[string][]string{
 	"version":                    {},
 	"internal/layout":            {},
+	"internal/compat":            {},
 	"internal/docs":              {},
 	"internal/apiserver":         {"internal/apiserver/binaries"},
 	"internal/apiserver/":        {"internal/apiserver/binaries"},
@@ -57,7 +58,7 @@ var allowed = map[string][]string{
 	"storagenode/snapshots":      {"record", "storagenode/disk", "storagenode/durable", "storagenode/rpcerr", "storagenode/storagepb", "storagenode/store", "storagenode/store/sharddir"},
 	"storagenode/statemachine":   {"record", "storagenode/datadir", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/store", "storagenode/store/memtable"},
 	"storagenode/transport":      {"storagenode/hosts", "storagenode/codec", "storagenode/raftlog", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/storagepb"},
-	"storagenode/replica":        {"storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/wal"},
+	"storagenode/replica":        {"storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/verify", "storagenode/wal"},
 	"storagenode/sharedcall":     {},
 	"storagenode/verify":         {"storagenode/datadir", "storagenode/raftlog", "storagenode/snapshots", "storagenode/stablestore", "storagenode/store/sharddir", "storagenode/wal"},
 	"storagenode":                {"identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},
@@ -184,6 +185,23 @@ var allowed = map[string][]string{
 	"controllers/shardmetrics": {"api/v1"},
 
 	"charts": {},
+
+	// Deprecated import paths, which only forward.
+	"cmd/countinghouse/audit":   {"lab/audit", "storagenode/client"},
+	"cmd/countinghouse/carrier": {"cmd/countinghouse/subscribercmd"},
+	"cmd/countinghouse/output":  {"internal/output", "internal/program"},
+	"cmd/countinghouse/torture": {"lab/torture", "lab/workload"},
+	"cmd/countinghouse/trial":   {"lab/trial"},
+	"localcluster":              {"lab/localcluster"},
+	"localcluster/netfault":     {"lab/netfault"},
+	"orderflow":                 {"lab/orderflow"},
+	"orderflow/l3":              {"lab/orderflow", "lab/orderflow/l3"},
+	"orderflow/lobster":         {"lab/orderflow/lobster"},
+	"orderflow/player":          {"exchange/order", "lab/orderflow/player", "lab/orderflow/synthetic"},
+	"orderflow/reproduce":       {"lab/orderflow", "lab/orderflow/reproduce"},
+	"orderflow/synthetic":       {"lab/orderflow/synthetic"},
+	"storagenode/diskfault":     {"lab/diskfault"},
+	"storagenode/refusal":       {"storagenode/rpcerr", "storagenode/storagepb"},
 
 	"lake/":                 {},
 	"lake/tables":           {"record"},

@@ -1,0 +1,6 @@
+package v1
+
+// ConditionProgressing has a new name.
+//
+// Deprecated: Use [ConditionReconciling].
+const ConditionProgressing = ConditionReconciling

@@ -1,0 +1,8 @@
+package server
+
+import "github.com/countinghouse/countinghouse/exchange/access"
+
+// Access has a new name.
+//
+// Deprecated: Use [access.Methods].
+var Access = access.Methods
