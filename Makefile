@@ -20,6 +20,7 @@ TEST_ARGS ?=
 TIME      ?= 10m
 PKG       ?= ./...
 E2E_KILLS ?= 4
+RELEASE_COMMIT := f7594b1
 GIT_DESC  := $(shell git describe --always --dirty 2>/dev/null || echo unknown)
 STAMP     := -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
 LDFLAGS   := -ldflags "$(STAMP)"
@@ -60,7 +61,7 @@ test-hard: ## repeat tests for TIME with the race detector, under load: run it a
 kube: ## the Kubernetes API server and etcd that tests run against, from Go modules (minutes the first time)
 	$(GO) run ./internal/apiserver/build
 
-check: chart ## formatting, vet, lint, the chart, stale generated code
+check: chart compat ## formatting, vet, lint, the chart, compatibility, stale generated code
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	$(GO) vet ./...
 	$(LINT) run --allow-parallel-runners ./...
@@ -73,6 +74,13 @@ check: chart ## formatting, vet, lint, the chart, stale generated code
 	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	$(MAKE) --no-print-directory generate
 	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml api config $(CHART)/files $(CHART)/crds docs/metrics.md docs/flags.md docs/performance.md docs/performance.svg bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
+
+.PHONY: compat compat-add
+compat: ## check Go API, protobuf, HTTP routes, flags, CRD and chart values against the releases (needs the git history)
+	$(GO) run ./internal/compat -release $(RELEASE_COMMIT)
+
+compat-add: ## add RELEASE_COMMIT to the releases that compat checks
+	$(GO) run ./internal/compat -release $(RELEASE_COMMIT) -add
 
 generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC from controllers/, metrics, flags and benchmark tables for the docs
 	$(TOOL) buf lint
