@@ -8,7 +8,7 @@ type Refusal = ErrorDetail
 // GetGlobal has a new name.
 //
 // Deprecated: Use [OrderResponse.GetGlobalSeq].
-func (x *OrderResponse) GetGlobal() uint64 { return x.GetGlobalSeq() }
+func (r *OrderResponse) GetGlobal() uint64 { return r.GetGlobalSeq() }
 
 // GetUpdatesSkipped has a new name.
 //

@@ -3,7 +3,7 @@ package storagepb
 // Code_CODE_GIVEN_UP has a new name.
 //
 // Deprecated: Use [Code_CODE_ABANDONED].
-const Code_CODE_GIVEN_UP = Code_CODE_ABANDONED
+const Code_CODE_GIVEN_UP = Code_CODE_ABANDONED //nolint:revive // the name that protoc generated
 
 // Refusal has a new name.
 //

@@ -1,0 +1,2 @@
+// Package storagepb holds the messages and services of a storage node.
+package storagepb
