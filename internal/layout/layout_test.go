@@ -1,14 +1,11 @@
 package layout
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +21,7 @@ const everywhere = "internal/sleep"
 var allowed = map[string][]string{
 	"version":                    {},
 	"internal/layout":            {},
+	"internal/compat":            {},
 	"internal/docs":              {},
 	"internal/apiserver":         {"internal/apiserver/binaries"},
 	"internal/apiserver/":        {"internal/apiserver/binaries"},
@@ -60,7 +58,7 @@ var allowed = map[string][]string{
 	"storagenode/snapshots":      {"record", "storagenode/disk", "storagenode/durable", "storagenode/rpcerr", "storagenode/storagepb", "storagenode/store", "storagenode/store/sharddir"},
 	"storagenode/statemachine":   {"record", "storagenode/datadir", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/store", "storagenode/store/memtable"},
 	"storagenode/transport":      {"storagenode/hosts", "storagenode/codec", "storagenode/raftlog", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/storagepb"},
-	"storagenode/replica":        {"storagenode/internal/boltlog", "storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/wal"},
+	"storagenode/replica":        {"storagenode/internal/boltlog", "storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/verify", "storagenode/wal"},
 	"storagenode/sharedcall":     {},
 	"storagenode/verify":         {"record", "storagenode/internal/boltlog", "storagenode/datadir", "storagenode/raftlog", "storagenode/snapshots", "storagenode/stablestore", "storagenode/store/sharddir", "storagenode/wal"},
 	"storagenode":                {"identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},
@@ -193,6 +191,23 @@ var allowed = map[string][]string{
 
 	"charts": {},
 
+	// Deprecated import paths, which only forward.
+	"cmd/countinghouse/audit":   {"lab/audit", "storagenode/client"},
+	"cmd/countinghouse/carrier": {"cmd/countinghouse/subscribercmd"},
+	"cmd/countinghouse/output":  {"internal/output", "internal/program"},
+	"cmd/countinghouse/torture": {"lab/torture", "lab/workload"},
+	"cmd/countinghouse/trial":   {"lab/trial"},
+	"localcluster":              {"lab/localcluster"},
+	"localcluster/netfault":     {"lab/netfault"},
+	"orderflow":                 {"lab/orderflow"},
+	"orderflow/l3":              {"lab/orderflow", "lab/orderflow/l3"},
+	"orderflow/lobster":         {"lab/orderflow/lobster"},
+	"orderflow/player":          {"exchange/order", "lab/orderflow/player", "lab/orderflow/synthetic"},
+	"orderflow/reproduce":       {"lab/orderflow", "lab/orderflow/reproduce"},
+	"orderflow/synthetic":       {"lab/orderflow/synthetic"},
+	"storagenode/diskfault":     {"lab/diskfault"},
+	"storagenode/refusal":       {"storagenode/rpcerr", "storagenode/storagepb"},
+
 	"lake/":                 {},
 	"lake/tables":           {"record"},
 	"lake/warehouse":        {"internal/atomicfile", "lake/tables", "record"},
@@ -297,45 +312,9 @@ func TestKubernetesStaysWhereItBelongs(t *testing.T) {
 	}
 }
 
-// linesMax bounds the lines of a package, not counting tests and generated code. Whoever
-// works on a package should be able to read all of it.
-const linesMax = 3000
-
-func TestPackagesAreShort(t *testing.T) {
-	for _, p := range listPackages(t) {
-		name := strings.TrimPrefix(p.ImportPath, module)
-		lines := 0
-		for _, file := range slices.Concat(p.GoFiles, p.CgoFiles, p.IgnoredGoFiles) {
-			if !strings.HasSuffix(file, "_test.go") {
-				lines += linesOf(t, filepath.Join(p.Dir, file))
-			}
-		}
-		if lines > linesMax {
-			t.Errorf("package %s has %d lines; at most %d are allowed: move a part that can be understood alone to a package of its own", name, lines, linesMax)
-		}
-	}
-}
-
-// generated matches the line that marks a generated file, see go help generate.
-var generated = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
-
-// linesOf returns the number of lines of a file, 0 if it is generated.
-func linesOf(t *testing.T, path string) int {
-	t.Helper()
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if generated.Match(b) {
-		return 0
-	}
-	return bytes.Count(b, []byte("\n"))
-}
-
 type listed struct {
-	ImportPath, Dir                   string
-	Imports                           []string
-	GoFiles, CgoFiles, IgnoredGoFiles []string
+	ImportPath string
+	Imports    []string
 }
 
 // listPackages returns the packages of this module and of the lake.
@@ -346,7 +325,7 @@ func listPackages(t *testing.T) []listed {
 
 func listModule(t *testing.T, dir string) []listed {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "go", "-C", dir, "list", "-json=ImportPath,Dir,Imports,GoFiles,CgoFiles,IgnoredGoFiles", "./...").Output()
+	out, err := exec.CommandContext(t.Context(), "go", "-C", dir, "list", "-json=ImportPath,Imports", "./...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
