@@ -32,7 +32,7 @@ func restSteps(shards int) []step {
 		{what: "race detector", flags: race, packages: everything, picks: test.mayRace},
 		{what: "race detector", dir: "lake", flags: race, packages: everything, picks: test.mayRace},
 		{what: "API server, Helm", packages: everything, picks: tools},
-		{what: "S3 server, npm", dir: "lake", packages: everything, picks: tools},
+		{what: "programs, S3 server, npm", dir: "lake", packages: everything, picks: tools},
 		{what: "Prometheus", dir: "charts/alerts", packages: everything},
 		{what: "benchmarks", dir: "bench", packages: everything},
 		{
@@ -44,9 +44,11 @@ func restSteps(shards int) []step {
 
 const manyShards = "TestAPIServerManyShards"
 
-// needsTool reports whether the test needs a program that takes minutes to build, or comes from npm.
+// needsTool reports whether the test needs a program that is slow to build, or comes from npm. Two tests of the exporter
+// build all of our own.
 func (t test) needsTool() bool {
-	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw")
+	return t.pkg == "charts" || t.pkg == "lake/readers" || strings.HasPrefix(t.name, "TestAPIServer") || strings.HasSuffix(t.name, "Versitygw") ||
+		t.pkg == "lake/cmd/exporter" && (t.name == "TestDemo" || t.name == "TestYear")
 }
 
 // single are packages whose tests compute in one goroutine. The race detector would find nothing, and take ten times as

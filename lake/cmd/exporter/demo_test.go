@@ -13,9 +13,11 @@ import (
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 )
 
-// build builds all programs as they are installed.
-func build(t *testing.T, dir string) {
+// build builds all programs as they are installed, and returns their directory. That stays, so they are linked only once.
+func build(t *testing.T) string {
 	t.Helper()
+	dir, err := filepath.Abs("../../../bin/tested")
+	check(t, err)
 	for from, programs := range map[string][]string{"..": {"./exporter", "./countinghouse-sql"}, "../../..": {"./cmd/countinghouse"}} {
 		cmd := exec.CommandContext(t.Context(), "go", append([]string{"build", "-o", dir + "/"}, programs...)...)
 		cmd.Dir, cmd.Stdout, cmd.Stderr = from, os.Stderr, os.Stderr
@@ -23,13 +25,13 @@ func build(t *testing.T, dir string) {
 			t.Fatal(err)
 		}
 	}
+	return dir
 }
 
 // A demo's data is exported and queried with SQL, as in the README. Counts, fees and balances match an
 // exchange that starts on the same data.
 func TestDemo(t *testing.T) {
-	bin, dir := t.TempDir(), t.TempDir()
-	build(t, bin)
+	bin, dir := build(t), t.TempDir()
 	data, lake := filepath.Join(dir, "demo"), filepath.Join(dir, "lake")
 	run := func(into any, program string, args ...string) {
 		t.Helper()

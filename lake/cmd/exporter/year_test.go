@@ -11,8 +11,7 @@ import (
 // This runs "countinghouse year" for 25 days, with all programs installed side by side.
 func TestYear(t *testing.T) {
 	dir := t.TempDir()
-	build(t, dir)
-	cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "countinghouse"), "year", "--days", "25", "--records-per-day", "2000",
+	cmd := exec.CommandContext(t.Context(), filepath.Join(build(t), "countinghouse"), "year", "--days", "25", "--records-per-day", "2000",
 		"--keep-hot", "4s", "--data-dir", filepath.Join(dir, "data"), "-o", "json")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()

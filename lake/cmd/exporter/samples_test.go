@@ -1,0 +1,154 @@
+package main
+
+import (
+	"archive/zip"
+	"encoding/json"
+	"errors"
+	"flag"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"gocloud.dev/blob"
+
+	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/exchange/core"
+	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/internal/samples"
+	"github.com/countinghouse/countinghouse/lake/laketest"
+	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+var (
+	recordAs = flag.String("record", "", "record the lake of the sample with this `name`; see package samples")
+	programs = flag.String("programs", "", "with -record: the `directory` of the release's programs")
+)
+
+// sampleLake is in a bucket, because its tables name their files by absolute paths.
+const sampleLake = "s3://sample/history"
+
+func check(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func sampleBucket(t *testing.T) *blob.Bucket {
+	server := s3test.Memory(t)
+	s3test.Use(t, server.URL)
+	bucket, err := blob.OpenBucket(t.Context(), "s3://sample?use_path_style=true&request_checksum_calculation=when_required")
+	check(t, err, server.MakeBucket("sample"))
+	t.Cleanup(func() { bucket.Close() })
+	return bucket
+}
+
+func sampleRecords(t *testing.T, dir string) []record.Record {
+	b, err := os.ReadFile(filepath.Join(dir, "records"))
+	records, err2 := record.View(b)
+	check(t, err, err2)
+	return records
+}
+
+func shardsWith(t *testing.T, records []record.Record) (shards *laketest.Shards, mapFile string) {
+	shards = laketest.StartShards(t, 1)
+	shards.Store(t, records)
+	mapFile, err := shards.WriteMap()
+	check(t, err)
+	return shards, mapFile
+}
+
+func recordLake(t *testing.T) {
+	bucket := sampleBucket(t)
+	_, file := shardsWith(t, sampleRecords(t, samples.Unpack(t, *recordAs)))
+	cmd := exec.Command(filepath.Join(*programs, "exporter"), "--shards", file, "--lake", sampleLake, "--once")
+	cmd.Stderr = t.Output()
+	check(t, cmd.Run())
+	files := fstest.MapFS{}
+	for objects := bucket.List(nil); ; {
+		o, err := objects.Next(t.Context())
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		check(t, err)
+		b, err := bucket.ReadAll(t.Context(), o.Key)
+		check(t, err)
+		files[o.Key] = &fstest.MapFile{Data: b, Mode: 0o644}
+	}
+	samples.Pack(t, filepath.Join("testdata", *recordAs+".zip"), files)
+}
+
+// The lake of each release is restored to the state of its records, and takes further trades.
+func TestSamples(t *testing.T) {
+	if *recordAs != "" {
+		recordLake(t)
+		return
+	}
+	archives, err := os.ReadDir("testdata")
+	check(t, err)
+	for _, archive := range archives {
+		name := strings.TrimSuffix(archive.Name(), ".zip")
+		t.Run(name, func(t *testing.T) {
+			files, err := zip.OpenReader(filepath.Join("testdata", archive.Name()))
+			check(t, err)
+			defer files.Close()
+			bucket, dir := sampleBucket(t), samples.Unpack(t, name)
+			for _, f := range files.File {
+				if !f.FileInfo().IsDir() {
+					b, err := fs.ReadFile(files, f.Name)
+					check(t, err, bucket.WriteAll(t.Context(), f.Name, b, nil))
+				}
+			}
+			shards, file := restored(t, laketest.Rebuild(t, sampleRecords(t, dir)).State())
+			tradeAndExport(t, dir, shards, file)
+		})
+	}
+}
+
+// The first release had no lake. Its records go into one, and come back.
+func TestLakeOfTheFirstReleasesRecords(t *testing.T) {
+	sampleBucket(t)
+	dir := samples.Unpack(t, "715613b")
+	shards, file := shardsWith(t, sampleRecords(t, dir))
+	tradeAndExport(t, dir, shards, file)
+}
+
+// restored returns new shards with the lake's records, which must lead to want.
+func restored(t *testing.T, want core.State) (shards *laketest.Shards, mapFile string) {
+	shards, mapFile = shardsWith(t, nil)
+	_, err := execute(t, "restore", "--from", sampleLake, "--shards", mapFile)
+	check(t, err)
+	got, err := exchange.Rebuild(t.Context(), shards.Client, exchange.RebuildOptions{})
+	check(t, err)
+	if diff := got.State.Diff(want); diff != nil {
+		t.Fatal(diff)
+	}
+	return shards, mapFile
+}
+
+func tradeAndExport(t *testing.T, dir string, shards *laketest.Shards, mapFile string) {
+	set, err := order.LoadSet(filepath.Join(dir, "instruments.yaml"))
+	check(t, err)
+	x, err := exchange.Open(t.Context(), exchange.Config{Shards: shards.Map(), Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox")})
+	check(t, err)
+	res := x.Router().Submit(&core.NewOrder{
+		Instrument: record.MustSymbol("IF2501"), Account: 7, Side: record.Buy, Offset: record.Open, Kind: record.Limit, TimeInForce: record.IOC, Price: 1010, Volume: 1,
+	})
+	state, _ := x.Router().State()
+	if _, err := x.Close(); err != nil || res.Filled != 1 {
+		t.Fatalf("%+v, %v", res, err)
+	}
+	var exported result
+	out, err := execute(t, "--shards", mapFile, "--lake", sampleLake, "--once", "-o", "json")
+	check(t, err, json.Unmarshal([]byte(out), &exported))
+	if exported.Through != state.GlobalSeq {
+		t.Errorf("exported through %d of %d", exported.Through, state.GlobalSeq)
+	}
+	restored(t, state)
+}
