@@ -101,7 +101,12 @@ func startProcesses(t *testing.T, args ...string) []*process {
 		}
 		p.argv = append(p.argv, args...)
 		p.start(t)
-		t.Cleanup(p.kill)
+		t.Cleanup(func() {
+			if p.kill(); t.Failed() {
+				log, _ := os.ReadFile(p.log)
+				t.Logf("%s:\n%s", p.id, log[max(0, len(log)-4096):])
+			}
+		})
 	}
 	return nodes
 }

@@ -131,7 +131,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		if beats {
 			t.wakePipelines() // the follower may have restarted, and forgotten what is committed
 		} else {
-			t.awaitReturn(id, target, args.Term)
+			t.awaitReturn(id, target, args.RPCHeader, args.Term)
 		}
 		return fmt.Errorf("append entries to %s at %s: %w", id, target, err)
 	}
@@ -139,7 +139,6 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	t.progress.answered(id, args, resp)
 	if beats {
 		p.beat.Store(int64(next))
-		p.answered.Store(new(time.Now()))
 		if resp.Success && resp.Term == args.Term {
 			t.progress.followed(id, args.Term, sent)
 		}

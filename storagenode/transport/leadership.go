@@ -39,20 +39,24 @@ func (t *Transport) checkTerm(term uint64) error {
 	return nil
 }
 
-// returnPause is how often awaitReturn looks for an answered heartbeat.
-const returnPause = 20 * time.Millisecond
+// The pause between the heartbeats of awaitReturn doubles within these bounds.
+const (
+	returnPauseMin = 10 * time.Millisecond
+	returnPauseMax = 200 * time.Millisecond
+)
 
 // awaitReturn delays the error of a failed call until the follower answers a heartbeat, or this member stops
 // replicating to it. The library doubles its pause after each error, up to 10 s, and nothing ends that pause. This way
 // an outage of any length is one error. A follower that answers heartbeats but fails to store entries still gets the
-// growing pauses.
-func (t *Transport) awaitReturn(id raft.ServerID, target raft.ServerAddress, term uint64) {
-	for failed := time.Now(); t.replicates(id, target, term); {
-		calls, p, err := t.peer(target)
+// growing pauses. It sends heartbeats of its own, because the library's are rare if the heartbeat timeout is long.
+func (t *Transport) awaitReturn(id raft.ServerID, target raft.ServerAddress, header raft.RPCHeader, term uint64) {
+	beat := &raft.AppendEntriesRequest{RPCHeader: header, Term: term}
+	for pause := returnPauseMin; t.replicates(id, target, term); pause = min(2*pause, returnPauseMax) {
+		calls, p, err := t.member(id, target)
 		if err != nil {
 			return
 		}
-		if at := p.answered.Load(); at != nil && at.After(failed) || !sleep.For(calls, returnPause) {
+		if _, err := p.appends.call(calls, p.raft, t.messages(beat), t.opts.HeartbeatTimeout); err == nil || !sleep.For(calls, pause) {
 			return
 		}
 	}

@@ -196,7 +196,7 @@ func TestAnAbsentFollowerPinsNoSnapshotAndIsAwaitedUntilItsRemoval(t *testing.T)
 		if err := r.raft.Load().RemoveServer("m1", 0, 0).Error(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * returnPause)
+		time.Sleep(2 * returnPauseMax)
 		if len(failed) == 0 || <-failed == nil {
 			t.Error("the call has not failed")
 		}

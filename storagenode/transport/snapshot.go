@@ -50,7 +50,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 		if c, ok := data.(io.Closer); ok {
 			_ = c.Close() // or the snapshot would stay on disk while the follower is away; the library closes it again
 		}
-		t.awaitReturn(id, target, args.Term)
+		t.awaitReturn(id, target, args.RPCHeader, args.Term)
 	}
 	return err
 }

@@ -311,8 +311,7 @@ type peer struct {
 	// heartbeats is a separate stream, because heartbeats must not queue behind entries.
 	heartbeats callStream
 	appends    callStream
-	beat       atomic.Int64              // when the next heartbeat is due, in nanoseconds since began
-	answered   atomic.Pointer[time.Time] // when the last heartbeat was answered, in any term; nil before the first
+	beat       atomic.Int64 // when the next heartbeat is due, in nanoseconds since began
 }
 
 // peer returns the connection to a, and the context for a call. It dials when a is first
