@@ -199,6 +199,9 @@ func (c *Checker) instrument(dir string, in *Instrument) error {
 	if oserror.IsNotExist(err) && in.DurableSeq == 0 {
 		return nil
 	}
+	if errors.Is(err, record.ErrVersion) {
+		return err
+	}
 	if err != nil {
 		c.Found(path, 0, "%v; without it none of the instrument's records up to seq %d can be read here: restore the replica from a snapshot", err, in.DurableSeq)
 		return nil
