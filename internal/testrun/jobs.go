@@ -103,5 +103,9 @@ func (j *job) goArgs() []string {
 		names[i] = t.name
 	}
 	run := "-run=^(" + strings.Join(names, "|") + ")$"
-	return slices.Concat([]string{"-C=" + cmp.Or(j.step.dir, "."), "test", "-json", "-count=1", "-vet=off", "-timeout=30m", run}, j.step.flags, []string{j.pkg}, j.step.args)
+	args := []string{"-C=" + cmp.Or(j.step.dir, "."), "test", "-json", "-count=1", "-vet=off", "-timeout=30m", run}
+	if binary, err := filepath.Abs(filepath.Join("bin", "tests", short(j.pkg)+".test")); err == nil && j.step.keeps {
+		args = append(args, "-ldflags=-s", "-o="+binary)
+	}
+	return slices.Concat(args, j.step.flags, []string{j.pkg}, j.step.args)
 }

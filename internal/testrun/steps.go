@@ -20,6 +20,7 @@ type step struct {
 	packages []string
 	picks    func(test) bool // nil for all
 	args     []string        // of the tests themselves
+	keeps    bool            // its binaries stay in bin/tests, so that go links them again only after a change
 	alone    bool            // it measures, so nothing else runs meanwhile
 }
 

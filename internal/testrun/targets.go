@@ -13,8 +13,8 @@ var everything = []string{"./..."}
 func quickSteps() []step {
 	short, picks := []string{"-short"}, func(t test) bool { return !t.needsTool() }
 	return []step{
-		{what: "quick", flags: short, packages: everything, picks: picks},
-		{what: "quick", dir: "lake", flags: short, packages: everything, picks: picks},
+		{what: "quick", flags: short, packages: everything, picks: picks, keeps: true},
+		{what: "quick", dir: "lake", flags: short, packages: everything, picks: picks, keeps: true},
 	}
 }
 
@@ -53,7 +53,7 @@ func (t test) needsTool() bool {
 
 // single are packages whose tests compute in one goroutine. The race detector would find nothing, and take ten times as
 // long.
-var single = []string{"controllers", "exchange/account", "exchange/core", "exchange/matching", "exchange/order", "exchange/rebuild"}
+var single = []string{"controllers", "exchange/account", "exchange/core", "exchange/matching", "exchange/order", "exchange/rebuild", "internal/layout"}
 
 // exhaustive matches the tests that inject every fault at every point. The race detector sees the same code in other tests.
 var exhaustive = regexp.MustCompile("EveryFlip|AtEvery|PowerFailure|EveryRequest")
