@@ -510,12 +510,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 		Currency: r.config.Instruments.Currency, CurrencyDecimals: r.config.Instruments.Decimals, Latest: b.Latest(),
 	})
 	r.gateway.Store(gw)
-	if b.Money() == (order.Asset{}) && !r.isTakeover() { // an upgrade records the currency, so refuse a wrong file first
-		if _, err := listing.Difference(listing.Opening{Exchange: b.Watch(gw)}, r.config.Instruments.Instruments, false); err != nil {
-			return err
-		}
-	}
-	ex, err := b.Exchange(gw)
+	ex, err := r.resume(b, gw)
 	if err != nil {
 		return err
 	}

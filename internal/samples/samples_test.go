@@ -2,6 +2,7 @@ package samples
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/exchange/listing"
+	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
@@ -59,6 +62,27 @@ func TestSamples(t *testing.T) {
 		stopNode()
 		v.verifyFiles()
 	})
+}
+
+// The first start on the first release's records fixes their currency. Other instruments must not get that far.
+func TestUpgradeWithOtherInstrumentsIsRefused(t *testing.T) {
+	v := newVenue(t, Unpack(t, "715613b"), "")
+	v.startNode()
+	for want, change := range map[error]func(*order.Instrument){
+		exchange.ErrConfig: func(in *order.Instrument) { in.FeeOpen++ },
+		listing.ErrTerms:   func(in *order.Instrument) { in.TickValue++ },
+	} {
+		set := must(order.LoadSet(v.path("instruments.yaml")))(t)
+		set.Currency = "USD"
+		change(&set.Instruments[0])
+		_, err := exchange.Open(v.ctx, exchange.Config{Shards: v.shards.Map(), Instruments: set, OutboxDir: v.path("outbox"), SegmentRecords: 4096})
+		if !errors.Is(err, want) {
+			t.Fatalf("got %v, want %v", err, want)
+		}
+	}
+	if log := v.startExchange()(); !strings.Contains(log, "currency=CNY") {
+		t.Error("the start with the right file did not record the upgrade")
+	}
 }
 
 func (v *venue) verifyFiles() {

@@ -231,6 +231,9 @@ func (r *Replica) openWAL(newest *snapshots.Meta) (*wal.WAL, error) {
 	if newest != nil {
 		o.ReplayFrom = newest.Raft.Index
 	}
+	if found, _ := boltlog.Exists(r.fs, r.cfg.DataDir); found { // Migrate reports an error
+		r.cfg.Logger.Info("moving the Raft log from boltdb to the WAL")
+	}
 	if err := boltlog.Migrate(r.fs, r.cfg.DataDir, o.ReplayFrom, o); err != nil {
 		return nil, err
 	}
