@@ -5,6 +5,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/exchange/internal/firstrelease"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/matching"
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -34,6 +35,8 @@ type Exchange struct {
 	former        map[record.Symbol]Former // delisted instruments
 
 	calendars calendar.Source // see Follow
+
+	firstListings map[record.Symbol]firstrelease.Listing // for Replayer.HasHash
 
 	// Scratch of one transaction.
 	fills       []matching.Fill

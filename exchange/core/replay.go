@@ -7,7 +7,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
-	"github.com/countinghouse/countinghouse/exchange/internal/firstrelease"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/matching"
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -32,8 +31,7 @@ type Replayer struct {
 	time      int64 // of the last record applied
 
 	// firstRelease is set while the records follow the rules of the first release; see replay_first_release.go.
-	firstRelease  bool
-	firstListings map[record.Symbol]firstrelease.Listing // for HasHash
+	firstRelease bool
 
 	// incoming is the order that the current transaction inserted or moved. It enters the
 	// book only when the transaction ends.

@@ -66,11 +66,11 @@ func (p *Replayer) readListing(b *record.InstrumentListed) (order.Instrument, er
 	if !p.firstRelease && p.e.orders > 0 {
 		return terms, nil
 	}
-	if p.firstListings == nil {
-		p.firstListings = make(map[record.Symbol]firstrelease.Listing)
+	if p.e.firstListings == nil {
+		p.e.firstListings = make(map[record.Symbol]firstrelease.Listing)
 	}
 	listing := firstrelease.Listing(terms)
-	p.firstListings[terms.Symbol] = listing
+	p.e.firstListings[terms.Symbol] = listing
 	if p.firstRelease {
 		return listing.Terms()
 	}
@@ -80,7 +80,7 @@ func (p *Replayer) readListing(b *record.InstrumentListed) (order.Instrument, er
 // HasHash reports whether hash is that of the state, as the release that wrote the records noted it.
 func (p *Replayer) HasHash(hash string) bool {
 	s := p.Snapshot()
-	return s.State().Hash() == hash || (p.firstRelease || p.undecided()) && firstrelease.Hash(s, p.firstListings) == hash
+	return s.State().Hash() == hash || (p.firstRelease || p.undecided()) && firstrelease.Hash(s, p.e.firstListings) == hash
 }
 
 // upgrade ends the first release's part of a history. In one transaction it writes the upgrade record, which states the
