@@ -65,7 +65,9 @@ func TestEverything(t *testing.T) {
 		{"second-release", s.installSecond, true},
 		{"invalid", s.invalid, false},
 		{"plugin", s.looks, false},
-		{"history", s.exportHistory, false},
+		{"cluster-wide", s.upgrade, false},
+		{"outage status", s.outageStatus, false},
+		{"history", s.exportHistory, false}, // with namespaced roles again
 		{"shard-added", s.addShard, true},
 		{"operator-stopped", s.stopOperator, false},
 		{"exchange-restarted", s.restartExchange, false},
@@ -76,8 +78,6 @@ func TestEverything(t *testing.T) {
 		{"scale", s.scale, false},
 		{"standby", s.takeOver, false}, // from here on every shard survives the loss of a node
 		{"operator-killed", s.killOperator, false},
-		{"cluster-wide", s.upgrade, false},
-		{"outage status", s.outageStatus, false},
 		{"claim-deleted", s.deleteClaim, false},
 		{"quorum-lost", s.loseQuorum, false},
 		{"node-drained", s.drainNode, false},

@@ -11,10 +11,6 @@ import (
 func TestActiveExchangeThatStopsWithUndeliveredRecordsFails(t *testing.T) {
 	cluster, shards := storage(t)
 	both := twoMembers(t, shards, false)
-	for _, m := range both {
-		m.args = append(m.args, "--close-wait", "50ms")
-		m.start(t)
-	}
 	active, standby := both[0], both[1]
 	if takesOrders(t, both, nil) != active {
 		active, standby = standby, active

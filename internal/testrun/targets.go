@@ -56,8 +56,8 @@ func (t test) needsTool() bool {
 var single = []string{"controllers", "exchange/account", "exchange/core", "exchange/matching", "exchange/order", "exchange/rebuild", "internal/layout"}
 
 // exhaustive matches the tests that inject every fault at every point. The race detector sees the same code in other tests.
-var exhaustive = regexp.MustCompile("EveryFlip|AtEvery|PowerFailure|EveryRequest")
+var exhaustive = regexp.MustCompile("EveryFlip|AtEvery|PowerFailure|EveryRequest|AtAnyMessage")
 
 func (t test) mayRace() bool {
-	return !t.needsTool() && !slices.Contains(single, t.pkg) && !exhaustive.MatchString(t.name)
+	return !t.needsTool() && !slices.Contains(single, t.pkg) && !exhaustive.MatchString(t.name) && t.name != "TestEachTestBelongsToATarget"
 }

@@ -62,7 +62,7 @@ func Make(seed uint64, requests int) ([]record.Record, *router.Router, error) {
 		return nil, nil, err
 	}
 	now := Start.UnixNano()
-	memory := gateway.NewMemory(1<<20, 0)
+	memory := gateway.NewMemory(min(1<<20, 4096+4*requests), 0)
 	ex := core.New(gateway.New(memory, gateway.Options{HeadroomRecords: -1, Currency: set.Currency, CurrencyDecimals: set.Decimals}))
 	for _, terms := range set.Instruments {
 		if _, err := ex.ListInstrument(now, terms); err != nil {
@@ -90,7 +90,7 @@ func Make(seed uint64, requests int) ([]record.Record, *router.Router, error) {
 		if _, more, err = p.Step(to); err != nil {
 			return nil, nil, err
 		}
-		if rs := memory.Records(); len(rs) > 1<<19 {
+		if rs := memory.Records(); len(rs) > min(1<<19, requests) {
 			all = append(all, rs...)
 			memory.Discard()
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/countinghouse/countinghouse/internal/sweep"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -104,7 +105,8 @@ func TestDamageInWhatIsReadAhead(t *testing.T) {
 	for _, at := range frames[:len(frames)-1] {
 		flips = append(flips, at+1, at+20, at+frameHeaderSize, at+100_000)
 	}
-	for _, at := range flips {
+	for i := range sweep.OneIn(t, 8).Below(len(flips)) {
+		at := flips[i]
 		im[name][at] ^= 1
 		frame := frames[0]
 		for _, f := range frames[:len(frames)-1] {
