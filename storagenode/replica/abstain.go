@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // abstention keeps a member out of elections while it may lack entries that it has acknowledged. A member that starts
@@ -22,6 +22,11 @@ type abstention struct {
 	on     atomic.Bool
 	formed atomic.Bool // the shard is known to have had a leader
 	ending sync.Mutex
+
+	mu sync.Mutex
+	// unknown has the other first voters that have not yet answered that they are empty. It is nil before the first
+	// survey. While a call to a voter is under way, its value is a channel that closes when votes stop waiting for it.
+	unknown map[raft.Server]<-chan struct{} // guarded by mu
 }
 
 // bootstrapIndex is the index of the first membership. Only leaders write later entries.
@@ -69,27 +74,75 @@ func (r *Replica) mayVote(candidateLast uint64, preVote bool) error {
 	if r.raft() == nil {
 		return status.Error(codes.Unavailable, "the node is starting")
 	}
-	if !a.formed.Load() && candidateLast <= bootstrapIndex && r.isForming() {
-		if preVote {
-			return nil
-		}
-		return r.endAbstention()
+	if candidateLast > bootstrapIndex || r.raft().LastIndex() != bootstrapIndex {
+		a.formed.Store(true)
 	}
-	a.formed.Store(true)
+	if !a.formed.Load() {
+		for _, waited := range r.survey(r.cfg.Transport.VoteTimeout / 4) { // candidate and voter both wait, within one election
+			<-waited
+		}
+	}
+	switch forming := !a.formed.Load(); {
+	case r.ctx.Err() != nil: // cancelled calls look like silence
+		return status.Error(codes.Unavailable, "the node is stopping")
+	case a.sawAllEmpty(), forming && !preVote:
+		return r.endAbstention()
+	case forming:
+		return nil
+	}
 	return status.Errorf(codes.FailedPrecondition, "member %s does not vote until a leader has brought it up to date, because it started empty or lost part of its log: "+
 		"start the other members, or stop this one and recover from the lost quorum", r.cfg.ID)
 }
 
-// isForming reports whether this member holds the first membership, and no member that answers holds more.
-func (r *Replica) isForming() bool {
-	ra := r.raft()
-	f := ra.GetConfiguration()
-	if ra.LastIndex() != bootstrapIndex || f.Error() != nil {
-		return false
+// sawAllEmpty reports whether each other first voter has been empty at some time since this member started.
+func (a *abstention) sawAllEmpty() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unknown != nil && len(a.unknown) == 0
+}
+
+// survey calls each unknown voter, unless a call to it is under way. It returns a channel for each call, which closes
+// when the call has ended or has lasted for patience. A later answer counts for later votes.
+func (r *Replica) survey(patience time.Duration) (calls []<-chan struct{}) {
+	a, ra := &r.abstention, r.raft()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.unknown == nil {
+		f := ra.GetConfiguration()
+		if f.Error() != nil || ra.LastIndex() != bootstrapIndex { // it may not be the first membership
+			a.formed.Store(true)
+			return nil
+		}
+		a.unknown = make(map[raft.Server]<-chan struct{})
+		for _, s := range f.Configuration().Servers {
+			if string(s.ID) != r.cfg.ID {
+				a.unknown[s] = nil
+			}
+		}
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.Transport.VoteTimeout/4) // candidate and voter both ask, within one election
-	defer cancel()
-	return !slices.ContainsFunc(r.askAll(ctx, f.Configuration().Servers), func(st *storagepb.StatusResponse) bool {
-		return st.GetLastIndex() > bootstrapIndex
-	})
+	for s := range a.unknown {
+		if a.unknown[s] == nil {
+			wait, cancel := context.WithTimeout(r.ctx, patience)
+			a.unknown[s] = wait.Done()
+			go func() {
+				defer cancel()
+				st, _ := r.statusOf(r.ctx, string(s.Address)) // after an error, the next survey asks again
+				a.noteAnswer(s, st.GetLastIndex())
+			}()
+		}
+		calls = append(calls, a.unknown[s])
+	}
+	return calls
+}
+
+// noteAnswer ends the call to s. last is where its log ends, or 0 if it has not answered.
+func (a *abstention) noteAnswer(s raft.Server, last uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unknown[s] = nil
+	if last == bootstrapIndex {
+		delete(a.unknown, s)
+	} else if last > bootstrapIndex {
+		a.formed.Store(true)
+	}
 }

@@ -2,14 +2,18 @@ package replica
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -61,27 +65,103 @@ func TestAVoterOfTheFirstElectionKeepsItsVote(t *testing.T) {
 	wantVote(t, r, 3, 2, true)
 }
 
-// veteran is a member whose log has entries of a leader.
-type veteran struct {
+// witness is a member that only answers Status.
+type witness struct {
 	storagepb.UnimplementedAdminServer
+	last  atomic.Uint64 // of its log; while it is 0, calls fail
+	asked atomic.Int64
+	held  sync.RWMutex // answers wait while it is locked
 }
 
-func (veteran) Status(context.Context, *storagepb.StatusRequest) (*storagepb.StatusResponse, error) {
-	return &storagepb.StatusResponse{LastIndex: 50}, nil
+func (w *witness) Status(context.Context, *storagepb.StatusRequest) (*storagepb.StatusResponse, error) {
+	w.asked.Add(1)
+	w.held.RLock()
+	defer w.held.RUnlock()
+	if w.last.Load() == 0 {
+		return nil, unavailable("the node is starting")
+	}
+	return &storagepb.StatusResponse{LastIndex: w.last.Load()}, nil
+}
+
+// amongWitnesses starts an empty member. The logs of the other first voters end at lasts.
+func amongWitnesses(t *testing.T, lasts ...uint64) (r *Replica, others []*witness) {
+	t.Helper()
+	r, _, _ = single(t, func(c *Config) {
+		c.HeartbeatTimeout, c.LeaderLease = time.Minute, time.Minute
+		for i, last := range lasts {
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			w, s := new(witness), grpc.NewServer()
+			w.last.Store(last)
+			storagepb.RegisterAdminServer(s, w)
+			go s.Serve(l)
+			t.Cleanup(s.Stop)
+			others = append(others, w)
+			c.Peers = append(c.Peers, datadir.Peer{ID: fmt.Sprint("m", i+1), Address: l.Addr().String()})
+		}
+	})
+	return r, others
+}
+
+func wantPreVote(t *testing.T, r *Replica) {
+	t.Helper()
+	if err := r.mayVote(bootstrapIndex, true); err != nil {
+		t.Error(err)
+	}
+}
+
+// With a round of calls for each vote request, a busy machine finishes no election in time.
+func TestTheFirstElectionAsksEachMemberOnce(t *testing.T) {
+	r, others := amongWitnesses(t, 1, 1, 1, 0)
+	var requests sync.WaitGroup
+	for range 8 {
+		requests.Go(func() { wantPreVote(t, r) })
+	}
+	requests.Wait()
+	wantVote(t, r, 2, 1, true)
+	for i, w := range others[:3] {
+		if n := w.asked.Load(); n != 1 {
+			t.Errorf("m%d was asked %d times", i+1, n)
+		}
+	}
+}
+
+// The first leader wins without this member's vote, reaches only the third member, and dies.
+func TestAMemberThatSawAllOthersEmptyVotes(t *testing.T) {
+	r, others := amongWitnesses(t, 1, 1)
+	wantPreVote(t, r)
+	others[0].last.Store(2)
+	others[1].last.Store(0)
+	wantVote(t, r, 3, 2, true)
+}
+
+func TestAMemberThatDidNotAnswerMayBeASurvivor(t *testing.T) {
+	for _, candidateLast := range []uint64{1, 2} {
+		r, others := amongWitnesses(t, 1, 0)
+		wantPreVote(t, r)
+		others[1].last.Store(50)
+		wantVote(t, r, 3, candidateLast, false)
+	}
+}
+
+func TestASurvivorsLateAnswerCounts(t *testing.T) {
+	r, others := amongWitnesses(t, 1, 50)
+	others[1].held.Lock()
+	r.survey(0)
+	wantPreVote(t, r)
+	others[1].held.Unlock()
+	await(t, "the member abstains", func() bool { return abstains(r.mayVote(bootstrapIndex, true)) })
+	if n := others[1].asked.Load(); n != 1 {
+		t.Errorf("the survivor was asked %d times", n)
+	}
 }
 
 func TestEmptiedMembersFormNoShardBesideASurvivor(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := grpc.NewServer()
-	storagepb.RegisterAdminServer(s, veteran{})
-	go s.Serve(l)
-	defer s.Stop()
-	r, _, _ := single(t, func(c *Config) { idleFollower(c); c.Peers[2].Address = l.Addr().String() })
+	r, _ := amongWitnesses(t, 0, 50)
 	wantVote(t, r, 2, 1, false)
-	to := raft.ServerAddress(l.Addr().String())
+	to := raft.ServerAddress(r.cfg.Peers[2].Address)
 	vote := r.transport.RequestVote("m2", to, &raft.RequestVoteRequest{Term: 2, LastLogIndex: 1}, new(raft.RequestVoteResponse))
 	preVote := r.transport.RequestPreVote("m2", to, &raft.RequestPreVoteRequest{Term: 2, LastLogIndex: 1}, new(raft.RequestPreVoteResponse))
 	if !abstains(vote) || !abstains(preVote) {
