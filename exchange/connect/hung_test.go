@@ -3,6 +3,7 @@ package connect
 import (
 	"context"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -16,6 +17,14 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
+
+// inBubble is synctest.Test on one processor. In Go 1.26 a bubble's timers share one context of the race detector, which
+// crashes if two threads fire timers at once. Concurrent dials do that, because bufconn calls time.AfterFunc(0, …).
+func inBubble(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, test)
+}
 
 // fakeExchange serves the health service in memory. While it is frozen, it accepts connections and sends nothing.
 type fakeExchange struct {
@@ -105,7 +114,7 @@ func TestAHungExchangeIsLeftWithinASecondOfTheTakeover(t *testing.T) {
 		"one address for the pair": {600 * time.Millisecond, 1, 9},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
 				p := newFakePair(t, pairAddresses[:c.addresses], c.streamsMax)
 				p.first.freeze(t.Context())
 				time.Sleep(c.takeover)
@@ -137,7 +146,7 @@ func TestAnExchangeThatWillAnswerIsKept(t *testing.T) {
 		"a standby with no stream left": {0, true, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
 				p := newFakePair(t, pairAddresses, c.streamsMax)
 				if c.standby {
 					p.second.activate()
