@@ -64,6 +64,18 @@ type Config struct {
 	ExternalSubscriber bool
 	// Delivery tunes the subscriber.
 	Delivery subscriber.Options
+	// JournalKeep is how long the journal keeps records that all shards have, while it has room. Default 1 hour.
+	JournalKeep time.Duration
+	// JournalBytes bounds the journal, which grows while a shard is away. At the bound, new orders are refused as by a
+	// full outbox. Default 4 GiB. The bound is never more than half of the free space of the journal's disks.
+	JournalBytes int64
+	// BeginJournal calls Exchange.BeginJournal as soon as all programs are upgraded.
+	BeginJournal bool
+	// DeferJournal keeps a new or restored cluster from beginning its journal by itself, so that programs of a release
+	// without journals can still write there.
+	DeferJournal bool
+	// PartnerKnowsJournal, if set, returns an error unless the other exchange of a pair could take over a journal.
+	PartnerKnowsJournal func(context.Context) error
 	// Client tunes the connections to the storage nodes.
 	Client client.Options
 	// FetchCheckpoint, if set, provides the other exchange's checkpoints. A standby asks it when it starts.
@@ -81,7 +93,7 @@ type Config struct {
 	// it returns.
 	Yield func(ctx context.Context, fenced time.Time) error
 
-	// Leave, if set, is called at shutdown, once this process neither accepts requests nor delivers records. Another
+	// Leave, if set, is called at shutdown, once this process neither accepts requests nor makes records durable. Another
 	// exchange may then take over. See Exchange.Backlog.
 	Leave func(backlog uint64)
 
@@ -126,6 +138,15 @@ type Config struct {
 // DefaultCloseWait is the default of Config.CloseWait.
 const DefaultCloseWait = 5 * time.Second
 
+// The defaults of Config.JournalKeep and Config.JournalBytes.
+const (
+	DefaultJournalKeep  = time.Hour
+	DefaultJournalBytes = 4 << 30
+)
+
+// journalBytesMin leaves room for a few of the largest frames, of which a trim keeps one.
+const journalBytesMin = 2 << 20
+
 // Phase names what Open or Close is doing.
 type Phase string
 
@@ -157,6 +178,8 @@ func (c *Config) complete() error {
 	setDefault(&c.HeadroomRecords, min(gateway.DefaultHeadroomRecords, c.segmentRecords()/2))
 	setDefault(&c.StorageWait, 30*time.Second)
 	setDefault(&c.OfflineAfter, 5*time.Second)
+	setDefault(&c.JournalKeep, DefaultJournalKeep)
+	setDefault(&c.JournalBytes, DefaultJournalBytes)
 	setDefault(&c.CloseWait, DefaultCloseWait)
 	setDefault(&c.CheckpointEvery, time.Minute)
 	if c.Progress == nil {
@@ -218,6 +241,8 @@ func (c *Config) check() error {
 		return errors.New("Instruments: none: list at least one")
 	case c.QuotaBytes < 0:
 		return fmt.Errorf("QuotaBytes: %d is negative", c.QuotaBytes)
+	case c.JournalBytes != 0 && c.JournalBytes < journalBytesMin:
+		return fmt.Errorf("JournalBytes: %d: use at least %d", c.JournalBytes, journalBytesMin)
 	case c.SegmentRecords < 0:
 		return fmt.Errorf("SegmentRecords: %d is negative", c.SegmentRecords)
 	case len(c.Instruments.Instruments) > c.readyRecords():
@@ -246,7 +271,7 @@ func (c *Config) checkWaits() error {
 	for _, w := range []struct {
 		name string
 		wait time.Duration
-	}{{"StorageWait", c.StorageWait}, {"OfflineAfter", c.OfflineAfter}, {"CloseWait", c.CloseWait}} {
+	}{{"StorageWait", c.StorageWait}, {"OfflineAfter", c.OfflineAfter}, {"CloseWait", c.CloseWait}, {"JournalKeep", c.JournalKeep}} {
 		if w.wait < 0 {
 			return fmt.Errorf("%s: %v is negative; use 1ns for no wait", w.name, w.wait)
 		}

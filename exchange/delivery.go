@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -34,12 +35,12 @@ func (r *recovery) startDelivery() error {
 		return err
 	}
 	r.delivery = f
-	r.recovery.Drained = r.stored != nil && f.Durable() >= r.outbox.Published() // before the grant lets a subscriber deliver
+	r.recovery.Drained = r.plan.route != byOutbox && f.Durable() >= r.outbox.Published() // before the grant lets a subscriber deliver
 	r.background.Go(func() { f.Run(r.alive) })
 	if r.incarnation == 0 {
 		x := r.Exchange // the goroutine must not keep the recovery alive
 		r.background.Go(func() { x.fenceLater(last) })
-	} else if err := r.grant(r.incarnation); err != nil {
+	} else if err := r.grant(r.incarnation, r.plan.route == byJournal); err != nil {
 		return err
 	}
 	if r.config.ExternalSubscriber {
@@ -67,13 +68,41 @@ func (x *Exchange) startSubscriber() error {
 }
 
 // grant lets a subscriber deliver.
-func (x *Exchange) grant(incarnation uint64) error {
+func (x *Exchange) grant(incarnation uint64, journal bool) error {
 	g := subscriber.NewGrant(x.config.Shards, x.outbox.OpenCount(), incarnation, x.checkpointed)
+	if journal {
+		g.RequireJournal()
+	}
 	if err := g.Write(x.config.OutboxDir); err != nil {
 		return err // fenceLater tries a higher incarnation, which Writes must not take for another exchange's
 	}
+	x.granted.Store(g)
 	x.incarnation.Store(incarnation)
 	return nil
+}
+
+// regrant changes the grant.
+func (x *Exchange) regrant(change func(*subscriber.Grant)) error {
+	x.granting.Lock()
+	defer x.granting.Unlock()
+	before := x.granted.Load()
+	if before == nil {
+		return fmt.Errorf("%w: they were not asked yet", ErrShards)
+	}
+	g := *before
+	if change(&g); g.Format == before.Format && g.Journal == before.Journal && g.Known.GlobalSeq == before.Known.GlobalSeq {
+		return nil
+	}
+	if err := g.Write(x.config.OutboxDir); err != nil {
+		return err
+	}
+	x.granted.Store(&g)
+	return nil
+}
+
+func (x *Exchange) usesJournal() bool {
+	g := x.granted.Load()
+	return g != nil && g.Journal
 }
 
 // fenceLater fences all earlier exchanges after a start without the shards, and then lets a subscriber deliver. If
@@ -81,17 +110,17 @@ func (x *Exchange) grant(incarnation uint64) error {
 func (x *Exchange) fenceLater(last uint64) {
 	loggedAt := time.Time{}
 	for pause := fencePauseMin; x.alive.Err() == nil; pause = min(2*pause, fencePauseMax) {
-		incarnation, oldest, err := x.tryFence(x.alive, last)
+		fenced, oldest, err := x.tryFence(x.alive, last)
 		if err == nil && x.config.Yield != nil { // the grant lets this exchange get a lease
 			err = x.config.Yield(x.alive, time.Now())
 		}
 		if err == nil {
-			err = x.grant(incarnation)
+			err = x.grant(fenced.incarnation, fenced.wantsJournal)
 		}
 		x.delivery.Delayed(err, oldest)
 		switch {
 		case err == nil:
-			x.config.Log.Info("the shards are back, and all earlier exchanges are fenced", "incarnation", incarnation)
+			x.config.Log.Info("the shards are back, and all earlier exchanges are fenced", "incarnation", fenced.incarnation)
 			return
 		case errors.Is(err, ErrDiverged):
 			x.delivery.Stopped(err)

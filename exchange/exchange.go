@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/hugepages"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // Errors that callers handle; test with errors.Is. They say what differs and what to do. An outbox in use gives
@@ -54,6 +55,11 @@ type Exchange struct {
 	recovery   Recovery
 	// incarnation is the one under which the streams were opened, or 0 before that.
 	incarnation atomic.Uint64
+	granting    sync.Mutex
+	granted     atomic.Pointer[subscriber.Grant] // nil before that too; replaced under granting
+	journalUse  atomic.Pointer[journalUse]
+	newestKnown atomic.Pointer[subscriber.Known] // the stream ends of the newest checkpoint
+	leaving     atomic.Bool                      // all is durable, and a successor may fence this exchange
 
 	known        *statefile.State // owned by the recovery, then by keepState, then by Close
 	checkpoints  checkpoint.Dir
@@ -102,9 +108,10 @@ func Open(ctx context.Context, config Config) (*Exchange, error) {
 func start(ctx context.Context, config Config, c *client.Client, from *Standby) (*Exchange, error) {
 	var err error
 	x := &Exchange{config: config, client: c, failed: make(chan struct{})}
-	r := &recovery{Exchange: x, standby: from}
+	r := &recovery{Exchange: x, standby: from, plan: plan{origin: originOf(&config, from)}}
 	if from != nil {
 		r.base = from.rebuilt
+		x.checkpointed = subscriber.NewKnown(r.base.GlobalSeq(), r.base.LastSeqs())
 		x.saved.Copy(&from.saved)
 	}
 	x.checkpoints = CheckpointDir(config)
@@ -124,7 +131,9 @@ func start(ctx context.Context, config Config, c *client.Client, from *Standby) 
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("exchange %s: %w", config.Shards.Cluster, err), x.release())
 	}
+	x.newestKnown.Store(&x.checkpointed)
 	x.background.Go(x.keepState)
+	x.background.Go(x.keepJournal)
 	x.background.Go(x.keepInstruments)
 	x.background.Go(func() { x.phases.Run(x.alive, x.router) })
 	x.background.Go(x.keepActivating)
@@ -197,9 +206,8 @@ func (x *Exchange) Backlog(due uint64) uint64 {
 	return 0
 }
 
-// WaitDurable blocks until every record up to globalSeq is on disk on a quorum of its shard. It fails with ctx's error, or
-// with subscriber.ErrStopped if the exchange stops. A rebuild needs the earlier records of all instruments, so the
-// slowest shard decides.
+// WaitDurable blocks until every record up to globalSeq is in the journal, on the disks of a quorum. Without a journal,
+// the slowest shard decides. It fails with ctx's error, or with subscriber.ErrStopped if the exchange stops.
 func (x *Exchange) WaitDurable(ctx context.Context, globalSeq uint64) error {
 	return x.delivery.WaitDurable(ctx, globalSeq)
 }
@@ -212,7 +220,13 @@ func (x *Exchange) OnDurable(globalSeq uint64, done func(error)) {
 
 // WaitDrained returns when everything that is published at the time of the call
 // is on disk on a quorum of its shard.
-func (x *Exchange) WaitDrained(ctx context.Context) error { return x.delivery.WaitDrained(ctx) }
+func (x *Exchange) WaitDrained(ctx context.Context) error {
+	published := x.Published()
+	if err := x.WaitDurable(ctx, published); err != nil {
+		return err
+	}
+	return x.awaitShards(ctx, published, func(s *storagepb.JournalState) bool { return s.Epoch == 0 && x.config.ExternalSubscriber })
+}
 
 // State returns books, accounts, positions and numbering. Orders wait while they
 // are copied.
@@ -225,12 +239,12 @@ func (x *Exchange) State() (core.State, error) {
 	return s, nil
 }
 
-// Collector returns the subscriber's Prometheus metrics.
+// Collector returns the Prometheus metrics of subscriber and journal.
 func (x *Exchange) Collector() prometheus.Collector {
 	if x.subscriber != nil {
-		return x.subscriber.Collector()
+		return journalCollector{x.subscriber.Collector(), x}
 	}
-	return x.delivery.Collector()
+	return journalCollector{x.delivery.Collector(), x}
 }
 
 // Failed is closed when the exchange cannot continue, for example because it was fenced or a shard diverges. It then
@@ -252,7 +266,7 @@ func (x *Exchange) deliveryStopped(err error) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.cause != nil {
+	if x.cause != nil || x.leaving.Load() {
 		return
 	}
 	x.cause = err
@@ -277,7 +291,7 @@ type Closed struct {
 	Drained bool       // everything is on disk on a quorum; otherwise the rest waits in the outbox
 }
 
-// ErrUndelivered means that an exchange has stopped before the shards had all its records.
+// ErrUndelivered means that an exchange has stopped before all its records were durable.
 var ErrUndelivered = errors.New("the exchange stopped with undelivered records")
 
 // Undelivered returns an error that wraps ErrUndelivered if Close has left records that are not durable. Call it after
@@ -298,6 +312,9 @@ func (x *Exchange) close() (out Closed, err error) {
 		return Progress{Phase: PhaseDrain, Done: x.stats().Cursor, Total: x.outbox.Published()}
 	})
 	out.Drained = x.delivery.WaitDrained(ctx) == nil
+	if out.Drained && x.usesJournal() {
+		x.leaveDurable(ctx)
+	}
 	stop()
 	x.end()
 	x.background.Wait()
@@ -305,7 +322,7 @@ func (x *Exchange) close() (out Closed, err error) {
 		x.undelivered = fmt.Errorf("%w: records %d to %d may be only in %s; bring the shards back, and start this exchange again on that outbox",
 			ErrUndelivered, durable+1, published, x.config.OutboxDir)
 	}
-	if x.config.Leave != nil {
+	if x.config.Leave != nil && !x.leaving.Load() {
 		x.config.Leave(x.Backlog(x.Published()))
 	}
 	switch {
@@ -321,6 +338,17 @@ func (x *Exchange) close() (out Closed, err error) {
 		x.noteDrops()
 	}
 	return out, errors.Join(err, x.release())
+}
+
+// leaveDurable lets a successor take over at once. Until one does, the shards may still get their last records.
+func (x *Exchange) leaveDurable(ctx context.Context) {
+	if x.leaving.Store(true); x.config.Leave != nil {
+		x.config.Leave(0)
+	}
+	succeeded := func(s *storagepb.JournalState) bool { return subscriber.IncarnationOf(s.Epoch) > x.incarnation.Load() }
+	if err := x.awaitShards(ctx, x.Published(), succeeded); err != nil && x.Err() == nil {
+		x.config.Log.Warn("all records are durable; the next exchange delivers the rest", "because", err)
+	}
 }
 
 // Stats is a snapshot of the exchange's statistics.

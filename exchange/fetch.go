@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/exchange/streams"
 )
 
 // fetcher returns a checkpoint from elsewhere, nil if there is none that is newer than after.
@@ -50,22 +51,26 @@ var ErrNoCheckpoint = errors.New("a start needs a checkpoint")
 
 // reach makes sure that the replay starts from a checkpoint that covers all trimmed records.
 func (r *recovery) reach(ctx context.Context) error {
-	if r.stored == nil {
+	if r.replaysOutbox() || r.plan.route == byJournal && r.after() >= r.stored.journal.Start {
 		return nil
 	}
-	trimmed := r.stored.CheckTrimmed(nil)
-	if r.base != nil {
-		trimmed = r.stored.CheckTrimmed(r.base.LastSeqs())
+	ends := r.stored.ends
+	if ends == nil {
+		var err error
+		if ends, err = readEnds(ctx, r.client, r.config.StorageWait); err != nil {
+			return fmt.Errorf("%w, and this start needs them: it has no checkpoint within the journal: %w", ErrShards, err)
+		}
 	}
+	trimmed := ends.CheckTrimmed(r.lastSeqs())
 	if trimmed == nil {
 		return nil
 	}
-	s, err := r.earlier()
+	s, err := r.earlier(ends)
 	if err != nil {
 		return err
 	}
 	if s == nil {
-		if s = r.config.fromArchives(ctx, 0); s == nil || r.stored.CheckTrimmed(s.LastSeqs()) != nil {
+		if s = r.config.fromArchives(ctx, 0); s == nil || ends.CheckTrimmed(s.LastSeqs()) != nil {
 			return errTrimmedStart(r.checkpoints, trimmed)
 		}
 		if err := errors.Join(r.checkpoints.Remove(), r.checkpoints.Save(s)); err != nil { // the older ones are useless
@@ -82,15 +87,15 @@ func (r *recovery) reach(ctx context.Context) error {
 
 // earlier returns the newest local checkpoint for a start with AcceptLoss, if it covers the trimmed records and
 // includes no lost ones.
-func (r *recovery) earlier() (*core.Snapshot, error) {
-	if !r.config.AcceptLoss {
+func (r *recovery) earlier(ends streams.Ends) (*core.Snapshot, error) {
+	if r.plan.origin == fromCheckpoint {
 		return nil, nil
 	}
 	s, _, err := r.checkpoints.Newest()
-	if err != nil || s == nil || r.stored.CheckTrimmed(s.LastSeqs()) != nil {
+	if err != nil || s == nil || ends.CheckTrimmed(s.LastSeqs()) != nil {
 		return nil, err
 	}
-	if _, err := r.stored.After(s.LastSeqs()); err != nil {
+	if _, err := ends.After(s.LastSeqs()); err != nil {
 		r.config.Log.Warn("the checkpoint reflects records that are lost", "error", err)
 		return nil, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/statefile"
+	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
@@ -117,6 +118,7 @@ func (x *Exchange) saveCheckpoint(s *core.Snapshot) error {
 	}
 	err := x.checkpoints.Save(s)
 	if err == nil {
+		x.newestKnown.Store(new(subscriber.NewKnown(s.GlobalSeq, s.LastSeqs())))
 		x.saved.Note(s)
 	}
 	return err

@@ -50,11 +50,12 @@ type Recovery struct {
 // recovery takes an Exchange from its configuration to its first order; see the package's documentation.
 type recovery struct {
 	*Exchange
+	plan        plan
 	standby     *Standby           // the standby that takes over, or nil
 	base        *rebuild.Rebuilder // the state that the replay starts from; nil for an empty exchange
 	history     *held.History
-	stored      streams.Ends // nil if the shards are not read
-	incarnation uint64       // 0 until earlier exchanges are fenced
+	stored      *survey // nil on the route byOutbox
+	incarnation uint64  // 0 until earlier exchanges are fenced
 	fenced      time.Time
 }
 
@@ -79,10 +80,13 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err := r.askShards(ctx); err != nil {
 		return err
 	}
+	if err := r.sealIfLost(ctx); err != nil {
+		return err
+	}
 	if err := r.reach(ctx); err != nil {
 		return err
 	}
-	if r.stored != nil {
+	if r.plan.route != byOutbox {
 		if err := r.takeOver(ctx); err != nil {
 			return err
 		}
@@ -97,7 +101,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(r.checkShards(), r.forgetLost(b.GlobalSeq())); err != nil {
+	if err := errors.Join(r.checkShards(b), r.forgetLost(b.GlobalSeq())); err != nil {
 		return err
 	}
 	if r.config.Yield != nil && r.recovery.Fenced {
@@ -105,14 +109,23 @@ func (r *recovery) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if r.plan.begins { // only now: a history cut must reach the shards first
+		if err := r.regrant((*subscriber.Grant).RequireJournal); err != nil {
+			return err
+		}
+	}
 	return r.enter(b)
 }
 
-// checkShards returns an error if a shard with records has entered the map during the start. Its instruments would
-// trade, and their orders count as durable without it.
-func (r *recovery) checkShards() error {
-	for sym, end := range r.stored {
-		if s := r.client.ShardOf(sym.String()); end.Seq > 0 && s != nil && r.config.Shards.Shard(s.Name) == nil {
+// checkShards returns an error if the shard map lacks a stream with records, or if its shard has entered the map during
+// the start. Nobody would deliver there.
+func (r *recovery) checkShards(b *rebuild.Rebuilder) error {
+	for sym, seq := range b.LastSeqs() {
+		switch s := r.client.ShardOf(sym.String()); {
+		case seq == 0 || r.plan.route == byOutbox:
+		case s == nil:
+			return diverged(fmt.Errorf("no shard has %s, which had %d records before: %w: correct the shard map, or restore the shard's data", sym, seq, rebuild.ErrGap))
+		case r.config.Shards.Shard(s.Name) == nil:
 			return fmt.Errorf("shard %s has entered the shard map during the start: start again", s.Name) // not ErrShards, which is retried with the same map
 		}
 	}
@@ -122,19 +135,16 @@ func (r *recovery) checkShards() error {
 // forgetLost runs after an accepted loss. It removes the checkpoints after globalSeq, where the records now end, and
 // clears the position in the state file. Otherwise the next normal start would report missing records.
 func (r *recovery) forgetLost(globalSeq uint64) error {
-	if !r.config.AcceptLoss || r.isTakeover() { // a standby remembers only what the shards hold
+	if r.plan.origin != afterLoss { // a standby remembers only what the shards hold
 		return nil
 	}
 	r.known.GlobalSeq, r.known.Hash = 0, ""
 	return errors.Join(r.checkpoints.RemoveAfter(globalSeq), r.known.Store())
 }
 
-// isTakeover reports whether this is a takeover by a standby. A problem that can wait must not prevent one.
-func (r *recovery) isTakeover() bool { return r.base != nil && r.recovery.Checkpoint == 0 }
-
 // loadCheckpoint reads the newest checkpoint. A start with AcceptLoss uses none, because it may include lost records.
 func (r *recovery) loadCheckpoint() error {
-	if r.config.AcceptLoss || r.base != nil {
+	if r.plan.origin != fromCheckpoint {
 		return nil
 	}
 	s, damaged, err := r.checkpoints.Newest()
@@ -155,12 +165,19 @@ func (r *recovery) loadCheckpoint() error {
 
 // takeoverStart returns the global sequence number after which the outbox begins in a takeover.
 func (r *recovery) takeoverStart(ctx context.Context) (uint64, error) {
-	stored, err := readEnds(ctx, r.client, r.config.StorageWait)
-	if err != nil {
-		return 0, fmt.Errorf("%w: %w", ErrShards, err)
+	if err := r.survey(ctx); err != nil {
+		return 0, err
 	}
-	r.stored, r.known.NeedsShards = stored, true // the old exchange may write until it is fenced
-	return stored.GlobalSeq(), nil
+	r.known.NeedsShards = true // the old exchange may write until it is fenced
+	return r.stored.globalSeq(), nil
+}
+
+// lastSeqs returns the seqs after which the replay starts.
+func (r *recovery) lastSeqs() map[record.Symbol]uint64 {
+	if r.base == nil {
+		return nil
+	}
+	return r.base.LastSeqs()
 }
 
 // after returns the global sequence number after which the replay starts.
@@ -250,7 +267,7 @@ func (r *recovery) shardsNeeded() string {
 	return ""
 }
 
-// askShards reads the ends of the streams, unless they are known.
+// askShards chooses the route, unless a takeover has done so.
 func (r *recovery) askShards(ctx context.Context) error {
 	if r.stored != nil {
 		return nil
@@ -263,11 +280,11 @@ func (r *recovery) askShards(ctx context.Context) error {
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	stop := r.report(asking, func() Progress { return Progress{Phase: PhaseShards} })
-	stored, err := streams.ReadEnds(asking, r.client, nil)
+	stored, err := takeSurvey(ctx, r.client, wait)
 	stop()
 	switch {
 	case err == nil:
-		r.stored = stored
+		r.follow(stored)
 	case ctx.Err() != nil:
 		return err
 	case asking.Err() == nil && !errors.Is(err, context.DeadlineExceeded):
@@ -293,7 +310,7 @@ func (r *recovery) takeOver(ctx context.Context) error {
 	err := r.fence(ctx, wait)
 	if errors.Is(err, ErrShards) && !errors.Is(err, ErrDiverged) && needed == "" && ctx.Err() == nil {
 		r.config.Log.Warn("starting without the shards, which accept no writes", "waited", wait, "error", err)
-		r.stored = nil
+		r.follow(nil)
 		return nil
 	}
 	if err != nil {
@@ -312,7 +329,7 @@ func (r *recovery) agree(ctx context.Context) error {
 
 // checkAhead returns an error if the shards are ahead of the outbox without a good reason.
 func (r *recovery) checkAhead() error {
-	own, stored := r.outbox.Published(), r.stored.GlobalSeq()
+	own, stored := r.outbox.Published(), r.stored.globalSeq()
 	switch {
 	case stored <= own:
 		return nil
@@ -327,7 +344,7 @@ func (r *recovery) checkAhead() error {
 
 // align makes the outbox continue after the stored records, if the shards are ahead of it.
 func (r *recovery) align(ctx context.Context) error {
-	own, stored := r.outbox.Published(), r.stored.GlobalSeq()
+	own, stored := r.outbox.Published(), r.stored.globalSeq()
 	if stored <= own {
 		return nil
 	}
@@ -345,7 +362,7 @@ func (r *recovery) align(ctx context.Context) error {
 func (r *recovery) compare(ctx context.Context) error {
 	stop := r.report(ctx, func() Progress { return Progress{Phase: PhaseCompare} })
 	defer stop()
-	err := r.history.Compare(ctx, r.client, r.stored, r.checkpointed, r.config.StorageWait)
+	err := r.Exchange.compare(ctx, r.history, r.stored)
 	if errors.Is(err, sleep.ErrStuck) || err != nil && ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
@@ -354,12 +371,12 @@ func (r *recovery) compare(ctx context.Context) error {
 
 // awaitRedelivery waits until records that the shards had lost are redelivered, because the replay reads them there.
 func (r *recovery) awaitRedelivery(ctx context.Context) error {
-	if r.stored == nil {
+	if r.plan.route != byShards {
 		return nil
 	}
 	through := r.history.RedeliverThrough
 	if r.base != nil {
-		if _, err := r.stored.After(r.base.LastSeqs()); err != nil { // an earlier start was interrupted during the redelivery
+		if _, err := r.stored.ends.After(r.base.LastSeqs()); err != nil { // an earlier start was interrupted during the redelivery
 			through = max(through, min(r.base.GlobalSeq(), r.outbox.Published()))
 		}
 	}
@@ -371,7 +388,7 @@ func (r *recovery) awaitRedelivery(ctx context.Context) error {
 		return r.delivery.WaitDurable(ctx, through)
 	})
 	if err == nil {
-		r.stored, err = readEnds(ctx, r.client, r.config.StorageWait)
+		r.stored.ends, err = readEnds(ctx, r.client, r.config.StorageWait)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: they lack records that they had acknowledged, which are delivered again: %w", ErrShards, err)
@@ -392,7 +409,7 @@ func (r *recovery) deliver() subscriber.Config {
 // ever. A replay of the outbox alone waits for nobody.
 func (r *recovery) replay(ctx context.Context) (b *rebuild.Rebuilder, err error) {
 	var replayed atomic.Uint64
-	if r.stored == nil {
+	if r.replaysOutbox() {
 		return r.replayCounting(ctx, &replayed)
 	}
 	err = sleep.UnlessStuck(ctx, r.config.StorageWait, replayed.Load, func(ctx context.Context) (err error) {
@@ -410,7 +427,7 @@ func (r *recovery) replayCounting(ctx context.Context, replayed *atomic.Uint64) 
 	began := time.Now()
 	reportedAt := began
 	known := r.known
-	if r.config.AcceptLoss {
+	if r.plan.origin != fromCheckpoint {
 		known = nil // its state may include lost records
 	}
 	run := replayRun{After: r.base, Total: max(r.outbox.Published(), r.after()) - r.after(), Known: known, Progress: func(done, total uint64) {
@@ -430,7 +447,7 @@ func (r *recovery) replayCounting(ctx context.Context, replayed *atomic.Uint64) 
 		before = r.base.Records()
 	}
 	b, err := run.Run(ctx, src)
-	if errors.Is(err, held.ErrIncomplete) {
+	if errors.Is(err, held.ErrIncomplete) || errors.Is(err, streams.ErrNoAnswer) {
 		return nil, fmt.Errorf("%w, and this start needs them: %w", ErrShards, err)
 	}
 	if err != nil && b != nil {
@@ -443,12 +460,23 @@ func (r *recovery) replayCounting(ctx context.Context, replayed *atomic.Uint64) 
 	return b, r.checkEnd(b.GlobalSeq())
 }
 
-// sources returns the stored streams merged with the undelivered records, or the outbox alone.
+// sources returns the stored records merged with the undelivered records, or the outbox alone.
 func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
-	if r.stored == nil {
+	if r.replaysOutbox() {
 		r.recovery.FromOutbox = true
 		own, err := r.history.All(r.after())
 		return streams.Open(ctx, r.client, nil, own), err
+	}
+	if r.plan.route == byJournal {
+		end := r.stored.journal.End
+		if end < r.after() {
+			return nil, diverged(fmt.Errorf("the journal ends with record %d, and had record %d before: %w: restore its shard, or give the rest up with --accept-loss", end, r.after(), rebuild.ErrGap))
+		}
+		own, err := r.history.All(end)
+		if err != nil {
+			return nil, err
+		}
+		return streams.FollowAfter(r.client, r.after(), r.lastSeqs()).Until(ctx, end, own), nil
 	}
 	cursors, err := r.history.Delivered(r.config.Shards)
 	if err != nil {
@@ -460,13 +488,13 @@ func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 	}
 	if !r.recovery.Drained { // a subscriber is delivering meanwhile
 		// Read the ends after the cursors, so that they include everything the cursors have passed.
-		if r.stored, err = streams.ReadEnds(ctx, r.client, nil); err != nil {
+		if r.stored.ends, err = streams.ReadEnds(ctx, r.client, nil); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrShards, err)
 		}
 	}
-	parts := r.stored.All()
+	parts := r.stored.ends.All()
 	if r.base != nil {
-		if parts, err = r.stored.After(r.base.LastSeqs()); err != nil {
+		if parts, err = r.stored.ends.After(r.base.LastSeqs()); err != nil {
 			return nil, diverged(err)
 		}
 	}
@@ -488,7 +516,7 @@ func diverged(err error) error {
 
 // checkEnd checks that the replay ended where the outbox ends, and not before the last known state.
 func (r *recovery) checkEnd(globalSeq uint64) error {
-	if !r.config.AcceptLoss {
+	if r.plan.origin == fromCheckpoint {
 		if err := r.known.Reached(globalSeq); err != nil {
 			return diverged(err)
 		}
@@ -526,7 +554,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 	}
 	r.phases.Begin(ex, clock(), r.config.Log)
 	r.recovery.GlobalSeq = r.outbox.Published()
-	if r.stored != nil && r.known.NeedsShards {
+	if r.plan.route != byOutbox && r.known.NeedsShards {
 		r.known.NeedsShards = false
 		if err := r.known.Store(); err != nil {
 			return err

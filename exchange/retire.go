@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,11 +52,8 @@ func Succeeded(ctx context.Context, config Config) (yes bool, err error) {
 		return false, err
 	}
 	defer func() { err = errors.Join(err, disconnect()) }()
-	stored, err := readEnds(ctx, c, config.StorageWait)
-	for _, end := range stored { // not incarnationOf: the incarnations that a restore skips prove no successor
-		yes = yes || subscriber.IncarnationOf(end.Epoch) > own
-	}
-	return yes, err
+	stored, err := takeSurvey(ctx, c, config.StorageWait)
+	return err == nil && stored.incarnation(subscriber.IncarnationOf) > own, err // the incarnations that a restore skips prove no successor
 }
 
 // Retire removes the outbox and the state file of a stopped exchange after another has taken over. It keeps the
@@ -129,11 +128,31 @@ func orphans(ctx context.Context, config *Config) (lost loss.Loss, err error) {
 		return lost, err
 	}
 	defer func() { err = errors.Join(err, disconnect()) }()
-	missing, err := firstMissing(ctx, c, h)
+	missing, err := firstLost(ctx, c, h, config.StorageWait)
 	if err != nil || missing == 0 {
 		return lost, err
 	}
 	return lost, count(&lost, h, missing)
+}
+
+// firstLost returns the global sequence number of the outbox's first record that is stored nowhere, or 0.
+func firstLost(ctx context.Context, c *client.Client, h *held.History, wait time.Duration) (uint64, error) {
+	delivered := slices.Min(slices.Collect(maps.Values(h.CursorsAtOpen)))
+	if delivered == h.Reader.Published() {
+		return 0, nil
+	}
+	state, err := c.Journal(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if !state.IsOpen() || !state.Covers(delivered) {
+		return firstMissing(ctx, c, h)
+	}
+	agreed, err := compareJournal(ctx, c, h, state, wait)
+	if err != nil && !errors.Is(err, ErrDiverged) || agreed == h.Reader.Published() {
+		return 0, err
+	}
+	return agreed + 1, nil
 }
 
 // firstMissing returns the global sequence number of the first record that its shard lacks, or 0.
@@ -209,7 +228,7 @@ func Unused(config Config) bool {
 	return errors.Is(err, os.ErrNotExist) && !outbox.Is(config.OutboxDir)
 }
 
-// ReachShards returns nil once all shards answer. After Config.StorageWait the error wraps ErrShards.
+// ReachShards returns nil once the shards that a start needs answer. After Config.StorageWait the error wraps ErrShards.
 func ReachShards(ctx context.Context, config Config) (err error) {
 	if err := config.complete(); err != nil {
 		return err
@@ -219,7 +238,7 @@ func ReachShards(ctx context.Context, config Config) (err error) {
 		return err
 	}
 	defer (&Exchange{config: config}).report(ctx, func() Progress { return Progress{Phase: PhaseShards} })()
-	if _, err = readEnds(ctx, c, config.StorageWait); err != nil {
+	if _, err = takeSurvey(ctx, c, config.StorageWait); err != nil {
 		err = fmt.Errorf("%w, and this start needs them: %s; waited %v: %w", ErrShards, emptyOutbox, config.StorageWait, err)
 	}
 	return errors.Join(err, disconnect())

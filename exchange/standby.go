@@ -312,8 +312,8 @@ func (s *Standby) discardSpare() error {
 }
 
 // TakeOver turns the standby into the active exchange. It fences the old one, applies its last stored records, and
-// accepts orders when it returns. Records that follow a gap in the old exchange's delivery are voided; none of them was
-// acknowledged as durable. There must be no outbox. The standby is unusable afterwards; after an error, call Follow
+// accepts orders when it returns. Only before the journal has begun can stored records follow a gap. They are voided; none
+// of them was acknowledged as durable. There must be no outbox. The standby is unusable afterwards; after an error, call Follow
 // again.
 func (s *Standby) TakeOver(ctx context.Context, config Config) (*Exchange, error) {
 	s.stop()
@@ -325,7 +325,6 @@ func (s *Standby) TakeOver(ctx context.Context, config Config) (*Exchange, error
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	config.AcceptLoss = true // records that only the old exchange had may be lost
 	x, err := start(ctx, config, s.client, s)
 	if err != nil {
 		return nil, errors.Join(err, s.discardSpare())
@@ -395,9 +394,21 @@ func (s *Standby) Reaches(ctx context.Context, d time.Duration) bool {
 	return true
 }
 
-// Writable is client.Client.Writable for all shards.
-func (s *Standby) Writable(ctx context.Context) error {
-	return s.client.Writable(ctx, s.client.Map().Shards...)
+// Writable is client.Client.Writable for the shards that a takeover needs.
+func (s *Standby) Writable(ctx context.Context) error { return writable(ctx, s.client) }
+
+// Writable is client.Client.Writable for the shards that a successor needs.
+func (x *Exchange) Writable(ctx context.Context) error { return writable(ctx, x.client) }
+
+func writable(ctx context.Context, c *client.Client) error {
+	state, err := c.Journal(ctx)
+	switch {
+	case err != nil:
+		return err
+	case state.IsOpen():
+		return c.Writable(ctx, *c.JournalShard())
+	}
+	return c.Writable(ctx, c.Map().Shards...)
 }
 
 // Need tells the standby that a takeover waits for the records up to globalSeq, which are durable. If it is stuck at a

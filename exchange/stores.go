@@ -6,8 +6,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/streams"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -15,7 +15,7 @@ import (
 // RebuildOptions say what Rebuild reads from.
 type RebuildOptions struct {
 	// From names the replica that is read for a shard; nil, or a zero Replica,
-	// means the shard's leader.
+	// means the shard's leader. If From is nil, the records that only the journal has so far count too.
 	From func(shard string) client.Replica
 	// Progress, if set, is called with the number of records applied and the total.
 	Progress func(done, total uint64)
@@ -40,7 +40,16 @@ func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt,
 	if err != nil {
 		return nil, err
 	}
-	src := streams.Open(ctx, c, ends.All())
+	var extra []rebuild.Source
+	if o.From == nil {
+		rest, err := undelivered(ctx, c, ends)
+		if err != nil {
+			return nil, err
+		}
+		defer rest.Close()
+		extra = append(extra, rest)
+	}
+	src := streams.Open(ctx, c, ends.All(), extra...)
 	defer src.Close()
 	run := replayRun{Total: ends.Records(), Progress: o.Progress}
 	b, err := run.Run(ctx, src)
@@ -56,10 +65,15 @@ func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt,
 	return out, nil
 }
 
-// incarnationOf returns the highest incarnation of a writer that opened a stream.
-func incarnationOf(stored streams.Ends) (highest uint64) {
-	for _, end := range stored {
-		highest = max(highest, subscriber.LastIncarnation(end.Epoch))
+// undelivered returns the journal's records from the first that a shard may lack.
+func undelivered(ctx context.Context, c *client.Client, ends streams.Ends) (*streams.Reader, error) {
+	state, err := c.Journal(ctx)
+	if err != nil || !state.IsOpen() {
+		return streams.Open(ctx, c, nil), err
 	}
-	return highest
+	after := state.End
+	for _, end := range ends {
+		after = min(after, end.CompleteThrough)
+	}
+	return streams.Follow(c, max(after, state.Start)).Until(ctx, state.End), nil
 }

@@ -4,19 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/exchange/held"
+	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 const (
@@ -30,73 +34,129 @@ const (
 
 // lastIncarnation returns the highest known incarnation.
 func (r *recovery) lastIncarnation() uint64 {
-	return max(r.outbox.OpenCount(), r.known.Incarnation, incarnationOf(r.stored))
+	last := max(r.outbox.OpenCount(), r.known.Incarnation)
+	if r.stored == nil {
+		return last
+	}
+	return max(last, r.stored.incarnation(subscriber.LastIncarnation))
 }
 
-// fence opens every stream of every shard, so that no earlier exchange can write any more. That would also stop an
-// exchange that ought to continue. So before each attempt fence calls agree with the ends of the streams, and opens
-// nothing if agree fails. If records arrived before all streams were open, it calls agree again. stored holds the ends
-// as last read, or is nil. wait bounds each call to the shards.
+// fencing is the result of fence.
+type fencing struct {
+	incarnation  uint64
+	wantsJournal bool
+}
+
+// fence makes sure that no earlier exchange can write any more. That would also stop an exchange that ought to continue.
+// So before each attempt fence calls agree with what is stored, and opens nothing if agree fails. If records arrive
+// meanwhile, it calls agree again: before it opens the journal, unless regardless is set, or after it has opened all
+// streams. stored is the last survey, or nil. wait bounds each call to the shards.
 func (x *Exchange) fence(
-	ctx context.Context, wait time.Duration, last uint64, stored streams.Ends, agree func(context.Context, streams.Ends) error,
-) (incarnation uint64, err error) {
+	ctx context.Context, wait time.Duration, last uint64, regardless bool, stored *survey, agree func(context.Context, *survey) error,
+) (f fencing, err error) {
 	for try := 1; ; try++ {
 		if stored == nil {
-			if stored, err = readEnds(ctx, x.client, wait); err != nil {
-				return 0, fmt.Errorf("%w: %w", ErrShards, err)
+			if stored, err = takeSurvey(ctx, x.client, wait); err != nil {
+				return f, fmt.Errorf("%w: %w", ErrShards, err)
 			}
 		}
 		if err := agree(ctx, stored); err != nil {
-			return 0, err
+			return f, err
 		}
 		// A stream can be opened with an incarnation's first session only once, so two exchanges can never both fence
 		// with the same incarnation.
-		incarnation = max(last, incarnationOf(stored)) + 1
-		fenced, other, err := openAll(ctx, x.client, incarnation, wait)
-		switch {
-		case err == nil && !fenced.Same(stored):
-			return incarnation, agree(ctx, fenced)
-		case err == nil:
-			return incarnation, nil
-		case other == 0 || try == fenceTriesMax:
-			return 0, fmt.Errorf("%w: fence earlier exchanges: %w", ErrShards, err)
+		f = fencing{max(last, stored.incarnation(subscriber.LastIncarnation)) + 1, f.wantsJournal || x.wantsJournal(ctx, stored)}
+		fenced, err := openStorage(ctx, x.client, f.incarnation, regardless, stored, wait)
+		if err == nil && !fenced.same(stored) {
+			if err := agree(ctx, fenced); err != nil {
+				return f, err
+			}
 		}
-		last, stored = max(last, other), nil
+		if err == nil && f.wantsJournal && !fenced.journal.IsOpen() && fenced.globalSeq() == 0 {
+			if fenced, err = x.beginEmpty(ctx, f.incarnation, fenced, wait); err == nil {
+				return f, agree(ctx, fenced)
+			}
+		}
+		switch refused := rpcerr.FromError(err); {
+		case err == nil:
+			return f, nil
+		case try == fenceTriesMax || !overtaken(err):
+			return f, fmt.Errorf("%w: fence earlier exchanges: %w", ErrShards, err)
+		case refused != nil:
+			last = max(last, subscriber.IncarnationOf(refused.Epoch))
+		}
+		stored = nil
 	}
 }
 
-// readEnds asks the leaders for the ends of all streams, and gives up after wait.
-func readEnds(ctx context.Context, c *client.Client, wait time.Duration) (streams.Ends, error) {
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	return streams.ReadEnds(ctx, c, nil)
+// overtaken reports whether an attempt to fence has failed because storage has changed since the survey.
+func overtaken(err error) bool {
+	return slices.ContainsFunc([]error{rpcerr.ErrFenced, rpcerr.ErrGap, rpcerr.ErrNotLeader, subscriber.ErrFenced, errJournalChanged}, func(target error) bool { return errors.Is(err, target) })
+}
+
+var errJournalChanged = errors.New("the journal has begun or was sealed meanwhile")
+
+// openStorage opens the journal. If that is not open, it opens all streams first; see journal.Config.Begin.
+func openStorage(ctx context.Context, c *client.Client, incarnation uint64, regardless bool, stored *survey, wait time.Duration) (_ *survey, err error) {
+	fenced, was := new(survey), stored.journal
+	if !was.IsOpen() {
+		if fenced.ends, err = openAll(ctx, c, incarnation, stored.ends, wait); err != nil {
+			return nil, err
+		}
+	}
+	fenced.journal, err = journalOf(c, incarnation, wait).Storage.Open(ctx, &storagepb.JournalOpenRequest{
+		Epoch: subscriber.Epoch(incarnation, 0), Conditional: !regardless, Seq: was.Seq, Chain: was.Chain,
+	})
+	if err == nil && fenced.journal.Status != was.Status {
+		err = errJournalChanged
+	}
+	return fenced, err
+}
+
+// beginEmpty begins the journal of a cluster without records, so that it has the whole history. If the shards have lost
+// records, they get them from the outbox first, and the subscriber begins the journal.
+func (x *Exchange) beginEmpty(ctx context.Context, incarnation uint64, stored *survey, wait time.Duration) (*survey, error) {
+	cursors, err := outbox.ListCursors(x.config.OutboxDir)
+	if err != nil || x.checkpointed.GlobalSeq > 0 || slices.ContainsFunc(cursors, func(c outbox.Cursor) bool { return c.GlobalSeq > 0 }) {
+		return stored, err
+	}
+	err = journalOf(x.client, incarnation, wait).Begin(ctx, journal.ShardNames(x.client.Map()), func(context.Context) (uint64, error) { return 0, nil })
+	if err != nil {
+		return nil, err
+	}
+	return takeSurvey(ctx, x.client, wait)
 }
 
 // fence fences all exchanges before this one. wait bounds each call to the shards.
 func (r *recovery) fence(ctx context.Context, wait time.Duration) error {
-	agreed := r.stored
-	incarnation, err := r.Exchange.fence(ctx, wait, r.lastIncarnation(), r.stored, func(ctx context.Context, stored streams.Ends) error {
-		if stored.Same(agreed) {
+	regardless := r.isTakeover() || r.empty() // it has no records that could disagree
+	f, err := r.Exchange.fence(ctx, wait, r.lastIncarnation(), regardless, r.stored, func(ctx context.Context, stored *survey) error {
+		if stored.same(r.stored) {
 			return nil
 		}
-		r.stored = stored
-		err := r.agree(ctx)
-		agreed = stored
-		return err
+		r.follow(stored)
+		return r.agree(ctx)
 	})
 	if err != nil {
 		return err
 	}
-	r.incarnation, r.recovery.Fenced, r.fenced = incarnation, true, time.Now()
+	r.incarnation, r.plan.begins, r.recovery.Fenced, r.fenced = f.incarnation, f.wantsJournal, true, time.Now()
 	return nil
 }
 
-// Writes asks the account stream's shard whether this exchange is still the writer. If another has taken over, the
+// Writes asks the journal's shard whether this exchange is still the writer. If another has taken over, the
 // error wraps subscriber.ErrFenced.
 func (x *Exchange) Writes(ctx context.Context) error {
 	own := x.incarnation.Load()
 	if own == 0 {
 		return fmt.Errorf("%w: they were not asked yet", ErrShards)
+	}
+	state, err := x.client.Journal(ctx)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrShards, err)
+	}
+	if state.IsOpen() || subscriber.IncarnationOf(state.Epoch) > own {
+		return writes(state.Epoch, own)
 	}
 	st, err := x.client.Instrument(ctx, record.MustSymbol(record.AccountStream), client.Replica{})
 	if err != nil {
@@ -105,7 +165,7 @@ func (x *Exchange) Writes(ctx context.Context) error {
 	return writes(st.Epoch, own)
 }
 
-// writes checks the epoch of the account stream against the incarnation own. One stream is enough, because a successor
+// writes checks the epoch of the journal, or else the account stream, against the incarnation own. One stream is enough, because a successor
 // opens them all before it waits for the lease. A restored shard has forgotten its last writer, so it proves nothing
 // until that writer has reopened it.
 func writes(epoch, own uint64) error {
@@ -120,19 +180,19 @@ func writes(epoch, own uint64) error {
 
 // tryFence makes one attempt to fence all earlier exchanges after a start without the shards. Nothing is delivered until
 // it succeeds. oldest is for the statistics; see subscriber.Tracker.Delayed.
-func (x *Exchange) tryFence(ctx context.Context, last uint64) (incarnation uint64, oldest map[string]int64, err error) {
+func (x *Exchange) tryFence(ctx context.Context, last uint64) (f fencing, oldest map[string]int64, err error) {
 	h, err := held.Open(x.config.OutboxDir, fenceCursor, x.config.Shards)
 	if err != nil {
-		return 0, nil, err
+		return f, nil, err
 	}
 	defer func() { err = errors.Join(err, h.Close()) }()
-	incarnation, err = x.fence(ctx, fenceTimeout, last, nil, func(ctx context.Context, stored streams.Ends) error {
-		if own := x.outbox.Published(); stored.GlobalSeq() > own {
-			return x.behind(stored.GlobalSeq(), own, "")
+	f, err = x.fence(ctx, fenceTimeout, last, false, nil, func(ctx context.Context, stored *survey) error {
+		if own := x.outbox.Published(); stored.globalSeq() > own {
+			return x.behind(stored.globalSeq(), own, "")
 		}
-		return h.Compare(ctx, x.client, stored, x.checkpointed, x.config.StorageWait)
+		return x.compare(ctx, h, stored)
 	})
-	return incarnation, h.Oldest(), err
+	return f, h.Oldest(), err
 }
 
 // behind returns the error for an outbox that another exchange has overtaken.
@@ -141,9 +201,9 @@ func (x *Exchange) behind(stored, own uint64, although string) error {
 		"another exchange has written since; move the outbox away to continue from the shards", ErrDiverged, stored, x.config.OutboxDir, own, although)
 }
 
-// openAll opens all streams with the first session of an incarnation, and returns their ends. If it meets a stream that
-// is already open under that or a later incarnation, it returns an error and that incarnation. wait bounds each call.
-func openAll(ctx context.Context, c *client.Client, incarnation uint64, wait time.Duration) (ends streams.Ends, other uint64, err error) {
+// openAll opens all streams with the first session of an incarnation, and returns their ends, which were before at the
+// survey. wait bounds each call.
+func openAll(ctx context.Context, c *client.Client, incarnation uint64, before streams.Ends, wait time.Duration) (ends streams.Ends, err error) {
 	ends = make(streams.Ends)
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
@@ -160,7 +220,7 @@ func openAll(ctx context.Context, c *client.Client, incarnation uint64, wait tim
 				}
 				mu.Lock()
 				for i, res := range opened {
-					end := streams.End{Symbol: rest[i], Seq: res.LastSeq, Epoch: res.Epoch}
+					end := streams.End{Symbol: rest[i], Seq: res.LastSeq, Epoch: res.Epoch, DeliveryEpoch: before[rest[i]].DeliveryEpoch}
 					if res.LastRecord != nil {
 						end.GlobalSeq = res.LastRecord.GlobalSeq
 					}
@@ -172,11 +232,7 @@ func openAll(ctx context.Context, c *client.Client, incarnation uint64, wait tim
 			return nil
 		})
 	}
-	err = g.Wait()
-	if refused := rpcerr.FromError(err); refused != nil && errors.Is(refused, rpcerr.ErrFenced) {
-		other = subscriber.IncarnationOf(refused.Epoch)
-	}
-	return ends, other, err
+	return ends, g.Wait()
 }
 
 // openOwned is Client.OpenStreams, but retries for up to wait if the shard does not own the first stream. A new shard
@@ -208,6 +264,9 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	if r.empty() {
 		return nil
 	}
+	if r.plan.route == byJournal {
+		return r.passAll()
+	}
 	config := r.deliver()
 	config.Ahead = stored
 	s, err := subscriber.New(config)
@@ -228,8 +287,23 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 	case err != nil:
 		return fmt.Errorf("%w: the outbox must be drained before it can continue after the stored records: %w", ErrShards, err)
 	}
-	if r.stored, err = readEnds(ctx, r.client, r.config.StorageWait); err != nil {
+	if r.stored.ends, err = readEnds(ctx, r.client, r.config.StorageWait); err != nil {
 		return fmt.Errorf("%w: %w", ErrShards, err)
+	}
+	return nil
+}
+
+// passAll moves the cursors past all records of the outbox, which the journal has.
+func (r *recovery) passAll() error {
+	for _, name := range subscriber.CursorNames(r.config.Shards) {
+		reader, err := outbox.OpenReader(r.config.OutboxDir, name)
+		if err != nil {
+			return err
+		}
+		reader.SetCursor(reader.Published())
+		if err := reader.Close(); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -242,10 +316,10 @@ type Cut struct {
 	Cause   error // what was missing
 }
 
-// cut voids the stored records after the first missing one, if Config.AcceptLoss is set. It writes a HistoryCut to each
+// cut voids the stored records after the first missing one, if the plan allows it. It writes a HistoryCut to each
 // affected stream.
 func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
-	if b.Taken() != r.outbox.Published() {
+	if r.plan.route != byShards || b.Taken() != r.outbox.Published() {
 		return cause // the outbox itself has records that do not fit
 	}
 	records := b.Cut(max(r.config.Clock(), b.Latest()))
@@ -253,7 +327,7 @@ func (r *recovery) cut(b *rebuild.Rebuilder, cause error) error {
 	for i := range records {
 		out.Records[records[i].Instrument] = records[i].HistoryCut().Records
 	}
-	if !r.config.AcceptLoss {
+	if !r.plan.cuts {
 		return fmt.Errorf("%w, so %s cannot be replayed. Either the shard map lacks a shard: add it. "+
 			"Or records were lost with an outbox: bring that back, or void the later ones with --accept-loss", cause, out)
 	}

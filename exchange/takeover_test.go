@@ -680,7 +680,7 @@ func TestAFailedGrantDoesNotFenceTheExchange(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(x.config.OutboxDir, "grant.tmp"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := x.grant(own + 1); err == nil || x.incarnation.Load() != own {
+	if err := x.grant(own + 1, true); err == nil || x.incarnation.Load() != own {
 		t.Errorf("%v; the incarnation is %d, was %d", err, x.incarnation.Load(), own)
 	}
 }

@@ -32,11 +32,7 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to *core.Snapshot) e
 	if err != nil {
 		return err
 	}
-	last, parts := before.LastSeqs(), []streams.Part(nil)
-	for sym, seq := range to.LastSeqs() {
-		parts = append(parts, streams.Part{End: streams.End{Symbol: sym, Seq: seq}, First: last[sym] + 1})
-	}
-	src := streams.Open(ctx, x.client, parts)
+	src := streams.FollowAfter(x.client, before.GlobalSeq, before.LastSeqs()).Until(ctx, to.GlobalSeq)
 	defer src.Close()
 	worked := time.Now()
 	run := replayRun{After: b, Progress: func(uint64, uint64) {

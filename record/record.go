@@ -145,7 +145,7 @@ func (r *Record) checkHeader() error {
 	switch {
 	case r.Version != Version:
 		return fmt.Errorf("record seq %d: %w %d (this build reads version %d)", r.Seq, ErrVersion, r.Version, Version)
-	case !r.Type.Known():
+	case !r.Type.Known() && !r.CarriesJournal():
 		return fmt.Errorf("record seq %d: %w: record type %d", r.Seq, ErrVersion, uint8(r.Type))
 	case r.Flags&^knownFlags != 0:
 		return fmt.Errorf("record seq %d: %w: flags %#x", r.Seq, ErrVersion, uint16(r.Flags))

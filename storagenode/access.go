@@ -22,6 +22,14 @@ var Access = identity.Access{
 	storagepb.Ingest_OpenStream_FullMethodName: writers,
 	storagepb.Ingest_Append_FullMethodName:     writers,
 
+	storagepb.Journal_State_FullMethodName:         readers,
+	storagepb.Journal_Read_FullMethodName:          readers,
+	storagepb.Journal_Open_FullMethodName:          writers,
+	storagepb.Journal_Trim_FullMethodName:          writers,
+	storagepb.Journal_Deliver_FullMethodName:       writers,
+	storagepb.Journal_NotePublished_FullMethodName: writers,
+	storagepb.Journal_NoteExported_FullMethodName:  {identity.Exporter},
+
 	storagepb.Query_Get_FullMethodName:         readers,
 	storagepb.Query_Scan_FullMethodName:        readers,
 	storagepb.Query_Tail_FullMethodName:        readers,

@@ -97,6 +97,9 @@ func (a *admin) AssignInstruments(ctx context.Context, req *storagepb.AssignInst
 		if instruments[i], err = symbol(name); err != nil {
 			return nil, err
 		}
+		if store.IsReserved(instruments[i]) {
+			return nil, errReserved(instruments[i])
+		}
 	}
 	if err := a.server.replica.SetOwned(ctx, instruments); err != nil {
 		return nil, asStatus(err)
@@ -143,6 +146,9 @@ func (a *admin) planTrims(ctx context.Context, streams []*storagepb.StreamTrim) 
 		sym, err := symbol(s.Instrument)
 		if err != nil {
 			return nil, err
+		}
+		if store.IsReserved(sym) {
+			return nil, errReserved(sym)
 		}
 		t, err := view.Shard.PlanTrim(sym, s.ThroughSeq, s.Chain, s.Where)
 		if err != nil {

@@ -11,10 +11,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/countinghouse/countinghouse/internal/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store"
 	"github.com/countinghouse/countinghouse/storagenode/store/memtable"
 	"github.com/countinghouse/countinghouse/storagenode/transport"
 )
@@ -40,6 +42,9 @@ func (i *ingest) OpenStream(ctx context.Context, req *storagepb.OpenStreamReques
 		return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "epoch: 0; epochs start at 1")
 	}
 	owned, err := i.admit(ctx, syms)
+	if err == nil {
+		err = i.server.refuseBypass(ctx, syms)
+	}
 	if err != nil {
 		return nil, asStatus(err)
 	}
@@ -197,7 +202,15 @@ func (i *ingest) take(ctx context.Context, req *storagepb.AppendRequest) *pendin
 		return p
 	}
 	p.answer.Instrument, p.answer.Epoch, p.answer.FirstSeq = batch.Instrument.String(), batch.Epoch, batch.FirstSeq
-	p.records = batch.Len()
+	if batch.Instrument != frame.Stream {
+		p.records = batch.Len()
+	}
+	if _, last := batch.Ends(); store.IsReserved(batch.Instrument) {
+		if _, err := frame.TipOf(last); err != nil {
+			p.answer.Error = rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s is reserved: %v", batch.Instrument, err).Proto()
+			return p
+		}
+	}
 	p.proposal = i.server.replica.ProposeParsed(ctx, &batch, packed)
 	return p
 }

@@ -50,10 +50,13 @@ func (s *Server) enter(kind string) (leave func(), err error) {
 
 // chunker collects records into messages. Options.ChunkBytes bounds a message's unpacked size.
 type chunker struct {
-	server  *Server
-	stream  recordsStream
+	server *Server
+	stream interface {
+		Send(*storagepb.Records) error
+	}
 	applied uint64
-	packed  bool // buf is a record.PageList
+	through uint64 // see Server.completeThrough
+	packed  bool   // buf is a record.PageList
 	buf     []byte
 	records int // in buf
 }
@@ -104,7 +107,7 @@ func (c *chunker) flush() error {
 // send sends the buffer, even if it is empty. It does not reuse the buffer, because gRPC
 // may keep it.
 func (c *chunker) send() error {
-	m := &storagepb.Records{Data: c.buf, AppliedIndex: c.applied, Packed: c.packed && c.records > 0}
+	m := &storagepb.Records{Data: c.buf, AppliedIndex: c.applied, CompleteThrough: c.through, Packed: c.packed && c.records > 0}
 	c.server.metrics.recordsRead.Add(float64(c.records))
 	c.buf, c.records = nil, 0
 	return c.stream.Send(m)
@@ -126,10 +129,10 @@ func (q *query) Get(req *storagepb.GetRequest, stream recordsStream) error {
 		return asStatus(err)
 	}
 	defer view.Release()
-	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex}
+	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex, through: q.server.completeThrough(view.Shard)}
 	err = view.Shard.Get(stream.Context(), selection, func(rs []record.Record) error { return c.add(rs, nil) })
 	if errors.Is(err, rpcerr.ErrTrimmed) { // send the matches that are still in the shard
-		err = errors.Join(c.flush(), err)
+		err = errors.Join(c.send(), err)
 	}
 	if err != nil {
 		return asStatus(err)
@@ -175,7 +178,7 @@ func (q *query) Scan(req *storagepb.ScanRequest, stream recordsStream) error {
 		return asStatus(err)
 	}
 	defer view.Release()
-	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex, packed: req.Packed}
+	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex, through: q.server.completeThrough(view.Shard), packed: req.Packed}
 	_, err = scanInto(c, view, sym, store.ScanOptions{
 		FromSeq: req.FromSeq, ToSeq: req.ToSeq, FromTime: req.FromTime, ToTime: req.ToTime, Limit: req.Limit,
 	})
@@ -223,26 +226,31 @@ func (q *query) Tail(req *storagepb.TailRequest, stream recordsStream) error {
 	if err := t.begin(stream.Context()); err != nil {
 		return asStatus(err)
 	}
+	return q.server.follow(stream.Context(), t.step, t.c.send)
+}
+
+// follow calls step whenever the channel that it has returned is closed, until it returns none.
+func (s *Server) follow(ctx context.Context, step func(context.Context) (<-chan struct{}, error), keepalive func() error) error {
 	quiet := time.NewTimer(tailQuietMax)
 	defer quiet.Stop()
 	for {
-		lead := q.server.replica.LeadEnds()
-		more, err := t.step(stream.Context())
-		if err != nil {
+		lead := s.replica.LeadEnds()
+		more, err := step(ctx)
+		if err != nil || more == nil {
 			return asStatus(err)
 		}
 		quiet.Reset(tailQuietMax)
 		select {
 		case <-more:
 		case <-quiet.C:
-			if err := t.c.send(); err != nil {
+			if err := keepalive(); err != nil {
 				return asStatus(err)
 			}
-		case <-lead: // the next step ends the tail, unless stale reads are allowed
-		case <-stream.Context().Done():
-			return asStatus(stream.Context().Err())
-		case <-q.server.stopped.Done():
-			return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "member %s is stopping", q.server.replica.ID())
+		case <-lead: // the next step ends the call, unless stale reads are allowed
+		case <-ctx.Done():
+			return asStatus(ctx.Err())
+		case <-s.stopped.Done():
+			return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "member %s is stopping", s.replica.ID())
 		}
 	}
 }
@@ -312,15 +320,15 @@ func (t *tail) step(ctx context.Context) (<-chan struct{}, error) {
 // instrumentsWaitMax bounds how long Instruments waits for a new entry.
 const instrumentsWaitMax = 10 * time.Second
 
-// awaitNews blocks until the member has applied an entry after req.AfterIndex, the wait expires, the member stops
-// leading, or the server stops. A follower waits only if req.Stale is set.
-func (q *query) awaitNews(ctx context.Context, req *storagepb.InstrumentsRequest) {
-	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(req.WaitMillis)*time.Millisecond, instrumentsWaitMax))
+// await blocks until done says so after an applied entry, the wait expires, the member stops leading, or the server
+// stops. A follower waits only if stale is set.
+func (s *Server) await(ctx context.Context, millis uint32, stale bool, done func(applied uint64) bool) {
+	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(millis)*time.Millisecond, instrumentsWaitMax))
 	defer cancel()
-	r := q.server.replica
-	for lead := r.LeadEnds(); req.Stale || r.IsLeader(); {
+	r := s.replica
+	for lead := r.LeadEnds(); stale || r.IsLeader(); {
 		applied, changed := r.Applied()
-		if applied > req.AfterIndex {
+		if done(applied) {
 			return
 		}
 		select {
@@ -329,7 +337,7 @@ func (q *query) awaitNews(ctx context.Context, req *storagepb.InstrumentsRequest
 			return
 		case <-ctx.Done():
 			return
-		case <-q.server.stopped.Done():
+		case <-s.stopped.Done():
 			return
 		}
 	}
@@ -343,14 +351,15 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 	}
 	began := time.Now()
 	if req.WaitMillis > 0 {
-		q.awaitNews(ctx, req)
+		q.server.await(ctx, req.WaitMillis, req.Stale, func(applied uint64) bool { return applied > req.AfterIndex })
 	}
 	view, err := q.server.replica.ReadSince(ctx, req.Stale, began)
 	if err != nil {
 		return nil, asStatus(err)
 	}
 	defer view.Release()
-	out := &storagepb.InstrumentsResponse{AppliedIndex: view.AppliedIndex}
+	out := &storagepb.InstrumentsResponse{AppliedIndex: view.AppliedIndex, CompleteThrough: q.server.completeThrough(view.Shard)}
+	out.PersistedThrough, out.DeliveryEpoch = view.Shard.Mark(store.Delivered)
 	var list []store.Stats
 	if req.Instrument == "" {
 		list, out.OmittedSum = view.Shard.Instruments(req.FromGlobalSeq)

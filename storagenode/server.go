@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -107,6 +108,8 @@ type Server struct {
 	listens *limitedListener
 	stop    context.CancelFunc
 	stopped context.Context // done after Stop
+
+	delivered atomic.Pointer[delivered]
 }
 
 // New returns a server for r. Call Serve to accept connections.
@@ -121,7 +124,9 @@ func New(r *replica.Replica, o Options) *Server {
 	s.stopped, s.stop = context.WithCancel(context.Background())
 	s.grpc = grpc.NewServer(s.serverOptions()...)
 	r.Transport().Register(s.grpc)
-	storagepb.RegisterIngestServer(s.grpc, &ingest{server: s, opening: make(chan struct{}, openStreamsMax)})
+	in := &ingest{server: s, opening: make(chan struct{}, openStreamsMax)}
+	storagepb.RegisterIngestServer(s.grpc, in)
+	storagepb.RegisterJournalServer(s.grpc, &journal{server: s, ingest: in})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
 	storagepb.RegisterAdminServer(s.grpc, &admin{server: s})
 	grpc_health_v1.RegisterHealthServer(s.grpc, readiness{s.health, s})

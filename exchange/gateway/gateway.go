@@ -78,7 +78,7 @@ type Stream struct {
 	Seq    uint64 // of the last record, 0 for none
 }
 
-// Gateway writes records. Only the goroutine that runs the core may call its methods, except Dropped and Fanout.
+// Gateway writes records. Only the goroutine that runs the core may call its methods, except Dropped, HoldOrders and Fanout.
 type Gateway struct {
 	sink     Sink
 	policy   Policy
@@ -96,6 +96,7 @@ type Gateway struct {
 	records, transactions uint64
 
 	dropped, refused atomic.Uint64
+	held             atomic.Bool // see HoldOrders
 }
 
 // New returns a gateway that writes to sink.
@@ -132,12 +133,19 @@ func (g *Gateway) Stats() Stats {
 // Published returns the global sequence number of the last published record.
 func (g *Gateway) Published() uint64 { return g.sink.Published() }
 
+// HoldOrders makes the sink count as full for the class Orders, or ends that. It returns the previous setting.
+func (g *Gateway) HoldOrders(hold bool) bool { return g.held.Swap(hold) }
+
+func (g *Gateway) reserve(worst int, class Class) bool {
+	if class == Orders {
+		return !g.held.Load() && g.sink.Reserve(worst+g.headroom)
+	}
+	return g.sink.Reserve(worst)
+}
+
 // HasRoom reports whether Begin would succeed. It does not count a refusal.
 func (g *Gateway) HasRoom(worst int, class Class) bool {
-	if class == Orders {
-		worst += g.headroom
-	}
-	return g.policy == Drop || g.sink.Reserve(worst)
+	return g.policy == Drop || g.reserve(worst, class)
 }
 
 // Begin starts a transaction of at most worst records. If it returns false, the command
@@ -153,11 +161,8 @@ func (g *Gateway) Begin(worst int, class Class) bool {
 // TryBegin is Begin without counting a refusal: the caller may try again with fewer
 // records.
 func (g *Gateway) TryBegin(worst int, class Class) bool {
-	if class == Orders {
-		worst += g.headroom
-	}
 	g.written, g.dropping = 0, false
-	if g.sink.Reserve(worst) {
+	if g.reserve(worst, class) {
 		return true
 	}
 	g.dropping = g.policy == Drop

@@ -250,7 +250,7 @@ func (n *Node) stored(ctx context.Context, x *exchange.Exchange, published uint6
 	defer cancel()
 	// Like a shard that is down, a full one is waited for: its leadership may move to a member with room.
 	for full := error(nil); ; n.pause(ctx) {
-		switch err := x.Client().Writable(ctx, x.Client().Map().Shards...); {
+		switch err := x.Writable(ctx); {
 		case err == nil:
 			return x.Writes(ctx)
 		case ctx.Err() != nil || !errors.Is(err, rpcerr.ErrDiskFull):

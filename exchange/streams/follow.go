@@ -32,7 +32,8 @@ const (
 type Follower struct {
 	client  *client.Client
 	through uint64
-	next    map[record.Symbol]uint64 // seq to read next; nil before the first Read
+	last    record.Record            // at through; zero before the first
+	next    map[record.Symbol]uint64 // seq to read next; nil before the shards are first read
 	sum     uint64                   // of all streams before next; see weighted
 	news    news
 
@@ -86,10 +87,8 @@ type Transactions struct {
 	Voids   int // the first Voids records do not count; see record.HistoryCut
 }
 
-// Read yields all records that the shards hold at the time of the call and that the follower has not yielded yet.
-// stored is the highest global sequence number in the shards. After any error, including one from yield, the next Read
-// continues after Through.
-func (f *Follower) Read(ctx context.Context, yield func(Transactions) error) (stored uint64, err error) {
+// readShards is Read from the merged shards. It returns errAtJournal once it has reached the position until.
+func (f *Follower) readShards(ctx context.Context, until uint64, yield func(Transactions) error) (stored uint64, err error) {
 	defer func() {
 		if err != nil {
 			f.news.forget() // there may be records that were not yielded
@@ -116,7 +115,7 @@ func (f *Follower) Read(ctx context.Context, yield func(Transactions) error) (st
 	}
 	in := Open(ctx, f.client, parts)
 	defer in.Close()
-	return stored, f.read(in, yield)
+	return stored, f.read(in, until, yield)
 }
 
 // ends returns the ends of the streams that may have new records, and updates lost. A cluster can have thousands of
@@ -195,7 +194,7 @@ func (f *Follower) locate(ctx context.Context, ends Ends) error {
 	return nil
 }
 
-func (f *Follower) read(in *Reader, yield func(Transactions) error) error {
+func (f *Follower) read(in *Reader, until uint64, yield func(Transactions) error) error {
 	c := newCollector(f.through)
 	for past := false; ; {
 		r, err := in.Next()
@@ -213,7 +212,9 @@ func (f *Follower) read(in *Reader, yield func(Transactions) error) error {
 			if err := yield(Transactions{whole, voids}); err != nil {
 				return err
 			}
-			f.advance(whole)
+			if f.advance(whole); f.through >= until {
+				return errAtJournal
+			}
 			continue
 		}
 		if c.broken && !past && !f.readsPast(c.through+1) || len(c.pending) > aheadRecordsMax {
@@ -224,11 +225,15 @@ func (f *Follower) read(in *Reader, yield func(Transactions) error) error {
 }
 
 func (f *Follower) advance(whole []*record.Record) {
-	for _, r := range whole {
+	for i, r := range whole {
+		if f.next == nil || i+1 < len(whole) && whole[i+1].Instrument == r.Instrument {
+			continue
+		}
 		f.sum += weighted(r.Instrument, r.Seq+1-max(f.next[r.Instrument], 1))
 		f.next[r.Instrument] = r.Seq + 1
 	}
-	f.through = whole[len(whole)-1].GlobalSeq
+	f.last = *whole[len(whole)-1]
+	f.through = f.last.GlobalSeq
 	f.missing = 0
 }
 

@@ -22,15 +22,8 @@ type news struct {
 // ends is readEnds as a long poll, which may omit the streams that end before the global sequence number first. As soon
 // as one shard has something new, the others are asked to answer too.
 func (n *news) ends(ctx context.Context, c *client.Client, first uint64) (ends Ends, omitted uint64, err error) {
-	quiet, end := context.WithCancel(ctx)
+	quiet, end := n.untilHurried(ctx)
 	defer end()
-	go func() {
-		select {
-		case <-n.hurry:
-			end()
-		case <-quiet.Done():
-		}
-	}()
 	leader := func(string) client.Replica { return client.Replica{} }
 	return readEnds(ctx, c, leader, func(ctx context.Context, shard string, _ client.Replica) (*storagepb.InstrumentsResponse, error) {
 		known := n.known(shard)
@@ -48,6 +41,19 @@ func (n *news) ends(ctx context.Context, c *client.Client, first uint64) (ends E
 		}
 		return answer, err
 	})
+}
+
+func (n *news) untilHurried(ctx context.Context) (context.Context, context.CancelFunc) {
+	quiet, end := context.WithCancel(ctx)
+	hurry := n.hurry
+	go func() {
+		select {
+		case <-hurry:
+			end()
+		case <-quiet.Done():
+		}
+	}()
+	return quiet, end
 }
 
 func (n *news) known(shard string) uint64 {

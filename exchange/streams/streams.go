@@ -1,5 +1,5 @@
-// Package streams reads the records of all streams in the shards as one history, in the
-// order of their global sequence numbers.
+// Package streams reads all records as one history, in the order of their global sequence numbers. A Follower yields
+// whole, final transactions from any position: from the journal, and behind its start from the merged shards.
 package streams
 
 import (
@@ -28,6 +28,9 @@ type End struct {
 	Seq       uint64         // 0 for an empty stream
 	GlobalSeq uint64         // global sequence number of the last record
 	Epoch     uint64         // of the last writer
+
+	// Of the stream's shard; see storagepb.InstrumentsResponse.
+	CompleteThrough, DeliveryEpoch uint64
 
 	Trimmed          uint64 // seq of the last trimmed record, 0 for none
 	TrimmedGlobalSeq uint64 // of that record
@@ -98,6 +101,7 @@ func (e Ends) add(c *client.Client, shard string, from client.Replica, answer *s
 				shard, st.LastSeq, st.Instrument)
 		}
 		e[sym] = End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
+			CompleteThrough: answer.CompleteThrough, DeliveryEpoch: answer.DeliveryEpoch,
 			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where}
 	}
 	return nil

@@ -1,6 +1,14 @@
 // Package subscriber delivers the outbox's records to the shards that own them, exactly once.
 //
-// Each shard has a sender: a goroutine with its own durable cursor. It reads the outbox in
+// A Process does so through the journal: a writer makes all records durable there, in order, and a sender for each shard
+// copies them on. See internal/journal. The cursors of all shards then move together, behind the journal.
+//
+// # Without a journal
+//
+// Records go straight from the outbox to the shards before the journal of an upgraded cluster begins, while a lost one is
+// repaired, and for a Subscriber that runs by itself.
+//
+// Each shard then has a sender: a goroutine with its own durable cursor. It reads the outbox in
 // order and collects its shard's records into one batch per instrument. It sends a batch when
 // the batch is full, when its first record has waited for the linger time, or at once if
 // nothing is in flight. The window limits the number of batches in flight.
@@ -20,7 +28,7 @@
 // another process; either way, the two communicate through files in the outbox's directory.
 // Three rules decide who may write:
 //
-//   - The exchange fences. At its start it opens all streams with an incarnation above
+//   - The exchange fences. At its start it opens the journal, or all streams, with an incarnation above
 //     all earlier ones. Only then does it write a Grant: the incarnation, and the open count of
 //     the outbox for which the grant holds. A Process never takes an incarnation by
 //     itself. Otherwise the Process of an exchange that was replaced could take the
@@ -40,24 +48,28 @@
 // sender has stopped for good. The two sides wake each other through package wakeup.
 package subscriber
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/countinghouse/countinghouse/internal/journal"
+)
 
 // Why a sender stops for good; test with errors.Is. Every other error is retried.
 var (
 	// ErrFenced means that an exchange with a higher incarnation writes the
 	// shard's streams: this process is the old one and must end.
-	ErrFenced = errors.New("fenced by a later writer")
+	ErrFenced = journal.ErrFenced
 	// ErrSuperseded means that a newer subscriber process for the same outbox has started. This one must exit.
-	ErrSuperseded = errors.New("superseded by a later process")
+	ErrSuperseded = journal.ErrSuperseded
 	// ErrDiverged means that shard and outbox have different records under the same number. They belong to different
 	// histories.
-	ErrDiverged = errors.New("outbox and shards diverge")
+	ErrDiverged = journal.ErrDiverged
 	// ErrMissing means that the outbox no longer has records that the shard
 	// still lacks.
-	ErrMissing = errors.New("records are missing")
+	ErrMissing = journal.ErrMissing
 	// ErrOutbox means that the outbox cannot be read, or has a damaged record. The records before the damage are
 	// delivered.
-	ErrOutbox = errors.New("outbox can not be read")
+	ErrOutbox = journal.ErrOutbox
 	// ErrSessions means that the session numbers of this incarnation, or of this
 	// tenure of it, are used up; a restart of the exchange raises the incarnation.
 	ErrSessions = errors.New("no session numbers left")
@@ -65,7 +77,7 @@ var (
 
 // ErrUnowned means that no shard owns the next record's instrument. That record and all later ones stay in the outbox
 // until the shard map names an owner.
-var ErrUnowned = errors.New("no shard owns the instrument")
+var ErrUnowned = journal.ErrUnowned
 
 // ErrStopped means that the subscriber stopped before the awaited records were durable.
 var ErrStopped = errors.New("subscriber stopped")

@@ -22,12 +22,16 @@ const (
 	subscriberSocket = "wake-subscriber" // there are new records
 )
 
-const grantFormat = 1
+// The two formats of a grant have the same fields. A subscriber of a release without journals refuses the second.
+const (
+	grantFormat        = 1
+	grantFormatJournal = 2
+)
 
 // Grant states that an exchange has fenced all earlier writers, and that its outbox may be
 // delivered under its incarnation.
 type Grant struct {
-	Format  int    `json:"format"` // 1
+	Format  int    `json:"format"` // 1 or 2
 	Cluster string `json:"cluster"`
 	// OpenCount is the outbox's open count when the grant was written. The grant expires as soon as a writer opens the
 	// outbox again.
@@ -38,7 +42,12 @@ type Grant struct {
 	Shards map[string][]string `json:"shards"`
 	// Known is what the shards held at some point. The first check for lost records starts there.
 	Known Known `json:"known"`
+	// Journal makes the subscriber deliver through the journal, and begin it if it is not open.
+	Journal bool `json:"journal,omitempty"`
 }
+
+// RequireJournal sets Journal, and locks out subscribers that would ignore it.
+func (g *Grant) RequireJournal() { g.Format, g.Journal = grantFormatJournal, true }
 
 // NewGrant returns the grant for an outbox with the given open count.
 func NewGrant(m *client.Map, openCount, incarnation uint64, known Known) *Grant {
@@ -76,8 +85,8 @@ func ReadGrant(dir string) (*Grant, error) {
 	if err := json.Unmarshal(b, g); err != nil {
 		return nil, fmt.Errorf("subscriber: %s: %w", path, err)
 	}
-	if g.Format != grantFormat {
-		return nil, fmt.Errorf("subscriber: %s: format %d; this build reads %d", path, g.Format, grantFormat)
+	if g.Format != grantFormat && g.Format != grantFormatJournal {
+		return nil, fmt.Errorf("subscriber: %s: format %d; this build reads up to %d", path, g.Format, grantFormatJournal)
 	}
 	return g, nil
 }

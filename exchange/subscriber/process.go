@@ -197,6 +197,12 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 		OutboxDir: p.config.OutboxDir, Incarnation: grant.Incarnation, Shards: p.config.Storage.Shards(), Storage: p.config.Storage,
 		Options: p.config.Options, Known: grant.Known, Lost: p.config.Lost, Log: p.config.Log,
 	}
+	var remote *client.Client
+	if grant.Journal {
+		if remote = clientBehind(ctx, c.Storage); remote == nil {
+			return errors.New("subscriber: the exchange has a journal, which only a Storage from FromClient reaches, or one that wraps it")
+		}
+	}
 	s, socket, err := p.open(c)
 	switch {
 	case err != nil && p.config.Hold != nil && !errors.Is(err, outbox.ErrCursorInUse):
@@ -219,7 +225,11 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 			socket.Broadcast(p.recheck)
 		}
 	})
-	err = s.Run(ctx)
+	if grant.Journal {
+		err = s.runJournal(ctx, remote)
+	} else {
+		err = s.Run(ctx)
+	}
 	id, unknown := outbox.Identify(p.config.OutboxDir)
 	cause := context.Cause(ctx)
 	switch {
@@ -259,9 +269,10 @@ var (
 	errGrantVoid  = errors.New("the exchange has started again")
 	errNextTenure = errors.New("the session numbers are used up")
 	errNewShard   = errors.New("there is a new shard")
+	errJournal    = errors.New("the journal begins")
 )
 
-// watch stops delivery when the grant expires or a shard is added. Delivery then restarts with
+// watch stops delivery when the grant expires or asks for the journal, or a shard is added. Delivery then restarts with
 // a sender for each shard.
 func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket, shards int, cancel context.CancelCauseFunc) {
 	var changed <-chan struct{}
@@ -276,6 +287,12 @@ func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket
 			p.config.Log.Info("the grant has expired: the exchange is restarting", "incarnation", grant.Incarnation)
 			cancel(errGrantVoid)
 			return
+		}
+		if !grant.Journal {
+			if now, err := ReadGrant(p.config.OutboxDir); err == nil && now.Journal {
+				cancel(errJournal)
+				return
+			}
 		}
 	}
 }

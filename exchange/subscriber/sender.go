@@ -41,6 +41,7 @@ type sender struct {
 	shard       string
 	incarnation uint64
 	ahead       uint64
+	through     uint64 // the sender ends once it has delivered up to here
 	options     Options
 	storage     Storage
 	reader      *outbox.Reader
@@ -87,6 +88,8 @@ func (sd *sender) run(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return sd.stop(StateStopped, ErrStopped)
+		case errors.Is(err, errFilled):
+			return nil
 		case fatal(err):
 			sd.stats.note(err)
 			return sd.stop(stateOf(err), fmt.Errorf("subscriber: shard %s: %w", sd.shard, err))
@@ -163,6 +166,9 @@ func (sd *sender) runSession(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		if sd.reader.Cursor() >= sd.through {
+			return errFilled
+		}
 		if err := sd.look(ctx); err != nil {
 			return err
 		}
@@ -200,7 +206,7 @@ func (sd *sender) runSession(ctx context.Context) error {
 // read batches records until it reaches the end of the outbox, a full group cannot be sent, or it has read readMax. It
 // returns the number of records, and whether a full group blocked it.
 func (sd *sender) read(ctx context.Context) (n int, blocked bool, err error) {
-	rs := sd.reader.PeekWhole(readMax)
+	rs := sd.peek()
 	if err := sd.reader.Err(); err != nil && sd.settled() {
 		return 0, false, fmt.Errorf("%w: %w", ErrOutbox, err)
 	}
@@ -217,6 +223,10 @@ func (sd *sender) read(ctx context.Context) (n int, blocked bool, err error) {
 	}
 	sd.reader.Advance(len(rs))
 	return len(rs), false, nil
+}
+
+func (sd *sender) peek() []record.Record {
+	return sd.reader.PeekWhole(int(min(readMax, sd.through-sd.reader.Position())))
 }
 
 // settled reports whether every record read is durable, and if so moves the cursor. This way
@@ -329,7 +339,7 @@ func (sd *sender) meet(r *record.Record) *stream {
 // new shard that is still bootstrapping must not make the outbox fill up.
 func (sd *sender) passForeign() {
 	for {
-		rs := sd.reader.PeekWhole(readMax)
+		rs := sd.peek()
 		n := 0
 		for n < len(rs) && sd.streams[rs[n].Instrument] == nil && sd.meet(&rs[n]) == nil && !sd.unowned {
 			n++

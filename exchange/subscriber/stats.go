@@ -18,7 +18,7 @@ const (
 	StateRunning
 	StateRetrying // waits after an error
 	StateStopped  // ended by its owner
-	StateFenced   // this and the next three are final; stateOf maps errors to them
+	StateFenced   // this and the next three are final, except StateMissing behind a journal; stateOf maps errors to them
 	StateDiverged
 	StateMissing
 	StateFailed
@@ -47,6 +47,7 @@ type senderStats struct {
 	received, persisted, batches, errors atomic.Uint64
 	inFlight                             atomic.Int64
 	oldest                               atomic.Int64 // time of the record after the cursor, Unix nanoseconds
+	awaitsJournal                        atomic.Bool  // the journal takes no records
 
 	mu     sync.Mutex
 	last   error
@@ -85,6 +86,9 @@ func (sd *sender) snapshot(now time.Time) Stats {
 		Persisted: sd.stats.persisted.Load(), Batches: sd.stats.batches.Load(),
 		Errors: sd.stats.errors.Load(), InFlight: int(sd.stats.inFlight.Load()),
 		Cursor: sd.cursor.load(),
+	}
+	if s.State < StateRetrying && sd.stats.awaitsJournal.Load() {
+		s.State = StateRetrying
 	}
 	s.Received = sd.stats.received.Load() // after Persisted, so that it is not less
 	if published := sd.reader.Published(); published > s.Cursor {

@@ -49,5 +49,18 @@ func (s clientStorage) Append(ctx context.Context, shard string) (Stream, error)
 }
 
 func (s clientStorage) Held(ctx context.Context, shard string) (map[record.Symbol]uint64, error) {
+	if found, asked := ctx.Value(clientKey{}).(**client.Client); asked {
+		*found = s.c
+		return nil, context.Canceled
+	}
 	return heldBy(ctx, s.c, shard)
+}
+
+type clientKey struct{}
+
+// clientBehind returns the client of a Storage from FromClient, or nil. A new method of Storage would break callers'
+// wrappers, so the question goes through Held, which they pass on.
+func clientBehind(ctx context.Context, s Storage) (found *client.Client) {
+	_, _ = s.Held(context.WithValue(ctx, clientKey{}, &found), s.Shards().Shards[0].Name) // found is the answer
+	return found
 }

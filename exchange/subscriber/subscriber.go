@@ -48,9 +48,9 @@ func (s *Subscriber) addSender(i int) error {
 		shard: shard.Name, incarnation: s.config.Incarnation, options: o, storage: s.config.Storage,
 		ahead: s.config.Ahead, moved: func() {}, reader: reader, streams: map[record.Symbol]*stream{}, foreign: map[record.Symbol]bool{},
 		batcher: batcher{size: o.BatchRecords, linger: o.Linger},
-		last:    math.MaxUint32,
-		known:   s.config.Known,
-		log:     s.config.Log, held: make(chan map[record.Symbol]uint64, 1), lookAt: time.Now().Add(o.AckTimeout),
+		last:    math.MaxUint32, through: math.MaxUint64,
+		known: s.config.Known,
+		log:   s.config.Log, held: make(chan map[record.Symbol]uint64, 1), lookAt: time.Now().Add(o.AckTimeout),
 	}
 	for _, name := range shard.Instruments {
 		sym := record.MustSymbol(name)

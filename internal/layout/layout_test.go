@@ -61,13 +61,15 @@ var allowed = map[string][]string{
 	"storagenode/replica":        {"storagenode/internal/boltlog", "storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/verify", "storagenode/wal"},
 	"storagenode/sharedcall":     {},
 	"storagenode/verify":         {"record", "storagenode/internal/boltlog", "storagenode/datadir", "storagenode/raftlog", "storagenode/snapshots", "storagenode/stablestore", "storagenode/store/sharddir", "storagenode/wal"},
-	"storagenode":                {"identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},
+	"storagenode":                {"internal/journal/frame", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},
 	"storagenode/node":           {"internal/program", "identity", "record", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
-	"storagenode/client":         {"internal/yamlfile", "storagenode/hosts", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/storagepb"},
+	"storagenode/client":         {"internal/journal/frame", "internal/yamlfile", "storagenode/hosts", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/storagepb"},
 	"storagenode/client/mapfile": {"internal/atomicfile", "storagenode/client"},
 
 	"storagenode/internal/boltlog":   {"record", "storagenode/datadir", "storagenode/durable", "storagenode/raftlog", "storagenode/statemachine", "storagenode/wal"},
 	"exchange/internal/firstrelease": {"record", "exchange/account", "exchange/order", "exchange/snapshot"},
+	"internal/journal/frame":         {"record"},
+	"internal/journal":               {"internal/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/samples":               {},
 	"internal/sweep":                 {},
 
@@ -112,10 +114,10 @@ var allowed = map[string][]string{
 	"exchange/statefile": {"internal/atomicfile", "record", "exchange/rebuild"},
 	"exchange/streams":   {"record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"exchange/subscriber": {
-		"internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+		"internal/journal", "internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"exchange/held":   {"record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
-	"exchange":        {"internal/atomicfile", "internal/hugepages", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
+	"exchange":        {"internal/journal", "internal/atomicfile", "internal/hugepages", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
 	"exchange/pair":   {"identity", "storagenode/hosts", "storagenode/rpcerr", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/router", "exchange/server", "exchange/subscriber"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/program"},
 	"exchange/command": {

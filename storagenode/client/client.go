@@ -86,6 +86,8 @@ type Client struct {
 	hosts *hosts.Book
 	end   context.CancelFunc // stops the goroutines that LookAhead starts
 
+	journalAway atomic.Pointer[time.Time] // when a read last did without the journal
+
 	lookingAhead sync.Mutex // so that an older list of addresses never replaces a newer one
 
 	mu     sync.RWMutex // held for writing while m and shards grow

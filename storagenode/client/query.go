@@ -1,10 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"google.golang.org/grpc"
@@ -15,8 +17,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// Replica names the replica that answers a read. The zero value is the leader;
-// with a member's id the read is stale: it sees what that replica has applied.
+// Replica names the replica that answers a read. The zero value is the leader, and Scan, Get and LastSeq then add the
+// durable records that are only in the journal so far. With a member's id the read is stale: it sees what that replica has applied.
 type Replica struct {
 	Member string
 }
@@ -50,7 +52,8 @@ func (e errYield) Unwrap() error { return e.error }
 // If some were trimmed, it returns a rpcerr.ErrTrimmed that says where they are.
 func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: max(r.FromSeq, 1), limit: r.Limit}
-	return c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
+	dense := r.FromTime == 0 && r.ToTime == 0
+	err := c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
 		if progress.full() || r.ToSeq != 0 && progress.next > r.ToSeq {
 			return nil
 		}
@@ -63,8 +66,12 @@ func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Repl
 		if err != nil {
 			return err
 		}
-		return progress.drain(quiet.watch(stream), yield, r.FromTime == 0 && r.ToTime == 0)
+		return progress.drain(quiet.watch(stream), yield, dense)
 	})
+	if err != nil || from.stale() || r.ToSeq != 0 && progress.next > r.ToSeq {
+		return err
+	}
+	return c.completeRead(ctx, &progress, r.has, yield, dense)
 }
 
 // tailQuietMax is how long Tail waits for a message before it tries another node. An idle node sends a keepalive every
@@ -98,36 +105,53 @@ func (c *Client) Tail(ctx context.Context, sym record.Symbol, fromSeq uint64, fr
 	})
 }
 
-// LastSeq returns the seq of the last record that an instrument's shard has, 0 for none.
+// LastSeq returns the seq of an instrument's last record, 0 for none.
 func (c *Client) LastSeq(ctx context.Context, sym record.Symbol, from Replica) (uint64, error) {
-	st, err := c.Instrument(ctx, sym, from)
-	return st.GetLastSeq(), err
+	st, through, err := c.instrument(ctx, sym, from)
+	last := st.GetLastSeq()
+	if err != nil || from.stale() {
+		return last, err
+	}
+	err = c.complete(ctx, sym, through, func(rs []record.Record) error {
+		last = max(last, rs[len(rs)-1].Seq)
+		return nil
+	})
+	return last, err
 }
 
-// Instrument returns the state of one instrument. It fails with rpcerr.ErrNotOwner if its shard does not know it.
+// Instrument returns the state of one instrument in its shard. It fails with rpcerr.ErrNotOwner if that does not know it.
 func (c *Client) Instrument(ctx context.Context, sym record.Symbol, from Replica) (*storagepb.InstrumentStats, error) {
-	def := c.ShardOf(sym.String())
-	if def == nil {
-		_, err := c.shardOf(sym)
-		return nil, err
-	}
-	answer, err := c.instruments(ctx, def.Name, from, &storagepb.InstrumentsRequest{Stale: from.stale(), Instrument: sym.String()})
+	st, _, err := c.instrument(ctx, sym, from)
+	return st, err
+}
+
+func (c *Client) instrument(ctx context.Context, sym record.Symbol, from Replica) (st *storagepb.InstrumentStats, completeThrough uint64, err error) {
+	s, err := c.shardOf(sym)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
+	}
+	answer, err := c.instruments(ctx, s.def.Name, from, &storagepb.InstrumentsRequest{Stale: from.stale(), Instrument: sym.String()})
+	if err != nil {
+		return nil, 0, err
 	}
 	for _, st := range answer.Instruments {
 		if st.Instrument == sym.String() {
-			return st, nil
+			return st, answer.CompleteThrough, nil
 		}
 	}
-	return nil, fmt.Errorf("instrument %s: %w", sym, rpcerr.ErrNotOwner)
+	return nil, 0, fmt.Errorf("instrument %s: %w", sym, rpcerr.ErrNotOwner)
+}
+
+// Position returns how far the journal's records have reached a shard. The answer lists no instruments.
+func (c *Client) Position(ctx context.Context, shardName string) (*storagepb.InstrumentsResponse, error) {
+	return c.AwaitInstruments(ctx, shardName, News{FromGlobalSeq: math.MaxUint64})
 }
 
 // Get finds the records of an instrument that carry an id, in order of seq. If trimmed records may carry it too, Get
 // yields the other matches and then fails with rpcerr.ErrTrimmed.
 func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: id.FromSeq, limit: id.Limit}
-	return c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
+	err := c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
 		// Each attempt repeats the whole request, even if the limit is reached: only the end of a stream says whether
 		// matches were trimmed.
 		ctx, quiet := watchQuiet(ctx, c.o.AttemptTimeout)
@@ -141,6 +165,10 @@ func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Repli
 		}
 		return progress.drain(quiet.watch(stream), yield, false)
 	})
+	if err != nil && !errors.Is(err, rpcerr.ErrTrimmed) || from.stale() || id.Account == record.CutAccount { // the journal has no cuts
+		return err
+	}
+	return cmp.Or(c.completeRead(ctx, &progress, id.has, yield, false), err)
 }
 
 // Instruments returns the state of each instrument of a shard.
@@ -216,6 +244,8 @@ type resume struct {
 	next  uint64 // seq that is wanted next; earlier ones have been yielded
 	limit uint64 // 0: none
 	given uint64
+
+	through uint64 // see storagepb.Records.CompleteThrough
 }
 
 func (p *resume) full() bool { return p.limit != 0 && p.given >= p.limit }
@@ -242,23 +272,32 @@ func (p *resume) drain(stream receiver, yield Yield, dense bool) error {
 		if err != nil {
 			return fmt.Errorf("read %s: %w", p.sym, err)
 		}
-		for len(rs) > 0 && rs[0].Seq < p.next {
-			rs = rs[1:]
-		}
-		if p.limit != 0 { // after a trim, a repeated Get finds matches beyond those of the first attempt
-			rs = rs[:min(uint64(len(rs)), p.left())]
-		}
-		if len(rs) == 0 {
-			continue
-		}
-		if err := p.check(rs, dense); err != nil {
+		p.through = message.CompleteThrough
+		if err := p.take(rs, yield, dense); err != nil {
 			return err
 		}
-		p.next, p.given = rs[len(rs)-1].Seq+1, p.given+uint64(len(rs))
-		if err := yield(rs); err != nil {
-			return errYield{err}
-		}
 	}
+}
+
+// take yields those of rs that are new and within the limit.
+func (p *resume) take(rs []record.Record, yield Yield, dense bool) error {
+	for len(rs) > 0 && rs[0].Seq < p.next {
+		rs = rs[1:]
+	}
+	if p.limit != 0 { // after a trim, a repeated Get finds matches beyond those of the first attempt
+		rs = rs[:min(uint64(len(rs)), p.left())]
+	}
+	if len(rs) == 0 {
+		return nil
+	}
+	if err := p.check(rs, dense); err != nil {
+		return err
+	}
+	p.next, p.given = rs[len(rs)-1].Seq+1, p.given+uint64(len(rs))
+	if err := yield(rs); err != nil {
+		return errYield{err}
+	}
+	return nil
 }
 
 // check rejects records that do not match the request.

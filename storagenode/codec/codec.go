@@ -29,6 +29,7 @@ const (
 	dataField    protowire.Number = 1 // of Records
 	appliedField protowire.Number = 2 // of Records
 	pagesField   protowire.Number = 3 // Records.packed
+	throughField protowire.Number = 4 // Records.complete_through
 )
 
 // Marshal implements encoding.CodecV2.
@@ -56,8 +57,9 @@ func marshalBatch(batch mem.Buffer, packed bool) mem.BufferSlice {
 }
 
 func marshalRecords(m *storagepb.Records) mem.BufferSlice {
-	head := protowire.AppendVarint(protowire.AppendTag(make([]byte, 0, 24), appliedField, protowire.VarintType), m.AppliedIndex)
+	head := protowire.AppendVarint(protowire.AppendTag(make([]byte, 0, 32), appliedField, protowire.VarintType), m.AppliedIndex)
 	head = protowire.AppendVarint(protowire.AppendTag(head, pagesField, protowire.VarintType), protowire.EncodeBool(m.Packed))
+	head = protowire.AppendVarint(protowire.AppendTag(head, throughField, protowire.VarintType), m.CompleteThrough)
 	head = protowire.AppendVarint(protowire.AppendTag(head, dataField, protowire.BytesType), uint64(len(m.Data)))
 	return mem.BufferSlice{mem.SliceBuffer(head), mem.SliceBuffer(m.Data)}
 }
@@ -109,6 +111,8 @@ func unmarshalRecords(data mem.BufferSlice, m *storagepb.Records) error {
 			m.Data = r.bytes()
 		case num == appliedField && typ == protowire.VarintType:
 			m.AppliedIndex = r.varint()
+		case num == throughField && typ == protowire.VarintType:
+			m.CompleteThrough = r.varint()
 		case num == pagesField && typ == protowire.VarintType:
 			m.Packed = r.varint() != 0
 		default:

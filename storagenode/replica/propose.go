@@ -116,6 +116,12 @@ func (r *Replica) SetOwned(ctx context.Context, instruments []record.Symbol) err
 	return err
 }
 
+// Commit returns once an entry from package statemachine, which holds that many records, is applied.
+func (r *Replica) Commit(ctx context.Context, entry raft.Log, records int) error {
+	_, err := r.propose(ctx, entry, int64(len(entry.Data)+records*record.Size)).wait()
+	return err
+}
+
 // proposalBytesMin is the minimum that a proposal counts against InFlightBytes.
 const proposalBytesMin = 1 << 10
 
@@ -160,7 +166,7 @@ func (r *Replica) mayPropose(entry *raft.Log) error {
 		return unavailable("the node is stopping")
 	case r.raft().State() != raft.Leader:
 		return r.notLeader()
-	case statemachine.MakesRoom(entry):
+	case statemachine.MakesRoom(entry), statemachine.GuardsJournal(entry):
 		return nil
 	case r.disk.Full():
 		return rpcerr.New(storagepb.Code_CODE_DISK_FULL,

@@ -32,7 +32,7 @@ func (r *Replica) Status() *storagepb.StatusResponse {
 		ClockUnixNanos: r.cfg.WallClock().UnixNano(),
 		Receiving:      r.transport.Receiving(),
 		DiskFreeBytes:  r.disk.FreeBytes(), DiskFull: r.disk.Full(),
-		RefusesAppends: r.refusesAppends(),
+		RefusesAppends: r.refusesAppends(), KnowsJournal: true,
 	}
 	if leaderID == "" {
 		out.LastTerm, _ = r.logs.TermAt(out.LastIndex) // 0 for an empty log
@@ -53,6 +53,9 @@ func (r *Replica) Status() *storagepb.StatusResponse {
 	out.Members = r.memberStates(out)
 	return out
 }
+
+// DiskFreeBytes returns the free space of the data directory, or 0 if it is unknown.
+func (r *Replica) DiskFreeBytes() uint64 { return r.disk.FreeBytes() }
 
 func stateName(s raft.RaftState) string {
 	if s == raft.Shutdown {

@@ -27,6 +27,7 @@ import (
 //	open stream  16 bytes instrument, 8 bytes epoch (little-endian)
 //	set owned    16 bytes for each instrument, in any order
 //	trim         see store.AppendTrims
+//	others       see journal.go
 //
 // A member stops at an unknown kind or version, or at a damaged payload, because skipping the entry would make it
 // diverge. The numbers must never be reused.
@@ -38,8 +39,12 @@ const (
 	commandSetOwned    commandKind = 3
 	commandPackedBatch commandKind = 4
 	commandTrim        commandKind = 5
+	commandReserve     commandKind = 6
+	commandOpenJournal commandKind = 7
+	commandMark        commandKind = 8
+	commandDelivery    commandKind = 9
 
-	lastCommand = commandTrim
+	lastCommand = commandDelivery
 )
 
 const (
@@ -100,6 +105,12 @@ func TrimEntry(trims []store.StreamTrim) raft.Log {
 // MakesRoom reports whether an entry frees space on the disks.
 func MakesRoom(entry *raft.Log) bool { return bytes.Equal(entry.Extensions, trimExtensions) }
 
+// GuardsJournal reports whether an entry fences the journal's writer or notes a position. Such entries are tiny, and
+// needed most when the disk is full.
+func GuardsJournal(entry *raft.Log) bool {
+	return len(entry.Extensions) > 0 && (commandKind(entry.Extensions[0]) == commandOpenJournal || commandKind(entry.Extensions[0]) == commandMark)
+}
+
 // kindOf returns a command's kind. An error means that this build must stop: if it
 // skipped an entry that other members apply, the replicas would differ.
 func kindOf(l *raft.Log) (commandKind, error) {
@@ -155,6 +166,8 @@ func CheckCommand(l *raft.Log) error {
 		_, err = parseOwned(l)
 	case commandTrim:
 		_, err = parseTrim(l)
+	case commandReserve, commandOpenJournal, commandMark, commandDelivery:
+		_, err = parseJournal(kind, l)
 	}
 	return err
 }

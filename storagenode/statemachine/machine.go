@@ -298,6 +298,12 @@ func (m *Machine) command(l *raft.Log) (any, error) {
 			return nil, err
 		}
 		return shard.OpenStream(l.Index, sym, epoch)
+	case commandReserve, commandOpenJournal, commandMark, commandDelivery:
+		apply, err := parseJournal(kind, l)
+		if err != nil {
+			return nil, err
+		}
+		return nil, apply(m)
 	case commandTrim:
 		trims, err := parseTrim(l)
 		if err != nil {

@@ -536,9 +536,11 @@ type Records struct {
 	// The Raft index that the answering replica had applied.
 	AppliedIndex uint64 `protobuf:"varint,2,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	// data is a page list; see record/pages.go.
-	Packed        bool `protobuf:"varint,3,opt,name=packed,proto3" json:"packed,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Packed bool `protobuf:"varint,3,opt,name=packed,proto3" json:"packed,omitempty"`
+	// In answers to Get and Scan: as in InstrumentsResponse.
+	CompleteThrough uint64 `protobuf:"varint,4,opt,name=complete_through,json=completeThrough,proto3" json:"complete_through,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Records) Reset() {
@@ -590,6 +592,13 @@ func (x *Records) GetPacked() bool {
 		return x.Packed
 	}
 	return false
+}
+
+func (x *Records) GetCompleteThrough() uint64 {
+	if x != nil {
+		return x.CompleteThrough
+	}
+	return 0
 }
 
 type GetRequest struct {
@@ -949,7 +958,14 @@ type InstrumentsResponse struct {
 	AppliedIndex uint64                 `protobuf:"varint,2,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	// A checksum of the instruments that from_global_seq has omitted: the sum, modulo 2^64, of last_seq times the 64-bit
 	// FNV-1a hash of the name, padded with zeros to 16 bytes.
-	OmittedSum    uint64 `protobuf:"varint,3,opt,name=omitted_sum,json=omittedSum,proto3" json:"omitted_sum,omitempty"`
+	OmittedSum uint64 `protobuf:"varint,3,opt,name=omitted_sum,json=omittedSum,proto3" json:"omitted_sum,omitempty"`
+	// The shard has all its records up to this global sequence number; later durable ones are in the journal. 0 if no
+	// journal has delivered here.
+	CompleteThrough uint64 `protobuf:"varint,4,opt,name=complete_through,json=completeThrough,proto3" json:"complete_through,omitempty"`
+	// What complete_through would fall back to under another leader.
+	PersistedThrough uint64 `protobuf:"varint,5,opt,name=persisted_through,json=persistedThrough,proto3" json:"persisted_through,omitempty"`
+	// The epoch of the last delivery from the journal.
+	DeliveryEpoch uint64 `protobuf:"varint,6,opt,name=delivery_epoch,json=deliveryEpoch,proto3" json:"delivery_epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1001,6 +1017,27 @@ func (x *InstrumentsResponse) GetAppliedIndex() uint64 {
 func (x *InstrumentsResponse) GetOmittedSum() uint64 {
 	if x != nil {
 		return x.OmittedSum
+	}
+	return 0
+}
+
+func (x *InstrumentsResponse) GetCompleteThrough() uint64 {
+	if x != nil {
+		return x.CompleteThrough
+	}
+	return 0
+}
+
+func (x *InstrumentsResponse) GetPersistedThrough() uint64 {
+	if x != nil {
+		return x.PersistedThrough
+	}
+	return 0
+}
+
+func (x *InstrumentsResponse) GetDeliveryEpoch() uint64 {
+	if x != nil {
+		return x.DeliveryEpoch
 	}
 	return 0
 }
@@ -1433,8 +1470,10 @@ type StatusResponse struct {
 	LastTerm uint64 `protobuf:"varint,28,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
 	// The node's wall clock. A starting exchange compares its own with it.
 	ClockUnixNanos int64 `protobuf:"varint,29,opt,name=clock_unix_nanos,json=clockUnixNanos,proto3" json:"clock_unix_nanos,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The node can apply the journal's log entries.
+	KnowsJournal  bool `protobuf:"varint,30,opt,name=knows_journal,json=knowsJournal,proto3" json:"knows_journal,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -1668,6 +1707,13 @@ func (x *StatusResponse) GetClockUnixNanos() int64 {
 		return x.ClockUnixNanos
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetKnowsJournal() bool {
+	if x != nil {
+		return x.KnowsJournal
+	}
+	return false
 }
 
 // Recovery describes how a member was made its shard's only voter after a lost quorum.
@@ -2656,11 +2702,12 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x1b\n" +
 	"\tfirst_seq\x18\x03 \x01(\x04R\bfirstSeq\x12\x19\n" +
 	"\blast_seq\x18\x04 \x01(\x04R\alastSeq\x12;\n" +
-	"\x05error\x18\x05 \x01(\v2%.countinghouse.storage.v1.ErrorDetailR\x05error\"Z\n" +
+	"\x05error\x18\x05 \x01(\v2%.countinghouse.storage.v1.ErrorDetailR\x05error\"\x85\x01\n" +
 	"\aRecords\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12#\n" +
 	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12\x16\n" +
-	"\x06packed\x18\x03 \x01(\bR\x06packed\"\xc3\x01\n" +
+	"\x06packed\x18\x03 \x01(\bR\x06packed\x12)\n" +
+	"\x10complete_through\x18\x04 \x01(\x04R\x0fcompleteThrough\"\xc3\x01\n" +
 	"\n" +
 	"GetRequest\x12\x1e\n" +
 	"\n" +
@@ -2699,12 +2746,15 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"instrument\x18\x04 \x01(\tR\n" +
 	"instrument\x12&\n" +
-	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\xa8\x01\n" +
+	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\xa7\x02\n" +
 	"\x13InstrumentsResponse\x12K\n" +
 	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12#\n" +
 	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12\x1f\n" +
 	"\vomitted_sum\x18\x03 \x01(\x04R\n" +
-	"omittedSum\"\xef\x03\n" +
+	"omittedSum\x12)\n" +
+	"\x10complete_through\x18\x04 \x01(\x04R\x0fcompleteThrough\x12+\n" +
+	"\x11persisted_through\x18\x05 \x01(\x04R\x10persistedThrough\x12%\n" +
+	"\x0edelivery_epoch\x18\x06 \x01(\x04R\rdeliveryEpoch\"\xef\x03\n" +
 	"\x0fInstrumentStats\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -2746,7 +2796,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xac\b\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xd1\b\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x0e\n" +
@@ -2779,7 +2829,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x12membership_pending\x18\x1a \x01(\bR\x11membershipPending\x12'\n" +
 	"\x0frefuses_appends\x18\x1b \x01(\tR\x0erefusesAppends\x12\x1b\n" +
 	"\tlast_term\x18\x1c \x01(\x04R\blastTerm\x12(\n" +
-	"\x10clock_unix_nanos\x18\x1d \x01(\x03R\x0eclockUnixNanos\"\xb6\x01\n" +
+	"\x10clock_unix_nanos\x18\x1d \x01(\x03R\x0eclockUnixNanos\x12#\n" +
+	"\rknows_journal\x18\x1e \x01(\bR\fknowsJournal\"\xb6\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\btimeline\x18\x02 \x01(\x04R\btimeline\x12\"\n" +

@@ -41,27 +41,36 @@ func (s *Shard) OpenStream(index uint64, sym record.Symbol, epoch uint64) (OpenR
 //
 // A *rpcerr.Error has CODE_NOT_OWNER, CODE_FENCED, CODE_DUPLICATE or CODE_GAP. Any other error is fatal.
 //
-// One Raft entry carries one batch. Append skips, without an error, an entry whose index the instrument has already
+// A Raft entry carries at most one batch of an instrument. Append skips, without an error, an entry whose index the instrument has already
 // seen: it is a replay. A replay of the instrument's last entry must carry the same batch.
 //
 // While the memtables hold twice their limit, Append waits for a flush. On a full disk it waits until there is room or
 // Interrupt is called.
 func (s *Shard) Append(index uint64, b record.Batch) (lastSeq uint64, err error) {
-	if s.memBytes.Load() >= s.opts.memtablesMax() && !s.work.waitForRoom(s) {
-		return 0, fmt.Errorf("store %s: append at index %d: %w", s.dir, index, ErrInterrupted)
-	}
-	if err := s.writable(); err != nil {
+	if err := s.awaitRoom(index); err != nil {
 		return 0, err
 	}
 	if !b.Packed() && (len(b.Records) == 0 || len(b.Bytes) != b.Size()) {
 		return 0, fmt.Errorf("store %s: append at index %d: %d records in %d bytes are not a parsed batch", s.dir, index, len(b.Records), len(b.Bytes))
 	}
 	defer s.noteApplied(index)
+	return s.append(index, &b, false)
+}
+
+func (s *Shard) awaitRoom(index uint64) error {
+	if s.memBytes.Load() >= s.opts.memtablesMax() && !s.work.waitForRoom(s) {
+		return fmt.Errorf("store %s: append at index %d: %w", s.dir, index, ErrInterrupted)
+	}
+	return s.writable()
+}
+
+// append stores one batch of an entry. If opens is set, the batch may raise the stream's epoch.
+func (s *Shard) append(index uint64, b *record.Batch, opens bool) (lastSeq uint64, err error) {
 	in, err := s.find(b.Instrument)
 	if err != nil {
 		return 0, err
 	}
-	before, after, err := in.append(index, &b)
+	before, after, err := in.append(index, b, opens)
 	if err != nil {
 		s.metrics.refusedErr(err)
 		return before.lastSeq, err
@@ -100,6 +109,9 @@ func (s *Shard) SetOwned(index uint64, instruments []record.Symbol) error {
 		return nil
 	}
 	wanted := slices.Clone(instruments)
+	if s.HasReserved() {
+		wanted = append(wanted, reserved[:]...)
+	}
 	slices.SortFunc(wanted, record.Symbol.Compare)
 	wanted = slices.Compact(wanted)
 	set, removed, added, err := s.plan(index, wanted)
@@ -140,8 +152,8 @@ func (s *Shard) writeStateWhenRoom(ownedIndex uint64, set *ownedSet) error {
 
 // plan returns the new set, the instruments that it removes, and whether it adds any.
 func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, removed []*instrument, added bool, err error) {
-	if len(wanted) > sharddir.InstrumentsMax {
-		return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%d instruments; a shard owns at most %d, use more shards", len(wanted), sharddir.InstrumentsMax)
+	if n := len(slices.DeleteFunc(slices.Clone(wanted), IsReserved)); n > sharddir.InstrumentsMax {
+		return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%d instruments; a shard owns at most %d, use more shards", n, sharddir.InstrumentsMax)
 	}
 	old := s.owned.Load()
 	set = &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(wanted))}

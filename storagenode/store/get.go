@@ -28,7 +28,7 @@ func (s *Shard) Get(ctx context.Context, q GetQuery, yield func([]record.Record)
 	if q.ID.Value == 0 || q.ID.Kind < record.OrderID || q.ID.Kind > record.AccountID {
 		return rpcerr.New(storagepb.Code_CODE_INVALID, "get: give an order, trade or account id above 0")
 	}
-	instruments := s.owned.Load().sorted
+	instruments := s.owned.Load().listed
 	if q.Instrument != (record.Symbol{}) {
 		in, err := s.find(q.Instrument)
 		if err != nil {

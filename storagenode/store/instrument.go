@@ -107,7 +107,7 @@ func (in *instrument) openStream(index, epoch uint64) (OpenResult, error) {
 
 // append is Append for one instrument. It returns the views before and after, which are
 // the same if the batch was a replay.
-func (in *instrument) append(index uint64, b *record.Batch) (before, after *view, err error) {
+func (in *instrument) append(index uint64, b *record.Batch, opens bool) (before, after *view, err error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	v := in.view.Load()
@@ -117,7 +117,7 @@ func (in *instrument) append(index uint64, b *record.Batch) (before, after *view
 	case index <= v.index:
 		return v, v, nil
 	}
-	if err := in.check(v, b); err != nil {
+	if err := in.check(v, b, opens); err != nil {
 		return v, v, err
 	}
 	next := v.withBatch(index, b)
@@ -139,18 +139,18 @@ func (v *view) withBatch(index uint64, b *record.Batch) *view {
 	if v.lastSeq == 0 {
 		next.firstTime = first.Time
 	}
-	next.chain = sstable.ChainBatch(v.chain, b)
+	next.epoch, next.chain = b.Epoch, sstable.ChainBatch(v.chain, b)
 	next.mem = v.mem.With(b)
 	return &next
 }
 
 // check returns an error unless b may follow v.
-func (in *instrument) check(v *view, b *record.Batch) error {
+func (in *instrument) check(v *view, b *record.Batch, opens bool) error {
 	last := b.LastSeq()
 	switch {
 	case b.Epoch < v.epoch:
 		return in.fenced(v, "a writer with epoch %d has opened the stream; epoch %d may not append any more", v.epoch, b.Epoch)
-	case b.Epoch > v.epoch:
+	case b.Epoch > v.epoch && !opens:
 		return in.fenced(v, "epoch %d is not open, epoch %d is; open the stream first", b.Epoch, v.epoch)
 	case last <= v.lastSeq:
 		e := rpcerr.New(storagepb.Code_CODE_DUPLICATE, "instrument %s: seq %d to %d are stored already, up to %d; continue from %d", in.sym, b.FirstSeq, last, v.lastSeq, v.lastSeq+1)

@@ -78,7 +78,7 @@ var samples = []struct {
 	{desc("tables", "Tables of the instruments owned."), prometheus.GaugeValue, func(s *Shard) float64 { n, _ := s.tables(); return float64(n) }},
 	{desc("table_bytes", "Bytes of all tables."), prometheus.GaugeValue, func(s *Shard) float64 { _, n := s.tables(); return float64(n) }},
 	{desc("table_remove_errors_total", "Tables that could not be removed."), prometheus.CounterValue, func(s *Shard) float64 { return float64(s.cache.removeErrors.Load()) }},
-	{desc("instruments", "Instruments owned."), prometheus.GaugeValue, func(s *Shard) float64 { return float64(len(s.owned.Load().sorted)) }},
+	{desc("instruments", "Instruments owned."), prometheus.GaugeValue, func(s *Shard) float64 { return float64(len(s.owned.Load().listed)) }},
 	{desc("applied_index", "Raft index applied last."), prometheus.GaugeValue, func(s *Shard) float64 { return float64(s.AppliedIndex()) }},
 	{desc("durable_index", "Raft index up to which the log is not needed."), prometheus.GaugeValue, func(s *Shard) float64 { return float64(s.DurableIndex()) }},
 	{desc("failed", "1 after a fatal error, when the store accepts no more writes."), prometheus.GaugeValue, func(s *Shard) float64 {

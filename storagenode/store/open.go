@@ -69,4 +69,7 @@ func (s *Shard) adopt(in *instrument, m *sharddir.Manifest) {
 func (o *ownedSet) add(in *instrument) {
 	o.bySymbol[in.sym] = in
 	o.sorted = append(o.sorted, in)
+	if !IsReserved(in.sym) {
+		o.listed = append(o.listed, in)
+	}
 }

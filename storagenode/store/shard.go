@@ -54,6 +54,7 @@ type Shard struct {
 type ownedSet struct {
 	bySymbol map[record.Symbol]*instrument
 	sorted   []*instrument
+	listed   []*instrument // sorted, without the reserved streams
 }
 
 // find returns an instrument of the shard, or CODE_NOT_OWNER. A shard without any
@@ -65,7 +66,7 @@ func (s *Shard) find(sym record.Symbol) (*instrument, error) {
 		return in, nil
 	}
 	e := rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s is not on this shard's list; look it up in the shard map", sym)
-	if len(owned.sorted) == 0 {
+	if len(owned.listed) == 0 {
 		e = rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet, such as %s", sym)
 	}
 	s.metrics.refused(e.Code)

@@ -45,7 +45,7 @@ func (in *instrument) stats() Stats {
 // sequence number, and returns their checksum; see storagepb.InstrumentsResponse.OmittedSum. Each entry is consistent,
 // but the entries are not taken at the same moment.
 func (s *Shard) Instruments(fromGlobalSeq uint64) (list []Stats, omitted uint64) {
-	for _, in := range s.owned.Load().sorted {
+	for _, in := range s.owned.Load().listed {
 		if v := in.view.Load(); v.lastGlobalSeq < fromGlobalSeq {
 			omitted += v.lastSeq * in.sym.Hash()
 		} else {
@@ -66,7 +66,7 @@ func (s *Shard) Stats(sym record.Symbol) (Stats, error) {
 
 // Owned returns the instruments that the shard owns, sorted by name.
 func (s *Shard) Owned() []record.Symbol {
-	sorted := s.owned.Load().sorted
+	sorted := s.owned.Load().listed
 	syms := make([]record.Symbol, len(sorted))
 	for i, in := range sorted {
 		syms[i] = in.sym

@@ -68,7 +68,7 @@ func (in *instrument) verify(c *sharddir.Checker) error {
 func (in *instrument) verifyMemtable(c *sharddir.Checker, v *view, chain uint32) error {
 	err := v.mem.Each(0, func(rs []record.Record, _ []byte) error {
 		chain = crc32.Update(chain, record.Castagnoli, record.SliceBytes(rs))
-		return c.Checked(len(rs))
+		return c.CheckedOf(in.sym, len(rs))
 	})
 	if errors.Is(err, record.ErrCorrupt) {
 		c.Found(in.dir, 0, "%v", err)

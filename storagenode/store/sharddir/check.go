@@ -133,7 +133,9 @@ func (c *Checker) table(path string, s *Stream, t *Table) error {
 		c.Found(path, 0, "table of seq %d to %d follows chain %08x, but the records before it have %08x", t.First, t.Last, before, want)
 	}
 	if !c.shallow {
-		err = open.Verify(func(e *sstable.CorruptError) { c.Found(e.File, e.Offset, "%s", e.Error()) }, c.Checked)
+		err = open.Verify(func(e *sstable.CorruptError) { c.Found(e.File, e.Offset, "%s", e.Error()) }, func(records int) error {
+			return c.CheckedOf(s.Instrument, records)
+		})
 		if err == nil && s.Trim != nil && s.Trim.Seq >= t.First && s.Trim.Seq <= t.Last {
 			err = c.border(path, open, s.Trim)
 		}
@@ -218,4 +220,12 @@ func (c *Checker) instrument(dir string, in *Instrument) error {
 		}
 	}
 	return nil
+}
+
+// CheckedOf is Checked for records of a stream. The journal's do not count: the instruments' streams have them too.
+func (c *Checker) CheckedOf(stream record.Symbol, records int) error {
+	if stream.String() == record.JournalStream {
+		records = 0
+	}
+	return c.Checked(records)
 }

@@ -19,7 +19,9 @@ const (
 	// InstrumentsMax is the maximum number of instruments of a shard. Their list is no longer than the largest batch, so
 	// it fits into every log.
 	InstrumentsMax = 1 << 16
-	shardBytesMax  = shardHeaderSize + InstrumentsMax*shardEntrySize + 4
+	// ReservedStreams is the number of further streams that a shard may have for the journal.
+	ReservedStreams = 4
+	shardBytesMax   = shardHeaderSize + (InstrumentsMax+ReservedStreams)*shardEntrySize + 4
 )
 
 // State is the file SHARD: which instruments the shard owns, and up to which Raft index the directory no longer needs
@@ -29,7 +31,7 @@ const (
 //	     0    8  magic "CHSHARD1"
 //	     8    2  version, 1
 //	    10    2  zero
-//	    12    4  instruments n, at most InstrumentsMax
+//	    12    4  instruments n, at most InstrumentsMax + ReservedStreams
 //	    16    8  Raft index of the last change of the list
 //	    24    8  covered: every entry up to this Raft index is in manifests and tables
 //	    32  32n  instruments by name, see below
@@ -84,7 +86,7 @@ func parseShard(b []byte) (*State, error) {
 		return nil, err
 	}
 	le := binary.LittleEndian
-	if n, have := int64(le.Uint32(b[12:])), int64(len(b)-shardHeaderSize); n*shardEntrySize != have || n > InstrumentsMax {
+	if n, have := int64(le.Uint32(b[12:])), int64(len(b)-shardHeaderSize); n*shardEntrySize != have || n > InstrumentsMax+ReservedStreams {
 		return nil, fmt.Errorf("%w: %d instruments in %d bytes", record.ErrCorrupt, n, have)
 	}
 	s := &State{OwnedIndex: le.Uint64(b[16:]), Covered: le.Uint64(b[24:])}

@@ -1,0 +1,156 @@
+package streams
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// Read yields all final records at the time of the call that the follower has not yielded yet. stored is the highest
+// global sequence number in storage. After any error, including one from yield, the next Read continues after Through.
+//
+// It needs only the journal's shard, unless the follower is behind the journal's start or the journal is not open. Then
+// it merges all shards. If they have trimmed the records too, the error wraps rpcerr.ErrTrimmed and names the lake.
+func (f *Follower) Read(ctx context.Context, yield func(Transactions) error) (stored uint64, err error) {
+	return f.readAll(ctx, false, yield)
+}
+
+// tailPause is the pause between two reads of the merged shards by Tail, and tailWait their long poll.
+const (
+	tailPause = 5 * time.Millisecond
+	tailWait  = 2 * time.Second
+)
+
+// Tail is Read without an end: it yields transactions as they become final, until an error. It can be called again,
+// unless that wraps client.ErrRewritten or rpcerr.ErrTrimmed.
+func (f *Follower) Tail(ctx context.Context, yield func(Transactions) error) error {
+	f.Await(tailWait, nil)
+	for {
+		if _, err := f.readAll(ctx, true, yield); err != nil {
+			return err
+		}
+		sleep.For(ctx, tailPause)
+	}
+}
+
+var errAtJournal = errors.New("the journal has the rest")
+
+func (f *Follower) readAll(ctx context.Context, follow bool, yield func(Transactions) error) (stored uint64, err error) {
+	state, err := f.askJournal(ctx, follow)
+	for err == nil {
+		switch {
+		case !state.IsOpen():
+			return f.readShards(ctx, math.MaxUint64, yield)
+		case f.through > state.End:
+			f.lost = true
+			return state.End, fmt.Errorf("%w: the shards hold records up to %d, but %d were read before: is this the same exchange?", client.ErrRewritten, state.End, f.through)
+		case f.through < state.Start:
+			f.news.forget()
+			if _, err := f.readShards(ctx, state.Start, yield); !errors.Is(err, errAtJournal) {
+				return state.End, err
+			}
+		}
+		f.lost, f.missing, stored = false, 0, state.End
+		if f.through == state.End && !follow {
+			break
+		}
+		if state, err = f.readJournal(ctx, follow, yield); err == nil && state.IsOpen() && f.through >= state.End {
+			return f.through, nil
+		}
+	}
+	f.lost = f.lost || errors.Is(err, client.ErrRewritten)
+	return stored, err
+}
+
+// askJournal returns the journal's state, by a long poll if Await has asked for it.
+func (f *Follower) askJournal(ctx context.Context, atOnce bool) (state *storagepb.JournalState, err error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	if f.news.wait > 0 && !atOnce {
+		quiet, end := f.news.untilHurried(ctx)
+		defer end()
+		state, err = f.client.AwaitJournal(quiet, f.through, f.news.wait)
+	}
+	if state == nil && (err == nil || ctx.Err() == nil) {
+		state, err = f.client.Journal(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w (waited %v): %w", ErrNoAnswer, answerTimeout, err)
+	}
+	return state, nil
+}
+
+func (f *Follower) readJournal(ctx context.Context, follow bool, yield func(Transactions) error) (*storagepb.JournalState, error) {
+	var whole []*record.Record
+	return f.client.ReadJournal(ctx, client.JournalRange{After: f.through, Last: f.last, Follow: follow}, func(rs []record.Record) error {
+		for i := range rs {
+			if whole = append(whole, &rs[i]); rs[i].Flags&record.FlagLast == 0 {
+				continue
+			}
+			if err := yield(Transactions{Records: whole}); err != nil {
+				return err
+			}
+			f.advance(whole)
+			whole = whole[:0]
+		}
+		return nil
+	})
+}
+
+// sourceRecords is how many records a Reader takes from a Follower at once.
+const sourceRecords = 1024
+
+// Until returns the follower's records up to the end of a final transaction, merged with the extra sources. If some are
+// missing, the Reader fails with rebuild.ErrGap. The caller must close it, and not use the follower until then.
+func (f *Follower) Until(ctx context.Context, through uint64, extra ...rebuild.Source) *Reader {
+	ctx, cancel := context.WithCancel(ctx)
+	src := &streamSource{chunks: make(chan []record.Record)}
+	r := &Reader{Source: rebuild.Merge(append(extra, src)...), cancel: cancel, group: new(errgroup.Group)}
+	r.group.Go(func() error {
+		defer close(src.chunks)
+		if f.through < through {
+			src.err = f.send(ctx, through, src.chunks)
+		}
+		return nil
+	})
+	return r
+}
+
+func (f *Follower) send(ctx context.Context, through uint64, to chan<- []record.Record) error {
+	var chunk []record.Record
+	done := errors.New("done")
+	_, err := f.Read(ctx, func(t Transactions) error {
+		for _, r := range t.Records {
+			chunk = append(chunk, *r)
+		}
+		last := chunk[len(chunk)-1].GlobalSeq >= through
+		if len(chunk) < sourceRecords && !last {
+			return nil
+		}
+		select {
+		case to <- chunk:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if last {
+			return done
+		}
+		chunk = make([]record.Record, 0, sourceRecords+sourceRecords/8)
+		return nil
+	})
+	if errors.Is(err, done) {
+		return nil
+	}
+	return cmp.Or(err, fmt.Errorf("the stored records end or have a gap after %d, before %d: %w: correct the shard map, or restore the shard's data", f.through, through, rebuild.ErrGap))
+}

@@ -1,0 +1,108 @@
+package journal
+
+import (
+	"context"
+	"errors"
+
+	"github.com/countinghouse/countinghouse/internal/journal/frame"
+)
+
+// Begin opens a journal that is absent or sealed, and does nothing to an open one. It needs all shards. fill must bring
+// them to the end of one transaction, and return its position: they have all records up to it, none after it, and none
+// is on its way.
+//
+// An exchange that takes over without a journal opens all streams, and then the journal. Begin opens the journal, and
+// then reads the streams' epochs. So either Begin fails, or that exchange finds the journal open.
+func (c *Config) Begin(ctx context.Context, shards []string, fill func(context.Context) (uint64, error)) error {
+	return c.amend(ctx, false, func(tip *frame.Tip, epoch uint64) error {
+		var all []*delivery
+		for _, shard := range shards {
+			d, err := c.connect(ctx, shard)
+			if err != nil {
+				return err
+			}
+			defer d.link.Close()
+			if err := c.checkEpoch(d.position.Epoch); err != nil {
+				return err
+			}
+			all = append(all, d)
+		}
+		base, err := fill(ctx)
+		if err != nil {
+			return err
+		}
+		for _, d := range all { // a position from before a loss may be too high
+			d.epoch, d.read = max(d.position.Epoch+1, epoch), base
+			if err := d.flush(); err != nil {
+				return err
+			}
+		}
+		tip.End, tip.Origin = base, tip.Seq+1
+		return nil
+	})
+}
+
+// Seal closes an open journal that lacks durable records, and fences its writer.
+func (c *Config) Seal(ctx context.Context) error {
+	return c.amend(ctx, true, func(tip *frame.Tip, _ uint64) error {
+		tip.Sealed = true
+		return nil
+	})
+}
+
+// amend writes a frame without records, if the journal is open or not as expected.
+func (c *Config) amend(ctx context.Context, open bool, change func(tip *frame.Tip, epoch uint64) error) error {
+	link, err := c.Storage.Append(ctx)
+	if err != nil {
+		return err
+	}
+	defer link.Close()
+	state, err := c.Storage.State(ctx)
+	if err == nil {
+		err = c.checkEpoch(state.Epoch)
+	}
+	if err != nil || state.IsOpen() != open {
+		return err
+	}
+	epoch := c.nextTenure(state.Epoch)
+	frames, err := c.open(ctx, epoch, state)
+	if err != nil {
+		return err
+	}
+	if err := change(&frames.Tip, epoch); err != nil {
+		return err
+	}
+	batch, _, err := frames.Encode(epoch, nil)
+	if err != nil {
+		return err
+	}
+	return link.Send([][]byte{batch})
+}
+
+// Salvage gives the shards what only a sealed journal has. It fences nobody. What a shard lacks from before the journal's
+// start is left for the caller to find.
+func (c *Config) Salvage(ctx context.Context, shards []string) error {
+	for _, shard := range shards {
+		if err := c.salvage(ctx, shard); err != nil && !errors.Is(err, ErrMissing) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Config) salvage(ctx context.Context, shard string) error {
+	d, err := c.connect(ctx, shard)
+	if err != nil {
+		return err
+	}
+	defer d.link.Close()
+	state, err := c.Storage.State(ctx)
+	if err != nil || !state.IsSealed() || d.read >= state.End {
+		return err
+	}
+	d.epoch, d.silent, d.read = max(d.position.Epoch, 1), d.read < state.Start, max(d.read, state.Start)
+	if err := d.catchUp(ctx, state.End, true); err != nil || d.gathered == 0 {
+		return err
+	}
+	return d.flush()
+}

@@ -1,0 +1,93 @@
+package journal
+
+import (
+	"maps"
+	"sort"
+	"sync"
+
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// feedRecords is how many records a Feed keeps besides the newest commit: 8 MiB.
+const feedRecords = 1 << 16
+
+// Feed tells the Senders how far the journal is durable. It keeps the newest records, so that only a Sender that has
+// fallen behind reads the journal. The zero value is ready, and safe for concurrent use.
+type Feed struct {
+	mu       sync.Mutex
+	end      uint64
+	commits  [][]record.Record // consecutive, up to end
+	records  int
+	lastSeqs map[record.Symbol]uint64
+	grown    chan struct{}
+}
+
+// after returns the journal's end, and some of the records after a position if the Feed has them. The channel is closed
+// when the end moves.
+func (f *Feed) after(position uint64) (rs []record.Record, end uint64, grown <-chan struct{}) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.grown == nil {
+		f.grown = make(chan struct{})
+	}
+	if i := sort.Search(len(f.commits), func(i int) bool { return f.commits[i][0].GlobalSeq > position+1 }); i > 0 && position < f.end {
+		rs = f.commits[i-1]
+		rs = rs[position+1-rs[0].GlobalSeq:]
+	}
+	return rs, f.end, f.grown
+}
+
+func (f *Feed) add(rs []record.Record) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for f.records > feedRecords {
+		f.records -= len(f.commits[0])
+		f.commits[0], f.commits = nil, f.commits[1:]
+	}
+	f.commits, f.records = append(f.commits, rs), f.records+len(rs)
+	for i := range rs {
+		if i+1 == len(rs) || rs[i+1].Instrument != rs[i].Instrument {
+			f.noteLocked(&rs[i])
+		}
+	}
+	f.moveEnd(rs[len(rs)-1].GlobalSeq)
+}
+
+// skipTo moves the end without the records.
+func (f *Feed) skipTo(end uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if end != f.end {
+		f.commits, f.records = nil, 0
+		f.moveEnd(end)
+	}
+}
+
+func (f *Feed) moveEnd(end uint64) {
+	if f.end = end; f.grown != nil {
+		close(f.grown)
+		f.grown = nil
+	}
+}
+
+func (f *Feed) note(r *record.Record) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.noteLocked(r)
+}
+
+func (f *Feed) noteLocked(r *record.Record) {
+	if f.lastSeqs == nil {
+		f.lastSeqs = make(map[record.Symbol]uint64)
+	}
+	f.lastSeqs[r.Instrument] = r.Seq
+}
+
+// LastSeqs returns the last durable seq of each stream that the Writer has met.
+func (f *Feed) LastSeqs() map[record.Symbol]uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	last := make(map[record.Symbol]uint64, len(f.lastSeqs))
+	maps.Copy(last, f.lastSeqs)
+	return last
+}

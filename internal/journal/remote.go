@@ -1,0 +1,160 @@
+package journal
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// Remote is the Storage behind a client.
+type Remote struct {
+	Client *client.Client
+	// SearchTimeout bounds a search for a leader, and AnswerTimeout the wait for its answer to a message.
+	SearchTimeout, AnswerTimeout time.Duration
+}
+
+// State implements Storage.
+func (r Remote) State(ctx context.Context) (*State, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.SearchTimeout)
+	defer cancel()
+	return r.Client.Journal(ctx)
+}
+
+// Open implements Storage.
+func (r Remote) Open(ctx context.Context, req *storagepb.JournalOpenRequest) (*State, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.SearchTimeout)
+	defer cancel()
+	return r.Client.OpenJournal(ctx, req)
+}
+
+// Read implements Storage. Time spent in yield does not count.
+func (r Remote) Read(ctx context.Context, selected client.JournalRange, yield client.Yield) (state *State, err error) {
+	ctx, w := watch(ctx)
+	defer w.Close()
+	patience := r.SearchTimeout + r.AnswerTimeout
+	err = w.within(patience, func() (err error) {
+		state, err = r.Client.ReadJournal(ctx, selected, func(rs []record.Record) error {
+			w.timer.Stop()
+			defer w.timer.Reset(patience)
+			return yield(rs)
+		})
+		return err
+	})
+	return state, err
+}
+
+// Append implements Storage.
+func (r Remote) Append(ctx context.Context) (Link[[][]byte], error) {
+	ctx, w := watch(ctx)
+	var to *client.Appender
+	if err := w.within(r.SearchTimeout, func() (err error) {
+		to, err = r.Client.Append(ctx, r.Owner(record.MustSymbol(record.AccountStream)))
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	return remoteLink[[][]byte]{w, r.AnswerTimeout, func(frames [][]byte) error { return appendAll(to, frames) }}, nil
+}
+
+func appendAll(to *client.Appender, frames [][]byte) error {
+	for _, f := range frames {
+		_ = to.Send(f) // if this fails, Recv says why
+	}
+	for range frames {
+		ack, err := to.Recv()
+		if err == nil && ack.Error != nil {
+			err = ack.Error
+		}
+		if err != nil {
+			return fmt.Errorf("append to the journal: %w", err)
+		}
+	}
+	return nil
+}
+
+// Deliver implements Storage.
+func (r Remote) Deliver(ctx context.Context, shard string) (Link[*storagepb.Delivery], *storagepb.ShardPosition, error) {
+	ctx, w := watch(ctx)
+	var to *client.Deliverer
+	if err := w.within(r.SearchTimeout, func() (err error) {
+		to, err = r.Client.Deliver(ctx, shard)
+		return err
+	}); err != nil {
+		return nil, nil, err
+	}
+	return remoteLink[*storagepb.Delivery]{w, r.AnswerTimeout, to.Send}, to.Position, nil
+}
+
+// Owner implements Storage.
+func (r Remote) Owner(instrument record.Symbol) string {
+	if s := r.Client.ShardOf(instrument.String()); s != nil {
+		return s.Name
+	}
+	return ""
+}
+
+// ShardNames returns the names of a map's shards.
+func ShardNames(m *client.Map) []string {
+	names := make([]string, len(m.Shards))
+	for i := range names {
+		names[i] = m.Shards[i].Name
+	}
+	return names
+}
+
+// watchdog ends a stream if one step on it fails or takes too long.
+type watchdog struct {
+	timer  *time.Timer
+	cancel context.CancelFunc
+}
+
+func watch(ctx context.Context) (context.Context, watchdog) {
+	ctx, cancel := context.WithCancel(ctx)
+	return ctx, watchdog{time.AfterFunc(math.MaxInt64, cancel), cancel}
+}
+
+func (w watchdog) within(d time.Duration, step func() error) error {
+	w.timer.Reset(d)
+	err := step()
+	if !w.timer.Stop() && err != nil {
+		err = fmt.Errorf("no answer within %v: %w: %w", d, context.DeadlineExceeded, err)
+	}
+	if err != nil {
+		w.cancel()
+	}
+	return err
+}
+
+func (w watchdog) Close() { w.cancel() }
+
+type remoteLink[Message any] struct {
+	watchdog
+	timeout time.Duration
+	send    func(Message) error
+}
+
+func (l remoteLink[Message]) Send(m Message) error {
+	return l.within(l.timeout, func() error { return l.send(m) })
+}
+
+// SystemClock is the machine's Clock.
+type SystemClock struct{}
+
+// Now implements Clock.
+func (SystemClock) Now() time.Time { return time.Now() }
+
+// Wait implements Clock.
+func (SystemClock) Wait(ctx context.Context, d time.Duration, wake <-chan struct{}) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-wake:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,147 @@
+package journal
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+// Sender copies one shard's durable records from the journal. It keeps no position of its own: after any error it asks
+// the shard what it holds. Set the exported fields, and call Run once.
+type Sender struct {
+	*Config
+	Shard string
+	Feed  *Feed
+	// Known returns seqs that streams are known to have reached durably. They reveal what a shard lacks from before the
+	// journal's start.
+	Known func() map[record.Symbol]uint64
+	// Report is called with each error that is retried, and Moved whenever the shard has answered.
+	Report func(error)
+	Moved  func(Progress)
+
+	lacks    error  // the last result of checkOlder,
+	lacksFor []byte // and the shard's last records then
+}
+
+// Progress is what a shard has confirmed.
+type Progress struct {
+	Through uint64 // it has all its records up to this global sequence number
+	Time    int64  // of that record, or 0
+	Records uint64 // in all its streams
+	Batches int    // stored just now
+}
+
+// Run delivers until ctx ends, or an error is permanent.
+func (s *Sender) Run(ctx context.Context) error { return s.Retry(ctx, s.Report, s.session) }
+
+func (s *Sender) session(ctx context.Context) error {
+	known := s.Known()
+	d, err := s.connect(ctx, s.Shard)
+	if err != nil {
+		return err
+	}
+	defer d.link.Close()
+	// The shard's epoch was read before the journal confirms this exchange. So it is no successor's, and may be passed.
+	state, err := s.openState(ctx)
+	if err != nil {
+		return err
+	}
+	if d.newest > state.End {
+		return fmt.Errorf("%w: it ends with record %d, and shard %s has seen record %d", ErrShort, state.End, s.Shard, d.newest)
+	}
+	d.epoch, d.moved = max(d.position.Epoch+1, state.Epoch), s.Moved
+	if d.read < state.Start {
+		if !errors.Is(s.lacks, ErrMissing) || !bytes.Equal(s.lacksFor, d.position.LastRecords) {
+			s.lacks, s.lacksFor = s.checkOlder(ctx, d, state, known), d.position.LastRecords
+		}
+		if s.lacks != nil {
+			return s.lacks
+		}
+		d.read, d.stored = state.Start, state.Start
+	}
+	for err = d.flush(); err == nil && ctx.Err() == nil; {
+		err = s.turn(ctx, d)
+	}
+	return err
+}
+
+// turn gathers records until a delivery is due, and sends it. A shard without records of its own learns the position.
+func (s *Sender) turn(ctx context.Context, d *delivery) error {
+	due := s.Clock.Now().Add(s.CheckEvery)
+	for ctx.Err() == nil {
+		rs, end, grown := s.Feed.after(d.read)
+		if d.read >= end {
+			left := due.Sub(s.Clock.Now())
+			if left <= 0 || d.gathered >= s.BatchRecords {
+				return d.flush()
+			}
+			s.Clock.Wait(ctx, left, grown)
+			continue
+		}
+		err := d.gather(rs)
+		if rs == nil {
+			err = d.catchUp(ctx, end, false)
+		}
+		if errors.Is(err, ErrUnowned) {
+			err = cmp.Or(d.flush(), err)
+		}
+		if err != nil {
+			return err
+		}
+		linger := s.Linger
+		if d.gathered == 0 {
+			linger = max(linger, positionEvery)
+		}
+		if by := s.Clock.Now().Add(linger); by.Before(due) {
+			due = by
+		}
+	}
+	return ctx.Err()
+}
+
+// positionEvery is how often a shard is told the position while only others get records. Its readers search the journal
+// from there.
+const positionEvery = 50 * time.Millisecond
+
+// checkOlder returns ErrMissing if the shard lacks records that the journal no longer has.
+func (s *Sender) checkOlder(ctx context.Context, d *delivery, state *State, known map[record.Symbol]uint64) error {
+	behind := make(map[record.Symbol]uint64)
+	for sym, seq := range known {
+		if s.Storage.Owner(sym) == s.Shard && seq > d.held[sym].Seq {
+			behind[sym] = seq
+		}
+	}
+	if len(behind) == 0 {
+		return nil
+	}
+	read := state.Start
+	_, err := s.Storage.Read(ctx, client.JournalRange{After: read}, func(rs []record.Record) error {
+		for i := range rs {
+			r := &rs[i]
+			if behind[r.Instrument] != 0 && r.Seq > d.held[r.Instrument].Seq+1 {
+				return d.missing(r.Instrument, d.held[r.Instrument].Seq+1, r.Seq-1)
+			}
+			if delete(behind, r.Instrument); len(behind) == 0 {
+				return errEnough
+			}
+		}
+		read += uint64(len(rs))
+		return nil
+	})
+	switch {
+	case errors.Is(err, errEnough):
+		return nil
+	case err != nil || read < state.End:
+		return cmp.Or(err, errMoved)
+	}
+	sym := slices.MinFunc(slices.Collect(maps.Keys(behind)), record.Symbol.Compare)
+	return d.missing(sym, d.held[sym].Seq+1, behind[sym])
+}

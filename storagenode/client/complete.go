@@ -1,0 +1,85 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/countinghouse/countinghouse/record"
+)
+
+const (
+	// completeWait is how long a read of an instrument waits for the journal's shard. While that is away nothing becomes
+	// durable, and the shard senders deliver what already is.
+	completeWait = time.Second
+	// completePause is how long reads then do without the journal.
+	completePause = time.Second
+)
+
+var errComplete = errors.New("the read has all it wants")
+
+// complete yields the durable records of an instrument that its shard may not have yet: those after the global sequence
+// number through. So a read after a durable answer finds the record, also if no exchange runs to deliver it.
+func (c *Client) complete(ctx context.Context, sym record.Symbol, through uint64, yield Yield) error {
+	if away := c.journalAway.Load(); away != nil && time.Since(*away) < completePause {
+		return nil
+	}
+	asking, cancel := context.WithTimeout(ctx, completeWait)
+	defer cancel()
+	state, err := c.Journal(asking)
+	if err != nil {
+		if ctx.Err() == nil {
+			c.journalAway.Store(new(time.Now()))
+		}
+		return ctx.Err()
+	}
+	if !state.IsOpen() || through >= state.End {
+		return nil
+	}
+	through = cmp.Or(through, state.Start) // a new or restored shard knows no position
+	state, err = c.ReadJournal(ctx, JournalRange{After: through}, func(rs []record.Record) error {
+		through = rs[len(rs)-1].GlobalSeq
+		if rs = slices.DeleteFunc(rs, func(r record.Record) bool { return r.Instrument != sym }); len(rs) == 0 {
+			return nil
+		}
+		return yield(rs)
+	})
+	if err == nil && through < state.Start {
+		return fmt.Errorf("read %s: its shard has the records up to %d, and the journal those after %d: start the exchange, which says whether the shard must be restored",
+			sym, through, state.Start)
+	}
+	return err
+}
+
+// completeRead continues a read from the journal, with the wanted records.
+func (c *Client) completeRead(ctx context.Context, p *resume, wanted func(*record.Record) bool, yield Yield, dense bool) error {
+	if p.full() {
+		return nil
+	}
+	err := c.complete(ctx, p.sym, p.through, func(rs []record.Record) error {
+		err := p.take(slices.DeleteFunc(rs, func(r record.Record) bool { return !wanted(&r) }), yield, dense)
+		if err == nil && p.full() {
+			return errComplete
+		}
+		return err
+	})
+	if own, is := errors.AsType[errYield](err); is {
+		return own.error
+	}
+	if errors.Is(err, errComplete) {
+		return nil
+	}
+	return err
+}
+
+func (r Range) has(x *record.Record) bool {
+	return (r.ToSeq == 0 || x.Seq <= r.ToSeq) && (r.FromTime == 0 || x.Time >= r.FromTime) && (r.ToTime == 0 || x.Time <= r.ToTime)
+}
+
+func (id ByID) has(r *record.Record) bool {
+	return r.HasID(record.ID{Kind: record.OrderID, Value: id.Order}) || r.HasID(record.ID{Kind: record.TradeID, Value: id.Trade}) ||
+		r.HasID(record.ID{Kind: record.AccountID, Value: id.Account})
+}

@@ -1,0 +1,125 @@
+package storagenode
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/statemachine"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store"
+)
+
+type deliveryStream = grpc.BidiStreamingServer[storagepb.Delivery, storagepb.ShardPosition]
+
+// delivered is how far the last delivery to this member has completed the shard. It is ahead of the mark
+// store.Delivered, and only in memory: a shard without traffic then writes next to nothing.
+type delivered struct{ epoch, through uint64 }
+
+// completeThrough returns the global sequence number up to which the shard has all its records. Call it before reading
+// them.
+func (s *Server) completeThrough(shard *store.Shard) uint64 {
+	through, epoch := shard.Mark(store.Delivered)
+	if d := s.delivered.Load(); d != nil && d.epoch == epoch {
+		return max(through, d.through)
+	}
+	return through
+}
+
+// Deliver serves storagepb.JournalServer.
+func (j *journal) Deliver(stream deliveryStream) error {
+	place, leave, err := j.server.enterAppend()
+	if err != nil {
+		return err
+	}
+	defer leave()
+	ended := make(chan error, 1)
+	go func() { ended <- j.takeDeliveries(stream, place) }() // it ends with the stream
+	select {
+	case err := <-ended:
+		return asStatus(err)
+	case <-place.evicted:
+		return rpcerr.New(storagepb.Code_CODE_OVERLOADED, "member %s closed this idle stream to make room for another writer", j.server.replica.ID())
+	case <-j.server.stopped.Done():
+		return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "member %s is stopping", j.server.replica.ID())
+	}
+}
+
+func (j *journal) takeDeliveries(stream deliveryStream, place *appendStream) error {
+	answer, err := j.position(stream.Context())
+	if err != nil {
+		return err
+	}
+	for ; ; answer = new(storagepb.ShardPosition) {
+		if err := stream.Send(answer); err != nil {
+			return err
+		}
+		d, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		place.used.Store(j.server.appends.now())
+		if err := j.takeDelivery(stream.Context(), d); err != nil {
+			return err
+		}
+		j.server.delivered.Store(&delivered{d.Epoch, d.Through})
+	}
+}
+
+func (j *journal) position(ctx context.Context) (*storagepb.ShardPosition, error) {
+	view, err := j.server.replica.Read(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Release()
+	if _, err := j.ingest.admit(ctx, nil); err != nil {
+		return nil, err
+	}
+	through := j.server.completeThrough(view.Shard)
+	last, epoch := view.Shard.LastRecords()
+	return &storagepb.ShardPosition{Epoch: epoch, CompleteThrough: through, LastRecords: record.SliceBytes(last)}, nil
+}
+
+func (j *journal) takeDelivery(ctx context.Context, d *storagepb.Delivery) error {
+	r, m, arrived := j.server.replica, j.server.metrics, time.Now()
+	view, err := r.Read(ctx, r.IsLeader())
+	if err != nil {
+		return err
+	}
+	_, epoch := view.Shard.Mark(store.Delivered)
+	reserved := view.Shard.HasReserved()
+	view.Release()
+	switch {
+	case d.Epoch < epoch:
+		e := rpcerr.New(storagepb.Code_CODE_FENCED, "a sender with epoch %d has replaced epoch %d", epoch, d.Epoch)
+		e.Epoch = epoch
+		return e
+	case len(d.Batches) == 0 && !d.Persist && d.Epoch == epoch:
+		return nil
+	}
+	entry, records, err := statemachine.DeliveryEntry(d.Epoch, d.Before, d.Batches)
+	if err != nil {
+		return rpcerr.New(storagepb.Code_CODE_CORRUPT, "%v", err)
+	}
+	if !reserved {
+		if err := r.Commit(ctx, statemachine.ReserveEntry(), 0); err != nil {
+			return err
+		}
+	}
+	if err := r.Commit(ctx, entry, records); err != nil {
+		m.batches.WithLabelValues(asRPCError(err).Code.String()).Add(float64(len(d.Batches)))
+		return err
+	}
+	m.appendSeconds.Observe(time.Since(arrived).Seconds())
+	m.batches.WithLabelValues("stored").Add(float64(len(d.Batches)))
+	m.records.Add(float64(records))
+	return nil
+}
