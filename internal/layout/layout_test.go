@@ -27,6 +27,7 @@ var allowed = map[string][]string{
 	"internal/apiserver/":        {"internal/apiserver/binaries"},
 	"internal/output":            {},
 	"internal/sleep":             {},
+	"internal/pairrules":         {},
 	"internal/hugepages":         {},
 	"internal/wallclock":         {},
 	"internal/prefetch":          {},
@@ -118,7 +119,7 @@ var allowed = map[string][]string{
 	},
 	"exchange/held":   {"record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
 	"exchange":        {"internal/journal", "internal/atomicfile", "internal/hugepages", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
-	"exchange/pair":   {"identity", "storagenode/hosts", "storagenode/rpcerr", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/router", "exchange/server", "exchange/subscriber"},
+	"exchange/pair":   {"identity", "internal/atomicfile", "internal/pairrules", "storagenode/hosts", "storagenode/rpcerr", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/router", "exchange/server", "exchange/subscriber"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/program"},
 	"exchange/command": {
 		"identity", "internal/program", "internal/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
