@@ -60,6 +60,7 @@ func TestEverything(t *testing.T) {
 		{"exchange", s.startExchange, true},
 		{"upgrade", s.upgradeRelease, false},
 		{"image", s.rolloutImage, false}, // from here on nothing runs the last release
+		{"journal", s.journalBegins, false},
 		{"calm", s.trader.trades, false},
 		{"rotate", s.beginRotation, true}, // it waits for minutes, so the steps that restart no member run meanwhile
 		{"second-release", s.installSecond, true},

@@ -1,10 +1,13 @@
 package e2e
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -69,6 +72,17 @@ func (s *suite) rolloutImage(t *testing.T) {
 		s.settled(t, namespace, name)
 		haveImage(t, s.image, s.pods(t, namespace, name)...)
 	}
+}
+
+// journalBegins waits until the exchange has noticed that everything is upgraded.
+func (s *suite) journalBegins(t *testing.T) {
+	await(t, time.Minute, "the journal begins", func(ctx context.Context) error {
+		open, err := s.metric(ctx, exchangeName+"-0:7071", "countinghouse_journal_open")
+		if err == nil && open != 1 {
+			err = errors.New("it is not open")
+		}
+		return err
+	})
 }
 
 func haveImage(t *testing.T, image string, pods ...corev1.Pod) {

@@ -215,7 +215,7 @@ func TestOutboxThatLostItsEnd(t *testing.T) {
 // notices, and does not deliver the later part alone.
 func TestStoreThatLostItsData(t *testing.T) {
 	storage := startStorage(t, 1)
-	config := testConfig(t, storage.Map())
+	config := directConfig(t, storage.Map())
 	last := traded(t, config, 1)
 	lose := func() {
 		storage.Kill()

@@ -127,7 +127,7 @@ func TestRestartWithAFullOutboxAndAShardDown(t *testing.T) {
 	if err := x.WaitDrained(bounded(t)); err != nil {
 		t.Fatal(err)
 	}
-	up := down(t, storage, "s2")
+	up := down(t, storage, "s1")
 	for ctx := bounded(t); x.Stats().Outbox.RefusedQuota == 0; trade(x, rng, 10) {
 		if ctx.Err() != nil {
 			t.Fatalf("the quota is never reached: %+v", x.Stats().Outbox)

@@ -3,8 +3,7 @@ package exchange
 import (
 	"cmp"
 	"context"
-	"slices"
-	"sync"
+	"math"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -101,20 +100,11 @@ func (k *journalKeeper) trim(ctx context.Context, state *storagepb.JournalState)
 
 // shardsThrough returns how far all shards have their records, 0 if one does not answer.
 func (k *journalKeeper) shardsThrough(ctx context.Context) uint64 {
-	ctx, cancel := context.WithTimeout(ctx, fenceTimeout/2)
-	defer cancel()
-	shards := k.client.Map().Shards
-	through := make([]uint64, len(shards))
-	var asking sync.WaitGroup
-	for i := range shards {
-		asking.Go(func() {
-			if at, err := k.client.Position(ctx, shards[i].Name); err == nil {
-				through[i] = at.PersistedThrough
-			}
-		})
+	through := uint64(math.MaxUint64)
+	for _, at := range k.positions(ctx, fenceTimeout/2) {
+		through = min(through, at.GetPersistedThrough())
 	}
-	asking.Wait()
-	return slices.Min(through)
+	return through
 }
 
 var (

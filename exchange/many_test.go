@@ -66,7 +66,7 @@ func TestIdleStreamsCostAStandbyLittle(t *testing.T) {
 
 // A follower is not sent the ends of streams without news, but must notice if one of them has become shorter.
 func TestAFollowerNoticesALossInAnIdleStream(t *testing.T) {
-	x := open(t, testConfig(t, startStorage(t, 1).Map()))
+	x := open(t, directConfig(t, startStorage(t, 1).Map()))
 	fund(t, x) // the last record is in the accounts' stream
 	if err := x.WaitDrained(bounded(t)); err != nil {
 		t.Fatal(err)

@@ -3,6 +3,7 @@ package exchange
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // plan says how a start gets from its first state to its first order.
@@ -62,7 +63,7 @@ func (r *recovery) isTakeover() bool { return r.plan.origin == fromStandby }
 
 // sealIfLost changes the route to byShards if the journal lacks acknowledged records, or a person says that some are lost.
 func (r *recovery) sealIfLost(ctx context.Context) error {
-	if r.plan.route != byJournal || r.plan.origin != afterLoss && r.stored.journal.End >= acknowledged(r.history) {
+	if r.plan.route != byJournal || r.plan.origin != afterLoss && !r.journalLost(ctx) {
 		return nil
 	}
 	if err := r.agree(ctx); err != nil {
@@ -77,6 +78,38 @@ func (r *recovery) sealIfLost(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
 	return r.survey(ctx)
+}
+
+// glanceWait is how long a start waits for shards that it can do without.
+const glanceWait = 250 * time.Millisecond
+
+// journalLost reports whether the outbox or a shard has seen the journal go further, as with an old copy of its volume.
+// A takeover has no time to ask the shards, and its standby has seen as much as they have.
+func (r *recovery) journalLost(ctx context.Context) bool {
+	seen := acknowledged(r.history)
+	if !r.isTakeover() {
+		for _, at := range r.positions(ctx, glanceWait) {
+			seen = max(seen, at.GetCompleteThrough())
+		}
+	}
+	if seen <= r.stored.journal.End {
+		return false
+	}
+	now, err := journalOf(r.client, 0, r.config.StorageWait).Storage.State(ctx) // another exchange may be writing
+	return err == nil && seen > now.End
+}
+
+// checkFinal returns an error if storage knows that more records were final than are left.
+func (r *recovery) checkFinal() error {
+	final, left := r.stored.journal.End, max(r.stored.globalSeq(), r.outbox.Published())
+	for _, end := range r.stored.ends {
+		final = max(final, end.CompleteThrough)
+	}
+	if final <= left || r.config.AcceptLoss {
+		return nil
+	}
+	return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or give them up with --accept-loss",
+		ErrDiverged, left+1, final)
 }
 
 // survey asks storage, without which the start cannot go on.

@@ -124,7 +124,7 @@ func (r *recovery) checkShards(b *rebuild.Rebuilder) error {
 		switch s := r.client.ShardOf(sym.String()); {
 		case seq == 0 || r.plan.route == byOutbox:
 		case s == nil:
-			return diverged(fmt.Errorf("no shard has %s, which had %d records before: %w: correct the shard map, or restore the shard's data", sym, seq, rebuild.ErrGap))
+			return diverged(fmt.Errorf("no shard has %s, which had %d records before: %w: the shard map lacks a shard, or this instrument: add it", sym, seq, rebuild.ErrGap))
 		case r.config.Shards.Shard(s.Name) == nil:
 			return fmt.Errorf("shard %s has entered the shard map during the start: start again", s.Name) // not ErrShards, which is retried with the same map
 		}
@@ -321,7 +321,7 @@ func (r *recovery) takeOver(ctx context.Context) error {
 
 // agree checks that outbox and shards have the same history.
 func (r *recovery) agree(ctx context.Context) error {
-	if err := r.checkAhead(); err != nil {
+	if err := cmp.Or(r.checkAhead(), r.checkFinal()); err != nil {
 		return err
 	}
 	return r.compare(ctx)

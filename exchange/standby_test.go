@@ -157,7 +157,7 @@ func TestStandbyFetchesACheckpoint(t *testing.T) {
 // The exchange that takes over voids stored records that follow a gap, and they are reported as lost.
 func TestWhatIsGivenUpIsCountedAsLost(t *testing.T) {
 	storage := startStorage(t, 1)
-	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
+	active, passive := directConfig(t, storage.Map()), directConfig(t, storage.Map())
 	x := open(t, active)
 	fund(t, x)
 	if err := x.WaitDrained(bounded(t)); err != nil {
@@ -209,13 +209,13 @@ func TestAStandbyThatCouldNotTakeOver(t *testing.T) {
 // shards as unreachable and does not take over.
 func TestAStandbyWaitsForRecordsThatAShardHasLost(t *testing.T) {
 	storage := startStorage(t, 1)
-	x := open(t, testConfig(t, storage.Map()))
+	x := open(t, directConfig(t, storage.Map()))
 	fund(t, x)
 	trade(x, rand.New(rand.NewPCG(4, 9)), 300)
 	if err := x.WaitDrained(bounded(t)); err != nil {
 		t.Fatal(err)
 	}
-	s := follow(t, testConfig(t, storage.Map()))
+	s := follow(t, directConfig(t, storage.Map()))
 	caughtUp(t, s, x.Stats().Outbox.Published)
 	s.stop()
 	defer s.client.Close()

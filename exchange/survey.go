@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/held"
@@ -127,4 +128,18 @@ func compareJournal(ctx context.Context, c *client.Client, h *held.History, stat
 // acknowledged returns how far the journal had acknowledged the outbox's records when h was opened.
 func acknowledged(h *held.History) uint64 {
 	return slices.Max(slices.Collect(maps.Values(h.CursorsAtOpen)))
+}
+
+// positions asks all shards how far the journal's records have reached them; nil for one that does not answer in time.
+func (x *Exchange) positions(ctx context.Context, wait time.Duration) []*storagepb.InstrumentsResponse {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	shards := x.client.Map().Shards
+	all := make([]*storagepb.InstrumentsResponse, len(shards))
+	var asking sync.WaitGroup
+	for i := range shards {
+		asking.Go(func() { all[i], _ = x.client.Position(ctx, shards[i].Name) })
+	}
+	asking.Wait()
+	return all
 }

@@ -177,7 +177,7 @@ func rebuildFails(t *testing.T, m *client.Map) {
 // voided with AcceptLoss, and trading continues, even if it happens again.
 func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 	storage := startStorage(t, 1)
-	config := testConfig(t, storage.Map())
+	config := directConfig(t, storage.Map())
 	config.CheckpointEvery = -1
 	x := open(t, config)
 	fund(t, x)
@@ -223,7 +223,7 @@ func TestLostOutboxInFrontOfUnevenShards(t *testing.T) {
 // outbox still holds, and gets them first.
 func TestOutboxBehindOneShardAndAheadOfTheOther(t *testing.T) {
 	storage := startStorage(t, 1)
-	config := testConfig(t, storage.Map())
+	config := directConfig(t, storage.Map())
 	config.QuotaBytes = 6 << 20 // few enough files that no more are being made while they are copied
 	x := open(t, config)
 	fund(t, x)
@@ -480,7 +480,7 @@ func TestMachineThatComesBackLate(t *testing.T) {
 	}{{"running", true, false}, {"ended", false, false}, {"uneven", true, true}, {"uneven and ended", false, true}} {
 		t.Run(c.name, func(t *testing.T) {
 			storage := startStorage(t, 1)
-			config := testConfig(t, storage.Map())
+			config := directConfig(t, storage.Map())
 			config.CheckpointEvery = -1
 			first := open(t, config)
 			fund(t, first)
@@ -503,7 +503,7 @@ func TestMachineThatComesBackLate(t *testing.T) {
 			if err := storage.AwaitLeaders(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			next := testConfig(t, storage.Map())
+			next := directConfig(t, storage.Map())
 			next.AcceptLoss = c.delivers
 			second := open(t, next)
 			for range 10 {
@@ -539,12 +539,12 @@ func TestAnotherWritesWhileAStartFences(t *testing.T) {
 		for calls := 1; calls <= 6; calls++ {
 			t.Run(fmt.Sprintf("%s %d", filepath.Base(method), calls), func(t *testing.T) {
 				storage := startStorage(t, 1)
-				config := testConfig(t, storage.Map())
+				config := directConfig(t, storage.Map())
 				config.CheckpointEvery = -1
 				x := open(t, config)
 				fund(t, x)
 				closeDrained(t, x)
-				other := open(t, testConfig(t, storage.Map()))
+				other := open(t, directConfig(t, storage.Map()))
 				var seen atomic.Int64
 				var written atomic.Bool
 				config.Client.Dial = []grpc.DialOption{
@@ -584,12 +584,12 @@ func TestAnotherWritesWhileAStartFences(t *testing.T) {
 // delivered.
 func TestAnotherWritesWhileALateStartFences(t *testing.T) {
 	storage := startStorage(t, 1)
-	config := testConfig(t, storage.Map())
+	config := directConfig(t, storage.Map())
 	config.CheckpointEvery = -1
 	x := open(t, config)
 	fund(t, x)
 	closeDrained(t, x)
-	other := open(t, testConfig(t, storage.Map()))
+	other := open(t, directConfig(t, storage.Map()))
 	var reached atomic.Bool
 	var write sync.Once
 	config.Client.Dial = []grpc.DialOption{
@@ -680,7 +680,7 @@ func TestAFailedGrantDoesNotFenceTheExchange(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(x.config.OutboxDir, "grant.tmp"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := x.grant(own + 1, true); err == nil || x.incarnation.Load() != own {
+	if err := x.grant(own+1, true); err == nil || x.incarnation.Load() != own {
 		t.Errorf("%v; the incarnation is %d, was %d", err, x.incarnation.Load(), own)
 	}
 }

@@ -62,6 +62,12 @@ var examples = map[string]struct{ bad, good, says string }{
 	"CountinghouseExchangeSilent":     {`countinghouse_exchange_started{pod="x-0"} 1x500 _x220`, `countinghouse_exchange_started{pod="x-0"} 0`, "exchange x-0"},
 	"CountinghouseExchangeNotStarted": {`countinghouse_exchange_started{pod="x-0"} 0`, `countinghouse_exchange_started{pod="x-0"} 1`, "exchange x-0"},
 	"CountinghouseDeliveryLags":       {`countinghouse_subscriber_lag_age_seconds{shard="s1"} 12.3456789`, `countinghouse_subscriber_lag_age_seconds{shard="s1"} 9`, "shard s1 have waited 12.35s"},
+	"CountinghouseJournalFillsUp": {
+		`countinghouse_journal_bytes{pod="x-0"} 0+15x720; countinghouse_journal_limit_bytes{pod="x-0"} 11430; countinghouse_subscriber_lag_age_seconds{shard="s2"} 90`,
+		`countinghouse_journal_bytes{pod="x-0"} 0+15x720; countinghouse_journal_limit_bytes{pod="x-0"} 11430; countinghouse_subscriber_lag_age_seconds{shard="s2"} 0`,
+		"x-0 will be full in 10m",
+	},
+	"CountinghouseNoJournal": {`countinghouse_journal_open{pod="x-0"} 0`, `countinghouse_journal_open 1`, "exchange x-0"},
 	"CountinghouseOutboxFillsUp": {
 		`countinghouse_exchange_outbox_free_records{pod="x-0"} 100; countinghouse_exchange_outbox_used_bytes{pod="x-0"} 51200`,
 		`countinghouse_exchange_outbox_free_records{pod="x-0"} 100; countinghouse_exchange_outbox_used_bytes{pod="x-0"} 12800`, "outbox of x-0",

@@ -107,6 +107,9 @@ exchange:
   instruments: ""
   # Maximum size of the outbox; the volume must be somewhat larger.
   quota: 4GiB
+  # Switch a cluster of an earlier release to the journal once all members and exchanges are upgraded. There is no
+  # rollback then. A new cluster has a journal in any case.
+  beginJournal: true
   # Delivery settings: default or production.
   preset: default
   # Who delivers records to the shards: external (a sidecar, so a crash of the exchange loses

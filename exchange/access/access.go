@@ -52,6 +52,8 @@ var Methods = identity.Access{
 	pb.Participants_SetLimits_FullMethodName:    operators,
 	pb.Participants_Restrictions_FullMethodName: watchers,
 
+	pb.Upgrade_BeginJournal_FullMethodName: operators,
+
 	pb.Control_Halt_FullMethodName:   operators,
 	pb.Control_Settle_FullMethodName: operators,
 	pb.Control_State_FullMethodName:  {identity.Reader, identity.Operator},

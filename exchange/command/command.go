@@ -48,7 +48,9 @@ type flags struct {
 	checkpointsFrom                      []string
 	standby                              bool
 	takeoverAfter                        time.Duration
-	quota                                int64
+	quota, journalBytes                  int64
+	journalKeep                          time.Duration
+	beginJournal                         bool
 	policy, subscriber                   string
 	segmentRecords, headroomRecords      int
 	liveOrdersMax                        int
@@ -94,7 +96,8 @@ func flagError(err error) error {
 	return program.FlagError(err,
 		"Shards", "--shards", "Instruments", "--instruments", "QuotaBytes", "--quota", "SegmentRecords", "--segment-records",
 		"LiveOrdersMax", "--live-orders-max", "HeadroomRecords", "--headroom-records", "StorageWait", "--storage-wait",
-		"OfflineAfter", "--offline-after", "CloseWait", "--close-wait", "Partner", "--partner", "TakeoverAfter", "--takeover-after")
+		"OfflineAfter", "--offline-after", "JournalBytes", "--journal-bytes", "JournalKeep", "--journal-keep",
+		"CloseWait", "--close-wait", "Partner", "--partner", "TakeoverAfter", "--takeover-after")
 }
 
 func (f *flags) bind(cmd *cobra.Command) {
@@ -109,6 +112,9 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; all connections then need a certificate of the cluster (default: none, and no TLS)")
 	fs.StringVar(&f.dialFrom, "dial-from", "", "IP address of this machine from which to connect to shards and to the second exchange (default: the system chooses)")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.quota, "quota", 1<<30, "maximum size of the outbox's files, in bytes or with KiB, MiB, GiB or TiB")
+	program.Sizes{FlagSet: fs}.BytesVar(&f.journalBytes, "journal-bytes", exchange.DefaultJournalBytes, "size of the journal at which new orders are refused; it grows while a shard is away")
+	fs.DurationVar(&f.journalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
+	fs.BoolVar(&f.beginJournal, "begin-journal", false, "switch a cluster of an earlier release to the journal as soon as all its programs are upgraded; there is no rollback then")
 	fs.StringVar(&f.policy, "policy", gateway.Reject.String(), "when the quota is used up: reject orders, or drop their records; drop is for simulators, and rules out rebuild and restart")
 	fs.IntVar(&f.segmentRecords, "segment-records", 0, "records in one file of the outbox, a multiple of 32, fixed at its creation (default 65536)")
 	fs.IntVar(&f.liveOrdersMax, "live-orders-max", core.DefaultLiveOrdersMax, "orders that may rest in one book")
@@ -135,6 +141,7 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 	c := exchange.Config{
 		OutboxDir: f.outbox, SegmentRecords: f.segmentRecords, HeadroomRecords: f.headroomRecords, LiveOrdersMax: f.liveOrdersMax, Init: f.init, AcceptLoss: f.acceptLoss,
 		StorageWait: f.storageWait, OfflineAfter: f.offlineAfter, CloseWait: f.closeWait, CheckpointEvery: f.checkpointEvery,
+		JournalBytes: f.journalBytes, JournalKeep: f.journalKeep, BeginJournal: f.beginJournal,
 		InstrumentFile: f.instruments, Log: log, Progress: logProgress(log),
 	}
 	var err error
@@ -146,6 +153,7 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 		{"outbox", func() error { return required(f.outbox) }},
 		{"instruments", func() error { c.Instruments, err = f.instrumentSet(); return err }},
 		{"quota", func() error { c.QuotaBytes = f.quota; return positive(f.quota) }},
+		{"journal-bytes", func() error { return positive(f.journalBytes) }},
 		{"policy", func() error { c.Policy, err = gateway.ParsePolicy(f.policy); return err }},
 		{"stop-grace", func() error { return notNegative(f.stopGrace) }},
 		{"subscriber", func() error { c.ExternalSubscriber, err = f.external(); return err }},

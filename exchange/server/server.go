@@ -185,6 +185,7 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 		grpc.ChainStreamInterceptor(s.admitStream),
 	)...)
 	pb.RegisterOrderEntryServer(g, &orderEntry{Server: s})
+	pb.RegisterUpgradeServer(g, &upgrade{Server: s})
 	pb.RegisterMarketDataServer(g, &marketData{Server: s})
 	pb.RegisterAccountsServer(g, &accounts{Server: s})
 	pb.RegisterParticipantsServer(g, &restrictions{Server: s})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 
 	"golang.org/x/sync/errgroup"
@@ -93,7 +94,9 @@ func (j *journalRun) begin(ctx context.Context, cause error) error {
 	var failure error
 	err := j.journal.Retry(ctx, j.reportJournal, func(ctx context.Context) (err error) {
 		if errors.Is(cause, journal.ErrShort) {
-			err = j.journal.Seal(ctx)
+			if err = j.journal.Seal(ctx); err == nil {
+				err = j.checkPositions(ctx, shards)
+			}
 		}
 		if err == nil {
 			err = j.journal.Salvage(ctx, shards)
@@ -110,6 +113,22 @@ func (j *journalRun) begin(ctx context.Context, cause error) error {
 		j.config.Log.Info("the journal has begun")
 	}
 	return err
+}
+
+// checkPositions returns ErrDiverged if a shard has seen the journal go further than this outbox.
+func (j *journalRun) checkPositions(ctx context.Context, shards []string) error {
+	for _, shard := range shards {
+		link, at, err := j.journal.Storage.Deliver(ctx, shard)
+		if err != nil {
+			return err
+		}
+		link.Close()
+		if published := j.senders[0].reader.Published(); at.CompleteThrough > published {
+			return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or give them up with --accept-loss",
+				ErrDiverged, published+1, at.CompleteThrough)
+		}
+	}
+	return nil
 }
 
 // errFilled ends a sender that has delivered all records up to its limit.

@@ -107,8 +107,25 @@ groups:
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: Records for shard {{ $labels.shard }} have waited {{ $value | humanizeDuration }} in the outbox.
+          summary: Records for shard {{ $labels.shard }} have waited {{ $value | humanizeDuration }}.
           runbook: docs/alerts.md#countinghousedeliverylags
+      # Trims keep a healthy journal below three quarters of its limit, so only a shard that lags can fill it.
+      - alert: CountinghouseJournalFillsUp
+        expr: >-
+          clamp_min(countinghouse_journal_limit_bytes - countinghouse_journal_bytes, 0)
+          / (deriv(countinghouse_journal_bytes[5m]) > 0) < 4 * 3600
+          and on (namespace) countinghouse_subscriber_lag_age_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: A shard lags, and the journal of {{ $labels.pod }} will be full in {{ $value | humanizeDuration }}.
+          runbook: docs/alerts.md#countinghousejournalfillsup
+      - alert: CountinghouseNoJournal
+        expr: countinghouse_journal_open == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The exchange {{ $labels.pod }} has no open journal, and depends on every shard.
+          runbook: docs/alerts.md#countinghousenojournal
       - alert: CountinghouseOutboxFillsUp
         expr: >-
           countinghouse_exchange_outbox_free_records * 128
@@ -122,7 +139,7 @@ groups:
         expr: increase(countinghouse_exchange_backlog_refused_total[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: The exchange {{ $labels.pod }} refuses requests, since its outbox has no room.
+          summary: The exchange {{ $labels.pod }} refuses requests, since its outbox or the journal has no room.
           runbook: docs/alerts.md#countinghouseordersrefused
       - alert: CountinghouseRecordsDropped
         expr: countinghouse_exchange_dropped_records_total > 0
@@ -142,7 +159,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: The standby {{ $labels.pod }} does not hear from all shards, and cannot take over.
+          summary: The standby {{ $labels.pod }} does not hear from storage, and cannot take over.
           runbook: docs/alerts.md#countinghousestandbystale
       - alert: CountinghouseCheckpointOld
         expr: countinghouse_exchange_unsaved_records > 10e6

@@ -204,6 +204,9 @@ spec:
             {{- if and .Values.history.enabled .Values.history.keepHot }}
             - --checkpoints-from={{ include "countinghouse.history" . }}-checkpoints:7300
             {{- end }}
+            {{- if ne (toString $x.beginJournal) "false" }}
+            - --begin-journal
+            {{- end }}
             {{- if $x.init }}
             - --init
             {{- end }}

@@ -1,0 +1,153 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+// journalReport is the output of the command journal. Positions are global sequence numbers.
+type journalReport struct {
+	Status   string          `json:"status"`
+	Start    uint64          `json:"start"`
+	End      uint64          `json:"end"`
+	Bytes    uint64          `json:"bytes"`
+	Exported uint64          `json:"exported"`
+	Shards   []shardPosition `json:"shards"`
+}
+
+type shardPosition struct {
+	Shard   string `json:"shard"`
+	Through uint64 `json:"complete_through"`
+	Error   string `json:"error,omitempty"`
+}
+
+// positionWait is how long the command journal waits for an instrument's shard.
+const positionWait = 2 * time.Second
+
+func newJournal(s *settings) *cobra.Command {
+	var t target
+	cmd := &cobra.Command{
+		Use:   "journal",
+		Short: "Show what the journal holds, and how far each shard and the lake have got",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if t.replica != "" {
+				return program.Exit(program.ExitUsage, errors.New("--replica: only leaders know the journal's state"))
+			}
+			c, err := t.connect()
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			ctx, cancel := t.bounded(cmd.Context())
+			defer cancel()
+			r, err := askJournal(ctx, c)
+			if err != nil {
+				return reached(err)
+			}
+			if s.format == output.JSON {
+				return s.printer(cmd).JSON(r)
+			}
+			r.print(s.printer(cmd))
+			return nil
+		},
+	}
+	t.bind(cmd)
+	cmd.AddCommand(newJournalBegin(s))
+	return cmd
+}
+
+func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
+	state, err := c.Journal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := &journalReport{
+		Status: strings.ToLower(strings.TrimPrefix(state.Status.String(), "JOURNAL_STATUS_")),
+		Start:  state.Start, End: state.End, Bytes: state.Bytes, Exported: state.Exported, Shards: make([]shardPosition, len(c.Map().Shards)),
+	}
+	ctx, cancel := context.WithTimeout(ctx, positionWait)
+	defer cancel()
+	var asking sync.WaitGroup
+	for i, shard := range c.Map().Shards {
+		asking.Go(func() {
+			at, err := c.Position(ctx, shard.Name)
+			if r.Shards[i] = (shardPosition{Shard: shard.Name, Through: at.GetCompleteThrough()}); err != nil {
+				r.Shards[i].Error = err.Error()
+			}
+		})
+	}
+	asking.Wait()
+	return r, nil
+}
+
+func (r *journalReport) print(p *output.Printer) {
+	if r.Status == "absent" {
+		p.Line(`there is no journal: a new or restored cluster begins it with its exchange, an upgraded one with "countinghouse journal begin"`)
+		return
+	}
+	p.Line("the journal is %s, and has the records after %s up to %s in %s", r.Status, output.Count(r.Start), output.Count(r.End), output.Bytes(r.Bytes))
+	behind := func(position uint64) string { return output.Count(r.End - min(position, r.End)) }
+	for _, s := range r.Shards {
+		if s.Error != "" {
+			p.Line("shard %s does not answer: %s", s.Shard, s.Error)
+		} else {
+			p.Line("shard %s is %s records behind", s.Shard, behind(s.Through))
+		}
+	}
+	if r.Exported > 0 {
+		p.Line("the lake is %s records behind", behind(r.Exported))
+	}
+}
+
+func newJournalBegin(s *settings) *cobra.Command {
+	var t target
+	cmd := &cobra.Command{
+		Use:   "begin ADDRESS",
+		Short: "Switch an upgraded cluster to the journal, through the active exchange at this host:port",
+		Long: "Switch an upgraded cluster to the journal, through the active exchange at this host:port.\n\n" +
+			"Trading goes on. It is refused until all members and both exchanges are upgraded. Afterwards they cannot be rolled back.",
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			transport, err := exchangeTransport(t.tlsDir)
+			if err != nil {
+				return err
+			}
+			conn, err := grpc.NewClient(args[0], grpc.WithTransportCredentials(transport))
+			if err != nil {
+				return program.Exit(program.ExitUsage, err)
+			}
+			defer conn.Close()
+			ctx, cancel := t.bounded(cmd.Context())
+			defer cancel()
+			switch _, err := pb.NewUpgradeClient(conn).BeginJournal(ctx, new(pb.BeginJournalRequest)); {
+			case status.Code(err) == codes.Unimplemented:
+				return errors.New("the exchange is of a release without a journal: upgrade it first")
+			case status.Code(err) == codes.FailedPrecondition:
+				return errors.New(status.Convert(err).Message())
+			case err != nil:
+				return reached(err)
+			case s.format == output.JSON:
+				return s.printer(cmd).JSON(map[string]string{"status": "open"})
+			}
+			s.printer(cmd).Line("the journal is open")
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&t.tlsDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of an operator")
+	cmd.Flags().Var(&t.timeout, "timeout", "give up after this `time`, such as 10s")
+	return cmd
+}
