@@ -215,7 +215,7 @@ var allowed = map[string][]string{
 	"lake/tables":           {"record"},
 	"lake/warehouse":        {"internal/atomicfile", "lake/tables", "record"},
 	"lake/warehouse/s3test": {"internal/ports"},
-	"lake/history":          {"exchange/streams", "lake/tables", "record", "storagenode/client"},
+	"lake/history":          {"exchange/streams", "lake/tables", "record", "storagenode/client", "storagenode/storagepb"},
 	"lake/readback":         {"exchange/rebuild", "lake/tables", "lake/warehouse", "record"},
 	"lake/restcatalog":      {"lake/metrics", "lake/tables", "lake/warehouse"},
 	"lake/export":           {"exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
@@ -237,7 +237,7 @@ var allowed = map[string][]string{
 
 	// Test tools. Only cmd/countinghouse imports them, for commands such as demo, torture and verify, and the lake's
 	// programs import localcluster for the flag --data-dir.
-	"lake/laketest":          {"exchange/", "lab/", "record", "storagenode/client", "storagenode/node"},
+	"lake/laketest":          {"exchange", "exchange/", "lab/", "record", "storagenode/client", "storagenode/node"},
 	"lab/":                   {"lab/", "internal/atomicfile", "internal/output", "internal/program", "record", "exchange", "exchange/", "storagenode/", "version"},
 	"lab/diskfault":          {},
 	"lab/netfault":           {},

@@ -260,6 +260,23 @@ func (c *Cluster) KillNode(id string) error {
 	return nil
 }
 
+// KillShard ends all members of a shard with SIGKILL.
+func (c *Cluster) KillShard(shard string) {
+	for _, m := range c.Of(shard) {
+		_ = c.KillNode(m.ID) // fails only for a member that has just left
+	}
+}
+
+// StartShard undoes KillShard.
+func (c *Cluster) StartShard(ctx context.Context, shard string) error {
+	for _, m := range c.Of(shard) {
+		if err := c.StartNode(ctx, m.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // StopNode asks a node to end and waits until it has. It kills a node that takes too
 // long. This is an error, and so is an exit code other than 0.
 func (c *Cluster) StopNode(id string) error {

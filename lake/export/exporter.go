@@ -95,6 +95,9 @@ func New(c Config) *Exporter {
 	if c.Keep == 0 {
 		c.Keep = time.Hour
 	}
+	if c.Log == nil {
+		c.Log = slog.New(slog.DiscardHandler)
+	}
 	return &Exporter{
 		Config: c, metrics: newMeters(), attemptTimeout: attemptTimeout,
 		tables: make(map[*tables.Table]*table.Table), noted: make(map[*tables.Table]time.Time),
@@ -182,8 +185,8 @@ func (x *Exporter) place(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	follower := history.Follow(x.Client, state.Through)
-	if err := follower.Check(ctx, state.Last); err != nil {
+	follower, err := history.Continue(ctx, x.Client, state.Through, state.Last, x.terms)
+	if err != nil {
 		return 0, fmt.Errorf("lake %s: %w", x.Lake.Root(), err)
 	}
 	// A restore from this lake ends at state.Through, and the exchange then gives the next numbers to other records.
@@ -239,6 +242,7 @@ func (x *Exporter) export(ctx context.Context) error {
 			if err := x.commit(ctx); err != nil {
 				return err
 			}
+			x.noteExported(ctx)
 		}
 		x.batch.Add(t.Records, t.Voids)
 		return nil
@@ -252,6 +256,7 @@ func (x *Exporter) export(ctx context.Context) error {
 	if err := x.commit(ctx); err != nil {
 		return err
 	}
+	x.noteExported(ctx) // also without new records: the last note may have failed, or the journal is a new one
 	x.noteLag(stored)
 	return nil
 }

@@ -1,5 +1,5 @@
-// Package history reads the records of all shards, with the scales that convert them to
-// decimals.
+// Package history reads all records in order, with the scales that convert them to decimals. A follower that continues
+// a lake needs no instrument's shard while the journal has the records after that lake.
 package history
 
 import (
@@ -13,15 +13,24 @@ import (
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// answerTimeout bounds how long shards may take to find a record.
-const answerTimeout = 15 * time.Second
+const (
+	// answerTimeout bounds how long shards may take to find a record.
+	answerTimeout = 15 * time.Second
+	// confirmTimeout replaces it if the follower can do without the answer.
+	confirmTimeout = 2 * time.Second
+)
+
+// Terms yields the records of a lake's table of terms, in any order.
+type Terms func(ctx context.Context, yield func(*record.Record) error) error
 
 // Follower reads all records after a global sequence number. It is not goroutine-safe.
 type Follower struct {
 	*streams.Follower
 	client *client.Client
+	terms  Terms // nil once they were read
 	scales map[record.Symbol]tables.Scale
 	money  int // decimals of the currency, -1 while unknown
 }
@@ -32,22 +41,56 @@ func Follow(c *client.Client, through uint64) *Follower {
 	return &Follower{Follower: streams.Follow(c, through), client: c, scales: make(map[record.Symbol]tables.Scale), money: -1}
 }
 
-// Scale returns how to convert an instrument's ticks to prices. It comes from the first record of its stream.
+// Continue is Follow after the end of a lake. It checks the lake's last record, which last names, as Check does. terms
+// may be nil.
+func Continue(ctx context.Context, c *client.Client, through uint64, last string, terms Terms) (*Follower, error) {
+	f := Follow(c, through)
+	f.terms = terms
+	if err := f.check(ctx, last, true); err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// Read is streams.Follower.Read. It remembers the scales of the instruments that are listed on the way.
+func (f *Follower) Read(ctx context.Context, yield func(streams.Transactions) error) (stored uint64, err error) {
+	return f.Follower.Read(ctx, func(t streams.Transactions) error {
+		for _, r := range t.Records {
+			f.learn(r)
+		}
+		return yield(t)
+	})
+}
+
+func (f *Follower) learn(r *record.Record) {
+	if r.Seq == 1 && r.Type == record.TypeInstrumentListed {
+		f.scales[r.Instrument] = tables.ScaleOf(r.InstrumentListed())
+	}
+}
+
+// Scale returns how to convert an instrument's ticks to prices. It comes from the first record of its stream. Scale
+// asks the instrument's shard only if Read has not passed that record and the lake does not give it.
 func (f *Follower) Scale(ctx context.Context, sym record.Symbol) (tables.Scale, error) {
 	if s, ok := f.scales[sym]; ok || sym.String() == record.AccountStream {
 		return s, nil
 	}
-	var listed bool
-	err := f.client.Scan(ctx, sym, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
-		if listed = rs[0].Type == record.TypeInstrumentListed; listed {
-			f.scales[sym] = tables.ScaleOf(rs[0].InstrumentListed())
+	var lakeErr error
+	if f.terms != nil {
+		lakeErr = f.terms(ctx, func(r *record.Record) error { f.learn(r); return nil })
+		f.terms = nil
+		if s, ok := f.scales[sym]; ok {
+			return s, nil
 		}
-		return nil
-	})
-	if err == nil && !listed {
-		err = fmt.Errorf("the stream of %s does not begin with its terms: %w", sym, record.ErrCorrupt)
 	}
-	return f.scales[sym], err
+	first, err := f.fromShard(ctx, sym, 1, answerTimeout)
+	if err != nil {
+		return tables.Scale{}, errors.Join(err, lakeErr)
+	}
+	if first == nil || first.Type != record.TypeInstrumentListed {
+		return tables.Scale{}, fmt.Errorf("the stream of %s does not begin with its terms: %w", sym, record.ErrCorrupt)
+	}
+	f.learn(first)
+	return f.scales[sym], nil
 }
 
 // MoneyDecimals returns how many digits the currency has after the point. The first
@@ -76,33 +119,84 @@ func NameOf(r *record.Record) string {
 	return fmt.Sprintf("%s %d %08x", r.Instrument, r.Seq, crc32.Checksum(r.Bytes(), record.Castagnoli))
 }
 
-// Check returns ErrOtherExchange unless the shards hold the record that name identifies; see NameOf. It accepts an
-// empty name.
-func (f *Follower) Check(ctx context.Context, name string) error {
+// Check returns ErrOtherExchange unless the journal or the shards hold the record that name identifies; see NameOf. It
+// searches the journal from the follower's position on. It accepts an empty name.
+func (f *Follower) Check(ctx context.Context, name string) error { return f.check(ctx, name, false) }
+
+// check is Check. isLast says that the record is the one at the follower's position.
+func (f *Follower) check(ctx context.Context, name string, isLast bool) error {
 	if name == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	var instrument string
-	var seq uint64
-	var sum uint32
-	if _, err := fmt.Sscanf(name, "%s %d %x", &instrument, &seq, &sum); err != nil {
-		return fmt.Errorf("%q names no record: %w", name, err)
-	}
-	sym, err := record.MakeSymbol(instrument)
+	sym, seq, err := parseName(name)
 	if err != nil {
 		return err
 	}
-	found := ""
-	if f.client.ShardOf(instrument) != nil {
-		err = f.client.Scan(ctx, sym, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
-			found = NameOf(&rs[0])
-			return nil
-		})
+	found, state, err := f.fromJournal(ctx, sym, seq, isLast)
+	if err == nil && found == nil && f.client.ShardOf(sym.String()) != nil {
+		// The journal may start exactly after the lake. If a checked exporter has noted that position, it is proof enough
+		// while the shard cannot show the record.
+		if isLast && state.IsOpen() && state.Start == f.Through() && state.Exported == f.Through() {
+			if found, _ = f.fromShard(ctx, sym, seq, confirmTimeout); found == nil {
+				return ctx.Err()
+			}
+		} else {
+			found, err = f.fromShard(ctx, sym, seq, answerTimeout)
+		}
 	}
-	if err == nil && found != name {
-		err = fmt.Errorf("%w: name their lake, or an empty place for a new one unless they were trimmed; instead of record %q they have %q", ErrOtherExchange, name, found)
+	has := ""
+	if found != nil {
+		has = NameOf(found)
+	}
+	if err == nil && has != name {
+		err = fmt.Errorf("%w: name their lake, or an empty place for a new one unless they were trimmed; instead of record %q they have %q", ErrOtherExchange, name, has)
 	}
 	return err
+}
+
+func parseName(name string) (sym record.Symbol, seq uint64, err error) {
+	var instrument string
+	var sum uint32
+	if _, err := fmt.Sscanf(name, "%s %d %x", &instrument, &seq, &sum); err != nil {
+		return sym, 0, fmt.Errorf("%q names no record: %w", name, err)
+	}
+	sym, err = record.MakeSymbol(instrument)
+	return sym, seq, err
+}
+
+var errFound = errors.New("the record was found")
+
+// fromJournal returns the record at the follower's position if isLast is set. Otherwise it searches from there for a
+// stream's record. It returns nil if the journal has no such record.
+func (f *Follower) fromJournal(ctx context.Context, sym record.Symbol, seq uint64, isLast bool) (found *record.Record, state *storagepb.JournalState, err error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	search := func(rs []record.Record) error {
+		for i := range rs {
+			if isLast || rs[i].Instrument == sym && rs[i].Seq == seq {
+				found = &rs[i]
+				return errFound
+			}
+		}
+		return nil
+	}
+	state, err = f.client.ReadJournal(ctx, client.JournalRange{After: max(f.Through(), 1) - 1}, search)
+	if err == nil && !isLast && state.IsOpen() && state.Start == f.Through() {
+		state, err = f.client.ReadJournal(ctx, client.JournalRange{After: state.Start}, search)
+	}
+	if found != nil {
+		err = nil
+	}
+	return found, state, err
+}
+
+// fromShard returns a stream's record, or nil if there is none.
+func (f *Follower) fromShard(ctx context.Context, sym record.Symbol, seq uint64, timeout time.Duration) (found *record.Record, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	err = f.client.Scan(ctx, sym, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
+		found = new(rs[0])
+		return nil
+	})
+	return found, err
 }

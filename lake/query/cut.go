@@ -298,6 +298,20 @@ func (e *Engine) fetch(ctx context.Context, files map[string]warehouse.File) err
 	return nil
 }
 
+// terms is the lake's history.Terms.
+func (e *Engine) terms(_ context.Context, yield func(*record.Record) error) error {
+	for _, path := range e.lake.files[tables.TermsTable] {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		if err := tables.TermsTable.Read(bytes.NewReader(content), int64(len(content)), yield); err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return nil
+}
+
 // refreshLive reads the records from the shards that are neither in the lake nor read
 // yet.
 func (e *Engine) refreshLive(ctx context.Context) error {
@@ -307,8 +321,8 @@ func (e *Engine) refreshLive(ctx context.Context) error {
 	l := &e.live
 	// After a rollback, the lake lacks records whose local copies were retired.
 	if l.follower == nil || l.follower.Through() < e.lake.complete || e.lake.complete < l.after {
-		follower := history.Follow(e.Client, e.lake.complete)
-		if err := follower.Check(ctx, e.lake.last); err != nil {
+		follower, err := history.Continue(ctx, e.Client, e.lake.complete, e.lake.last, e.terms)
+		if err != nil {
 			return err
 		}
 		l.follower = follower

@@ -7,8 +7,12 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/lake/export"
+	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/laketest"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // queued is a context that reports when take begins to wait for its turn. That wait does not see the context end.
@@ -77,5 +81,51 @@ func TestWaitingStatementsShareAFailure(t *testing.T) {
 	e.Client = s.Client
 	if err := takeTogether(e, ctx)[0]; err != nil {
 		t.Errorf("the shards are back: %v", err)
+	}
+}
+
+// The listing and the lake's last record belong to the absent shard. Every exporter and engine here is a new one.
+func TestExportAndSQLGoOnWithoutAnInstrumentsShard(t *testing.T) {
+	s, ctx := laketest.StartShards(t, 1), t.Context()
+	l, err := warehouse.Open(ctx, t.TempDir(), warehouse.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	x := s.StartExchange(t)
+	s.KillShard("s2")
+	for i, listing := range []string{"only in the journal", "in the lake too", "only in the lake"} {
+		if exported := x.Published(); listing == "only in the lake" {
+			if state, err := s.Client.TrimJournal(ctx, &storagepb.JournalTrimRequest{Through: exported}); err != nil || state.Start != exported {
+				t.Fatalf("the journal is to start after %d: %v, %v", exported, state, err)
+			}
+		}
+		laketest.Trade(t, x, 1)
+		if err := x.WaitDurable(ctx, x.Published()); err != nil {
+			t.Fatal(err)
+		}
+		count := func(c Config) {
+			t.Helper()
+			if n := one[int](t, openEngine(t, c), "select count(*) from trades where instrument = 'IH2501' and price = price_ticks * 0.2"); n != i+1 {
+				t.Errorf("the listing is %s: %d trades, want %d", listing, n, i+1)
+			}
+		}
+		count(Config{Lake: l, Client: s.Client})
+		if _, err := export.New(export.Config{Client: s.Client, Lake: l}).Once(ctx); err != nil {
+			t.Fatalf("the listing is %s: %v", listing, err)
+		}
+		count(Config{Lake: l})
+		if state, err := s.Client.Journal(ctx); err != nil || state.Exported != x.Published() {
+			t.Fatalf("%d records are exported: %v, %v", x.Published(), state, err)
+		}
+	}
+	state, err := l.State(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := history.Follow(s.Client, state.Through-1).Check(ctx, state.Last); err != nil {
+		t.Errorf("the last record of an unfinished export: %v", err)
+	}
+	if _, err := history.Continue(ctx, s.Client, state.Through, "IH2501 1 00000000", nil); !errors.Is(err, history.ErrOtherExchange) {
+		t.Errorf("another exchange's lake: %v", err)
 	}
 }

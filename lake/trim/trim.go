@@ -113,9 +113,35 @@ func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err 
 	if err != nil {
 		return 0, err
 	}
-	if err := history.Follow(t.Client, contents.Through).Check(ctx, contents.Last); err != nil {
+	if _, err := history.Continue(ctx, t.Client, contents.Through, contents.Last, nil); err != nil {
 		return 0, fmt.Errorf("lake %s: %w: give each cluster a lake of its own", t.Lake.Root(), err)
 	}
+	// Keep the lake's last record in the shards: exporters use it to check that the lake belongs to them.
+	limit := readback.Point{GlobalSeq: contents.Through - 1, Time: now.Add(-t.KeepHot).UnixNano()}
+	through, err = t.step(ctx, contents, limit)
+	if behind, is := errors.AsType[*behindError](err); is {
+		t.Log.Warn("a shard is behind the lake; later records stay in all shards until it has caught up", "shard", behind.shard, "lacks", behind.globalSeq)
+		if limit.GlobalSeq = behind.globalSeq - 1; limit.GlobalSeq == 0 {
+			return 0, nil
+		}
+		return t.step(ctx, contents, limit)
+	}
+	return through, err
+}
+
+// behindError names the first record that the lake has and its shard lacks. Both get their records from the journal,
+// each at its own pace.
+type behindError struct {
+	shard     string
+	globalSeq uint64
+}
+
+func (e *behindError) Error() string {
+	return fmt.Sprintf("shard %s does not have record %d yet", e.shard, e.globalSeq)
+}
+
+// step is Once for the records up to limit.
+func (t *Trimmer) step(ctx context.Context, contents *readback.Contents, limit readback.Point) (through uint64, err error) {
 	held, err := t.held(ctx)
 	if err != nil {
 		return 0, err
@@ -125,8 +151,8 @@ func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err 
 		return 0, err
 	}
 	after := b.GlobalSeq()
-	// Keep the lake's last record in the shards: exporters use it to check that the lake belongs to them.
-	cut, err := contents.Cut(ctx, readback.Point{GlobalSeq: min(after+stepRecords, contents.Through-1), Time: now.Add(-t.KeepHot).UnixNano()})
+	limit.GlobalSeq = min(limit.GlobalSeq, after+stepRecords)
+	cut, err := contents.Cut(ctx, limit)
 	if errors.Is(err, readback.ErrOutside) || err == nil && cut.GlobalSeq <= after {
 		return 0, nil
 	}
@@ -163,6 +189,7 @@ type stream struct {
 	readback.Stream
 	shard   string
 	trimmed uint64 // seq up to which the shard is already trimmed
+	last    uint64 // seq of the shard's last record
 }
 
 func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
@@ -181,7 +208,7 @@ func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
 			}
 			held[sym] = &stream{
 				Stream: readback.Stream{Seq: s.TrimmedSeq, GlobalSeq: s.TrimmedGlobalSeq, Chain: s.TrimmedChain},
-				shard:  shard.Name, trimmed: s.TrimmedSeq,
+				shard:  shard.Name, trimmed: s.TrimmedSeq, last: s.LastSeq,
 			}
 		}
 	}
@@ -233,6 +260,7 @@ func (t *Trimmer) load(ctx context.Context, globalSeq uint64) (*core.Snapshot, e
 
 // replay reads records back from the lake and applies them. It updates each stream's position in held.
 func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuild.Rebuilder, through uint64, held map[record.Symbol]*stream) error {
+	var behind *behindError
 	in, err := from.Ordered(ctx, b.GlobalSeq(), through, func(rs []record.Record) error {
 		s := held[rs[0].Instrument]
 		if s == nil {
@@ -241,6 +269,9 @@ func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuil
 		for i := range rs {
 			if rs[i].Seq <= s.trimmed {
 				continue
+			}
+			if rs[i].Seq > s.last && (behind == nil || rs[i].GlobalSeq < behind.globalSeq) {
+				behind = &behindError{s.shard, rs[i].GlobalSeq}
 			}
 			if err := s.Add(&rs[i]); err != nil {
 				return err
@@ -252,6 +283,9 @@ func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuil
 		return err
 	}
 	defer in.Close()
+	if behind != nil {
+		return behind
+	}
 	if err := b.AddAll(ctx, in, nil); err != nil {
 		return err
 	}

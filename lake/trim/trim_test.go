@@ -299,3 +299,34 @@ func TestCheckpointStaysWhenAShardIsRestored(t *testing.T) {
 		t.Errorf("checkpoints %v, %v: records up to %d were trimmed from a shard", globalSeqs, err, needed)
 	}
 }
+
+// The lake gets its records from the journal, so it can have some that a shard still lacks.
+func TestTrimmingStopsAtAShardThatIsBehindTheLake(t *testing.T) {
+	s, l := laketest.StartShards(t, 1), openLake(t)
+	venue := s.StartExchange(t)
+	laketest.Trade(t, venue, 10)
+	if err := venue.WaitDrained(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	delivered := venue.Published()
+	s.KillShard("s2")
+	laketest.Trade(t, venue, 10)
+	if err := venue.WaitDurable(t.Context(), venue.Published()); err != nil {
+		t.Fatal(err)
+	}
+	bring(t, s, l, nil)
+	if _, err := venue.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.StartShard(t.Context(), "s2"); err != nil {
+		t.Fatal(err)
+	}
+	x, later := trimmer(t, s, l), time.Now().Add(2*time.Hour)
+	first, err := x.Once(t.Context(), later)
+	if err != nil || first < delivered || trimmedCount(t, x) != first {
+		t.Fatalf("%d records were trimmed up to %d, and all shards have %d: %v", trimmedCount(t, x), first, delivered, err)
+	}
+	if through, err := x.Once(t.Context(), later); through != 0 || err != nil {
+		t.Errorf("the next round trimmed up to %d, %v", through, err)
+	}
+}
