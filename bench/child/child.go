@@ -7,6 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/bench/history"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -118,3 +119,15 @@ func (n *Node) TableRecords(ctx context.Context) (records uint64, err error) {
 
 // id returns the id of the shard's first member.
 func (n *Node) id() string { return n.cluster.Members()[0].ID }
+
+// Venue starts one shard in dir, with the accounts and the default instruments.
+func Venue(ctx context.Context, dir string, replicas int) (*localcluster.Venue, error) {
+	node, err := Command("node")
+	if err != nil {
+		return nil, err
+	}
+	return localcluster.StartVenue(ctx, localcluster.Options{
+		Cluster: "bench", Dir: dir, Command: node,
+		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: replicas}},
+	})
+}

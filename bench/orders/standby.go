@@ -4,12 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
-	"time"
-
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/countinghouse/countinghouse/bench/child"
 	"github.com/countinghouse/countinghouse/bench/measure"
@@ -17,9 +11,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
-	"github.com/countinghouse/countinghouse/record"
 )
 
 // compareStandby measures what a second exchange and checkpoints cost the orders.
@@ -39,68 +31,39 @@ func compareStandby(ctx context.Context, b *measure.Bench, rate int, seconds flo
 // serveProcesses returns an opener that starts a single-member shard and one or two exchanges, each in its own process.
 func serveProcesses(ctx context.Context, standby bool) serviceOpener {
 	return func(f *flow, dir string) (*service, error) {
-		command, err := child.Command("node")
+		v, err := child.Venue(ctx, dir, 1)
 		if err != nil {
 			return nil, err
 		}
-		set, err := order.DefaultSet()
+		active, err := f.serveOn(ctx, v, standby)
 		if err != nil {
+			v.Close()
 			return nil, err
 		}
-		names := []string{record.AccountStream}
-		for i := range set.Instruments {
-			names = append(names, set.Instruments[i].Symbol.String())
-		}
-		c, err := localcluster.Start(ctx, localcluster.Options{
-			Cluster: "bench", Dir: dir, Command: command, Shards: []localcluster.Shard{{Name: "s1", Instruments: names, Replicas: 1}},
-		})
-		if err != nil {
-			return nil, err
-		}
-		s, err := f.serveOn(ctx, c, set, dir, standby)
-		if err != nil {
-			c.Close()
-			return nil, err
-		}
-		return s, nil
+		return &service{entry: pb.NewOrderEntryClient(v.Conns[active]), close: func() error { v.Close(); return nil }}, nil
 	}
 }
 
-func (f *flow) serveOn(ctx context.Context, c *localcluster.Cluster, set order.Set, dir string, standby bool) (*service, error) {
-	if err := c.AwaitLeaders(ctx); err != nil {
-		return nil, err
-	}
-	shards, err := c.WriteMap()
+func (f *flow) serveOn(ctx context.Context, v *localcluster.Venue, standby bool) (active int, err error) {
+	set, err := order.DefaultSet()
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	outboxes := [2]string{filepath.Join(dir, "outbox")}
-	if err := f.warmUp(ctx, exchange.Config{Shards: c.Map(), Instruments: set, OutboxDir: outboxes[0], Init: true}); err != nil {
-		return nil, err
+	if err := f.warmUp(ctx, exchange.Config{Shards: v.Map(), Instruments: set, OutboxDir: v.Outboxes[0], Init: true}); err != nil {
+		return 0, err
 	}
 	every := "-1s"
 	if standby {
-		outboxes[1], every = outboxes[0]+"-2", "1s"
+		every = "1s"
 	}
 	program, err := child.Command("exchange")
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	x, err := c.StartExchanges(program, shards, outboxes, "--checkpoint-every", every)
-	if err != nil {
-		return nil, err
+	if err := v.RunExchanges(program, standby, "--checkpoint-every", every); err != nil {
+		return 0, err
 	}
-	conn, err := active(ctx, x, standby)
-	if err != nil {
-		x.Stop()
-		return nil, err
-	}
-	return &service{entry: pb.NewOrderEntryClient(conn), close: func() error {
-		err := conn.Close()
-		x.Stop()
-		c.Close()
-		return err
-	}}, nil
+	return v.Active(ctx)
 }
 
 // warmUp opens the accounts and sends the warm-up requests.
@@ -123,47 +86,4 @@ func (f *flow) warmUp(ctx context.Context, config exchange.Config) error {
 	}
 	_, closeErr := x.Close()
 	return errors.Join(err, closeErr)
-}
-
-// active connects to the exchange that takes requests, once the other one, if there is one,
-// stands by.
-func active(ctx context.Context, x *localcluster.Exchanges, standby bool) (*grpc.ClientConn, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	serves := func(conn *grpc.ClientConn, service string) bool {
-		h, err := grpc_health_v1.NewHealthClient(conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{Service: service})
-		return err == nil && h.Status == grpc_health_v1.HealthCheckResponse_SERVING
-	}
-	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
-		ready := 0
-		var found *grpc.ClientConn
-		for _, address := range x.Addresses {
-			if address == "" {
-				continue
-			}
-			conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
-			if err != nil {
-				return nil, err
-			}
-			if serves(conn, "") {
-				ready++
-			}
-			if serves(conn, server.ActiveService) {
-				found = conn
-				continue
-			}
-			if err := conn.Close(); err != nil {
-				return nil, err
-			}
-		}
-		if found != nil && (ready == 2 || !standby) {
-			return found, nil
-		}
-		if found != nil {
-			if err := found.Close(); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return nil, fmt.Errorf("no exchange takes orders: %w: %s", ctx.Err(), x.LogTail(0))
 }

@@ -24,9 +24,10 @@ func overFIX(ctx context.Context, dir string, reported func(int)) (*connection, 
 	}
 	c, err := logOn(w.fix, w.key, w.secret, reported)
 	if err != nil {
-		return nil, errors.Join(err, w.close())
+		w.close()
+		return nil, err
 	}
-	return &connection{send: c.order, close: func() error { return errors.Join(c.Close(), w.close()) }}, nil
+	return &connection{send: c.order, close: func() error { defer w.close(); return c.Close() }}, nil
 }
 
 // client is a minimal FIX client.

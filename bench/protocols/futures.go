@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -33,7 +32,8 @@ func overFutures(ctx context.Context, dir string, reported func(int)) (*connecti
 	b := &bot{w, &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: senders}}}
 	reports, err := b.listen(ctx)
 	if err != nil {
-		return nil, errors.Join(err, w.close())
+		w.close()
+		return nil, err
 	}
 	go func() {
 		for {
@@ -58,7 +58,8 @@ func overFutures(ctx context.Context, dir string, reported func(int)) (*connecti
 	return &connection{send: b.order, close: func() error {
 		_ = reports.CloseNow()
 		b.client.CloseIdleConnections()
-		return w.close()
+		w.close()
+		return nil
 	}}, nil
 }
 
@@ -112,17 +113,18 @@ func overGRPC(ctx context.Context, dir string, reported func(int)) (*connection,
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	reports, err := pb.NewMarketDataClient(w.conn).Executions(ctx, &pb.ExecutionsRequest{Account: account, NumbersOnly: true})
+	reports, err := pb.NewMarketDataClient(w.Conns[0]).Executions(ctx, &pb.ExecutionsRequest{Account: account, NumbersOnly: true})
 	if err == nil {
 		_, err = reports.Header() // it is subscribed
 	}
 	var session pb.OrderEntry_SessionClient
 	if err == nil {
-		session, err = pb.NewOrderEntryClient(w.conn).Session(ctx)
+		session, err = pb.NewOrderEntryClient(w.Conns[0]).Session(ctx)
 	}
 	if err != nil {
 		cancel()
-		return nil, errors.Join(err, w.close())
+		w.close()
+		return nil, err
 	}
 	go func() {
 		for {
@@ -169,6 +171,7 @@ func overGRPC(ctx context.Context, dir string, reported func(int)) (*connection,
 	}
 	return &connection{send: send, close: func() error {
 		cancel()
-		return w.close()
+		w.close()
+		return nil
 	}}, nil
 }

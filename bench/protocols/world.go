@@ -2,23 +2,13 @@ package protocols
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/status"
-
 	"github.com/countinghouse/countinghouse/bench/child"
-	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/web"
-	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
-	"github.com/countinghouse/countinghouse/record"
 )
 
 const (
@@ -30,72 +20,35 @@ const (
 
 // world is an exchange with a shard of one member, and a gateway.
 type world struct {
-	cluster     *localcluster.Cluster
-	exchange    *localcluster.Exchanges
+	*localcluster.Venue
 	gateway     *localcluster.Program
-	conn        *grpc.ClientConn // to the exchange
-	key, secret string           // of the account
-	fix         string           // address
+	key, secret string // of the account
+	fix         string // address
 }
 
-func start(ctx context.Context, dir string) (w *world, err error) {
-	w = &world{}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, w.close())
-		}
-	}()
-	node, err := child.Command("node")
-	if err != nil {
-		return w, err
-	}
-	w.cluster, err = localcluster.Start(ctx, localcluster.Options{
-		Cluster: "bench", Dir: dir, Command: node, Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: 1}},
-	})
-	if err != nil {
-		return w, err
-	}
-	if err := w.cluster.AwaitLeaders(ctx); err != nil {
-		return w, err
-	}
-	shards, err := w.cluster.WriteMap()
-	if err != nil {
-		return w, err
-	}
+func start(ctx context.Context, dir string) (*world, error) {
 	program, err := child.Command("exchange")
 	if err != nil {
-		return w, err
+		return nil, err
 	}
-	if w.exchange, err = w.cluster.StartExchanges(program, shards, [2]string{filepath.Join(dir, "outbox")}, "--init"); err != nil {
-		return w, err
+	w := &world{}
+	if w.Venue, err = child.Venue(ctx, dir, 1); err != nil {
+		return nil, err
 	}
-	if w.conn, err = grpc.NewClient(w.exchange.Addresses[0], grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
-		return w, err
+	if err = w.RunExchanges(program, false, "--init"); err == nil {
+		err = w.Fund(ctx, account, 1_000_000_000_00)
 	}
-	if err := w.openAccount(ctx); err != nil {
-		return w, err
+	if err == nil {
+		err = w.startGateway(ctx, dir)
 	}
-	return w, w.startGateway(ctx, dir, shards)
+	if err != nil {
+		w.close()
+		return nil, err
+	}
+	return w, nil
 }
 
-func (w *world) openAccount(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startWait)
-	defer cancel()
-	accounts := pb.NewAccountsClient(w.conn)
-	for { // the exchange listens before it has recovered
-		_, err := accounts.OpenAccount(ctx, &pb.OpenAccountRequest{Account: account}, grpc.WaitForReady(true))
-		if err == nil {
-			break
-		}
-		if status.Code(err) != codes.Unavailable || !sleep.For(ctx, 10*time.Millisecond) {
-			return fmt.Errorf("%w: %s", err, w.exchange.LogTail(0))
-		}
-	}
-	_, err := accounts.Deposit(ctx, &pb.CashRequest{Account: account, Amount: 1_000_000_000_00})
-	return err
-}
-
-func (w *world) startGateway(ctx context.Context, dir, shards string) error {
+func (w *world) startGateway(ctx context.Context, dir string) error {
 	var line string
 	var err error
 	if w.key, w.secret, line, err = web.NewSigningKey("bench", "trader", account); err != nil {
@@ -105,31 +58,21 @@ func (w *world) startGateway(ctx context.Context, dir, shards string) error {
 	if err := os.WriteFile(keys, []byte(line), 0o600); err != nil {
 		return err
 	}
-	if w.fix, err = w.cluster.FreeAddress(); err != nil {
+	if w.fix, err = w.FreeAddress(); err != nil {
 		return err
 	}
 	command, err := child.Command("gateway")
 	if err != nil {
 		return err
 	}
-	w.gateway, err = w.cluster.StartProgram(ctx, "gateway", "", append(command, "--shards", shards, "--keys", keys, "--exchange", w.exchange.Addresses[0],
+	w.gateway, err = w.StartProgram(ctx, "gateway", "", append(command, "--shards", w.MapPath, "--keys", keys, "--exchange", w.Exchanges.Addresses[0],
 		"--fix-listen", w.fix, "--fix-sessions", filepath.Join(dir, "fix-sessions"), "--client-rate", "1000000", "--client-calls-max", "1000")...)
 	return err
 }
 
-func (w *world) close() error {
-	var err error
+func (w *world) close() {
 	if w.gateway != nil {
 		w.gateway.Stop()
 	}
-	if w.conn != nil {
-		err = w.conn.Close()
-	}
-	if w.exchange != nil {
-		w.exchange.Stop()
-	}
-	if w.cluster != nil {
-		w.cluster.Close()
-	}
-	return err
+	w.Close()
 }

@@ -103,7 +103,7 @@ func (w *world) longestWaits(ctx context.Context, handover, durable bool) (measu
 // round sends orders to both exchanges for a second. It returns the longest time from an order's due time to its
 // response. A rejection is an error.
 func (w *world) round(ctx context.Context, handover, durable bool) (longest time.Duration, err error) {
-	active, err := w.active(ctx)
+	active, err := w.Active(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -116,12 +116,12 @@ func (w *world) round(ctx context.Context, handover, durable bool) (longest time
 		time.Sleep(-clock.Late(i))
 		if handover && i == rate/2 {
 			calls.Go(func() error {
-				_, err := pb.NewPairClient(w.conns[active]).Handover(ctx, &pb.HandoverRequest{})
+				_, err := pb.NewPairClient(w.Conns[active]).Handover(ctx, &pb.HandoverRequest{})
 				return err
 			})
 		}
 		calls.Go(func() error {
-			got, err := pb.NewOrderEntryClient(w.conns[i%2]).Submit(ctx, &pb.SubmitRequest{
+			got, err := pb.NewOrderEntryClient(w.Conns[i%2]).Submit(ctx, &pb.SubmitRequest{
 				Instrument: "IF2501", Account: account, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_OPEN, Price: "3600.0", Volume: 1,
 				TimeInForce: pb.TimeInForce_TIME_IN_FORCE_IOC, Durable: durable,
 			})

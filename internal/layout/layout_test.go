@@ -241,7 +241,7 @@ var allowed = map[string][]string{
 	"lab/":                   {"lab/", "internal/atomicfile", "internal/output", "internal/program", "record", "exchange", "exchange/", "storagenode/", "version"},
 	"lab/diskfault":          {},
 	"lab/netfault":           {},
-	"lab/localcluster":       {"internal/atomicfile", "internal/ports", "storagenode/client", "storagenode/node"},
+	"lab/localcluster":       {"exchange/exchangepb", "internal/atomicfile", "internal/ports", "storagenode/client", "storagenode/node"},
 	"lab/takeover":           {"internal/atomicfile", "lab/localcluster", "record", "exchange", "exchange/exchangepb", "exchange/order", "exchange/risk", "exchange/server", "storagenode/client"},
 	"lab/playground":         {"lab/", "internal/output", "record", "exchange/", "gateways/web"},
 	"lab/orderflow":          {"record"},

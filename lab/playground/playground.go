@@ -64,15 +64,14 @@ var participants = []string{"alder", "birch", "cedar", "elm", "larch", "oak"}
 
 // playground is a running playground. Its methods are for one goroutine.
 type playground struct {
-	config    Config
-	out       *output.Printer
-	cluster   *localcluster.Cluster
-	exchanges *localcluster.Exchanges
-	gateway   *localcluster.Program
-	fix       string // host:port for FIX clients
-	conn      *grpc.ClientConn
-	bot       bot
-	traders   traders
+	config  Config
+	out     *output.Printer
+	cluster *localcluster.Venue
+	gateway *localcluster.Program
+	fix     string // host:port for FIX clients
+	conn    *grpc.ClientConn
+	bot     bot
+	traders traders
 }
 
 // bot holds the API key with which the guest's trading bot signs requests.
@@ -107,20 +106,12 @@ func (p *playground) start(ctx context.Context) error {
 	c := &p.config
 	p.out.Progress("starting storage nodes")
 	var err error
-	p.cluster, err = localcluster.Start(ctx, localcluster.Options{Cluster: c.Cluster, Dir: c.Dir, Command: []string{c.Program, "node"}, Args: c.NodeArgs, Shards: c.Shards})
+	p.cluster, err = localcluster.StartVenue(ctx, localcluster.Options{Cluster: c.Cluster, Dir: c.Dir, Command: []string{c.Program, "node"}, Args: c.NodeArgs, Shards: c.Shards})
 	if err != nil {
-		return err
-	}
-	shards, err := p.cluster.WriteMap()
-	if err != nil {
-		return err
-	}
-	if err := p.cluster.AwaitLeaders(ctx); err != nil {
 		return err
 	}
 	p.out.Progress("starting exchanges and gateway")
-	outbox := filepath.Join(c.Dir, "outbox")
-	if p.exchanges, err = p.cluster.StartExchanges([]string{c.Program, "exchange"}, shards, [2]string{outbox, outbox + "-2"}, "--instruments", c.File); err != nil {
+	if err := p.cluster.RunExchanges([]string{c.Program, "exchange"}, true, "--instruments", c.File); err != nil {
 		return err
 	}
 	keys, err := p.makeKey()
@@ -133,12 +124,12 @@ func (p *playground) start(ctx context.Context) error {
 		}
 	}
 	p.gateway, err = p.cluster.StartProgram(ctx, "gateway", p.listen(),
-		c.Program, "gateway", "--shards", shards, "--keys", keys, "--exchange", strings.Join(p.exchanges.Addresses[:], ","), "--fix-listen", p.fix,
+		c.Program, "gateway", "--shards", p.cluster.MapPath, "--keys", keys, "--exchange", strings.Join(p.cluster.Exchanges.Addresses[:], ","), "--fix-listen", p.fix,
 		"--fix-sessions", filepath.Join(c.Dir, "fix-sessions"))
 	if err != nil {
 		return err
 	}
-	if p.conn, err = connect.Dial(ctx, p.exchanges.Addresses[:], nil); err != nil {
+	if p.conn, err = connect.Dial(ctx, p.cluster.Exchanges.Addresses[:], nil); err != nil {
 		return err
 	}
 	return p.fund(ctx)
@@ -200,7 +191,7 @@ func (p *playground) fund(ctx context.Context) error {
 // have taken effect.
 func (p *playground) retry(ctx context.Context, ask func() error) (repeated bool, err error) {
 	for err = ask(); (status.Code(err) == codes.Unavailable || status.Code(err) == codes.Unknown) && ctx.Err() == nil; err = ask() {
-		if ended := errors.Join(p.gateway.Ended(), p.exchanges.Ended(0), p.exchanges.Ended(1)); ended != nil {
+		if ended := errors.Join(p.gateway.Ended(), p.cluster.Exchanges.Ended(0), p.cluster.Exchanges.Ended(1)); ended != nil {
 			return repeated, ended
 		}
 		repeated = true
@@ -256,8 +247,8 @@ func (p *playground) kept() []process {
 	for _, m := range p.cluster.Members() {
 		all = append(all, process{"storage node " + m.ID, func() int { return p.cluster.PID(m.ID) }, func(ctx context.Context) error { return p.cluster.StartNode(ctx, m.ID) }})
 	}
-	for i := range p.exchanges.Addresses {
-		all = append(all, process{"exchange " + p.exchanges.Addresses[i], func() int { return p.exchanges.PID(i) }, func(context.Context) error { return p.exchanges.Start(i) }})
+	for i := range p.cluster.Exchanges.Addresses {
+		all = append(all, process{"exchange " + p.cluster.Exchanges.Addresses[i], func() int { return p.cluster.Exchanges.PID(i) }, func(context.Context) error { return p.cluster.Exchanges.Start(i) }})
 	}
 	return append(all, process{"gateway", p.gateway.PID, func(context.Context) error { return p.gateway.Restart() }})
 }
@@ -292,9 +283,6 @@ func (p *playground) stop() {
 	}
 	if p.gateway != nil {
 		p.gateway.Stop()
-	}
-	if p.exchanges != nil {
-		p.exchanges.Stop()
 	}
 	if p.cluster != nil {
 		p.cluster.Stop()

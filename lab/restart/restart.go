@@ -43,7 +43,7 @@ type Report struct {
 // Run writes the records with one exchange, kills its process, and starts another.
 func Run(ctx context.Context, c Config) (r Report, err error) {
 	c.Progress("starting the storage nodes")
-	cluster, err := localcluster.Start(ctx, localcluster.Options{
+	cluster, err := localcluster.StartVenue(ctx, localcluster.Options{
 		Cluster: clusterName, Dir: c.Dir, Command: c.NodeCommand, Shards: c.Shards,
 		Args: []string{"--heartbeat-timeout", "500ms"},
 	})
@@ -51,12 +51,6 @@ func Run(ctx context.Context, c Config) (r Report, err error) {
 		return r, err
 	}
 	defer cluster.Close()
-	if _, err := cluster.WriteMap(); err != nil {
-		return r, err
-	}
-	if err := cluster.AwaitLeaders(ctx); err != nil {
-		return r, err
-	}
 	var before, after statusLine
 	if _, err := c.exchange(ctx, append(slices.Clone(c.Fill), c.Dir, strconv.FormatUint(c.Records, 10)), &before); err != nil {
 		return r, fmt.Errorf("make records: %w", err)

@@ -114,19 +114,12 @@ func (r *run) compareRestored(ctx context.Context, was map[string]string) error 
 	if err != nil {
 		return err
 	}
-	c, err := localcluster.Start(ctx, localcluster.Options{Cluster: cluster, Dir: dir, Command: r.NodeCommand, Shards: shards})
+	c, err := localcluster.StartVenue(ctx, localcluster.Options{Cluster: cluster, Dir: dir, Command: r.NodeCommand, Shards: shards})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	path, err := c.WriteMap()
-	if err != nil {
-		return err
-	}
-	if err := c.AwaitLeaders(ctx); err != nil {
-		return err
-	}
-	is, err := chains(ctx, path)
+	is, err := chains(ctx, c.MapPath)
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ var nodeArgs = []string{
 
 type run struct {
 	Config
-	cluster  *localcluster.Cluster
+	cluster  *localcluster.Venue
 	exporter *exec.Cmd
 	ended    chan error // the exporter's end
 	last     statusLine
@@ -112,14 +112,8 @@ func (r *run) start(ctx context.Context, streams []string) (err error) {
 		s := &shards[i%len(shards)]
 		s.Instruments = append(s.Instruments, name)
 	}
-	r.cluster, err = localcluster.Start(ctx, localcluster.Options{Cluster: clusterName, Dir: r.Dir, Command: r.NodeCommand, Shards: shards, Args: nodeArgs})
+	r.cluster, err = localcluster.StartVenue(ctx, localcluster.Options{Cluster: clusterName, Dir: r.Dir, Command: r.NodeCommand, Shards: shards, Args: nodeArgs})
 	if err != nil {
-		return err
-	}
-	if _, err := r.cluster.WriteMap(); err != nil {
-		return err
-	}
-	if err := r.cluster.AwaitLeaders(ctx); err != nil {
 		return err
 	}
 	return r.startExporter()

@@ -47,7 +47,7 @@ func StartShards(t testing.TB, replicas int) *Shards {
 // program with its first arguments. It must accept a storage node's flags. The caller
 // closes the shards.
 func Open(ctx context.Context, dir string, command []string, replicas int) (*Shards, error) {
-	c, err := localcluster.Start(ctx, localcluster.Options{
+	c, err := localcluster.StartVenue(ctx, localcluster.Options{
 		Cluster: "test", Dir: dir, Command: command,
 		Args: []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304"},
 		Shards: []localcluster.Shard{
@@ -58,16 +58,12 @@ func Open(ctx context.Context, dir string, command []string, replicas int) (*Sha
 	if err != nil {
 		return nil, err
 	}
-	if err := c.AwaitLeaders(ctx); err != nil {
-		c.Close()
-		return nil, err
-	}
 	connected, err := client.New(c.Map(), client.Options{})
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
-	return &Shards{Cluster: c, Client: connected, epochs: make(map[record.Symbol]uint64)}, nil
+	return &Shards{Cluster: c.Cluster, Client: connected, epochs: make(map[record.Symbol]uint64)}, nil
 }
 
 // Close kills the nodes.
