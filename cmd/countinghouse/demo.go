@@ -39,11 +39,12 @@ func newDemo(s *settings) *cobra.Command {
 	var f demoFlags
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Trade on one machine while a storage leader and an exchange are killed, and prove that nothing was lost",
+		Short: "Trade on one machine while a storage leader, a whole shard and an exchange are killed, and prove that nothing was lost",
 		Long: "Starts 2 shards of 3 storage nodes as processes on loopback and an exchange with IF2501, IC2501 and\n" +
 			"IH2501 in this process, and puts seeded order flow through it. Half-way it kills the leader of the first\n" +
-			"shard with SIGKILL, and starts it again later. Then two exchanges go on as processes, and it kills the one\n" +
-			"that takes orders. At the end it reads everything back from every replica, compares the replicas byte by\n" +
+			"shard with SIGKILL, and starts it again later. Then two exchanges go on as processes. It kills all members of\n" +
+			"the traded instrument's shard, and then the exchange that takes orders: durable orders must go on, and the shard\n" +
+			"must catch up. At the end it reads everything back from every replica, compares the replicas byte by\n" +
 			"byte, rebuilds the exchange from the store, and compares books and accounts. A page shows it all.\n" +
 			"It exits with 1 if anything was lost, doubled or differs.",
 		Args: cobra.NoArgs,
@@ -204,7 +205,11 @@ func printReport(p *output.Printer, r *trial.Report) {
 	}
 	if r.Report != nil {
 		p.Line("an exchange was killed; a second one took orders after %.0f ms", r.TakeoverMS)
-		p.Line("orders lost with it: %s of %s that were answered as durable, %s of %s others",
+		if o := r.Outage; o != nil {
+			p.Line("all of %s was down meanwhile, for %.1f s: %s orders for its %s were answered as durable; it caught up in %.0f ms",
+				o.Shard, o.DownMS/1000, output.Count(o.Durable), o.Instrument, o.CatchUpMS)
+		}
+		p.Line("orders lost with the exchange: %s of %s that were answered as durable, %s of %s others",
 			verdictCount(p, r.DurableLost), output.Count(r.Durable), output.Count(r.Lost), output.Count(r.Others))
 	}
 	p.Line("\norder latency, from call to return in this process")

@@ -40,6 +40,7 @@ func newTorture(s *settings) *cobra.Command {
 			"readers read while nodes are killed (one, several, all), halted, restarted and replaced, leadership is moved,\n" +
 			"and the links between nodes and clients are delayed, slowed, cut and silenced in one direction or both.\n" +
 			"Two exchanges take orders meanwhile, of which one stands by; they are killed, halted and cut off, too.\n" +
+			"Whole shards go down as well. While the instruments' shard is down, durable orders and a takeover must go on.\n" +
 			"Then all faults are healed, all nodes are killed and started once more, and every record is read back from\n" +
 			"every replica: lost, duplicated and reordered must be 0. No durable order may be lost.\n\n" +
 			"Ctrl-C ends the faults and checks what was written so far; a second Ctrl-C ends the check, too.\n" +

@@ -39,7 +39,7 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, progress)
 	}
-	got := checkReport(t, out)
+	got := checkReport(t, out, "shard_outage")
 	if got["seed"] != 42.0 || got["trades"] == 0.0 || got["failover_ms"] == 0.0 || !strings.Contains(progress, "watch it on http://127.0.0.1:") || !strings.Contains(progress, "with SIGKILL") {
 		t.Errorf("%s\n%s", out, progress)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"google.golang.org/grpc"
 
@@ -22,17 +23,18 @@ const (
 	shardCash    = int64(1) << 50
 )
 
-// OnShard is a pair of exchanges and their clients. The exchanges use one shard of a cluster; its other shards have
-// other writers.
+// OnShard is a pair of exchanges and their clients. The exchanges use one shard of a cluster, and any other that owns one
+// of Instruments. The remaining shards have other writers.
 type OnShard struct {
 	*localcluster.Exchanges
 	traffic *Traffic
 	cluster *localcluster.Cluster
 	shard   string
+	streams []string
 	file    string // shard map
 }
 
-// Instruments returns the streams that such a shard must own.
+// Instruments returns the streams that the exchanges' shards must own: the accounts' stream, and then the instruments.
 func Instruments() ([]string, error) {
 	set, err := order.DefaultSet()
 	names := []string{record.AccountStream}
@@ -47,6 +49,9 @@ func StartOnShard(ctx context.Context, c *localcluster.Cluster, shard, dir strin
 	s := &OnShard{cluster: c, shard: shard, file: filepath.Join(dir, "exchange.yaml")}
 	set, err := order.DefaultSet()
 	if err != nil {
+		return nil, err
+	}
+	if s.streams, err = Instruments(); err != nil {
 		return nil, err
 	}
 	outbox := filepath.Join(dir, "outbox")
@@ -69,7 +74,9 @@ func StartOnShard(ctx context.Context, c *localcluster.Cluster, shard, dir strin
 
 func (s *OnShard) shards() *client.Map {
 	m := s.cluster.Map()
-	m.Shards = []client.Shard{*m.Shard(s.shard)}
+	m.Shards = slices.DeleteFunc(m.Shards, func(other client.Shard) bool {
+		return other.Name != s.shard && !slices.ContainsFunc(other.Instruments, func(name string) bool { return slices.Contains(s.streams, name) })
+	})
 	return m
 }
 
@@ -98,12 +105,20 @@ func (s *OnShard) openAccounts(ctx context.Context, set order.Set, outbox string
 	return errors.Join(err, closeErr)
 }
 
-// End stops the trading and both exchanges. It returns an error if no exchange is active, or if the active one's state
-// differs from a replay of its records.
+// AwaitDurable waits until a new order is answered as durable, and returns which exchange did so.
+func (s *OnShard) AwaitDurable(ctx context.Context) (active int, err error) {
+	return s.traffic.awaitDurable(ctx)
+}
+
+// End stops the trading and both exchanges. It returns an error if no exchange is active, if a shard does not catch up,
+// or if the active exchange's state differs from a replay of the shards' records.
 func (s *OnShard) End(ctx context.Context) (Report, error) {
 	defer s.Stop()
 	defer s.traffic.Close()
 	r, final, err := s.traffic.End(ctx)
+	if err == nil {
+		err = AwaitDelivery(ctx, s.shards())
+	}
 	if err != nil {
 		return r, err
 	}
@@ -112,7 +127,8 @@ func (s *OnShard) End(ctx context.Context) (Report, error) {
 		return r, err
 	}
 	defer c.Close()
-	rebuilt, err := exchange.Rebuild(ctx, c, exchange.RebuildOptions{})
+	leaders := func(string) client.Replica { return client.Replica{} } // so that the journal fills no gap
+	rebuilt, err := exchange.Rebuild(ctx, c, exchange.RebuildOptions{From: leaders})
 	if err == nil && rebuilt.State.Hash() != final.Hash {
 		err = errors.New("the exchange's state differs from a replay of its records")
 	}

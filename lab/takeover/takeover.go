@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -26,6 +27,9 @@ type Config struct {
 	Price      int64  // ticks; orders are priced around it
 	Seed       uint64 // of the orders
 	Clients    int    // each with an account of its own
+	// Absent, if set, names a shard of Cluster that Run keeps down during the takeover. It must not hold the journal.
+	Absent  string
+	Cluster *localcluster.Cluster
 }
 
 // Report says what clients have lost.
@@ -37,6 +41,8 @@ type Report struct {
 	Lost        uint64  `json:"orders_lost"`  // lost orders among Others
 	Repeated    uint64  `json:"repeated_orders"`
 	Changed     uint64  `json:"changed_answers"` // repeated durable orders whose answer changed; must be 0
+
+	Outage *Outage `json:"shard_outage,omitempty"` // nil without Config.Absent
 }
 
 // Final is the state that the exchanges ended in.
@@ -59,6 +65,9 @@ type Traffic struct {
 	answers chan time.Time // send times of answered orders
 	stop    context.CancelFunc
 	running sync.WaitGroup
+
+	durable     atomic.Uint64                 // orders answered as durable
+	lastDurable atomic.Pointer[durableAnswer] // nil before the first
 }
 
 // Start waits until one exchange is active and the other stands by, then starts the clients.
@@ -189,21 +198,27 @@ func (t *Traffic) final(ctx context.Context, active int) (Final, error) {
 }
 
 // Run trades for the duration trade and kills the active exchange. When the standby has taken over, Run restarts the
-// killed one and trades for the same duration again.
+// killed one and trades for the same duration again. Config.Absent is down for all that time.
 func Run(ctx context.Context, c Config, trade time.Duration, note func(format string, args ...any)) (Report, Final, error) {
 	t, err := Start(ctx, c)
 	if err != nil {
 		return Report{}, Final{}, err
 	}
 	defer t.Close()
-	took, err := t.kill(ctx, trade, note)
+	var took time.Duration
+	outage, err := t.withoutShard(ctx, note, func() (err error) {
+		took, err = t.kill(ctx, trade, note)
+		return err
+	})
 	if err != nil {
 		return Report{}, Final{}, err
 	}
 	r, final, err := t.End(ctx)
-	r.TakeoverMS = float64(took.Microseconds()) / 1000
+	r.TakeoverMS, r.Outage = millis(took), outage
 	return r, final, err
 }
+
+func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 func (t *Traffic) kill(ctx context.Context, trade time.Duration, note func(format string, args ...any)) (took time.Duration, err error) {
 	if !sleep.For(ctx, trade) {
@@ -216,11 +231,11 @@ func (t *Traffic) kill(ctx context.Context, trade time.Duration, note func(forma
 	killed := time.Now()
 	t.config.Exchanges.Kill(active)
 	note("killed the exchange that takes orders, with SIGKILL")
-	if err := t.AwaitAnswer(ctx, killed); err != nil {
+	if err := t.AwaitAnswer(ctx, time.Now()); err != nil {
 		return 0, err
 	}
 	took = time.Since(killed)
-	note("the second exchange takes orders after %.0f ms", float64(took.Microseconds())/1000)
+	note("the second exchange takes orders after %.0f ms", millis(took))
 	if err := t.config.Exchanges.Start(active); err != nil {
 		return 0, err
 	}

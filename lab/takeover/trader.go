@@ -54,6 +54,10 @@ func (c *trader) run(ctx context.Context) {
 			continue
 		}
 		c.orders = append(c.orders, accepted{own: id, order: out.OrderId, durable: out.Durable})
+		if out.Durable {
+			c.durable.Add(1)
+			c.lastDurable.Store(&durableAnswer{sent: sent, by: c.to})
+		}
 		select {
 		case c.answers <- sent:
 		default:

@@ -2,6 +2,9 @@
 // client can observe. Writers append, readers read and members are replaced, while
 // processes are killed or paused and the network misbehaves.
 //
+// Whole shards are killed or paused too. With exchanges, the first fault kills the active one while the shard of the
+// traded instrument is down: orders must become durable again before that shard returns.
+//
 // The clients and their checks are in lab/workload. At the end all faults are healed, all
 // nodes are killed and restarted, and every record is read from every replica.
 //

@@ -13,21 +13,30 @@ import (
 )
 
 const (
-	exchangeShard = "trading"
-	tradersHost   = "traders"
+	exchangeShard   = "trading" // holds the accounts and the journal
+	instrumentShard = "instruments"
+	tradersHost     = "traders"
 )
 
-// addExchanges adds a shard for the exchanges' records. It suffers the same faults as the others.
+// addExchanges adds two shards for the exchanges' records. They suffer the same faults as the others.
 func (t *torture) addExchanges(layout []localcluster.Shard) ([]localcluster.Shard, error) {
 	if t.Exchange == nil {
 		return layout, nil
 	}
 	names, err := takeover.Instruments()
-	s := &shard{name: exchangeShard}
-	s.ids.Store(uint64(t.Replicas))
-	t.shards = append(t.shards, s)
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range []localcluster.Shard{
+		{Name: exchangeShard, Replicas: t.Replicas, Instruments: names[:1]},
+		{Name: instrumentShard, Replicas: t.Replicas, Instruments: names[1:]},
+	} {
+		s := &shard{name: l.Name}
+		s.ids.Store(uint64(t.Replicas))
+		t.shards, layout = append(t.shards, s), append(layout, l)
+	}
 	t.hosts = append(t.hosts, localcluster.ExchangeID(0), localcluster.ExchangeID(1))
-	return append(layout, localcluster.Shard{Name: s.name, Replicas: t.Replicas, Instruments: names}), err
+	return layout, nil
 }
 
 func (t *torture) startExchanges(ctx context.Context) error {
@@ -37,7 +46,7 @@ func (t *torture) startExchanges(ctx context.Context) error {
 	t.Progress("starting two exchanges")
 	dial, err := t.net.Dialer(tradersHost)
 	if err == nil {
-		t.exchanges, err = takeover.StartOnShard(ctx, t.cluster, exchangeShard, t.Dir, t.Exchange, t.Seed, grpc.WithContextDialer(dial))
+		t.exchanges, err = takeover.StartOnShard(ctx, t.cluster.Cluster, exchangeShard, t.Dir, t.Exchange, t.Seed, grpc.WithContextDialer(dial))
 	}
 	return err
 }
@@ -89,13 +98,18 @@ func (in *incident) killExchange(ctx context.Context) bool {
 		return false
 	}
 	defer release()
+	in.restartExchange(ctx, i)
+	return true
+}
+
+// restartExchange kills a claimed exchange, and starts it again later.
+func (in *incident) restartExchange(ctx context.Context, i int) {
 	in.event("%s", localcluster.ExchangeID(i))
 	in.t.exchanges.Kill(i)
 	sleep.For(ctx, in.between(0, downMax))
 	if err := in.t.exchanges.Start(i); err != nil {
 		in.t.found.Add(oracle.Broken, 1, "%v", err)
 	}
-	return true
 }
 
 func (in *incident) pauseExchange(ctx context.Context) bool {
@@ -111,19 +125,16 @@ func (in *incident) pauseExchange(ctx context.Context) bool {
 	return in.t.exchanges.Resume(i)
 }
 
-// isolateExchange separates an exchange from the other one, from its clients, from its shard,
+// isolateExchange separates an exchange from the other one, from its clients, from either shard,
 // or from several of these, in one direction or both.
 func (in *incident) isolateExchange(ctx context.Context) bool {
 	if in.t.Exchange == nil {
 		return false
 	}
 	i := in.random.IntN(2)
-	var members []string
-	for _, m := range in.t.cluster.Of(exchangeShard) {
-		members = append(members, m.ID)
-	}
+	groups := [][]string{{localcluster.ExchangeID(1 - i)}, {tradersHost}, in.t.membersOf(exchangeShard), in.t.membersOf(instrumentShard)}
 	var links []netfault.Link
-	for _, hosts := range [][]string{{localcluster.ExchangeID(1 - i)}, {tradersHost}, members} {
+	for _, hosts := range groups {
 		if in.random.IntN(2) == 0 {
 			links = append(links, around(localcluster.ExchangeID(i), hosts, in.random.IntN(3) > 0, in.random.IntN(3) > 0)...)
 		}

@@ -56,7 +56,13 @@ var kindsOfFaults = []fault{
 	{"kill_exchange", 6, (*incident).killExchange},
 	{"pause_exchange", 5, (*incident).pauseExchange},
 	{"isolate_exchange", 6, (*incident).isolateExchange},
+	{"kill_shard", 4, (*incident).killShard},
+	{"pause_shard", 3, (*incident).pauseShard},
+	firstWithExchanges,
 }
+
+// firstWithExchanges begins each run that has exchanges, however short.
+var firstWithExchanges = fault{"takeover_without_shard", 3, (*incident).takeoverWithoutShard}
 
 // incident is one occurrence of a fault.
 type incident struct {
@@ -90,6 +96,9 @@ func (t *torture) plan(n uint64) (in *incident, f *fault, after time.Duration) {
 			break
 		}
 		k -= f.weight
+	}
+	if n == 1 && t.Exchange != nil {
+		f = &firstWithExchanges
 	}
 	in.kind = f.kind
 	return in, f, after

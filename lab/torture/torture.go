@@ -28,7 +28,7 @@ type Config struct {
 	Rate        int           // target of all writers together, in records per second
 	NodeCommand []string      // program and first arguments of a storage node
 	// Exchange is the program and the first arguments of an exchange. If it is set, two of
-	// them run as well, with a shard of their own and clients that trade.
+	// them run as well, with two shards of their own and clients that trade.
 	Exchange []string
 	// Stop ends the faults early when it is closed. The run still checks everything that
 	// was written.
@@ -65,7 +65,7 @@ type torture struct {
 	Config
 	began   time.Time
 	net     *netfault.Network
-	cluster *localcluster.Cluster
+	cluster *localcluster.Venue
 	shards  []*shard
 	work    *workload.Workload
 	found   *oracle.Findings
@@ -84,7 +84,7 @@ type torture struct {
 // shard is one Raft group in the run.
 type shard struct {
 	name      string
-	replacing sync.Mutex    // held while the membership changes
+	replacing sync.Mutex    // held while the membership changes, or all members are down
 	ids       atomic.Uint64 // number of members so far, including former ones
 }
 
@@ -139,7 +139,7 @@ func (t *torture) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.cluster, err = localcluster.Start(ctx, localcluster.Options{
+	t.cluster, err = localcluster.StartVenue(ctx, localcluster.Options{
 		Cluster: clusterName, Dir: t.Dir, Command: t.NodeCommand, Args: nodeArgs, Shards: layout, Front: t.front,
 	})
 	if err != nil {
@@ -154,12 +154,6 @@ func (t *torture) start(ctx context.Context) error {
 
 // connect prepares the workload for the named shards, and starts the exchanges.
 func (t *torture) connect(ctx context.Context, shards []string) (err error) {
-	if err := t.cluster.AwaitLeaders(ctx); err != nil {
-		return err
-	}
-	if _, err := t.cluster.WriteMap(); err != nil {
-		return err
-	}
 	t.work, err = workload.New(workload.Config{
 		Seed: t.Seed, Map: t.cluster.Map, Shards: shards, Dialer: t.net.Dialer, Findings: t.found, Event: t.event,
 		InstrumentsPerWriter: instrumentsPerWriter, Readers: 1, Rate: t.Rate, SmallBatch: 20,

@@ -78,6 +78,9 @@ func TestTortureWithExchanges(t *testing.T) {
 	if err != nil || !r.OK || r.Exchange == nil || r.Exchange.Durable == 0 || r.Exchange.Repeated == 0 {
 		t.Errorf("%v, %q, %+v", err, r.Findings, r.Exchange)
 	}
+	if r.Faults[firstWithExchanges.kind] == 0 {
+		t.Errorf("no exchange was killed while a shard was down: %v", r.Faults)
+	}
 	t.Logf("%+v", r.Exchange)
 	showEvents(t, c.Dir)
 }

@@ -112,7 +112,7 @@ func (t *trial) failover(ctx context.Context, shard, leader string) error {
 	t.Note("killed %s, the leader of %s, with SIGKILL at record %s", leader, shard, output.Count(published))
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
-	for t.ex.Stats().Subscriber.Cursor < published {
+	for t.ex.Durable() < published {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

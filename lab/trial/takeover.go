@@ -2,10 +2,9 @@ package trial
 
 import (
 	"context"
-	"path/filepath"
 	"time"
 
-	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/lab/takeover"
 )
 
@@ -25,21 +24,35 @@ func (t *trial) lastExchange(ctx context.Context) (ended, error) {
 	if _, err := t.ex.Close(); err != nil {
 		return ended{}, err
 	}
-	outbox := filepath.Join(t.Dir, outboxName)
-	both, err := t.cluster.StartExchanges(t.Exchange, filepath.Join(t.Dir, localcluster.MapFile), [2]string{outbox, outbox + "-2"})
-	if err != nil {
+	if err := t.cluster.RunExchanges(t.Exchange, true); err != nil {
 		return ended{}, err
 	}
-	defer both.Stop()
+	defer t.cluster.StopExchanges()
+	both := t.cluster.Exchanges
 	if err := t.startGateway(ctx, both.Addresses[:]...); err != nil {
 		return ended{}, err
 	}
 	t.Progress("trading by gRPC, while a second exchange stands by")
-	terms := &t.Instruments.Instruments[0]
+	terms, absent := t.toTrade()
 	r, final, err := takeover.Run(ctx, takeover.Config{
 		Exchanges: both, Instrument: terms.Symbol.String(), Price: (terms.LowerLimit + terms.UpperLimit) / 2,
-		Seed: t.Seed, Clients: takeoverClients,
+		Seed: t.Seed, Clients: takeoverClients, Absent: absent, Cluster: t.cluster.Cluster,
 	}, takeoverTrade, t.Note)
+	if err == nil {
+		err = takeover.AwaitDelivery(ctx, t.shards)
+	}
 	t.report.Report, t.report.Notifications.Received = &r, final.Published
 	return ended{hash: final.Hash}, err
+}
+
+// toTrade returns an instrument whose shard can be stopped, and that shard. If the journal's shard has all instruments,
+// it returns the first one and "".
+func (t *trial) toTrade() (terms *order.Instrument, absent string) {
+	all := t.Instruments.Instruments
+	for i := range all {
+		if shard := t.client.ShardOf(all[i].Symbol.String()).Name; shard != t.client.JournalShard().Name {
+			return &all[i], shard
+		}
+	}
+	return &all[0], ""
 }

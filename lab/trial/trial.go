@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -47,7 +46,7 @@ type Config struct {
 	Instruments order.Set
 	Flow        Flow
 	// Exchange is the program and the first arguments of an exchange. If it is set, a pair of exchanges continues after
-	// the flow, and the active one is killed.
+	// the flow, and the active one is killed while an instrument's whole shard is down.
 	Exchange []string
 	// Gateway is the program and the first arguments of a gateway, whose page shows the trial; nil for none.
 	Gateway    []string
@@ -97,15 +96,11 @@ type Notifications struct {
 	Duplicated uint64 `json:"duplicated"`
 }
 
-const (
-	drainWait = 60 * time.Second
-	// outboxName is the outbox's directory in Config.Dir.
-	outboxName = "outbox"
-)
+const drainWait = 60 * time.Second
 
 type trial struct {
 	Config
-	cluster *localcluster.Cluster
+	cluster *localcluster.Venue
 	shards  *client.Map
 	client  *client.Client
 	ex      *exchange.Exchange
@@ -154,7 +149,7 @@ func (t *trial) run(ctx context.Context) (Report, error) {
 func (t *trial) start(ctx context.Context) error {
 	t.Progress("starting %d shards of storage nodes", len(t.Shards))
 	var err error
-	t.cluster, err = localcluster.Start(ctx, localcluster.Options{
+	t.cluster, err = localcluster.StartVenue(ctx, localcluster.Options{
 		Cluster: t.Cluster, Dir: t.Dir, Command: t.NodeCommand, Args: t.NodeArgs, Shards: t.Shards,
 	})
 	if err != nil {
@@ -165,14 +160,8 @@ func (t *trial) start(ctx context.Context) error {
 	if t.client, err = client.New(t.shards, client.Options{}); err != nil {
 		return err
 	}
-	if _, err := t.cluster.WriteMap(); err != nil {
-		return err
-	}
-	if err := t.cluster.AwaitLeaders(ctx); err != nil {
-		return err
-	}
 	t.ex, err = exchange.Open(ctx, exchange.Config{
-		Shards: t.shards, Instruments: t.Instruments, OutboxDir: filepath.Join(t.Dir, outboxName),
+		Shards: t.shards, Instruments: t.Instruments, OutboxDir: t.cluster.Outboxes[0],
 		Delivery: t.Delivery, QuotaBytes: t.QuotaBytes, Clock: t.Clock, CloseWait: stopWait, CheckpointEvery: -1, Init: true,
 	})
 	if err != nil {
@@ -255,7 +244,7 @@ func (t *trial) drive(ctx context.Context, m *meter) error {
 	}
 }
 
-// settle waits until all records are durable.
+// settle waits until all records are in their shards.
 func (t *trial) settle(ctx context.Context) error {
 	t.Progress("draining the outbox")
 	ctx, cancel := context.WithTimeout(ctx, drainWait)

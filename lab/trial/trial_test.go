@@ -135,6 +135,9 @@ func TestTrialWithKills(t *testing.T) {
 	if r.TakeoverMS == 0 || r.Durable == 0 || r.DurableLost > 0 || r.Others == 0 {
 		t.Errorf("seed %d: %+v", seed, r.Report)
 	}
+	if o := r.Outage; o == nil || o.Shard != "s2" || o.Instrument != "IC2501" || o.Durable < 2 || o.DownMS < r.TakeoverMS || o.CatchUpMS == 0 {
+		t.Errorf("seed %d: outage %+v", seed, o)
+	}
 	if !r.OK || r.Killed == "" || r.Notifications.Persisted == 0 || r.Trades == 0 || r.FailoverMS == 0 {
 		t.Errorf("seed %d: %v", seed, r.Findings)
 	}
