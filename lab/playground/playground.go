@@ -197,6 +197,9 @@ func (p *playground) retry(ctx context.Context, ask func() error) (repeated bool
 		repeated = true
 		sleep.For(ctx, retryEvery)
 	}
+	if status.Code(err) == codes.DeadlineExceeded {
+		err = fmt.Errorf("%w; the exchanges have printed:\n%s\n\n%s", err, p.cluster.Exchanges.LogTail(0), p.cluster.Exchanges.LogTail(1))
+	}
 	return repeated, err
 }
 
