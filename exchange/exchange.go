@@ -345,6 +345,11 @@ func (x *Exchange) leaveDurable(ctx context.Context) {
 	if x.leaving.Store(true); x.config.Leave != nil {
 		x.config.Leave(0)
 	}
+	if x.config.ExternalSubscriber { // it goes on without this process, or is not there
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, pollEvery)
+		defer cancel()
+	}
 	succeeded := func(s *storagepb.JournalState) bool { return subscriber.IncarnationOf(s.Epoch) > x.incarnation.Load() }
 	if err := x.awaitShards(ctx, x.Published(), succeeded); err != nil && x.Err() == nil {
 		x.config.Log.Warn("all records are durable; the next exchange delivers the rest", "because", err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // copyShard copies the data of a shard's first member. The result stops the shard, and puts the copy back.
@@ -32,8 +33,20 @@ func copyShard(t *testing.T, storage *localcluster.Cluster, shard string) (putBa
 func startRecoverable(t *testing.T) *localcluster.Cluster {
 	t.Helper()
 	shards := testShards(1)
-	shards[0].Replicas = 2
-	return startShards(t, shards)
+	shards[0].Replicas = 3
+	storage := startShards(t, shards)
+	third := storage.Of("s1")[2].ID
+	c, err := client.New(storage.Map(), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	until(t, "the third member has left", func() bool {
+		_, _ = c.TransferLeadership(bounded(t), "s1", storage.Of("s1")[0].ID) // it may lead already
+		_, err := c.Remove(bounded(t), "s1", third, 0)
+		return err == nil
+	})
+	return storage
 }
 
 // The lost records were all of the journal's own shard, so they leave no gap. Another shard's position reveals them.
@@ -95,7 +108,7 @@ func TestTheOutboxRepairsTheJournal(t *testing.T) {
 				tradeDurably(t, x, 50)
 				until(t, "the journal begins again", func() bool { s := journalState(t, x); return s.IsOpen() && s.Start >= before })
 				tradeDurably(t, x, 50)
-				mustRebuild(t, storage.Map(), closeDrained(t, x))
+				awaitReplica(t, x.Client(), 0, state(t, x))
 			})
 		}
 	}

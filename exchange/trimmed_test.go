@@ -114,7 +114,7 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 // trimmed.
 func TestComesBackAfterItsLastRecordsHaveLeft(t *testing.T) {
 	storage := startStorage(t, 1)
-	config := testConfig(t, storage.Map())
+	config := directConfig(t, storage.Map())
 	config.CheckpointEvery = -1
 	x := open(t, config)
 	fund(t, x)

@@ -589,7 +589,7 @@ func TestADeletedOutboxIsDeliveredWhileItsExchangeRuns(t *testing.T) {
 
 func TestHandoverFilesThatAreNone(t *testing.T) {
 	dir := t.TempDir()
-	for _, text := range []string{"", "{", `{"format": 2}`} {
+	for _, text := range []string{"", "{", `{"format": 3}`} {
 		if err := os.WriteFile(filepath.Join(dir, grantName), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}

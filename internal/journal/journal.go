@@ -114,7 +114,7 @@ func (c *Config) Retry(ctx context.Context, failed func(error), attempt func(con
 		if err == nil || ctx.Err() != nil || permanent(err) {
 			return cmp.Or(ctx.Err(), err)
 		}
-		if failed(err); c.Clock.Now().Sub(began) > pause {
+		if failed(err); c.Clock.Now().Sub(began) > c.RetryMax {
 			pause = c.RetryMin
 		}
 		c.Clock.Wait(ctx, pause, nil)

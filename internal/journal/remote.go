@@ -53,7 +53,13 @@ func (r Remote) Append(ctx context.Context) (Link[[][]byte], error) {
 	ctx, w := watch(ctx)
 	var to *client.Appender
 	if err := w.within(r.SearchTimeout, func() (err error) {
-		to, err = r.Client.Append(ctx, r.Owner(record.MustSymbol(record.AccountStream)))
+		shard := r.Client.JournalShard()
+		if shard == nil {
+			return fmt.Errorf("%w: %s", ErrUnowned, record.AccountStream)
+		}
+		if err = r.Client.Writable(ctx, *shard); err == nil { // each attempt would write an Open to the full disk
+			to, err = r.Client.Append(ctx, shard.Name)
+		}
 		return err
 	}); err != nil {
 		return nil, err

@@ -86,7 +86,7 @@ type Client struct {
 	hosts *hosts.Book
 	end   context.CancelFunc // stops the goroutines that LookAhead starts
 
-	journalAway atomic.Pointer[time.Time] // when a read last did without the journal
+	journalAway atomic.Bool // the last read did without the journal
 
 	lookingAhead sync.Mutex // so that an older list of addresses never replaces a newer one
 

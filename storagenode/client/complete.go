@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,31 +14,32 @@ const (
 	// completeWait is how long a read of an instrument waits for the journal's shard. While that is away nothing becomes
 	// durable, and the shard senders deliver what already is.
 	completeWait = time.Second
-	// completePause is how long reads then do without the journal.
-	completePause = time.Second
+	// completeGlance replaces it until that shard answers again, so that its absence costs reads little.
+	completeGlance = 100 * time.Millisecond
 )
 
 var errComplete = errors.New("the read has all it wants")
 
 // complete yields the durable records of an instrument that its shard may not have yet: those after the global sequence
 // number through. So a read after a durable answer finds the record, also if no exchange runs to deliver it.
-func (c *Client) complete(ctx context.Context, sym record.Symbol, through uint64, yield Yield) error {
-	if away := c.journalAway.Load(); away != nil && time.Since(*away) < completePause {
-		return nil
+// If the journal does not answer, it calls again, which reads the shard once more.
+func (c *Client) complete(ctx context.Context, sym record.Symbol, through uint64, again func() error, yield Yield) error {
+	wait := completeWait
+	if c.journalAway.Load() {
+		wait = completeGlance
 	}
-	asking, cancel := context.WithTimeout(ctx, completeWait)
+	if deadline, has := ctx.Deadline(); has {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	state, err := c.Journal(asking)
-	if err != nil {
-		if ctx.Err() == nil {
-			c.journalAway.Store(new(time.Now()))
-		}
-		return ctx.Err()
+	if c.journalAway.Store(err != nil && ctx.Err() == nil); err != nil {
+		return again()
 	}
 	if !state.IsOpen() || through >= state.End {
 		return nil
 	}
-	through = cmp.Or(through, state.Start) // a new or restored shard knows no position
 	state, err = c.ReadJournal(ctx, JournalRange{After: through}, func(rs []record.Record) error {
 		through = rs[len(rs)-1].GlobalSeq
 		if rs = slices.DeleteFunc(rs, func(r record.Record) bool { return r.Instrument != sym }); len(rs) == 0 {
@@ -48,18 +48,18 @@ func (c *Client) complete(ctx context.Context, sym record.Symbol, through uint64
 		return yield(rs)
 	})
 	if err == nil && through < state.Start {
-		return fmt.Errorf("read %s: its shard has the records up to %d, and the journal those after %d: start the exchange, which says whether the shard must be restored",
+		return fmt.Errorf("read %s: its shard is known to be complete up to record %d, and the journal begins after %d: a running exchange mends that, or says that the shard must be restored",
 			sym, through, state.Start)
 	}
 	return err
 }
 
 // completeRead continues a read from the journal, with the wanted records.
-func (c *Client) completeRead(ctx context.Context, p *resume, wanted func(*record.Record) bool, yield Yield, dense bool) error {
+func (c *Client) completeRead(ctx context.Context, p *resume, again func() error, wanted func(*record.Record) bool, yield Yield, dense bool) error {
 	if p.full() {
 		return nil
 	}
-	err := c.complete(ctx, p.sym, p.through, func(rs []record.Record) error {
+	err := c.complete(ctx, p.sym, p.through, again, func(rs []record.Record) error {
 		err := p.take(slices.DeleteFunc(rs, func(r record.Record) bool { return !wanted(&r) }), yield, dense)
 		if err == nil && p.full() {
 			return errComplete

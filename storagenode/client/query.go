@@ -53,7 +53,7 @@ func (e errYield) Unwrap() error { return e.error }
 func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: max(r.FromSeq, 1), limit: r.Limit}
 	dense := r.FromTime == 0 && r.ToTime == 0
-	err := c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
+	read := c.reading(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
 		if progress.full() || r.ToSeq != 0 && progress.next > r.ToSeq {
 			return nil
 		}
@@ -68,10 +68,10 @@ func (c *Client) Scan(ctx context.Context, sym record.Symbol, r Range, from Repl
 		}
 		return progress.drain(quiet.watch(stream), yield, dense)
 	})
-	if err != nil || from.stale() || r.ToSeq != 0 && progress.next > r.ToSeq {
+	if err := read(); err != nil || from.stale() || r.ToSeq != 0 && progress.next > r.ToSeq {
 		return err
 	}
-	return c.completeRead(ctx, &progress, r.has, yield, dense)
+	return c.completeRead(ctx, &progress, read, r.has, yield, dense)
 }
 
 // tailQuietMax is how long Tail waits for a message before it tries another node. An idle node sends a keepalive every
@@ -112,7 +112,12 @@ func (c *Client) LastSeq(ctx context.Context, sym record.Symbol, from Replica) (
 	if err != nil || from.stale() {
 		return last, err
 	}
-	err = c.complete(ctx, sym, through, func(rs []record.Record) error {
+	again := func() error {
+		st, err := c.Instrument(ctx, sym, from)
+		last = st.GetLastSeq()
+		return err
+	}
+	err = c.complete(ctx, sym, through, again, func(rs []record.Record) error {
 		last = max(last, rs[len(rs)-1].Seq)
 		return nil
 	})
@@ -151,7 +156,7 @@ func (c *Client) Position(ctx context.Context, shardName string) (*storagepb.Ins
 // yields the other matches and then fails with rpcerr.ErrTrimmed.
 func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Replica, yield Yield) error {
 	progress := resume{sym: sym, next: id.FromSeq, limit: id.Limit}
-	err := c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
+	read := c.reading(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
 		// Each attempt repeats the whole request, even if the limit is reached: only the end of a stream says whether
 		// matches were trimmed.
 		ctx, quiet := watchQuiet(ctx, c.o.AttemptTimeout)
@@ -165,10 +170,11 @@ func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Repli
 		}
 		return progress.drain(quiet.watch(stream), yield, false)
 	})
+	err := read()
 	if err != nil && !errors.Is(err, rpcerr.ErrTrimmed) || from.stale() || id.Account == record.CutAccount { // the journal has no cuts
 		return err
 	}
-	return cmp.Or(c.completeRead(ctx, &progress, id.has, yield, false), err)
+	return cmp.Or(c.completeRead(ctx, &progress, read, id.has, yield, false), err)
 }
 
 // Instruments returns the state of each instrument of a shard.
@@ -213,6 +219,10 @@ func (c *Client) route(ctx context.Context, shardName string, from Replica, call
 		return err
 	}
 	return c.onLeader(ctx, s, call)
+}
+
+func (c *Client) reading(ctx context.Context, sym record.Symbol, from Replica, call func(context.Context, *grpc.ClientConn) error) func() error {
+	return func() error { return c.read(ctx, sym, from, call) }
 }
 
 // read runs a streaming read of an instrument on the leader or a replica.
