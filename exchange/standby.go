@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,7 +31,7 @@ const followPause = 20 * time.Millisecond
 // longPollWait is the long-poll timeout: how long the shards may delay their answer while there are no new records.
 const longPollWait = 2 * time.Second
 
-// Standby mirrors the state of an exchange that runs elsewhere. It follows the shards, answers queries, and can take
+// Standby mirrors the state of an exchange that runs elsewhere. It follows the journal, answers queries, and can take
 // over. Until then it writes nothing to the shards. It is safe for concurrent use.
 type Standby struct {
 	config      Config
@@ -42,15 +43,16 @@ type Standby struct {
 	saved       checkpoint.Newest
 	spare       atomic.Pointer[outbox.Spare] // nil unless the standby is part of a pair
 
-	doubts  atomic.Bool   // set when the shards have lost records; cleared once recheck finds last in them
-	last    record.Record // the last one applied, zero before the first; owned by run
-	needed  atomic.Uint64 // see Need
-	hurry   chan struct{} // see Reaches
-	end     context.CancelFunc
-	ended   sync.WaitGroup
-	rebuilt *rebuild.Rebuilder // owned by run, then by TakeOver
-	failure error              // owned like rebuilt
-	failed  chan struct{}      // closed when the standby can not follow any more
+	doubts   atomic.Bool                     // set when the shards have lost records; cleared once recheck finds last in them
+	last     record.Record                   // the last one applied, zero before the first; owned by run
+	unmapped atomic.Pointer[[]record.Symbol] // streams that the shard map lacked; see Obstacle
+	needed   atomic.Uint64                   // see Need
+	hurry    chan struct{}                   // see Reaches
+	end      context.CancelFunc
+	ended    sync.WaitGroup
+	rebuilt  *rebuild.Rebuilder // owned by run, then by TakeOver
+	failure  error              // owned like rebuilt
+	failed   chan struct{}      // closed when the standby can not follow any more
 }
 
 // lag tracks a standby's position. It is also the gateway.Sink of the standby's exchange, and never has room.
@@ -59,6 +61,10 @@ type lag struct {
 	globalSeq uint64    // of the last record that was applied
 	stored    uint64    // the shards' highest global sequence number when they last answered
 	current   time.Time // when they last answered
+
+	goal     uint64 // an earlier value of stored
+	goalAt   time.Time
+	upToDate time.Time // all that was stored at this time is applied
 }
 
 func (l *lag) set(globalSeq uint64) {
@@ -72,6 +78,12 @@ func (l *lag) heard(stored uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stored, l.current = stored, time.Now()
+	if l.globalSeq >= l.goal {
+		l.upToDate, l.goal, l.goalAt = l.goalAt, stored, l.current
+	}
+	if l.globalSeq >= stored {
+		l.upToDate, l.goal, l.goalAt = l.current, stored, l.current
+	}
 }
 
 // Reserve refuses.
@@ -149,6 +161,7 @@ func (s *Standby) begin(ctx context.Context, fetchNewer fetcher) (*streams.Follo
 	if err != nil {
 		return nil, err
 	}
+	s.noteUnmapped()
 	reading, cancel := context.WithTimeout(ctx, s.config.OfflineAfter)
 	defer cancel()
 	err = s.read(reading, f)
@@ -214,6 +227,9 @@ func (s *Standby) read(ctx context.Context, f *streams.Follower) error {
 				}
 			}
 			s.last = *t.Records[len(t.Records)-1]
+			if len(*s.unmapped.Load()) > 0 || slices.ContainsFunc(t.Records, func(r *record.Record) bool { return r.Seq == 1 }) {
+				s.noteUnmapped()
+			}
 			s.lag.set(s.rebuilt.GlobalSeq())
 		})
 		return diverged(err)
@@ -379,7 +395,15 @@ func (s *Standby) Silence() time.Duration {
 	return time.Since(s.lag.current)
 }
 
-// Reaches reports whether all shards have answered within the last d. An idle standby polls rarely, so Reaches triggers
+// Age returns the time since the standby was last known to be up to date. It grows while storage does not answer, and
+// while the standby is stuck.
+func (s *Standby) Age() time.Duration {
+	s.lag.mu.Lock()
+	defer s.lag.mu.Unlock()
+	return time.Since(s.lag.upToDate)
+}
+
+// Reaches reports whether storage has answered within the last d. An idle standby polls rarely, so Reaches triggers
 // a poll if needed, and waits for it until ctx ends.
 func (s *Standby) Reaches(ctx context.Context, d time.Duration) bool {
 	for s.Silence() > d {
@@ -392,23 +416,6 @@ func (s *Standby) Reaches(ctx context.Context, d time.Duration) bool {
 		}
 	}
 	return true
-}
-
-// Writable is client.Client.Writable for the shards that a takeover needs.
-func (s *Standby) Writable(ctx context.Context) error { return writable(ctx, s.client) }
-
-// Writable is client.Client.Writable for the shards that a successor needs.
-func (x *Exchange) Writable(ctx context.Context) error { return writable(ctx, x.client) }
-
-func writable(ctx context.Context, c *client.Client) error {
-	state, err := c.Journal(ctx)
-	switch {
-	case err != nil:
-		return err
-	case state.IsOpen():
-		return c.Writable(ctx, *c.JournalShard())
-	}
-	return c.Writable(ctx, c.Map().Shards...)
 }
 
 // Need tells the standby that a takeover waits for the records up to globalSeq, which are durable. If it is stuck at a

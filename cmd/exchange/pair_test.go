@@ -167,7 +167,7 @@ func testPair(t *testing.T, external bool) {
 	}
 }
 
-// mustCount checks that the records of all answers are stored, and that no history cut has voided them.
+// mustCount checks that the records of all answers are stored, and that no takeover has made a history cut.
 func mustCount(t *testing.T, c *client.Client, acks map[ack]bool) {
 	t.Helper()
 	type span struct{ from, to uint64 }
@@ -191,13 +191,10 @@ func mustCount(t *testing.T, c *client.Client, acks map[ack]bool) {
 		if globalSeq == 0 {
 			t.Errorf("order %d was called durable at %s seq %d, which is not stored", a.orderID, a.instrument, a.seq)
 		}
-		for cut := range cuts {
-			if globalSeq > cut.from && globalSeq <= cut.to {
-				t.Errorf("order %d was called durable at record %d, and %v were given up", a.orderID, globalSeq, cut)
-			}
-		}
 	}
-	t.Logf("%d durable answers hold; %d takeovers gave up records", len(acks), len(cuts))
+	if len(cuts) > 0 {
+		t.Errorf("stored records were voided: %v", cuts)
+	}
 }
 
 func awaitStandby(t *testing.T, m *member) {

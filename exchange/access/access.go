@@ -64,6 +64,8 @@ var Methods = identity.Access{
 	pb.Pair_Checkpoint_FullMethodName: {identity.Exchange},
 	pb.Pair_Handover_FullMethodName:   operators,
 
+	pb.Takeover_AcceptLoss_FullMethodName: operators,
+
 	grpc_health_v1.Health_Check_FullMethodName: anyone,
 	grpc_health_v1.Health_List_FullMethodName:  anyone,
 	grpc_health_v1.Health_Watch_FullMethodName: anyone,

@@ -4698,7 +4698,12 @@ type RoleResponse struct {
 	// How long requests were not accepted when this exchange took over; 0 if it never has.
 	TakeoverSeconds float64 `protobuf:"fixed64,7,opt,name=takeover_seconds,json=takeoverSeconds,proto3" json:"takeover_seconds,omitempty"`
 	// Records that only this exchange had when the other one took over from it.
-	LostRecords   uint64 `protobuf:"varint,8,opt,name=lost_records,json=lostRecords,proto3" json:"lost_records,omitempty"`
+	LostRecords uint64 `protobuf:"varint,8,opt,name=lost_records,json=lostRecords,proto3" json:"lost_records,omitempty"`
+	// If not 0, this standby does not take over, because at least so many records are only in the outbox of the other
+	// exchange, which is silent. See Takeover.AcceptLoss.
+	MissingRecords uint64 `protobuf:"varint,9,opt,name=missing_records,json=missingRecords,proto3" json:"missing_records,omitempty"`
+	// This standby or read replica has not been up to date for 5 s.
+	Stale         bool `protobuf:"varint,10,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4787,6 +4792,20 @@ func (x *RoleResponse) GetLostRecords() uint64 {
 		return x.LostRecords
 	}
 	return 0
+}
+
+func (x *RoleResponse) GetMissingRecords() uint64 {
+	if x != nil {
+		return x.MissingRecords
+	}
+	return 0
+}
+
+func (x *RoleResponse) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 type HaltRequest struct {
@@ -5138,6 +5157,87 @@ func (x *StateResponse) GetTrades() uint64 {
 	return 0
 }
 
+type AcceptLossRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcceptLossRequest) Reset() {
+	*x = AcceptLossRequest{}
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcceptLossRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcceptLossRequest) ProtoMessage() {}
+
+func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcceptLossRequest.ProtoReflect.Descriptor instead.
+func (*AcceptLossRequest) Descriptor() ([]byte, []int) {
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{51}
+}
+
+type AcceptLossResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many were known to be missing. The other exchange may have published more after its last heartbeat.
+	Records       uint64 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcceptLossResponse) Reset() {
+	*x = AcceptLossResponse{}
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcceptLossResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcceptLossResponse) ProtoMessage() {}
+
+func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcceptLossResponse.ProtoReflect.Descriptor instead.
+func (*AcceptLossResponse) Descriptor() ([]byte, []int) {
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *AcceptLossResponse) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
 type CheckpointRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Global sequence number of the caller's newest one; 0 for none.
@@ -5148,7 +5248,7 @@ type CheckpointRequest struct {
 
 func (x *CheckpointRequest) Reset() {
 	*x = CheckpointRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5160,7 +5260,7 @@ func (x *CheckpointRequest) String() string {
 func (*CheckpointRequest) ProtoMessage() {}
 
 func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5173,7 +5273,7 @@ func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{51}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CheckpointRequest) GetAfter() uint64 {
@@ -5192,7 +5292,7 @@ type CheckpointPart struct {
 
 func (x *CheckpointPart) Reset() {
 	*x = CheckpointPart{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5204,7 +5304,7 @@ func (x *CheckpointPart) String() string {
 func (*CheckpointPart) ProtoMessage() {}
 
 func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5217,7 +5317,7 @@ func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointPart.ProtoReflect.Descriptor instead.
 func (*CheckpointPart) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{52}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *CheckpointPart) GetContent() []byte {
@@ -5235,7 +5335,7 @@ type HandoverRequest struct {
 
 func (x *HandoverRequest) Reset() {
 	*x = HandoverRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5247,7 +5347,7 @@ func (x *HandoverRequest) String() string {
 func (*HandoverRequest) ProtoMessage() {}
 
 func (x *HandoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5260,7 +5360,7 @@ func (x *HandoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandoverRequest.ProtoReflect.Descriptor instead.
 func (*HandoverRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{53}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{55}
 }
 
 type HandoverResponse struct {
@@ -5273,7 +5373,7 @@ type HandoverResponse struct {
 
 func (x *HandoverResponse) Reset() {
 	*x = HandoverResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5285,7 +5385,7 @@ func (x *HandoverResponse) String() string {
 func (*HandoverResponse) ProtoMessage() {}
 
 func (x *HandoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5298,7 +5398,7 @@ func (x *HandoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandoverResponse.ProtoReflect.Descriptor instead.
 func (*HandoverResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{54}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *HandoverResponse) GetMilliseconds() float64 {
@@ -5317,18 +5417,21 @@ type HeartbeatRequest struct {
 	Priority uint64 `protobuf:"varint,3,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Nanoseconds; must be the same for both.
 	TakeoverAfter int64 `protobuf:"varint,4,opt,name=takeover_after,json=takeoverAfter,proto3" json:"takeover_after,omitempty"`
-	// The sender's last record, if a subscriber in another process is late with the delivery; else 0.
+	// The sender's last record, if one has been undelivered for 1 s, or if it leaves with undelivered ones; else 0. The
+	// standby does not take over by itself before storage has them.
 	BacklogThrough uint64 `protobuf:"varint,5,opt,name=backlog_through,json=backlogThrough,proto3" json:"backlog_through,omitempty"`
 	// The end of a transaction up to which the sender's records are durable; 0 if unknown. The standby does not take over
-	// before it has applied them.
+	// unless it finds them.
 	DurableThrough uint64 `protobuf:"varint,6,opt,name=durable_through,json=durableThrough,proto3" json:"durable_through,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The sender's last record; 0 if unknown.
+	PublishedThrough uint64 `protobuf:"varint,7,opt,name=published_through,json=publishedThrough,proto3" json:"published_through,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5340,7 +5443,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5353,7 +5456,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{55}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *HeartbeatRequest) GetCluster() string {
@@ -5398,19 +5501,32 @@ func (x *HeartbeatRequest) GetDurableThrough() uint64 {
 	return 0
 }
 
+func (x *HeartbeatRequest) GetPublishedThrough() uint64 {
+	if x != nil {
+		return x.PublishedThrough
+	}
+	return 0
+}
+
 type HeartbeatResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Role     PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
 	Priority uint64                 `protobuf:"varint,2,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Global sequence number of the last record that the standby has applied.
-	GlobalSeq     uint64 `protobuf:"varint,3,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
+	GlobalSeq uint64 `protobuf:"varint,3,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
+	// The callee could take over a cluster with a journal.
+	KnowsJournal bool `protobuf:"varint,4,opt,name=knows_journal,json=knowsJournal,proto3" json:"knows_journal,omitempty"`
+	// The last backlog_through that the callee has heard of.
+	BacklogThrough uint64 `protobuf:"varint,5,opt,name=backlog_through,json=backlogThrough,proto3" json:"backlog_through,omitempty"`
+	// Why this standby could not take over even with all records; usually empty.
+	Obstacle      string `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5422,7 +5538,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5435,7 +5551,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{56}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *HeartbeatResponse) GetRole() PairRole {
@@ -5457,6 +5573,27 @@ func (x *HeartbeatResponse) GetGlobalSeq() uint64 {
 		return x.GlobalSeq
 	}
 	return 0
+}
+
+func (x *HeartbeatResponse) GetKnowsJournal() bool {
+	if x != nil {
+		return x.KnowsJournal
+	}
+	return false
+}
+
+func (x *HeartbeatResponse) GetBacklogThrough() uint64 {
+	if x != nil {
+		return x.BacklogThrough
+	}
+	return 0
+}
+
+func (x *HeartbeatResponse) GetObstacle() string {
+	if x != nil {
+		return x.Obstacle
+	}
+	return ""
 }
 
 var File_exchange_exchangepb_exchange_proto protoreflect.FileDescriptor
@@ -5852,7 +5989,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x11CloseOutsResponse\x12?\n" +
 	"\baccounts\x18\x01 \x03(\v2#.countinghouse.exchange.v1.CloseOutR\baccounts\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\r\n" +
-	"\vRoleRequest\"\xa6\x02\n" +
+	"\vRoleRequest\"\xe5\x02\n" +
 	"\fRoleResponse\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\bR\x06active\x12\x1d\n" +
 	"\n" +
@@ -5863,7 +6000,10 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x12checkpoint_seconds\x18\x05 \x01(\x01R\x11checkpointSeconds\x12\x18\n" +
 	"\acovered\x18\x06 \x01(\bR\acovered\x12)\n" +
 	"\x10takeover_seconds\x18\a \x01(\x01R\x0ftakeoverSeconds\x12!\n" +
-	"\flost_records\x18\b \x01(\x04R\vlostRecords\"A\n" +
+	"\flost_records\x18\b \x01(\x04R\vlostRecords\x12'\n" +
+	"\x0fmissing_records\x18\t \x01(\x04R\x0emissingRecords\x12\x14\n" +
+	"\x05stale\x18\n" +
+	" \x01(\bR\x05stale\"A\n" +
 	"\vHaltRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -5890,26 +6030,33 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\tpublished\x18\x03 \x01(\x04R\tpublished\x12\x18\n" +
 	"\adurable\x18\x04 \x01(\x04R\adurable\x12\x16\n" +
 	"\x06orders\x18\x05 \x01(\x04R\x06orders\x12\x16\n" +
-	"\x06trades\x18\x06 \x01(\x04R\x06trades\")\n" +
+	"\x06trades\x18\x06 \x01(\x04R\x06trades\"\x13\n" +
+	"\x11AcceptLossRequest\".\n" +
+	"\x12AcceptLossResponse\x12\x18\n" +
+	"\arecords\x18\x01 \x01(\x04R\arecords\")\n" +
 	"\x11CheckpointRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\"*\n" +
 	"\x0eCheckpointPart\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\"\x11\n" +
 	"\x0fHandoverRequest\"6\n" +
 	"\x10HandoverResponse\x12\"\n" +
-	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xfa\x01\n" +
+	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xa7\x02\n" +
 	"\x10HeartbeatRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x127\n" +
 	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
 	"\bpriority\x18\x03 \x01(\x04R\bpriority\x12%\n" +
 	"\x0etakeover_after\x18\x04 \x01(\x03R\rtakeoverAfter\x12'\n" +
 	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12'\n" +
-	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\"\x87\x01\n" +
+	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\x12+\n" +
+	"\x11published_through\x18\a \x01(\x04R\x10publishedThrough\"\xf1\x01\n" +
 	"\x11HeartbeatResponse\x127\n" +
 	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
 	"\bpriority\x18\x02 \x01(\x04R\bpriority\x12\x1d\n" +
 	"\n" +
-	"global_seq\x18\x03 \x01(\x04R\tglobalSeq*9\n" +
+	"global_seq\x18\x03 \x01(\x04R\tglobalSeq\x12#\n" +
+	"\rknows_journal\x18\x04 \x01(\bR\fknowsJournal\x12'\n" +
+	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12\x1a\n" +
+	"\bobstacle\x18\x06 \x01(\tR\bobstacle*9\n" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +
@@ -6033,7 +6180,10 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"Heartbeats\x12+.countinghouse.exchange.v1.HeartbeatRequest\x1a,.countinghouse.exchange.v1.HeartbeatResponse(\x010\x01\x12c\n" +
 	"\bHandover\x12*.countinghouse.exchange.v1.HandoverRequest\x1a+.countinghouse.exchange.v1.HandoverResponse\x12g\n" +
 	"\n" +
-	"Checkpoint\x12,.countinghouse.exchange.v1.CheckpointRequest\x1a).countinghouse.exchange.v1.CheckpointPart0\x01B<Z:github.com/countinghouse/countinghouse/exchange/exchangepbb\x06proto3"
+	"Checkpoint\x12,.countinghouse.exchange.v1.CheckpointRequest\x1a).countinghouse.exchange.v1.CheckpointPart0\x012u\n" +
+	"\bTakeover\x12i\n" +
+	"\n" +
+	"AcceptLoss\x12,.countinghouse.exchange.v1.AcceptLossRequest\x1a-.countinghouse.exchange.v1.AcceptLossResponseB<Z:github.com/countinghouse/countinghouse/exchange/exchangepbb\x06proto3"
 
 var (
 	file_exchange_exchangepb_exchange_proto_rawDescOnce sync.Once
@@ -6048,7 +6198,7 @@ func file_exchange_exchangepb_exchange_proto_rawDescGZIP() []byte {
 }
 
 var file_exchange_exchangepb_exchange_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_exchange_exchangepb_exchange_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_exchange_exchangepb_exchange_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(Side)(0),                    // 0: countinghouse.exchange.v1.Side
 	(Offset)(0),                  // 1: countinghouse.exchange.v1.Offset
@@ -6112,13 +6262,15 @@ var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(*SettleResponse)(nil),       // 59: countinghouse.exchange.v1.SettleResponse
 	(*StateRequest)(nil),         // 60: countinghouse.exchange.v1.StateRequest
 	(*StateResponse)(nil),        // 61: countinghouse.exchange.v1.StateResponse
-	(*CheckpointRequest)(nil),    // 62: countinghouse.exchange.v1.CheckpointRequest
-	(*CheckpointPart)(nil),       // 63: countinghouse.exchange.v1.CheckpointPart
-	(*HandoverRequest)(nil),      // 64: countinghouse.exchange.v1.HandoverRequest
-	(*HandoverResponse)(nil),     // 65: countinghouse.exchange.v1.HandoverResponse
-	(*HeartbeatRequest)(nil),     // 66: countinghouse.exchange.v1.HeartbeatRequest
-	(*HeartbeatResponse)(nil),    // 67: countinghouse.exchange.v1.HeartbeatResponse
-	nil,                          // 68: countinghouse.exchange.v1.SettleRequest.PricesEntry
+	(*AcceptLossRequest)(nil),    // 62: countinghouse.exchange.v1.AcceptLossRequest
+	(*AcceptLossResponse)(nil),   // 63: countinghouse.exchange.v1.AcceptLossResponse
+	(*CheckpointRequest)(nil),    // 64: countinghouse.exchange.v1.CheckpointRequest
+	(*CheckpointPart)(nil),       // 65: countinghouse.exchange.v1.CheckpointPart
+	(*HandoverRequest)(nil),      // 66: countinghouse.exchange.v1.HandoverRequest
+	(*HandoverResponse)(nil),     // 67: countinghouse.exchange.v1.HandoverResponse
+	(*HeartbeatRequest)(nil),     // 68: countinghouse.exchange.v1.HeartbeatRequest
+	(*HeartbeatResponse)(nil),    // 69: countinghouse.exchange.v1.HeartbeatResponse
+	nil,                          // 70: countinghouse.exchange.v1.SettleRequest.PricesEntry
 }
 var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	0,  // 0: countinghouse.exchange.v1.SubmitRequest.side:type_name -> countinghouse.exchange.v1.Side
@@ -6173,7 +6325,7 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	9,  // 49: countinghouse.exchange.v1.Restriction.operator:type_name -> countinghouse.exchange.v1.Trading
 	48, // 50: countinghouse.exchange.v1.RestrictionsResponse.restrictions:type_name -> countinghouse.exchange.v1.Restriction
 	52, // 51: countinghouse.exchange.v1.CloseOutsResponse.accounts:type_name -> countinghouse.exchange.v1.CloseOut
-	68, // 52: countinghouse.exchange.v1.SettleRequest.prices:type_name -> countinghouse.exchange.v1.SettleRequest.PricesEntry
+	70, // 52: countinghouse.exchange.v1.SettleRequest.prices:type_name -> countinghouse.exchange.v1.SettleRequest.PricesEntry
 	10, // 53: countinghouse.exchange.v1.HeartbeatRequest.role:type_name -> countinghouse.exchange.v1.PairRole
 	10, // 54: countinghouse.exchange.v1.HeartbeatResponse.role:type_name -> countinghouse.exchange.v1.PairRole
 	11, // 55: countinghouse.exchange.v1.OrderEntry.Submit:input_type -> countinghouse.exchange.v1.SubmitRequest
@@ -6199,39 +6351,41 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	58, // 75: countinghouse.exchange.v1.Control.Settle:input_type -> countinghouse.exchange.v1.SettleRequest
 	60, // 76: countinghouse.exchange.v1.Control.State:input_type -> countinghouse.exchange.v1.StateRequest
 	54, // 77: countinghouse.exchange.v1.Control.Role:input_type -> countinghouse.exchange.v1.RoleRequest
-	66, // 78: countinghouse.exchange.v1.Pair.Heartbeat:input_type -> countinghouse.exchange.v1.HeartbeatRequest
-	66, // 79: countinghouse.exchange.v1.Pair.Heartbeats:input_type -> countinghouse.exchange.v1.HeartbeatRequest
-	64, // 80: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
-	62, // 81: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
-	14, // 82: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
-	14, // 83: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
-	14, // 84: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
-	24, // 85: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
-	16, // 86: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
-	21, // 87: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
-	18, // 88: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
-	29, // 89: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
-	33, // 90: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
-	34, // 91: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
-	36, // 92: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
-	42, // 93: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
-	42, // 94: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
-	42, // 95: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
-	42, // 96: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
-	53, // 97: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
-	45, // 98: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
-	47, // 99: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
-	50, // 100: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
-	57, // 101: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
-	59, // 102: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
-	61, // 103: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
-	55, // 104: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
-	67, // 105: countinghouse.exchange.v1.Pair.Heartbeat:output_type -> countinghouse.exchange.v1.HeartbeatResponse
-	67, // 106: countinghouse.exchange.v1.Pair.Heartbeats:output_type -> countinghouse.exchange.v1.HeartbeatResponse
-	65, // 107: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
-	63, // 108: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
-	82, // [82:109] is the sub-list for method output_type
-	55, // [55:82] is the sub-list for method input_type
+	68, // 78: countinghouse.exchange.v1.Pair.Heartbeat:input_type -> countinghouse.exchange.v1.HeartbeatRequest
+	68, // 79: countinghouse.exchange.v1.Pair.Heartbeats:input_type -> countinghouse.exchange.v1.HeartbeatRequest
+	66, // 80: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
+	64, // 81: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
+	62, // 82: countinghouse.exchange.v1.Takeover.AcceptLoss:input_type -> countinghouse.exchange.v1.AcceptLossRequest
+	14, // 83: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
+	14, // 84: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
+	14, // 85: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
+	24, // 86: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
+	16, // 87: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
+	21, // 88: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
+	18, // 89: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
+	29, // 90: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
+	33, // 91: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
+	34, // 92: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
+	36, // 93: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
+	42, // 94: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
+	42, // 95: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
+	42, // 96: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
+	42, // 97: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
+	53, // 98: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
+	45, // 99: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
+	47, // 100: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
+	50, // 101: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
+	57, // 102: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
+	59, // 103: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
+	61, // 104: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
+	55, // 105: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
+	69, // 106: countinghouse.exchange.v1.Pair.Heartbeat:output_type -> countinghouse.exchange.v1.HeartbeatResponse
+	69, // 107: countinghouse.exchange.v1.Pair.Heartbeats:output_type -> countinghouse.exchange.v1.HeartbeatResponse
+	67, // 108: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
+	65, // 109: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
+	63, // 110: countinghouse.exchange.v1.Takeover.AcceptLoss:output_type -> countinghouse.exchange.v1.AcceptLossResponse
+	83, // [83:111] is the sub-list for method output_type
+	55, // [55:83] is the sub-list for method input_type
 	55, // [55:55] is the sub-list for extension type_name
 	55, // [55:55] is the sub-list for extension extendee
 	0,  // [0:55] is the sub-list for field type_name
@@ -6254,9 +6408,9 @@ func file_exchange_exchangepb_exchange_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_exchange_exchangepb_exchange_proto_rawDesc), len(file_exchange_exchangepb_exchange_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   58,
+			NumMessages:   60,
 			NumExtensions: 0,
-			NumServices:   6,
+			NumServices:   7,
 		},
 		GoTypes:           file_exchange_exchangepb_exchange_proto_goTypes,
 		DependencyIndexes: file_exchange_exchangepb_exchange_proto_depIdxs,

@@ -1507,3 +1507,113 @@ var Pair_ServiceDesc = grpc.ServiceDesc{
 	},
 	Metadata: "exchange/exchangepb/exchange.proto",
 }
+
+const (
+	Takeover_AcceptLoss_FullMethodName = "/countinghouse.exchange.v1.Takeover/AcceptLoss"
+)
+
+// TakeoverClient is the client API for Takeover service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Takeover is served by the exchanges of a pair.
+type TakeoverClient interface {
+	// AcceptLoss makes a standby take over without the records that it waits for; see RoleResponse.missing_records. It
+	// returns when this exchange accepts requests. It fails with FailedPrecondition if no such records are missing.
+	AcceptLoss(ctx context.Context, in *AcceptLossRequest, opts ...grpc.CallOption) (*AcceptLossResponse, error)
+}
+
+type takeoverClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewTakeoverClient(cc grpc.ClientConnInterface) TakeoverClient {
+	return &takeoverClient{cc}
+}
+
+func (c *takeoverClient) AcceptLoss(ctx context.Context, in *AcceptLossRequest, opts ...grpc.CallOption) (*AcceptLossResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AcceptLossResponse)
+	err := c.cc.Invoke(ctx, Takeover_AcceptLoss_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// TakeoverServer is the server API for Takeover service.
+// All implementations must embed UnimplementedTakeoverServer
+// for forward compatibility.
+//
+// Takeover is served by the exchanges of a pair.
+type TakeoverServer interface {
+	// AcceptLoss makes a standby take over without the records that it waits for; see RoleResponse.missing_records. It
+	// returns when this exchange accepts requests. It fails with FailedPrecondition if no such records are missing.
+	AcceptLoss(context.Context, *AcceptLossRequest) (*AcceptLossResponse, error)
+	mustEmbedUnimplementedTakeoverServer()
+}
+
+// UnimplementedTakeoverServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedTakeoverServer struct{}
+
+func (UnimplementedTakeoverServer) AcceptLoss(context.Context, *AcceptLossRequest) (*AcceptLossResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AcceptLoss not implemented")
+}
+func (UnimplementedTakeoverServer) mustEmbedUnimplementedTakeoverServer() {}
+func (UnimplementedTakeoverServer) testEmbeddedByValue()                  {}
+
+// UnsafeTakeoverServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to TakeoverServer will
+// result in compilation errors.
+type UnsafeTakeoverServer interface {
+	mustEmbedUnimplementedTakeoverServer()
+}
+
+func RegisterTakeoverServer(s grpc.ServiceRegistrar, srv TakeoverServer) {
+	// If the following call panics, it indicates UnimplementedTakeoverServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Takeover_ServiceDesc, srv)
+}
+
+func _Takeover_AcceptLoss_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AcceptLossRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(TakeoverServer).AcceptLoss(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Takeover_AcceptLoss_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(TakeoverServer).AcceptLoss(ctx, req.(*AcceptLossRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Takeover_ServiceDesc is the grpc.ServiceDesc for Takeover service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Takeover_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "countinghouse.exchange.v1.Takeover",
+	HandlerType: (*TakeoverServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "AcceptLoss",
+			Handler:    _Takeover_AcceptLoss_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "exchange/exchangepb/exchange.proto",
+}

@@ -2,69 +2,119 @@ package pair
 
 import (
 	"context"
+	"errors"
+	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/countinghouse/countinghouse/exchange"
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// A subscriber outlives its exchange, and may be a second late, as after an outage of the shards. The standby lets it deliver,
-// but does not wait for ever.
-func TestABacklogIsDeliveredBeforeTheTakeover(t *testing.T) {
-	for name, c := range map[string]struct{ leaves, delivers bool }{
-		"silent": {false, true}, "leaves": {true, true}, "no subscriber": {false, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, 1)
-			w.external, w.takeoverAfter = true, 600*time.Millisecond
-			ctx, cancel := context.WithCancel(t.Context())
-			var running sync.WaitGroup
-			defer running.Wait()
-			defer cancel()
-			w.start(ctx, &running)
-			var x *exchange.Exchange
-			for i := 0; x == nil || x.Router().OpenAccount(1).Reason != risk.AccountExists; i++ {
-				time.Sleep(time.Millisecond)
-				x = w.current[i%2].Load()
-			}
-			active, _, other := w.connect(x)
-			awaitStandby(t, other)
-			heard := func() bool {
-				n := w.nodes[1-active]
-				n.mu.Lock()
-				defer n.mu.Unlock()
-				return n.backlog >= x.Published()
-			}
-			for end := time.Now().Add(30 * time.Second); !heard(); time.Sleep(time.Millisecond) {
-				if time.Now().After(end) {
-					t.Fatalf("the standby does not hear of the backlog:\n%s\n\n%s", w.logs[0], w.logs[1])
-				}
-			}
-			if c.leaves {
-				w.end[active]()
-				time.Sleep(2 * w.closeWait)
-			} else {
-				defer w.net.Impose(netfault.Fault{Blackhole: true}, netfault.Both(names[0], names[1])...)()
-			}
-			time.Sleep(1500 * time.Millisecond)
-			if c.delivers {
-				running.Go(func() { w.deliver(ctx, x.Config().OutboxDir) })
-			}
-			for end := time.Now().Add(30 * time.Second); w.current[1-active].Load() == nil; time.Sleep(time.Millisecond) {
-				if time.Now().After(end) {
-					t.Fatal("the other exchange does not take over")
-				}
-			}
-			if a, _ := w.current[1-active].Load().Router().Account(1); c.delivers && a.ID != 1 {
-				t.Error("the account is lost")
-			}
-		})
+// withBacklog returns a pair whose active exchange has no subscriber. Only its outbox has account 1, and the standby knows.
+func withBacklog(t *testing.T) (w *world, x *exchange.Exchange) {
+	w = newWorld(t, 1)
+	w.external, w.takeoverAfter = true, time.Second
+	w.run()
+	x = w.awaitActive()
+	active, _, other := w.connect(x)
+	awaitStandby(t, other)
+	delivering, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { w.deliver(delivering, x.Config().OutboxDir) })
+	err := x.WaitDurable(t.Context(), x.Published()) // the journal has begun
+	stop()
+	running.Wait()
+	if err != nil {
+		t.Fatal(err)
 	}
+	w.until("the account", func() bool { return x.Router().OpenAccount(1).Reason == risk.AccountExists })
+	w.until("the standby hears of the backlog", func() bool { return w.nodes[1-active].owed.Load() == x.Published() })
+	return w, x
+}
+
+func (w *world) awaitHold(standby int, conn *grpc.ClientConn) {
+	w.t.Helper()
+	w.until("the standby says why it waits", func() bool {
+		r, _ := pb.NewControlClient(conn).Role(w.t.Context(), &pb.RoleRequest{})
+		return r.GetMissingRecords() > 0 && strings.Contains(w.logs[standby].String(), "takeover ADDRESS --accept-loss")
+	})
+}
+
+// A subscriber outlives its exchange. The standby waits for it.
+func TestABacklogIsDeliveredBeforeTheTakeover(t *testing.T) {
+	w, x := withBacklog(t)
+	active, _, other := w.connect(x)
+	w.end[active]()
+	w.awaitHold(1-active, other)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { w.deliver(t.Context(), x.Config().OutboxDir) })
+	w.until("the takeover", func() bool { return w.current[1-active].Load() != nil })
+	if a, _ := w.current[1-active].Load().Router().Account(1); a.ID != 1 {
+		t.Error("the account is lost")
+	}
+}
+
+func TestOnlyAPersonGivesUpABacklog(t *testing.T) {
+	w, x := withBacklog(t)
+	active, conn, other := w.connect(x)
+	if _, err := pb.NewTakeoverClient(conn).AcceptLoss(t.Context(), &pb.AcceptLossRequest{}); status.Code(err) != codes.FailedPrecondition {
+		t.Errorf("the active exchange: %v", err)
+	}
+	w.net.Impose(netfault.Fault{Blackhole: true}, netfault.Both(names[0], names[1])...)
+	w.awaitHold(1-active, other)
+
+	fresh := newNode(t, "127.0.0.1:1")
+	fresh.base = exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox")}
+	w.until("the journal hears of the backlog", func() bool { return fresh.checkOwed(t.Context()) != nil })
+	if _, err := fresh.open(t.Context()); !errors.Is(err, errOwed) {
+		t.Fatalf("an exchange with an empty disk: %v", err)
+	}
+
+	want := x.Published() - x.Durable()
+	if lost, err := pb.NewTakeoverClient(other).AcceptLoss(t.Context(), &pb.AcceptLossRequest{}); lost.GetRecords() != want {
+		t.Fatalf("%v, %v; want %d records", lost, err, want)
+	}
+	w.until("the old exchange counts its loss", func() bool { return w.nodes[active].lost.Load() == want })
+}
+
+// The exchange has ended, but the standby waits for its records. If it stood by too, nobody would deliver them.
+func TestAChangeOfRolesThatLeavesABacklogIsUndone(t *testing.T) {
+	w, x := withBacklog(t)
+	active, _, _ := w.connect(x)
+	resumes := func() {
+		t.Helper()
+		w.until("a new role", func() bool { return w.current[active].Load() != x })
+		x = w.awaitActive()
+		if a, _ := x.Router().Account(1); a.ID != 1 {
+			t.Fatal("the account is lost")
+		}
+	}
+	w.nodes[active].handover <- make(chan time.Time, 1) // as if delivery had failed just after the checks
+	resumes()
+
+	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
+	config.ExternalSubscriber = true
+	config.Yield = func(context.Context, time.Time) error { return context.Canceled } // a takeover that fails after its fence
+	if _, err := exchange.Open(t.Context(), config); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	resumes()
+
+	earlier := newNode(t, "127.0.0.1:1")
+	earlier.base = config
+	w.until("an older outbox gives way", func() bool { return errors.Is(earlier.checkOwed(t.Context()), errOwed) })
 }
 
 // deliver runs an external subscriber until ctx ends.

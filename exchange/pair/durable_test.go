@@ -26,9 +26,14 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// Each exchange has its own copy of the shard map. To a standby whose copy lacks a shard, that shard's records
-// look lost, and a takeover would void everything after the first of them.
+// Each exchange has its own copy of the shard map. A standby whose copy lacks a shard could not deliver there. Without a
+// journal, that shard's records even look lost, and a takeover would void everything after the first of them.
 func TestNoTakeoverWithAnIncompleteShardMap(t *testing.T) {
+	t.Run("journal", func(t *testing.T) { incompleteShardMap(t, false) })
+	t.Run("no journal", func(t *testing.T) { incompleteShardMap(t, true) })
+}
+
+func incompleteShardMap(t *testing.T, deferJournal bool) {
 	const later = "IH2501"
 	w := newWorldOf(t, 1,
 		localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1},
@@ -50,14 +55,7 @@ func TestNoTakeoverWithAnIncompleteShardMap(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	until := func(what string, holds func() bool) {
-		t.Helper()
-		for ; !holds(); time.Sleep(time.Millisecond) {
-			if ctx.Err() != nil {
-				t.Fatalf("%s: never\n%s\n\n%s", what, w.logs[0], w.logs[1])
-			}
-		}
-	}
+	w.deferJournal = deferJournal
 	w.takeoverAfter = time.Second // so that a busy machine causes no takeover of its own
 	w.start(ctx, &running)
 	x := w.fund()
@@ -73,19 +71,21 @@ func TestNoTakeoverWithAnIncompleteShardMap(t *testing.T) {
 	if opened.Reason != risk.OK {
 		t.Fatal(opened.Reason)
 	}
-	until("the standby hears that the account is durable", func() bool {
-		n := w.nodes[standby]
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		return n.durable >= opened.GlobalSeq
+	w.until("the standby hears that the account is durable", func() bool {
+		r := w.nodes[active].request(pb.PairRole_PAIR_ROLE_ACTIVE)
+		answer, err := w.nodes[standby].Heartbeat(ctx, r)
+		return err == nil && r.DurableThrough >= opened.GlobalSeq && (deferJournal || answer.Obstacle != "")
 	})
+	if !deferJournal && w.nodes[active].prepared(ctx) == nil {
+		t.Error("a handover would begin")
+	}
 	defer w.net.Impose(netfault.Fault{Blackhole: true}, netfault.Both(names[0], names[1])...)()
 	tookOver := func() bool { return w.current[standby].Load() != nil }
-	until("the standby says why it waits", func() bool {
+	w.until("the standby says why it waits", func() bool {
 		return tookOver() || strings.Contains(w.logs[standby].String(), "check that the shard map lists")
 	})
 	close(corrected)
-	until("the standby takes over", tookOver)
+	w.until("the standby takes over", tookOver)
 	if a, _ := w.current[standby].Load().Router().Account(3); a.ID != 3 {
 		t.Errorf("a durable account is lost:\n%s", w.logs[standby])
 	}
@@ -212,7 +212,7 @@ func TestAFirstStartThatFindsAGapDoesNotStandBy(t *testing.T) {
 	w := newWorldOf(t, 1, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501"}, Replicas: 1},
 		localcluster.Shard{Name: "s2", Instruments: []string{record.AccountStream}, Replicas: 1})
 	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
-	config.CloseWait = time.Millisecond
+	config.CloseWait, config.DeferJournal = time.Millisecond, true
 	x, err := exchange.Open(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)

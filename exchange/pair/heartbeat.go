@@ -3,6 +3,7 @@ package pair
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -10,8 +11,85 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/pairrules"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
+
+// Heartbeat answers the partner with this exchange's role. A standby that answers an active partner promises
+// not to take over for TakeoverAfter.
+func (n *Node) Heartbeat(_ context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+	switch {
+	case r.Cluster != n.config.Cluster:
+		return nil, status.Errorf(codes.FailedPrecondition, "this is an exchange of cluster %q, not %q", n.config.Cluster, r.Cluster)
+	case r.TakeoverAfter != int64(n.config.TakeoverAfter):
+		return nil, status.Errorf(codes.FailedPrecondition, "this exchange takes over after %v, not %v: set the same on both", n.config.TakeoverAfter, time.Duration(r.TakeoverAfter))
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	received, obstacle := pairrules.Received{Heartbeat: pairrules.Heartbeat{
+		Role: pairrules.Role(r.Role), Priority: r.Priority, Published: r.PublishedThrough, Durable: r.DurableThrough, Owed: r.BacklogThrough,
+	}}, ""
+	if n.standby != nil {
+		received.Applied = n.standby.Published()
+		if err := n.standby.Obstacle(); err != nil {
+			obstacle = err.Error()
+		}
+	}
+	reply, _ := n.stepLocked(received).(pairrules.Reply)
+	a := reply.Answer
+	return &pb.HeartbeatResponse{
+		Role: pb.PairRole(a.Role), Priority: a.Priority, GlobalSeq: a.Applied, BacklogThrough: a.Owed, KnowsJournal: true, Obstacle: obstacle,
+	}, nil
+}
+
+// ask sends the partner a heartbeat with this exchange's role, and returns the partner's.
+func (n *Node) ask(ctx context.Context, role pb.PairRole) (*pb.HeartbeatResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/3)
+	defer cancel()
+	sent := time.Now()
+	answer, err := n.partner.Heartbeat(ctx, n.request(role))
+	n.answered(role, sent, answer, err)
+	return answer, err
+}
+
+// request returns a heartbeat with the present positions.
+func (n *Node) request(role pb.PairRole) *pb.HeartbeatRequest {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.stepLocked(pairrules.Beat{Position: n.position()})
+	h := n.rules.Heartbeat(pairrules.Role(role))
+	return &pb.HeartbeatRequest{
+		Cluster: n.config.Cluster, Role: role, Priority: h.Priority, TakeoverAfter: int64(n.config.TakeoverAfter),
+		PublishedThrough: h.Published, DurableThrough: h.Durable, BacklogThrough: h.Owed,
+	}
+}
+
+func answerOf(a *pb.HeartbeatResponse) pairrules.Answer {
+	return pairrules.Answer{Role: pairrules.Role(a.GetRole()), Priority: a.GetPriority(), Applied: a.GetGlobalSeq(), Owed: a.GetBacklogThrough()}
+}
+
+// partnerKnowsJournal is exchange.Config.PartnerKnowsJournal. A heartbeat without a role has no effect.
+func (n *Node) partnerKnowsJournal(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, prepareMax)
+	defer cancel()
+	switch answer, err := n.partner.Heartbeat(ctx, n.request(pb.PairRole_PAIR_ROLE_UNSPECIFIED)); {
+	case err != nil:
+		return fmt.Errorf("the other exchange, %s, does not answer: %w", n.config.Partner, err)
+	case !answer.KnowsJournal:
+		return fmt.Errorf("the other exchange, %s, runs a release without the journal: upgrade it", n.config.Partner)
+	}
+	return nil
+}
+
+// answered passes the result of a heartbeat to the rules. It logs once that the partner refuses this exchange.
+func (n *Node) answered(as pb.PairRole, sent time.Time, answer *pb.HeartbeatResponse, err error) {
+	if err == nil {
+		n.step(pairrules.Answered{Answer: answerOf(answer), As: pairrules.Role(as), Sent: sent})
+	}
+	if refused := status.Code(err) == codes.FailedPrecondition; refused != n.refused.Swap(refused) && refused {
+		n.log.Error("the other exchange rejects this one as its partner", "because", status.Convert(err).Message())
+	}
+}
 
 // Heartbeats answers each request of the stream as Heartbeat does, until Run has returned.
 func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error {
@@ -53,27 +131,14 @@ func (n *Node) Heartbeats(stream pb.Pair_HeartbeatsServer) error {
 	}
 }
 
-// behindMax is how many records a standby may lag behind and still take over in about a second.
-const behindMax = 1_000_000
-
-// interval is the time between heartbeats.
-func (n *Node) interval() time.Duration { return n.config.TakeoverAfter / 4 }
-
-// idleInterval is the time between heartbeats that have no news. They are most of what an idle pair does. It is 200 ms
-// by default, so every fifth heartbeat wakes the process together with its one-second timers.
-func (n *Node) idleInterval() time.Duration { return n.config.TakeoverAfter / 3 }
-
 // sendHeartbeats sends heartbeats to the standby while this exchange is active or starting as active. The answers
 // extend the lease.
 func (n *Node) sendHeartbeats(ctx context.Context) {
 	standby := heartbeats{partner: n.partner}
 	defer standby.close()
 	// Timeouts are multiples of every, so that idle wake-ups coincide: the runtime wakes even for a stopped timer.
-	for due, every := uint64(0), n.interval(); ctx.Err() == nil; {
-		n.mu.Lock()
-		active := n.role == pb.PairRole_PAIR_ROLE_ACTIVE
-		n.mu.Unlock()
-		if !active {
+	for every := n.rules.Interval(); ctx.Err() == nil; {
+		if !n.isActive() {
 			standby.close()
 			select {
 			case <-n.acts:
@@ -81,23 +146,20 @@ func (n *Node) sendHeartbeats(ctx context.Context) {
 			}
 			continue
 		}
-		due = n.noteBacklog(due)
-		n.noteDurable()
 		asked := time.Now()
 		answer, err := standby.send(ctx, n.request(pb.PairRole_PAIR_ROLE_ACTIVE), 2*every)
-		n.noteRejected(err)
+		n.answered(pb.PairRole_PAIR_ROLE_ACTIVE, asked, answer, err)
 		standsBy := err == nil && answer.Role == pb.PairRole_PAIR_ROLE_STANDBY
 		var traded <-chan struct{}
-		if every = n.interval(); standsBy {
+		if every = n.rules.Interval(); standsBy {
 			if traded = n.idleUntil(answer.GlobalSeq); traded != nil {
-				every = n.idleInterval()
+				every = n.rules.IdleInterval()
 			}
-			n.lease.Extend(asked.Add(n.config.TakeoverAfter))
 			n.scheduleRenewal(every)
 		}
-		n.covered.Store(standsBy && n.published() < answer.GlobalSeq+behindMax)
+		n.covered.Store(answer.GetObstacle() == "" && locked(n, func() bool { return n.rules.Covered(answerOf(answer)) }))
 		if !awaitTick(ctx, every, traded) {
-			every = n.interval()
+			every = n.rules.Interval()
 			sleep.For(ctx, every-time.Since(asked))
 		}
 	}
@@ -108,7 +170,7 @@ func (n *Node) sendHeartbeats(ctx context.Context) {
 func (n *Node) idleUntil(applied uint64) <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.active == nil || n.backlog != 0 || n.durable != applied || n.active.Published() != applied {
+	if n.active == nil || !n.rules.Idle(pairrules.Answer{Role: pairrules.Standby, Applied: applied}) || n.active.Published() != applied {
 		return nil
 	}
 	return n.active.Grown(applied)

@@ -2,8 +2,11 @@ package pair
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -47,8 +50,8 @@ func TestHeartbeats(t *testing.T) {
 	first := c.stream
 	standby.become(pb.PairRole_PAIR_ROLE_STANDBY, nil)
 	expect(pb.PairRole_PAIR_ROLE_STANDBY)
-	if c.stream != first || !standby.heard() {
-		t.Errorf("same stream: %t; the standby has heard: %t", c.stream == first, standby.heard())
+	if c.stream != first || !locked(standby, standby.rules.Heard) {
+		t.Errorf("same stream: %t; the standby has heard: %t", c.stream == first, locked(standby, standby.rules.Heard))
 	}
 
 	standby.mu.Lock() // it is frozen
@@ -109,11 +112,31 @@ func TestAnIdlePair(t *testing.T) {
 	}
 
 	awaitIdle()
-	sleep.For(ctx, n.idleInterval()) // until a heartbeat has set the timers of an idle pair
+	sleep.For(ctx, n.rules.IdleInterval()) // until a heartbeat has set the timers of an idle pair
 	w.end[1-active]()
-	for gone := time.Now(); time.Since(gone) < w.takeoverAfter+n.interval(); time.Sleep(time.Millisecond) {
+	for gone := time.Now(); time.Since(gone) < w.takeoverAfter+n.rules.Interval(); time.Sleep(time.Millisecond) {
 		if !n.lease.Holds() {
 			t.Fatalf("no lease %v after the standby has gone:\n%s", time.Since(gone), w.logs[active])
+		}
+	}
+}
+
+func TestPartnerKnowsJournal(t *testing.T) {
+	for want, partner := range map[string]pb.PairServer{
+		"<nil>":           newNode(t, "127.0.0.1:1"),
+		"upgrade it":      opening{away: new(atomic.Bool)},
+		"does not answer": booting{up: new(atomic.Bool)},
+	} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := grpc.NewServer()
+		pb.RegisterPairServer(s, partner)
+		go func() { _ = s.Serve(l) }()
+		t.Cleanup(s.Stop)
+		if err := newNode(t, l.Addr().String()).partnerKnowsJournal(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }

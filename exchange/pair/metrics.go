@@ -16,21 +16,20 @@ var (
 	activeDesc   = desc("active", "1 while this exchange is the active one of its pair.")
 	coveredDesc  = desc("standby_ready", "1 while the other exchange is the standby and less than a million records behind.")
 	takeoverDesc = desc("takeover_seconds", "Duration of the last takeover, from the old active exchange's last heartbeat until requests were accepted; 0 if there was none.")
+	missingDesc  = desc("missing_records", "Records that keep this standby from taking over, because only the outbox of the silent exchange has them.")
 	lostDesc     = desc("lost_records_total", "Records that only this exchange had when the other one took over.")
 )
 
 // Describe implements prometheus.Collector.
 func (n *Node) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{activeDesc, coveredDesc, takeoverDesc, lostDesc} {
+	for _, d := range []*prometheus.Desc{activeDesc, coveredDesc, takeoverDesc, missingDesc, lostDesc} {
 		ch <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
 func (n *Node) Collect(ch chan<- prometheus.Metric) {
-	n.mu.Lock()
-	active := n.role == pb.PairRole_PAIR_ROLE_ACTIVE
-	n.mu.Unlock()
+	active := n.isActive()
 	for _, m := range []struct {
 		d *prometheus.Desc
 		t prometheus.ValueType
@@ -39,6 +38,7 @@ func (n *Node) Collect(ch chan<- prometheus.Metric) {
 		{activeDesc, prometheus.GaugeValue, number(active)},
 		{coveredDesc, prometheus.GaugeValue, number(active && n.covered.Load())},
 		{takeoverDesc, prometheus.GaugeValue, time.Duration(n.takeover.Load()).Seconds()},
+		{missingDesc, prometheus.GaugeValue, float64(locked(n, n.rules.Missing))},
 		{lostDesc, prometheus.CounterValue, float64(n.lost.Load())},
 	} {
 		ch <- prometheus.MustNewConstMetric(m.d, m.t, m.v)
@@ -48,9 +48,7 @@ func (n *Node) Collect(ch chan<- prometheus.Metric) {
 // DescribeRole adds the pair's state to the answer of Control.Role. An exchange that has handed over no longer counts
 // as active, even if it is not a standby yet.
 func (n *Node) DescribeRole(r *pb.RoleResponse) {
-	n.mu.Lock()
-	r.Active = r.Active && n.role == pb.PairRole_PAIR_ROLE_ACTIVE
-	n.mu.Unlock()
+	r.Active, r.MissingRecords = r.Active && n.isActive(), locked(n, n.rules.Missing)
 	r.Covered = r.Active && n.covered.Load()
 	r.TakeoverSeconds, r.LostRecords = time.Duration(n.takeover.Load()).Seconds(), n.lost.Load()
 }

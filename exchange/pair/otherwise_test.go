@@ -36,32 +36,13 @@ func TestAnExchangeThatIsSetUpOtherwiseGoesOn(t *testing.T) {
 	}
 	defer n.Close()
 	trades.SetServingStatus(server.ActiveService, grpc_health_v1.HealthCheckResponse_SERVING)
-	for began := time.Now(); n.startsActive(t.Context(), 1<<priorityRandomBits); {
+	for began := time.Now(); n.startsActive(t.Context()); {
 		if time.Since(began) > 10*time.Second { // a busy machine answers late
 			t.Fatal("an exchange that trades would be interrupted")
 		}
 	}
 	trades.SetServingStatus(server.ActiveService, grpc_health_v1.HealthCheckResponse_NOT_SERVING)
-	if !n.startsActive(t.Context(), 1<<priorityRandomBits) {
+	if !n.startsActive(t.Context()) {
 		t.Error("neither would trade")
-	}
-}
-
-// On a slow machine two exchanges do not take over from each other for ever.
-func TestAnExchangeThatWasFencedAliveWaitsLonger(t *testing.T) {
-	n := &Node{config: Config{TakeoverAfter: time.Second}}
-	for _, want := range []int64{1050, 2100, 4200, 8400, 8400} { // milliseconds
-		if after := n.silenceMax(); after.Milliseconds() != want {
-			t.Errorf("fenced %d times, it takes over after %v, want %d ms", n.fenced, after, want)
-		}
-		n.noteFenced()
-	}
-	n.fencedAt = time.Now().Add(-fencedFor - time.Second)
-	if after := n.silenceMax(); after != 1050*time.Millisecond {
-		t.Errorf("long after that it takes over after %v", after)
-	}
-	n.noteFenced()
-	if after := n.silenceMax(); after != 2100*time.Millisecond {
-		t.Errorf("fenced once more, it takes over after %v", after)
 	}
 }

@@ -200,10 +200,11 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 	}
 	defer x.Close()
 	n := newNode(t, "127.0.0.1:1")
+	n.become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
 	n.use(x)
 	reported := make(chan uint64, 1)
 	x.Router().Exclusive(func() {
-		go func() { reported <- n.published() }()
+		go func() { reported <- n.request(pb.PairRole_PAIR_ROLE_ACTIVE).PublishedThrough }()
 		select {
 		case got := <-reported:
 			if got != 6 {
@@ -215,11 +216,12 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 	})
 }
 
-// A takeover needs every shard, also one that has all its records and gets no new ones.
+// Without a journal, a takeover needs every shard, also one that has all its records and gets no new ones.
 func TestNoHandoverWithoutAnIdleShard(t *testing.T) {
 	w := newWorldOf(t, 1,
 		localcluster.Shard{Name: "s1", Instruments: []string{"IH2501"}, Replicas: 1},
 		localcluster.Shard{Name: "s2", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1})
+	w.deferJournal = true
 	w.takeoverAfter = 3 * time.Second // as in TestNoHandoverWithoutStorage
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	var running sync.WaitGroup
@@ -241,7 +243,7 @@ func TestNoHandoverWithoutAnIdleShard(t *testing.T) {
 	}
 }
 
-// A shard with full disks answers reads. A standby that fenced the other shards would stop the active exchange, and could
+// A shard with full disks answers reads. A standby that fenced its journal would stop the active exchange, and could
 // not start.
 func TestNoChangeOfRolesWhileAShardIsFull(t *testing.T) {
 	w := newWorld(t, 1)
@@ -249,7 +251,7 @@ func TestNoChangeOfRolesWhileAShardIsFull(t *testing.T) {
 	var full atomic.Bool
 	var told, opened atomic.Int64 // while it is full
 	w.intercept = func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-		if full.Load() && method == storagepb.Ingest_OpenStream_FullMethodName {
+		if full.Load() && method == storagepb.Journal_Open_FullMethodName {
 			opened.Add(1)
 		}
 		err := invoke(ctx, method, req, reply, cc, opts...)
@@ -285,13 +287,13 @@ func TestNoChangeOfRolesWhileAShardIsFull(t *testing.T) {
 	}
 }
 
-// A takeover that stops halfway leaves streams that end unevenly, which only a standby may cut. So a stop lets it finish.
+// A takeover that stops halfway has fenced the other exchange for nothing. So a stop lets it finish.
 func TestAStopLetsATakeoverFinish(t *testing.T) {
 	w := newWorld(t, 1)
 	w.takeoverAfter = time.Second
 	var stop atomic.Pointer[func()]
 	w.intercept = func(ctx context.Context, method string, in, out any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
-		if end := stop.Load(); end != nil && method == storagepb.Ingest_OpenStream_FullMethodName {
+		if end := stop.Load(); end != nil && method == storagepb.Journal_Open_FullMethodName {
 			(*end)()
 		}
 		return invoke(ctx, method, in, out, cc, options...)
@@ -319,5 +321,48 @@ func TestAStopLetsATakeoverFinish(t *testing.T) {
 		if time.Now().After(end) {
 			t.Fatalf("the takeover is not finished:\n%s", w.logs[1-active])
 		}
+	}
+}
+
+// The shard gets its records when it is back, from whichever exchange is active then.
+func TestRolesChangeWhileAnInstrumentShardIsDown(t *testing.T) {
+	w := newWorldOf(t, 1,
+		localcluster.Shard{Name: "s1", Instruments: []string{record.AccountStream}, Replicas: 1},
+		localcluster.Shard{Name: "s2", Instruments: []string{"IF2501", "IC2501", "IH2501"}, Replicas: 1})
+	w.takeoverAfter, w.closeWait = 1500*time.Millisecond, 10*time.Second
+	w.run()
+	first, conn, _ := w.connect(w.fund())
+	down := w.cluster.Of("s2")[0].ID
+	if err := w.cluster.KillNode(down); err != nil {
+		t.Fatal(err)
+	}
+	submit := func(id uint64) {
+		t.Helper()
+		w.until("a durable order", func() bool {
+			out, _ := pb.NewOrderEntryClient(conn).Submit(t.Context(), &pb.SubmitRequest{
+				Instrument: "IF2501", Account: 1, ClientOrderId: id, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_OPEN, PriceTicks: 19500, Volume: 1,
+				Durable: true, Resend: true,
+			})
+			return out.GetDurable()
+		})
+	}
+	submit(1)
+	w.until("the handover", func() bool {
+		_, err := pb.NewPairClient(conn).Handover(t.Context(), &pb.HandoverRequest{})
+		return err == nil
+	})
+	submit(2)
+	w.until("the first exchange stands by", func() bool { return w.current[first].Load() == nil && w.nodes[1-first].covered.Load() })
+	heal := w.net.Impose(netfault.Fault{Blackhole: true}, slices.Concat(netfault.Both(names[1-first], store), netfault.Both(names[0], names[1]))...)
+	w.until("the takeover", func() bool { return w.current[first].Load() != nil })
+	heal()
+	submit(3)
+	if err := w.cluster.StartNode(t.Context(), down); err != nil {
+		t.Fatal(err)
+	}
+	x := w.awaitActive()
+	w.checkState(x)
+	if got := x.Stats().Core.Orders; got != 3 {
+		t.Errorf("%d orders, want 3", got)
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/server"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/internal/testlog"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
@@ -72,6 +73,8 @@ type world struct {
 	intercept grpc.UnaryClientInterceptor
 	// external is exchange.Config.ExternalSubscriber.
 	external bool
+	// deferJournal is exchange.Config.DeferJournal.
+	deferJournal bool
 	// set and follow are exchange.Config.Instruments and Follow.
 	set    order.Set
 	follow func(context.Context, *client.Client)
@@ -169,7 +172,7 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 			defer n.Close()
 			err := n.Run(own, exchange.Config{
 				Shards: w.shards, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20,
-				ExternalSubscriber: w.external, Follow: w.follow,
+				ExternalSubscriber: w.external, Follow: w.follow, DeferJournal: w.deferJournal,
 				StorageWait: 3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait, CheckpointEvery: 100 * time.Millisecond,
 				Client: client.Options{AttemptTimeout: 300 * time.Millisecond, RetryPauseMax: 50 * time.Millisecond, MembersEvery: w.membersEvery, Dial: options}, Log: logger,
 			}, s)
@@ -177,6 +180,25 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 				t.Errorf("exchange %s: %v", name, err)
 			}
 		})
+	}
+}
+
+// run starts both exchanges until the test ends.
+func (w *world) run() {
+	var running sync.WaitGroup
+	w.start(w.t.Context(), &running)
+	w.t.Cleanup(running.Wait)
+}
+
+// until waits for a condition.
+func (w *world) until(what string, holds func() bool) {
+	w.t.Helper()
+	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
+	defer cancel()
+	for !holds() {
+		if !sleep.For(ctx, time.Millisecond) {
+			w.t.Fatalf("%s: never\n%s\n\n%s", what, w.logs[0], w.logs[1])
+		}
 	}
 }
 

@@ -33,7 +33,10 @@ func (s *Server) methods() (all []string) {
 }
 
 func TestEveryMethodStandsInTheTable(t *testing.T) {
-	s, err := New(Options{Pair: pb.UnimplementedPairServer{}})
+	s, err := New(Options{Pair: struct {
+		pb.UnimplementedPairServer
+		pb.UnimplementedTakeoverServer
+	}{}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -64,14 +64,14 @@ func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type)
 	res, view := a.x.Router().AccountRequest(r.Account, do)
 	if r.Durable && res.Reason == risk.OK {
 		if res.GlobalSeq == 0 {
-			return nil, statusOf(risk.Uncertain, errDropped.Error())
+			return nil, uncertain(errDropped.Error())
 		}
 		stored := make(chan error, 1)
 		a.x.OnDurable(res.GlobalSeq, func(err error) { stored <- err })
 		select {
 		case err := <-stored:
 			if err != nil {
-				return nil, statusOf(risk.Uncertain, err.Error())
+				return nil, uncertain(whyNotDurable(err))
 			}
 		case <-ctx.Done():
 			return nil, status.FromContextError(ctx.Err()).Err()
@@ -325,7 +325,7 @@ func (c *control) Role(context.Context, *pb.RoleRequest) (*pb.RoleResponse, erro
 	}
 	stats := now.backend.Stats()
 	out := &pb.RoleResponse{
-		Active: now.active, GlobalSeq: stats.Outbox.Published, LagRecords: stats.Subscriber.LagRecords,
+		Active: now.active, Stale: now.stale(), GlobalSeq: stats.Outbox.Published, LagRecords: stats.Subscriber.LagRecords,
 		UnsavedRecords: stats.Outbox.Published - min(stats.Outbox.Published, stats.Checkpoint.Newest), CheckpointSeconds: metrics.CheckpointAge(&stats),
 	}
 	if c.options.Describe != nil {

@@ -110,16 +110,31 @@ func (s *Server) begin(next *backendState) error {
 	return nil
 }
 
-// silenceMax is how long a paired standby answers queries without hearing from the shards. An idle one hears every 2 s.
-const silenceMax = 5 * time.Second
+const (
+	// storageSilenceMax is the silence after which storage counts as down. An idle standby hears from it every 2 s.
+	storageSilenceMax = 3 * time.Second
+	// ageMax is how old the state of a standby or read replica may be for it to answer queries.
+	ageMax = 5 * time.Second
+)
 
-// answerQuery answers a query. If current is set, or a standby has lost touch with the shards, the answer counts only if this
-// exchange was active throughout. Otherwise the query fails with Unavailable, and is forwarded to the other exchange.
+// silence returns the time since storage last answered a standby; 0 for an active exchange.
+func (b *backendState) silence() time.Duration {
+	if standby, is := b.backend.(interface{ Silence() time.Duration }); is {
+		return standby.Silence()
+	}
+	return 0
+}
+
+// stale reports whether a standby has lost touch with storage, or lags far behind it.
+func (b *backendState) stale() bool {
+	standby, is := b.backend.(interface{ Age() time.Duration })
+	return is && standby.Age() > ageMax || b.silence() > ageMax
+}
+
+// answerQuery answers a query. If current is set, the answer counts only if this exchange was active throughout.
+// Otherwise the query fails with Unavailable, and is forwarded to the other exchange.
 func answerQuery[T any](s *Server, current bool, query func() (T, error)) (T, error) {
 	before := s.x.Load()
-	if standby, is := before.backend.(interface{ Silence() time.Duration }); is && s.options.Partner != nil {
-		current = current || standby.Silence() > silenceMax
-	}
 	out, err := query()
 	if current && (!before.active || s.x.Load() != before || !before.backend.Router().Takes()) {
 		var none T

@@ -4,17 +4,21 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
 
 	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/router"
+	"github.com/countinghouse/countinghouse/exchange/subscriber"
 )
 
 // counting counts the calls that a connection carries.
@@ -94,7 +98,7 @@ type outOfTouch struct{ Backend }
 
 func (outOfTouch) Silence() time.Duration { return time.Minute }
 
-// One dead shard stops a standby's replay, while the active exchange trades on.
+// An outage of the journal's shard stops a standby's replay, while the active exchange trades on.
 func TestAStandbyWithoutTheShardsForwardsQueries(t *testing.T) {
 	f := start(t, Options{})
 	other := &counting{ClientConnInterface: f.conn}
@@ -119,4 +123,73 @@ func TestCallsArePassedOnBeforeTheFirstTenure(t *testing.T) {
 		defer cancel()
 		s.cancelOnTakeover(ctx, func() { t.Error("the call was given up") })
 	})
+}
+
+// lagging is a standby that hears from storage, but is a minute behind.
+type lagging struct{ Backend }
+
+func (lagging) Age() time.Duration { return time.Minute }
+
+func TestAStaleReplicaRefusesQueries(t *testing.T) {
+	f := start(t, Options{})
+	for _, x := range []Backend{outOfTouch{f.x}, lagging{f.x}} {
+		conn := serveStandby(t, nil, x)
+		_, err := pb.NewAccountsClient(conn).Account(t.Context(), &pb.AccountRequest{Account: 1})
+		if !isUnavailable(err) || !strings.Contains(err.Error(), "not been up to date") {
+			t.Errorf("%T: %v", x, err)
+		}
+		if r, err := pb.NewControlClient(conn).Role(t.Context(), &pb.RoleRequest{}); !r.GetStale() {
+			t.Errorf("%T: %v, %v", x, r, err)
+		}
+	}
+}
+
+// unanswered is a connection whose calls arrive, but end with a code instead of their answer.
+type unanswered struct {
+	grpc.ClientConnInterface
+	code codes.Code
+}
+
+func (u unanswered) Invoke(ctx context.Context, method string, _, out any, o ...grpc.CallOption) error {
+	_ = u.ClientConnInterface.Invoke(ctx, method, &pb.CashRequest{}, out, o...)
+	return status.Error(u.code, "no answer")
+}
+
+// undelivering is an exchange whose waits for durability fail.
+type undelivering struct {
+	Backend
+	err error
+}
+
+func (u undelivering) OnDurable(_ uint64, done func(error)) { done(u.err) }
+
+func TestUncertainNamesItsCause(t *testing.T) {
+	f := start(t, Options{})
+	deposit := &pb.CashRequest{Account: 1, Amount: 1, Durable: true}
+	check := func(err error, want string) {
+		t.Helper()
+		if status.Code(err) != codes.Unknown || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "may have taken over") {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	for want, conn := range map[string]*grpc.ClientConn{
+		"journal's shard does not answer": serveStandby(t, unanswered{f.conn, codes.DeadlineExceeded}, outOfTouch{f.x}),
+		"as durable in time":              serveStandby(t, unanswered{f.conn, codes.DeadlineExceeded}, f.x),
+		"broke during the request":        serveStandby(t, unanswered{f.conn, codes.Unavailable}, f.x),
+	} {
+		_, err := pb.NewAccountsClient(conn).Deposit(t.Context(), deposit)
+		check(err, want)
+	}
+	for want, cause := range map[string]error{
+		"has taken over": subscriber.ErrFenced, "stay in its outbox": subscriber.ErrStopped, "another history": subscriber.ErrDiverged,
+	} {
+		s, err := New(Options{})
+		if err == nil {
+			err = s.Start(undelivering{f.x, cause})
+		}
+		if err == nil {
+			_, err = (&accounts{Server: s}).Deposit(t.Context(), deposit)
+		}
+		check(err, want)
+	}
 }

@@ -161,9 +161,9 @@ func (s *Server) whenDurable(out *pb.OrderResponse, done func()) {
 // notDurable explains what becomes of an order whose records were not stored.
 func notDurable(err error) string {
 	if errors.Is(err, subscriber.ErrFenced) || errors.Is(err, subscriber.ErrDiverged) {
-		return "another exchange has taken over: the order is lost unless that one shows it: " + err.Error()
+		return "the order is lost unless the next active exchange shows it: " + whyNotDurable(err)
 	}
-	return "the order stands, but its records are not known to be durable: " + err.Error()
+	return "the order stands, but its records are not known to be durable: " + whyNotDurable(err)
 }
 
 func (e *orderEntry) unary(ctx context.Context, r request) (*pb.OrderResponse, error) {

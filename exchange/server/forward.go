@@ -60,7 +60,7 @@ func (s *Server) forward(ctx context.Context, method string, in, out proto.Messa
 		case err != nil && reached.Addr != nil && !isUnavailable(err) && !interrupted(err):
 			return err
 		case err != nil && reached.Addr != nil && !isUnavailable(err) && !idempotent[method] && !queries[method]:
-			return statusOf(risk.Uncertain, "") // it may have been executed
+			return uncertain(s.whyInterrupted(in, err)) // it may have been executed
 		case here():
 			return nil
 		}
@@ -95,6 +95,23 @@ func (s *Server) cancelOnTakeover(ctx context.Context, giveUp func()) {
 func interrupted(err error) bool {
 	code := status.Code(err)
 	return code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.Canceled
+}
+
+// whyInterrupted explains why a forwarded request got no answer.
+func (s *Server) whyInterrupted(in proto.Message, err error) string {
+	now := s.x.Load()
+	request, mayWait := in.(interface{ GetDurable() bool })
+	switch {
+	case now != nil && now.active && now.backend.Router().Takes():
+		return "this exchange took over while the other one had the request"
+	case status.Code(err) == codes.Unavailable:
+		return "the connection to the active exchange broke during the request"
+	case !mayWait || !request.GetDurable():
+		return "the active exchange did not answer in time"
+	case now != nil && now.silence() > storageSilenceMax:
+		return "the request did not become durable in time, because the journal's shard does not answer"
+	}
+	return "the active exchange did not report the request as durable in time"
 }
 
 // refusedBy reports whether an order response says that the exchange is unavailable.

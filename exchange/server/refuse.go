@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 
 	"google.golang.org/grpc/codes"
@@ -8,6 +9,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/exchange/subscriber"
 )
 
 // grpcCodes maps reasons to status codes for generic clients. All other reasons map to
@@ -45,6 +47,24 @@ func statusOf(why risk.Reason, detail string) error {
 		message = detail + ": " + message
 	}
 	return newStatus(code, why.String(), message)
+}
+
+// uncertain returns the status of a request with an unknown outcome. The reason's own message fits only an expired lease.
+func uncertain(cause string) error {
+	return newStatus(codes.Unknown, risk.Uncertain.String(), cause+": ask for the outcome, or resend the request with the same id or reference")
+}
+
+// whyNotDurable explains why a wait for durability has failed.
+func whyNotDurable(err error) string {
+	switch {
+	case errors.Is(err, subscriber.ErrFenced):
+		return "another exchange has taken over: " + err.Error()
+	case errors.Is(err, subscriber.ErrDiverged):
+		return "the exchange has stopped, because storage holds another history: " + err.Error()
+	case errors.Is(err, subscriber.ErrStopped):
+		return "the exchange has stopped before storage confirmed the records, which stay in its outbox: " + err.Error()
+	}
+	return err.Error()
 }
 
 func invalid(field, format string, args ...any) error {

@@ -67,7 +67,8 @@ type Options struct {
 	BookPause time.Duration
 	// ReaderAge is how long a connection of ServeReaders lasts. Default 30 s.
 	ReaderAge time.Duration
-	// Pair, if set, serves the calls of the cluster's other exchange. It answers even before Start.
+	// Pair, if set, serves the calls of the cluster's other exchange. It answers even before Start. It may also be a
+	// pb.TakeoverServer.
 	Pair pb.PairServer
 	// Describe, if set, adds the pair's state to the answer of Control.Role.
 	Describe func(*pb.RoleResponse)
@@ -193,6 +194,9 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 	if s.options.Pair != nil {
 		pb.RegisterPairServer(g, s.options.Pair)
 	}
+	if takeover, is := s.options.Pair.(pb.TakeoverServer); is {
+		pb.RegisterTakeoverServer(g, takeover)
+	}
 	grpc_health_v1.RegisterHealthServer(g, s.health)
 	reflection.Register(g)
 	return g
@@ -226,6 +230,9 @@ func (s *Server) admit(method string) error {
 	switch t := s.x.Load(); {
 	case t == nil:
 		return statusOf(risk.Unavailable, "")
+	case !t.active && queries[method] && service != pb.Control_ServiceDesc.ServiceName && t.stale(): // Control describes this process
+		return newStatus(codes.Unavailable, risk.Unavailable.String(),
+			fmt.Sprintf("this replica has not been up to date for %v, because it lags or storage does not answer: ask the active exchange", ageMax))
 	case t.active || queries[method] || service == pb.OrderEntry_ServiceDesc.ServiceName && s.options.Partner != nil:
 		return nil
 	}

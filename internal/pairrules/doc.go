@@ -31,4 +31,5 @@
 //   - To stand by: step Become{Starting}, set the outbox aside, follow the journal, and step Become{Standby}. Step Tick
 //     after each TickIn. Unless Heard, first send Heartbeat(Standby), and step PartnerActive if the answer says so.
 //   - On TakeOver: fence, read to the end, wait for its Wait.Until, and step Opened. If that fails, stand by again.
+//   - After Leave or Fenced with records that the partner waits for: start again on the same outbox.
 package pairrules

@@ -79,7 +79,7 @@ func (e Probed) apply(m *Machine, now time.Time) []Action {
 	owed, stored := max(m.owed, e.Noted), max(e.Applied, e.End)
 	p.missing = 0
 	switch {
-	case e.Applied < p.durable:
+	case stored < p.durable:
 		return []Action{Hold{Through: p.durable, Durable: true}}
 	case m.accepted:
 	case stored < owed:
