@@ -58,6 +58,7 @@ func (j *journalRun) deliver(ctx context.Context) error {
 	for _, sd := range j.senders {
 		report := &senderReport{sender: sd}
 		s := &journal.Sender{Config: j.journal, Shard: sd.shard, Feed: &j.feed, Known: j.known, Report: report.failed, Moved: report.advanced}
+		s.Checkpoint = func() uint64 { return j.checkpointed().GlobalSeq }
 		g.Go(func() error { return s.Run(ctx) })
 	}
 	return g.Wait()
@@ -73,13 +74,18 @@ func (j *journalRun) reportJournal(err error) {
 	j.cursors().noteOldest()
 }
 
+// checkpointed returns the streams' ends at a checkpoint.
+func (j *journalRun) checkpointed() Known {
+	if g, err := ReadGrant(j.config.OutboxDir); err == nil { // the exchange renews it before it trims the journal
+		return g.Known
+	}
+	return j.config.Known
+}
+
 // known returns seqs that the streams have reached durably.
 func (j *journalRun) known() map[record.Symbol]uint64 {
-	last, checkpointed := j.feed.LastSeqs(), j.config.Known
-	if g, err := ReadGrant(j.config.OutboxDir); err == nil { // the exchange renews it before it trims the journal
-		checkpointed = g.Known
-	}
-	for name, seq := range checkpointed.LastSeqs {
+	last := j.feed.LastSeqs()
+	for name, seq := range j.checkpointed().LastSeqs {
 		if sym, err := record.MakeSymbol(name); err == nil {
 			last[sym] = max(last[sym], seq)
 		}

@@ -19,6 +19,7 @@ type Feed struct {
 	commits  [][]record.Record // consecutive, up to end
 	records  int
 	lastSeqs map[record.Symbol]uint64
+	metSince uint64 // lastSeqs counts all records after it, up to end
 	grown    chan struct{}
 }
 
@@ -53,10 +54,13 @@ func (f *Feed) add(rs []record.Record) {
 	f.moveEnd(rs[len(rs)-1].GlobalSeq)
 }
 
-// skipTo moves the end without the records.
-func (f *Feed) skipTo(end uint64) {
+// skipTo moves the end without the records. The records after notedSince were given to note.
+func (f *Feed) skipTo(end, notedSince uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if notedSince != f.end {
+		f.metSince = notedSince
+	}
 	if end != f.end {
 		f.commits, f.records = nil, 0
 		f.moveEnd(end)
@@ -81,6 +85,16 @@ func (f *Feed) noteLocked(r *record.Record) {
 		f.lastSeqs = make(map[record.Symbol]uint64)
 	}
 	f.lastSeqs[r.Instrument] = r.Seq
+}
+
+// metThrough returns how far LastSeqs counts all records after a position.
+func (f *Feed) metThrough(after uint64) uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if after < f.metSince {
+		return after
+	}
+	return max(after, f.end)
 }
 
 // LastSeqs returns the last durable seq of each stream that the Writer has met.

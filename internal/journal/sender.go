@@ -21,8 +21,9 @@ type Sender struct {
 	Shard string
 	Feed  *Feed
 	// Known returns seqs that streams are known to have reached durably. They reveal what a shard lacks from before the
-	// journal's start.
-	Known func() map[record.Symbol]uint64
+	// journal's start. They count all records up to Checkpoint, and those that the Feed has met.
+	Known      func() map[record.Symbol]uint64
+	Checkpoint func() uint64
 	// Report is called with each error that is retried, and Moved whenever the shard has answered.
 	Report func(error)
 	Moved  func(Progress)
@@ -40,10 +41,15 @@ type Progress struct {
 }
 
 // Run delivers until ctx ends, or an error is permanent.
-func (s *Sender) Run(ctx context.Context) error { return s.Retry(ctx, s.Report, s.session) }
+func (s *Sender) Run(ctx context.Context) (err error) {
+	for err == nil {
+		err = s.Retry(ctx, s.Report, s.session)
+	}
+	return err
+}
 
+// session delivers over one connection. It returns nil if the shard can now be checked for what it lacks.
 func (s *Sender) session(ctx context.Context) error {
-	known := s.Known()
 	d, err := s.connect(ctx, s.Shard)
 	if err != nil {
 		return err
@@ -59,18 +65,27 @@ func (s *Sender) session(ctx context.Context) error {
 	}
 	d.epoch, d.moved = max(d.position.Epoch+1, state.Epoch), s.Moved
 	if d.read < state.Start {
+		d.silent = !s.canCheck(d, state) // the shard gets its records, but may not call itself complete yet
 		if !errors.Is(s.lacks, ErrMissing) || !bytes.Equal(s.lacksFor, d.position.LastRecords) {
-			s.lacks, s.lacksFor = s.checkOlder(ctx, d, state, known), d.position.LastRecords
+			s.lacks, s.lacksFor = s.checkOlder(ctx, d, state, s.Known()), d.position.LastRecords
 		}
 		if s.lacks != nil {
 			return s.lacks
 		}
 		d.read, d.stored = state.Start, state.Start
 	}
-	for err = d.flush(); err == nil && ctx.Err() == nil; {
-		err = s.turn(ctx, d)
+	for err = d.flush(); err == nil && ctx.Err() == nil; err = s.turn(ctx, d) {
+		if d.silent && s.canCheck(d, state) {
+			break
+		}
 	}
 	return err
+}
+
+// canCheck reports whether Known counts all records between the shard's position and the journal's start. After Begin
+// or a tight trim, that can take until the next checkpoint.
+func (s *Sender) canCheck(d *delivery, state *State) bool {
+	return s.Feed.metThrough(max(s.Checkpoint(), d.position.CompleteThrough)) >= state.Start
 }
 
 // turn gathers records until a delivery is due, and sends it. A shard without records of its own learns the position.

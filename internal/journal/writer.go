@@ -85,13 +85,14 @@ func (w *Writer) resume(ctx context.Context) (*frame.Encoder, error) {
 		return nil, err
 	}
 	w.tenured = true
-	for g := w.Outbox.Durable() + 1; g <= state.End; g++ {
+	durable := w.Outbox.Durable()
+	for g := durable + 1; g <= state.End; g++ {
 		if r, ok := w.Outbox.At(g); ok {
 			w.Feed.note(r)
 		}
 	}
 	w.Outbox.SetDurable(state.End)
-	w.Feed.skipTo(state.End)
+	w.Feed.skipTo(state.End, durable)
 	return frames, nil
 }
 
