@@ -57,7 +57,8 @@ func (s *Server) journalOf(shard *store.Shard) (*storagepb.JournalState, frame.C
 		state.Status = storagepb.JournalStatus_JOURNAL_STATUS_SEALED
 	}
 	state.Start, state.End, state.Origin, state.Time = frame.EndOf(&first), tip.End, tip.Origin, tip.Time
-	state.Bytes, state.DiskFreeBytes = (st.LastSeq-st.TrimmedSeq)*carrierBytes, s.replica.DiskFreeBytes()
+	// Frames from before the origin go only with later ones. If they counted, a full journal would get no later ones.
+	state.Bytes, state.DiskFreeBytes = (carriers.Last+1-carriers.First)*carrierBytes, s.replica.DiskFreeBytes()
 	state.Exported, _ = shard.Mark(store.Exported)
 	if published, epoch := shard.Mark(store.Published); epoch>>32 == state.Epoch>>32 { // the same incarnation
 		state.Published = published
