@@ -72,7 +72,7 @@ func (d *Decoder) whole(last *record.Record) ([]record.Record, error) {
 	if t.End == d.end {
 		return nil, nil
 	}
-	if t.End != d.end+uint64(len(d.pending)) {
+	if t.End != d.end+uint64(len(d.pending)) || !isLast(&d.pending[len(d.pending)-1]) {
 		return nil, fmt.Errorf("journal seq %d: %w: %d records lead from %d to %d", last.Seq, record.ErrCorrupt, len(d.pending), d.end, t.End)
 	}
 	rs, d.pending, d.end = d.pending, nil, t.End
