@@ -10,6 +10,7 @@ BIN       := bin
 HELM      := $(BIN)/helm
 HELM4     := $(BIN)/helm4
 FUZZTIME  ?= 10s
+SEEDS     ?= 1-10000
 DEMO_ARGS ?=
 PROGRAMS  := ./cmd/operator ./cmd/storagenode ./cmd/exchange ./cmd/gateway ./cmd/countinghouse
 IMAGE     ?= countinghouse:dev
@@ -115,6 +116,13 @@ bench: ## benchmark against other systems and the machine's limits: tables, and 
 
 bench-quick: ## three minutes of bench, one run of the most telling cases: bench/out/quick.json
 	$(GO) -C bench run . -quick $(BENCH_ARGS)
+
+.PHONY: simulate plant-bugs
+simulate: ## the journal and the pair under faults, for a range of SEEDS; one seed prints its trace
+	$(GO) run ./internal/sim/simulate -seeds $(SEEDS)
+
+plant-bugs: ## check that the simulator finds bugs that are planted in the real code
+	$(GO) run ./internal/sim/simulate -plant
 
 fuzz: ## every fuzz target for FUZZTIME each
 	@for pkg in $$($(GO) list ./...); do \

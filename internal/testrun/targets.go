@@ -53,7 +53,7 @@ func (t test) needsTool() bool {
 
 // single are packages whose tests compute in one goroutine. The race detector would find nothing, and take ten times as
 // long.
-var single = []string{"controllers", "exchange/account", "exchange/core", "exchange/matching", "exchange/order", "exchange/rebuild", "internal/layout"}
+var single = []string{"controllers", "exchange/account", "exchange/core", "exchange/matching", "exchange/order", "exchange/rebuild", "internal/journal/frame", "internal/layout", "internal/sim", "internal/sim/simulate"}
 
 // exhaustive matches the tests that inject every fault at every point. The race detector sees the same code in other tests.
 var exhaustive = regexp.MustCompile("EveryFlip|AtEvery|PowerFailure|EveryRequest|AtAnyMessage")

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// bug replaces one piece of a file below internal/.
+type bug struct{ name, file, right, wrong string }
+
+var bugs = []bug{
+	{"the writer ignores a failed send", "journal/writer.go", "link.Send(batches); err != nil", "link.Send(batches); false"},
+	{"half a transaction is durable", "journal/frame/encode.go", "if isLast(last) {", "if true {"},
+	{"the decoder keeps an unfinished tail", "journal/frame/decode.go", "d.pending = rs\n", "d.pending = append(d.pending, rs...)\n"},
+	{"a fenced writer opens the journal again", "journal/journal.go", "other > c.Incarnation", "false"},
+	{"the journal opens whatever its end", "journal/journal.go", "Conditional: true", "Conditional: false"},
+	{"a sender overlooks what a restored shard lacks", "journal/sender.go", "if s.lacks != nil {", "if false {"},
+	{"a sender trusts an old checkpoint", "journal/sender.go", "d.silent = !s.canCheck(d, state)", "d.silent = false"},
+	{"a sealed journal is not salvaged", "journal/begin.go", "!state.IsSealed() ||", "true ||"},
+	{"a trim forgets the shards", "journal/retention.go", "min(h.Shards, h.Checkpoint,", "min(h.Checkpoint,"},
+	{"a takeover ignores the lease from storage", "pairrules/machine.go", "fenced.Add(withDrift(t.StorageLease()))", "fenced"},
+	{"a takeover ignores what is owed", "pairrules/standby.go", "case stored < owed:", "case false:"},
+}
+
+func (b bug) path() string { return filepath.Join("internal", b.file) }
+
+// source returns the file with the bug.
+func (b bug) source() ([]byte, error) {
+	text, err := os.ReadFile(b.path())
+	if n := strings.Count(string(text), b.right); err == nil && n != 1 {
+		err = fmt.Errorf("%s has %q %d times, not once: adapt internal/sim/simulate/plant.go", b.path(), b.right, n)
+	}
+	return []byte(strings.Replace(string(text), b.right, b.wrong, 1)), err
+}
+
+var failedSeed = regexp.MustCompile(`seed \d+: .*`)
+
+// hunt runs the simulator's test with the bug laid over the source, and returns the first failure.
+func (b bug) hunt(dir string) ([]byte, error) {
+	source, err := b.source()
+	if err != nil {
+		return nil, err
+	}
+	planted, overlay := filepath.Join(dir, "planted.go"), filepath.Join(dir, "overlay.json")
+	replace, err := json.Marshal(map[string]map[string]string{"Replace": {b.path(): planted}})
+	if err := errors.Join(err, os.WriteFile(planted, source, 0o600), os.WriteFile(overlay, replace, 0o600)); err != nil {
+		return nil, err
+	}
+	out, _ := exec.Command("go", "test", "-overlay", overlay, "-vet=off", "-count=1", "-run=TestInvariantsHold", "./internal/sim", "-seeds=2000").CombinedOutput() // it should fail
+	if found := failedSeed.Find(out); found != nil {
+		return found, nil
+	}
+	return nil, fmt.Errorf("no seed has found that %s: %s", b.name, out)
+}
+
+// plant fails unless the simulator finds each bug. It must run in the module's root.
+func plant(out io.Writer) (missed error) {
+	dir, err := os.MkdirTemp("", "planted")
+	if err != nil {
+		return err
+	}
+	for _, b := range bugs {
+		found, err := b.hunt(dir)
+		fmt.Fprintf(out, "%-48s %s\n", b.name, found)
+		missed = errors.Join(missed, err)
+	}
+	return errors.Join(missed, os.RemoveAll(dir))
+}
