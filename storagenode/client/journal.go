@@ -155,6 +155,10 @@ func (c *Client) Deliver(ctx context.Context, shardName string) (*Deliverer, err
 	if err != nil {
 		return nil, err
 	}
+	if len(c.Map().Shard(shardName).Instruments) == 0 {
+		// A shard without instruments admits only a restore. It gets no records, but must learn positions all the same.
+		ctx = Restoring(ctx)
+	}
 	d := &Deliverer{shard: s}
 	err = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
 		if err := c.askForLeader(ctx, s, conn); err != nil {
