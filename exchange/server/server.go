@@ -147,7 +147,7 @@ type Server struct {
 // is all of them together.
 var services = []string{
 	"", pb.OrderEntry_ServiceDesc.ServiceName, pb.MarketData_ServiceDesc.ServiceName,
-	pb.Accounts_ServiceDesc.ServiceName, pb.Participants_ServiceDesc.ServiceName, pb.Control_ServiceDesc.ServiceName,
+	pb.Accounts_ServiceDesc.ServiceName, pb.Participants_ServiceDesc.ServiceName, pb.Control_ServiceDesc.ServiceName, pb.Upgrade_ServiceDesc.ServiceName,
 }
 
 // New returns a server that has no exchange yet.
