@@ -250,7 +250,7 @@ func mustEqualReplay(t *testing.T, c *client.Client, p *process) (records, globa
 	}
 }
 
-// stored returns the last seq of every stream.
+// stored returns the last seq of every stream in its shard.
 func stored(t *testing.T, c *client.Client) map[string]uint64 {
 	t.Helper()
 	last := map[string]uint64{}
@@ -266,10 +266,26 @@ func stored(t *testing.T, c *client.Client) map[string]uint64 {
 	return last
 }
 
+// readable is stored, but includes the records that only the journal has yet.
+func readable(t *testing.T, c *client.Client) map[string]uint64 {
+	t.Helper()
+	last := map[string]uint64{}
+	for _, shard := range c.Map().Shards {
+		for _, name := range shard.Instruments {
+			seq, err := c.LastSeq(t.Context(), record.MustSymbol(name), client.Replica{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			last[name] = seq
+		}
+	}
+	return last
+}
+
 // mustHaveDurable checks that the orders reported as durable are stored. No exchange may be running.
 func mustHaveDurable(t *testing.T, c *client.Client, acks []ack) {
 	t.Helper()
-	last := stored(t, c)
+	last := readable(t, c)
 	durable := 0
 	for _, a := range acks {
 		if a.durable {
@@ -286,7 +302,7 @@ func mustHaveDurable(t *testing.T, c *client.Client, acks []ack) {
 func mustHaveAll(t *testing.T, c *client.Client, acks []ack) {
 	t.Helper()
 	inserts := map[string]uint64{} // seq by instrument and order id
-	for name, last := range stored(t, c) {
+	for name, last := range readable(t, c) {
 		next := uint64(1)
 		err := c.Scan(t.Context(), record.MustSymbol(name), client.Range{}, client.Replica{}, func(rs []record.Record) error {
 			for i := range rs {

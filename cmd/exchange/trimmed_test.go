@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -60,6 +61,9 @@ func TestStartsFromAnArchive(t *testing.T) {
 	t.Cleanup(s.Stop)
 	elsewhere := filepath.Join(t.TempDir(), "outbox")
 	without := start(t, "--shards", shards, "--outbox", elsewhere)
+	if without.address != "" {
+		t.Fatal("it starts without a checkpoint")
+	}
 	if <-without.exited; without.cmd.ProcessState.ExitCode() != program.ExitFailed || !strings.Contains(without.log.String(), "--checkpoints-from") {
 		t.Errorf("without a checkpoint: %v: %s", without.cmd.ProcessState, without.log)
 	}
@@ -70,7 +74,7 @@ func TestStartsFromAnArchive(t *testing.T) {
 	}
 }
 
-// trimAll trims every record from the shards.
+// trimAll trims every record from the shards, and all that it can from the journal.
 func trimAll(t *testing.T, m *client.Map) {
 	t.Helper()
 	c, err := client.New(m, client.Options{})
@@ -78,6 +82,9 @@ func trimAll(t *testing.T, m *client.Map) {
 		t.Fatal(err)
 	}
 	defer c.Close()
+	if state, err := c.TrimJournal(t.Context(), &storagepb.JournalTrimRequest{Through: math.MaxUint64}); state.GetStart() == 0 {
+		t.Fatal(state, err)
+	}
 	for _, shard := range m.Shards {
 		held, err := c.Instruments(t.Context(), shard.Name, client.Replica{})
 		if err != nil {

@@ -1510,6 +1510,14 @@ components:
                 lostRecords:
                     type: string
                     description: Records that only this exchange had when the other one took over from it.
+                missingRecords:
+                    type: string
+                    description: |-
+                        If not 0, this standby does not take over, because at least so many records are only in the outbox of the other
+                         exchange, which is silent. See Takeover.AcceptLoss.
+                stale:
+                    type: boolean
+                    description: This standby or read replica has not been up to date for 5 s.
         SetLimitsRequest:
             type: object
             properties:
