@@ -3,6 +3,7 @@ package fix
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/outlet"
+	"github.com/countinghouse/countinghouse/gateways/fix/past"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
 	"github.com/countinghouse/countinghouse/gateways/fix/sent"
 	"github.com/countinghouse/countinghouse/gateways/fix/unread"
@@ -205,7 +207,7 @@ func (a *account) recall(o *state, retry bool) bool {
 			return true
 		case !retry:
 			return false
-		case !time.Now().Before(end):
+		case !time.Now().Before(end), errors.Is(err, past.ErrSilent): // the report says what it lacks
 			a.unread.Add(o.ID)
 			a.server.options.Log.Error("the prices of an order's trades are not known: the shard can not read its records", "instrument", o.In.Name, "order", o.ID, "error", err)
 			return false
@@ -376,7 +378,7 @@ func (a *account) before(in *instrument, id uint64, r *record.Record) *state {
 			}
 			return o
 		}
-		if !time.Now().Before(end) {
+		if !time.Now().Before(end) && !errors.Is(err, past.ErrSilent) { // an outage only delays the report
 			a.unread.Add(id)
 			a.server.options.Log.Error("execution reports of an order are left out: the shard can not read its records", "instrument", in.Name, "order", id, "seq", r.Seq, "error", err)
 			return nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
+	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/sleep"
@@ -17,7 +18,8 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
-// records follows the streams of all instruments, and gives each account its records.
+// records gives each account its final records. Each instrument takes them from the feed by itself, because a report
+// may need an order's older records from the instrument's shard.
 type records struct {
 	mu       sync.RWMutex
 	accounts map[uint64]*account      // followed accounts; mu guards this and the fields below
@@ -26,6 +28,8 @@ type records struct {
 	starts   map[string]chan struct{} // closed once the stream's starting point is fixed
 	silent   []string                 // the shards that did not say where their streams ended when it began
 	begun    bool
+	feed     *final.Feed  // set with begun, like from
+	from     uint64       // the journal's end when it began, 0 if unknown; only a replay reports the records up to there
 	started  atomic.Int64 // when it began, in Unix nanoseconds
 }
 
@@ -54,13 +58,18 @@ func (s *Server) followRecords(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	feed := final.Open(s.options.Storage, s.options.Log)
 	ends, silent := s.past.NextSeqs(ctx, s.endsWait)
+	asking, cancel := context.WithTimeout(ctx, s.endsWait)
+	defer cancel()
+	from := feed.End(asking)
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
 	if s.records.begun {
+		feed.Close()
 		return nil
 	}
-	s.records.begun, s.records.silent = true, silent
+	s.records.begun, s.records.silent, s.records.feed, s.records.from = true, silent, feed, from
 	s.records.started.Store(time.Now().UnixNano())
 	for name, next := range ends { // also of delisted names, which may be listed again
 		s.records.read[name] = next - 1
@@ -69,6 +78,7 @@ func (s *Server) followRecords(ctx context.Context) error {
 		s.tailFrom(in, ends[in.Name])
 	}
 	s.working.Go(func() {
+		defer feed.Close()
 		for every := listEvery; sleep.For(s.running, every); {
 			if known, err := s.listed.Known(s.running, listEvery/2); err == nil {
 				s.followNew(known.All)
@@ -82,13 +92,13 @@ func (s *Server) followRecords(ctx context.Context) error {
 
 // begins returns where to start reading an instrument whose shard did not answer followRecords: at the first record
 // written since that call, allowing for clock skew.
-func (s *Server) begins(symbol record.Symbol) (seq uint64, err error) {
-	last, err := s.options.Storage.LastSeq(s.running, symbol, client.Replica{})
+func (s *Server) begins(ctx context.Context, symbol record.Symbol) (seq uint64, err error) {
+	last, err := s.options.Storage.LastSeq(ctx, symbol, client.Replica{})
 	if err != nil {
 		return 0, err
 	}
 	seq = last + 1
-	err = s.options.Storage.Scan(s.running, symbol, client.Range{FromTime: s.records.started.Load() - int64(clockSkewMax), Limit: 1}, client.Replica{}, func(rs []record.Record) error {
+	err = s.options.Storage.Scan(ctx, symbol, client.Range{FromTime: s.records.started.Load() - int64(clockSkewMax), Limit: 1}, client.Replica{}, func(rs []record.Record) error {
 		seq = rs[0].Seq
 		return nil
 	})
@@ -136,7 +146,8 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 		return 0
 	}
 	for next == 0 && s.running.Err() == nil {
-		if next, err = s.begins(symbol); err != nil {
+		next, err = s.records.feed.Locate(s.running, symbol, s.records.from, func(ctx context.Context) (uint64, error) { return s.begins(ctx, symbol) })
+		if err != nil {
 			next = 0
 			s.options.Log.Warn("execution reports wait for a shard", "instrument", in.Name, "error", err)
 			sleep.For(s.running, repeatEvery)
@@ -151,13 +162,15 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 	}
 	var texts names.Reader
 	for s.running.Err() == nil {
-		err := s.options.Storage.Tail(s.running, symbol, next, client.Replica{}, func(rs []record.Record) error {
+		err := s.records.feed.Tail(s.running, final.Position{Symbol: symbol, Next: next, Spare: s.records.from}, func(rs []record.Record) error {
 			for i := range rs {
 				if err := s.running.Err(); err != nil { // a report may have been left out, and the cursors must not pass it
 					return err
 				}
 				next = rs[i].Seq + 1
-				s.deliver(in, &rs[i], texts.Read(&rs[i]))
+				if name := texts.Read(&rs[i]); rs[i].GlobalSeq > s.records.from {
+					s.deliver(in, &rs[i], name)
+				}
 				if in.Expired && next > in.LastSeq || !in.Expired && past.Ends(&rs[i]) { // an earlier expiry may be void
 					return errDelisted
 				}

@@ -44,21 +44,30 @@ type World struct {
 	Exchange *grpc.ClientConn
 	Address  string // of the exchange
 
-	set  order.Set
-	x    *exchange.Exchange
-	stop func() // stops x and its server
+	deferJournal bool
+	set          order.Set
+	x            *exchange.Exchange
+	stop         func() // stops x and its server
 }
 
 // Start starts a world that ends with the test. members is the number of the shard's replicas.
 func Start(t *testing.T, members int) *World {
 	t.Helper()
-	return start(t, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: members})
+	return start(t, false, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", record.AccountStream}, Replicas: members})
 }
 
-// StartSplit starts a world for Void: IH2501 is in a second shard.
+// StartApart starts a world in which IF2501 is in a second shard, with the one member s2-0.
+func StartApart(t *testing.T) *World {
+	t.Helper()
+	return start(t, false,
+		localcluster.Shard{Name: "s1", Instruments: []string{"IH2501", "IC2501", record.AccountStream}, Replicas: 1},
+		localcluster.Shard{Name: "s2", Instruments: []string{"IF2501"}, Replicas: 1})
+}
+
+// StartSplit starts a world for Void: IH2501 is in a second shard, and the journal has not begun.
 func StartSplit(t *testing.T) *World {
 	t.Helper()
-	return start(t,
+	return start(t, true,
 		localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", record.AccountStream}, Replicas: 1},
 		localcluster.Shard{Name: "s2", Instruments: []string{"IH2501"}, Replicas: 1})
 }
@@ -70,11 +79,11 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func start(t *testing.T, shards ...localcluster.Shard) *World {
+func start(t *testing.T, deferJournal bool, shards ...localcluster.Shard) *World {
 	t.Helper()
 	self, err := os.Executable()
 	must(t, err)
-	w := &World{Address: ports.For(t)}
+	w := &World{Address: ports.For(t), deferJournal: deferJournal}
 	w.Cluster, err = localcluster.Start(t.Context(), localcluster.Options{
 		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self, "storagenode"}, Shards: shards,
 		Args: []string{"--heartbeat-timeout", "500ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304"},
@@ -105,7 +114,7 @@ func (w *World) open(t *testing.T) {
 	t.Helper()
 	x, err := exchange.Open(t.Context(), exchange.Config{
 		Shards: w.Cluster.Map(), Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, CloseWait: time.Second,
-		AcceptLoss: w.x != nil,
+		AcceptLoss: w.x != nil, DeferJournal: w.deferJournal,
 	})
 	must(t, err)
 	s, err := server.New(server.Options{})
@@ -162,7 +171,7 @@ func (w *World) Void(t *testing.T, trade func()) {
 	w.awaitDurable(t)
 }
 
-// awaitDurable waits until the exchange answers, and the shards have all records so far.
+// awaitDurable waits until the exchange answers, and all records so far are durable.
 func (w *World) awaitDurable(t *testing.T) {
 	t.Helper()
 	_, err := pb.NewAccountsClient(w.Exchange).Deposit(t.Context(), &pb.CashRequest{Account: 2, Amount: 1, Durable: true}, grpc.WaitForReady(true))

@@ -1,5 +1,5 @@
-// Package tape follows the trades of instruments and aggregates them into bars. It reads the shards, so no failure of
-// an exchange or a leader drops or repeats a trade. Trades that a takeover voids are taken out again.
+// Package tape follows the trades of instruments and aggregates them into bars. It shows only final trades, so no
+// failure of an exchange or a leader drops or repeats one. Trades that a history cut voids are taken out again.
 package tape
 
 import (
@@ -7,10 +7,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -73,20 +75,24 @@ func (t *Tape) Run(ctx context.Context) {
 		return
 	}
 	ready := sync.OnceFunc(func() { close(t.ready) })
-	for last := t.last; ctx.Err() == nil; {
+	feed := final.Open(t.storage, t.log)
+	defer feed.Close()
+	for last, spare := t.last, uint64(0); ctx.Err() == nil; {
 		following, stop := context.WithCancel(ctx)
 		var running sync.WaitGroup
-		running.Go(func() { t.follow(following, symbol, last, ready) })
-		stored := t.awaitLoss(ctx, symbol, last)
+		running.Go(func() { t.follow(following, feed, final.Position{Symbol: symbol, Spare: spare}, last, ready) })
+		stored, silent := t.awaitLoss(ctx, symbol, last)
 		stop()
 		running.Wait()
-		last = stored
+		if last, spare = stored, 0; silent && t.read == 0 { // the tape begins with the journal's next records
+			spare = math.MaxUint64
+		}
 	}
 }
 
 // follow reads on until ctx ends, and calls ready once it is past seq last. A tape without records begins lookBack
 // before last.
-func (t *Tape) follow(ctx context.Context, symbol record.Symbol, last uint64, ready func()) {
+func (t *Tape) follow(ctx context.Context, feed *final.Feed, p final.Position, last uint64, ready func()) {
 	next := t.read + 1 // only follow writes it
 	if next == 1 && last > lookBack {
 		next = last - lookBack
@@ -97,10 +103,11 @@ func (t *Tape) follow(ctx context.Context, symbol record.Symbol, last uint64, re
 		}
 	}
 	for advance(next); ctx.Err() == nil; {
-		err := t.storage.Tail(ctx, symbol, next, client.Replica{}, func(rs []record.Record) error {
+		p.Next = next
+		err := feed.Tail(ctx, p, func(rs []record.Record) error {
 			for len(rs) > 0 {
 				if rs[0].Type == record.TypeHistoryCut {
-					if err := t.void(ctx, symbol, rs[0].HistoryCut().FirstVoid()); err != nil {
+					if err := t.void(ctx, p.Symbol, rs[0].HistoryCut().FirstVoid()); err != nil {
 						return err
 					}
 				}
@@ -109,6 +116,7 @@ func (t *Tape) follow(ctx context.Context, symbol record.Symbol, last uint64, re
 					n++
 				}
 				t.take(rs[:n])
+				p.Spare = 0
 				advance(rs[n-1].Seq + 1)
 				rs = rs[n:]
 			}
@@ -128,19 +136,25 @@ func (t *Tape) follow(ctx context.Context, symbol record.Symbol, last uint64, re
 
 // awaitLoss returns the shard's last seq if, after lostAfter, the tape is not ready and the shard lacks seq last. The
 // records up to there may have been lost in a takeover, and on a quiet instrument no others take their numbers for
-// hours. Otherwise it returns when ctx ends.
-func (t *Tape) awaitLoss(ctx context.Context, symbol record.Symbol, last uint64) (stored uint64) {
+// hours. It returns silent if the shard does not answer. Otherwise it returns when ctx ends.
+func (t *Tape) awaitLoss(ctx context.Context, symbol record.Symbol, last uint64) (stored uint64, silent bool) {
 	for sleep.For(ctx, lostAfter) {
 		select {
 		case <-t.ready:
 			<-ctx.Done()
 		default:
-			if stored, err := t.storage.LastSeq(ctx, symbol, client.Replica{}); err == nil && stored < last {
-				return stored
+			asking, cancel := context.WithTimeout(ctx, lostAfter)
+			stored, err := t.storage.LastSeq(asking, symbol, client.Replica{})
+			cancel()
+			if err != nil {
+				return last, true
+			}
+			if stored < last {
+				return stored, false
 			}
 		}
 	}
-	return last
+	return last, false
 }
 
 // take adds the trades among some records.

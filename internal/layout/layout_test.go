@@ -136,7 +136,8 @@ var allowed = map[string][]string{
 
 	"gateways/web/page":       {},
 	"gateways/web/watch":      {"exchange/exchangepb", "exchange/order", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
-	"gateways/tape":           {"record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/internal/final": {"exchange/exchangepb", "exchange/streams", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/tape":           {"gateways/internal/final", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fapi/oneway":    {"exchange/exchangepb", "gateways/fapi/decimal", "gateways/fapi/errcode", "gateways/fapi/params"},
 	"gateways/fapi/socket":    {},
 	"gateways/fapi/listenkey": {},
@@ -148,7 +149,7 @@ var allowed = map[string][]string{
 	"gateways/fapi/signature": {"gateways/fapi/errcode"},
 	"gateways/fapi/span":      {"gateways/fapi/errcode", "gateways/fapi/params", "record"},
 	"gateways/fapi/prices":    {"exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/listed", "record"},
-	"gateways/fapi":           {"exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/fapi":           {"gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fix/wire":       {},
 	"gateways/fix/session":    {"gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},
 	"gateways/fix/tags":       {},
@@ -169,7 +170,7 @@ var allowed = map[string][]string{
 		"exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/sleep", "record", "storagenode/client", "storagenode/rpcerr",
 	},
 	"gateways/fix": {
-		"exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
+		"exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
 		"storagenode/rpcerr",
 	},
 	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/ports", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},

@@ -4,6 +4,7 @@ package past
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -36,6 +37,9 @@ const (
 // ErrTooMany means that an account has more records than are searched.
 var ErrTooMany = errors.New("too many records")
 
+// ErrSilent means that an order's shard does not answer.
+var ErrSilent = errors.New("the shard does not answer")
+
 // historyMax is the timeout for reading an order's records.
 const historyMax = 5 * time.Second
 
@@ -65,6 +69,9 @@ func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id, befor
 	ctx, cancel := context.WithTimeout(ctx, historyMax)
 	defer cancel()
 	voids, err := r.Storage.Voids(ctx, symbol, client.Replica{})
+	if end, _ := ctx.Deadline(); err != nil && !time.Now().Before(end) {
+		return fmt.Errorf("%w: %w", ErrSilent, err)
+	}
 	if err != nil {
 		return err
 	}
