@@ -12,6 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/listenkey"
 	"github.com/countinghouse/countinghouse/gateways/fapi/oneway"
 	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // books returns an account's balances and positions, and the instruments with their current prices.
@@ -21,7 +22,10 @@ func (s *Server) books(ctx context.Context, account uint64) (*pb.AccountResponse
 		return nil, nil, err
 	}
 	a, err := s.accounts.Account(ctx, &pb.AccountRequest{Account: account, Current: true})
-	return a, all, err
+	if err != nil {
+		return nil, nil, err
+	}
+	return a, all, s.reach(ctx, record.AccountStream, a.Seq)
 }
 
 // money formats an account's balance in the exchange's currency.

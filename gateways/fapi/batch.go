@@ -21,6 +21,7 @@ func (r *request) batch(all []params.Values, do func(*request) (any, error)) (an
 		one := *r
 		one.Values = all[i]
 		answer, err := do(&one)
+		r.late = one.late
 		if out[i] = answer; err != nil {
 			out[i] = errcode.Of(err)
 		}

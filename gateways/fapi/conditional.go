@@ -79,7 +79,10 @@ func (s *Server) conditionalOrder(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.recall(r, r.holder.Account, o).writeConditional(), nil
+	if o, err = s.told(r, o); err != nil {
+		return nil, err
+	}
+	return o.writeConditional(), nil
 }
 
 func (s *Server) cancelConditional(r *request) (any, error) {

@@ -183,7 +183,7 @@ func TestAnOrderIsFoundAfterAGap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gap := &trader{Server: f.server(), account: 1, orders: map[uint64]*state{id: {}}, byClient: map[uint64]uint64{}, fresh: make(chan struct{}), changed: make(chan struct{})}
+	gap := &trader{Server: f.server(), account: 1, orders: map[uint64]*state{id: {}}, entered: map[string]bool{}, byClient: map[uint64]uint64{}, fresh: make(chan struct{}), changed: make(chan struct{})}
 	waits, found := make(chan struct{}, 10), make(chan *state)
 	go func() {
 		found <- gap.awaitEvent(t.Context(), id, awaitMax, func(o *state) bool {

@@ -3,6 +3,7 @@ package fapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"net/http"
 	"strconv"
@@ -126,14 +127,18 @@ func (s *Server) send(r *request, o *pb.SubmitRequest) (got *pb.OrderResponse, e
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the exchange does not answer, and the recvWindow has ended: the order was not placed")
 	}
 	err = r.retry(func() error {
-		if got, err = s.entry.Submit(r, o); got.Inconclusive(o.Resend) {
+		got, err = s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
+			o.Durable = durable
+			return s.entry.Submit(ctx, o)
+		})
+		if got.Inconclusive(o.Resend) {
 			err = status.Error(codes.Unavailable, got.Message)
 		}
 		o.Resend = true
 		return err
 	})
-	if status.Code(err) == codes.Unavailable {
-		err = errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the exchange has not answered, and may have taken the order: ask for origClientOrderId %s", cmp.Or(o.ClientOrderText, strconv.FormatUint(o.ClientOrderId, 10)))
+	if status.Code(err) == codes.Unavailable || errors.Is(err, errChangeNotFinal) {
+		err = errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the exchange may have taken the order, but has not confirmed that it is stored: ask for origClientOrderId %s", cmp.Or(o.ClientOrderText, strconv.FormatUint(o.ClientOrderId, 10)))
 	}
 	return got, err
 }
@@ -155,7 +160,7 @@ func (r *request) retry(do func() error) error {
 func submitted(r *request, t *trader, in *instrument, o *pb.SubmitRequest, got *pb.OrderResponse) (any, error) {
 	rests := got.State == pb.OrderState_ORDER_STATE_RESTING || got.State == pb.OrderState_ORDER_STATE_PARTLY_FILLED || got.State == pb.OrderState_ORDER_STATE_WAITING
 	st := t.await(r, in, got.OrderId, func(o *state) bool { return o.filled >= got.Filled && (rests || o.done()) })
-	if st == nil {
+	if st == nil || t.reach(r, in.Name, st.seq) != nil {
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was taken, and has the orderId %d: ask for it", got.OrderId)
 	}
 	out := st.write(in)
@@ -248,7 +253,10 @@ func (s *Server) order(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.recall(r, r.holder.Account, o).write(in), nil
+	if o, err = s.told(r, o); err != nil {
+		return nil, err
+	}
+	return o.write(in), nil
 }
 
 func (s *Server) openOrder(r *request) (any, error) {
@@ -259,7 +267,10 @@ func (s *Server) openOrder(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.recall(r, r.holder.Account, o).write(in), nil
+	if o, err = s.told(r, o); err != nil {
+		return nil, err
+	}
+	return o.write(in), nil
 }
 
 func (s *Server) cancel(r *request) (any, error) {
@@ -271,7 +282,14 @@ func (s *Server) cancel(r *request) (any, error) {
 	}
 	var got *pb.OrderResponse
 	err = r.retry(func() error {
-		got, err = s.entry.Cancel(r, &pb.CancelRequest{Instrument: o.instrument, Account: r.holder.Account, OrderId: o.id})
+		got, err = s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
+			c := &pb.CancelRequest{Instrument: o.instrument, Account: r.holder.Account, OrderId: o.id, Durable: durable}
+			if got, err := s.entry.Cancel(ctx, c); !durable || got.GetRejectReason() != "overloaded" {
+				return got, err
+			}
+			c.Durable = false // too many requests may wait for the journal, which must not keep an order in the book
+			return s.entry.Cancel(ctx, c)
+		})
 		return err
 	})
 	if err != nil {
@@ -292,7 +310,10 @@ func (s *Server) changed(r *request, o *state, in *instrument, holds func(*state
 	if o = t.await(r, in, o.id, holds); o == nil {
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was changed: ask for it")
 	}
-	return s.recall(r, r.holder.Account, o).write(in), nil
+	if o, err = s.told(r, o); err != nil {
+		return nil, errChangeNotFinal
+	}
+	return o.write(in), nil
 }
 
 // changeRefused returns why an order was not cancelled or amended.
@@ -325,7 +346,9 @@ func (s *Server) amend(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	got, err := s.entry.Amend(r, &pb.AmendRequest{Instrument: o.instrument, Account: r.holder.Account, OrderId: o.id, Price: price, Volume: volume})
+	got, err := s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
+		return s.entry.Amend(ctx, &pb.AmendRequest{Instrument: o.instrument, Account: r.holder.Account, OrderId: o.id, Price: price, Volume: volume, Durable: durable})
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -349,6 +372,9 @@ func (s *Server) cancelAll(r *request) (any, error) {
 	}
 	if err := s.cancelOnly(r, in.Name, r.conditional); err != nil {
 		return nil, err
+	}
+	if t, err := s.trader(r, r.holder.Account); err != nil || t.reachNow(r, in.Name) != nil {
+		return nil, errChangeNotFinal
 	}
 	return object{"code": 200, "msg": "The operation of cancel all open order is done."}, nil
 }
@@ -387,6 +413,12 @@ func (s *Server) openOrders(r *request) (any, error) {
 		return nil, err
 	}
 	t, err := s.trader(r, r.holder.Account)
+	if err == nil {
+		err = t.reachNow(r, name) // the list already omits an order whose end is not final
+	}
+	for i := 0; i < len(live) && err == nil; i++ {
+		err = s.reach(r, live[i].instrument, live[i].seq)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -32,6 +32,7 @@ type request struct {
 	holder      *Holder // nil for a public call, which has no apiKey either
 	apiKey      string
 	until       time.Time // the end of a signed request's window: it must not be carried out later
+	late        bool      // an earlier part of the call was not stored in time
 	conditional bool      // the call concerns conditional orders only
 }
 

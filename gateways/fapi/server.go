@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/signature"
+	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -32,7 +34,7 @@ type Options struct {
 	// Exchange is the connection to the exchange.
 	Exchange grpc.ClientConnInterface
 	// Storage reads the shards. Without it there are no trades, no bars, and no order history from before the server's
-	// start.
+	// start, and queries and account streams are provisional.
 	Storage *client.Client
 	// Tapes have the trades; nil without Storage.
 	Tapes  *tape.Set
@@ -53,6 +55,9 @@ type Server struct {
 	topics  topics
 	traders traders
 
+	feed      func() *final.Feed // needs Storage
+	finalWait time.Duration      // finalMax, except in tests
+
 	sockets atomic.Int64
 	running context.Context // ends all streams
 	stop    context.CancelFunc
@@ -65,6 +70,7 @@ func New(o Options) *Server {
 	}
 	s.listed = listed.New(s.market, o.Log, strings.ToLower) // streams have names in lower case only
 	s.running, s.stop = context.WithCancel(context.Background())
+	s.feed, s.finalWait = sync.OnceValue(s.openFeed), finalMax
 	s.topics.server, s.traders.server = s, s
 	return s
 }

@@ -40,7 +40,8 @@ type traders struct {
 	known  map[uint64]*trader // by account; guarded by mu
 }
 
-// trader tracks an account's orders through the exchange's execution stream.
+// trader tracks an account's orders through the exchange's execution stream. It applies an event once its record is
+// final.
 type trader struct {
 	*Server
 	account uint64
@@ -55,6 +56,7 @@ type trader struct {
 	changed  chan struct{}             // closed by the next change
 	refused  error                     // the exchange's permanent error for this account, if any
 	sockets  map[*socket.Socket]string // subscribers, with their listen keys
+	entered  map[string]bool           // instruments in which the account has had orders
 	touched  map[string]bool           // instruments that were traded since the last ACCOUNT_UPDATE
 }
 
@@ -94,7 +96,7 @@ func (a *traders) get(account uint64) (*trader, error) {
 		}
 		t = &trader{
 			Server: a.server, account: account, traded: make(chan struct{}, 1), orders: map[uint64]*state{}, byClient: map[uint64]uint64{},
-			fresh: make(chan struct{}), changed: make(chan struct{}), sockets: map[*socket.Socket]string{}, touched: map[string]bool{},
+			fresh: make(chan struct{}), changed: make(chan struct{}), sockets: map[*socket.Socket]string{}, touched: map[string]bool{}, entered: map[string]bool{},
 		}
 		if a.known == nil {
 			a.known = map[uint64]*trader{}
@@ -194,6 +196,7 @@ func (t *trader) load(ctx context.Context) error {
 // keep adds an order. REQUIRES: mu held.
 func (t *trader) keep(o *state) {
 	t.orders[o.id], o.first = o, cmp.Or(o.first, o.client.Number)
+	t.entered[o.instrument] = true
 	if o.client.Number != 0 {
 		t.byClient[o.client.Number] = o.id
 	}
@@ -282,7 +285,9 @@ func (t *trader) await(ctx context.Context, in *instrument, id uint64, holds fun
 		return o
 	}
 	// After a failover, earlier events are not replayed: read the shard.
-	if o, err := t.stored(ctx, t.account, in.Name, in.Ticks, id, math.MaxUint64); err == nil && o != nil && o.done() {
+	asking, cancel := context.WithTimeout(ctx, awaitMax)
+	defer cancel()
+	if o, err := t.stored(asking, t.account, in.Name, in.Ticks, id, math.MaxUint64); err == nil && o != nil && o.done() {
 		return o
 	}
 	return t.awaitEvent(ctx, id, awaitMax-lagMax, holds)
@@ -313,6 +318,9 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 		return nil
 	}
 	in, err := t.instrument(ctx, e.Instrument)
+	if err == nil {
+		err = t.confirm(ctx, e)
+	}
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func (s *Server) fromTape(r *request, in *instrument, p *span.Trades) (complete 
 		ctx, cancel := context.WithTimeout(r, awaitMax)
 		defer cancel()
 		if !t.Reach(ctx, in.LastSeq) {
-			return false, 0, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the trades of the last moments are not known yet, because the shard is late: try again")
+			return false, 0, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the trades of the last moments are not known yet, because the journal is late: try again")
 		}
 	}
 	since = t.TradesFrom()

@@ -291,6 +291,7 @@ func (a *account) take(in *instrument, id uint64, r *record.Record, name names.N
 		o = &state{In: in, Announced: time.Now()}
 	case o == nil: // the order predates the subscription
 		if o = a.before(in, id, r); o == nil {
+			a.tellLeftOut(in, id)
 			return
 		}
 	}
@@ -341,6 +342,7 @@ func (a *account) late(in *instrument, id uint64, r *record.Record, name names.N
 		was = a.before(in, id, r)
 	}
 	if was == nil {
+		a.tellLeftOut(in, id)
 		return
 	}
 	e := was.Apply(r, name)
@@ -363,6 +365,24 @@ func (a *account) sendReport(r *record.Record, o *state, e *execution) {
 	for c, own := range a.clients {
 		if own || a.allowed.Load() { // other logins may name any account
 			c.out.Send(report)
+		}
+	}
+}
+
+// tellLeftOut tells the account's clients that a report of an order can not be made.
+func (a *account) tellLeftOut(in *instrument, id uint64) {
+	if a.server.running.Err() == nil { // otherwise the next process makes it
+		a.tellGap(in, fmt.Sprintf("the earlier records of order %d can not be read: ask for its status", id))
+	}
+}
+
+// tellGap tells the account's clients that they may lack reports.
+func (a *account) tellGap(in *instrument, why string) {
+	a.sendMu.Lock()
+	defer a.sendMu.Unlock()
+	for c, own := range a.clients {
+		if own || a.allowed.Load() {
+			c.tellGap(a.id, in, why)
 		}
 	}
 }
@@ -474,11 +494,20 @@ func (a *account) eachLive(ctx context.Context, instrument string, visit func(i,
 	if len(all) > statusMax {
 		return fmt.Errorf("%d orders rest: ask for one Symbol (55), with MassStatusReqType (585) 1", len(all))
 	}
+	if slices.ContainsFunc(all, a.provisional) {
+		return errNotFinal
+	}
 	for i, o := range all {
+		o.Ahead = false
 		visit(i, len(all), o)
 	}
 	return nil
 }
+
+var errNotFinal = unsure("an order's last changes are not known to be stored yet: ask for its status later")
+
+// provisional reports whether an order's state comes from the exchange, and reflects records that are not reported yet.
+func (a *account) provisional(o *state) bool { return o.Ahead && !a.server.reached(o.In.Name, o.Seq) }
 
 // live returns the orders that rest, ascending by id; of one instrument, or of all if it is empty. REQUIRES: mu held.
 func (a *account) live(instrument string) (all []*state) {
@@ -493,10 +522,10 @@ func (a *account) live(instrument string) (all []*state) {
 
 // show calls visit with an order. It returns false if the id is unknown here. No other report of the account is
 // interleaved.
-func (a *account) show(ctx context.Context, id uint64, visit func(*state)) bool {
+func (a *account) show(ctx context.Context, id uint64, visit func(*state)) (bool, error) {
 	o := a.find(id, 0)
 	if o == nil {
-		return false
+		return false, nil
 	}
 	a.refresh(ctx, *o)
 	a.mu.Lock()
@@ -504,8 +533,11 @@ func (a *account) show(ctx context.Context, id uint64, visit func(*state)) bool 
 	if now := a.orders[id]; now != nil { // otherwise it has finished and been dropped meanwhile
 		o = now
 	}
+	if a.provisional(o) {
+		return true, errNotFinal
+	}
 	visit(o)
-	return true
+	return true, nil
 }
 
 // refresh waits until all records that an order reflects have been reported, and reads its fill prices. It returns

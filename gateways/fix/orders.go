@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -285,10 +286,11 @@ func (r *request) reportStatus(a *account, id, number uint64) (handled bool, err
 		seq = o.Seq
 	}
 	o.Ahead = !r.trader.server.reach(r, o.In.Name, seq)
-	if !a.show(r, id, sendStatus) {
+	known, err := a.show(r, id, sendStatus)
+	if !known {
 		sendStatus(o) // the order is done, and only the shard knows it
 	}
-	return true, nil
+	return true, err
 }
 
 // named returns the id of the order that a client order id belongs to, or 0. seq is the request's last record, if the
@@ -333,7 +335,7 @@ func (r *request) search(a *account, in *instrument, number uint64) (id uint64, 
 	return 0, unsure("the order's shard does not answer: ask for its status later")
 }
 
-var errNotStored = unsure("ClOrdID (11): the exchange has taken this, and the shard of Symbol (55) does not have it yet: ask for its status later")
+var errNotStored = unsure("ClOrdID (11): the exchange has taken this, but it is not stored yet: ask for its status later")
 
 func unsure(text string) error { return &faults.Fault{Business: 4, Unsure: true, Text: text} }
 
@@ -709,6 +711,9 @@ func (r *request) massCancel() error {
 	if err != nil {
 		return err
 	}
+	a.mu.Lock()
+	resting := a.live(only)
+	a.mu.Unlock()
 	var got *pb.CancelAllResponse
 	r.sent = true
 	err = r.retry(func() error {
@@ -721,8 +726,38 @@ func (r *request) massCancel() error {
 	b := r.massCanceled()
 	b.Add(tags.MassCancelResponse, r.Get(tags.MassCancelRequest))
 	b.Int(tags.TotalAffectedOrders, int64(got.Canceled))
-	r.trader.session.Report("r", b)
+	r.later(func(r *request) error {
+		if !a.awaitCanceled(r, only, resting) {
+			return unsure("the exchange has cancelled the orders, but that is not stored yet: wait for their reports, or send a new request")
+		}
+		r.trader.session.Report("r", b)
+		return nil
+	})
 	return nil
+}
+
+// awaitCanceled waits until a mass cancel is final: the orders that rested before it have ended, and the exchange's
+// records of the instrument only, or of all if that is empty, are reported.
+func (a *account) awaitCanceled(ctx context.Context, only string, resting []*state) bool {
+	known, err := a.server.listed.Current(ctx)
+	if err != nil {
+		return false
+	}
+	unread := slices.Clone(known.All)
+	for ok := true; ok; ok = sleep.For(ctx, reachEvery) {
+		unread = slices.DeleteFunc(unread, func(in *instrument) bool {
+			// Nothing is read of a quiet instrument whose shard was down when the gateway began.
+			return only != "" && in.Name != only || a.server.readTo(in.Name) == 0 || a.server.reached(in.Name, in.LastSeq)
+		})
+		resting = slices.DeleteFunc(resting, func(was *state) bool {
+			o := a.find(was.ID, 0)
+			return o == nil || o.Done()
+		})
+		if len(unread)+len(resting) == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // massCanceled returns the first fields of an OrderMassCancelReport.

@@ -17,7 +17,10 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
+	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -138,4 +141,80 @@ func TestAShardThatIsDownTakesNoSlotsOfOthers(t *testing.T) {
 	b.next("35=8|150=0|11=missed|")
 	b.send(limit + "11=later|38=1|44=3900|")
 	b.next("35=8|150=0|11=later|")
+}
+
+func TestReportsGoOnWithoutTheInstrumentsShard(t *testing.T) {
+	w := gatewaytest.StartApart(t)
+	f := fixtureOf(t, w)
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	b.send(limit + "11=before|38=2|")
+	b.next("35=8|150=0|11=before|")
+	w.Kill(t, "s2-0")
+	f.sell(1)
+	b.next("35=8|150=F|11=before|14=1|6=3921.4|58=|")
+	b.send(limit + "11=during|38=1|44=3900|")
+	b.next("35=8|150=0|11=during|")
+	b.send("35=H|55=IF2501|54=1|11=during|")
+	b.next("35=8|150=I|39=0|11=during|")
+	b.send("35=q|11=all|530=7|")
+	b.both("150=4|11=before|", "150=4|11=during|")
+	b.next("35=r|533=2|")
+}
+
+func TestAGatewayStartsWithoutTheInstrumentsShard(t *testing.T) {
+	w := gatewaytest.StartApart(t)
+	f := fixtureOf(t, w)
+	f.rest(1, "before")
+	w.Kill(t, "s2-0")
+	f.outage = true
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	b.next("35=8|150=I|39=0|11=before|58=|")
+	b.send(limit + "11=during|38=1|")
+	b.next("35=8|150=0|11=during|")
+	f.sell(1)
+	b.next("35=8|150=F|39=2|11=during|")
+}
+
+// A running gateway changes from the shards to the journal, and neither drops nor repeats a report.
+func TestReportsGoOnWhenTheJournalBegins(t *testing.T) {
+	w := gatewaytest.StartSplit(t)
+	f := fixtureOf(t, w)
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	for i, step := range []func(){func() {}, func() { w.BeginJournal(t) }, func() { w.Kill(t, "s2-0") }} {
+		step()
+		b.send(fmt.Sprintf("35=D|55=IH2501|54=1|40=2|44=2600|77=O|38=1|11=order %d|", i))
+		b.next(fmt.Sprintf("35=8|150=0|11=order %d|", i))
+	}
+}
+
+// The exchange lists an order and cancels it, but the journal has neither.
+func TestNoStatusAheadOfTheJournal(t *testing.T) {
+	w := gatewaytest.StartApart(t)
+	f := fixtureOf(t, w)
+	g, _ := f.serve(ports.For(t))
+	b := f.connect("any", g.Addr().String())
+	b.send(limit + "1=1|11=final|38=1|44=3900|")
+	b.next("35=8|150=0|11=final|")
+	w.Kill(t, "s1-0")
+	f.sell(1)
+	b.send("35=q|1=1|11=cancel|530=7|")
+	b.send("35=AF|1=2|584=status|585=7|")
+	b.both("35=j|379=status|380=4|", "35=j|379=cancel|380=4|")
+}
+
+func TestAReplayTellsOfTrimmedRecordsOnce(t *testing.T) {
+	f, b, address := interrupted(t, "one")
+	if _, err := f.entry.CancelAll(t.Context(), &pb.CancelAllRequest{Account: 1}); err != nil {
+		t.Fatal(err)
+	}
+	f.forget(record.TypeOrderCancel)
+	f.resume(b, address, func() {
+		b.next("35=j|372=8|379=IF2501|")
+		b.next("35=8|150=4|")
+		b.next("35=8|150=4|")
+	})()
+	f.resume(b, address, func() {})
 }

@@ -3,6 +3,7 @@ package fix
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -187,6 +188,7 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 		case s.running.Err() != nil:
 		case errors.As(err, &refused) && refused.FirstSeq > next: // the earlier records were trimmed
 			next = refused.FirstSeq
+			s.tellTrimmed(in, refused)
 		default:
 			s.options.Log.Warn("execution reports wait for a shard", "instrument", in.Name, "error", err)
 			sleep.For(s.running, repeatEvery)
@@ -203,15 +205,19 @@ const recordMax = 2 * time.Second
 func (s *Server) reach(ctx context.Context, instrument string, seq uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, recordMax)
 	defer cancel()
-	s.records.mu.RLock()
-	tailed := s.records.tailed[instrument]
-	s.records.mu.RUnlock()
-	for tailed && s.readTo(instrument) < seq {
+	for !s.reached(instrument, seq) {
 		if !sleep.For(ctx, reachEvery) {
 			return false
 		}
 	}
 	return true
+}
+
+// reached is reach without the wait.
+func (s *Server) reached(instrument string, seq uint64) bool {
+	s.records.mu.RLock()
+	defer s.records.mu.RUnlock()
+	return !s.records.tailed[instrument] || s.records.read[instrument] >= seq
 }
 
 // reachEvery is the polling interval of reach.
@@ -249,4 +255,14 @@ func (s *Server) follower(id uint64) *account {
 	s.records.mu.RLock()
 	defer s.records.mu.RUnlock()
 	return s.records.accounts[id]
+}
+
+// tellTrimmed tells all clients that records were trimmed before the gateway had read them.
+func (s *Server) tellTrimmed(in *instrument, trimmed *rpcerr.Error) {
+	s.records.mu.RLock()
+	all := slices.Collect(maps.Values(s.records.accounts))
+	s.records.mu.RUnlock()
+	for _, a := range all {
+		a.tellGap(in, trimmedText(trimmed))
+	}
 }

@@ -3,16 +3,20 @@ package fix
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/outlet"
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
 	"github.com/countinghouse/countinghouse/gateways/fix/received"
+	"github.com/countinghouse/countinghouse/gateways/fix/tags"
+	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // A client that begins a new session can say which reports it has. The missing ones are replayed from the same records
@@ -128,6 +132,13 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]rece
 		return err
 	}
 	for account, h := range has {
+		trimmed, err := t.server.trimmed(ctx, symbol, account, &h)
+		if err != nil {
+			return err
+		}
+		if trimmed != nil {
+			t.tellGap(account, in, trimmedText(trimmed))
+		}
 		through := uint64(0)
 		send := func(r *record.Record, o *state, e *execution) error {
 			if !h.Lacks(r) || r.Seq <= through || r.Seq > last {
@@ -146,7 +157,7 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]rece
 			}
 			return nil
 		}
-		err := t.server.past.EachExecution(ctx, account, in, 0, send)
+		err = t.server.past.EachExecution(ctx, account, in, 0, send)
 		if errors.Is(err, past.ErrTooMany) { // the history is too long: search only the recent records
 			var from uint64
 			if from, err = t.server.past.FirstLacked(ctx, &h, in); err == nil {
@@ -156,10 +167,39 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]rece
 		if err != nil {
 			return err
 		}
-		if in.Expired && h.Read[in.Name] < last { // its last record makes no report, so each restart would search it again
+		if (in.Expired || trimmed != nil) && h.Read[in.Name] < last { // otherwise each restart would search it, or tell of the gap, again
 			t.out.Pass(hold, account, in.Name, last)
 		}
 	}
 	t.out.Release(hold, in.Name, last)
 	return nil
+}
+
+// trimmed returns the shard's refusal if it may have trimmed records of an account that a client lacks, else nil.
+func (s *Server) trimmed(ctx context.Context, symbol record.Symbol, account uint64, h *received.Reports) (*rpcerr.Error, error) {
+	ignore := func([]record.Record) error { return nil }
+	last, known := h.Read[symbol.String()]
+	err := s.options.Storage.Get(ctx, symbol, client.ByID{Account: account, FromSeq: last + 1, Limit: 1}, client.Replica{}, ignore)
+	if errors.Is(err, rpcerr.ErrTrimmed) && !known && !h.Until.IsZero() {
+		err = s.options.Storage.Scan(ctx, symbol, client.Range{FromTime: max(h.Until.UnixNano(), 0), Limit: 1}, client.Replica{}, ignore)
+	}
+	if refusal, is := errors.AsType[*rpcerr.Error](err); is && errors.Is(err, rpcerr.ErrTrimmed) {
+		return refusal, nil
+	}
+	return nil, err
+}
+
+func trimmedText(trimmed *rpcerr.Error) string {
+	return fmt.Sprintf("the records before seq %d were trimmed: ask the exchange's operator for them from the lake", trimmed.FirstSeq)
+}
+
+// tellGap tells the client that it may lack reports. FIX 4.4 has no message for that, and every client takes a
+// BusinessMessageReject.
+func (t *trader) tellGap(account uint64, in *instrument, why string) {
+	var b wire.Body
+	b.Add(tags.RefMsgType, "8")
+	b.Add(tags.BusinessRejectRefID, in.Name)
+	b.Int(tags.BusinessReject, 0)
+	b.Add(tags.Text, fmt.Sprintf("reports of account %d in %s may be missing: %s", account, in.Name, why))
+	t.session.Report("j", b)
 }

@@ -91,7 +91,7 @@ func TestAStatusComesAfterTheReplay(t *testing.T) {
 			storage, err := client.New(f.cluster.Map(), client.Options{AttemptTimeout: time.Minute, Dial: []grpc.DialOption{
 				grpc.WithTransportCredentials(insecure.NewCredentials()),
 				grpc.WithStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
-					if method != storagepb.Query_Tail_FullMethodName {
+					if method != storagepb.Journal_Read_FullMethodName {
 						<-replay
 					}
 					return open(ctx, d, cc, method, o...)

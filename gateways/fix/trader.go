@@ -104,11 +104,14 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 			t.out.End(hold)
 		case in.received.Until.IsZero():
 			t.out.End(hold)
-			_ = a.eachLive(t.server.running, "", func(_, _ int, o *state) { // fails only if there are too many orders
+			tell := func(_, _ int, o *state) {
 				if a != first || o.Announced.Before(joined) { // otherwise the client has just heard of it
 					t.session.Report("8", o.Report(&execution{Kind: reports.Asked, ID: "0"}))
 				}
-			})
+			}
+			for again := true; again; { // any other error means that there are too many orders
+				again = errors.Is(a.eachLive(t.server.running, "", tell), errNotFinal) && sleep.For(t.server.running, repeatEvery) && t.out.Holds(hold) && t.server.follower(a.id) == a
+			}
 		default:
 			t.catchUp(map[uint64]received.Reports{a.id: in.received}, hold)
 		}

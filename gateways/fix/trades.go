@@ -7,6 +7,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
+	"github.com/countinghouse/countinghouse/gateways/fix/received"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/terms"
@@ -44,11 +45,18 @@ func (r *request) trades() error {
 	if err != nil {
 		return err
 	}
+	trimmed, err := r.trader.server.trimmed(r, record.MustSymbol(in.Name), a.id, &received.Reports{Until: from})
+	if err != nil {
+		return err
+	}
 	b := r.tradesHead()
 	b.Int(tags.TotNumTradeReports, int64(len(found)))
 	b.Int(tags.TradeRequestResult, 0)
 	b.Int(tags.TradeRequestStatus, 0)
 	b.Add(tags.Symbol, in.Name)
+	if trimmed != nil {
+		b.Add(tags.Text, "trades may be missing: "+trimmedText(trimmed))
+	}
 	r.trader.session.Send("AQ", b)
 	for i, body := range found {
 		var head wire.Body

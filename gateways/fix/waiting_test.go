@@ -194,7 +194,9 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	f.trade(pb.Side_SIDE_BUY, 1)
 	last := b.next("35=8|150=F|39=1|14=3|151=1|6=3900.0|" + lacks)
 	b.send("35=AD|568=t|569=1|55=IF2501|")
-	b.next("35=AQ|748=2|")
+	if got := b.next("35=AQ|748=2|"); !strings.Contains(got, "trades may be missing") {
+		t.Errorf("no word of the trimmed trade: %s", got)
+	}
 	b.next("35=AE|54=2|11=" + name + "|32=1|")
 	b.next("35=AE|54=2|11=" + name + "|32=1|912=Y|17=" + field(last, "17") + "|")
 
@@ -212,6 +214,7 @@ func TestOldOrdersAreKnown(t *testing.T) {
 	b.since.Store(began)
 	f.serve(address)
 	b.awaitLogon(true)
+	b.next("35=j|372=8|379=IF2501|")
 	b.next("35=8|97=Y|150=D|378=1|39=1|11=" + name + "|38=4|14=1|151=3|6=0|" + lacks)
 	b.next("35=8|97=Y|150=F|14=2|151=2|6=3900.0|" + lacks)
 	b.next("35=8|97=Y|150=F|14=3|151=1|17=" + field(last, "17") + "|")
@@ -250,6 +253,7 @@ func TestOldOrdersThatAreDoneAreReported(t *testing.T) {
 	b.since.Store(began)
 	f.serve(address)
 	b.awaitLogon(true)
+	b.next("35=j|372=8|379=IF2501|")
 	one, two := fmt.Sprintf("35=8|37=%d|", filled.OrderId), fmt.Sprintf("35=8|37=%d|", canceled.OrderId)
 	const lacks = "58=CumQty (14) and AvgPx (6) lack what has traded before the oldest records that the shard has|"
 	b.next(one + "150=F|39=1|32=1|54=2|38=3|151=2|14=1|77=O|" + lacks)

@@ -177,3 +177,17 @@ func (w *World) awaitDurable(t *testing.T) {
 	_, err := pb.NewAccountsClient(w.Exchange).Deposit(t.Context(), &pb.CashRequest{Account: 2, Amount: 1, Durable: true}, grpc.WaitForReady(true))
 	must(t, err)
 }
+
+// BeginJournal begins the journal of a world from StartSplit.
+func (w *World) BeginJournal(t *testing.T) {
+	t.Helper()
+	must(t, w.x.BeginJournal(t.Context()))
+}
+
+// Kill kills a member of a shard, once all shards have the records so far.
+func (w *World) Kill(t *testing.T, member string) {
+	t.Helper()
+	w.awaitDurable(t)
+	must(t, w.x.WaitDrained(t.Context()))
+	must(t, w.Cluster.KillNode(member))
+}

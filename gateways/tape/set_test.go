@@ -86,3 +86,33 @@ func TestVoidTradesLeaveTheTape(t *testing.T) {
 		}
 	}
 }
+
+// One tape is open when the shard fails, and the other is opened afterwards.
+func TestATapeGoesOnWithoutItsShard(t *testing.T) {
+	w := gatewaytest.StartApart(t)
+	early, done := w.Tapes.Open("IF2501", 1)
+	defer done()
+	<-early.Ready()
+	w.Kill(t, "s2-0")
+	var last uint64
+	for account, side := range []pb.Side{pb.Side_SIDE_BUY, pb.Side_SIDE_SELL} {
+		o, err := pb.NewOrderEntryClient(w.Exchange).Submit(t.Context(), &pb.SubmitRequest{
+			Instrument: "IF2501", Account: uint64(account + 1), Side: side, Offset: pb.Offset_OFFSET_OPEN, Price: "3921.4", Volume: 1,
+		})
+		if err != nil || o.RejectReason != "" {
+			t.Fatal(o, err)
+		}
+		last = o.Seq
+	}
+	others := tape.NewSet(w.Storage, slog.New(slog.DiscardHandler))
+	defer others.Close()
+	late, _ := others.Open("IF2501", last)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for name, trades := range map[string]*tape.Tape{"early": early, "late": late} {
+		trades.Reach(ctx, last)
+		if all, _ := trades.After(0, 10); len(all) != 1 {
+			t.Errorf("the %s tape has %d trades, want 1", name, len(all))
+		}
+	}
+}

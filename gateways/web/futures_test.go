@@ -17,6 +17,7 @@ import (
 	"github.com/coder/websocket"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 )
@@ -40,7 +41,7 @@ func startFutures(t *testing.T) (*futuresBot, pb.OrderEntryClient) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := dial(t, startExchange(t, nil), nil)
+	conn := gatewaytest.Start(t, 1).Exchange
 	return &futuresBot{gateway: startWith(t, Options{Exchange: conn, Access: Access{Keys: keys}}), key: key, secret: secret}, pb.NewOrderEntryClient(conn)
 }
 

@@ -136,7 +136,7 @@ var allowed = map[string][]string{
 
 	"gateways/web/page":       {},
 	"gateways/web/watch":      {"exchange/exchangepb", "exchange/order", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
-	"gateways/internal/final": {"exchange/exchangepb", "exchange/streams", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/internal/final": {"exchange/streams", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/tape":           {"gateways/internal/final", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fapi/oneway":    {"exchange/exchangepb", "gateways/fapi/decimal", "gateways/fapi/errcode", "gateways/fapi/params"},
 	"gateways/fapi/socket":    {},

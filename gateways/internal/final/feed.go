@@ -21,6 +21,9 @@ import (
 const (
 	// recentRecordsMax bounds the records that a feed keeps: 16 MiB.
 	recentRecordsMax = 1 << 17
+	// lookBackRecords is how far before the journal's end a feed begins. A gateway that starts while a shard is down
+	// knows that shard's instruments from these records.
+	lookBackRecords = recentRecordsMax / 2
 	// repeatEvery is the pause after a failure, and between two looks for a journal that has not begun.
 	repeatEvery = time.Second
 )
@@ -45,6 +48,7 @@ type stream struct {
 	recent  []record.Record // never changed in place, so readers need no copy
 	first   uint64          // seq of recent[0], or of the next record; 0 until a record has come
 	floor   uint64          // recent has all of the stream's records after this global sequence number
+	reached uint64          // the highest seq that is known to be final
 	changed chan struct{}   // nil unless somebody waits
 }
 
@@ -87,9 +91,10 @@ func (f *Feed) run(ctx context.Context) {
 			asked()
 			continue
 		}
-		f.reset(true, state.End)
+		start := max(state.Start, state.End-min(state.End, lookBackRecords))
+		f.reset(true, start)
 		asked()
-		f.follow(ctx, streams.Follow(f.storage, state.End))
+		f.follow(ctx, streams.Follow(f.storage, start))
 		f.reset(false, 0)
 	}
 }
@@ -126,7 +131,7 @@ func (f *Feed) add(t streams.Transactions) error {
 	for _, r := range t.Records {
 		s := f.stream(r.Instrument)
 		s.recent, f.order = append(s.recent, *r), append(f.order, s)
-		s.first = s.recent[0].Seq
+		s.first, s.reached = s.recent[0].Seq, max(s.reached, r.Seq)
 		s.wake()
 	}
 	for len(f.order) > max(recentRecordsMax, len(t.Records)) {

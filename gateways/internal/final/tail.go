@@ -3,10 +3,12 @@ package final
 import (
 	"context"
 	"errors"
+	"sort"
 	"sync"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // Position is a reader's place in an instrument's stream.
@@ -34,7 +36,7 @@ func (f *Feed) view(p Position) view {
 	if s.changed == nil {
 		s.changed = make(chan struct{})
 	}
-	v := view{of: s, live: f.live, covered: s.first != 0 && (s.first <= p.Next || s.floor <= p.Spare), changed: s.changed}
+	v := view{of: s, live: f.live, covered: s.first != 0 && (s.first <= p.Next || p.Spare != 0 && s.floor <= p.Spare), changed: s.changed}
 	if v.covered {
 		v.next = max(p.Next, s.first)
 		v.records = s.recent[min(v.next-s.first, uint64(len(s.recent))):]
@@ -113,7 +115,7 @@ func (f *Feed) Locate(ctx context.Context, symbol record.Symbol, after uint64, a
 	for interrupted := true; interrupted; {
 		v := f.view(p)
 		if v.covered {
-			return v.next, nil
+			return v.next + uint64(sort.Search(len(v.records), func(i int) bool { return v.records[i].GlobalSeq > after })), nil
 		}
 		interrupted, err = f.untilCovered(ctx, p, v, func(ctx context.Context) (err error) {
 			seq, err = ask(ctx)
@@ -135,4 +137,36 @@ func (f *Feed) Await(ctx context.Context, symbol record.Symbol, seq uint64) (r r
 		return r, nil
 	}
 	return r, err
+}
+
+var errOtherWriter = errors.New("the journal has a new writer, which may have other records at these numbers")
+
+// Reach waits until a stream is final up to a seq that the exchange has just named.
+func (f *Feed) Reach(ctx context.Context, symbol record.Symbol, seq uint64) error {
+	f.mu.Lock()
+	s := f.stream(symbol)
+	reached := s.reached
+	f.mu.Unlock()
+	if seq <= reached {
+		return nil
+	}
+	before, err := f.storage.Journal(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := f.Await(ctx, symbol, seq)
+	if err != nil && !errors.Is(err, rpcerr.ErrTrimmed) {
+		return err
+	}
+	f.mu.Lock()
+	s.reached = max(s.reached, seq)
+	f.mu.Unlock()
+	if !before.IsOpen() || r.GlobalSeq <= before.End {
+		return nil
+	}
+	after, err := f.storage.Journal(ctx)
+	if err == nil && after.Epoch != before.Epoch {
+		return errOtherWriter
+	}
+	return err
 }
