@@ -44,8 +44,8 @@ func (o *state) waits() bool { return o.trigger != 0 && o.triggered == 0 }
 func (o *state) phase() string {
 	switch {
 	case o.waits():
-		return o.status
-	case o.done():
+		return o.status()
+	case o.Done():
 		return "FINISHED"
 	}
 	return "TRIGGERED"
@@ -54,16 +54,16 @@ func (o *state) phase() string {
 // writeConditional is write for a conditional order.
 func (o *state) writeConditional() object {
 	out := object{
-		"algoId": o.id, "clientAlgoId": o.client.String(), "algoType": "CONDITIONAL", "orderType": kinds.Type(o.kind, o.side, o.trigger), "symbol": o.instrument,
-		"side": kinds.Side(o.side), "positionSide": "BOTH", "timeInForce": kinds.Force(o.kind, o.force), "quantity": decimalInt(o.volume), "algoStatus": o.phase(),
-		"triggerPrice": o.tick.FormatPrice(o.triggerPrice), "price": o.limit(), "workingType": "CONTRACT_PRICE", "closePosition": false, "triggerTime": o.triggered / 1e6,
+		"algoId": o.ID, "clientAlgoId": o.Name.String(), "algoType": "CONDITIONAL", "orderType": kinds.Type(o.kind(), o.side(), o.trigger), "symbol": o.In.Name,
+		"side": kinds.Side(o.side()), "positionSide": "BOTH", "timeInForce": kinds.Force(o.kind(), o.force()), "quantity": decimalInt(o.Volume), "algoStatus": o.phase(),
+		"triggerPrice": o.In.Ticks.FormatPrice(o.triggerPrice), "price": o.limit(), "workingType": "CONTRACT_PRICE", "closePosition": false, "triggerTime": o.triggered / 1e6,
 		"reduceOnly": o.reduceOnly(),
 	}
 	if !o.waits() {
-		out["actualOrderId"] = o.id
+		out["actualOrderId"] = o.ID
 	}
 	if o.created != 0 {
-		out["createTime"], out["updateTime"] = o.created/1e6, o.last/1e6
+		out["createTime"], out["updateTime"] = o.created/1e6, o.Last/1e6
 	}
 	return out
 }
@@ -71,7 +71,7 @@ func (o *state) writeConditional() object {
 func (s *Server) conditionalOrder(r *request) (any, error) {
 	o, in, err := s.named(r)
 	if err == nil && o.trigger == 0 { // a triggered order is in the list of live orders without its trigger
-		o, err = s.stored(r, r.holder.Account, in.Name, in.Ticks, o.id, math.MaxUint64)
+		o, err = s.stored(r, r.holder.Account, in, o.ID, math.MaxUint64)
 	}
 	if err == nil && (o == nil || o.trigger == 0) {
 		err = errcode.Fail(errcode.NoOrder, "Order does not exist.")
@@ -87,7 +87,7 @@ func (s *Server) conditionalOrder(r *request) (any, error) {
 
 func (s *Server) cancelConditional(r *request) (any, error) {
 	if o, _, err := s.named(r); err == nil && !o.waits() {
-		return nil, errcode.Fail(errcode.CancelRefused, "Unknown order sent: it was triggered, and has the orderId %d", o.id)
+		return nil, errcode.Fail(errcode.CancelRefused, "Unknown order sent: it was triggered, and has the orderId %d", o.ID)
 	}
 	out, err := s.cancel(r)
 	if err != nil {
@@ -110,7 +110,7 @@ func (s *Server) cancelOnly(r *request, instrument string, waiting bool) error {
 		if o.waits() != waiting {
 			continue
 		}
-		got, err := s.entry.Cancel(r, &pb.CancelRequest{Instrument: o.instrument, Account: r.holder.Account, OrderId: o.id})
+		got, err := s.entry.Cancel(r, &pb.CancelRequest{Instrument: o.In.Name, Account: r.holder.Account, OrderId: o.ID})
 		if err != nil {
 			return err
 		}

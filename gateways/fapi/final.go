@@ -49,7 +49,7 @@ func (s *Server) reach(ctx context.Context, stream string, seq uint64) error {
 
 // told returns an order for an answer: final, and with its history.
 func (s *Server) told(r *request, o *state) (*state, error) {
-	if err := s.reach(r, o.instrument, o.seq); err != nil {
+	if err := s.reach(r, o.In.Name, o.Seq); err != nil {
 		return nil, err
 	}
 	return s.recall(r, r.holder.Account, o), nil

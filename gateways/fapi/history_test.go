@@ -28,6 +28,8 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/signature"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
+	"github.com/countinghouse/countinghouse/gateways/internal/orders"
+	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
@@ -188,7 +190,7 @@ func TestAnOrderIsFoundAfterAGap(t *testing.T) {
 	go func() {
 		found <- gap.awaitEvent(t.Context(), id, awaitMax, func(o *state) bool {
 			waits <- struct{}{}
-			return o.volume == 1
+			return o.Volume == 1
 		})
 	}()
 	<-waits
@@ -208,7 +210,7 @@ func TestAnOrderIsFoundAfterAGap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if o := gap.await(t.Context(), in, id, (*state).done); o == nil || o.status != statusFilled {
+	if o := gap.await(t.Context(), in, id, (*state).Done); o == nil || o.status() != statusFilled {
 		t.Errorf("an order that was filled: %v", o)
 	}
 }
@@ -454,7 +456,7 @@ func TestAnOrderThatOnlyTheExchangeKnows(t *testing.T) {
 // A failover can undo a fill or a cancel that was not stored yet.
 func TestFinishedOrdersAreForgottenInAGap(t *testing.T) {
 	gap := &trader{
-		Server: start(t).server(), account: 1, orders: map[uint64]*state{7: {id: 7, status: statusFilled}},
+		Server: start(t).server(), account: 1, orders: map[uint64]*state{7: {Order: orders.Order{ID: 7, Status: orders.Filled}}},
 		byClient: map[uint64]uint64{}, fresh: make(chan struct{}), changed: make(chan struct{}),
 	}
 	gap.lose(status.Error(codes.Unavailable, "another exchange has taken over"))
@@ -526,7 +528,7 @@ func TestAmendsLeaveNoIDsBehind(t *testing.T) {
 			t.Fatal(o, err)
 		}
 	}
-	for now, changed := account.find(id, 0); now == nil || now.volume > 1; now, changed = account.find(id, 0) {
+	for now, changed := account.find(id, 0); now == nil || now.Volume > 1; now, changed = account.find(id, 0) {
 		<-changed
 	}
 	first, _ := clientid.Of("first")
@@ -538,9 +540,10 @@ func TestAmendsLeaveNoIDsBehind(t *testing.T) {
 // Only a stop that fails when it triggers is rejected. An order that has rested is cancelled.
 func TestAnOrderThatCannotReturnIsCanceled(t *testing.T) {
 	for trigger, want := range map[pb.Trigger]string{0: statusCanceled, 1: statusRejected} {
-		o := &state{trigger: trigger, status: statusNew}
-		if o.canceled(pb.CancelReason_CANCEL_REASON_FUNDS, 1); o.status != want {
-			t.Errorf("trigger %d: %s, want %s", trigger, o.status, want)
+		o := &state{trigger: trigger, Order: orders.Order{Status: orders.New}}
+		e := &pb.Execution{Kind: pb.ExecutionKind_EXECUTION_KIND_CANCELED, Order: &pb.OrderEvent{CancelReason: pb.CancelReason_CANCEL_REASON_FUNDS}}
+		if o.apply(recordOf(e), names.Name{}); o.status() != want {
+			t.Errorf("trigger %d: %s, want %s", trigger, o.status(), want)
 		}
 	}
 }

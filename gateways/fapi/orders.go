@@ -159,8 +159,8 @@ func (r *request) retry(do func() error) error {
 // submitted builds the response to an accepted order. No error here may make the client send the order again.
 func submitted(r *request, t *trader, in *instrument, o *pb.SubmitRequest, got *pb.OrderResponse) (any, error) {
 	rests := got.State == pb.OrderState_ORDER_STATE_RESTING || got.State == pb.OrderState_ORDER_STATE_PARTLY_FILLED || got.State == pb.OrderState_ORDER_STATE_WAITING
-	st := t.await(r, in, got.OrderId, func(o *state) bool { return o.filled >= got.Filled && (rests || o.done()) })
-	if st == nil || t.reach(r, in.Name, st.seq) != nil {
+	st := t.await(r, in, got.OrderId, func(o *state) bool { return o.Filled >= got.Filled && (rests || o.Done()) })
+	if st == nil || t.reach(r, in.Name, st.Seq) != nil {
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was taken, and has the orderId %d: ask for it", got.OrderId)
 	}
 	out := st.write(in)
@@ -191,7 +191,7 @@ func (s *Server) named(r *request) (*state, *instrument, error) {
 		return nil, nil, errcode.Fail(errcode.Missing, "orderId, origClientOrderId: one of them is required")
 	}
 	o, err := s.find(r, r.holder.Account, in, uint64(id), client)
-	if err == nil && (o == nil || o.instrument != in.Name) {
+	if err == nil && (o == nil || o.In.Name != in.Name) {
 		err = errcode.Fail(errcode.NoOrder, "Order does not exist.")
 	}
 	return o, in, err
@@ -227,7 +227,7 @@ func (s *Server) find(ctx context.Context, account uint64, in *instrument, id, c
 		if o, _ := t.find(id, 0); o != nil {
 			return o, nil
 		}
-		if o, err := s.stored(ctx, account, in.Name, in.Ticks, id, math.MaxUint64); o != nil || err != nil {
+		if o, err := s.stored(ctx, account, in, id, math.MaxUint64); o != nil || err != nil {
 			return o, err
 		}
 		if confirmed {
@@ -261,7 +261,7 @@ func (s *Server) order(r *request) (any, error) {
 
 func (s *Server) openOrder(r *request) (any, error) {
 	o, in, err := s.named(r)
-	if err == nil && o.done() {
+	if err == nil && o.Done() {
 		err = errcode.Fail(errcode.NoOrder, "Order does not exist: it is done")
 	}
 	if err != nil {
@@ -283,7 +283,7 @@ func (s *Server) cancel(r *request) (any, error) {
 	var got *pb.OrderResponse
 	err = r.retry(func() error {
 		got, err = s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
-			c := &pb.CancelRequest{Instrument: o.instrument, Account: r.holder.Account, OrderId: o.id, Durable: durable}
+			c := &pb.CancelRequest{Instrument: o.In.Name, Account: r.holder.Account, OrderId: o.ID, Durable: durable}
 			if got, err := s.entry.Cancel(ctx, c); !durable || got.GetRejectReason() != "overloaded" {
 				return got, err
 			}
@@ -298,7 +298,7 @@ func (s *Server) cancel(r *request) (any, error) {
 	if got.RejectReason != "" {
 		return nil, changeRefused(got)
 	}
-	return s.changed(r, o, in, (*state).done)
+	return s.changed(r, o, in, (*state).Done)
 }
 
 // changed builds the response to a cancel or amend, once its event has arrived.
@@ -307,7 +307,7 @@ func (s *Server) changed(r *request, o *state, in *instrument, holds func(*state
 	if err != nil {
 		return nil, err
 	}
-	if o = t.await(r, in, o.id, holds); o == nil {
+	if o = t.await(r, in, o.ID, holds); o == nil {
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was changed: ask for it")
 	}
 	if o, err = s.told(r, o); err != nil {
@@ -335,8 +335,8 @@ func (s *Server) amend(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if side != o.side {
-		return nil, errcode.Fail(errcode.Side, "side: the order's is %s and stays so", kinds.Side(o.side))
+	if side != o.side() {
+		return nil, errcode.Fail(errcode.Side, "side: the order's is %s and stays so", kinds.Side(o.side()))
 	}
 	volume, err := r.Lots("quantity")
 	if err != nil {
@@ -347,7 +347,7 @@ func (s *Server) amend(r *request) (any, error) {
 		return nil, err
 	}
 	got, err := s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
-		return s.entry.Amend(ctx, &pb.AmendRequest{Instrument: o.instrument, Account: r.holder.Account, OrderId: o.id, Price: price, Volume: volume, Durable: durable})
+		return s.entry.Amend(ctx, &pb.AmendRequest{Instrument: o.In.Name, Account: r.holder.Account, OrderId: o.ID, Price: price, Volume: volume, Durable: durable})
 	})
 	if err != nil {
 		return nil, err
@@ -355,13 +355,13 @@ func (s *Server) amend(r *request) (any, error) {
 	if got.RejectReason != "" {
 		return nil, changeRefused(got)
 	}
-	before := o.seq
+	before := o.Seq
 	return s.changed(r, o, in, func(o *state) bool {
 		switch got.State {
 		case pb.OrderState_ORDER_STATE_FILLED, pb.OrderState_ORDER_STATE_CANCELED:
-			return o.done()
+			return o.Done()
 		}
-		return o.done() || max(o.changed, o.listed) > before && o.volume-o.filled <= got.Remaining
+		return o.Done() || max(o.changed, o.listed) > before && o.Volume-o.Filled <= got.Remaining
 	})
 }
 
@@ -391,7 +391,7 @@ func (s *Server) liveOrders(ctx context.Context, account uint64, instrument stri
 			if err != nil {
 				return nil, err
 			}
-			all, after = append(all, resting(l, in)), l.OrderId
+			all, after = append(all, resting(l, account, in)), l.OrderId
 		}
 		if !got.More {
 			return all, nil
@@ -417,7 +417,7 @@ func (s *Server) openOrders(r *request) (any, error) {
 		err = t.reachNow(r, name) // the list already omits an order whose end is not final
 	}
 	for i := 0; i < len(live) && err == nil; i++ {
-		err = s.reach(r, live[i].instrument, live[i].seq)
+		err = s.reach(r, live[i].In.Name, live[i].Seq)
 	}
 	if err != nil {
 		return nil, err
@@ -429,18 +429,18 @@ func (s *Server) openOrders(r *request) (any, error) {
 		if o.waits() != r.conditional {
 			continue
 		}
-		if known, _ := t.find(o.id, 0); known != nil { // it has the times and the fill prices
+		if known, _ := t.find(o.ID, 0); known != nil { // it has the times and the fill prices
 			known = t.recall(ctx, t.account, known)
-			o.created, o.last = known.created, known.last
-			if known.priced == o.filled {
-				o.cost, o.priced = known.cost, known.priced
+			o.created, o.Last = known.created, known.Last
+			if known.Priced == o.Filled {
+				o.Cost, o.Priced = known.Cost, known.Priced
 			}
 		}
 		if o.waits() {
 			out = append(out, o.writeConditional())
 			continue
 		}
-		in, err := s.instrument(r, o.instrument)
+		in, err := s.instrument(r, o.In.Name)
 		if err != nil {
 			return nil, err
 		}

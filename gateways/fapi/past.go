@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
+	"github.com/countinghouse/countinghouse/gateways/internal/orders"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
@@ -22,18 +22,18 @@ const recordsMax = 10_000
 
 // stored rebuilds an account's order from its shard's records up to sequence number last. It returns nil if there are
 // none, and rpcerr.ErrTrimmed if they may have been trimmed.
-func (s *Server) stored(ctx context.Context, account uint64, instrument string, tick order.Instrument, id, last uint64) (*state, error) {
+func (s *Server) stored(ctx context.Context, account uint64, in *instrument, id, last uint64) (*state, error) {
 	if s.options.Storage == nil {
 		return nil, nil
 	}
-	symbol, err := record.MakeSymbol(instrument)
+	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil {
 		return nil, err
 	}
-	o, own, in := &state{instrument: instrument, tick: tick}, false, names.Reader{}
+	o, own, texts := blank(in), false, names.Reader{}
 	err = s.options.Storage.GetValid(ctx, symbol, client.ByID{Order: id, Limit: recordsMax}, client.Replica{}, func(rs []record.Record) error {
 		for i := range rs {
-			name := in.Read(&rs[i])
+			name := texts.Read(&rs[i])
 			if rs[i].Seq > last {
 				continue
 			}
@@ -65,11 +65,11 @@ func (s *Server) recall(ctx context.Context, account uint64, o *state) *state {
 	ctx, cancel := context.WithTimeout(ctx, recallMax)
 	defer cancel()
 	for {
-		was, err := s.stored(ctx, account, o.instrument, o.tick, o.id, o.listed)
+		was, err := s.stored(ctx, account, o.In, o.ID, o.listed)
 		if errors.Is(err, rpcerr.ErrTrimmed) {
-			was = &state{filled: o.filled - o.priced} // the earlier fill prices are gone
+			was = &state{Order: orders.Order{Filled: o.Filled - o.Priced}} // the earlier fill prices are gone
 		}
-		if was != nil && was.filled == o.filled-o.priced {
+		if was != nil && was.Filled == o.Filled-o.Priced {
 			return s.traders.learn(account, o, was)
 		}
 		if !sleep.For(ctx, retryPause) {
@@ -86,7 +86,7 @@ func (a *traders) learn(account uint64, o, was *state) *state {
 	if t != nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if now := t.orders[o.id]; now != nil && now.listed == o.listed {
+		if now := t.orders[o.ID]; now != nil && now.listed == o.listed {
 			now.began(was)
 		}
 	}
@@ -99,7 +99,7 @@ func (t *trader) recallTraded(ctx context.Context) {
 	t.mu.Lock()
 	var traded []*state
 	for _, o := range t.orders {
-		if o.priced != o.filled {
+		if o.Priced != o.Filled {
 			cp := *o
 			traded = append(traded, &cp)
 		}
@@ -161,7 +161,7 @@ func (s *Server) storedOrders(ctx context.Context, in *instrument, account uint6
 		for i := range rs {
 			name := texts.Read(&rs[i])
 			if b := rs[i].OrderInsert(); rs[i].Type == record.TypeOrderInsert && b.Account == account {
-				found[b.OrderID] = &state{instrument: in.Name, tick: in.Ticks}
+				found[b.OrderID] = blank(in)
 			}
 			for _, id := range ids[:rs[i].IDs(&ids)] {
 				if o := found[id.Value]; id.Kind == record.OrderID && o != nil {
@@ -185,7 +185,7 @@ func (t *trader) newer(found map[uint64]*state, instrument string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, o := range t.orders {
-		if was := found[id]; o.instrument == instrument && o.listed == 0 && (was == nil || was.seq < o.seq) {
+		if was := found[id]; o.In.Name == instrument && o.listed == 0 && (was == nil || was.Seq < o.Seq) {
 			cp := *o
 			found[id] = &cp
 		}

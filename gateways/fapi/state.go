@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
+	"github.com/countinghouse/countinghouse/gateways/internal/orders"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -14,32 +14,19 @@ func decimalInt(n int64) string { return strconv.FormatInt(n, 10) }
 
 // state is what is known of an order.
 type state struct {
-	id            uint64
-	client        names.Name
-	first         uint64 // the first client order id that the account's trader saw
-	instrument    string
-	tick          order.Instrument // TickSize and Decimals only
-	seq           uint64           // last record of the instrument's stream that it reflects
-	changed       uint64           // the record that last changed price or volume, 0 if none was seen
-	side          pb.Side
-	offset        pb.Offset
-	kind          pb.Kind
-	force         pb.TimeInForce
-	price         int64 // ticks
-	volume        int64 // total lots
-	filled        int64
-	cost          int64 // ticks × lots, of the lots in priced
-	priced        int64 // lots with known prices: all of filled, unless some traded before the order was first seen
-	status        string
-	created, last int64 // Unix nanoseconds, 0 if not known
+	orders.Order
+	first   uint64 // the first client order id that the account's trader saw
+	changed uint64 // the record that last changed price or volume, 0 if none was seen
+	created int64  // Unix nanoseconds, 0 if not known
 	// listed is the order's seq when it was first seen in the list of live orders. It is reset to 0 once the records up
 	// to there have been read.
 	listed uint64
 
-	// For conditional orders:
+	// A conditional order keeps these after it has triggered:
 	trigger      pb.Trigger
 	triggerPrice int64 // ticks
 	triggered    int64 // Unix nanoseconds, 0 until it triggers
+	rejected     bool  // it was refused when it triggered
 }
 
 // The states of orders, as clients know them.
@@ -52,124 +39,128 @@ const (
 	statusExpired  = "EXPIRED"  // an immediate order's remainder, or the trading day has ended
 )
 
-func (o *state) done() bool { return o.status != statusNew && o.status != statusPartly }
+var statuses = map[string]string{
+	orders.New: statusNew, orders.PartlyFilled: statusPartly, orders.Filled: statusFilled, orders.Canceled: statusCanceled, orders.Expired: statusExpired,
+}
+
+func (o *state) status() string {
+	if o.rejected {
+		return statusRejected
+	}
+	return statuses[o.Status]
+}
+
+func (o *state) side() pb.Side         { return pb.Side(o.Side) }
+func (o *state) kind() pb.Kind         { return pb.Kind(o.Kind) }
+func (o *state) force() pb.TimeInForce { return pb.TimeInForce(o.Force) }
 
 // reduceOnly reports whether the order can only close lots.
 func (o *state) reduceOnly() bool {
-	return o.offset == pb.Offset_OFFSET_CLOSE || o.offset == pb.Offset_OFFSET_CLOSE_TODAY || o.offset == pb.Offset_OFFSET_CLOSE_ANY
+	offset := pb.Offset(o.Offset)
+	return offset == pb.Offset_OFFSET_CLOSE || offset == pb.Offset_OFFSET_CLOSE_TODAY || offset == pb.Offset_OFFSET_CLOSE_ANY
 }
 
+// blank returns the state of an order before its first record.
+func blank(in *instrument) *state { return &state{Order: orders.Order{In: in}} }
+
 // resting returns the state of an order that rests.
-func resting(l *pb.LiveOrder, in *instrument) *state {
-	o := &state{
-		id: l.OrderId, client: names.Name{Number: l.ClientOrderId, Text: l.ClientOrderText}, instrument: l.Instrument, tick: in.Ticks, seq: l.Seq, listed: l.Seq, side: l.Side, offset: l.Offset, kind: l.Kind, force: l.TimeInForce,
-		price: l.Price, volume: l.Volume, filled: l.Volume - l.Remaining, status: statusNew,
-		trigger: l.Trigger, triggerPrice: l.TriggerPrice,
-	}
-	if o.filled > 0 {
-		o.status = statusPartly
-	}
-	return o
+func resting(l *pb.LiveOrder, account uint64, in *instrument) *state {
+	return &state{Order: *orders.Resting(l, account, in), listed: l.Seq, trigger: l.Trigger, triggerPrice: l.TriggerPrice}
 }
 
 // began merges in was, the order's history up to when it was first seen in the list of live orders.
 func (o *state) began(was *state) {
-	o.cost, o.priced, o.created, o.last, o.listed = o.cost+was.cost, o.priced+was.priced, was.created, max(o.last, was.last), 0
+	o.Cost, o.Priced, o.created, o.Last, o.listed = o.Cost+was.Cost, o.Priced+was.Priced, was.created, max(o.Last, was.Last), 0
 	if was.trigger != 0 { // the list omits the trigger once the order rests
 		o.trigger, o.triggerPrice, o.triggered = was.trigger, was.triggerPrice, max(o.triggered, was.triggered)
 	}
 }
 
-func (o *state) traded(price, volume, at int64) {
-	o.filled += volume
-	o.cost += price * volume
-	o.priced += volume
-	o.last, o.status = at, statusPartly
-	if o.filled >= o.volume {
-		o.status = statusFilled
-	}
+// carried reports whether a record carries an order over a settlement. To clients, the order never leaves the book.
+func carried(r *record.Record) bool {
+	return r.Type == record.TypeOrderCancel && r.OrderCancel().Reason == record.CancelCarried || r.Type == record.TypeOrderTriggered && r.OrderInsert().Trigger == 0
 }
 
-func (o *state) canceled(why pb.CancelReason, at int64) {
-	if why == pb.CancelReason_CANCEL_REASON_CARRIED {
-		return // it comes back after the settlement
-	}
-	o.last, o.status = at, statusExpired
-	switch failed := why >= pb.CancelReason_CANCEL_REASON_FUNDS && why != pb.CancelReason_CANCEL_REASON_STOPPED; {
-	case failed && o.waits():
-		o.status = statusRejected
-	case why == pb.CancelReason_CANCEL_REASON_USER, why >= pb.CancelReason_CANCEL_REASON_OWN:
-		o.status = statusCanceled
-	}
-}
-
-// amended changes price and volume; left is how many lots rest now.
-func (o *state) amended(client names.Name, price, left, at int64) {
-	if client.Number != o.client.Number && client.Number != 0 {
-		o.client = client
-	}
-	o.price, o.volume, o.last = price, o.filled+left, at
-}
-
-// apply applies a stored record of the order. name is the client order id in that record.
+// apply applies a record of the order, and notes what only this API shows. name is the client order id in the record.
 func (o *state) apply(r *record.Record, name names.Name) {
-	o.seq = r.Seq
+	if carried(r) || r.Type == record.TypeOrderNamed {
+		o.Seq = r.Seq
+		return
+	}
+	if r.Type == record.TypeOrderCancel { // clients know the order by its own id, not by the cancel's
+		name = names.Name{}
+	}
+	force := o.Force
+	o.Apply(r, name)
 	switch r.Type {
 	case record.TypeOrderInsert:
-		b := r.OrderInsert()
-		o.id, o.client, o.side, o.offset, o.kind, o.force = b.OrderID, name, pb.Side(b.Side), pb.Offset(b.Offset), pb.Kind(b.Kind), pb.TimeInForce(b.TimeInForce)
-		o.price, o.volume, o.created, o.last, o.status = b.Price, b.Volume, r.Time, r.Time, statusNew
-		o.trigger, o.triggerPrice = pb.Trigger(b.Trigger), b.TriggerPrice
+		o.created, o.trigger, o.triggerPrice = r.Time, pb.Trigger(o.Trigger), o.Stop
 	case record.TypeOrderTriggered:
-		if b := r.OrderInsert(); b.Trigger != 0 { // otherwise the order is re-entered after a settlement
-			o.price, o.offset, o.last, o.triggered = b.Price, pb.Offset(b.Offset), r.Time, r.Time
-		}
+		o.triggered, o.Force = r.Time, force
 	case record.TypeOrderAmend:
-		b := r.OrderAmend()
-		o.amended(name, b.Price, b.Volume, r.Time)
+		o.changed = r.Seq
 	case record.TypeOrderCancel:
-		o.canceled(pb.CancelReason(r.OrderCancel().Reason), r.Time)
-	case record.TypeTradeExecuted:
-		b := r.TradeExecuted()
-		o.traded(b.Price, b.Volume, r.Time)
+		why := r.OrderCancel().Reason
+		o.rejected = o.waits() && why > record.CancelOwn && why != record.CancelStopped
 	}
+}
+
+// recordOf returns an event as a record, with the fields that make an order's state.
+func recordOf(e *pb.Execution) *record.Record {
+	r := &record.Record{Header: record.Header{Seq: e.Seq, Time: e.Time}}
+	switch o := e.Order; e.Kind {
+	case pb.ExecutionKind_EXECUTION_KIND_ACCEPTED, pb.ExecutionKind_EXECUTION_KIND_TRIGGERED:
+		if r.Type = record.TypeOrderInsert; e.Kind == pb.ExecutionKind_EXECUTION_KIND_TRIGGERED {
+			r.Type = record.TypeOrderTriggered
+		}
+		b := r.OrderInsert()
+		b.OrderID, b.Account, b.Side, b.Offset, b.Price, b.Volume = o.OrderId, o.Account, record.Side(o.Side), record.Offset(o.Offset), o.Price, o.Volume
+		b.Kind, b.TimeInForce, b.Trigger, b.TriggerPrice = max(record.Kind(o.Kind), record.Limit), record.TimeInForce(o.TimeInForce), record.Trigger(o.Trigger), o.TriggerPrice
+	case pb.ExecutionKind_EXECUTION_KIND_AMENDED:
+		r.Type, r.OrderAmend().Price, r.OrderAmend().Volume = record.TypeOrderAmend, o.Price, o.Volume
+	case pb.ExecutionKind_EXECUTION_KIND_CANCELED:
+		r.Type, r.OrderCancel().Reason = record.TypeOrderCancel, record.CancelReason(o.CancelReason)
+	case pb.ExecutionKind_EXECUTION_KIND_TRADE:
+		r.Type, r.TradeExecuted().Price, r.TradeExecuted().Volume = record.TypeTradeExecuted, e.Price, e.Volume
+	}
+	return r
 }
 
 // average returns the average fill price: "0" if there are no fills, and "" if it is not known.
 func (o *state) average() string {
 	switch {
-	case o.filled == 0:
+	case o.Filled == 0:
 		return "0"
-	case o.priced != o.filled:
+	case o.Priced != o.Filled:
 		return ""
 	}
-	return o.tick.FormatAverage(o.cost, o.filled)
+	return o.In.Ticks.FormatAverage(o.Cost, o.Filled)
 }
 
 // limit returns the limit price, "0" for a market order.
 func (o *state) limit() string {
-	if o.kind == pb.Kind_KIND_MARKET {
+	if o.kind() == pb.Kind_KIND_MARKET {
 		return "0"
 	}
-	return o.tick.FormatPrice(o.price)
+	return o.In.Ticks.FormatPrice(o.Price)
 }
 
 // write formats the order for a response.
 func (o *state) write(in *instrument) object {
 	out := object{
-		"orderId": o.id, "clientOrderId": o.client.String(), "symbol": o.instrument, "status": o.status, "side": kinds.Side(o.side), "positionSide": "BOTH",
-		"type": kinds.Type(o.kind, o.side, 0), "origType": kinds.Type(o.kind, o.side, 0), "timeInForce": kinds.Force(o.kind, o.force), "price": o.limit(),
-		"origQty": decimalInt(o.volume), "executedQty": decimalInt(o.filled), "reduceOnly": o.reduceOnly(), "closePosition": false,
+		"orderId": o.ID, "clientOrderId": o.Name.String(), "symbol": o.In.Name, "status": o.status(), "side": kinds.Side(o.side()), "positionSide": "BOTH",
+		"type": kinds.Type(o.kind(), o.side(), 0), "origType": kinds.Type(o.kind(), o.side(), 0), "timeInForce": kinds.Force(o.kind(), o.force()), "price": o.limit(),
+		"origQty": decimalInt(o.Volume), "executedQty": decimalInt(o.Filled), "reduceOnly": o.reduceOnly(), "closePosition": false,
 	}
 	if average := o.average(); average != "" {
 		out["avgPrice"] = average
-		out["cumQuote"] = in.Worth(o.tick.FormatPrice(1), o.cost)
+		out["cumQuote"] = in.Worth(o.In.Ticks.FormatPrice(1), o.Cost)
 	}
 	if o.created != 0 {
 		out["time"] = o.created / 1e6
 	}
-	if o.last != 0 {
-		out["updateTime"] = o.last / 1e6
+	if o.Last != 0 {
+		out["updateTime"] = o.Last / 1e6
 	}
 	return out
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/socket"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 const (
@@ -195,10 +196,10 @@ func (t *trader) load(ctx context.Context) error {
 
 // keep adds an order. REQUIRES: mu held.
 func (t *trader) keep(o *state) {
-	t.orders[o.id], o.first = o, cmp.Or(o.first, o.client.Number)
-	t.entered[o.instrument] = true
-	if o.client.Number != 0 {
-		t.byClient[o.client.Number] = o.id
+	t.orders[o.ID], o.first = o, cmp.Or(o.first, o.Name.Number)
+	t.entered[o.In.Name] = true
+	if o.Name.Number != 0 {
+		t.byClient[o.Name.Number] = o.ID
 	}
 }
 
@@ -218,8 +219,8 @@ func (t *trader) lose(err error) (refused bool) {
 	default:
 	}
 	for id, o := range t.orders {
-		if !o.done() {
-			t.drop(id, o.first, o.client.Number)
+		if !o.Done() {
+			t.drop(id, o.first, o.Name.Number)
 		} else if t.options.Storage != nil { // a failover can undo fills and cancels, so the shards know better
 			delete(t.orders, id)
 		}
@@ -287,7 +288,7 @@ func (t *trader) await(ctx context.Context, in *instrument, id uint64, holds fun
 	// After a failover, earlier events are not replayed: read the shard.
 	asking, cancel := context.WithTimeout(ctx, awaitMax)
 	defer cancel()
-	if o, err := t.stored(asking, t.account, in.Name, in.Ticks, id, math.MaxUint64); err == nil && o != nil && o.done() {
+	if o, err := t.stored(asking, t.account, in, id, math.MaxUint64); err == nil && o != nil && o.Done() {
 		return o
 	}
 	return t.awaitEvent(ctx, id, awaitMax-lagMax, holds)
@@ -312,9 +313,8 @@ func (t *trader) awaitEvent(ctx context.Context, id uint64, timeout time.Duratio
 
 // take applies an event, and publishes it to the account's streams.
 func (t *trader) take(ctx context.Context, e *pb.Execution) error {
-	// Skip rejections, which the sender got as a response. Skip carry-overs too: to clients, such an order never leaves
-	// the book.
-	if e.Kind == pb.ExecutionKind_EXECUTION_KIND_REFUSED || e.Order.GetCancelReason() == pb.CancelReason_CANCEL_REASON_CARRIED || e.Kind == pb.ExecutionKind_EXECUTION_KIND_TRIGGERED && e.Order.GetTrigger() == 0 {
+	r := recordOf(e)
+	if e.Kind == pb.ExecutionKind_EXECUTION_KIND_REFUSED || carried(r) { // the sender got a rejection as its response
 		return nil
 	}
 	in, err := t.instrument(ctx, e.Instrument)
@@ -337,39 +337,25 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 		return nil
 	}
 	name := names.Name{Number: e.Order.ClientOrderId, Text: e.Order.ClientOrderText}
-	what, o := "", t.orders[e.Order.OrderId]
-	if o != nil && e.Seq <= o.seq {
-		return nil // it was in the list of live orders already
+	o := t.orders[e.Order.OrderId]
+	if o == nil && r.Type == record.TypeOrderInsert {
+		o = blank(in)
+	} else if o == nil || e.Seq <= o.Seq {
+		return nil // the list of live orders reflects it already
 	}
-	switch b := e.Order; e.Kind {
-	case pb.ExecutionKind_EXECUTION_KIND_ACCEPTED:
-		what, o = "NEW", &state{
-			id: b.OrderId, client: name, instrument: e.Instrument, tick: in.Ticks, side: b.Side, offset: b.Offset, kind: b.Kind, force: b.TimeInForce,
-			price: b.Price, volume: b.Volume, status: statusNew, created: e.Time, last: e.Time,
-			trigger: b.Trigger, triggerPrice: b.TriggerPrice,
-		}
-		t.keep(o)
-	case pb.ExecutionKind_EXECUTION_KIND_TRIGGERED:
-		if what = "NEW"; o != nil {
-			o.price, o.offset, o.last, o.triggered = b.Price, b.Offset, e.Time, e.Time
-		}
-	case pb.ExecutionKind_EXECUTION_KIND_AMENDED:
-		if what = "AMENDMENT"; o != nil {
-			if o.changed = e.Seq; o.client.Number != o.first { // each amend may bring a new id
-				t.unname(o.id, o.client.Number)
-			}
-			o.amended(name, b.Price, b.Volume, e.Time)
-			t.keep(o)
-		}
-	case pb.ExecutionKind_EXECUTION_KIND_CANCELED:
-		if o != nil {
-			o.canceled(b.CancelReason, e.Time)
-			what = o.status
-		}
+	if o.Name.Number != o.first { // each amend may bring a new id
+		t.unname(o.ID, o.Name.Number)
 	}
-	if o != nil {
-		t.publishOrder(in, e, o, what, nil)
+	o.apply(r, name)
+	t.keep(o)
+	what := "NEW"
+	switch r.Type {
+	case record.TypeOrderAmend:
+		what = "AMENDMENT"
+	case record.TypeOrderCancel:
+		what = o.status()
 	}
+	t.publishOrder(in, e, o, what, nil)
 	return nil
 }
 
@@ -381,10 +367,10 @@ func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, ma
 	default:
 	}
 	o := t.orders[id]
-	if o == nil || e.Seq <= o.seq {
+	if o == nil || e.Seq <= o.Seq {
 		return
 	}
-	o.traded(e.Price, e.Volume, e.Time)
+	o.apply(recordOf(e), names.Name{})
 	t.publishOrder(in, e, o, "TRADE", object{
 		"l": decimalInt(e.Volume), "L": e.PriceDecimal, "Y": in.Worth(e.PriceDecimal, e.Volume), "t": e.TradeId, "m": maker, "n": fee, "N": in.Currency,
 	})
@@ -392,10 +378,9 @@ func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, ma
 
 // publishOrder publishes an order update. REQUIRES: mu held.
 func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what string, more object) {
-	o.seq = e.Seq
-	if o.done() {
-		if t.done = append(t.done, finished{o.id, o.first, o.client.Number}); len(t.done) > doneMax {
-			if oldest := t.orders[t.done[0].id]; oldest == nil || oldest.done() { // a failover may have revived it
+	if o.Done() {
+		if t.done = append(t.done, finished{o.ID, o.first, o.Name.Number}); len(t.done) > doneMax {
+			if oldest := t.orders[t.done[0].id]; oldest == nil || oldest.Done() { // a failover may have revived it
 				t.drop(t.done[0].id, t.done[0].first, t.done[0].client)
 			}
 			t.done = t.done[1:]
@@ -406,17 +391,17 @@ func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what st
 	}
 	if o.waits() {
 		t.send(object{"e": "ALGO_UPDATE", "E": time.Now().UnixMilli(), "T": e.Time / 1e6, "o": object{
-			"caid": o.client.String(), "aid": o.id, "at": "CONDITIONAL", "o": kinds.Type(o.kind, o.side, o.trigger), "s": o.instrument, "S": kinds.Side(o.side), "ps": "BOTH",
-			"f": kinds.Force(o.kind, o.force), "q": decimalInt(o.volume), "X": o.phase(), "tp": o.tick.FormatPrice(o.triggerPrice), "p": o.limit(), "wt": "CONTRACT_PRICE", "R": o.reduceOnly(),
+			"caid": o.Name.String(), "aid": o.ID, "at": "CONDITIONAL", "o": kinds.Type(o.kind(), o.side(), o.trigger), "s": o.In.Name, "S": kinds.Side(o.side()), "ps": "BOTH",
+			"f": kinds.Force(o.kind(), o.force()), "q": decimalInt(o.Volume), "X": o.phase(), "tp": o.In.Ticks.FormatPrice(o.triggerPrice), "p": o.limit(), "wt": "CONTRACT_PRICE", "R": o.reduceOnly(),
 		}})
 		return
 	}
 	body := object{
-		"s": o.instrument, "c": o.client.String(), "S": kinds.Side(o.side), "o": kinds.Type(o.kind, o.side, 0), "ot": kinds.Type(o.kind, o.side, 0), "f": kinds.Force(o.kind, o.force), "q": decimalInt(o.volume),
-		"p": o.limit(), "x": what, "X": o.status, "i": o.id, "l": "0", "z": decimalInt(o.filled), "T": e.Time / 1e6, "ps": "BOTH", "R": o.reduceOnly(),
+		"s": o.In.Name, "c": o.Name.String(), "S": kinds.Side(o.side()), "o": kinds.Type(o.kind(), o.side(), 0), "ot": kinds.Type(o.kind(), o.side(), 0), "f": kinds.Force(o.kind(), o.force()), "q": decimalInt(o.Volume),
+		"p": o.limit(), "x": what, "X": o.status(), "i": o.ID, "l": "0", "z": decimalInt(o.Filled), "T": e.Time / 1e6, "ps": "BOTH", "R": o.reduceOnly(),
 	}
 	if average := o.average(); average != "" {
-		body["ap"], body["Z"] = average, in.Worth(in.Tick, o.cost)
+		body["ap"], body["Z"] = average, in.Worth(in.Tick, o.Cost)
 	}
 	for k, v := range more {
 		body[k] = v

@@ -162,7 +162,7 @@ var allowed = map[string][]string{
 	"gateways/fix/outlet":     {"gateways/fix/session", "gateways/fix/wire"},
 	"gateways/fix/terms":      {"exchange/exchangepb", "gateways/fix/faults", "gateways/fix/tags", "gateways/fix/wire", "record"},
 	"gateways/fix/received":   {"internal/wallclock", "gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire", "record"},
-	"gateways/fix/reports":    {"exchange/exchangepb", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/wire", "gateways/listed", "gateways/names", "record"},
+	"gateways/fix/reports":    {"gateways/internal/orders", "exchange/exchangepb", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/wire", "gateways/listed", "gateways/names", "record"},
 	"gateways/fix/quotes": {
 		"exchange/exchangepb", "gateways/fix/books", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/wire", "gateways/listed", "gateways/tape", "internal/sleep", "record",
 	},
@@ -172,6 +172,9 @@ var allowed = map[string][]string{
 	"gateways/fix": {
 		"exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
 		"storagenode/rpcerr",
+	},
+	"gateways/internal/orders": {
+		"exchange/exchangepb", "gateways/listed", "gateways/names", "record",
 	},
 	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/ports", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},
 	"gateways/web": {

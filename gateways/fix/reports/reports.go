@@ -13,6 +13,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/terms"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/gateways/internal/orders"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/record"
@@ -20,13 +21,13 @@ import (
 
 // Values of OrdStatus. ExecType shares some of them.
 const (
-	New          = "0"
-	PartlyFilled = "1"
-	Filled       = "2"
-	Canceled     = "4"
+	New          = orders.New
+	PartlyFilled = orders.PartlyFilled
+	Filled       = orders.Filled
+	Canceled     = orders.Canceled
 	Ending       = "6" // pending cancel: the order is done, and its last record is in flight
 	Rejected     = "8"
-	Expired      = "C" // by its time in force, or because the trading day has ended
+	Expired      = orders.Expired // by its time in force, or because the trading day has ended
 )
 
 // Further values of ExecType.
@@ -39,44 +40,14 @@ const (
 )
 
 // Order is what the records say of an order.
-type Order struct {
-	ID, Account          uint64
-	Name                 names.Name
-	In                   *listed.Instrument
-	Seq                  uint64 // last record of the instrument's stream that it reflects
-	Side                 record.Side
-	Offset               record.Offset
-	Kind                 record.Kind
-	Force                record.TimeInForce
-	Until                uint32         // the last day of a GTD order, yyyymmdd, else 0
-	Price                int64          // ticks
-	Trigger              record.Trigger // 0 unless the order waits for Stop
-	Stop                 int64          // ticks
-	Display              int64          // the visible lots of an iceberg, 0 for other orders
-	Volume, Filled, Cost int64          // total lots, filled lots, and ticks × lots of the fills
-	Priced               int64          // lots included in Cost: all of Filled, unless some trades were trimmed
-	Owed                 bool           // it came from the list of live orders, and its fill prices are not read yet
-	Cut                  bool           // the first records were trimmed, so Filled may be too low
-	Ahead                bool           // the state comes from the exchange, ahead of the records
-	Status               string
-	Last                 int64     // Unix nanoseconds
-	Announced            time.Time // when the gateway reported it as new; zero if it did not
-}
+type Order orders.Order
 
 // Done reports whether nothing can happen to the order any more.
-func (o *Order) Done() bool { return o.Status != New && o.Status != PartlyFilled }
+func (o *Order) Done() bool { return (*orders.Order)(o).Done() }
 
 // Resting converts an entry of the list of live orders. The list has no fill prices.
 func Resting(l *pb.LiveOrder, account uint64, in *listed.Instrument) *Order {
-	o := &Order{
-		ID: l.OrderId, Name: names.Name{Number: l.ClientOrderId, Text: l.ClientOrderText}, Account: account, In: in, Seq: l.Seq, Side: record.Side(l.Side), Offset: record.Offset(l.Offset),
-		Kind: max(record.Kind(l.Kind), record.Limit), Force: record.TimeInForce(l.TimeInForce), Until: l.ValidUntil, Display: l.Display,
-		Price: l.Price, Trigger: record.Trigger(l.Trigger), Stop: l.TriggerPrice, Volume: l.Volume, Status: New, Ahead: true,
-	}
-	if o.Filled = l.Volume - l.Remaining; o.Filled > 0 {
-		o.Owed, o.Status = true, PartlyFilled
-	}
-	return o
+	return (*Order)(orders.Resting(l, account, in))
 }
 
 // Execution is what an ExecutionReport says beside the order's state.
@@ -105,50 +76,46 @@ const (
 
 // Apply applies a record to the order, and returns what to report, or nil. name is the client order id in the record.
 func (o *Order) Apply(r *record.Record, name names.Name) *Execution {
-	o.Seq, o.Last, o.Ahead = r.Seq, r.Time, false
+	before := o.Name
+	(*orders.Order)(o).Apply(r, name)
+	renamed := o.Name != before
+	if !renamed {
+		before = names.Name{}
+	}
 	e := &Execution{ID: r.Instrument.String() + "-" + strconv.FormatUint(r.Seq, 10)}
 	switch r.Type {
 	case record.TypeOrderInsert:
-		b := r.OrderInsert()
-		o.enter(b, name)
-		o.Trigger, o.Stop, o.Cut, o.Status, e.Kind = b.Trigger, b.TriggerPrice, false, New, New
+		e.Kind = New
 	case record.TypeOrderTriggered:
 		b := r.OrderInsert()
 		e.Kind, e.Restated = Restated, byRenewal
 		if b.Trigger != 0 {
 			e.Restated, e.Text = byOther, "triggered: the last price has reached StopPx (99)"
 		}
-		// From here on it is an ordinary order. The list of live orders also omits its trigger.
-		o.enter(b, name)
-		o.Trigger, o.Stop = 0, 0
 	case record.TypeOrderAmend:
 		b := r.OrderAmend()
 		e.Kind = Replaced
-		if name.Number == 0 || name.Number == o.Name.Number { // not a client's replace, which has its own ClOrdID
+		if !renamed { // not a client's replace, which has its own ClOrdID
 			e.Kind, e.Restated = Restated, byOther
 			if b.Volume < b.OldVolume && b.Price == b.OldPrice {
 				e.Restated = bySize
 			}
 		}
-		e.Before = o.rename(name)
-		o.Price, o.Volume = b.Price, o.Filled+b.Volume
+		e.Before = before
 	case record.TypeOrderCancel:
 		b := r.OrderCancel()
 		if b.Reason == record.CancelCarried {
 			return nil // it lives on, and is reported when it comes back
 		}
-		e.Before = o.rename(name)
-		o.Status = Expired
+		e.Before = before
 		switch b.Reason {
-		case record.CancelByUser:
-			o.Status = Canceled
-		case record.CancelIOC, record.CancelFOK, record.CancelEndOfDay:
+		case record.CancelByUser, record.CancelIOC, record.CancelFOK, record.CancelEndOfDay:
 		case record.CancelOwn:
-			o.Status, e.Restated, e.Text = Canceled, byExchange, "it stood in the way of an order of the same account"
+			e.Restated, e.Text = byExchange, "it stood in the way of an order of the same account"
 		case record.CancelStopped:
-			o.Status, e.Restated, e.Text = Canceled, byExchange, "the account or its participant was stopped"
+			e.Restated, e.Text = byExchange, "the account or its participant was stopped"
 		default:
-			o.Status, e.Restated, e.Text = Canceled, byExchange, b.Reason.String()+": it was refused when "+o.entry()
+			e.Restated, e.Text = byExchange, b.Reason.String()+": it was refused when "+o.entry()
 		}
 		e.Kind = o.Status
 	case record.TypeTradeExecuted:
@@ -158,18 +125,6 @@ func (o *Order) Apply(r *record.Record, name names.Name) *Execution {
 			e.ID, e.Fee = e.ID+"-m", b.MakerFee
 		} else {
 			e.ID, e.Fee = e.ID+"-t", b.TakerFee
-		}
-		o.Filled += b.Volume
-		o.Cost += b.Price * b.Volume
-		o.Priced += b.Volume
-		if o.Side == 0 { // the records with the side were trimmed
-			o.Side, o.Offset = b.TakerSide, b.TakerOffset
-			if e.Maker {
-				o.Side, o.Offset = b.TakerSide.Opposite(), b.MakerOffset
-			}
-		}
-		if o.Status = PartlyFilled; o.Filled >= o.Volume {
-			o.Status = Filled
 		}
 	}
 	return e
@@ -216,18 +171,11 @@ func (o *Order) Precede(r *record.Record) (known bool) {
 	return r.Type != record.TypeOrderNamed
 }
 
-// enter copies the fields of an order that enters the book.
-func (o *Order) enter(b *record.OrderInsert, name names.Name) {
-	o.rename(name)
-	o.ID, o.Account, o.Side, o.Offset, o.Kind, o.Force = b.OrderID, b.Account, b.Side, b.Offset, b.Kind, b.TimeInForce
-	o.Until, o.Display, o.Price, o.Volume = b.ValidUntil, b.Display(), b.Price, o.Filled+b.Volume
-}
-
 // Lacks describes what is missing from a report, or returns "".
 func (o *Order) Lacks() string {
 	switch {
 	case o.Ahead:
-		return "the shard is late: reports of how it came to this follow"
+		return "the gateway is late: reports of how it came to this follow"
 	case o.Owed:
 		return "AvgPx (6) lacks trades: the shard does not answer"
 	case o.Cut:
@@ -244,16 +192,6 @@ func (o *Order) entry() string {
 		return "the last price reached StopPx (99)"
 	}
 	return "it was checked again, for a settlement, an auction or a change of charges"
-}
-
-// rename gives the order the client order id of a request that changed it. It returns the previous one, or zero if it
-// stays.
-func (o *Order) rename(name names.Name) (before names.Name) {
-	if name.Number == o.Name.Number || name.Number == 0 {
-		return before
-	}
-	before, o.Name = o.Name, name
-	return before
 }
 
 // Report writes an ExecutionReport.

@@ -1,0 +1,123 @@
+// Package orders turns an order's records into its state, for all gateways.
+package orders
+
+import (
+	"time"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/gateways/names"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// The values of Order.Status, which are FIX's.
+const (
+	New          = "0"
+	PartlyFilled = "1"
+	Filled       = "2"
+	Canceled     = "4"
+	Expired      = "C" // by its time in force, or because the trading day has ended
+)
+
+// Order is what the records say of an order.
+type Order struct {
+	ID, Account          uint64
+	Name                 names.Name
+	In                   *listed.Instrument
+	Seq                  uint64 // last record of the instrument's stream that it reflects
+	Side                 record.Side
+	Offset               record.Offset
+	Kind                 record.Kind
+	Force                record.TimeInForce
+	Until                uint32         // the last day of a GTD order, yyyymmdd, else 0
+	Price                int64          // ticks
+	Trigger              record.Trigger // 0 unless the order waits for Stop
+	Stop                 int64          // ticks
+	Display              int64          // the visible lots of an iceberg, 0 for other orders
+	Volume, Filled, Cost int64          // total lots, filled lots, and ticks × lots of the fills
+	Priced               int64          // lots included in Cost: all of Filled, unless some trades were trimmed
+	Owed                 bool           // it came from the list of live orders, and its fill prices are not read yet
+	Cut                  bool           // the first records were trimmed, so Filled may be too low
+	Ahead                bool           // the state comes from the exchange, ahead of the records
+	Status               string
+	Last                 int64     // Unix nanoseconds
+	Announced            time.Time // when the gateway reported it as new; zero if it did not
+}
+
+// Done reports whether nothing can happen to the order any more.
+func (o *Order) Done() bool { return o.Status != New && o.Status != PartlyFilled }
+
+// Resting converts an entry of the list of live orders. The list has no fill prices.
+func Resting(l *pb.LiveOrder, account uint64, in *listed.Instrument) *Order {
+	o := &Order{
+		ID: l.OrderId, Name: names.Name{Number: l.ClientOrderId, Text: l.ClientOrderText}, Account: account, In: in, Seq: l.Seq, Side: record.Side(l.Side), Offset: record.Offset(l.Offset),
+		Kind: max(record.Kind(l.Kind), record.Limit), Force: record.TimeInForce(l.TimeInForce), Until: l.ValidUntil, Display: l.Display,
+		Price: l.Price, Trigger: record.Trigger(l.Trigger), Stop: l.TriggerPrice, Volume: l.Volume, Status: New, Ahead: true,
+	}
+	if o.Filled = l.Volume - l.Remaining; o.Filled > 0 {
+		o.Owed, o.Status = true, PartlyFilled
+	}
+	return o
+}
+
+// Apply applies one of the order's records. name is the client order id in the record.
+func (o *Order) Apply(r *record.Record, name names.Name) {
+	o.Seq, o.Last, o.Ahead = r.Seq, r.Time, false
+	switch r.Type {
+	case record.TypeOrderInsert:
+		b := r.OrderInsert()
+		o.enter(b, name)
+		o.Trigger, o.Stop, o.Cut, o.Status = b.Trigger, b.TriggerPrice, false, New
+	case record.TypeOrderTriggered: // from here on it is an ordinary order, as in the list of live orders
+		o.enter(r.OrderInsert(), name)
+		o.Trigger, o.Stop = 0, 0
+	case record.TypeOrderAmend:
+		o.rename(name)
+		o.Price, o.Volume = r.OrderAmend().Price, o.Filled+r.OrderAmend().Volume
+	case record.TypeOrderCancel:
+		o.cancel(r.OrderCancel(), name)
+	case record.TypeTradeExecuted:
+		o.fill(r.TradeExecuted())
+	}
+}
+
+// enter copies the fields of an order that enters the book.
+func (o *Order) enter(b *record.OrderInsert, name names.Name) {
+	o.rename(name)
+	o.ID, o.Account, o.Side, o.Offset, o.Kind, o.Force = b.OrderID, b.Account, b.Side, b.Offset, b.Kind, b.TimeInForce
+	o.Until, o.Display, o.Price, o.Volume = b.ValidUntil, b.Display(), b.Price, o.Filled+b.Volume
+}
+
+func (o *Order) cancel(b *record.OrderCancel, name names.Name) {
+	switch b.Reason {
+	case record.CancelCarried:
+		return // it comes back after the settlement
+	case record.CancelIOC, record.CancelFOK, record.CancelEndOfDay:
+		o.Status = Expired
+	default:
+		o.Status = Canceled
+	}
+	o.rename(name)
+}
+
+func (o *Order) fill(b *record.TradeExecuted) {
+	o.Filled += b.Volume
+	o.Cost += b.Price * b.Volume
+	o.Priced += b.Volume
+	if o.Side == 0 { // the records with the side were trimmed
+		o.Side, o.Offset = b.TakerSide, b.TakerOffset
+		if b.MakerOrderID == o.ID {
+			o.Side, o.Offset = b.TakerSide.Opposite(), b.MakerOffset
+		}
+	}
+	if o.Status = PartlyFilled; o.Filled >= o.Volume {
+		o.Status = Filled
+	}
+}
+
+// rename gives the order the client order id of a request that changed it.
+func (o *Order) rename(name names.Name) {
+	if name.Number != o.Name.Number && name.Number != 0 {
+		o.Name = name
+	}
+}
