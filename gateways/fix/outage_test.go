@@ -218,3 +218,22 @@ func TestAReplayTellsOfTrimmedRecordsOnce(t *testing.T) {
 	})()
 	f.resume(b, address, func() {})
 }
+
+func TestASessionResumesWithoutTheInstrumentsShard(t *testing.T) {
+	w := gatewaytest.StartApart(t)
+	f := fixtureOf(t, w)
+	f.options.Sessions = t.TempDir()
+	g, stop := f.serve(ports.For(t))
+	b := f.connect("one", g.Addr().String())
+	b.send(limit + "11=an order with a long name|38=3|")
+	b.next("35=8|150=0|")
+	stop()
+	w.Kill(t, "s2-0")
+	f.trade(pb.Side_SIDE_SELL, 1)
+	f.outage = true
+	f.serve(g.Addr().String())
+	b.awaitLogon(false)
+	b.next("35=8|150=F|11=an order with a long name|14=1|151=2|58=|")
+	f.sell(2)
+	b.next("35=8|150=F|39=2|14=3|6=3921.4|58=|")
+}

@@ -266,3 +266,13 @@ func (s *Server) tellTrimmed(in *instrument, trimmed *rpcerr.Error) {
 		a.tellGap(in, trimmedText(trimmed))
 	}
 }
+
+// recent returns the records that the feed has of an instrument.
+func (s *Server) recent(symbol record.Symbol) (rs []record.Record) {
+	s.records.mu.RLock()
+	defer s.records.mu.RUnlock()
+	if s.records.feed != nil {
+		rs, _ = s.records.feed.Recent(symbol)
+	}
+	return rs
+}

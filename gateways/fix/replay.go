@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sort"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -64,10 +66,16 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 	}
 	var all errgroup.Group
 	slots := past.Slots{Storage: t.server.options.Storage}
+	answers := t.server.probe(ctx)
 	replay := func(in *instrument) {
 		all.Go(func() error {
 			if err := t.server.awaitStart(ctx, in); err != nil {
 				return err
+			}
+			if !answers(in.Name) {
+				if done, err := t.repeatRecent(ctx, in, has, hold); done {
+					return err
+				}
 			}
 			defer slots.Take(in.Name)()
 			return t.repeat(ctx, in, has, hold)
@@ -139,24 +147,7 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]rece
 		if trimmed != nil {
 			t.tellGap(account, in, trimmedText(trimmed))
 		}
-		through := uint64(0)
-		send := func(r *record.Record, o *state, e *execution) error {
-			if !h.Lacks(r) || r.Seq <= through || r.Seq > last {
-				return nil
-			}
-			if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Body: o.Report(e), Again: h.MayHave(r) || e.Retracts != "", More: e.More}) {
-				return errNewLogon
-			}
-			if !e.More {
-				through = r.Seq
-			}
-			for t.session.Waiting() > unreadMax {
-				if !sleep.For(ctx, retryPause) {
-					return ctx.Err()
-				}
-			}
-			return nil
-		}
+		send := t.repeater(ctx, account, in, &h, last, hold)
 		err = t.server.past.EachExecution(ctx, account, in, 0, send)
 		if errors.Is(err, past.ErrTooMany) { // the history is too long: search only the recent records
 			var from uint64
@@ -172,6 +163,82 @@ func (t *trader) repeat(ctx context.Context, in *instrument, has map[uint64]rece
 		}
 	}
 	t.out.Release(hold, in.Name, last)
+	return nil
+}
+
+// repeater returns a function that sends an account's missing reports up to seq last, each once.
+func (t *trader) repeater(ctx context.Context, account uint64, in *instrument, h *received.Reports, last uint64, hold int) past.Yield {
+	through := uint64(0)
+	return func(r *record.Record, o *state, e *execution) error {
+		if !h.Lacks(r) || r.Seq <= through || r.Seq > last {
+			return nil
+		}
+		if !t.out.Old(hold, outlet.Report{Account: account, Instrument: in.Name, Seq: r.Seq, Body: o.Report(e), Again: h.MayHave(r) || e.Retracts != "", More: e.More}) {
+			return errNewLogon
+		}
+		if !e.More {
+			through = r.Seq
+		}
+		for t.session.Waiting() > unreadMax {
+			if !sleep.For(ctx, retryPause) {
+				return ctx.Err()
+			}
+		}
+		return nil
+	}
+}
+
+// probe returns a function that reports whether an instrument's shard answers. It asks each shard once.
+func (s *Server) probe(ctx context.Context) func(instrument string) bool {
+	answers := map[string]func() bool{}
+	for _, shard := range s.options.Storage.Map().Shards {
+		answers[shard.Name] = sync.OnceValue(func() bool {
+			ctx, cancel := context.WithTimeout(ctx, s.endsWait)
+			defer cancel()
+			_, err := s.options.Storage.Position(ctx, shard.Name)
+			return err == nil
+		})
+	}
+	return func(instrument string) bool {
+		shard := s.options.Storage.ShardOf(instrument)
+		return shard == nil || answers[shard.Name] == nil || answers[shard.Name]()
+	}
+}
+
+// repeatRecent is repeat from the feed's records. Unless they make all missing reports, it sends none and is not done.
+func (t *trader) repeatRecent(ctx context.Context, in *instrument, has map[uint64]received.Reports, hold int) (done bool, err error) {
+	rs := t.server.current(ctx, in)
+	if len(rs) == 0 {
+		return false, nil
+	}
+	last, lacked := rs[len(rs)-1].Seq, map[uint64][]record.Record{}
+	for account, h := range has {
+		first := sort.Search(len(rs), func(i int) bool { return h.Lacks(&rs[i]) })
+		lacked[account] = rs[max(first, 1)-1:] // a stream's first record makes no report
+		if first == 0 && rs[0].Seq > 1 || t.server.past.EachAmong(ctx, account, in, lacked[account], func(*record.Record, *state, *execution) error { return nil }) != nil {
+			return false, nil
+		}
+	}
+	for account, h := range has {
+		if err := t.server.past.EachAmong(ctx, account, in, lacked[account], t.repeater(ctx, account, in, &h, last, hold)); err != nil {
+			return true, err
+		}
+	}
+	t.out.Release(hold, in.Name, last)
+	return true, nil
+}
+
+// current returns the feed's records of an instrument up to the journal's present end, or nil.
+func (s *Server) current(ctx context.Context, in *instrument) []record.Record {
+	symbol, err := record.MakeSymbol(in.Name)
+	if err != nil || s.followRecords(ctx) != nil {
+		return nil
+	}
+	for end := s.records.feed.End(ctx); end != 0 && ctx.Err() == nil; sleep.For(ctx, retryPause) {
+		if rs, through := s.records.feed.Recent(symbol); through >= end || through == 0 {
+			return rs
+		}
+	}
 	return nil
 }
 

@@ -114,7 +114,7 @@ func New(o Options) (*Server, error) {
 	s.listed, s.metrics = listed.New(s.market, o.Log, strings.Clone), newMetrics(s)
 	s.records.accounts, s.records.tailed = map[uint64]*account{}, map[string]bool{}
 	s.records.read, s.records.starts = map[string]uint64{}, map[string]chan struct{}{}
-	s.past = past.Reader{Storage: o.Storage, Live: func(account, id uint64) *state { return s.follower(account).exact(id) }}
+	s.past = past.Reader{Storage: o.Storage, Recent: s.recent, Live: func(account, id uint64) *state { return s.follower(account).exact(id) }}
 	s.books = books.New(s.market)
 	s.searches = make(chan struct{}, searchersMax)
 	s.sessions = session.New(session.Config{

@@ -31,6 +31,25 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 	if err != nil {
 		return err
 	}
+	return r.each(ctx, account, in, from, voids, yield, func(seq uint64, yield client.Yield) error {
+		return r.Storage.Get(ctx, symbol, client.ByID{Account: account, FromSeq: seq}, client.Replica{}, yield)
+	})
+}
+
+// EachAmong is EachExecution for consecutive valid records that the caller has. The first only gives the second its name.
+func (r *Reader) EachAmong(ctx context.Context, account uint64, in *listed.Instrument, rs []record.Record, yield Yield) error {
+	return r.each(ctx, account, in, rs[0].Seq+1, nil, yield, func(_ uint64, yield client.Yield) (err error) {
+		for i := 0; i < len(rs) && err == nil; i++ {
+			if rs[i].HasID(record.ID{Kind: record.AccountID, Value: account}) {
+				err = yield(rs[i : i+1])
+			}
+		}
+		return err
+	})
+}
+
+// each makes the executions from the account's records, which get yields from a sequence number on.
+func (r *Reader) each(ctx context.Context, account uint64, in *listed.Instrument, from uint64, voids client.Voids, yield Yield, get func(uint64, client.Yield) error) (err error) {
 	start := from // a cut needs the events that it retracts
 	for i := range voids {
 		if voids[i].Seq >= from {
@@ -39,7 +58,7 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 	}
 	e := executions{orders: map[uint64]*reports.Order{}, voids: voids, from: from, yield: yield}
 	read, texts := 0, names.Reader{}
-	err = r.Storage.Get(ctx, symbol, client.ByID{Account: account, FromSeq: max(start, 1) - 1}, client.Replica{}, func(rs []record.Record) error {
+	err = get(max(start, 1)-1, func(rs []record.Record) error {
 		if read += len(rs); read > accountRecordsMax {
 			return ErrTooMany
 		}

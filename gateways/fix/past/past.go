@@ -25,6 +25,8 @@ type Reader struct {
 	Storage *client.Client
 	// Live returns a followed order with all its fills, or nil.
 	Live func(account, id uint64) *reports.Order
+	// Recent, unless it is nil, returns an instrument's last final records. Orders that begin there need no shard.
+	Recent func(record.Symbol) []record.Record
 }
 
 const (
@@ -66,6 +68,9 @@ func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id, befor
 	if err != nil {
 		return err
 	}
+	if r.Recent != nil && before != 0 && among(r.Recent(symbol), id, before, yield) {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, historyMax)
 	defer cancel()
 	voids, err := r.Storage.Voids(ctx, symbol, client.Replica{})
@@ -83,6 +88,26 @@ func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id, befor
 		}
 		return nil
 	})
+}
+
+// among yields an order's records before a sequence number, if all are among some consecutive records.
+func among(rs []record.Record, id, before uint64, yield func(*record.Record)) bool {
+	if len(rs) == 0 || before <= rs[0].Seq || before > rs[len(rs)-1].Seq+1 {
+		return false
+	}
+	rs = rs[:before-rs[0].Seq]
+	for first := len(rs) - 1; first > 0; first-- {
+		if rs[first].Type != record.TypeOrderInsert || rs[first].OrderInsert().OrderID != id {
+			continue
+		}
+		for i := first - 1; i < len(rs); i++ { // the record before may hold the name
+			if rs[i].HasID(record.ID{Kind: record.OrderID, Value: id}) {
+				yield(&rs[i])
+			}
+		}
+		return true
+	}
+	return false
 }
 
 // Has reports whether an instrument's shard has a record, or had it.

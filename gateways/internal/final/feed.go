@@ -39,6 +39,7 @@ type Feed struct {
 	mu      sync.Mutex
 	live    bool   // the journal is followed; guarded by mu, like what follows
 	start   uint64 // global sequence number after which it is followed
+	through uint64 // and up to which it has been read
 	streams map[record.Symbol]*stream
 	order   []*stream // the stream of each kept record, oldest first
 }
@@ -49,6 +50,7 @@ type stream struct {
 	first   uint64          // seq of recent[0], or of the next record; 0 until a record has come
 	floor   uint64          // recent has all of the stream's records after this global sequence number
 	reached uint64          // the highest seq that is known to be final
+	cut     bool            // a history cut has come
 	changed chan struct{}   // nil unless somebody waits
 }
 
@@ -122,7 +124,7 @@ func (f *Feed) reset(live bool, start uint64) {
 		s.wake()
 	}
 	clear(f.streams)
-	f.live, f.start, f.order = live, start, nil
+	f.live, f.start, f.through, f.order = live, start, start, nil
 }
 
 func (f *Feed) add(t streams.Transactions) error {
@@ -132,6 +134,7 @@ func (f *Feed) add(t streams.Transactions) error {
 		s := f.stream(r.Instrument)
 		s.recent, f.order = append(s.recent, *r), append(f.order, s)
 		s.first, s.reached = s.recent[0].Seq, max(s.reached, r.Seq)
+		s.cut, f.through = s.cut || r.Type == record.TypeHistoryCut, r.GlobalSeq
 		s.wake()
 	}
 	for len(f.order) > max(recentRecordsMax, len(t.Records)) {
@@ -170,4 +173,15 @@ func (f *Feed) End(ctx context.Context) uint64 {
 		return state.End
 	}
 	return 0
+}
+
+// Recent returns an instrument's kept records, and the global sequence number up to which the feed has read. It returns
+// no records if some may be void. The caller must not change them.
+func (f *Feed) Recent(symbol record.Symbol) (_ []record.Record, through uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if s := f.streams[symbol]; s != nil && !s.cut {
+		return s.recent, f.through
+	}
+	return nil, f.through
 }
