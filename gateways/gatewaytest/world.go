@@ -191,3 +191,16 @@ func (w *World) Kill(t *testing.T, member string) {
 	must(t, w.x.WaitDrained(t.Context()))
 	must(t, w.Cluster.KillNode(member))
 }
+
+// Serve starts another server for the exchange, and returns its address.
+func (w *World) Serve(t *testing.T, o server.Options) string {
+	t.Helper()
+	s, err := server.New(o)
+	must(t, err)
+	t.Cleanup(func() { s.Stop(100 * time.Millisecond) })
+	must(t, s.Start(w.x))
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	go func() { _ = s.Serve(l) }() // until Stop
+	return l.Addr().String()
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/coder/websocket"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/exchange/server"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
@@ -380,7 +381,9 @@ func (s *secured) bot(own identity.Identity, role string, public bool) (b *futur
 
 // A bot without a certificate trades and listens over TLS, as long as its key is in the file.
 func TestFuturesOverTLS(t *testing.T) {
-	b, file := secure(t).bot(nobody, "trader", false)
+	s := &secured{t: t, ca: identitytest.Authority(t, "test")}
+	s.exchange = gatewaytest.Start(t, 1).Serve(t, server.Options{TLS: identitytest.Source(t, s.ca, exchangeID)})
+	b, file := s.bot(nobody, "trader", false)
 	_, text := b.call("POST", "/fapi/v1/listenKey", "", "X-MBX-APIKEY: "+b.key)
 	var got struct{ ListenKey string }
 	if err := json.Unmarshal([]byte(text), &got); err != nil {
