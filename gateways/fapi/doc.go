@@ -8,6 +8,8 @@
 //     long and short lots at once, and an order says whether it opens or closes; package oneway chooses.
 //   - Their client order ids are strings, the exchange's are numbers; packages clientid and names convert them.
 //
+// Answers and events wait until their records are in the journal; docs/answers.md has the exceptions.
+//
 // The package has no persistent state. Features that the exchange lacks are rejected or left out of the response. No
 // value is made up.
 package fapi
