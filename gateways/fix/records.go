@@ -267,8 +267,35 @@ func (s *Server) tellTrimmed(in *instrument, trimmed *rpcerr.Error) {
 	}
 }
 
-// recent returns the records that the feed has of an instrument.
+// downFor is how long a shard that has not answered is taken to be down.
+const downFor = 10 * time.Second
+
+// shardIsDown reports whether an instrument's shard does not answer.
+func (s *Server) shardIsDown(instrument string) bool {
+	shard := s.options.Storage.ShardOf(instrument)
+	if shard == nil {
+		return false
+	}
+	if at, was := s.down.Load(shard.Name); was && time.Since(at.(time.Time)) < downFor {
+		return true
+	}
+	_, err, _ := s.probing.Do(shard.Name, func() (any, error) {
+		ctx, cancel := context.WithTimeout(s.running, s.endsWait)
+		defer cancel()
+		return s.options.Storage.Position(ctx, shard.Name)
+	})
+	if err != nil {
+		s.down.Store(shard.Name, time.Now())
+	}
+	return err != nil
+}
+
+// recent returns the feed's records of an instrument whose shard is down. Otherwise reports depend on the shard alone,
+// so that they are the same from every gateway, also after a trim.
 func (s *Server) recent(symbol record.Symbol) (rs []record.Record) {
+	if !s.shardIsDown(symbol.String()) {
+		return nil
+	}
 	s.records.mu.RLock()
 	defer s.records.mu.RUnlock()
 	if s.records.feed != nil {

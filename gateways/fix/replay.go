@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sort"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -66,13 +65,12 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 	}
 	var all errgroup.Group
 	slots := past.Slots{Storage: t.server.options.Storage}
-	answers := t.server.probe(ctx)
 	replay := func(in *instrument) {
 		all.Go(func() error {
 			if err := t.server.awaitStart(ctx, in); err != nil {
 				return err
 			}
-			if !answers(in.Name) {
+			if t.server.shardIsDown(in.Name) {
 				if done, err := t.repeatRecent(ctx, in, has, hold); done {
 					return err
 				}
@@ -185,23 +183,6 @@ func (t *trader) repeater(ctx context.Context, account uint64, in *instrument, h
 			}
 		}
 		return nil
-	}
-}
-
-// probe returns a function that reports whether an instrument's shard answers. It asks each shard once.
-func (s *Server) probe(ctx context.Context) func(instrument string) bool {
-	answers := map[string]func() bool{}
-	for _, shard := range s.options.Storage.Map().Shards {
-		answers[shard.Name] = sync.OnceValue(func() bool {
-			ctx, cancel := context.WithTimeout(ctx, s.endsWait)
-			defer cancel()
-			_, err := s.options.Storage.Position(ctx, shard.Name)
-			return err == nil
-		})
-	}
-	return func(instrument string) bool {
-		shard := s.options.Storage.ShardOf(instrument)
-		return shard == nil || answers[shard.Name] == nil || answers[shard.Name]()
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
 	"google.golang.org/grpc"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -87,6 +88,9 @@ type Server struct {
 	books    *books.Set
 	answers  atomic.Uint64 // for ids of reports that have no record
 	searches chan struct{} // semaphore for searches of the shards
+
+	probing singleflight.Group
+	down    sync.Map // by shard: the time at which it last did not answer
 
 	endsWait, recallWait time.Duration // endsMax and recallMax, except in tests
 

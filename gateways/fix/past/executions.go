@@ -74,7 +74,7 @@ func (r *Reader) each(ctx context.Context, account uint64, in *listed.Instrument
 				}
 			}
 			if e.orders[id] == nil {
-				if e.orders[id], err = r.atFirst(ctx, account, in, id, start, &rs[i]); err != nil {
+				if e.orders[id], err = r.atFirst(ctx, account, in, id, &rs[i]); err != nil {
 					return err
 				}
 			}

@@ -147,24 +147,22 @@ func (r *Reader) Before(ctx context.Context, account uint64, in *listed.Instrume
 	if !loaded { // an order that still rests would be taken for filled
 		return nil, nil
 	}
-	return r.atFirst(ctx, account, in, id, rec.Seq, rec)
+	return r.atFirst(ctx, account, in, id, rec)
 }
 
-// atFirst returns an order's state before first, which is its first stored record at or after from.
-func (r *Reader) atFirst(ctx context.Context, account uint64, in *listed.Instrument, id, from uint64, first *record.Record) (*reports.Order, error) {
+// atFirst returns an order's state before first, which is the first of its records that the caller has.
+func (r *Reader) atFirst(ctx context.Context, account uint64, in *listed.Instrument, id uint64, first *record.Record) (*reports.Order, error) {
 	o, before := &reports.Order{In: in, ID: id, Account: account, Status: reports.New, Cut: true}, &reports.Order{}
 	if first.Type == record.TypeOrderInsert {
 		return o, nil
 	}
-	if from > 0 {
-		switch was, err := r.History(ctx, in, id, first.Seq); {
-		case err != nil:
-			return nil, err
-		case was != nil && !was.Cut:
-			return was, nil
-		case was != nil:
-			before = was
-		}
+	switch was, err := r.History(ctx, in, id, first.Seq); {
+	case err != nil:
+		return nil, err
+	case was != nil && !was.Cut:
+		return was, nil
+	case was != nil:
+		before = was
 	}
 	by := r.Live(account, id)
 	if by == nil {
