@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ func (x *Exchange) BeginJournal(ctx context.Context) error {
 	for !state.IsOpen() {
 		sleep.For(ctx, askEvery)
 		if state, err = x.client.Journal(ctx); err != nil {
-			return fmt.Errorf("%w: it will once the subscriber is upgraded, and every shard has all records: %w", ErrNotUpgraded, err)
+			return fmt.Errorf("%w: it will once the subscriber is upgraded, and every shard has all records (%w)", ErrNotUpgraded, cmp.Or(ctx.Err(), err))
 		}
 	}
 	return x.regrant((*subscriber.Grant).RequireJournal)

@@ -60,7 +60,7 @@ type recovery struct {
 }
 
 func (r *recovery) run(ctx context.Context) (err error) {
-	if err := r.loadCheckpoint(); err != nil {
+	if err := r.loadCheckpoint(ctx); err != nil {
 		return err
 	}
 	begin := uint64(0)
@@ -143,23 +143,15 @@ func (r *recovery) forgetLost(globalSeq uint64) error {
 }
 
 // loadCheckpoint reads the newest checkpoint. A start with AcceptLoss uses none, because it may include lost records.
-func (r *recovery) loadCheckpoint() error {
+func (r *recovery) loadCheckpoint(ctx context.Context) error {
 	if r.plan.origin != fromCheckpoint {
 		return nil
 	}
-	s, damaged, err := r.checkpoints.Newest()
-	for _, err := range damaged {
-		r.config.Log.Warn("skipping an unreadable checkpoint", "error", err)
-	}
-	if err != nil || s == nil {
+	b, err := r.config.loadNewest(ctx, &r.saved, nil)
+	if err != nil || b.GlobalSeq() == 0 {
 		return err
 	}
-	if r.base, err = rebuild.After(s); err != nil {
-		return err
-	}
-	r.recovery.Checkpoint = s.GlobalSeq
-	r.checkpointed = subscriber.NewKnown(s.GlobalSeq, s.LastSeqs())
-	r.saved.Note(s)
+	r.base, r.recovery.Checkpoint, r.checkpointed = b, b.GlobalSeq(), subscriber.NewKnown(b.GlobalSeq(), b.LastSeqs())
 	return nil
 }
 
@@ -476,7 +468,7 @@ func (r *recovery) sources(ctx context.Context) (*streams.Reader, error) {
 		if err != nil {
 			return nil, err
 		}
-		return streams.FollowAfter(r.client, r.after(), r.lastSeqs()).Until(ctx, end, own), nil
+		return followerOf(r.client, cmp.Or(r.base, rebuild.New())).Until(ctx, end, own), nil
 	}
 	cursors, err := r.history.Delivered(r.config.Shards)
 	if err != nil {

@@ -179,33 +179,13 @@ func permanent(err error) bool {
 
 // load starts from the newest checkpoint, local or fetched, or from an empty exchange.
 func (s *Standby) load(ctx context.Context, fetchNewer fetcher) (*streams.Follower, error) {
-	from, damaged, err := s.checkpoints.Newest()
-	for _, err := range damaged {
-		s.config.Log.Warn("skipping an unreadable checkpoint", "error", err)
-	}
+	b, err := s.config.loadNewest(ctx, &s.saved, fetchNewer)
 	if err != nil {
 		return nil, err
 	}
-	after := uint64(0)
-	if from != nil {
-		after = from.GlobalSeq
-	}
-	if newer := fetchNewer(ctx, after); newer != nil {
-		if err := s.checkpoints.Save(newer); err != nil {
-			s.config.Log.Warn("saving the fetched checkpoint failed", "error", err)
-		}
-		from = newer
-	}
-	if from == nil {
-		s.rebuilt = rebuild.New()
-		return streams.FollowAfter(s.client, 0, nil), nil
-	}
-	if s.rebuilt, err = rebuild.After(from); err != nil {
-		return nil, err
-	}
-	s.lag.set(from.GlobalSeq)
-	s.saved.Note(from)
-	return streams.FollowAfter(s.client, from.GlobalSeq, from.LastSeqs()), nil
+	s.rebuilt = b
+	s.lag.set(b.GlobalSeq())
+	return followerOf(s.client, b), nil
 }
 
 // errLost keeps a standby from taking over, which would void records that were acknowledged as durable.

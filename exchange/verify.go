@@ -10,7 +10,6 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
@@ -32,7 +31,7 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to *core.Snapshot) e
 	if err != nil {
 		return err
 	}
-	src := streams.FollowAfter(x.client, before.GlobalSeq, before.LastSeqs()).Until(ctx, to.GlobalSeq)
+	src := followerOf(x.client, b).Until(ctx, to.GlobalSeq)
 	defer src.Close()
 	worked := time.Now()
 	run := replayRun{After: b, Progress: func(uint64, uint64) {

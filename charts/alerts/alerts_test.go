@@ -74,6 +74,7 @@ var examples = map[string]struct{ bad, good, says string }{
 	},
 	"CountinghouseOrdersRefused":      {`countinghouse_exchange_backlog_refused_total{pod="x-0"} 0x710 1x10`, `countinghouse_exchange_backlog_refused_total 5`, "exchange x-0"},
 	"CountinghouseRecordsDropped":     {`countinghouse_exchange_dropped_records_total{pod="x-0"} 1`, `countinghouse_exchange_dropped_records_total 0`, "exchange x-0"},
+	"CountinghouseTakeoverWaits":      {`countinghouse_pair_missing_records{pod="x-1"} 12`, `countinghouse_pair_missing_records 0`, "lose 12 records"},
 	"CountinghouseStandbyStale":       {`countinghouse_standby_silence_seconds{pod="x-1"} 90`, `countinghouse_standby_silence_seconds 2`, "standby x-1"},
 	"CountinghouseNoStandby":          {`countinghouse_pair_standby_ready{pod="x-0"} 0; countinghouse_pair_active{pod="x-0"} 1`, `countinghouse_pair_standby_ready{pod="x-0"} 0; countinghouse_pair_active{pod="x-0"} 0`, "from x-0"},
 	"CountinghouseCheckpointOld":      {`countinghouse_exchange_unsaved_records{pod="x-0"} 12345678`, `countinghouse_exchange_unsaved_records 9e6`, "replay 12.35M records"},

@@ -53,6 +53,7 @@ var metricSections = []struct {
 		"The exchange then has only `countinghouse_subscriber_lag_records` and `countinghouse_subscriber_lost_records_total`; " +
 		"after a start without the shards also `countinghouse_subscriber_lag_age_seconds`, `countinghouse_subscriber_errors_total` and " +
 		"`countinghouse_subscriber_state`, until they are back.", []string{"countinghouse_subscriber_"}},
+	{"Journal", "The active exchange has these.", []string{"countinghouse_journal_"}},
 	{"Exchange and its shard map", "", []string{"countinghouse_shards_"}},
 	{"Two exchanges", "An exchange with `--partner` has the first ones, and one that stands by the others.", []string{"countinghouse_pair_", "countinghouse_standby_"}},
 	{"Gateway", "", []string{"countinghouse_gateway_"}},

@@ -154,6 +154,13 @@ groups:
         annotations:
           summary: No exchange would take over from {{ $labels.pod }}.
           runbook: docs/alerts.md#countinghousenostandby
+      - alert: CountinghouseTakeoverWaits
+        expr: countinghouse_pair_missing_records > 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: The standby {{ $labels.pod }} does not take over, since that would lose {{ $value | humanize }} records.
+          runbook: docs/alerts.md#countinghousetakeoverwaits
       - alert: CountinghouseStandbyStale
         expr: countinghouse_standby_silence_seconds > 60
         for: 2m
