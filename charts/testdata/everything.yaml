@@ -2531,6 +2531,7 @@ spec:
             - --partner=x-exchange-0:7070,x-exchange-1:7070
             - --takeover-after=600ms
             - --checkpoints-from=x-history-checkpoints:7300
+            - --begin-journal
             - --init
             - --tls-dir=/tls
           env:
@@ -2982,8 +2983,25 @@ spec:
           for: 30s
           labels: {severity: warning}
           annotations:
-            summary: Records for shard {{ $labels.shard }} have waited {{ $value | humanizeDuration }} in the outbox.
+            summary: Records for shard {{ $labels.shard }} have waited {{ $value | humanizeDuration }}.
             runbook: docs/alerts.md#countinghousedeliverylags
+        # Trims keep a healthy journal below three quarters of its limit, so only a shard that lags can fill it.
+        - alert: CountinghouseJournalFillsUp
+          expr: >-
+            clamp_min(countinghouse_journal_limit_bytes - countinghouse_journal_bytes, 0)
+            / (deriv(countinghouse_journal_bytes[5m]) > 0) < 4 * 3600
+            and on (namespace) countinghouse_subscriber_lag_age_seconds > 30
+          labels: {severity: critical}
+          annotations:
+            summary: A shard lags, and the journal of {{ $labels.pod }} will be full in {{ $value | humanizeDuration }}.
+            runbook: docs/alerts.md#countinghousejournalfillsup
+        - alert: CountinghouseNoJournal
+          expr: countinghouse_journal_open == 0
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: The exchange {{ $labels.pod }} has no open journal, and depends on every shard.
+            runbook: docs/alerts.md#countinghousenojournal
         - alert: CountinghouseOutboxFillsUp
           expr: >-
             countinghouse_exchange_outbox_free_records * 128
@@ -2997,7 +3015,7 @@ spec:
           expr: increase(countinghouse_exchange_backlog_refused_total[5m]) > 0
           labels: {severity: critical}
           annotations:
-            summary: The exchange {{ $labels.pod }} refuses requests, since its outbox has no room.
+            summary: The exchange {{ $labels.pod }} refuses requests, since its outbox or the journal has no room.
             runbook: docs/alerts.md#countinghouseordersrefused
         - alert: CountinghouseRecordsDropped
           expr: countinghouse_exchange_dropped_records_total > 0
@@ -3012,12 +3030,19 @@ spec:
           annotations:
             summary: No exchange would take over from {{ $labels.pod }}.
             runbook: docs/alerts.md#countinghousenostandby
+        - alert: CountinghouseTakeoverWaits
+          expr: countinghouse_pair_missing_records > 0
+          for: 15s
+          labels: {severity: critical}
+          annotations:
+            summary: The standby {{ $labels.pod }} does not take over, since that would lose {{ $value | humanize }} records.
+            runbook: docs/alerts.md#countinghousetakeoverwaits
         - alert: CountinghouseStandbyStale
           expr: countinghouse_standby_silence_seconds > 60
           for: 2m
           labels: {severity: warning}
           annotations:
-            summary: The standby {{ $labels.pod }} does not hear from all shards, and cannot take over.
+            summary: The standby {{ $labels.pod }} does not hear from storage, and cannot take over.
             runbook: docs/alerts.md#countinghousestandbystale
         - alert: CountinghouseCheckpointOld
           expr: countinghouse_exchange_unsaved_records > 10e6
