@@ -8,14 +8,17 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sweep"
 )
 
-var seeds = flag.Int("seeds", 200, "how many seeds TestInvariantsHold runs")
+var (
+	firstSeed = flag.Int("first", 1, "the first seed of TestInvariantsHold")
+	lastSeed  = flag.Int("last", 200, "its last seed")
+)
 
 func TestInvariantsHold(t *testing.T) {
 	sample, counts := sweep.OneIn(t, 4), map[string]int{}
-	for i := range sample.Below(*seeds) {
-		r := Run(uint64(i+1), nil)
+	for i := range sample.Below(*lastSeed + 1 - *firstSeed) {
+		r := Run(uint64(*firstSeed+i), nil)
 		if r.Err != nil {
-			t.Fatalf("seed %d: %v\nmake simulate SEEDS=%[1]d", i+1, r.Err)
+			t.Fatalf("seed %d: %v\nmake simulate SEEDS=%[1]d", *firstSeed+i, r.Err)
 		}
 		for what, n := range r.Counts {
 			counts[what] += n

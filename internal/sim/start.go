@@ -107,9 +107,15 @@ func (c connection) openStreams(epoch uint64) (store, error) {
 	return held, err
 }
 
-// agree checks that outbox and storage have the same history.
+// agree checks that outbox and storage have the same history, and all that storage knows to be final.
 func (x *exchange) agree(ctx context.Context, s survey) (err error) {
+	final := s.journal.End
+	for i := range s.stores {
+		final = max(final, s.stores[i].delivered.position)
+	}
 	switch o := x.outbox; {
+	case final > s.end() && (o == nil || final > o.Published()):
+		err = journal.ErrMissing
 	case o == nil:
 	case s.end() > o.Published():
 		err = journal.ErrDiverged

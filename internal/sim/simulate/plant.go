@@ -9,7 +9,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+
+	"github.com/countinghouse/countinghouse/internal/sim"
 )
 
 // bug replaces one piece of a file below internal/.
@@ -40,9 +43,10 @@ func (b bug) source() ([]byte, error) {
 	return []byte(strings.Replace(string(text), b.right, b.wrong, 1)), err
 }
 
-var failedSeed = regexp.MustCompile(`seed \d+: .*`)
+var failedSeed = regexp.MustCompile(`seed (\d+): .*`)
 
-// hunt runs the simulator's test with the bug laid over the source, and returns the first failure.
+// hunt runs the simulator's test with the bug laid over the source, and returns the first failure of a seed that
+// passes without the bug.
 func (b bug) hunt(dir string) ([]byte, error) {
 	source, err := b.source()
 	if err != nil {
@@ -53,11 +57,17 @@ func (b bug) hunt(dir string) ([]byte, error) {
 	if err := errors.Join(err, os.WriteFile(planted, source, 0o600), os.WriteFile(overlay, replace, 0o600)); err != nil {
 		return nil, err
 	}
-	out, _ := exec.Command("go", "test", "-overlay", overlay, "-vet=off", "-count=1", "-run=TestInvariantsHold", "./internal/sim", "-seeds=2000").CombinedOutput() // it should fail
-	if found := failedSeed.Find(out); found != nil {
-		return found, nil
+	for seed := uint64(1); ; seed++ {
+		test := exec.Command("go", "test", "-overlay", overlay, "-vet=off", "-count=1", "-run=TestInvariantsHold", "./internal/sim", fmt.Sprint("-first=", seed), "-last=3000")
+		out, _ := test.CombinedOutput() // it should fail
+		found := failedSeed.FindSubmatch(out)
+		if found == nil {
+			return nil, fmt.Errorf("no seed has found that %s: %s", b.name, out)
+		}
+		if seed, err = strconv.ParseUint(string(found[1]), 10, 64); err != nil || sim.Run(seed, nil).Err == nil {
+			return found[0], err
+		}
 	}
-	return nil, fmt.Errorf("no seed has found that %s: %s", b.name, out)
 }
 
 // plant fails unless the simulator finds each bug. It must run in the module's root.
