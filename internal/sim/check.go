@@ -17,11 +17,11 @@ type truth struct {
 	voided  map[record.Record]bool // lost records that were given up
 	damaged bool                   // a shard was restored, or has lost its quorum
 
-	droppedForLake bool    // the journal has dropped records that a shard lacked
-	trader         *outbox // of the last transaction; nil once a person has accepted a loss
-	unnoted        uint64  // the last transaction before the journal was open again: only an open one keeps what is owed
-	rewoundFrom    uint64  // an open journal that ends before it is yet to be sealed
-	grownAt        time.Duration
+	droppedForLake     bool    // the journal has dropped records that a shard lacked
+	trader             *outbox // of the last transaction; nil once a person has accepted a loss
+	unnoted            uint64  // the last transaction before the journal was open again: only an open one keeps what is owed
+	rewoundFrom        uint64  // an open journal that ends before it is yet to be sealed
+	grownAt, damagedAt time.Duration
 }
 
 func (w *world) fail(invariant, format string, args ...any) {
@@ -142,7 +142,7 @@ func (w *world) checkTrim(from uint64) {
 
 // noteDamage finds the records that storage has lost.
 func (w *world) noteDamage() {
-	w.damaged = true
+	w.damaged, w.damagedAt = true, w.now
 	state := w.journal()
 	for i := range w.final {
 		if r := &w.final[i]; r.Seq != 0 && !w.inShard(r) && (r.GlobalSeq <= state.Start || r.GlobalSeq > state.End) {

@@ -41,7 +41,7 @@ var (
 		{"cut from shard", func(t target) { t.extend(&t.x.cutUntil[t.s.index]) }},
 	}
 	damages = []fault{
-		{"restore", func(t target) { t.s.restore(t.lake.records.through(t.shards[0].exported.position)) }},
+		{"restore", func(t target) { t.s.restore(t.backup().through(t.shards[0].exported.position)) }},
 		{"lost quorum", func(t target) { t.s.loseEntries(t.s.timeline + 1) }},
 	}
 	otherFaults = []fault{
@@ -57,12 +57,18 @@ var (
 	}
 )
 
+// backup returns the lake's transactions before the first voided one.
+func (w *world) backup() history {
+	rs := w.lake.records
+	if i := slices.IndexFunc(rs, func(r record.Record) bool { return !w.final.has(&r) }); i >= 0 {
+		return rs[:i].whole()
+	}
+	return rs
+}
+
 // restore replaces the shard with a new one that has its part of some records.
 func (s *shard) restore(from history) {
 	var fresh store
-	if i := slices.IndexFunc(from, func(r record.Record) bool { return !s.final.has(&r) }); i >= 0 { // nobody restores voided records
-		from = from[:i].whole()
-	}
 	for i := s.index; i < streamCount; i += shardCount {
 		fresh.streams[i].epoch = authorOf(from.last())<<incarnationShift | 1
 		for _, r := range from {
@@ -165,11 +171,11 @@ func (h *host) settle(ctx context.Context) {
 // intervene does what the documentation asks of a person. It returns false if the cluster should need no help.
 func (w *world) intervene() bool {
 	lacking := slices.IndexFunc(w.final, func(r record.Record) bool { return w.lost[r.GlobalSeq] })
-	if lacking >= 0 && slices.Equal(w.lake.records.through(uint64(lacking+1)), w.final[:lacking+1]) {
-		w.note("person", "restores from the lake", w.lake.records.end())
+	if backup := w.backup(); lacking >= 0 && lacking < len(backup) {
+		w.note("person", "restores from the lake", backup.end())
 		for _, s := range w.shards {
-			if slices.ContainsFunc(w.lake.records, func(r record.Record) bool { return w.lost[r.GlobalSeq] && streamOf(&r)%shardCount == s.index }) {
-				s.restore(w.lake.records)
+			if slices.ContainsFunc(backup, func(r record.Record) bool { return w.lost[r.GlobalSeq] && streamOf(&r)%shardCount == s.index }) {
+				s.restore(backup)
 			}
 		}
 		return true

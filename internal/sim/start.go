@@ -55,12 +55,26 @@ func (s survey) incarnation() uint64 {
 
 func (x *exchange) survey(ctx context.Context) (s survey, err error) {
 	if s.journal, err = x.State(ctx); s.journal.IsSealed() {
-		err = x.config(0).Salvage(ctx, shardNames)
+		err = x.salvage(ctx)
 	}
 	if err == nil && !s.journal.IsOpen() {
 		s.stores, err = x.fetchAll(ctx)
 	}
 	return s, err
+}
+
+// salvage runs Salvage. Unless records are lost, the shards must then have all that the sealed journal has.
+func (x *exchange) salvage(ctx context.Context) error {
+	before, began, whole := x.journal(), x.now, len(x.lost) == 0
+	err := x.config(0).Salvage(ctx, shardNames)
+	if err == nil && whole && x.damagedAt < began && before.IsSealed() {
+		for _, r := range x.final.through(before.End) {
+			if !x.inShard(&r) {
+				x.fail("salvage", "record %d is left in the sealed journal", r.GlobalSeq)
+			}
+		}
+	}
+	return err
 }
 
 // fence follows the exchange's method of that name. It returns what storage holds afterwards.

@@ -90,7 +90,7 @@ func (s *subscriber) begin(ctx context.Context, cause error) error {
 			err = s.Seal(ctx)
 		}
 		if err == nil {
-			err = s.Salvage(ctx, shardNames)
+			err = s.salvage(ctx)
 		}
 		if err == nil {
 			err = s.Begin(ctx, shardNames, s.fill)

@@ -12,8 +12,8 @@ import (
 )
 
 // traded returns the engine's records for orders, cancels and trades that are spread evenly over the instruments.
-func traded(b *testing.B, instruments int) []record.Record {
-	const accounts, records = 300, 1 << 16
+func traded(b testing.TB, instruments int) []record.Record {
+	const accounts, records = 300, 1 << 15
 	set, err := order.DefaultSet()
 	if err != nil {
 		b.Fatal(err)
@@ -52,32 +52,47 @@ func traded(b *testing.B, instruments int) []record.Record {
 	return sink.Records()
 }
 
-// BenchmarkStoredBytes reports the size of the carriers when packed as one run, without a table's index. A frame gets the
+// storedBytes returns the size of the packed carriers for each record, without a table's index. A frame gets the
 // transactions that wait for a group commit: one in a quiet exchange, and many in a busy one.
+func storedBytes(b testing.TB, rs []record.Record, waiting int) float64 {
+	s := begin(b)
+	for from, to, ended := 0, 1, 0; to <= len(rs); to++ {
+		if isLast(&rs[to-1]) {
+			ended++
+		}
+		if ended == waiting || to == len(rs) {
+			s.write(b, rs[from:to], RecordsMax)
+			from, ended = to, 0
+		}
+	}
+	packed, ok := record.PackRecords(nil, s.stored)
+	if !ok {
+		b.Fatal("the carriers cannot be packed")
+	}
+	return float64(len(packed)) / float64(len(rs))
+}
+
+func TestEngineRecordsStaySmall(t *testing.T) {
+	for _, instruments := range []int{1, 3, 1000} {
+		rs := traded(t, instruments)
+		quiet, busy := storedBytes(t, rs, 1), storedBytes(t, rs, 32)
+		t.Logf("%d instruments: %.1f bytes a record when quiet, %.1f when busy", instruments, quiet, busy)
+		if quiet > record.Size || busy > record.Size/2 {
+			t.Error("the frames are too large")
+		}
+	}
+}
+
 func BenchmarkStoredBytes(b *testing.B) {
 	for _, instruments := range []int{1, 3, 1000} {
 		rs := traded(b, instruments)
 		for _, waiting := range []int{1, 32, 1024} {
 			b.Run(fmt.Sprintf("instruments=%d/transactions=%d", instruments, waiting), func(b *testing.B) {
-				s := begin(b)
+				size := 0.0
 				for b.Loop() {
-					s.stored = s.stored[:0]
-					for from, to, ended := 0, 1, 0; to <= len(rs); to++ {
-						if isLast(&rs[to-1]) {
-							ended++
-						}
-						if ended == waiting || to == len(rs) {
-							s.write(b, rs[from:to], RecordsMax)
-							from, ended = to, 0
-						}
-					}
+					size = storedBytes(b, rs, waiting)
 				}
-				packed, ok := record.PackRecords(nil, s.stored)
-				if !ok {
-					b.Fatal("the carriers cannot be packed")
-				}
-				b.ReportMetric(float64(len(packed))/float64(len(rs)), "bytes/record")
-				b.ReportMetric(float64(len(packed))/float64(len(s.stored)), "bytes/carrier")
+				b.ReportMetric(size, "bytes/record")
 			})
 		}
 	}

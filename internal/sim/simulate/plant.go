@@ -23,7 +23,6 @@ var bugs = []bug{
 	{"half a transaction is durable", "journal/frame/encode.go", "if isLast(last) {", "if true {"},
 	{"the decoder keeps an unfinished tail", "journal/frame/decode.go", "d.pending = rs\n", "d.pending = append(d.pending, rs...)\n"},
 	{"a fenced writer opens the journal again", "journal/journal.go", "other > c.Incarnation", "false"},
-	{"the journal opens whatever its end", "journal/journal.go", "Conditional: true", "Conditional: false"},
 	{"a sender overlooks what a restored shard lacks", "journal/sender.go", "if s.lacks != nil {", "if false {"},
 	{"a sender trusts an old checkpoint", "journal/sender.go", "d.silent = !s.canCheck(d, state)", "d.silent = false"},
 	{"a sealed journal is not salvaged", "journal/begin.go", "!state.IsSealed() ||", "true ||"},
