@@ -162,3 +162,17 @@ func TestASealedJournalIsSalvaged(t *testing.T) {
 	mustEqual(t, "the state without the outbox", want, state(t, y))
 	until(t, "the journal begins again", func() bool { s := journalState(t, y); return s.IsOpen() && s.Start == want.GlobalSeq })
 }
+
+// A takeover opens only the journal. If that is forgotten, the accounts' stream still names the exchange before.
+func TestASealedJournalRenewsNoLease(t *testing.T) {
+	storage := startRecoverable(t)
+	x := open(t, external(testConfig(t, storage.Map()))) // no subscriber repairs the journal
+	defer closeAtOnce(x)
+	if err := x.Writes(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	loseQuorum(t, storage, storage.Of("s1")[0].ID)
+	if sealed, err := journalState(t, x).IsSealed(), x.Writes(bounded(t)); !sealed || !errors.Is(err, ErrShards) {
+		t.Errorf("sealed %t, %v", sealed, err)
+	}
+}

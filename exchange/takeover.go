@@ -158,6 +158,9 @@ func (x *Exchange) Writes(ctx context.Context) error {
 	if state.IsOpen() || subscriber.IncarnationOf(state.Epoch) > own {
 		return writes(state.Epoch, own)
 	}
+	if x.granted.Load().RequiresJournal() { // a successor has opened the journal alone, and that may be forgotten
+		return fmt.Errorf("%w: the journal must begin again before it can say who writes", ErrShards)
+	}
 	st, err := x.client.Instrument(ctx, record.MustSymbol(record.AccountStream), client.Replica{})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrShards, err)

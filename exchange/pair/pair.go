@@ -357,7 +357,7 @@ func (n *Node) settings(wait pairrules.Wait) exchange.Config {
 	c := n.base
 	c.Lease, c.Leave = &n.lease, func(uint64) { n.leave() }
 	c.Yield = func(ctx context.Context, fenced time.Time) error {
-		if left := time.Until(wait.Until(n.rules.Timing, fenced)); left > 0 && !sleep.For(ctx, left) {
+		if left := time.Until(wait.Until(n.rules.Timing, fenced, n.incarnation())); left > 0 && !sleep.For(ctx, left) {
 			return ctx.Err()
 		}
 		return nil
@@ -398,12 +398,18 @@ func (n *Node) open(ctx context.Context) (*exchange.Exchange, error) {
 	return x, err
 }
 
+// incarnation returns the incarnation with which this exchange has last fenced, or 0.
+func (n *Node) incarnation() uint64 {
+	last, _ := exchange.LastIncarnation(n.base) // without it, a handover waits out the lease
+	return last
+}
+
 // trade serves requests until ctx ends, which is not an error, or until the exchange fails or hands over.
 func (n *Node) trade(ctx context.Context, x *exchange.Exchange) error {
 	if x == nil {
 		return nil
 	}
-	n.step(pairrules.Opened{Inherited: x.Recovery().Outbox.Published})
+	n.step(pairrules.Opened{Inherited: x.Recovery().Outbox.Published, Incarnation: n.incarnation()})
 	n.use(x)
 	var err error
 	if n.lease.Left() < n.config.TakeoverAfter/5 {

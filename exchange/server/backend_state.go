@@ -118,17 +118,17 @@ const (
 )
 
 // silence returns the time since storage last answered a standby; 0 for an active exchange.
-func (b *backendState) silence() time.Duration {
-	if standby, is := b.backend.(interface{ Silence() time.Duration }); is {
+func (t *backendState) silence() time.Duration {
+	if standby, is := t.backend.(interface{ Silence() time.Duration }); is {
 		return standby.Silence()
 	}
 	return 0
 }
 
 // stale reports whether a standby has lost touch with storage, or lags far behind it.
-func (b *backendState) stale() bool {
-	standby, is := b.backend.(interface{ Age() time.Duration })
-	return is && standby.Age() > ageMax || b.silence() > ageMax
+func (t *backendState) stale() bool {
+	standby, is := t.backend.(interface{ Age() time.Duration })
+	return is && standby.Age() > ageMax || t.silence() > ageMax
 }
 
 // answerQuery answers a query. If current is set, the answer counts only if this exchange was active throughout.

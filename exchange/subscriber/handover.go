@@ -49,6 +49,9 @@ type Grant struct {
 // RequireJournal sets Journal, and locks out subscribers that would ignore it.
 func (g *Grant) RequireJournal() { g.Format, g.Journal = grantFormatJournal, true }
 
+// RequiresJournal reports whether RequireJournal was called.
+func (g *Grant) RequiresJournal() bool { return g.Format == grantFormatJournal }
+
 // NewGrant returns the grant for an outbox with the given open count.
 func NewGrant(m *client.Map, openCount, incarnation uint64, known Known) *Grant {
 	return &Grant{Format: grantFormat, Cluster: m.Cluster, OpenCount: openCount, Incarnation: incarnation, Shards: streamsOf(m), Known: known}

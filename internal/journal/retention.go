@@ -39,7 +39,11 @@ func (r Retention) Trim(s *State, h Holders) *storagepb.JournalTrimRequest {
 	if r.Tight(s) {
 		// What only the lake has must be behind a checkpoint, because no exchange reads the lake.
 		copied := max(h.Shards, min(s.Exported, h.Checkpoint))
-		return &storagepb.JournalTrimRequest{Through: min(copied, s.Start+(s.End-s.Start)/2)}
+		through := min(copied, s.Start+(s.End-s.Start)/2)
+		if r.Full(s) { // one transaction may be more than the older half
+			through = max(through, h.Shards)
+		}
+		return &storagepb.JournalTrimRequest{Through: through}
 	}
 	return &storagepb.JournalTrimRequest{Through: min(h.Shards, h.Checkpoint, cmp.Or(s.Exported, s.End)), KeepFromTime: s.Time - int64(r.Keep)}
 }

@@ -10,7 +10,8 @@ const behindRecordsMax = 1_000_000
 
 // tenure is the state of the active exchange.
 type tenure struct {
-	lease time.Time
+	incarnation uint64
+	lease       time.Time
 	// Invariant: durable ≤ published, and owed is 0 or published.
 	published, durable, owed uint64
 	undelivered              []sighting // oldest first; at most two are overdue
@@ -48,7 +49,7 @@ func (t *tenure) observe(p Position, now time.Time) {
 }
 
 func (e Opened) apply(m *Machine, now time.Time) []Action {
-	if m.accepted = false; e.Inherited > 0 {
+	if m.accepted, m.own.incarnation = false, e.Incarnation; e.Inherited > 0 {
 		m.own.published, m.own.undelivered = e.Inherited, []sighting{{e.Inherited, now.Add(-OverdueAfter)}}
 	}
 	return m.setOwed(0)

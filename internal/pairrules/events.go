@@ -49,7 +49,8 @@ type (
 	Become struct{ Role Role }
 	// Opened says that a start or takeover has succeeded.
 	Opened struct {
-		Inherited uint64 // where the outbox of an earlier run ended; its undelivered records are overdue at once
+		Inherited   uint64 // where the outbox of an earlier run ended; its undelivered records are overdue at once
+		Incarnation uint64 // with which it has fenced
 	}
 	// Beat says that a heartbeat is due. An active exchange gets Send.
 	Beat struct{ Position }

@@ -28,11 +28,13 @@ func withDrift(d time.Duration) time.Duration { return d * 21 / 20 }
 type Wait struct {
 	Confirmed time.Time // when this exchange last extended the lease, or heard that it had ended
 	Left      bool      // the predecessor has ended it
+	Leaver    uint64    // its incarnation then
 }
 
-// Until returns when a successor that finished fencing at fenced may accept requests.
-func (w Wait) Until(t Timing, fenced time.Time) time.Time {
-	if w.Left && fenced.Sub(w.Confirmed) < t.TakeoverAfter { // after that, the partner may have restarted unnoticed
+// Until returns when a successor that finished fencing at fenced may accept requests. A farewell can arrive after
+// its sender has become active again. So it spares the wait only if nobody has fenced in between.
+func (w Wait) Until(t Timing, fenced time.Time, incarnation uint64) time.Time {
+	if w.Left && incarnation == w.Leaver+1 && fenced.Sub(w.Confirmed) < t.TakeoverAfter { // after that, the partner may have restarted unnoticed
 		return fenced
 	}
 	byStorage, byStandby := fenced.Add(withDrift(t.StorageLease())), w.Confirmed.Add(withDrift(t.TakeoverAfter))
@@ -71,7 +73,11 @@ func (m *Machine) Role() Role { return m.role }
 
 // Heartbeat returns a heartbeat with a role, and with the positions of the last event that had them.
 func (m *Machine) Heartbeat(as Role) Heartbeat {
-	return Heartbeat{Role: as, Priority: m.priority, Published: m.own.published, Durable: m.own.durable, Owed: m.own.owed}
+	priority := m.priority
+	if as == Leaving {
+		priority = m.own.incarnation<<priorityRandomBits | uint64(uint32(priority))
+	}
+	return Heartbeat{Role: as, Priority: priority, Published: m.own.published, Durable: m.own.durable, Owed: m.own.owed}
 }
 
 const priorityRandomBits = 32

@@ -60,7 +60,7 @@ func TestTheSuccessorOutwaitsEveryLease(t *testing.T) {
 		t.Error("the standby's lease outlasts the takeover")
 	}
 	byStorage, extended := find[ExtendLease](p.active.Step(Confirmed{p.now}, p.now))
-	if !extended || !takeOver.Wait.Until(p.standby.Timing, p.now).After(byStorage.Until) {
+	if !extended || !takeOver.Wait.Until(p.standby.Timing, p.now, 1).After(byStorage.Until) {
 		t.Errorf("a lease from just before the fence: %v", byStorage)
 	}
 }
@@ -93,10 +93,13 @@ func TestAnOldFarewellSparesNoWait(t *testing.T) {
 	left := p.now
 	p.tell(0, Leave{})
 	takeOver, _ := p.silence(Probed{})
-	if takeOver.Wait.Until(p.standby.Timing, p.now).After(left) {
+	if takeOver.Wait.Until(p.standby.Timing, p.now, 1).After(left) {
 		t.Error("it waits although the partner has just left")
 	}
-	if later := left.Add(time.Minute); !takeOver.Wait.Until(p.standby.Timing, later).After(later) {
+	if !takeOver.Wait.Until(p.standby.Timing, p.now, 2).After(left) {
+		t.Error("it does not wait although somebody has fenced since the farewell")
+	}
+	if later := left.Add(time.Minute); !takeOver.Wait.Until(p.standby.Timing, later, 1).After(later) {
 		t.Error("it does not wait")
 	}
 }

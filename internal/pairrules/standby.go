@@ -35,7 +35,7 @@ func (e Received) apply(m *Machine, now time.Time) (out []Action) {
 	case states:
 		left := h.Role == Leaving
 		*p = watch{
-			Wait: Wait{now, left}, away: left, heard: p.heard || !left,
+			Wait: Wait{now, left, h.Priority >> priorityRandomBits}, away: left, heard: p.heard || !left,
 			published: cmp.Or(h.Published, p.published), durable: cmp.Or(h.Durable, p.durable),
 		}
 	case h.Role == Starting:

@@ -240,7 +240,7 @@ func (x *exchange) open(ctx context.Context, wait pairrules.Wait) error {
 	if err != nil {
 		return err
 	}
-	until, opened := wait.Until(x.rules.Timing, x.Now()), pairrules.Opened{}
+	until, opened := wait.Until(x.rules.Timing, x.Now(), x.incarnation), pairrules.Opened{Incarnation: x.incarnation}
 	if x.outbox != nil {
 		opened.Inherited, x.known = x.outbox.Published(), x.checkpoint
 	} else if err := x.replay(ctx, stored, x.standby); err != nil {

@@ -116,7 +116,7 @@ func (h *host) sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-func (h *host) Now() time.Time { return time.Unix(1e9, int64(h.now*h.permille/1000)) }
+func (h *host) Now() time.Time { return time.Unix(1e9, int64(h.now)*int64(h.permille)/1000) }
 
 func (h *host) Wait(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 	h.await(ctx, d, func() bool {

@@ -180,18 +180,10 @@ func (x *exchange) writes(ctx context.Context, owed uint64) error {
 	if err != nil {
 		return err
 	}
-	epoch := state.Epoch
-	if !state.IsOpen() && incarnationOf(epoch) <= own {
-		held, err := x.fetch(ctx, x.shards[0])
-		if err != nil {
-			return err
-		}
-		epoch = held.streams[0].epoch
-	}
-	switch {
+	switch epoch := state.Epoch; {
 	case incarnationOf(epoch) > own:
 		return journal.ErrFenced
-	case incarnationOf(epoch) < own || restored(epoch):
+	case incarnationOf(epoch) < own || !state.IsOpen():
 		return errEpoch
 	}
 	return nil
