@@ -53,7 +53,7 @@ func (r *recovery) startDelivery() error {
 func (x *Exchange) startSubscriber() error {
 	p, err := subscriber.NewProcess(subscriber.ProcessConfig{
 		OutboxDir: x.config.OutboxDir, Shards: x.config.Shards, Storage: subscriber.FromClient(x.client),
-		Options: x.config.Delivery, Hold: x.hold, Lost: x.lost, Waiting: x.delivery.Collector(), Log: x.config.Log,
+		Options: x.config.Delivery, Hold: x.hold, Lost: x.lost, Tracker: x.delivery, Waiting: x.delivery.Collector(), Log: x.config.Log,
 	})
 	if err != nil {
 		return err

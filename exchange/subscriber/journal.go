@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 
 	"golang.org/x/sync/errgroup"
@@ -101,7 +100,7 @@ func (j *journalRun) begin(ctx context.Context, cause error) error {
 	err := j.journal.Retry(ctx, j.reportJournal, func(ctx context.Context) (err error) {
 		if errors.Is(cause, journal.ErrShort) {
 			if err = j.journal.Seal(ctx); err == nil {
-				err = j.checkPositions(ctx, shards)
+				err = j.journal.CheckShards(ctx, shards, j.cursors().Published())
 			}
 		}
 		if err == nil {
@@ -119,22 +118,6 @@ func (j *journalRun) begin(ctx context.Context, cause error) error {
 		j.config.Log.Info("the journal has begun")
 	}
 	return err
-}
-
-// checkPositions returns ErrDiverged if a shard has seen the journal go further than this outbox.
-func (j *journalRun) checkPositions(ctx context.Context, shards []string) error {
-	for _, shard := range shards {
-		link, at, err := j.journal.Storage.Deliver(ctx, shard)
-		if err != nil {
-			return err
-		}
-		link.Close()
-		if published := j.senders[0].reader.Published(); at.CompleteThrough > published {
-			return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or give them up with --accept-loss",
-				ErrDiverged, published+1, at.CompleteThrough)
-		}
-	}
-	return nil
 }
 
 // errFilled ends a sender that has delivered all records up to its limit.

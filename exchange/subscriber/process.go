@@ -43,6 +43,8 @@ type ProcessConfig struct {
 	Hold *Hold
 	// Lost, if set, returns how many records the exchange has dropped.
 	Lost func() uint64
+	// Tracker, if set, is that of an exchange in this process. The two then wake each other without the sockets.
+	Tracker *Tracker
 	// Waiting, if set, gives the metrics of the senders while there are none.
 	Waiting prometheus.Collector
 	// Log receives messages for operators. Default: nothing is logged.
@@ -214,6 +216,10 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	}
 	socket.Wake() // an earlier process may have died between moving a cursor and saying so
 	s.connect(func() { socket.Wake() }, socket.Next)
+	if t := p.config.Tracker; t != nil {
+		t.local.Store(socket)
+		s.connect(t.poll, socket.Next)
+	}
 	s.onStop = func(shard string, err error) { p.senderStopped(grant, s, socket, shard, err, cancel) }
 	p.current.Store(s)
 	p.noteWaiting("")

@@ -37,6 +37,7 @@ type Tracker struct {
 	config  TrackerConfig
 	senders atomic.Pointer[[]senderView] // in the order of the shard map, then as added
 	socket  *wakeup.Socket
+	local   atomic.Pointer[wakeup.Socket] // the subscriber's, if it runs in this process
 	recheck time.Duration
 	whole   watermark
 	waits   chan struct{} // signalled when there is a new waiter
@@ -172,6 +173,12 @@ func (t *Tracker) follow(ctx context.Context) error {
 // hurry is called for each new waiter. If it is the only one, hurry wakes the senders, whose next poll may be a
 // millisecond away. With more waiters, the senders are busy anyway.
 func (t *Tracker) hurry() {
+	if local := t.local.Load(); local != nil { // it calls poll itself
+		if t.whole.waiters() == 1 {
+			local.Ring()
+		}
+		return
+	}
 	if t.whole.waiters() == 1 {
 		t.socket.Wake()
 	}

@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/countinghouse/countinghouse/internal/journal/frame"
 )
@@ -48,6 +49,25 @@ func (c *Config) Seal(ctx context.Context) error {
 		tip.Sealed = true
 		return nil
 	})
+}
+
+// CheckShards returns ErrDiverged if a shard has seen the journal go further than the outbox that is to repair it.
+func (c *Config) CheckShards(ctx context.Context, shards []string, published uint64) error {
+	for _, shard := range shards {
+		d, err := c.connect(ctx, shard)
+		if err != nil {
+			return err
+		}
+		d.link.Close()
+		if err := c.checkEpoch(d.position.Epoch); err != nil {
+			return err
+		}
+		if d.newest > published {
+			return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or give them up with --accept-loss",
+				ErrDiverged, published+1, d.newest)
+		}
+	}
+	return nil
 }
 
 // amend writes a frame without records, if the journal is open or not as expected.

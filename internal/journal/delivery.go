@@ -29,6 +29,7 @@ type delivery struct {
 	streams      map[record.Symbol]*stream // nil for those of other shards
 	filled       []*stream
 	gathered     int
+	longest      int    // of the runs
 	records      uint64 // in the shard
 
 	persisted   uint64
@@ -122,6 +123,7 @@ func (d *delivery) take(s *stream, r *record.Record) error {
 		d.filled = append(d.filled, s)
 	}
 	s.run, s.next, d.gathered = append(s.run, *r), s.next+1, d.gathered+1
+	d.longest = max(d.longest, len(s.run))
 	return nil
 }
 
@@ -170,6 +172,6 @@ func (d *delivery) pack(m *storagepb.Delivery) (err error) {
 			s.run = nil
 		}
 	}
-	d.filled = d.filled[:0]
+	d.filled, d.longest = d.filled[:0], 0
 	return nil
 }

@@ -19,23 +19,40 @@ type Feed struct {
 	commits  [][]record.Record // consecutive, up to end
 	records  int
 	lastSeqs map[record.Symbol]uint64
-	metSince uint64 // lastSeqs counts all records after it, up to end
-	grown    chan struct{}
+	metSince uint64            // lastSeqs counts all records after it, up to end
+	waiting  map[string]waiter // by shard
 }
 
-// after returns the journal's end, and some of the records after a position if the Feed has them. The channel is closed
-// when the end moves.
-func (f *Feed) after(position uint64) (rs []record.Record, end uint64, grown <-chan struct{}) {
+type waiter struct {
+	position uint64
+	reached  chan struct{}
+}
+
+// after returns the journal's end, and some of the records after a position if the Feed has them.
+func (f *Feed) after(position uint64) (rs []record.Record, end uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.grown == nil {
-		f.grown = make(chan struct{})
-	}
 	if i := sort.Search(len(f.commits), func(i int) bool { return f.commits[i][0].GlobalSeq > position+1 }); i > 0 && position < f.end {
 		rs = f.commits[i-1]
 		rs = rs[position+1-rs[0].GlobalSeq:]
 	}
-	return rs, f.end, f.grown
+	return rs, f.end
+}
+
+// reaches returns a channel that is closed once the end has reached a position. It replaces the shard's last one.
+func (f *Feed) reaches(shard string, position uint64) <-chan struct{} {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	w := waiter{position, make(chan struct{})}
+	if f.end >= position {
+		close(w.reached)
+		return w.reached
+	}
+	if f.waiting == nil {
+		f.waiting = make(map[string]waiter)
+	}
+	f.waiting[shard] = w
+	return w.reached
 }
 
 func (f *Feed) add(rs []record.Record) {
@@ -68,9 +85,12 @@ func (f *Feed) skipTo(end, notedSince uint64) {
 }
 
 func (f *Feed) moveEnd(end uint64) {
-	if f.end = end; f.grown != nil {
-		close(f.grown)
-		f.grown = nil
+	f.end = end
+	for shard, w := range f.waiting {
+		if end >= w.position {
+			close(w.reached)
+			delete(f.waiting, shard)
+		}
 	}
 }
 

@@ -95,7 +95,7 @@ type Config struct {
 	Storage     Storage
 	Clock       Clock
 	Incarnation uint64
-	// A Sender delivers once it has BatchRecords records, or the first has waited for Linger.
+	// A Sender delivers once it has BatchRecords records of one instrument, and before any has waited longer than Linger.
 	BatchRecords int
 	Linger       time.Duration
 	// Window is how many frames a Writer sends at once.

@@ -90,15 +90,18 @@ func (s *Sender) canCheck(d *delivery, state *State) bool {
 
 // turn gathers records until a delivery is due, and sends it. A shard without records of its own learns the position.
 func (s *Sender) turn(ctx context.Context, d *delivery) error {
-	due := s.Clock.Now().Add(s.CheckEvery)
-	for ctx.Err() == nil {
-		rs, end, grown := s.Feed.after(d.read)
+	for due := s.Clock.Now().Add(s.CheckEvery); ctx.Err() == nil; {
+		left := due.Sub(s.Clock.Now())
+		rs, end := s.Feed.after(d.read)
 		if d.read >= end {
-			left := due.Sub(s.Clock.Now())
-			if left <= 0 || d.gathered >= s.BatchRecords {
+			if left <= 0 || d.longest >= s.BatchRecords {
 				return d.flush()
 			}
-			s.Clock.Wait(ctx, left, grown)
+			enough := 1
+			if d.gathered > 0 { // fewer cannot fill a batch, and a wake-up at each commit would delay its answers
+				enough = s.BatchRecords - d.longest
+			}
+			s.Clock.Wait(ctx, left, s.Feed.reaches(s.Shard, d.read+uint64(enough)))
 			continue
 		}
 		err := d.gather(rs)
@@ -115,7 +118,9 @@ func (s *Sender) turn(ctx context.Context, d *delivery) error {
 		if d.gathered == 0 {
 			linger = max(linger, positionEvery)
 		}
-		if by := s.Clock.Now().Add(linger); by.Before(due) {
+		// All senders keep the same beat, so that members on shared disks sync together.
+		now := s.Clock.Now()
+		if by := now.Add(linger - now.Sub(now.Truncate(linger))); by.Before(due) {
 			due = by
 		}
 	}

@@ -87,7 +87,9 @@ func (s *subscriber) begin(ctx context.Context, cause error) error {
 	var failure error
 	err := s.Retry(ctx, s.report, func(ctx context.Context) (err error) {
 		if errors.Is(cause, journal.ErrShort) {
-			err = s.Seal(ctx)
+			if err = s.Seal(ctx); err == nil {
+				err = s.CheckShards(ctx, shardNames, s.outbox.Published())
+			}
 		}
 		if err == nil {
 			err = s.salvage(ctx)

@@ -108,8 +108,11 @@ func (s *Socket) Wait(recheck time.Duration) (woken bool) {
 // Broadcast is Wait for many goroutines: when it returns, it closes the channel that Next has returned.
 func (s *Socket) Broadcast(recheck time.Duration) {
 	s.Wait(recheck)
-	close(*s.next.Swap(new(make(chan struct{}))))
+	s.Ring()
 }
+
+// Ring closes the channel that Next has returned. It spares a peer in the same process the way through the kernel.
+func (s *Socket) Ring() { close(*s.next.Swap(new(make(chan struct{})))) }
 
 // Next returns the channel that Broadcast closes next. To miss nothing, call it before looking at the files.
 func (s *Socket) Next() <-chan struct{} { return *s.next.Load() }
