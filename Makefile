@@ -32,7 +32,7 @@ LDFLAGS   := -ldflags "$(STAMP)"
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-demo: build ## trade on one machine while a storage leader and an exchange are killed, and prove that nothing was lost
+demo: build ## trade on one machine while a storage leader, a shard and an exchange are killed, and prove that nothing durable was lost
 	@$(BIN)/countinghouse demo $(DEMO_ARGS)
 
 playground: build ## an exchange with a market that moves, and a page to watch it, until Ctrl-C

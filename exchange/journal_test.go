@@ -261,3 +261,18 @@ func TestTheJournalBeginsUnderLoad(t *testing.T) {
 	mustEqual(t, "a start without a checkpoint", want, state(t, open(t, testConfig(t, storage.Map()))))
 	mustRebuild(t, storage.Map(), want)
 }
+
+// A journal that has just begun has no record to compare an outbox with.
+func TestAStaleOutboxDoesNotContinueAnEmptyJournal(t *testing.T) {
+	storage := startStorage(t, 1)
+	x := open(t, directConfig(t, storage.Map()))
+	fund(t, x)
+	if err := x.BeginJournal(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	stale := testConfig(t, noStorage())
+	traded(t, storageless(stale), 7)
+	stale.Shards = storage.Map()
+	mustRefuse(t, stale, ErrDiverged, "the journal begins after", "move the outbox away")
+	tradeDurably(t, x, 10)
+}

@@ -109,6 +109,9 @@ func (x *Exchange) compare(ctx context.Context, h *held.History, stored *survey)
 		return h.Compare(ctx, x.client, stored.ends, x.checkpointed, x.config.StorageWait)
 	}
 	_, err := compareJournal(ctx, x.client, h, stored.journal, x.config.StorageWait)
+	if err == nil {
+		err = journalOf(x.client, 0, x.config.StorageWait).CompareBase(ctx, stored.journal, acknowledged(h), recordsOf(h))
+	}
 	if err != nil && !errors.Is(err, ErrDiverged) {
 		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
@@ -119,10 +122,14 @@ func (x *Exchange) compare(ctx context.Context, h *held.History, stored *survey)
 func compareJournal(ctx context.Context, c *client.Client, h *held.History, state *storagepb.JournalState, wait time.Duration) (uint64, error) {
 	through := min(state.End, h.Reader.Published())
 	after := max(max(min(acknowledged(h), through), 1)-1, state.Start, h.Reader.Cursor())
-	return journal.Compare(ctx, journalOf(c, 0, wait).Storage, after, through, func(globalSeq uint64) (*record.Record, bool) {
+	return journal.Compare(ctx, journalOf(c, 0, wait).Storage, after, through, recordsOf(h))
+}
+
+func recordsOf(h *held.History) func(uint64) (*record.Record, bool) {
+	return func(globalSeq uint64) (*record.Record, bool) {
 		r, ok := h.Reader.At(globalSeq)
 		return r, ok && !outbox.Void(r)
-	})
+	}
 }
 
 // acknowledged returns how far the journal had acknowledged the outbox's records when h was opened.

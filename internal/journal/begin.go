@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/internal/journal/frame"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // Begin opens a journal that is absent or sealed, and does nothing to an open one. It needs all shards. fill must bring
@@ -125,4 +126,25 @@ func (c *Config) salvage(ctx context.Context, shard string) error {
 		return err
 	}
 	return d.flush()
+}
+
+// CompareBase is Compare for a journal without records, as just after Begin. The last record before it is then the last of
+// its stream, so its shard is asked. Otherwise a longer outbox of another history could continue the journal.
+func (c *Config) CompareBase(ctx context.Context, state *State, acknowledged uint64, own func(uint64) (*record.Record, bool)) error {
+	if state.Start < state.End || acknowledged >= state.End {
+		return nil
+	}
+	r, has := own(state.End)
+	if !has {
+		return nil
+	}
+	d, err := c.connect(ctx, c.Storage.Owner(r.Instrument))
+	if err != nil {
+		return err
+	}
+	if d.link.Close(); d.held[r.Instrument] != *r {
+		return fmt.Errorf("%w: the journal begins after record %d, but shard %s does not end with what the outbox has in its place: "+
+			"another exchange has written since; move the outbox away to continue from the shards", ErrDiverged, state.End, d.shard)
+	}
+	return nil
 }

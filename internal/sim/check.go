@@ -19,7 +19,7 @@ type truth struct {
 
 	droppedForLake     bool    // the journal has dropped records that a shard lacked
 	trader             *outbox // of the last transaction; nil once a person has accepted a loss
-	unnoted            uint64  // the last transaction before the journal was open again: only an open one keeps what is owed
+	unnoted            uint64  // the last transaction whose loss neither an open journal nor a standby's disk could show
 	rewoundFrom        uint64  // an open journal that ends before it is yet to be sealed
 	grownAt, damagedAt time.Duration
 }

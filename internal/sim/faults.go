@@ -46,7 +46,12 @@ var (
 	}
 	otherFaults = []fault{
 		{"kill", func(t target) { t.x.restart(t.x.disk, t.lasts) }},
-		{"kill with disk", func(t target) { t.x.restart(disk{}, t.lasts) }},
+		{"kill with disk", func(t target) {
+			if state := t.journal(); t.x.owed > max(state.Published, state.End) { // only this disk knew of a backlog
+				t.unnoted = t.transactions
+			}
+			t.x.restart(disk{}, t.lasts)
+		}},
 		{"kill subscriber", func(t target) { t.x.killSubscriber() }},
 		{"hand over", func(t target) { t.x.spawn(t.x.life, t.x.handOver) }},
 		{"freeze", func(t target) { t.extend(&t.x.frozenUntil) }},

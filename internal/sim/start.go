@@ -135,7 +135,9 @@ func (x *exchange) agree(ctx context.Context, s survey) (err error) {
 		err = journal.ErrDiverged
 	case s.journal.IsOpen():
 		after := max(max(min(o.durable, s.end()), 1)-1, s.journal.Start, o.recycled)
-		_, err = journal.Compare(ctx, x, after, s.end(), o.At)
+		if _, err = journal.Compare(ctx, x, after, s.end(), o.At); err == nil {
+			err = (&journal.Config{Storage: x}).CompareBase(ctx, s.journal, o.durable, o.At)
+		}
 	default:
 		for i := range s.stores {
 			err = cmp.Or(err, o.compare(&s.stores[i]))
