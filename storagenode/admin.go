@@ -116,6 +116,7 @@ func (a *admin) Trim(ctx context.Context, req *storagepb.TrimRequest) (*storagep
 	if n := len(req.Streams); n > trimStreamsMax {
 		return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "streams: %d of them; give at most %d", n, trimStreamsMax)
 	}
+	a.server.awaitDelivery(ctx, req.Streams)
 	trims, err := a.planTrims(ctx, req.Streams)
 	if err == nil && len(trims) > 0 {
 		err = a.server.replica.Trim(ctx, trims)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -29,6 +30,25 @@ func (s *Server) completeThrough(shard *store.Shard) uint64 {
 		return max(through, d.through)
 	}
 	return through
+}
+
+// trimWaitMillis is how long a trim waits for its last record.
+const trimWaitMillis = 5000
+
+// awaitDelivery waits for the records to trim, because the caller may have read them from the journal.
+func (s *Server) awaitDelivery(ctx context.Context, trims []*storagepb.StreamTrim) {
+	s.await(ctx, trimWaitMillis, false, func(uint64) bool {
+		view, err := s.replica.Read(ctx, true)
+		if err != nil {
+			return true
+		}
+		defer view.Release()
+		return !view.Shard.HasReserved() || !slices.ContainsFunc(trims, func(t *storagepb.StreamTrim) bool {
+			sym, _ := record.MakeSymbol(t.Instrument) // the shard owns no invalid name
+			last, err := view.Shard.LastSeq(sym)
+			return err == nil && last < t.ThroughSeq
+		})
+	})
 }
 
 // Deliver serves storagepb.JournalServer.
