@@ -30,7 +30,6 @@ type OnShard struct {
 	traffic *Traffic
 	cluster *localcluster.Cluster
 	shard   string
-	streams []string
 	file    string // shard map
 }
 
@@ -49,9 +48,6 @@ func StartOnShard(ctx context.Context, c *localcluster.Cluster, shard, dir strin
 	s := &OnShard{cluster: c, shard: shard, file: filepath.Join(dir, "exchange.yaml")}
 	set, err := order.DefaultSet()
 	if err != nil {
-		return nil, err
-	}
-	if s.streams, err = Instruments(); err != nil {
 		return nil, err
 	}
 	outbox := filepath.Join(dir, "outbox")
@@ -74,8 +70,9 @@ func StartOnShard(ctx context.Context, c *localcluster.Cluster, shard, dir strin
 
 func (s *OnShard) shards() *client.Map {
 	m := s.cluster.Map()
+	streams, _ := Instruments() // StartOnShard has read the same set
 	m.Shards = slices.DeleteFunc(m.Shards, func(other client.Shard) bool {
-		return other.Name != s.shard && !slices.ContainsFunc(other.Instruments, func(name string) bool { return slices.Contains(s.streams, name) })
+		return other.Name != s.shard && !slices.ContainsFunc(other.Instruments, func(name string) bool { return slices.Contains(streams, name) })
 	})
 	return m
 }
