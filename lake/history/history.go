@@ -53,7 +53,7 @@ func Continue(ctx context.Context, c *client.Client, through uint64, last string
 }
 
 // Read is streams.Follower.Read. It remembers the scales of the instruments that are listed on the way.
-func (f *Follower) Read(ctx context.Context, yield func(streams.Transactions) error) (stored uint64, err error) {
+func (f Follower) Read(ctx context.Context, yield func(streams.Transactions) error) (stored uint64, err error) {
 	return f.Follower.Read(ctx, func(t streams.Transactions) error {
 		for _, r := range t.Records {
 			f.learn(r)
