@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -33,38 +32,28 @@ func (v *void) add(r *record.Record) {
 	}
 }
 
-// noteGap reports whether no global sequence number up to r is missing.
-func (b *Rebuilder) noteGap(r *record.Record) (whole bool) {
-	if b.void.cause == nil && r.GlobalSeq != b.globalSeq+1 && r.Type != record.TypeHistoryCut {
-		b.void.cause = fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.globalSeq, ErrGap)
+// gapBefore returns why r does not count. last is the record before it, and place is whole.Tracker.Cut.
+func gapBefore(r *record.Record, last uint64, place int) error {
+	switch {
+	case place > 0:
+		return fmt.Errorf("record %d begins a history cut that has no end: %w", r.GlobalSeq, ErrTorn)
+	case r.Type == record.TypeHistoryCut:
+		return fmt.Errorf("%s seq %d: global_seq %d, of a history cut up to %d: %w", r.Instrument, r.Seq, r.GlobalSeq, r.HistoryCut().To, ErrGap)
 	}
-	return b.void.cause == nil
+	return fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, last, ErrGap)
 }
 
-// addCut adds a HistoryCut. When their transaction is complete, the records after the
-// last complete transaction are excluded.
-func (b *Rebuilder) addCut(r *record.Record) error {
-	v, body := &b.void, r.HistoryCut()
-	if body.From != b.replay.GlobalSeq() {
-		return fmt.Errorf("rebuild: %s seq %d: %w: a history cut after record %d, but the last whole transaction ends with record %d",
-			r.Instrument, r.Seq, core.ErrReplay, body.From, b.replay.GlobalSeq())
+// addVoid adds a record that follows a gap or belongs to a history cut. At the end of a cut, the records after the last
+// complete transaction are excluded.
+func (b *Rebuilder) addVoid(r *record.Record, last uint64) error {
+	v := &b.void
+	if b.order.Cut > 0 {
+		v.cut = append(v.cut[:b.order.Cut-1], *r)
 	}
-	if len(v.cut) > 0 && v.cut[0].HistoryCut().To != body.To {
-		v.cut = v.cut[:0] // the earlier cut was not stored completely
-	}
-	if r.GlobalSeq != body.To+1+uint64(len(v.cut)) {
-		if v.cause == nil {
-			v.cause = fmt.Errorf("%s seq %d: global_seq %d, of a history cut up to %d: %w", r.Instrument, r.Seq, r.GlobalSeq, body.To, ErrGap)
+	if b.order.Broken {
+		if v.add(r); v.cause == nil {
+			v.cause = gapBefore(r, last, b.order.Cut)
 		}
-		v.add(r)
-		return nil
-	}
-	v.cut = append(v.cut, *r)
-	if r.Flags&record.FlagLast == 0 {
-		if v.cause == nil {
-			v.cause = fmt.Errorf("record %d begins a history cut that has no end: %w", r.GlobalSeq, ErrTorn)
-		}
-		v.add(r)
 		return nil
 	}
 	for i := range v.cut {
@@ -77,7 +66,7 @@ func (b *Rebuilder) addCut(r *record.Record) error {
 }
 
 // Taken returns the global sequence number of the last record added, even if it is voided.
-func (b *Rebuilder) Taken() uint64 { return b.globalSeq }
+func (b *Rebuilder) Taken() uint64 { return b.order.Last }
 
 // Cut returns a transaction of HistoryCuts that excludes everything after the last
 // complete transaction, or nil if End returns no error. The caller must append it to
@@ -100,11 +89,11 @@ func (b *Rebuilder) Cut(now int64) []record.Record {
 	for i, sym := range symbols {
 		r := &cut[i]
 		r.Header = record.Header{
-			Version: record.Version, Type: record.TypeHistoryCut, Seq: *b.seqs[sym] + 1, GlobalSeq: b.globalSeq + 1 + uint64(i),
+			Version: record.Version, Type: record.TypeHistoryCut, Seq: *b.seqs[sym] + 1, GlobalSeq: b.order.Last + 1 + uint64(i),
 			Time: now, Instrument: sym,
 		}
 		body := r.HistoryCut()
-		body.From, body.To, body.Records = b.replay.GlobalSeq(), b.globalSeq, v.records[sym]
+		body.From, body.To, body.Records = b.replay.GlobalSeq(), b.order.Last, v.records[sym]
 		body.LastOrderID, body.LastTradeID = v.orders, v.trades
 	}
 	cut[len(cut)-1].Flags = record.FlagLast

@@ -16,6 +16,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/exchange/internal/whole"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -56,13 +57,13 @@ func (s *Slice) Next() (*record.Record, error) {
 // It applies a transaction only when it has the last record. So its state is always one
 // that the exchange was in.
 type Rebuilder struct {
-	replay    *core.Replayer
-	globalSeq uint64 // global sequence number of the last record added
-	seqs      map[record.Symbol]*uint64
-	pending   []record.Record // the current transaction
-	applied   uint64
-	latest    int64
-	void      void
+	replay  *core.Replayer
+	order   whole.Tracker
+	seqs    map[record.Symbol]*uint64
+	pending []record.Record // the current transaction
+	applied uint64
+	latest  int64
+	void    void
 }
 
 // New returns a rebuilder that expects the record with global sequence number 1.
@@ -76,7 +77,7 @@ func After(s *core.Snapshot) (*Rebuilder, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Rebuilder{replay: replay, globalSeq: s.GlobalSeq, latest: s.Time, seqs: make(map[record.Symbol]*uint64, len(s.Markets)+1)}
+	b := &Rebuilder{replay: replay, order: whole.After(s.GlobalSeq), latest: s.Time, seqs: make(map[record.Symbol]*uint64, len(s.Markets)+1)}
 	for sym, seq := range s.LastSeqs() {
 		b.seqs[sym] = &seq
 	}
@@ -98,14 +99,14 @@ func Run(ctx context.Context, src Source) (*Rebuilder, error) {
 func (b *Rebuilder) AddAll(ctx context.Context, src Source, added func(*record.Record) error) error {
 	for n := 0; ; n++ {
 		if n%4096 == 0 && ctx.Err() != nil {
-			return fmt.Errorf("rebuild after record %d: %w", b.globalSeq, ctx.Err())
+			return fmt.Errorf("rebuild after record %d: %w", b.order.Last, ctx.Err())
 		}
 		r, err := src.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("rebuild after record %d: %w", b.globalSeq, err)
+			return fmt.Errorf("rebuild after record %d: %w", b.order.Last, err)
 		}
 		if err := b.Add(r); err != nil {
 			return err
@@ -134,14 +135,12 @@ func (b *Rebuilder) Add(r *record.Record) error {
 		b.seqs[r.Instrument] = seq
 	}
 	b.latest = max(b.latest, r.Time)
-	whole := b.noteGap(r)
-	b.globalSeq, *seq = r.GlobalSeq, r.Seq
-	switch {
-	case r.Type == record.TypeHistoryCut:
-		return b.addCut(r)
-	case !whole:
-		b.void.add(r)
-		return nil
+	last := b.order.Last
+	if _, err := b.order.Add(r); err != nil {
+		return fmt.Errorf("rebuild: %s seq %d: %w: %w", r.Instrument, r.Seq, core.ErrReplay, err)
+	}
+	if *seq = r.Seq; b.order.Broken || b.order.Cut > 0 {
+		return b.addVoid(r, last)
 	}
 	if len(b.pending) == 0 && r.Flags&record.FlagLast != 0 {
 		return b.apply(r)
@@ -164,10 +163,10 @@ func (b *Rebuilder) check(r *record.Record, last uint64) error {
 	if err := r.Check(); err != nil {
 		return err
 	}
-	globalSeq, seq := follows(r.GlobalSeq, b.globalSeq), follows(r.Seq, last)
+	globalSeq, seq := follows(r.GlobalSeq, b.order.Last), follows(r.Seq, last)
 	switch {
 	case globalSeq != nil && (seq != nil || errors.Is(globalSeq, ErrDuplicate)):
-		return fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.globalSeq, globalSeq)
+		return fmt.Errorf("%s seq %d: global_seq %d after %d: %w", r.Instrument, r.Seq, r.GlobalSeq, b.order.Last, globalSeq)
 	case seq != nil:
 		return fmt.Errorf("%s: seq %d after %d (global_seq %d): %w", r.Instrument, r.Seq, last, r.GlobalSeq, seq)
 	}
@@ -202,7 +201,7 @@ func (b *Rebuilder) End() error {
 	if n := len(b.pending); n > 0 {
 		first := &b.pending[0]
 		return fmt.Errorf("rebuild: %w: records %d to %d, of which the first is %s seq %d, lack the end; the last whole transaction ends with record %d",
-			ErrTorn, first.GlobalSeq, b.globalSeq, first.Instrument, first.Seq, b.replay.GlobalSeq())
+			ErrTorn, first.GlobalSeq, b.order.Last, first.Instrument, first.Seq, b.replay.GlobalSeq())
 	}
 	return nil
 }

@@ -217,10 +217,10 @@ func (f *Follower) read(in *Reader, until uint64, yield func(Transactions) error
 			}
 			continue
 		}
-		if c.broken && !past && !f.readsPast(c.through+1) || len(c.pending) > aheadRecordsMax {
+		if c.Broken && !past && !f.readsPast(c.Through+1) || len(c.pending) > aheadRecordsMax {
 			return nil
 		}
-		past = c.broken
+		past = c.Broken
 	}
 }
 

@@ -73,6 +73,7 @@ var allowed = map[string][]string{
 	"internal/journal":               {"internal/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/sim":                   {"internal/journal", "internal/journal/frame", "internal/pairrules", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/sim/simulate":          {"internal/sim"},
+	"exchange/internal/whole":        {"record"},
 	"internal/samples":               {},
 	"internal/sweep":                 {},
 
@@ -111,11 +112,11 @@ var allowed = map[string][]string{
 	"exchange/checkpoint/checkpointpb": {},
 	"exchange/checkpoint":              {"internal/atomicfile", "record", "exchange/order", "exchange/account", "exchange/answers", "exchange/calendar", "exchange/core", "exchange/checkpoint/checkpointpb"},
 	"exchange/rebuild": {
-		"record", "exchange/order", "exchange/account", "exchange/risk", "exchange/matching", "exchange/gateway", "exchange/core",
+		"exchange/internal/whole", "record", "exchange/order", "exchange/account", "exchange/risk", "exchange/matching", "exchange/gateway", "exchange/core",
 	},
 	"exchange/loss":      {"record", "storagenode/client", "storagenode/rpcerr"},
 	"exchange/statefile": {"internal/atomicfile", "record", "exchange/rebuild"},
-	"exchange/streams":   {"record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"exchange/streams":   {"exchange/internal/whole", "record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"exchange/subscriber": {
 		"internal/journal", "internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
