@@ -45,7 +45,7 @@ type Config struct {
 	Lake   *warehouse.Lake
 	Cut    readback.Cut
 	// Shard, if set, restricts the restore to one shard. It must own record.RestoreStream, which
-	// locks out other writers. The exchange may keep running.
+	// locks out other writers, or lack records from before the journal's start. The exchange may keep running.
 	Shard string
 	// Fence locks out exchanges that ran before the restore. A restore of all shards always does that.
 	Fence bool
@@ -77,6 +77,7 @@ type run struct {
 	senders  map[string]*sender              // by shard
 	firsts   map[record.Symbol]record.Record // of the lake's streams; nil until a shard turns out to have records
 	done     uint64
+	gap      bool // see limitToGap; the shard may have records after the cut
 }
 
 // stream tracks how far a stream was read from the lake, and what its shard already had.
@@ -135,12 +136,18 @@ func (r *run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var journal *storagepb.JournalState
+	if _, waits := held[record.RestoreStream]; !waits || r.Shard == "" {
+		if journal, err = r.journal(ctx); err == nil && r.Shard != "" {
+			err = r.limitToGap(ctx, journal)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	wanted, err := r.contents.Streams(ctx, r.Cut.GlobalSeq)
 	if err != nil {
 		return err
-	}
-	if _, waits := held[record.RestoreStream]; r.Shard != "" && !waits {
-		return fmt.Errorf("%w: %s does not wait for a restore, and an exchange may write there: restore to a new shard", ErrInUse, r.Shard)
 	}
 	total := uint64(0)
 	for _, sym := range wanted {
@@ -159,12 +166,15 @@ func (r *run) prepare(ctx context.Context) error {
 		total += stats.LastSeq
 	}
 	for name, stats := range held {
-		if sym, err := record.MakeSymbol(name); err != nil || stats.LastSeq > 0 && r.streams[sym] == nil {
+		if sym, err := record.MakeSymbol(name); err != nil || stats.LastSeq > 0 && r.streams[sym] == nil && !r.gap {
 			return errors.Join(err, fmt.Errorf("%w: %s has %d records: restore to empty shards", ErrNotEmpty, name, stats.LastSeq))
 		}
 	}
 	if r.Shard == "" && total >= r.Cut.Records {
 		return nil // an earlier run has stored everything, and an exchange may be running
+	}
+	if r.Shard == "" && journal.IsOpen() {
+		return fmt.Errorf("%w: an exchange has its journal there: name the shard that lacks records with --shard, or restore to empty shards", ErrInUse)
 	}
 	return r.open(ctx)
 }
@@ -200,7 +210,7 @@ func (r *run) checkFirst(ctx context.Context, sym record.Symbol, had *storagepb.
 	if had.LastSeq == 0 {
 		return nil
 	}
-	if had.LastGlobalSeq > r.Cut.GlobalSeq {
+	if had.LastGlobalSeq > r.Cut.GlobalSeq && !r.gap {
 		return fmt.Errorf("%w: %s ends with record %d there, after record %d: restore to empty shards", ErrNotEmpty, sym, had.LastGlobalSeq, r.Cut.GlobalSeq)
 	}
 	if r.firsts == nil {
@@ -304,7 +314,7 @@ func (r *run) openShard(ctx context.Context, shard string, epoch uint64) error {
 	}
 	for len(syms) > 0 {
 		opened, err := r.Client.OpenStreams(ctx, syms, epoch)
-		if by := fence(err); by != 0 {
+		if by := fence(err); by >= epoch {
 			epoch = by + 1 // the response to our last attempt was lost, or another run was faster
 		} else if err != nil {
 			return err
@@ -331,7 +341,7 @@ func (r *run) compare(ctx context.Context) ([]Stream, error) {
 			continue
 		}
 		got := held[sym.String()]
-		if got == nil || got.LastSeq != s.Seq || got.Chain != s.Chain {
+		if continued := r.gap && got.GetLastSeq() > s.Seq; !continued && (got == nil || got.LastSeq != s.Seq || got.Chain != s.Chain) {
 			return nil, fmt.Errorf("%w: %s should have %d records with chain hash %08x, and has %d with %08x: restore to new shards",
 				ErrNotEmpty, sym, s.Seq, s.Chain, got.GetLastSeq(), got.GetChain())
 		}

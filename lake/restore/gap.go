@@ -1,0 +1,35 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/countinghouse/countinghouse/lake/readback"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// limitToGap prepares the restore of a shard that stays in use. That is allowed if the shard lacks records from before the
+// journal's start: its sender then waits, and goes on by itself once the restore has stored exactly those.
+func (r *run) limitToGap(ctx context.Context, journal *storagepb.JournalState) error {
+	asking, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	at, err := r.Client.Position(asking, r.Shard)
+	if err != nil {
+		return err
+	}
+	if !journal.IsOpen() || r.Fence || at.CompleteThrough >= journal.Start || r.Shard == r.Client.JournalShard().Name {
+		return fmt.Errorf("%w: %s does not wait for a restore, and an exchange may write there: restore to a new shard", ErrInUse, r.Shard)
+	}
+	if r.Cut.GlobalSeq < journal.Start {
+		return fmt.Errorf("%w: it has the records up to %d, and the journal those after %d", readback.ErrMissingRecords, r.Cut.GlobalSeq, journal.Start)
+	}
+	r.gap = true
+	r.Cut, err = r.contents.Cut(ctx, readback.Point{GlobalSeq: journal.Start})
+	return err
+}
+
+func (r *run) journal(ctx context.Context) (*storagepb.JournalState, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	return r.Client.Journal(ctx)
+}
