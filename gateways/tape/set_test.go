@@ -2,6 +2,7 @@ package tape_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"math"
 	"sync"
@@ -11,6 +12,9 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 	"github.com/countinghouse/countinghouse/gateways/tape"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func TestMain(m *testing.M) { gatewaytest.Main(m) }
@@ -114,5 +118,53 @@ func TestATapeGoesOnWithoutItsShard(t *testing.T) {
 		if all, _ := trades.After(0, 10); len(all) != 1 {
 			t.Errorf("the %s tape has %d trades, want 1", name, len(all))
 		}
+	}
+}
+
+func TestATapeThatBeganWithoutItsShardIsCompleted(t *testing.T) {
+	t.Parallel()
+	w := gatewaytest.StartApart(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	trade := func() (last uint64) {
+		for account, side := range []pb.Side{pb.Side_SIDE_BUY, pb.Side_SIDE_SELL} {
+			o, err := pb.NewOrderEntryClient(w.Exchange).Submit(ctx, &pb.SubmitRequest{
+				Instrument: "IF2501", Account: uint64(account + 1), Side: side, Offset: pb.Offset_OFFSET_OPEN, Price: "3921.4", Volume: 1, Durable: true,
+			})
+			must(o, err)
+			last = o.Seq
+		}
+		return last
+	}
+	stored := errors.New("stored")
+	if err := w.Storage.Tail(ctx, record.MustSymbol("IF2501"), trade(), client.Replica{}, func([]record.Record) error { return stored }); !errors.Is(err, stored) {
+		t.Fatal(err)
+	}
+	must(w.Storage.TrimJournal(ctx, &storagepb.JournalTrimRequest{Through: math.MaxUint64}))
+	w.Kill(t, "s2-0")
+	storage, err := client.New(w.Storage.Map(), client.Options{})
+	must(storage, err)
+	defer storage.Close()
+	tapes, last := tape.NewSet(storage, slog.New(slog.DiscardHandler)), trade()
+	defer tapes.Close()
+	late, _ := tapes.Open("IF2501", last)
+	late.Reach(ctx, last)
+	all, changed := late.After(0, 10)
+	if len(all) != 1 {
+		t.Fatalf("%d trades without the shard, want 1", len(all))
+	}
+	must(nil, w.Cluster.StartNode(ctx, "s2-0"))
+	select {
+	case <-changed:
+	case <-ctx.Done():
+	}
+	if all, _ = late.After(0, 10); len(all) != 2 || len(late.Bars(tape.BarNanos, 0)) == 0 {
+		t.Errorf("%d trades, and bars %v", len(all), late.Bars(tape.BarNanos, 0))
 	}
 }

@@ -77,17 +77,39 @@ func (t *Tape) Run(ctx context.Context) {
 	ready := sync.OnceFunc(func() { close(t.ready) })
 	feed := final.Open(t.storage, t.log)
 	defer feed.Close()
+	partial := false // the tape began without its shard
 	for last, spare := t.last, uint64(0); ctx.Err() == nil; {
 		following, stop := context.WithCancel(ctx)
 		var running sync.WaitGroup
 		running.Go(func() { t.follow(following, feed, final.Position{Symbol: symbol, Spare: spare}, last, ready) })
-		stored, silent := t.awaitLoss(ctx, symbol, last)
+		stored, silent := t.awaitLoss(ctx, symbol, last, partial)
 		stop()
 		running.Wait()
 		if last, spare = stored, 0; silent && t.read == 0 { // the tape begins with the journal's next records
-			spare = math.MaxUint64
+			if spare = math.MaxUint64; !partial {
+				t.log.Warn("earlier trades and bars are left out until their shard answers", "instrument", t.name)
+			}
+			partial = true
+		} else if partial && !silent {
+			partial = t.read > 0 && !t.reload(ctx, feed, symbol)
 		}
 	}
+}
+
+// reload reads the tape again from its usual beginning, and reports whether that has worked. follow must not be running.
+func (t *Tape) reload(ctx context.Context, feed *final.Feed, symbol record.Symbol) bool {
+	ctx, done := context.WithTimeout(ctx, lostAfter)
+	defer done()
+	whole := New(t.storage, t.name, t.read, t.log)
+	if whole.follow(ctx, feed, final.Position{Symbol: symbol}, t.read, done); whole.read < t.read {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trades, t.bars, t.read, t.forgot, t.tradesFrom, t.barsFrom = whole.trades, whole.bars, whole.read, whole.forgot, whole.tradesFrom, whole.barsFrom
+	close(t.changed)
+	t.changed = make(chan struct{})
+	return true
 }
 
 // follow reads on until ctx ends, and calls ready once it is past seq last. A tape without records begins lookBack
@@ -136,11 +158,16 @@ func (t *Tape) follow(ctx context.Context, feed *final.Feed, p final.Position, l
 
 // awaitLoss returns the shard's last seq if, after lostAfter, the tape is not ready and the shard lacks seq last. The
 // records up to there may have been lost in a takeover, and on a quiet instrument no others take their numbers for
-// hours. It returns silent if the shard does not answer. Otherwise it returns when ctx ends.
-func (t *Tape) awaitLoss(ctx context.Context, symbol record.Symbol, last uint64) (stored uint64, silent bool) {
+// hours. It returns silent if the shard does not answer. A partial tape asks in any case, and gets any
+// answer. Otherwise it returns when ctx ends.
+func (t *Tape) awaitLoss(ctx context.Context, symbol record.Symbol, last uint64, partial bool) (stored uint64, silent bool) {
+	ready := t.ready
+	if partial {
+		ready = nil
+	}
 	for sleep.For(ctx, lostAfter) {
 		select {
-		case <-t.ready:
+		case <-ready:
 			<-ctx.Done()
 		default:
 			asking, cancel := context.WithTimeout(ctx, lostAfter)
@@ -149,8 +176,8 @@ func (t *Tape) awaitLoss(ctx context.Context, symbol record.Symbol, last uint64)
 			if err != nil {
 				return last, true
 			}
-			if stored < last {
-				return stored, false
+			if stored < last || partial {
+				return min(stored, last), false
 			}
 		}
 	}
