@@ -100,7 +100,8 @@ func (x *Exchange) regrant(change func(*subscriber.Grant)) error {
 	return nil
 }
 
-func (x *Exchange) usesJournal() bool {
+// UsesJournal reports whether records go through the journal, or will once the subscriber has begun it.
+func (x *Exchange) UsesJournal() bool {
 	g := x.granted.Load()
 	return g != nil && g.Journal
 }

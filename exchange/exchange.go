@@ -312,7 +312,7 @@ func (x *Exchange) close() (out Closed, err error) {
 		return Progress{Phase: PhaseDrain, Done: x.stats().Cursor, Total: x.outbox.Published()}
 	})
 	out.Drained = x.delivery.WaitDrained(ctx) == nil
-	if out.Drained && x.usesJournal() {
+	if out.Drained && x.UsesJournal() {
 		x.leaveDurable(ctx)
 	}
 	stop()

@@ -92,7 +92,7 @@ func (x *Exchange) wantsJournal(ctx context.Context, stored *survey) bool {
 
 // awaitShards returns once every shard has its records up to a durable position. It also returns if giveUp says so.
 func (x *Exchange) awaitShards(ctx context.Context, through uint64, giveUp func(*storagepb.JournalState) bool) error {
-	if !x.usesJournal() {
+	if !x.UsesJournal() {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -42,9 +42,9 @@ func (x *Exchange) keepJournal() {
 	for ; x.alive.Err() == nil; sleep.Together(x.alive, pollEvery) {
 		ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
 		switch {
-		case x.usesJournal() && k.due():
+		case x.UsesJournal() && k.due():
 			k.tend(ctx)
-		case !x.usesJournal() && x.config.BeginJournal:
+		case !x.UsesJournal() && x.config.BeginJournal:
 			if err := x.allowJournal(ctx); err != nil && err.Error() != k.refused {
 				k.refused = err.Error()
 				x.config.Log.Warn("records still go straight to the shards", "because", err)

@@ -3,8 +3,10 @@ package exchange
 import (
 	"context"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -275,4 +277,29 @@ func TestAStaleOutboxDoesNotContinueAnEmptyJournal(t *testing.T) {
 	stale.Shards = storage.Map()
 	mustRefuse(t, stale, ErrDiverged, "the journal begins after", "move the outbox away")
 	tradeDurably(t, x, 10)
+}
+
+func TestAStandbyBehindTheJournalNeedsNoShard(t *testing.T) {
+	t.Parallel()
+	storage := startStorage(t, 1)
+	active, passive := testConfig(t, storage.Map()), testConfig(t, storage.Map())
+	traded(t, active, 1)
+	x := open(t, active)
+	if _, err := x.Client().TrimJournal(bounded(t), &storagepb.JournalTrimRequest{Through: x.Published()}); err != nil {
+		t.Fatal(err)
+	}
+	down(t, storage, "s2")
+	defer closeAtOnce(x)
+	var asked atomic.Bool
+	passive.FetchCheckpoint = func(_ context.Context, after uint64) (io.ReadCloser, error) {
+		if !asked.Swap(true) { // the standby begins far behind
+			return nil, nil
+		}
+		return CheckpointDir(active).Open(after)
+	}
+	s := follow(t, passive)
+	defer s.Close()
+	tradeDurably(t, x, 20)
+	until(t, "the standby catches up", func() bool { return s.Published() == x.Published() })
+	mustEqual(t, "the standby's state", state(t, x), caughtUp(t, s, x.Published()))
 }

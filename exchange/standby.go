@@ -266,6 +266,9 @@ func (s *Standby) run(ctx context.Context, f *streams.Follower) {
 			loggedAt = time.Now()
 			s.config.Log.Warn("the standby cannot read from the shards", "error", err)
 		}
+		if errors.Is(err, streams.ErrNoAnswer) {
+			f = s.leap(ctx, f)
+		}
 		if now := s.lag.Published(); s.config.CheckpointEvery > 0 && now > saved && (now-saved >= checkpointRecords || time.Since(at) >= s.config.CheckpointEvery) {
 			saved, at = now, time.Now()
 			state := s.rebuilt.Snapshot()
@@ -277,6 +280,26 @@ func (s *Standby) run(ctx context.Context, f *streams.Follower) {
 		}
 		sleep.For(ctx, followPause)
 	}
+}
+
+// leap continues from the partner's checkpoint if the standby has fallen behind the journal's start, where it would need
+// every shard. It returns the follower to go on with.
+func (s *Standby) leap(ctx context.Context, f *streams.Follower) *streams.Follower {
+	state, err := journalOf(s.client, 0, s.config.OfflineAfter).Storage.State(ctx)
+	if err != nil || !state.IsOpen() || state.Start <= f.Through() {
+		return f
+	}
+	b, err := s.config.loadNewest(ctx, &s.saved, s.config.fromPartner)
+	if err != nil || b.GlobalSeq() < state.Start {
+		return f
+	}
+	s.rebuilt, s.last = b, record.Record{}
+	s.noteUnmapped()
+	s.router.Start(b.Watch(s.gateway))
+	s.lag.set(b.GlobalSeq())
+	f = followerOf(s.client, b)
+	f.Await(longPollWait, s.hurry)
+	return f
 }
 
 // stop stops following the shards. The rebuilder then belongs to the caller.

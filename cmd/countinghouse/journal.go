@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -31,6 +32,7 @@ type journalReport struct {
 type shardPosition struct {
 	Shard   string `json:"shard"`
 	Through uint64 `json:"complete_through"`
+	Gap     string `json:"gap,omitempty"` // what the journal cannot give it
 	Error   string `json:"error,omitempty"`
 }
 
@@ -87,6 +89,9 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 			at, err := c.Position(ctx, shard.Name)
 			if r.Shards[i] = (shardPosition{Shard: shard.Name, Through: at.GetCompleteThrough()}); err != nil {
 				r.Shards[i].Error = err.Error()
+			} else if state.IsOpen() && at.CompleteThrough < state.Start {
+				r.Shards[i].Gap = fmt.Sprintf("it is not known to have its records from %d to %d, which the journal has dropped: "+
+					"unless a running exchange mends that, restore it from the lake", at.CompleteThrough+1, state.Start)
 			}
 		})
 	}
@@ -102,9 +107,12 @@ func (r *journalReport) print(p *output.Printer) {
 	p.Line("the journal is %s, and has the records after %s up to %s in %s", r.Status, output.Count(r.Start), output.Count(r.End), output.Bytes(r.Bytes))
 	behind := func(position uint64) string { return output.Count(r.End - min(position, r.End)) }
 	for _, s := range r.Shards {
-		if s.Error != "" {
+		switch {
+		case s.Error != "":
 			p.Line("shard %s does not answer: %s", s.Shard, s.Error)
-		} else {
+		case s.Gap != "":
+			p.Line("shard %s: %s", s.Shard, s.Gap)
+		default:
 			p.Line("shard %s is %s records behind", s.Shard, behind(s.Through))
 		}
 	}

@@ -34,11 +34,28 @@ func verifyLive(ctx context.Context, p *output.Printer, t *target, records bool)
 		for _, shard := range c.Map().Shards {
 			all = append(all, compareShard(ctx, p, c, shard, t.timeout.orDefault()))
 		}
+		all = append(all, findGaps(ctx, c)...)
 	}
 	if records {
 		all = append(all, compareRecords(ctx, p, c, t))
 	}
 	return all, nil
+}
+
+// findGaps returns a verdict for each shard that the journal cannot complete. The other checks name shards that are down.
+func findGaps(ctx context.Context, c *client.Client) (all []verdict) {
+	ctx, cancel := context.WithTimeout(ctx, positionWait)
+	defer cancel()
+	r, err := askJournal(ctx, c)
+	if err != nil {
+		return nil
+	}
+	for _, s := range r.Shards {
+		if s.Gap != "" {
+			all = append(all, verdict{Target: "records of " + s.Shard, Cluster: c.Map().Cluster, Shard: s.Shard, Error: s.Gap, Findings: []finding{}})
+		}
+	}
+	return all
 }
 
 func verifyMember(ctx context.Context, p *output.Printer, c *client.Client, shard string, m client.Member) verdict {

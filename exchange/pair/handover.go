@@ -72,8 +72,8 @@ func (n *Node) prepared(ctx context.Context) error {
 			return status.Errorf(codes.FailedPrecondition, "the other exchange does not answer: %v", err)
 		case answer.Role != pb.PairRole_PAIR_ROLE_STANDBY:
 			return status.Error(codes.FailedPrecondition, "the other exchange does not stand by yet")
-		case answer.Obstacle != "":
-			return status.Error(codes.FailedPrecondition, answer.Obstacle)
+		case n.obstacleOf(answer) != "":
+			return status.Error(codes.FailedPrecondition, n.obstacleOf(answer))
 		case first:
 			if err := n.stored(ctx, x, published); err != nil {
 				return status.Errorf(codes.FailedPrecondition, "this exchange stays active, because the shards do not accept its records: %v", err)

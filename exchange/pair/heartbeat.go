@@ -68,6 +68,14 @@ func answerOf(a *pb.HeartbeatResponse) pairrules.Answer {
 	return pairrules.Answer{Role: pairrules.Role(a.GetRole()), Priority: a.GetPriority(), Applied: a.GetGlobalSeq(), Owed: a.GetBacklogThrough()}
 }
 
+// obstacleOf returns why the partner that has given this answer could not take over, or "".
+func (n *Node) obstacleOf(a *pb.HeartbeatResponse) string {
+	if !a.GetKnowsJournal() && locked(n, func() bool { return n.active != nil && n.active.UsesJournal() }) {
+		return "the other exchange runs a release without the journal: upgrade it"
+	}
+	return a.GetObstacle()
+}
+
 // partnerKnowsJournal is exchange.Config.PartnerKnowsJournal. A heartbeat without a role has no effect.
 func (n *Node) partnerKnowsJournal(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, prepareMax)
@@ -157,7 +165,7 @@ func (n *Node) sendHeartbeats(ctx context.Context) {
 			}
 			n.scheduleRenewal(every)
 		}
-		n.covered.Store(answer.GetObstacle() == "" && locked(n, func() bool { return n.rules.Covered(answerOf(answer)) }))
+		n.covered.Store(n.obstacleOf(answer) == "" && locked(n, func() bool { return n.rules.Covered(answerOf(answer)) }))
 		if !awaitTick(ctx, every, traded) {
 			every = n.rules.Interval()
 			sleep.For(ctx, every-time.Since(asked))

@@ -31,6 +31,9 @@ func (n *Node) standBy(ctx context.Context) (*exchange.Exchange, error) {
 		if err == nil {
 			break
 		}
+		if errors.Is(err, exchange.ErrConfig) {
+			return nil, err
+		}
 		if !errors.Is(err, exchange.ErrShards) && ctx.Err() == nil && err.Error() != logged {
 			logged = err.Error()
 			n.log.Warn("the old outbox cannot be set aside yet", "error", err)

@@ -161,7 +161,7 @@ var names = [reasonLimit]struct{ name, message string }{
 	BadTerms:             {"bad-terms", "the instrument's terms cannot be traded on, or cannot replace those it has"},
 	DuplicateID:          {"duplicate-id", "an earlier request of the account had this id; to get its answer again, send the same request, an order with resend"},
 	BookFull:             {"book-full", "the instrument has reached its limit of live orders, or the account its limit of stop orders"},
-	BacklogFull:          {"backlog-full", "the outbox has no room left; storage is behind, try again later"},
+	BacklogFull:          {"backlog-full", "the outbox or the journal has no room left; storage is behind, try again later"},
 	Unavailable:          {"unavailable", "the exchange is starting or stopping, or another one is active"},
 	Uncertain:            {"uncertain", "another exchange may have taken over during the request: ask it for the outcome"},
 }

@@ -404,7 +404,7 @@ func (r *request) fault(err error) *faults.Fault {
 		return f
 	}
 	if r.kind.asks {
-		f.Text = "the exchange does not answer: ask again later: " + status.Convert(err).Message()
+		f.Text = "the exchange or a shard does not answer: ask again later: " + status.Convert(err).Message()
 	} else if !r.sent && !r.isResend() {
 		f.Text = "the exchange does not answer, and this had no effect: send it again later: " + status.Convert(err).Message()
 	}

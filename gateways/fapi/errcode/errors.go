@@ -82,7 +82,7 @@ func Of(err error) *Failure {
 	case codes.ResourceExhausted:
 		return FailWith(http.StatusTooManyRequests, TooMany, "%s", st.Message())
 	case codes.Unavailable:
-		return FailWith(http.StatusServiceUnavailable, Busy, "the exchange does not answer: try again: %s", st.Message())
+		return FailWith(http.StatusServiceUnavailable, Busy, "the exchange or a shard does not answer: try again: %s", st.Message())
 	}
 	return FailWith(http.StatusServiceUnavailable, Unknown, "the exchange has not answered: ask what became of the request: %s", st.Message())
 }
