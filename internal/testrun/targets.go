@@ -29,7 +29,8 @@ func restSteps(shards int) []step {
 		{what: "versitygw, an S3 server", needs: []string{"tool", "-modfile=tools/versitygw/go.mod", "-n", "versitygw"}},
 		{what: "full sweeps", packages: everything, picks: sweeps},
 		{what: "full sweeps", dir: "lake", packages: everything, picks: sweeps},
-		{what: "race detector", flags: race, packages: everything, picks: test.mayRace},
+		{what: "race detector", flags: race, packages: everything, picks: func(t test) bool { return t.mayRace() && t.name != underFire }},
+		{what: "race detector, alone", flags: race, packages: []string{"./lab/fire"}, picks: func(t test) bool { return t.name == underFire }, alone: true},
 		{what: "race detector", dir: "lake", flags: race, packages: everything, picks: test.mayRace},
 		{what: "API server, Helm", packages: everything, picks: tools},
 		{what: "programs, S3 server, npm", dir: "lake", packages: everything, picks: tools},
@@ -41,6 +42,9 @@ func restSteps(shards int) []step {
 		},
 	}
 }
+
+// underFire has elections in real time. Under the race detector and beside other tests, hardly one succeeds.
+const underFire = "TestClusterUnderFire"
 
 const manyShards = "TestAPIServerManyShards"
 

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,8 +22,12 @@ var (
 	flagKeep     = flag.String("fire.keep", "", "directory for what is left of a run with a finding (default: a temporary one)")
 )
 
-// fixedSeeds are the seeds for plain "go test".
-var fixedSeeds = []uint64{1, 2, 3, 4, 5, 6}
+// Plain "go test" runs the seeds up to fixedSeeds. A busy machine gets little done in one, so more follow, up to seedsMax,
+// until everything has occurred.
+const (
+	fixedSeeds = 6
+	seedsMax   = 40
+)
 
 // The shard keeps its promises under faults, for every seed. A seed determines the plan:
 // the faults and their times, the actions of clients, and what a crash leaves on a disk.
@@ -30,7 +36,8 @@ var fixedSeeds = []uint64{1, 2, 3, 4, 5, 6}
 func TestClusterUnderFire(t *testing.T) {
 	if *flagSeed == 0 && *flagSeconds == 0 {
 		occurred := map[string]int{}
-		for _, seed := range fixedSeeds {
+		lacking := func() bool { return !t.Failed() && slices.Contains(slices.Collect(maps.Values(occurred)), 0) }
+		for seed := uint64(1); seed <= fixedSeeds || seed <= seedsMax && lacking(); seed++ {
 			for what, n := range runSeed(t, seed) {
 				occurred[what] += n
 			}
