@@ -60,10 +60,10 @@ func (s *Server) followRecords(ctx context.Context) error {
 		return err
 	}
 	feed := final.Open(s.options.Storage, s.options.Log)
-	ends, silent := s.past.NextSeqs(ctx, s.endsWait)
 	asking, cancel := context.WithTimeout(ctx, s.endsWait)
 	defer cancel()
-	from := feed.End(asking)
+	from := feed.End(asking) // first, or what is traded during the wait for an absent shard would go unreported
+	ends, silent := s.past.NextSeqs(ctx, s.endsWait)
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
 	if s.records.begun {
