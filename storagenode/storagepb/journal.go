@@ -10,3 +10,6 @@ func (x *JournalState) IsSealed() bool { return x.GetStatus() == JournalStatus_J
 func (x *JournalState) Covers(position uint64) bool {
 	return x.GetSeq() > 0 && x.Start <= position && position <= x.End
 }
+
+// Incarnation identifies the start of the exchange that last opened the journal.
+func (x *JournalState) Incarnation() uint64 { return x.GetEpoch() >> 32 }

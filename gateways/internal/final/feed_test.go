@@ -38,3 +38,10 @@ func TestAFeedIsBounded(t *testing.T) {
 		}
 	}
 }
+
+// Awaited reports whether a reader waits for a stream's next record.
+func (f *Feed) Awaited(symbol record.Symbol) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.stream(symbol).changed != nil
+}

@@ -139,7 +139,7 @@ func (f *Feed) Await(ctx context.Context, symbol record.Symbol, seq uint64) (r r
 	return r, err
 }
 
-var errOtherWriter = errors.New("the journal has a new writer, which may have other records at these numbers")
+var errOtherWriter = errors.New("another exchange has opened the journal, and may have other records at these numbers")
 
 // Reach waits until a stream is final up to a seq that the exchange has just named.
 func (f *Feed) Reach(ctx context.Context, symbol record.Symbol, seq uint64) error {
@@ -165,7 +165,7 @@ func (f *Feed) Reach(ctx context.Context, symbol record.Symbol, seq uint64) erro
 		return nil
 	}
 	after, err := f.storage.Journal(ctx)
-	if err == nil && after.Epoch != before.Epoch {
+	if err == nil && after.Incarnation() != before.Incarnation() { // the same exchange reopens it after each election
 		return errOtherWriter
 	}
 	return err
