@@ -8,7 +8,7 @@ import (
 )
 
 // maxMarkets bounds the instruments of one exchange.
-const maxMarkets = 1024
+const maxMarkets = 100_000
 
 // checkListing reports why terms cannot be listed, or cannot replace the instrument's current terms. paused means that
 // the caller will take all orders off the book first.

@@ -22,8 +22,8 @@ var ErrFile = errors.New("instrument file")
 
 // Limits on what an instrument file may hold.
 const (
-	maxFileBytes   = 1 << 20
-	maxInstruments = 1024
+	maxFileBytes   = 32 << 20
+	maxInstruments = 100_000
 )
 
 //go:embed instruments.yaml
