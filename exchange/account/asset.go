@@ -1,9 +1,12 @@
 package account
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 
+	"github.com/countinghouse/countinghouse/exchange/internal/cow"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -27,16 +30,33 @@ func (a Amount) Free() int64 { return a.Balance - a.Locked }
 // Invariant: between two transactions, the sum of all balances is at most order.MaxAmount.
 type Asset struct {
 	order.Asset
-	Amounts []Amount // by account index; accounts past the end own nothing
-	total   int64    // sum of all balances
+	// A copy has its amounts in one of these two lists. Read them with Of or All.
+	Amounts []Amount      // by account index; accounts past the end own nothing
+	Sparse  []Row[Amount] // ascending by account
+
+	// A ledger's own asset has them here. Row 0 stays zero.
+	amounts cow.Array[Row[Amount]]
+	rows    rowIndex
+	total   int64 // sum of all balances
 }
 
 // Of returns what account i owns.
 func (x *Asset) Of(i uint32) (a Amount) {
+	if row := x.rows.get(i); row != 0 {
+		return x.amounts.Get(row).Value
+	}
 	if int(i) < len(x.Amounts) {
-		a = x.Amounts[i]
+		return x.Amounts[i]
+	}
+	if n, ok := slices.BinarySearchFunc(x.Sparse, i, func(r Row[Amount], i uint32) int { return cmp.Compare(r.Account, i) }); ok {
+		a = x.Sparse[n].Value
 	}
 	return a
+}
+
+// All yields the amounts of a copy, ascending by account index. It may leave out accounts that own nothing.
+func (x *Asset) All() iter.Seq2[uint32, *Amount] {
+	return Rows(x.Amounts, x.Sparse)
 }
 
 // Room returns how much can still be deposited.
@@ -62,10 +82,16 @@ func (x *Asset) Move(typ record.Type, i uint32, amount int64) int64 {
 func (x *Asset) lock(i uint32, amount int64) { x.at(i).Locked += amount }
 
 func (x *Asset) at(i uint32) *Amount {
-	if missing := int(i) + 1 - len(x.Amounts); missing > 0 {
-		x.Amounts = append(x.Amounts, make([]Amount, missing)...)
+	if int(i) < len(x.Amounts) {
+		return &x.Amounts[i]
 	}
-	return &x.Amounts[i]
+	row := x.rows.get(i)
+	if row == 0 {
+		x.amounts.Extend(1)
+		row = x.amounts.Append(Row[Amount]{i, x.Of(i)})
+		x.rows.put(i, row)
+	}
+	return &x.amounts.Edit(row).Value
 }
 
 // Asset returns a base or quote asset by name, or nil.
@@ -94,15 +120,6 @@ func (l *Ledger) Owned(i uint32) (owned []Owned) {
 	return owned
 }
 
-// Assets returns a copy of all assets.
-func (l *Ledger) Assets() []Asset {
-	all := make([]Asset, len(l.assets))
-	for n, x := range l.assets {
-		all[n] = Asset{Asset: x.Asset, Amounts: slices.Clone(x.Amounts)}
-	}
-	return all
-}
-
 // RestoreAssets sets the asset balances of a ledger that has accounts and nothing else. Locked amounts are not
 // restored: they follow from the live orders.
 func (l *Ledger) RestoreAssets(all []Asset) error {
@@ -114,11 +131,13 @@ func (l *Ledger) RestoreAssets(all []Asset) error {
 			return fmt.Errorf("asset %s is there twice", all[n].Name)
 		}
 		x := l.asset(all[n].Asset)
-		for i, a := range all[n].Amounts {
-			if a.Balance < 0 || a.Balance > x.Room() || i >= len(l.accounts) {
-				return fmt.Errorf("account %d of %d can not have a balance of %d minor units of %s", i, len(l.accounts), a.Balance, x.Name)
+		for i, a := range all[n].All() {
+			if a.Balance < 0 || a.Balance > x.Room() || i >= l.accounts.Len() {
+				return fmt.Errorf("account %d of %d can not have a balance of %d minor units of %s", i, l.Len(), a.Balance, x.Name)
 			}
-			x.add(uint32(i), a.Balance)
+			if a.Balance > 0 {
+				x.add(i, a.Balance)
+			}
 		}
 	}
 	return nil
@@ -127,9 +146,10 @@ func (l *Ledger) RestoreAssets(all []Asset) error {
 // CheckLocked reports an account whose live orders lock more of an asset than it has.
 func (l *Ledger) CheckLocked() error {
 	for _, x := range l.assets {
-		for i, a := range x.Amounts {
-			if a.Free() < 0 {
-				return fmt.Errorf("orders of account %d lock %d minor units of %s, of which it has %d", l.accounts[i].ID, a.Locked, x.Name, a.Balance)
+		for row := range x.amounts.Len() {
+			r := x.amounts.Get(row)
+			if i, a := r.Account, r.Value; a.Free() < 0 {
+				return fmt.Errorf("orders of account %d lock %d minor units of %s, of which it has %d", l.accounts.Get(i).ID, a.Locked, x.Name, a.Balance)
 			}
 		}
 	}
@@ -155,7 +175,7 @@ func (l *Ledger) CheckPair(p *order.Pair) error {
 }
 
 // Pair sets an instrument's base and quote assets from its terms. The instrument must have no positions or orders.
-func (l *Ledger) Pair(instrument int) { l.pair(&l.books[instrument]) }
+func (l *Ledger) Pair(instrument int) { l.pair(l.books[instrument]) }
 
 func (l *Ledger) pair(b *book) {
 	b.base, b.quote, b.lotWorth = l.asset(b.terms.Base), l.asset(b.terms.Quote), b.terms.LotWorth()
@@ -186,11 +206,11 @@ func (l *Ledger) Spendable(instrument int, i uint32, prices []int64) int64 {
 // ToClose returns how much an order needs to close or sell volume lots, and how much its account has free. Both are in
 // lots, or in minor units if the instrument has a base asset.
 func (l *Ledger) ToClose(instrument int, o *order.Order, volume int64) (needed, free int64) {
-	b := &l.books[instrument]
+	b := l.books[instrument]
 	if b.base != nil {
 		return volume * b.terms.BaseLot, b.base.Of(o.AccountIndex).Free()
 	}
-	return volume, b.positions[o.AccountIndex].Holding(o.Side, o.Offset).Free(b.terms.Closing, o.Offset)
+	return volume, l.peek(b, o.AccountIndex).Holding(o.Side, o.Offset).Free(b.terms.Closing, o.Offset)
 }
 
 // exchange books a fill in an instrument with a base asset: one asset is credited and the other debited.
@@ -204,7 +224,7 @@ func (l *Ledger) exchange(b *book, o *order.Order, price, volume, fee int64) {
 		b.quote.add(o.AccountIndex, -paid-fee)
 		return
 	}
-	l.accounts[o.AccountIndex].Balance -= paid + fee
-	p := &b.positions[o.AccountIndex]
+	l.accounts.Edit(o.AccountIndex).Balance -= paid + fee
+	p := l.edit(b, o.AccountIndex)
 	p.Realised, p.Fees = tally(p.Realised, -paid), tally(p.Fees, fee)
 }

@@ -1,20 +1,28 @@
 package account
 
 import (
-	"slices"
-
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // group is a margin group: the instruments with the same MarginGroup. An account is charged only the larger of its long
 // and short margins across the group.
-//
-// Invariant: len(accounts) == len(Ledger.accounts).
 type group struct {
+	rows     rowIndex
+	accounts []sides // by row; row 0 stays zero
 	name     record.Symbol
-	accounts []sides // by account index
-	floating int64   // scratch for Ledger.free
+	books    int   // instruments in the group
+	floating int64 // scratch for Ledger.free
+}
+
+// of returns the margins of account i for a change.
+func (g *group) of(i uint32) *sides {
+	row := g.rows.get(i)
+	if row == 0 {
+		row, g.accounts = uint32(len(g.accounts)), append(g.accounts, sides{})
+		g.rows.put(i, row)
+	}
+	return &g.accounts[row]
 }
 
 // sides holds an account's long margin in a group minus its short margin, in minor units. The difference is enough to
@@ -48,10 +56,10 @@ func sign(side record.Side) int64 { return int64(record.Buy+record.Sell) - 2*int
 func (l *Ledger) tie(b *book, i uint32, side record.Side, margin int64) {
 	all, positions := margin, margin
 	if b.group != nil {
-		s := &b.group.accounts[i]
+		s := b.group.of(i)
 		all, positions = s.all.add(side, margin), s.positions.add(side, margin)
 	}
-	a := &l.accounts[i]
+	a := l.accounts.Edit(i)
 	a.Margin += positions
 	a.FrozenMargin += all - positions
 	l.owners.add(i, all)
@@ -59,7 +67,7 @@ func (l *Ledger) tie(b *book, i uint32, side record.Side, margin int64) {
 
 // untie frees the margin of an account's position.
 func (l *Ledger) untie(b *book, i uint32) {
-	p := &b.positions[i]
+	p := l.edit(b, i)
 	l.tie(b, i, record.Buy, -p.Long.Margin)
 	l.tie(b, i, record.Sell, -p.Short.Margin)
 	p.Long.Margin, p.Short.Margin = 0, 0
@@ -68,16 +76,15 @@ func (l *Ledger) untie(b *book, i uint32) {
 // Regroup moves the instrument's margins to another group if its terms name a new one. The instrument must have no live
 // opening orders.
 func (l *Ledger) Regroup(instrument int) {
-	b := &l.books[instrument]
+	b := l.books[instrument]
 	g := l.groupOf(b.terms)
 	if g == b.group {
 		return
 	}
-	for i := range b.positions {
-		l.untie(b, uint32(i))
+	for _, e := range b.entries {
+		l.untie(b, e.account)
 	}
-	b.group = g
-	l.dropGroups()
+	l.join(b, g)
 	l.remarginAll(b)
 }
 
@@ -88,7 +95,7 @@ func (l *Ledger) Commits(instrument int, d, old *order.Order) int64 {
 		margin, fee = margin-old.FrozenMargin, fee-old.FrozenFee
 	}
 	if g := l.books[instrument].group; g != nil {
-		margin = g.accounts[d.AccountIndex].all.growth(d.Side, margin)
+		margin = g.accounts[g.rows.get(d.AccountIndex)].all.growth(d.Side, margin)
 	}
 	return margin + fee
 }
@@ -98,19 +105,23 @@ func (l *Ledger) groupOf(terms *order.Instrument) *group {
 	if terms.MarginGroup == (record.Symbol{}) || terms.PaidInFull() {
 		return nil
 	}
-	for _, g := range l.groups {
-		if g.name == terms.MarginGroup {
-			return g
-		}
+	g := l.groups[terms.MarginGroup]
+	if g == nil {
+		g = &group{name: terms.MarginGroup, accounts: make([]sides, 1)}
+		l.groups[g.name] = g
 	}
-	g := &group{name: terms.MarginGroup, accounts: make([]sides, len(l.accounts), cap(l.accounts))}
-	l.groups = append(l.groups, g)
 	return g
 }
 
-// dropGroups forgets groups without an instrument.
-func (l *Ledger) dropGroups() {
-	l.groups = slices.DeleteFunc(l.groups, func(g *group) bool {
-		return !slices.ContainsFunc(l.books, func(b book) bool { return b.group == g })
-	})
+// join moves a book to g, which may be nil. It forgets a group that is left without an instrument.
+func (l *Ledger) join(b *book, g *group) {
+	if g != nil {
+		g.books++
+	}
+	if old := b.group; old != nil {
+		if old.books--; old.books == 0 {
+			delete(l.groups, old.name)
+		}
+	}
+	b.group = g
 }

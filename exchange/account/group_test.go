@@ -183,7 +183,7 @@ func TestGroupsComeAndGo(t *testing.T) {
 	}
 	terms.MarginGroup = record.MustSymbol("bonds")
 	l.Remargin(0)
-	if len(l.groups) != 1 || l.groups[0].name != terms.MarginGroup {
+	if len(l.groups) != 1 || l.groups[terms.MarginGroup] == nil {
 		t.Fatalf("%d groups", len(l.groups))
 	}
 	l.RemoveInstrument(0)

@@ -4,10 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"unsafe"
 
+	"github.com/countinghouse/countinghouse/exchange/internal/cow"
 	"github.com/countinghouse/countinghouse/exchange/order"
-	"github.com/countinghouse/countinghouse/internal/prefetch"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -144,15 +143,6 @@ func (q *Quotes) Add(side record.Side, price int64) {
 // Remove subtracts one order.
 func (q *Quotes) Remove() { q.Orders-- }
 
-// Resting returns how many orders accounts have in an instrument's book.
-func (l *Ledger) Resting(instrument int, accounts ...uint32) (orders int) {
-	for _, i := range accounts {
-		p := &l.books[instrument].positions[i]
-		orders += int(p.Bids.Orders + p.Asks.Orders)
-	}
-	return orders
-}
-
 // Holding returns the side of the position that an order increases or reduces.
 func (p *Position) Holding(side record.Side, offset record.Offset) *Holding {
 	if offset.Opens() {
@@ -196,13 +186,19 @@ var (
 //
 // Accounts and instruments have dense indexes, in the order in which they were added.
 type Ledger struct {
-	accounts []Account
+	accounts cow.Array[Account]
 	index    idIndex
-	books    []book
-	// held has a bit for each instrument in which an account has lots: by the instrument's
-	// index / 64, then by account index.
-	held   [][]uint64
-	groups []*group
+	books    []*book
+	indexOf  []uint32 // instrument index by book.id
+	freeIDs  []uint32 // of removed books
+
+	positions cow.Array[Position] // by row; see positions.go
+	links     cow.Array[link]     // by row
+	first     cow.Array[uint32]   // by account index: the first row of its ring, 0 for none
+	freeRows  []uint32
+
+	groups map[record.Symbol]*group
+	netted []*group // scratch for free
 	owners owners
 	assets []*Asset // in the order in which instruments named them
 	pools  bool     // whether any instrument has ever had a pooled position limit
@@ -214,62 +210,68 @@ type Ledger struct {
 // replays of that release's records.
 func (l *Ledger) RoundCostsToTicks(on bool) { l.costsInTicks = on }
 
-// book holds the positions in one instrument, by account index.
+// book lists the positions in one instrument.
 //
-// Invariant: len(positions) == len(Ledger.accounts).
+// Invariant: rows and entries hold the same pairs.
 type book struct {
-	terms     *order.Instrument
-	group     *group // nil for none
-	base      *Asset // nil if lots are positions
-	quote     *Asset // nil for the exchange's currency
-	positions []Position
-	pool      pooled
-	opened    Opened // nil until lots are opened under CostByLot
+	terms *order.Instrument
+	group *group // nil for none
+	base  *Asset // nil if lots are positions
+	quote *Asset // nil for the exchange's currency
 	// lotWorth is the highest LotWorth of the terms since the last settlement, because
 	// lots may have been opened at the earlier, higher limits.
 	lotWorth int64
-	sides    int64 // terms.Sides() at the time lotWorth was calculated
+	rows     rowIndex
+	entries  []entry
+	pool     pooled
+	opened   Opened // nil until lots are opened under CostByLot
+	sides    int64  // terms.Sides() at the time lotWorth was calculated
+	id       uint32 // unlike the instrument's index, it never changes
 }
 
 // NewLedger returns an empty ledger.
-func NewLedger() *Ledger { return &Ledger{index: newIDIndex()} }
+func NewLedger() *Ledger {
+	l := &Ledger{index: newIDIndex(), groups: make(map[record.Symbol]*group)}
+	l.positions.Extend(1)
+	l.links.Extend(1)
+	return l
+}
 
 // AddInstrument adds an instrument and returns its index. The ledger keeps the pointer
 // and reads the current terms through it.
 func (l *Ledger) AddInstrument(terms *order.Instrument) int {
-	l.books = append(l.books, book{terms: terms, group: l.groupOf(terms), positions: make([]Position, len(l.accounts), cap(l.accounts)), sides: terms.Sides()})
-	l.Pair(len(l.books) - 1)
-	if len(l.books) > 64*len(l.held) {
-		l.held = append(l.held, make([]uint64, len(l.accounts), cap(l.accounts)))
+	b, instrument := &book{terms: terms, sides: terms.Sides()}, len(l.books)
+	if n := len(l.freeIDs); n > 0 {
+		b.id, l.freeIDs = l.freeIDs[n-1], l.freeIDs[:n-1]
+	} else {
+		b.id, l.indexOf = uint32(len(l.indexOf)), append(l.indexOf, 0)
 	}
-	return len(l.books) - 1
+	l.books, l.indexOf[b.id] = append(l.books, b), uint32(instrument)
+	l.join(b, l.groupOf(terms))
+	l.pair(b)
+	return instrument
 }
 
 // RemoveInstrument removes an instrument in which nobody has a position or an order. The indexes of later instruments
 // go down by one.
-func (l *Ledger) RemoveInstrument(instrument int) {
-	l.books = slices.Delete(l.books, instrument, instrument+1)
-	l.dropGroups()
-	for i := range l.accounts {
-		word, bit := instrument/64, instrument%64
-		below := uint64(1)<<bit - 1
-		l.held[word][i] = l.held[word][i]&below | l.held[word][i]>>1&^below
-		for word++; word < len(l.held); word++ {
-			l.held[word-1][i] |= l.held[word][i] << 63
-			l.held[word][i] >>= 1
-		}
-	}
-	l.held = l.held[:(len(l.books)+63)/64]
-}
+func (l *Ledger) RemoveInstrument(instrument int) { l.RemoveInstruments(instrument) }
 
-// note keeps held up to date after a change of a position.
-func (l *Ledger) note(instrument int, i uint32) {
-	bits, bit := &l.held[instrument/64][i], uint64(1)<<(instrument%64)
-	if l.books[instrument].positions[i].Empty() {
-		*bits &^= bit
-	} else {
-		*bits |= bit
+// RemoveInstruments is RemoveInstrument for several instruments. It renumbers the others once.
+func (l *Ledger) RemoveInstruments(instruments ...int) {
+	from := len(l.books)
+	for _, n := range instruments {
+		b := l.books[n]
+		for _, e := range b.entries {
+			l.freeRow(b, e)
+		}
+		l.join(b, nil)
+		l.books[n], l.freeIDs, from = nil, append(l.freeIDs, b.id), min(from, n)
 	}
+	later := slices.DeleteFunc(l.books[from:], func(b *book) bool { return b == nil })
+	for n, b := range later {
+		l.indexOf[b.id] = uint32(from + n)
+	}
+	l.books = l.books[:from+len(later)]
 }
 
 // LotWorth returns what one lot of the instrument adds to Account.Worth.
@@ -283,20 +285,11 @@ func (l *Ledger) Open(id uint64) (uint32, error) {
 	if _, ok := l.index.get(id); ok {
 		return 0, fmt.Errorf("account %d: %w", id, ErrExists)
 	}
-	if len(l.accounts) == MaxAccounts {
+	if l.Len() == MaxAccounts {
 		return 0, fmt.Errorf("account %d: %w", id, ErrFull)
 	}
-	i := uint32(len(l.accounts))
-	l.accounts = append(l.accounts, Account{ID: id})
-	for b := range l.books {
-		l.books[b].positions = append(l.books[b].positions, Position{})
-	}
-	for n := range l.held {
-		l.held[n] = append(l.held[n], 0)
-	}
-	for _, g := range l.groups {
-		g.accounts = append(g.accounts, sides{})
-	}
+	i := l.accounts.Append(Account{ID: id})
+	l.first.Append(0)
 	l.index.put(id, i)
 	return i, nil
 }
@@ -305,55 +298,30 @@ func (l *Ledger) Open(id uint64) (uint32, error) {
 func (l *Ledger) Find(id uint64) (uint32, bool) { return l.index.get(id) }
 
 // Len returns the number of accounts.
-func (l *Ledger) Len() int { return len(l.accounts) }
+func (l *Ledger) Len() int { return int(l.accounts.Len()) }
 
-// Account returns an account; the pointer is valid until the next Open.
-func (l *Ledger) Account(i uint32) *Account { return &l.accounts[i] }
+// Account returns an account; the pointer is valid until the next Share.
+func (l *Ledger) Account(i uint32) *Account { return l.accounts.Edit(i) }
 
-// Position returns an account's position; the pointer is valid until the next Open.
-func (l *Ledger) Position(instrument int, i uint32) *Position {
-	return &l.books[instrument].positions[i]
-}
-
-// Prefetch starts to load an account's position into the CPU cache. It is not a method of Position, because the
-// compiler's nil check would read the position and stall on the cache miss.
-func (l *Ledger) Prefetch(instrument int, i uint32) {
-	p := unsafe.Pointer(&l.books[instrument].positions[i])
-	const last = unsafe.Sizeof(Position{}) - 1
-	prefetch.Lines(p, unsafe.Add(p, last/3), unsafe.Add(p, last*2/3), unsafe.Add(p, last))
-}
+// PeekAccount returns an account for reading. The pointer is valid until the ledger changes.
+func (l *Ledger) PeekAccount(i uint32) *Account { return l.accounts.Get(i) }
 
 // IDs returns the ids of all accounts, by their indexes.
 func (l *Ledger) IDs() []uint64 {
-	ids := make([]uint64, len(l.accounts))
-	for i := range l.accounts {
-		ids[i] = l.accounts[i].ID
+	ids := make([]uint64, l.Len())
+	for i := range l.accounts.Len() {
+		ids[i] = l.accounts.Get(i).ID
 	}
 	return ids
 }
 
-// Holders returns the indexes of the accounts with a position in an instrument.
-func (l *Ledger) Holders(instrument int) (held []uint32) {
-	for i := range l.accounts {
-		if !l.books[instrument].positions[i].Empty() {
-			held = append(held, uint32(i))
-		}
-	}
-	return held
-}
-
 // Accounts returns a copy of all accounts, by their indexes.
-func (l *Ledger) Accounts() []Account { return slices.Clone(l.accounts) }
-
-// Positions returns a copy of all positions in an instrument, by account index.
-func (l *Ledger) Positions(instrument int) []Position {
-	return slices.Clone(l.books[instrument].positions)
-}
+func (l *Ledger) Accounts() []Account { return l.accounts.Slice() }
 
 // Deposit adds amount, which must be positive, to the balance. If the balance would
 // exceed MaxBalance, it changes nothing and returns false.
 func (l *Ledger) Deposit(i uint32, amount int64) bool {
-	a := &l.accounts[i]
+	a := l.accounts.Edit(i)
 	if amount <= 0 || amount > MaxBalance || a.Balance > MaxBalance-amount {
 		return false
 	}
@@ -363,4 +331,4 @@ func (l *Ledger) Deposit(i uint32, amount int64) bool {
 
 // Withdraw takes amount, which must be positive, off the balance. The caller must have
 // checked that the account may withdraw it.
-func (l *Ledger) Withdraw(i uint32, amount int64) { l.accounts[i].Balance -= amount }
+func (l *Ledger) Withdraw(i uint32, amount int64) { l.accounts.Edit(i).Balance -= amount }

@@ -79,15 +79,21 @@ func (l *Ledger) Opened(instrument int) Opened {
 var errLots = errors.New("the opened lots do not add up to today's position")
 
 // restoreOpened sets b.opened, and checks that it agrees with today's positions.
-func (b *book) restoreOpened(from Opened) error {
+func (l *Ledger) restoreOpened(b *book, from Opened) error {
 	b.opened = nil
 	if !b.terms.CostByLot {
 		return nil
 	}
 	b.opened = Opened{}
-	for i := range b.positions {
-		for side, today := range map[record.Side]*Leg{record.Buy: &b.positions[i].Long.Today, record.Sell: &b.positions[i].Short.Today} {
-			of, sum := Holder{uint32(i), side}, Lots{}
+	for of, lots := range from {
+		if len(lots) > 0 && b.rows.get(of.Account) == 0 {
+			return fmt.Errorf("account no. %d: %w", of.Account, errLots)
+		}
+	}
+	for e, p := range l.scan(b) {
+		for _, side := range []record.Side{record.Buy, record.Sell} {
+			i, today := e.account, &p.Holding(side, record.Open).Today
+			of, sum := Holder{i, side}, Lots{}
 			for _, lots := range from[of] {
 				if lots.Volume <= 0 || lots.Volume > today.Volume {
 					return fmt.Errorf("account no. %d: %w", i, errLots)

@@ -34,20 +34,20 @@ func (l *Ledger) Refreeze(instrument int, o *order.Order, margin, fee int64) {
 
 // reserve freezes more lots, margin and fee in o's account. Negative amounts release.
 func (l *Ledger) reserve(instrument int, o *order.Order, lots, margin, fee int64) {
-	b, i, side := &l.books[instrument], o.AccountIndex, o.Side
+	b, i, side := l.books[instrument], o.AccountIndex, o.Side
 	if b.base != nil {
 		b.lock(o, lots, margin+fee)
 	}
-	a := &l.accounts[i]
+	a := l.accounts.Edit(i)
 	if b.quote == nil {
 		if b.group != nil {
-			margin = b.group.accounts[i].all.add(side, margin)
+			margin = b.group.of(i).all.add(side, margin)
 		}
 		a.FrozenMargin += margin
 		a.FrozenFee += fee
 		l.owners.add(i, margin)
 	}
-	h := b.positions[i].Holding(side, o.Offset)
+	h := l.edit(b, i).Holding(side, o.Offset)
 	switch {
 	case o.Offset.Opens() || b.base != nil: // of a base asset, all lots on order count as opening
 		h.Opening += lots
@@ -78,7 +78,7 @@ func (l *Ledger) release(instrument int, o *order.Order, volume, margin, fee int
 
 // Fee returns the fee for a fill of volume lots of o at price. Call it before Fill.
 func (l *Ledger) Fee(instrument int, o *order.Order, maker bool, price, volume int64) int64 {
-	b := &l.books[instrument]
+	b := l.books[instrument]
 	if b.terms.Options.Has(record.MakerTaker) {
 		if maker {
 			return b.terms.Fee(record.Close, price, volume)
@@ -88,7 +88,7 @@ func (l *Ledger) Fee(instrument int, o *order.Order, maker bool, price, volume i
 	if o.Offset == record.Open || b.terms.Closing == record.CloseAsAsked && (o.Offset == record.Close || o.Offset == record.CloseToday) || b.base != nil {
 		return b.terms.Fee(o.Offset, price, volume)
 	}
-	closes, offset, h := b.closes(o, volume)
+	closes, offset, h := b.closes(l.peek(b, o.AccountIndex), o, volume)
 	today, history := h.split(b.terms.Closing, offset, closes)
 	fee := b.terms.Fee(record.CloseToday, price, today) + b.terms.Fee(record.Close, price, history)
 	if closes < volume {
@@ -98,8 +98,7 @@ func (l *Ledger) Fee(instrument int, o *order.Order, maker bool, price, volume i
 }
 
 // closes returns how many lots a fill of o closes, the offset it closes them with, and the holding they are in.
-func (b *book) closes(o *order.Order, volume int64) (lots int64, offset record.Offset, h *Holding) {
-	p := &b.positions[o.AccountIndex]
+func (b *book) closes(p *Position, o *order.Order, volume int64) (lots int64, offset record.Offset, h *Holding) {
 	switch o.Offset {
 	case record.Open:
 		return 0, o.Offset, nil
@@ -115,17 +114,18 @@ func (b *book) closes(o *order.Order, volume int64) (lots int64, offset record.O
 // fee, and opens or closes the position, or exchanges the assets. It returns how many lots were closed.
 func (l *Ledger) Fill(instrument int, o *order.Order, open, price, volume, fee int64) (closed int64) {
 	l.release(instrument, o, volume, o.FrozenMargin/open*volume, o.FrozenFee/open*volume)
-	b := &l.books[instrument]
+	b := l.books[instrument]
 	if b.base != nil {
 		if l.exchange(b, o, price, volume, fee); o.Side == record.Sell {
 			return volume
 		}
 		return 0
 	}
-	a, p := &l.accounts[o.AccountIndex], &b.positions[o.AccountIndex]
+	a, p := l.accounts.Edit(o.AccountIndex), l.edit(b, o.AccountIndex)
 	p.Fees = tally(p.Fees, fee)
 	a.Balance -= fee
-	closed, offset, h := b.closes(o, volume)
+	wasEmpty := p.Empty()
+	closed, offset, h := b.closes(p, o, volume)
 	if closed > 0 {
 		today, history := h.split(b.terms.Closing, offset, closed)
 		cost := h.take(b.opened, Holder{o.AccountIndex, o.Side.Opposite()}, today, history)
@@ -141,7 +141,7 @@ func (l *Ledger) Fill(instrument int, o *order.Order, open, price, volume, fee i
 		a.Balance += profit
 		a.Worth -= closed * b.lotWorth
 		l.pool(b, o.AccountIndex, o.Side.Opposite(), -closed)
-		l.remargin(b, o.AccountIndex, h)
+		l.remargin(b, o.AccountIndex, p, h)
 	}
 	if opened := volume - closed; opened > 0 {
 		h := p.Holding(o.Side, record.Open)
@@ -152,30 +152,32 @@ func (l *Ledger) Fill(instrument int, o *order.Order, open, price, volume, fee i
 		}
 		a.Worth += opened * b.lotWorth
 		l.pool(b, o.AccountIndex, o.Side, opened)
-		l.remargin(b, o.AccountIndex, h)
+		l.remargin(b, o.AccountIndex, p, h)
 	}
-	l.note(instrument, o.AccountIndex)
+	if p.Empty() != wasEmpty {
+		l.note(b, o.AccountIndex)
+	}
 	return closed
 }
 
 // AddLots adds long lots as history, and raises the balance by their cost, worth. worth is in minor units and a
 // multiple of volume.
 func (l *Ledger) AddLots(instrument int, i uint32, volume, worth int64) {
-	b := &l.books[instrument]
-	a, p := &l.accounts[i], &b.positions[i]
+	b := l.books[instrument]
+	a, p := l.accounts.Edit(i), l.edit(b, i)
 	p.Long.History.Volume += volume
 	l.pool(b, i, record.Buy, volume)
 	p.Long.History.Cost += worth
 	a.Balance += worth
 	a.Worth += volume * b.lotWorth
-	l.remargin(b, i, &p.Long)
-	l.note(instrument, i)
+	l.remargin(b, i, p, &p.Long)
+	l.note(b, i)
 }
 
 // CostOf returns the cost, in minor units, of the volume long lots that a closing order would take.
 func (l *Ledger) CostOf(instrument int, i uint32, volume int64) int64 {
-	b := &l.books[instrument]
-	h := b.positions[i].Long
+	b := l.books[instrument]
+	h := l.peek(b, i).Long
 	today, history := h.split(b.terms.Closing, record.Close, volume)
 	of, opened := Holder{i, record.Buy}, Opened(nil)
 	if b.opened != nil {
@@ -186,14 +188,14 @@ func (l *Ledger) CostOf(instrument int, i uint32, volume int64) int64 {
 
 // TakeLots removes long lots, and lowers the balance by their cost; see CostOf.
 func (l *Ledger) TakeLots(instrument int, i uint32, volume int64) {
-	b := &l.books[instrument]
-	a, p := &l.accounts[i], &b.positions[i]
+	b := l.books[instrument]
+	a, p := l.accounts.Edit(i), l.edit(b, i)
 	today, history := p.Long.split(b.terms.Closing, record.Close, volume)
 	a.Balance -= p.Long.take(b.opened, Holder{i, record.Buy}, today, history)
 	a.Worth -= volume * b.lotWorth
 	l.pool(b, i, record.Buy, -volume)
-	l.remargin(b, i, &p.Long)
-	l.note(instrument, i)
+	l.remargin(b, i, p, &p.Long)
+	l.note(b, i)
 }
 
 // tally is a saturating addition, for totals that are unbounded and only reported.
@@ -227,9 +229,9 @@ func (h *Holding) take(opened Opened, of Holder, today, history int64) (cost int
 }
 
 // remargin recalculates the margin of one side of an account's position.
-func (l *Ledger) remargin(b *book, i uint32, h *Holding) {
+func (l *Ledger) remargin(b *book, i uint32, p *Position, h *Holding) {
 	side := record.Buy
-	if h == &b.positions[i].Short {
+	if h == &p.Short {
 		side = record.Sell
 	}
 	margin := b.terms.MarginOf(side, h.Volume(), h.Cost())

@@ -1,8 +1,6 @@
 package account
 
 import (
-	"slices"
-
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -16,14 +14,16 @@ type owners struct {
 	names  map[record.Symbol]uint32
 }
 
-// pooled holds, by owner number, the long and short lots in one instrument, held or in live opening orders. Entry 0 is
+// pooled holds, by owner number, the long and short lots in one instrument, held or in live opening orders. Owner 0 is
 // meaningless. It is nil unless the terms have record.PooledLimit.
-type pooled [][2]int64
+type pooled map[ownerSide]int64
+
+type ownerSide struct{ owner, side uint32 }
 
 // pool adds lots to the total of the account's owner: long for Buy, short for Sell.
 func (l *Ledger) pool(b *book, i uint32, side record.Side, lots int64) {
 	if l.pools && b.pool != nil { // rare; the check must be cheap
-		b.pool[l.owners.get(i)][(side-record.Buy)&1] += lots
+		b.pool[ownerSide{l.owners.get(i), uint32(side)}] += lots
 	}
 }
 
@@ -37,20 +37,19 @@ func (o *owners) get(i uint32) uint32 {
 
 // Pool recalculates each owner's lots in an instrument, if its terms have record.PooledLimit.
 func (l *Ledger) Pool(instrument int) {
-	b := &l.books[instrument]
-	b.pool, l.pools = nil, slices.ContainsFunc(l.books, func(b book) bool { return b.terms.Options.Has(record.PooledLimit) })
+	b := l.books[instrument]
+	b.pool = nil
 	if !b.terms.Options.Has(record.PooledLimit) {
 		return
 	}
-	b.pool = make(pooled, max(len(l.owners.margin), 1))
-	for i := range b.positions {
-		p := &b.positions[i]
-		l.pool(b, uint32(i), record.Buy, p.Long.Volume()+p.Long.Opening)
-		l.pool(b, uint32(i), record.Sell, p.Short.Volume()+p.Short.Opening)
+	b.pool, l.pools = pooled{}, true
+	for e, p := range l.scan(b) {
+		l.pool(b, e.account, record.Buy, p.Long.Volume()+p.Long.Opening)
+		l.pool(b, e.account, record.Sell, p.Short.Volume()+p.Short.Opening)
 	}
 }
 
-// Pools reports whether any instrument has a pooled position limit, which needs the owners of all accounts.
+// Pools reports whether any instrument has had a pooled position limit, which needs the owners of all accounts.
 func (l *Ledger) Pools() bool { return l.pools }
 
 // Pooled returns the lots, held or on order, that the owner of account i has on one side of an instrument across all
@@ -59,11 +58,11 @@ func (l *Ledger) Pooled(instrument int, i uint32, side record.Side) (lots int64,
 	if !l.pools {
 		return 0, false
 	}
-	b, owner := &l.books[instrument], l.owners.get(i)
+	b, owner := l.books[instrument], l.owners.get(i)
 	if b.pool == nil || owner == 0 {
 		return 0, false
 	}
-	return b.pool[owner][(side-record.Buy)&1], true
+	return b.pool[ownerSide{owner, uint32(side)}], true
 }
 
 // Own assigns account i to an owner. An account never changes its owner.
@@ -76,18 +75,13 @@ func (l *Ledger) Own(i uint32, owner record.Symbol) {
 	if !known {
 		n = uint32(len(o.margin))
 		o.names[owner], o.margin = n, append(o.margin, 0)
-		for b := range l.books {
-			if l.books[b].pool != nil {
-				l.books[b].pool = append(l.books[b].pool, [2]int64{})
-			}
-		}
 	}
 	if missing := int(i) + 1 - len(o.of); missing > 0 {
 		o.of = append(o.of, make([]uint32, missing)...)
 	}
 	if o.of[i] == 0 {
 		o.of[i] = n
-		o.margin[n] += l.accounts[i].Margin + l.accounts[i].FrozenMargin
+		o.margin[n] += l.accounts.Get(i).Margin + l.accounts.Get(i).FrozenMargin
 	}
 }
 

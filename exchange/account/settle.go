@@ -1,8 +1,6 @@
 package account
 
 import (
-	"math/bits"
-
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -12,32 +10,39 @@ import (
 // No order may be live in the instrument, and its terms must already have the next
 // day's limits.
 func (l *Ledger) Settle(instrument int, price int64) {
-	b := &l.books[instrument]
-	for i := range b.positions {
-		if p := &b.positions[i]; !p.Empty() {
-			l.settle(b, uint32(i), price)
+	b := l.books[instrument]
+	more, kept := b.terms.LotWorth()-b.lotWorth, b.entries[:0]
+	for e, p := range l.scan(b) {
+		if p.Unused() {
+			l.freeRow(b, e)
+			continue
+		}
+		kept = append(kept, e)
+		l.accounts.Edit(e.account).Worth += p.lots() * more
+		if !p.Empty() {
+			l.settle(b, e, price)
 		}
 	}
+	b.entries, b.lotWorth = kept, b.lotWorth+more
 	clear(b.opened)
-	l.revalue(b, b.terms.LotWorth())
 }
 
 // CloseAll closes every position in the instrument at a value of lot minor units per lot. The instrument must have no
 // live orders.
 func (l *Ledger) CloseAll(instrument int, lot int64) {
-	b := &l.books[instrument]
-	for i := range b.positions {
-		p := &b.positions[i]
+	b := l.books[instrument]
+	for _, e := range b.entries {
+		i, p := e.account, l.positions.Edit(e.row)
 		if p.Empty() {
 			continue
 		}
-		a, profit := &l.accounts[i], b.profit(p, lot)
+		a, profit := l.accounts.Edit(i), b.profit(p, lot)
 		p.Realised = tally(p.Realised, profit)
 		a.Balance += profit
-		l.untie(b, uint32(i))
+		l.untie(b, i)
 		a.Worth -= p.lots() * b.lotWorth
 		p.Long, p.Short = Holding{}, Holding{}
-		l.note(instrument, uint32(i))
+		l.note(b, i)
 	}
 	clear(b.pool)
 	clear(b.opened)
@@ -51,16 +56,13 @@ func (b *book) profit(p *Position, lot int64) int64 {
 // CheckSettle reports whether all balances would stay within BalanceBound after a settlement. If not, it returns the
 // first account beyond the bound and its balance. lots has one lot's value in minor units, by instrument index.
 func (l *Ledger) CheckSettle(lots []int64) (id uint64, balance int64, ok bool) {
-	for i := range l.accounts {
-		balance = l.accounts[i].Balance
-		for n := range l.books {
-			b := &l.books[n]
-			if p := &b.positions[i]; !p.Empty() {
-				balance += b.profit(p, lots[n])
-			}
+	for i := range l.accounts.Len() {
+		balance = l.accounts.Get(i).Balance
+		for n, p := range l.held(i) {
+			balance += p.Floating(lots[n])
 		}
 		if balance > BalanceBound || balance < -BalanceBound {
-			return l.accounts[i].ID, balance, false
+			return l.accounts.Get(i).ID, balance, false
 		}
 	}
 	return 0, 0, true
@@ -76,14 +78,14 @@ func (l *Ledger) PriceMax(instrument int) int64 {
 // WorthLimit returns the highest LotWorth of the instrument at which no
 // account's Worth exceeds order.MaxAmount.
 func (l *Ledger) WorthLimit(instrument int) int64 {
-	b := &l.books[instrument]
+	b := l.books[instrument]
 	limit := int64(order.MaxAmount)
 	if b.quote != nil { // its lots are not part of any Worth
 		return limit
 	}
-	for i := range b.positions {
-		if lots := b.positions[i].lots(); lots > 0 {
-			limit = min(limit, (order.MaxAmount-l.accounts[i].Worth+lots*b.lotWorth)/lots)
+	for e, p := range l.scan(b) {
+		if lots := p.lots(); lots > 0 {
+			limit = min(limit, (order.MaxAmount-l.accounts.Get(e.account).Worth+lots*b.lotWorth)/lots)
 		}
 	}
 	return limit
@@ -92,10 +94,10 @@ func (l *Ledger) WorthLimit(instrument int) int64 {
 // Strained returns the first account with lots in the instrument whose balance
 // is beyond BalanceBound, 0 for none.
 func (l *Ledger) Strained(instrument int) (id uint64) {
-	b := &l.books[instrument]
-	for i := range b.positions {
-		a := &l.accounts[i]
-		if b.positions[i].lots() > 0 && (a.Balance > BalanceBound || a.Balance < -BalanceBound) {
+	b := l.books[instrument]
+	for e, p := range l.scan(b) {
+		a := l.accounts.Get(e.account)
+		if p.lots() > 0 && (a.Balance > BalanceBound || a.Balance < -BalanceBound) {
 			return a.ID
 		}
 	}
@@ -109,13 +111,13 @@ func (l *Ledger) revalue(b *book, lotWorth int64) {
 		return
 	}
 	b.lotWorth = lotWorth
-	for i := range b.positions {
-		l.accounts[i].Worth += b.positions[i].lots() * more
+	for e, p := range l.scan(b) {
+		l.accounts.Edit(e.account).Worth += p.lots() * more
 	}
 }
 
-func (l *Ledger) settle(b *book, i uint32, price int64) {
-	a, p := &l.accounts[i], &b.positions[i]
+func (l *Ledger) settle(b *book, e entry, price int64) {
+	a, p := l.accounts.Edit(e.account), l.positions.Edit(e.row)
 	lot := b.terms.Turnover(price)
 	profit := p.Floating(lot)
 	p.Realised = tally(p.Realised, profit)
@@ -123,19 +125,19 @@ func (l *Ledger) settle(b *book, i uint32, price int64) {
 	for _, h := range []*Holding{&p.Long, &p.Short} {
 		h.History = Leg{Volume: h.Volume(), Cost: lot * h.Volume()}
 		h.Today = Leg{}
-		l.remargin(b, i, h)
+		l.remargin(b, e.account, p, h)
 	}
 }
 
 // Reworth returns what one lot will add to Account.Worth if the instrument's terms change.
 func (l *Ledger) Reworth(instrument int, terms *order.Instrument) int64 {
-	b := &l.books[instrument]
+	b := l.books[instrument]
 	return max(b.lotWorth/b.sides*max(b.sides, terms.Sides()), terms.LotWorth())
 }
 
 // Remargin recalculates all margins in the instrument, and the worth of its lots, after its terms have changed.
 func (l *Ledger) Remargin(instrument int) {
-	b := &l.books[instrument]
+	b := l.books[instrument]
 	l.revalue(b, l.Reworth(instrument, b.terms))
 	b.sides = b.terms.Sides()
 	l.Regroup(instrument)
@@ -143,9 +145,10 @@ func (l *Ledger) Remargin(instrument int) {
 }
 
 func (l *Ledger) remarginAll(b *book) {
-	for i := range b.positions {
-		l.remargin(b, uint32(i), &b.positions[i].Long)
-		l.remargin(b, uint32(i), &b.positions[i].Short)
+	for _, e := range b.entries {
+		p := l.positions.Edit(e.row)
+		l.remargin(b, e.account, p, &p.Long)
+		l.remargin(b, e.account, p, &p.Short)
 	}
 }
 
@@ -165,14 +168,14 @@ func (l *Ledger) CloseOuts(prices []int64, after uint64, limit int) (list []Clos
 	} else if after != 0 {
 		return nil, false, false
 	}
-	for i := int(from); i < len(l.accounts); i++ {
-		free := l.Free(uint32(i), prices)
+	for i := from; i < l.accounts.Len(); i++ {
+		free := l.Free(i, prices)
 		switch {
 		case free >= 0:
 		case len(list) == limit:
 			return list, true, true
 		default:
-			list = append(list, CloseOut{l.accounts[i].ID, free})
+			list = append(list, CloseOut{l.accounts.Get(i).ID, free})
 		}
 	}
 	return list, false, true
@@ -187,30 +190,26 @@ func (l *Ledger) Free(i uint32, prices []int64) int64 { return l.free(i, prices,
 func (l *Ledger) Withdrawable(i uint32, prices []int64) int64 { return l.free(i, prices, false) }
 
 func (l *Ledger) free(i uint32, prices []int64, profits bool) int64 {
-	free, grouped := l.accounts[i].Available(), false
-	for n, words := range l.held {
-		for held := words[i]; held != 0; held &= held - 1 {
-			instrument := 64*n + bits.TrailingZeros64(held)
-			b := &l.books[instrument]
-			floating := b.floating(&b.positions[i], b.terms.Turnover(prices[instrument]))
-			switch {
-			case b.terms.Floating == record.FloatingNone:
-			case b.terms.Floating == record.FloatingBoth && profits:
-				free += floating
-			case b.group != nil:
-				b.group.floating += floating
-				grouped = true
-			default:
-				free += min(0, floating)
-			}
+	free := l.accounts.Get(i).Available()
+	for instrument, p := range l.held(i) {
+		b := l.books[instrument]
+		floating := b.floating(p, b.terms.Turnover(prices[instrument]))
+		switch {
+		case b.terms.Floating == record.FloatingNone:
+		case b.terms.Floating == record.FloatingBoth && profits:
+			free += floating
+		case b.group != nil:
+			b.group.floating += floating
+			l.netted = append(l.netted, b.group)
+		default:
+			free += min(0, floating)
 		}
 	}
-	if grouped {
-		for _, g := range l.groups {
-			free += min(0, g.floating)
-			g.floating = 0
-		}
+	for _, g := range l.netted { // a group that is listed again adds nothing
+		free += min(0, g.floating)
+		g.floating = 0
 	}
+	l.netted = l.netted[:0]
 	return free
 }
 

@@ -166,35 +166,47 @@ func (w *writer) asset(x *account.Asset) {
 	}
 	begin()
 	w.item()
-	for i, a := range x.Amounts {
+	for i, a := range x.All() {
 		if a.Balance == 0 {
 			continue
 		}
 		if w.items == 0 {
 			begin()
 		}
-		to.Account, to.Balance = append(to.Account, uint32(i)), append(to.Balance, a.Balance)
+		to.Account, to.Balance = append(to.Account, i), append(to.Balance, a.Balance)
 		w.item()
 	}
 }
 
+// holdings writes a market's positions. An account that is owed an update gets one, even if it is unused.
 func (w *writer) holdings(market uint32, m *core.Market) {
-	for i := range m.Positions {
-		p := &m.Positions[i]
-		_, late := slices.BinarySearch(m.Late, uint32(i))
-		if p.Empty() && p.Realised == 0 && p.Fees == 0 && !late {
-			continue
+	late := m.Late
+	for i, p := range m.AllPositions() {
+		for ; len(late) > 0 && late[0] < i; late = late[1:] {
+			w.position(market, m, late[0], &account.Position{}, true)
 		}
-		encoded := &pb.Position{
-			Market: market, Account: uint32(i), Realised: p.Realised, Fees: p.Fees, Late: late,
-			LongToday: encodeLeg(&p.Long.Today), LongHistory: encodeLeg(&p.Long.History),
-			ShortToday: encodeLeg(&p.Short.Today), ShortHistory: encodeLeg(&p.Short.History),
-			LongOpened: encodeLots(m.Opened, i, record.Buy), ShortOpened: encodeLots(m.Opened, i, record.Sell),
+		if len(late) > 0 && late[0] == i {
+			w.position(market, m, i, p, true)
+			late = late[1:]
+		} else if !p.Empty() || p.Realised != 0 || p.Fees != 0 {
+			w.position(market, m, i, p, false)
 		}
-		w.part.Positions = append(w.part.Positions, encoded)
-		w.items += len(encoded.LongOpened) + len(encoded.ShortOpened)
-		w.item()
 	}
+	for _, i := range late {
+		w.position(market, m, i, &account.Position{}, true)
+	}
+}
+
+func (w *writer) position(market uint32, m *core.Market, i uint32, p *account.Position, late bool) {
+	encoded := &pb.Position{
+		Market: market, Account: i, Realised: p.Realised, Fees: p.Fees, Late: late,
+		LongToday: encodeLeg(&p.Long.Today), LongHistory: encodeLeg(&p.Long.History),
+		ShortToday: encodeLeg(&p.Short.Today), ShortHistory: encodeLeg(&p.Short.History),
+		LongOpened: encodeLots(m.Opened, i, record.Buy), ShortOpened: encodeLots(m.Opened, i, record.Sell),
+	}
+	w.part.Positions = append(w.part.Positions, encoded)
+	w.items += len(encoded.LongOpened) + len(encoded.ShortOpened)
+	w.item()
 }
 
 func encodeLeg(l *account.Leg) *pb.Leg {
@@ -204,8 +216,8 @@ func encodeLeg(l *account.Leg) *pb.Leg {
 	return &pb.Leg{Volume: l.Volume, Cost: l.Cost}
 }
 
-func encodeLots(opened account.Opened, i int, side record.Side) (encoded []*pb.Leg) {
-	for _, lots := range opened[account.Holder{Account: uint32(i), Side: side}] {
+func encodeLots(opened account.Opened, i uint32, side record.Side) (encoded []*pb.Leg) {
+	for _, lots := range opened[account.Holder{Account: i, Side: side}] {
 		encoded = append(encoded, &pb.Leg{Volume: lots.Volume, Cost: lots.Cost})
 	}
 	return encoded
@@ -275,6 +287,7 @@ func Read(from io.Reader) (cluster string, s *core.Snapshot, err error) {
 	if _, err := r.r.ReadByte(); !errors.Is(err, io.EOF) {
 		return "", nil, fmt.Errorf("%w: bytes follow the last part", record.ErrCorrupt)
 	}
+	r.s.Spread()
 	return r.cluster, &r.s, nil
 }
 
@@ -387,22 +400,8 @@ func (r *reader) take() error {
 			return err
 		}
 	}
-	for _, p := range r.part.Positions {
-		if int(p.Market) >= len(r.s.Markets) || int(p.Account) >= len(r.s.Accounts) {
-			return fmt.Errorf("%w: a position in market %d of account %d", record.ErrCorrupt, p.Market, p.Account)
-		}
-		r.s.Markets[p.Market].Positions[p.Account] = account.Position{
-			Realised: p.Realised, Fees: p.Fees,
-			Long:  account.Holding{Today: decodeLeg(p.LongToday), History: decodeLeg(p.LongHistory)},
-			Short: account.Holding{Today: decodeLeg(p.ShortToday), History: decodeLeg(p.ShortHistory)},
-		}
-	}
-	for _, p := range r.part.Positions {
-		r.opened(p, record.Buy, p.LongOpened)
-		r.opened(p, record.Sell, p.ShortOpened)
-		if m := &r.s.Markets[p.Market]; p.Late {
-			m.Late = append(m.Late, p.Account)
-		}
+	if err := r.positions(r.part.Positions); err != nil {
+		return err
 	}
 	for _, o := range r.part.Orders {
 		if err := r.order(o); err != nil {
@@ -421,6 +420,34 @@ func (r *reader) take() error {
 			return fmt.Errorf("%w: answers: %w", record.ErrCorrupt, err)
 		}
 		*some.to = append(*some.to, decoded)
+	}
+	return nil
+}
+
+// positions adds the positions of a part.
+func (r *reader) positions(all []*pb.Position) error {
+	for n, p := range all {
+		if int(p.Market) >= len(r.s.Markets) || int(p.Account) >= len(r.s.Accounts) {
+			return fmt.Errorf("%w: a position in market %d of account %d", record.ErrCorrupt, p.Market, p.Account)
+		}
+		m := &r.s.Markets[p.Market]
+		if len(m.Sparse) == cap(m.Sparse) { // grow once for all that follow in this market
+			end := n
+			for end < len(all) && all[end].Market == p.Market {
+				end++
+			}
+			m.Sparse = slices.Grow(m.Sparse, end-n)
+		}
+		m.Sparse = append(m.Sparse, account.Row[account.Position]{Account: p.Account, Value: account.Position{
+			Realised: p.Realised, Fees: p.Fees,
+			Long:  account.Holding{Today: decodeLeg(p.LongToday), History: decodeLeg(p.LongHistory)},
+			Short: account.Holding{Today: decodeLeg(p.ShortToday), History: decodeLeg(p.ShortHistory)},
+		}})
+		r.opened(p, record.Buy, p.LongOpened)
+		r.opened(p, record.Sell, p.ShortOpened)
+		if p.Late {
+			m.Late = append(m.Late, p.Account)
+		}
 	}
 	return nil
 }
@@ -447,17 +474,17 @@ func (r *reader) asset(from *pb.Asset) error {
 		return err
 	}
 	if n := len(r.s.Assets); n == 0 || r.s.Assets[n-1].Asset != a {
-		r.s.Assets = append(r.s.Assets, account.Asset{Asset: a, Amounts: make([]account.Amount, len(r.s.Accounts))})
+		r.s.Assets = append(r.s.Assets, account.Asset{Asset: a})
 	}
-	to := r.s.Assets[len(r.s.Assets)-1].Amounts
+	to := &r.s.Assets[len(r.s.Assets)-1]
 	if len(from.Account) != len(from.Balance) {
 		return fmt.Errorf("lists of %d and %d entries", len(from.Account), len(from.Balance))
 	}
 	for n, i := range from.Account {
-		if int(i) >= len(to) {
-			return fmt.Errorf("account %d of %d", i, len(to))
+		if int(i) >= len(r.s.Accounts) || len(to.Sparse) > 0 && i <= to.Sparse[len(to.Sparse)-1].Account {
+			return fmt.Errorf("account %d of %d is out of order", i, len(r.s.Accounts))
 		}
-		to[i].Balance = from.Balance[n]
+		to.Sparse = append(to.Sparse, account.Row[account.Amount]{Account: i, Value: account.Amount{Balance: from.Balance[n]}})
 	}
 	return nil
 }
@@ -523,7 +550,7 @@ func (r *reader) market(m *pb.Market) error {
 	r.s.Markets = append(r.s.Markets, core.Market{
 		Phase: calendar.Phase{Now: record.Phase(m.Phase), Next: record.Phase(m.NextPhase), Ends: m.PhaseEnds},
 		Terms: terms, Seq: listed[0].Seq, Halted: m.Halted, Expired: m.Expired,
-		Last: m.LastPrice, Settled: m.Settled, Settlement: m.SettlementPrice, Final: order.FinalPrice{Units: m.FinalPrice, Decimals: uint8(m.FinalDecimals)}, Volume: m.Volume, Turnover: m.Turnover, LotWorth: m.LotWorth, Until: make(map[uint64]uint32), Names: make(map[uint64]string), Icebergs: make(map[uint64]order.Iceberg), Positions: make([]account.Position, len(r.s.Accounts)),
+		Last: m.LastPrice, Settled: m.Settled, Settlement: m.SettlementPrice, Final: order.FinalPrice{Units: m.FinalPrice, Decimals: uint8(m.FinalDecimals)}, Volume: m.Volume, Turnover: m.Turnover, LotWorth: m.LotWorth, Until: make(map[uint64]uint32), Names: make(map[uint64]string), Icebergs: make(map[uint64]order.Iceberg),
 	})
 	return nil
 }

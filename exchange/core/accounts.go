@@ -160,7 +160,7 @@ func (e *Exchange) MoveLots(now int64, typ record.Type, instrument record.Symbol
 
 // checkLots checks a deposit or withdrawal of lots, and returns their value in minor units.
 func (e *Exchange) checkLots(m *market.Market, typ record.Type, i uint32, volume int64) (worth int64, reason risk.Reason) {
-	a, h := e.ledger.Account(i), &e.ledger.Position(m.Index, i).Long
+	a, h := e.ledger.Account(i), &e.ledger.Peek(m.Index, i).Long
 	switch {
 	case m.Expired:
 		return 0, risk.Expired

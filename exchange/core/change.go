@@ -234,7 +234,7 @@ func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fa
 		}
 		return nil, risk.OK
 	}
-	p := e.ledger.Position(m.Index, d.AccountIndex)
+	p := e.ledger.Peek(m.Index, d.AccountIndex)
 	if r := m.CheckLots(e.ledger, p, d, d.Remaining-o.Remaining); r != risk.OK {
 		return nil, r
 	}

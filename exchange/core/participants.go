@@ -77,8 +77,11 @@ func (e *Exchange) restrict(state *record.ParticipantState) error {
 // setParticipant applies a state. If it has a margin limit, the ledger starts to sum the participant's margins.
 func (e *Exchange) setParticipant(state *record.ParticipantState, i uint32) {
 	e.participants.Set(*state, i)
+	if state.Margin <= 0 {
+		return
+	}
 	for i, of := range e.participants.All() {
-		if state.Margin > 0 && of == state.Participant {
+		if of == state.Participant {
 			e.ledger.Own(uint32(i), of)
 		}
 	}
@@ -132,9 +135,14 @@ func (e *Exchange) cancelStopped(now int64) (canceled int) {
 		return 0
 	}
 	refused := func(o *order.Order) bool { return e.participants.Refuses(o.AccountIndex, o.Offset) }
-	stopped := e.participants.Restricted()
+	resting := make([]int, len(e.markets))
+	for _, i := range e.participants.Restricted() {
+		for _, n := range e.ledger.Instruments(i) {
+			resting[n] += e.ledger.Resting(n, i)
+		}
+	}
 	for _, m := range e.markets {
-		orders := m.Book.Of(e.ledger.Resting(m.Index, stopped...), refused)
+		orders := m.Book.Of(resting[m.Index], refused)
 		n, ok := e.cancelAll(now, m, append(orders, m.Stops.Which(refused)...), risk.Because(record.CancelStopped))
 		if canceled += n; !ok {
 			return canceled

@@ -102,13 +102,13 @@ func (e *Exchange) Account(id uint64) (view AccountView, ok bool) {
 	if !ok {
 		return AccountView{}, false
 	}
-	a := e.ledger.Account(i)
+	a := e.ledger.PeekAccount(i)
 	view = AccountView{
 		ID: id, Participant: e.participants.Of(i), Trading: e.participants.Trading(i), Balance: a.Balance, Frozen: a.Frozen(), Margin: a.Margin, Available: e.ledger.Free(i, e.marks),
 		Assets: e.ledger.Owned(i), Seq: e.accounts.Seq, GlobalSeq: e.published(),
 	}
-	for _, m := range e.markets {
-		p := *e.ledger.Position(m.Index, i)
+	for _, n := range e.ledger.Instruments(i) {
+		m, p := e.markets[n], *e.ledger.Peek(n, i)
 		if p == (account.Position{}) {
 			continue
 		}

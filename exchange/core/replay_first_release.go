@@ -80,7 +80,7 @@ func (p *Replayer) readListing(b *record.InstrumentListed) (order.Instrument, er
 // HasHash reports whether hash is that of the state, as the release that wrote the records noted it.
 func (p *Replayer) HasHash(hash string) bool {
 	s := p.Snapshot()
-	return s.State().Hash() == hash || (p.firstRelease || p.undecided()) && firstrelease.Hash(s, p.e.firstListings) == hash
+	return s.Hash() == hash || (p.firstRelease || p.undecided()) && firstrelease.Hash(s, p.e.firstListings) == hash
 }
 
 // upgrade ends the first release's part of a history. In one transaction it writes the upgrade record, which states the

@@ -111,7 +111,7 @@ func (p *Replayer) checkEntry(m *market.Market, d *order.Order, more int64) erro
 	if err := recorded.Entry(&m.Terms, d); err != nil {
 		return err
 	}
-	pos := p.e.ledger.Position(m.Index, d.AccountIndex)
+	pos := p.e.ledger.Peek(m.Index, d.AccountIndex)
 	if r := m.CheckLots(p.e.ledger, pos, d, more); r != risk.OK {
 		return fmt.Errorf("order %d: %s", d.ID, r.Message())
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/countinghouse/countinghouse/exchange/account"
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/order"
@@ -26,21 +27,49 @@ type (
 // Snapshot copies the exchange.
 func (e *Exchange) Snapshot() *Snapshot { return e.snapshot(e.published()) }
 
+// snapshot copies the exchange at once. Unlike a Copier it only reads, so queries may run beside it.
 func (e *Exchange) snapshot(globalSeq uint64) *Snapshot {
-	s := &Snapshot{
-		GlobalSeq: globalSeq, LastOrderID: e.lastOrderID, LastTradeID: e.lastTradeID, Orders: e.orders, Trades: e.trades, AccountSeq: e.accounts.Seq,
-		Day: e.day, Money: e.money, Accounts: e.ledger.Accounts(), Assets: e.ledger.Assets(), Participants: e.participants.All(), States: e.participants.States(), Markets: make([]Market, 0, len(e.markets)), Former: maps.Clone(e.former),
-		Answers: e.answers.Chunks(), Cash: e.cash.Chunks(),
-	}
-	late := e.lateUpdates // in the order of the markets
+	s := e.copyListed()
+	e.copyCounters(s, globalSeq)
 	for _, m := range e.markets {
-		copied := m.Snapshot(e.marks[m.Index], e.ledger.LotWorth(m.Index), e.ledger.Positions(m.Index), e.ledger.Opened(m.Index))
-		for ; len(late) > 0 && late[0].market == m; late = late[1:] {
-			copied.Late = append(copied.Late, late[0].account)
-		}
-		s.Markets = append(s.Markets, copied)
+		e.copyMarket(s, m)
+	}
+	ledger := e.ledger.View()
+	copyLedger(s, &ledger)
+	return s
+}
+
+// copyListed begins a snapshot with the parts that no order changes.
+func (e *Exchange) copyListed() *Snapshot {
+	s := &Snapshot{
+		AccountSeq: e.accounts.Seq, Day: e.day, Money: e.money, Participants: e.participants.All(), States: e.participants.States(),
+		Markets: make([]Market, len(e.markets)), Former: maps.Clone(e.former),
+	}
+	for _, h := range e.lateUpdates {
+		m := &s.Markets[h.market.Index]
+		m.Late = append(m.Late, h.account)
 	}
 	return s
+}
+
+// copyCounters also shares the remembered answers with s.
+func (e *Exchange) copyCounters(s *Snapshot, globalSeq uint64) {
+	s.GlobalSeq, s.LastOrderID, s.LastTradeID, s.Orders, s.Trades = globalSeq, e.lastOrderID, e.lastTradeID, e.orders, e.trades
+	s.Answers, s.Cash = e.answers.Chunks(), e.cash.Chunks()
+}
+
+// copyMarket copies a market without its positions.
+func (e *Exchange) copyMarket(s *Snapshot, m *market.Market) {
+	copied := m.Snapshot(e.marks[m.Index], e.ledger.LotWorth(m.Index), nil, e.ledger.Opened(m.Index))
+	copied.Late = s.Markets[m.Index].Late
+	s.Markets[m.Index] = copied
+}
+
+// copyLedger completes a snapshot whose markets are copied.
+func copyLedger(s *Snapshot, v *account.View) {
+	s.Accounts, s.Assets = v.Accounts(), v.Assets()
+	v.Positions(func(n int) *[]account.Row[account.Position] { return &s.Markets[n].Sparse })
+	s.Spread()
 }
 
 // ErrSnapshot means that a snapshot describes a state that no exchange can reach.
@@ -110,13 +139,13 @@ func (e *Exchange) restore(s *Market) error {
 	if err := e.ledger.CheckPair(&s.Terms.Pair); err != nil {
 		return err
 	}
-	if len(s.Positions) != e.ledger.Len() {
+	if s.Positions != nil && len(s.Positions) != e.ledger.Len() {
 		return fmt.Errorf("%d positions of %d accounts", len(s.Positions), e.ledger.Len())
 	}
 	m := e.list(s.Terms)
 	e.enter(m, s.Phase)
 	m.Stream.Seq, m.Halted, m.Expired, m.Settled, m.Settlement, m.Final, e.marks[m.Index] = s.Seq, s.Halted, s.Expired, s.Settled, s.Settlement, s.Final, s.Last
-	if err := e.ledger.Restore(m.Index, s.LotWorth, s.Positions, s.Opened); err != nil {
+	if err := e.ledger.RestorePositions(m.Index, s.LotWorth, s.AllPositions(), s.Opened); err != nil {
 		return err
 	}
 	for _, i := range s.Late {
@@ -126,8 +155,8 @@ func (e *Exchange) restore(s *Market) error {
 		e.lateUpdates = append(e.lateUpdates, holding{m, i})
 	}
 	m.Traffic.Volume, m.Traffic.Turnover = s.Volume, s.Turnover
-	for i := range s.Positions {
-		m.Traffic.OpenInterest += s.Positions[i].Long.Volume()
+	for _, p := range s.AllPositions() {
+		m.Traffic.OpenInterest += p.Long.Volume()
 	}
 	for _, side := range [][]order.Order{s.Bids, s.Asks} {
 		for i := range side {
@@ -185,4 +214,4 @@ func (e *Exchange) restoreOrder(m *market.Market, o order.Stop) error {
 func (e *Exchange) State() State { return e.Snapshot().State() }
 
 // StateHash returns the hash of the exchange's state.
-func (e *Exchange) StateHash() string { return e.State().Hash() }
+func (e *Exchange) StateHash() string { return e.Snapshot().Hash() }

@@ -103,7 +103,7 @@ func (e *Exchange) outgrowsCache() bool { return len(e.markets)*e.ledger.Len() >
 // mustClose reports whether a net order is acceptable only as a closing order: its account may not open that many lots,
 // but holds enough to close. An account must always be able to reduce a position.
 func (e *Exchange) mustClose(m *market.Market, d order.Order) bool {
-	p := e.ledger.Position(m.Index, d.AccountIndex)
+	p := e.ledger.Peek(m.Index, d.AccountIndex)
 	if risk.Terms(&m.Terms, d.Remaining, d.Price) != risk.OK || p.Holding(d.Side, record.CloseAny).Unordered(&m.Terms) < d.Remaining {
 		return false
 	}
@@ -122,7 +122,7 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	if r := risk.Priced(&m.Terms, d.Remaining, d.Price, n.PriceFault); r != risk.OK {
 		return nil, r
 	}
-	p := e.ledger.Position(m.Index, d.AccountIndex)
+	p := e.ledger.Peek(m.Index, d.AccountIndex)
 	if r := m.CheckLots(e.ledger, p, d, d.Remaining); r != risk.OK {
 		if n.CancelOwn {
 			own = m.InTheWay(e.ledger, d)
@@ -166,7 +166,7 @@ func (e *Exchange) explain(res *Result, m *market.Market, d, old *order.Order, v
 	case risk.InsufficientToday, risk.InsufficientHistory, risk.InsufficientPosition:
 		res.Needed, res.Available = e.ledger.ToClose(m.Index, d, volume)
 	case risk.PositionLimit:
-		h := e.ledger.Position(m.Index, d.AccountIndex).Holding(d.Side, d.Offset)
+		h := e.ledger.Peek(m.Index, d.AccountIndex).Holding(d.Side, d.Offset)
 		lots, pooled := e.ledger.Pooled(m.Index, d.AccountIndex, d.Side)
 		if !pooled {
 			lots = h.Volume() + h.Opening

@@ -3,6 +3,8 @@
 package snapshot
 
 import (
+	"iter"
+
 	"github.com/countinghouse/countinghouse/exchange/account"
 	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/calendar"
@@ -10,8 +12,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Snapshot is a copy of an exchange between two transactions. It is copied in a few large
-// pieces, so trading pauses only briefly. core.Restore turns it back into an exchange.
+// Snapshot is a copy of an exchange between two transactions. core.Restore turns it back into an exchange.
 type Snapshot struct {
 	GlobalSeq   uint64 // global sequence number of the last record that it reflects
 	Time        int64  // of the latest record, in Unix nanoseconds. Set by router.Router
@@ -45,21 +46,46 @@ type Market struct {
 	Phase      calendar.Phase
 	Halted     bool
 	Expired    bool
-	Last       int64                    // ticks, last trade or settlement price, 0 before the first
-	Settled    bool                     // it had a settlement
-	Settlement int64                    // ticks, 0 before the first
-	Final      order.FinalPrice         // of an instrument that has expired
-	Volume     int64                    // lots traded since the last settlement
-	Turnover   int64                    // ticks × lots traded since the last settlement
-	LotWorth   int64                    // minor units, see account.Ledger
-	Positions  []account.Position       // by account, in the order of Snapshot.Accounts
-	Opened     account.Opened           // since the last settlement, nil if it is not kept
-	Late       []uint32                 // indexes into Positions, ascending, of those whose settlement has no AccountUpdate yet
-	Bids, Asks []order.Order            // by priority
-	Stops      []order.Stop             // in the order in which they become active
-	Until      map[uint64]uint32        // last days of GTD orders in Bids and Asks, by order id
-	Names      map[uint64]string        // names of orders in Bids and Asks, by order id; see order.Stop
-	Icebergs   map[uint64]order.Iceberg // icebergs in Bids and Asks, by order id
+	Last       int64                           // ticks, last trade or settlement price, 0 before the first
+	Settled    bool                            // it had a settlement
+	Settlement int64                           // ticks, 0 before the first
+	Final      order.FinalPrice                // of an instrument that has expired
+	Volume     int64                           // lots traded since the last settlement
+	Turnover   int64                           // ticks × lots traded since the last settlement
+	LotWorth   int64                           // minor units, see account.Ledger
+	Positions  []account.Position              // by account index, in a small snapshot; see Spread. Read it with AllPositions
+	Sparse     []account.Row[account.Position] // ascending by account, in place of Positions
+	Opened     account.Opened                  // since the last settlement, nil if it is not kept
+	Late       []uint32                        // account indexes, ascending, of those whose settlement has no AccountUpdate yet
+	Bids, Asks []order.Order                   // by priority
+	Stops      []order.Stop                    // in the order in which they become active
+	Until      map[uint64]uint32               // last days of GTD orders in Bids and Asks, by order id
+	Names      map[uint64]string               // names of orders in Bids and Asks, by order id; see order.Stop
+	Icebergs   map[uint64]order.Iceberg        // icebergs in Bids and Asks, by order id
+}
+
+// AllPositions yields the positions, ascending by account index. It may leave out unused ones.
+func (m *Market) AllPositions() iter.Seq2[uint32, *account.Position] {
+	return account.Rows(m.Positions, m.Sparse)
+}
+
+// spreadMax is the largest product of accounts and markets, or of accounts and assets, that Spread lays out in full.
+const spreadMax = 1 << 14
+
+// Spread moves a small snapshot's positions and amounts from Sparse to the lists by account index, which programs
+// written for release f7594b1 read. Whoever makes a snapshot calls it once.
+func (s *Snapshot) Spread() {
+	if len(s.Accounts)*max(len(s.Markets), len(s.Assets)) > spreadMax {
+		return
+	}
+	for n := range s.Markets {
+		m := &s.Markets[n]
+		m.Positions, m.Sparse = account.Dense(m.Sparse, len(s.Accounts)), nil
+	}
+	for n := range s.Assets {
+		x := &s.Assets[n]
+		x.Amounts, x.Sparse = account.Dense(x.Sparse, len(s.Accounts)), nil
+	}
 }
 
 // Stated returns a copy of an order from Bids or Asks, together with its last day, name and iceberg state.

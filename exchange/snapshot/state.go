@@ -6,7 +6,9 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"iter"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/exchange/account"
@@ -27,12 +29,24 @@ type State struct {
 // State returns the state at the time of the copy. State files store a hash of its lines, so the format of the lines
 // must not change.
 func (s *Snapshot) State() State {
-	lines := []string{
-		fmt.Sprintf("exchange global=%d last_order=%d last_trade=%d day=%d account_seq=%d",
-			s.GlobalSeq, s.LastOrderID, s.LastTradeID, s.Day, s.AccountSeq),
-	}
+	state := State{GlobalSeq: s.GlobalSeq}
+	s.eachLine(func(line []byte) { state.Lines = append(state.Lines, string(line)) })
+	return state
+}
+
+// Hash returns the hash of State, without keeping its lines in memory.
+func (s *Snapshot) Hash() string {
+	h := sha256.New()
+	s.eachLine(func(line []byte) { h.Write(append(line, '\n')) })
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+// eachLine passes the lines of State to emit, which must not keep them.
+func (s *Snapshot) eachLine(emit func([]byte)) {
+	emit(fmt.Appendf(nil, "exchange global=%d last_order=%d last_trade=%d day=%d account_seq=%d",
+		s.GlobalSeq, s.LastOrderID, s.LastTradeID, s.Day, s.AccountSeq))
 	if len(s.Answers)+len(s.Cash) > 0 {
-		lines = append(lines, s.answersLine())
+		emit([]byte(s.answersLine()))
 	}
 	markets := make([]*Market, len(s.Markets))
 	for i := range s.Markets {
@@ -40,22 +54,23 @@ func (s *Snapshot) State() State {
 	}
 	slices.SortFunc(markets, func(a, b *Market) int { return strings.Compare(a.Terms.Symbol.String(), b.Terms.Symbol.String()) })
 	for _, m := range markets {
-		lines = append(lines, m.line())
+		emit([]byte(m.line()))
 	}
-	lines = s.appendAccounts(lines, markets)
+	s.accountLines(emit, markets)
 	for i := range s.States {
 		line := "restriction"
 		for _, f := range s.States[i].Fields() {
 			line += fmt.Sprintf(" %s=%v", f.Name, f.Value)
 		}
-		lines = append(lines, line)
+		emit([]byte(line))
 	}
 	for _, m := range markets {
-		lines = m.appendOrders(lines, record.Buy, m.Bids)
+		lines := m.appendOrders(nil, record.Buy, m.Bids)
 		lines = m.appendOrders(lines, record.Sell, m.Asks)
-		lines = m.appendStops(lines)
+		for _, line := range m.appendStops(lines) {
+			emit([]byte(line))
+		}
 	}
-	return State{Lines: lines, GlobalSeq: s.GlobalSeq}
 }
 
 // answersLine summarizes the remembered answers by count and hash.
@@ -100,41 +115,82 @@ func (m *Market) line() string {
 	return line
 }
 
-// appendAccounts appends the accounts by their ids, each with its assets and positions.
-func (s *Snapshot) appendAccounts(lines []string, markets []*Market) []string {
+// accountLines emits the accounts by their ids, each with its assets and positions.
+func (s *Snapshot) accountLines(emit func([]byte), markets []*Market) {
 	byID := make([]int, len(s.Accounts))
 	for i := range byID {
 		byID[i] = i
 	}
 	assets := slices.SortedFunc(slices.Values(s.Assets), func(a, b account.Asset) int { return strings.Compare(a.Name.String(), b.Name.String()) })
 	slices.SortFunc(byID, func(a, b int) int { return cmp.Compare(s.Accounts[a].ID, s.Accounts[b].ID) })
+	amounts := byAccount(len(s.Accounts), len(assets), func(n int) iter.Seq2[uint32, *account.Amount] { return assets[n].All() })
+	positions := byAccount(len(s.Accounts), len(markets), func(n int) iter.Seq2[uint32, *account.Position] { return markets[n].AllPositions() })
+	var line []byte
 	for _, i := range byID {
 		a := &s.Accounts[i]
-		line := fmt.Sprintf("account %d balance=%d frozen=%d+%d margin=%d available=%d",
-			a.ID, a.Balance, a.FrozenMargin, a.FrozenFee, a.Margin, a.Available())
+		line = strconv.AppendUint(append(line[:0], "account "...), a.ID, 10)
+		line = appendNumbers(line, " balance=# frozen=#+# margin=# available=#", a.Balance, a.FrozenMargin, a.FrozenFee, a.Margin, a.Available())
 		if of := s.Participant(i); of != (record.Symbol{}) {
-			line += " participant=" + of.String()
+			line = append(append(line, " participant="...), of.String()...)
 		}
-		lines = append(lines, line)
-		for _, x := range assets {
-			if own := x.Of(uint32(i)); own != (account.Amount{}) {
-				lines = append(lines, fmt.Sprintf("asset %d %s balance=%d locked=%d", a.ID, x.Name, own.Balance, own.Locked))
+		emit(line)
+		for _, own := range amounts(i) {
+			if *own.value != (account.Amount{}) {
+				emit(fmt.Appendf(line[:0], "asset %d %s balance=%d locked=%d", a.ID, assets[own.list].Name, own.value.Balance, own.value.Locked))
 			}
 		}
-		for _, m := range markets {
-			p := &m.Positions[i]
-			p.Bids.Best, p.Asks.Best = 0, 0 // only a bound, which may differ between equal exchanges
-			if *p != (account.Position{}) {
-				lines = append(lines, positionLine(a.ID, m.Terms.Symbol, p)+openedText(m.Opened, uint32(i)))
+		for _, p := range positions(i) {
+			if m := markets[p.list]; !p.value.Unused() {
+				line = append(appendPosition(line[:0], a.ID, m.Terms.Symbol, p.value), openedText(m.Opened, uint32(i))...)
+				emit(line)
 			}
 		}
 	}
-	return lines
 }
 
-func positionLine(id uint64, s record.Symbol, p *account.Position) string {
-	return fmt.Sprintf("position %d %s long=%s short=%s realised=%d fees=%d resting=%d/%d",
-		id, s, holdingText(&p.Long), holdingText(&p.Short), p.Realised, p.Fees, p.Bids.Orders, p.Asks.Orders)
+// listed is a position or an amount, with the number of its market or asset.
+type listed[T any] struct {
+	list  int
+	value *T
+}
+
+// byAccount sorts the values of several lists by account. Its result returns one account's, in the order of the lists.
+func byAccount[T any](accounts, lists int, list func(n int) iter.Seq2[uint32, *T]) func(i int) []listed[T] {
+	starts := make([]uint32, accounts+1)
+	for n := range lists {
+		for i := range list(n) {
+			starts[i]++
+		}
+	}
+	for i := range accounts {
+		starts[i+1] += starts[i]
+	}
+	all := make([]listed[T], starts[accounts])
+	for n := lists - 1; n >= 0; n-- { // fills each account's part from its end
+		for i, value := range list(n) {
+			starts[i]--
+			all[starts[i]] = listed[T]{n, value}
+		}
+	}
+	return func(i int) []listed[T] { return all[starts[i]:starts[i+1]] }
+}
+
+// appendNumbers appends text, with the next number in place of each #. Unlike package fmt, it allocates nothing.
+func appendNumbers(to []byte, text string, numbers ...int64) []byte {
+	for _, n := range numbers {
+		at := strings.IndexByte(text, '#')
+		to, text = strconv.AppendInt(append(to, text[:at]...), n, 10), text[at+1:]
+	}
+	return append(to, text...)
+}
+
+// appendPosition leaves out Quotes.Best, a bound that may differ between equal exchanges.
+func appendPosition(to []byte, id uint64, s record.Symbol, p *account.Position) []byte {
+	to = strconv.AppendUint(append(to, "position "...), id, 10)
+	to = append(append(to, ' '), s.String()...)
+	to = appendHolding(append(to, " long="...), &p.Long)
+	to = appendHolding(append(to, " short="...), &p.Short)
+	return appendNumbers(to, " realised=# fees=# resting=#/#", p.Realised, p.Fees, p.Bids.Orders, p.Asks.Orders)
 }
 
 // openedText formats the lots that an account has opened since the last settlement; empty if they are not kept.
@@ -150,8 +206,8 @@ func openedText(o account.Opened, i uint32) (text string) {
 	return text
 }
 
-func holdingText(h *account.Holding) string {
-	return fmt.Sprintf("[today=%d@%d/%d history=%d@%d/%d margin=%d opening=%d closing=%d]",
+func appendHolding(to []byte, h *account.Holding) []byte {
+	return appendNumbers(to, "[today=#@#/# history=#@#/# margin=# opening=# closing=#]",
 		h.Today.Volume, h.Today.Cost, h.Today.Frozen, h.History.Volume, h.History.Cost, h.History.Frozen, h.Margin, h.Opening, h.Closing)
 }
 

@@ -47,17 +47,21 @@ func appendAccounts(lines []string, accounts []account.Account, markets []snapsh
 		byID[i] = i
 	}
 	slices.SortFunc(byID, func(a, b int) int { return cmp.Compare(accounts[a].ID, accounts[b].ID) })
+	positions := make([][]string, len(accounts))
+	for n := range markets {
+		t := &markets[n].Terms
+		for i, p := range markets[n].AllPositions() {
+			if !p.Unused() {
+				positions[i] = append(positions[i], fmt.Sprintf("position %d %s long=%s short=%s realised=%d fees=%d resting=%d/%d", accounts[i].ID, t.Symbol,
+					holdingText(&p.Long, t.TickValue), holdingText(&p.Short, t.TickValue), p.Realised, p.Fees, p.Bids.Orders, p.Asks.Orders))
+			}
+		}
+	}
 	for _, i := range byID {
 		a := &accounts[i]
 		lines = append(lines, fmt.Sprintf("account %d balance=%d frozen=%d+%d margin=%d available=%d",
 			a.ID, a.Balance, a.FrozenMargin, a.FrozenFee, a.Margin, a.Available()))
-		for n := range markets {
-			t, p := &markets[n].Terms, markets[n].Positions[i]
-			if p.Bids.Best, p.Asks.Best = 0, 0; p != (account.Position{}) {
-				lines = append(lines, fmt.Sprintf("position %d %s long=%s short=%s realised=%d fees=%d resting=%d/%d", a.ID, t.Symbol,
-					holdingText(&p.Long, t.TickValue), holdingText(&p.Short, t.TickValue), p.Realised, p.Fees, p.Bids.Orders, p.Asks.Orders))
-			}
-		}
+		lines = append(lines, positions[i]...)
 	}
 	return lines
 }
