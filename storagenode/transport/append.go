@@ -191,8 +191,10 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	if err := p.t.checkRequest(args); err != nil {
 		return nil, err
 	}
-	if len(args.Entries) == 0 && args.PrevLogEntry > 0 && args.PrevLogEntry == p.informed.Load() {
-		p.waitIdle(args.PrevLogEntry)
+	if len(args.Entries) == 0 && args.PrevLogEntry > 0 && args.PrevLogEntry == p.informed.Load() && p.waitIdle(args.PrevLogEntry) {
+		f := &appendFuture{start: time.Now(), args: args, resp: resp, done: make(chan struct{})}
+		f.finish(errOvertaken) // the library reads only the futures that Consumer yields
+		return f, nil
 	}
 	messages := p.t.messages(args)
 	f := &appendFuture{start: time.Now(), args: args, resp: resp, parts: len(messages), done: make(chan struct{})}
@@ -211,10 +213,12 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	return f, nil
 }
 
+var errOvertaken = errors.New("an empty request was not sent, because one with entries follows")
+
 // waitIdle delays an empty request until the log grows, for a limited time. The library keeps sending empty requests to
 // announce the commit index, even to a follower that knows it. They would be most of an idle shard's work. Heartbeats
 // continue meanwhile.
-func (p *pipeline) waitIdle(last uint64) {
+func (p *pipeline) waitIdle(last uint64) (grown bool) {
 	wait := p.t.opts.HeartbeatTimeout / idleWaitDivisor
 	if last == p.idleAt {
 		wait *= idleWaitFactor
@@ -224,10 +228,12 @@ func (p *pipeline) waitIdle(last uint64) {
 	defer timer.Stop()
 	select {
 	case <-p.t.opts.Log.Grown(last):
+		return true
 	case <-p.t.idleEnded():
 	case <-timer.C:
 	case <-p.ctx.Done():
 	}
+	return false
 }
 
 // EndIdleWaits wakes idle pipelines and delayed heartbeats. A member calls it when it stops leading. The library sends

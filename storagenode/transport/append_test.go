@@ -43,7 +43,9 @@ func TestIdleFollowerIsLeftAlone(t *testing.T) {
 					time.AfterFunc(c.after, func() { c.end(p, grown, cancel) })
 				}
 				start := time.Now()
-				p.waitIdle(7)
+				if got := p.waitIdle(7); got != (name == "a new entry") {
+					t.Errorf("the empty request is left out: %t", got)
+				}
 				if got := time.Since(start); got != c.want {
 					t.Errorf("after %s, want %s", got, c.want)
 				}
