@@ -57,6 +57,7 @@ func (j *journalRun) deliver(ctx context.Context) error {
 	for _, sd := range j.senders {
 		report := &senderReport{sender: sd}
 		s := &journal.Sender{Config: j.journal, Shard: sd.shard, Feed: &j.feed, Known: j.known, Report: report.failed, Moved: report.advanced}
+		s.InFlight = func(batches int) { sd.stats.inFlight.Store(int64(batches)) }
 		s.Checkpoint = func() uint64 { return j.checkpointed().GlobalSeq }
 		g.Go(func() error { return s.Run(ctx) })
 	}

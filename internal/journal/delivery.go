@@ -21,6 +21,7 @@ type delivery struct {
 	newest   uint64                          // the highest position that the shard had seen then
 	epoch    uint64
 	moved    func(Progress)
+	inFlight func(batches int)
 	silent   bool // the shard is told no new position
 
 	// Invariant: the shard has all its records up to stored, and filled has the others up to read.
@@ -55,7 +56,7 @@ func (c *Config) connect(ctx context.Context, shard string) (*delivery, error) {
 	}
 	at := position.CompleteThrough
 	d := &delivery{
-		Config: c, shard: shard, link: link, position: position, newest: at, stored: at, read: at, moved: func(Progress) {},
+		Config: c, shard: shard, link: link, position: position, newest: at, stored: at, read: at, moved: func(Progress) {}, inFlight: func(int) {},
 		held: make(map[record.Symbol]record.Record, len(last)), streams: make(map[record.Symbol]*stream),
 	}
 	for _, r := range last {
@@ -147,7 +148,9 @@ func (d *delivery) flush() error {
 	if now := d.Clock.Now(); len(m.Batches) > 0 || m.Before != d.persisted && now.Sub(d.persistedAt) >= d.CheckEvery {
 		m.Persist, d.persisted, d.persistedAt = true, m.Before, now
 	}
-	if err := d.link.Send(m); err != nil {
+	d.inFlight(len(m.Batches))
+	err := d.link.Send(m)
+	if d.inFlight(0); err != nil {
 		return err
 	}
 	d.stored, d.records, d.gathered = d.read, d.records+uint64(d.gathered), 0

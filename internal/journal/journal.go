@@ -96,6 +96,7 @@ type Config struct {
 	Clock       Clock
 	Incarnation uint64
 	// A Sender delivers once it has BatchRecords records of one instrument, and before any has waited longer than Linger.
+	// The rest after its last delivery comes first; see restFactor.
 	BatchRecords int
 	Linger       time.Duration
 	// Window is how many frames a Writer sends at once.

@@ -27,6 +27,8 @@ type Sender struct {
 	// Report is called with each error that is retried, and Moved whenever the shard has answered.
 	Report func(error)
 	Moved  func(Progress)
+	// InFlight, if set, is told the number of unanswered batches whenever it changes.
+	InFlight func(batches int)
 
 	lacks    error  // the last result of checkOlder,
 	lacksFor []byte // and the shard's last records then
@@ -64,6 +66,9 @@ func (s *Sender) session(ctx context.Context) error {
 		return fmt.Errorf("%w: it ends with record %d, and shard %s has seen record %d", ErrShort, state.End, s.Shard, d.newest)
 	}
 	d.epoch, d.moved = max(d.position.Epoch+1, state.Epoch), s.Moved
+	if s.InFlight != nil {
+		d.inFlight = s.InFlight
+	}
 	if d.read < state.Start {
 		d.silent = !s.canCheck(d, state) // the shard gets its records, but may not call itself complete yet
 		if !errors.Is(s.lacks, ErrMissing) || !bytes.Equal(s.lacksFor, d.position.LastRecords) {
@@ -95,7 +100,7 @@ func (s *Sender) turn(ctx context.Context, d *delivery) error {
 		rs, end := s.Feed.after(d.read)
 		if d.read >= end {
 			if left <= 0 || d.longest >= s.BatchRecords {
-				return d.flush()
+				return s.deliver(ctx, d)
 			}
 			enough := 1
 			if d.gathered > 0 { // fewer cannot fill a batch, and a wake-up at each commit would delay its answers
@@ -125,6 +130,26 @@ func (s *Sender) turn(ctx context.Context, d *delivery) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// An entry costs a shard about as much with one record as with hundreds. So a Sender that has caught up rests after each
+// one. A slow shard then gets larger entries, and leaves the disks and processors that it shares to the journal.
+const (
+	restFactor  = 9  // times as long as the entry took,
+	restLingers = 10 // but at most so many times Linger,
+	restMax     = 100 * time.Millisecond
+	restRecords = feedRecords / 4 // and only until the journal has grown by so many
+)
+
+// deliver sends what was gathered, and rests.
+func (s *Sender) deliver(ctx context.Context, d *delivery) error {
+	began, records := s.Clock.Now(), d.gathered
+	if err := d.flush(); err != nil || records == 0 {
+		return err
+	}
+	rest := min(restFactor*s.Clock.Now().Sub(began), restLingers*s.Linger, restMax)
+	s.Clock.Wait(ctx, rest, s.Feed.reaches(s.Shard, d.read+restRecords))
+	return nil
 }
 
 // positionEvery is how often a shard is told the position while only others get records. Its readers search the journal
