@@ -199,11 +199,14 @@ func TestCheckpointsAreProved(t *testing.T) {
 	}
 	from := x.Recovery().Checkpoint
 	to, _ := x.Router().Snapshot()
-	if err := x.verify(t.Context(), from, to); err != nil {
+	if err := x.verify(t.Context(), from, claimOf(to)); err != nil {
 		t.Fatal(err)
 	}
 	to.Accounts[3].Balance++
-	if err := x.verify(t.Context(), from, to); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "account 4 balance") {
+	if err := x.checkpoints.Save(to); err != nil {
+		t.Fatal(err)
+	}
+	if err := x.verify(t.Context(), from, claimOf(to)); !errors.Is(err, ErrDiverged) || !strings.Contains(err.Error(), "account 4 balance") {
 		t.Errorf("a state with another balance: %v", err)
 	}
 }

@@ -65,7 +65,7 @@ func (x *Exchange) keepState() {
 		if copied, copying = x.router.Snapshot(); copied == nil {
 			return
 		}
-		if err := x.note(copied.State()); err != nil {
+		if err := x.noteHash(copied.GlobalSeq, copied.Hash()); err != nil {
 			x.config.Log.Warn("writing the state file failed", "error", err)
 		}
 		globalSeq, earliest = copied.GlobalSeq, last.Add(max(cost.pauseAfter(copying), checkpointDivisor*time.Since(last)))
@@ -125,8 +125,10 @@ func (x *Exchange) saveCheckpoint(s *core.Snapshot) error {
 }
 
 // note writes the state file. After a drop it stores no hash, because no replay could reach that state.
-func (x *Exchange) note(s core.State) error {
-	x.known.GlobalSeq, x.known.Hash = s.GlobalSeq, s.Hash()
+func (x *Exchange) note(s core.State) error { return x.noteHash(s.GlobalSeq, s.Hash()) }
+
+func (x *Exchange) noteHash(globalSeq uint64, hash string) error {
+	x.known.GlobalSeq, x.known.Hash = globalSeq, hash
 	if x.known.Dropped = x.lost(); x.known.Dropped > 0 {
 		x.known.GlobalSeq, x.known.Hash = 0, ""
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
@@ -19,10 +20,38 @@ const verifyDivisor = 4
 // verifyTurn is how long a verification works between two pauses.
 const verifyTurn = 4 * time.Millisecond
 
+// claim is what a verification needs of a saved checkpoint. The snapshot itself would be one more copy of the state.
+type claim struct {
+	globalSeq uint64
+	time      int64
+	digest    [sha256.Size]byte
+	rows      int // accounts and positions
+}
+
+func claimOf(s *core.Snapshot) claim {
+	c := claim{globalSeq: s.GlobalSeq, time: s.Time, digest: digest(s), rows: len(s.Accounts)}
+	for i := range s.Markets {
+		c.rows += len(s.Markets[i].Sparse)
+	}
+	return c
+}
+
+// collectRows is the size from which a copy of the state is worth a garbage collection: about 30 MB.
+const collectRows = 1 << 18
+
+// collect frees the previous copy of a large state. Otherwise the heap grows to twice the size of all copies together.
+func (c claim) collect() {
+	if c.rows >= collectRows {
+		runtime.GC()
+	}
+}
+
 // verify checks that replaying the stored records from one checkpoint gives a later one. By induction, each checkpoint
 // equals a replay of the whole history, which a start from a checkpoint skips. It returns ErrDiverged on a mismatch,
 // and other errors if the check could not be completed.
-func (x *Exchange) verify(ctx context.Context, from uint64, to *core.Snapshot) error {
+func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
+	defer to.collect()
+	to.collect()
 	before, err := x.checkpoints.Load(from)
 	if err != nil {
 		return err
@@ -31,7 +60,8 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to *core.Snapshot) e
 	if err != nil {
 		return err
 	}
-	src := followerOf(x.client, b).Until(ctx, to.GlobalSeq)
+	to.collect()
+	src := followerOf(x.client, b).Until(ctx, to.globalSeq)
 	defer src.Close()
 	worked := time.Now()
 	run := replayRun{After: b, Progress: func(uint64, uint64) {
@@ -43,12 +73,17 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to *core.Snapshot) e
 	if b, err = run.Run(ctx, src); err != nil {
 		return diverged(err)
 	}
+	to.collect()
 	got := b.Snapshot()
-	got.Time = to.Time
-	if digest(got) != digest(to) {
-		return fmt.Errorf("%w: the records %d to %d do not lead from one checkpoint to the next: %q", ErrDiverged, from+1, to.GlobalSeq, got.State().Diff(to.State()))
+	to.collect()
+	if got.Time = to.time; digest(got) == to.digest {
+		return nil
 	}
-	return nil
+	var diff []string
+	if saved, err := x.checkpoints.Load(to.globalSeq); err == nil { // newer checkpoints may have replaced it
+		diff = got.State().Diff(saved.State())
+	}
+	return fmt.Errorf("%w: the records %d to %d do not lead from one checkpoint to the next: %q", ErrDiverged, from+1, to.globalSeq, diff)
 }
 
 func digest(s *core.Snapshot) (sum [sha256.Size]byte) {
@@ -60,24 +95,26 @@ func digest(s *core.Snapshot) (sum [sha256.Size]byte) {
 
 // verifyLater checks a checkpoint in the background, unless an earlier verification is still running. A checkpoint
 // that fails is removed, so that the next start finds the mismatch too.
-func (x *Exchange) verifyLater(from uint64, to *core.Snapshot) {
+func (x *Exchange) verifyLater(from uint64, s *core.Snapshot) {
 	if from == 0 || !x.verifying.CompareAndSwap(false, true) {
 		return
 	}
 	x.background.Go(func() {
 		defer x.verifying.Store(false)
+		to := claimOf(s)
+		s = nil // this closure would keep it in memory
 		err := x.verify(x.alive, from, to)
 		switch {
 		case err == nil:
-			x.verified.Store(to.GlobalSeq)
+			x.verified.Store(to.globalSeq)
 		case errors.Is(err, ErrDiverged):
 			x.mismatches.Add(1)
-			x.config.Log.Error("the exchange's state differs from a replay of its records; restart it at a quiet time to find out more", "checkpoint", to.GlobalSeq, "error", err)
-			if err := x.checkpoints.RemoveOne(to.GlobalSeq); err != nil {
+			x.config.Log.Error("the exchange's state differs from a replay of its records; restart it at a quiet time to find out more", "checkpoint", to.globalSeq, "error", err)
+			if err := x.checkpoints.RemoveOne(to.globalSeq); err != nil {
 				x.config.Log.Error("removing the wrong checkpoint failed", "error", err)
 			}
 		case x.alive.Err() == nil:
-			x.config.Log.Warn("a checkpoint could not be verified", "checkpoint", to.GlobalSeq, "error", err)
+			x.config.Log.Warn("a checkpoint could not be verified", "checkpoint", to.globalSeq, "error", err)
 		}
 	})
 }

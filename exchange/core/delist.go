@@ -46,20 +46,27 @@ func (e *Exchange) checkUnused(m *market.Market) error {
 
 // remove delists markets that have neither orders nor positions, and renumbers the others.
 func (e *Exchange) remove(gone ...*market.Market) {
-	for _, m := range gone {
+	if len(gone) == 0 {
+		return
+	}
+	indexes := make([]int, len(gone))
+	for n, m := range gone {
 		e.former[m.Terms.Symbol] = Former{Seq: m.Stream.Seq, TickValue: m.Terms.TickValue, TickSize: m.Terms.TickSize, Decimals: m.Terms.Decimals, Pair: m.Terms.Pair}
-		e.ledger.RemoveInstrument(m.Index)
-		e.markets = slices.Delete(e.markets, m.Index, m.Index+1)
-		e.marks = slices.Delete(e.marks, m.Index, m.Index+1)
-		for i := m.Index; i < len(e.markets); i++ {
-			e.markets[i].Index = i
+		e.bySymbol.Remove(m)
+		indexes[n], e.markets[m.Index] = m.Index, nil
+	}
+	e.ledger.RemoveInstruments(indexes...)
+	e.lateUpdates = slices.DeleteFunc(e.lateUpdates, func(h holding) bool { return e.markets[h.market.Index] == nil })
+	kept := slices.Min(indexes)
+	for _, m := range e.markets[kept:] {
+		if m != nil {
+			e.markets[kept], e.marks[kept] = m, e.marks[m.Index]
+			m.Index = kept
+			kept++
 		}
 	}
-	e.lateUpdates = slices.DeleteFunc(e.lateUpdates, func(h holding) bool { return slices.Contains(gone, h.market) })
-	e.bySymbol = market.NewIndex()
-	for _, m := range e.markets {
-		e.bySymbol.Put(m)
-	}
+	clear(e.markets[kept:])
+	e.markets, e.marks = e.markets[:kept], e.marks[:kept]
 }
 
 // expired returns the markets that have had their final settlement.

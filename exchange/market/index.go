@@ -7,8 +7,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Index finds markets by name. It uses open addressing with linear probing, is at most half full, and never removes an
-// entry. Every request searches it; a Go map would cost as much as matching does. It is not safe for concurrent use.
+// Index finds markets by name. It uses open addressing with linear probing, and is at most half full.
+// Every request searches it; a Go map would cost as much as matching does. It is not safe for concurrent use.
 //
 // Invariant: between a name's home slot and the slot it is in, none is empty.
 type Index struct {
@@ -59,6 +59,18 @@ func (x *Index) Put(m *Market) {
 	}
 	x.insert(slot{nameOf(&m.Terms.Symbol), m})
 	x.count++
+}
+
+// Remove removes a market that is in the index.
+func (x *Index) Remove(m *Market) {
+	// The names after it may have passed its slot, so they are inserted again.
+	for i := x.home(nameOf(&m.Terms.Symbol)); x.slots[i].market != nil; i = (i + 1) & (len(x.slots) - 1) {
+		s := x.slots[i]
+		if x.slots[i] = (slot{}); s.market != m {
+			x.insert(s)
+		}
+	}
+	x.count--
 }
 
 func (x *Index) insert(s slot) {

@@ -2,6 +2,7 @@
 package router
 
 import (
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,12 @@ type Router struct {
 	last  int64  // time of the last request; times never go back
 	lease *Lease // nil without a standby
 
+	// control is locked before mu by every change but an order, an amend or a cancel. Snapshot holds it until the
+	// markets are copied.
+	control   sync.Mutex
+	snapshots sync.RWMutex // read-locked by Snapshot, which uses the exchange until it returns
+	copier    *core.Copier // nil unless Snapshot is copying markets
+
 	refused [riskReasons]atomic.Uint64
 }
 
@@ -48,6 +55,8 @@ func (r *Router) Bind(l *Lease) { r.lease = l }
 
 // Start begins to pass requests to ex. From then on, only the Router may use ex.
 func (r *Router) Start(ex *core.Exchange) {
+	r.control.Lock()
+	defer r.control.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ex = ex
@@ -71,6 +80,10 @@ func (r *Router) ActivateElected() (unfinished bool) {
 
 // Close waits for the running request, stops passing requests on, and returns the exchange, or nil if there was none.
 func (r *Router) Close() *core.Exchange {
+	r.snapshots.Lock()
+	defer r.snapshots.Unlock()
+	r.control.Lock()
+	defer r.control.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	ex := r.ex
@@ -87,6 +100,8 @@ func (r *Router) Takes() bool {
 
 // Exclusive calls change while no request runs. A standby uses it to apply records.
 func (r *Router) Exclusive(change func()) {
+	r.control.Lock()
+	defer r.control.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
@@ -113,6 +128,7 @@ func (r *Router) ClockOffset() time.Duration { return time.Until(time.Unix(0, r.
 func (r *Router) Submit(n *core.NewOrder) (res core.Result) {
 	r.mu.Lock()
 	if r.ex != nil && r.lease.Holds() {
+		r.before(&n.Instrument)
 		res = r.ex.Submit(r.now(), n)
 		r.sureOf(&res)
 	} else {
@@ -127,6 +143,7 @@ func (r *Router) Submit(n *core.NewOrder) (res core.Result) {
 func (r *Router) Cancel(c *core.CancelOrder) (res core.Result) {
 	r.mu.Lock()
 	if r.ex != nil && r.lease.Holds() {
+		r.before(&c.Instrument)
 		res = r.ex.Cancel(r.now(), c)
 		r.sureOf(&res)
 	} else {
@@ -140,8 +157,9 @@ func (r *Router) Cancel(c *core.CancelOrder) (res core.Result) {
 // CancelAll is Exchange.CancelAll.
 func (r *Router) CancelAll(account uint64, instrument record.Symbol) (canceled int, reason risk.Reason) {
 	reason = risk.Unavailable
-	r.do(func(now int64, e *core.Exchange) {
+	r.locked(func(now int64, e *core.Exchange) {
 		if r.lease.Holds() {
+			r.before(&instrument)
 			canceled, reason = e.CancelAll(now, account, instrument)
 			r.sure(&reason)
 		}
@@ -153,6 +171,7 @@ func (r *Router) CancelAll(account uint64, instrument record.Symbol) (canceled i
 func (r *Router) Amend(a *core.AmendOrder) (res core.Result) {
 	r.mu.Lock()
 	if r.ex != nil && r.lease.Holds() {
+		r.before(&a.Instrument)
 		res = r.ex.Amend(r.now(), a)
 		r.sureOf(&res)
 	} else {
@@ -213,6 +232,20 @@ func (r *Router) Refused(why risk.Reason) uint64 { return r.refused[why%riskReas
 
 // do runs a request outside the trading path. It returns false if there is no exchange.
 func (r *Router) do(request func(now int64, e *core.Exchange)) bool {
+	r.control.Lock()
+	defer r.control.Unlock()
+	return r.locked(request)
+}
+
+// before lets a running Snapshot copy an instrument's market before a request changes it.
+func (r *Router) before(instrument *record.Symbol) {
+	if r.copier != nil {
+		r.copier.Before(instrument)
+	}
+}
+
+// locked is do for queries, which need not wait for Snapshot.
+func (r *Router) locked(request func(now int64, e *core.Exchange)) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.ex == nil {
@@ -324,102 +357,101 @@ func (r *Router) Settle(day uint32, prices []core.SettlementPrice) core.Settled 
 
 // Day is Exchange.Day.
 func (r *Router) Day() (day uint32) {
-	r.do(func(_ int64, e *core.Exchange) { day = e.Day() })
+	r.locked(func(_ int64, e *core.Exchange) { day = e.Day() })
 	return day
 }
 
 // Instruments is Exchange.Instruments; nil without an exchange.
 func (r *Router) Instruments() (views []core.InstrumentView) {
-	r.do(func(_ int64, e *core.Exchange) { views = e.Instruments() })
+	r.locked(func(_ int64, e *core.Exchange) { views = e.Instruments() })
 	return views
 }
 
 // Instrument is Exchange.Instrument.
 func (r *Router) Instrument(instrument record.Symbol) (view core.InstrumentView, ok bool) {
-	r.do(func(_ int64, e *core.Exchange) { view, ok = e.Instrument(instrument) })
+	r.locked(func(_ int64, e *core.Exchange) { view, ok = e.Instrument(instrument) })
 	return view, ok
 }
 
 // FormerTick is Exchange.FormerTick.
 func (r *Router) FormerTick(instrument record.Symbol) (terms order.Instrument, ok bool) {
-	r.do(func(_ int64, e *core.Exchange) { terms, ok = e.FormerTick(instrument) })
+	r.locked(func(_ int64, e *core.Exchange) { terms, ok = e.FormerTick(instrument) })
 	return terms, ok
 }
 
 // Book is Exchange.Book.
 func (r *Router) Book(instrument record.Symbol, depth int) (view core.BookView, ok bool) {
-	r.do(func(_ int64, e *core.Exchange) { view, ok = e.Book(instrument, depth) })
+	r.locked(func(_ int64, e *core.Exchange) { view, ok = e.Book(instrument, depth) })
 	return view, ok
 }
 
 // Order is Exchange.Order.
 func (r *Router) Order(instrument record.Symbol, id uint64) (o order.Stop, ok bool) {
-	r.do(func(_ int64, e *core.Exchange) { o, ok = e.Order(instrument, id) })
+	r.locked(func(_ int64, e *core.Exchange) { o, ok = e.Order(instrument, id) })
 	return o, ok
 }
 
 // Answer is Exchange.Answer.
 func (r *Router) Answer(account, id uint64) (a answers.Answer, ok bool) {
-	r.do(func(_ int64, e *core.Exchange) { a, ok = e.Answer(account, id) })
+	r.locked(func(_ int64, e *core.Exchange) { a, ok = e.Answer(account, id) })
 	return a, ok
 }
 
 // Orders is Exchange.Orders.
 func (r *Router) Orders(instrument record.Symbol, side record.Side) (orders []order.Order) {
-	r.do(func(_ int64, e *core.Exchange) { orders = e.Orders(instrument, side) })
+	r.locked(func(_ int64, e *core.Exchange) { orders = e.Orders(instrument, side) })
 	return orders
 }
 
 // LiveOrders is Exchange.LiveOrders.
 func (r *Router) LiveOrders(account uint64, instrument record.Symbol) (orders []order.Stop, seq uint64) {
-	r.do(func(_ int64, e *core.Exchange) { orders, seq = e.LiveOrders(account, instrument) })
+	r.locked(func(_ int64, e *core.Exchange) { orders, seq = e.LiveOrders(account, instrument) })
 	return orders, seq
 }
 
 // Account is Exchange.Account.
 func (r *Router) Account(id uint64) (view core.AccountView, ok bool) {
-	r.do(func(_ int64, e *core.Exchange) { view, ok = e.Account(id) })
+	r.locked(func(_ int64, e *core.Exchange) { view, ok = e.Account(id) })
 	return view, ok
 }
 
 // Asset is Exchange.Asset.
 func (r *Router) Asset(name record.Symbol) (asset *order.Asset) {
-	r.do(func(_ int64, e *core.Exchange) { asset = e.Asset(name) })
+	r.locked(func(_ int64, e *core.Exchange) { asset = e.Asset(name) })
 	return asset
 }
 
 // Participant is Exchange.Participant.
 func (r *Router) Participant(id uint64) (participant record.Symbol, ok bool) {
-	r.do(func(_ int64, e *core.Exchange) { participant, ok = e.Participant(id) })
+	r.locked(func(_ int64, e *core.Exchange) { participant, ok = e.Participant(id) })
 	return participant, ok
 }
 
 // Restrictions is Exchange.Restrictions.
 func (r *Router) Restrictions() (states []record.Record) {
-	r.do(func(_ int64, e *core.Exchange) { states = e.Restrictions() })
+	r.locked(func(_ int64, e *core.Exchange) { states = e.Restrictions() })
 	return states
 }
 
 // CloseOuts is Exchange.CloseOuts.
 func (r *Router) CloseOuts(after uint64, limit int) (list []account.CloseOut, more, ok bool) {
-	r.do(func(_ int64, e *core.Exchange) { list, more, ok = e.CloseOuts(after, limit) })
+	r.locked(func(_ int64, e *core.Exchange) { list, more, ok = e.CloseOuts(after, limit) })
 	return list, more, ok
 }
 
 // AccountIDs is Exchange.AccountIDs.
 func (r *Router) AccountIDs() (ids []uint64) {
-	r.do(func(_ int64, e *core.Exchange) { ids = e.AccountIDs() })
+	r.locked(func(_ int64, e *core.Exchange) { ids = e.AccountIDs() })
 	return ids
 }
 
 // Owners is Exchange.Owners.
 func (r *Router) Owners() (owners []record.Symbol) {
-	r.do(func(_ int64, e *core.Exchange) { owners = e.Owners() })
+	r.locked(func(_ int64, e *core.Exchange) { owners = e.Owners() })
 	return owners
 }
 
-// State is Exchange.State. Callers wait only while accounts, positions and orders are
-// copied, not while they are formatted.
+// State is Exchange.State. Other callers wait only as they do for Snapshot.
 func (r *Router) State() (s core.State, ok bool) {
 	copied, _ := r.Snapshot()
 	if copied == nil {
@@ -428,24 +460,59 @@ func (r *Router) State() (s core.State, ok bool) {
 	return copied.State(), true
 }
 
-// Snapshot is Exchange.Snapshot; nil without an exchange. took is how long it blocked other callers.
+// Snapshot is Exchange.Snapshot; nil without an exchange. It blocks orders and queries only for short steps; took is
+// their sum.
 func (r *Router) Snapshot() (s *core.Snapshot, took time.Duration) {
-	r.do(func(_ int64, e *core.Exchange) {
-		began := time.Now()
-		s = e.Snapshot()
-		s.Time, took = e.Gateway().Latest(), time.Since(began)
+	r.snapshots.RLock()
+	defer r.snapshots.RUnlock()
+	c, took := r.copyMarkets()
+	if c == nil {
+		return nil, 0
+	}
+	s = c.Snapshot()
+	return s, took + r.step(c.End)
+}
+
+// copyMarkets begins a snapshot. It returns nil if there is no exchange.
+func (r *Router) copyMarkets() (c *core.Copier, took time.Duration) {
+	r.control.Lock()
+	defer r.control.Unlock()
+	if r.ex == nil {
+		return nil, 0
+	}
+	c = core.NewCopier(r.ex)
+	took = r.step(func() {
+		c.Begin()
+		r.copier = c
 	})
-	return s, took
+	for r.copier != nil {
+		took += r.step(func() {
+			if !c.Step() {
+				r.copier = nil
+			}
+		})
+	}
+	return c, took
+}
+
+// step lets waiting requests go first, and then runs work under the lock. It returns how long work took.
+func (r *Router) step(work func()) time.Duration {
+	runtime.Gosched()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	began := time.Now()
+	work()
+	return time.Since(began)
 }
 
 // Totals is Exchange.Totals; all zero without an exchange.
 func (r *Router) Totals() (t core.Totals) {
-	r.do(func(_ int64, e *core.Exchange) { t = e.Totals() })
+	r.locked(func(_ int64, e *core.Exchange) { t = e.Totals() })
 	return t
 }
 
 // Fanout returns the exchange's fanout to local listeners; nil without an exchange.
 func (r *Router) Fanout() (f *gateway.Fanout) {
-	r.do(func(_ int64, e *core.Exchange) { f = e.Gateway().Fanout() })
+	r.locked(func(_ int64, e *core.Exchange) { f = e.Gateway().Fanout() })
 	return f
 }
