@@ -20,8 +20,16 @@ var rewrite = flag.Bool("rewrite", false, "write the reasons in docs/orders.md a
 const ordersPage = "../../docs/orders.md"
 
 // The example calls in docs/orders.md get the answers shown there.
-func TestOrdersPage(t *testing.T) {
-	text, err := os.ReadFile(ordersPage)
+func TestOrdersPage(t *testing.T) { checkReasons(t, followPage(t, ordersPage, 8)) }
+
+func TestMarginPage(t *testing.T) { followPage(t, "../../docs/margin.md", 13) }
+
+func TestSettlementPage(t *testing.T) { followPage(t, "../../docs/settlement.md", 2) }
+
+// followPage makes a page's calls at a new exchange, compares the answers, and returns the page.
+func followPage(t *testing.T, page string, callsMin int) string {
+	t.Helper()
+	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,10 +52,10 @@ func TestOrdersPage(t *testing.T) {
 			}
 		}
 	}
-	if calls < 8 {
+	if calls < callsMin {
 		t.Errorf("only %d calls were found", calls)
 	}
-	checkReasons(t, string(text))
+	return string(text)
 }
 
 func (f *fixture) invoke(t *testing.T, method, request string) map[string]any {

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/metrics.md and docs/flags.md anew")
+var rewrite = flag.Bool("rewrite", false, "write the generated pages anew")
 
 // checkPage compares a page with the text generated from the code, or rewrites it.
 func checkPage(t *testing.T, page, want string) {

@@ -4,11 +4,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-const guarantees = "docs/guarantees.md"
+const guarantees = "docs/evidence.md"
 
 var (
 	testName = regexp.MustCompile("`([a-z0-9/]+)\\.((?:Test|Fuzz)\\w+)`")
@@ -49,4 +50,18 @@ func hasTest(t *testing.T, folder, name string) bool {
 		}
 	}
 	return false
+}
+
+func TestEachGuaranteeHasEvidence(t *testing.T) {
+	numbered := func(page string) (headings []string) {
+		for _, l := range readPage(t, page) {
+			if strings.HasPrefix(l.text, "## ") && strings.Contains(l.text, ". ") {
+				headings = append(headings, l.heading)
+			}
+		}
+		return headings
+	}
+	if promised, shown := numbered("docs/guarantees.md"), numbered(guarantees); len(promised) == 0 || !slices.Equal(promised, shown) {
+		t.Errorf("promised: %q\nwith evidence: %q", promised, shown)
+	}
 }

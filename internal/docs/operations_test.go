@@ -25,6 +25,7 @@ var operations = []string{
 	conditions, dashboard, "docs/alerts.md", "docs/certificates.md", "docs/change-shard.md", "docs/exchange.md", "docs/failover.md", "docs/history.md",
 	"docs/kind.md", "docs/kubernetes.md", "docs/lost-quorum.md", "docs/machines.md", "docs/replace-member.md", "docs/sizing.md", "docs/upgrade.md", "docs/volumes.md",
 	"docs/contracts.md", "docs/order-types.md", "docs/participants.md", "docs/retention.md", "docs/standby.md", "docs/trading-day.md",
+	"docs/checklist.md",
 }
 
 // Fields of a shard, values of the chart, metrics and flags that the pages name

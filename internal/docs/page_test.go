@@ -126,3 +126,12 @@ func anchors(t *testing.T, page string) map[string]bool {
 	}
 	return all
 }
+
+func TestTheReadmeListsAllPages(t *testing.T) {
+	readme := string(file(t, filepath.Join(root, "README.md")))
+	for _, page := range allPages(t) {
+		if filepath.Dir(page) == "docs" && !strings.Contains(readme, "]("+page+")") {
+			t.Errorf("README.md has no link to %s", page)
+		}
+	}
+}

@@ -9,7 +9,7 @@ import (
 )
 
 // common matches what a translation shares with its original: headings, links, and code without its comments.
-var common = regexp.MustCompile("(?ms)^(#+) |\\]\\(([^)]+)\\)|^```\n(.*?)^```$|`([^`\n]+)`")
+var common = regexp.MustCompile("(?ms)^(#+) |\\]\\(([^)]+)\\)|^```\\w*\n(.*?)^```$|`([^`\n]+)`")
 
 // The Chinese README says what the English one does.
 func TestTheTranslationIsInStep(t *testing.T) {
