@@ -28,8 +28,8 @@ import (
 	"github.com/countinghouse/countinghouse/bench/lake"
 	"github.com/countinghouse/countinghouse/bench/measure"
 	"github.com/countinghouse/countinghouse/bench/orders"
+	"github.com/countinghouse/countinghouse/bench/path"
 	"github.com/countinghouse/countinghouse/bench/picture"
-	"github.com/countinghouse/countinghouse/bench/protocols"
 	"github.com/countinghouse/countinghouse/bench/reads"
 	"github.com/countinghouse/countinghouse/bench/recovery"
 	"github.com/countinghouse/countinghouse/bench/results"
@@ -38,10 +38,10 @@ import (
 )
 
 // suites in the order in which they run.
-var suites = []measure.Suite{handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), protocols.Suite(), waiting.Suite()}
+var suites = []measure.Suite{path.Suite(), handoff.Suite(), orders.Suite(), ingest.Suite(), reads.Suite(), recovery.Suite(), growth.Suite(), lake.Suite(), waiting.Suite()}
 
 func main() {
-	for _, runChild := range []func() (was bool, err error){handoff.RunReaderChild, lake.RunExporterChild} {
+	for _, runChild := range []func() (was bool, err error){handoff.RunReaderChild, lake.RunExporterChild, path.RunNATSChild} {
 		if was, err := runChild(); was {
 			if err != nil {
 				fmt.Fprintln(os.Stderr, "bench:", err)
@@ -138,6 +138,9 @@ func (o *options) runAll(ctx context.Context, chosen []measure.Suite, stdout, st
 		}
 		if err := r.Print(stdout); err != nil {
 			return err
+		}
+		if s.Name == results.PathSuite {
+			fmt.Fprint(stdout, "\n", results.Ratios(&r))
 		}
 		reports = append(reports, r)
 		if !o.quick {

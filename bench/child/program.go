@@ -15,6 +15,9 @@ const module = "github.com/countinghouse/countinghouse"
 var built string
 
 var build = sync.OnceValues(func() (program string, err error) {
+	if program = os.Getenv("BENCH_PROGRAM"); program != "" {
+		return program, nil
+	}
 	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", module).Output()
 	if err != nil {
 		return "", fmt.Errorf("finding the source of countinghouse: %w: run the benchmarks with make bench", err)
@@ -30,7 +33,7 @@ var build = sync.OnceValues(func() (program string, err error) {
 })
 
 // Command returns the command line that runs countinghouse with args. The first call builds the program, for which the
-// working directory must be in the repository. It is safe for concurrent use.
+// working directory must be in the repository, unless BENCH_PROGRAM names one. It is safe for concurrent use.
 //
 // The benchmark's own binary would distort the figures, because it links the peers. It takes over 100 ms and 40 MB to
 // initialize, and NATS wakes it every second.

@@ -5,11 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
-	"runtime/debug"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/bench/measure"
 	"github.com/countinghouse/countinghouse/bench/orders"
@@ -112,7 +108,7 @@ func runOnce(ctx context.Context, sys system, dir string, l load) (result, error
 	if err != nil {
 		return result{}, err
 	}
-	if err := settle(dir); err != nil {
+	if err := measure.Settle(dir); err != nil {
 		return result{}, err
 	}
 	c, err := sys.open(ctx, dir, l.shards)
@@ -121,17 +117,6 @@ func runOnce(ctx context.Context, sys system, dir string, l load) (result, error
 	}
 	r, err := drive(ctx, c, batch, l)
 	return r, errors.Join(err, c.Close())
-}
-
-// settle cleans up after the previous run: it collects garbage and syncs the file system.
-func settle(dir string) error {
-	debug.FreeOSMemory()
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return unix.Syncfs(int(d.Fd()))
 }
 
 // makeBatch returns records of an order flow, one after another.

@@ -88,14 +88,14 @@ func (p *Point) Max() float64 { return slices.Max(p.Values) }
 
 // Compare measures each contestant Runs times, in turns. The first error ends it.
 func (b *Bench) Compare(ctx context.Context, c Case, contestants ...Contestant) error {
-	contestants = b.wanted(c, contestants)
+	contestants = slices.DeleteFunc(slices.Clone(contestants), func(who Contestant) bool { return !b.Wants(c, who) })
 	samples := make([][]Sample, len(contestants))
 	for run := range max(b.Runs, 1) {
 		for i, who := range contestants {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			_, _ = fmt.Fprintf(b.Progress, "%s: %s, run %d of %d\n", c.Name, who.System, run+1, max(b.Runs, 1))
+			b.Announce(c, who, run)
 			s, err := who.Run(ctx)
 			if err != nil {
 				return fmt.Errorf("%s: %s: %w", c.Name, who.System, err)
@@ -104,23 +104,25 @@ func (b *Bench) Compare(ctx context.Context, c Case, contestants ...Contestant) 
 		}
 	}
 	for i, who := range contestants {
-		b.points = append(b.points, pointOf(c, who, samples[i]))
+		b.Add(c, who, samples[i])
 	}
 	return nil
 }
 
-// wanted returns the contestants that match Only.
-func (b *Bench) wanted(c Case, all []Contestant) []Contestant {
-	if b.Only == nil {
-		return all
-	}
-	var out []Contestant
-	for _, who := range all {
-		if b.Only.MatchString(c.Name + ": " + who.System) {
-			out = append(out, who)
-		}
-	}
-	return out
+// Wants reports whether Only selects a contestant. Wants, Announce and Add are the steps of Compare, for a suite that
+// measures several cases on the same processes.
+func (b *Bench) Wants(c Case, who Contestant) bool {
+	return b.Only == nil || b.Only.MatchString(c.Name+": "+who.System)
+}
+
+// Announce tells Progress that a run, counted from 0, begins.
+func (b *Bench) Announce(c Case, who Contestant, run int) {
+	_, _ = fmt.Fprintf(b.Progress, "%s: %s, run %d of %d\n", c.Name, who.System, run+1, max(b.Runs, 1))
+}
+
+// Add keeps a contestant's runs. The contestants of a case must be added one after another.
+func (b *Bench) Add(c Case, who Contestant, runs []Sample) {
+	b.points = append(b.points, pointOf(c, who, runs))
 }
 
 // pointOf takes latency and further figures from the run that has the median.

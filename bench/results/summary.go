@@ -24,8 +24,11 @@ type row struct {
 }
 
 var tables = []table{
+	{PathSuite, "The whole path", "From a client to the disks, with real processes, three members a shard and default settings. An order is **durable** once the\n" +
+		"[journal](journal.md) has it, and **stored** once its instrument's shard has it too.", nil},
 	{"handoff", "Handoff", "One record into the outbox. It survives the process, but is not durable.", []row{
-		{label: "Publish", inCase: "publish, 1 producer, reader keeping up"},
+		{label: "Publish, while nobody reads", inCase: "publish, 1 producer, reader idle", beside: "copy to mapped memory (floor)"},
+		{label: "Publish, while a reader keeps up", inCase: "publish, 1 producer, reader keeping up"},
 		{label: "Seen by a polling process", inCase: "to another process, one each 20µs: time until seen, p50", beside: "Unix socket, polled"},
 	}},
 	{"orders", "Orders", "From order to answer, over 1–5 s; not durable.", []row{
@@ -35,11 +38,6 @@ var tables = []table{
 		{label: "gRPC calls, at 1,000/s", inCase: "gRPC, a call each, 1k/s: latency, p50", beside: "empty answer (floor)"},
 		{label: "gRPC session, 256 in flight", inCase: "gRPC, one session, 256 unanswered", beside: "empty answer (floor)"},
 		{label: "With a standby, at 1,000/s", inCase: "gRPC, processes and a shard, 1k orders/s: latency, p50", beside: "exchange alone (part)"},
-	}},
-	{"protocols", "Protocols", "Through a gateway. FIX reports are **durable**, here on one node.", []row{
-		{label: "FIX, at 1,000/s", inCase: "1k orders/s: latency, p50", beside: "quickfixgo, empty answer (floor)"},
-		{label: "REST and WebSocket, at 1,000/s", inCase: "1k orders/s: latency, p50", system: "REST and WebSocket", beside: "gRPC"},
-		{label: "FIX, 64 in flight", inCase: "64 orders without a report", beside: "quickfixgo, empty answer (floor)"},
 	}},
 	{"ingest", "Ingest", "**Durable** on two of three members, over gRPC, with 8 batches in flight, 2 s each.", []row{
 		{label: "Batches of 1", inCase: "batch 1, 8 in flight, 1 shard"},
@@ -68,7 +66,7 @@ const (
 )
 
 // Summarize replaces the generated part of docs/performance.md with a table for each suite. It fails if the page lacks
-// the two comments around that part, or the reports lack a figure.
+// the two comments around that part, or the reports lack a suite or a figure of a part.
 func Summarize(page string, reports []measure.Report) (string, error) {
 	before, rest, _ := strings.Cut(page, summaryBegin)
 	_, after, found := strings.Cut(rest, summaryEnd)
@@ -81,7 +79,10 @@ func Summarize(page string, reports []measure.Report) (string, error) {
 		if i < 0 {
 			return "", fmt.Errorf("the suite %s was not run", t.suite)
 		}
-		if err := t.write(&b, reports[i].Points); err != nil {
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", t.title, t.about)
+		if t.suite == PathSuite {
+			writePath(&b, &reports[i])
+		} else if err := t.write(&b, reports[i].Points); err != nil {
 			return "", fmt.Errorf("%s: %w", t.suite, err)
 		}
 	}
@@ -89,7 +90,7 @@ func Summarize(page string, reports []measure.Report) (string, error) {
 }
 
 func (t *table) write(b *strings.Builder, points []measure.Point) error {
-	fmt.Fprintf(b, "\n## %s\n\n%s\n\n| | Median | Latency: p50, p99, max | Beside it |\n|---|---|---|---|\n", t.title, t.about)
+	b.WriteString("| | Median | Latency: p50, p99, max | Beside it |\n|---|---|---|---|\n")
 	for _, r := range t.rows {
 		ours, other := r.pick(points)
 		if ours == nil || other == nil {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 
 	"github.com/countinghouse/countinghouse/bench/measure"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -73,9 +72,9 @@ func (w *world) idle(ctx context.Context) (measure.Sample, error) {
 	pids, err := w.processes(ctx)
 	read := func(sign float64) {
 		for name, pid := range pids {
-			var t unix.Timespec
-			err = errors.Join(err, unix.ClockGettime(int32(^pid<<3|2), &t)) // the clock of clock_getcpuclockid(3)
-			s.More[name] += sign * 1000 * float64(t.Nano()) / float64(idleTime)
+			used, failed := measure.ProcessorTime(pid)
+			err = errors.Join(err, failed)
+			s.More[name] += sign * 1000 * float64(used) / float64(idleTime)
 		}
 	}
 	sleep.For(ctx, settleTime)

@@ -1,4 +1,4 @@
-package protocols
+package path
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quickfixgo/quickfix"
@@ -15,26 +14,14 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/internal/ports"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-func overFIX(ctx context.Context, dir string, reported func(int)) (*connection, error) {
-	w, err := start(ctx, dir)
-	if err != nil {
-		return nil, err
-	}
-	c, err := logOn(w.fix, w.key, w.secret, reported)
-	if err != nil {
-		w.close()
-		return nil, err
-	}
-	return &connection{send: c.order, close: func() error { defer w.close(); return c.Close() }}, nil
-}
-
-// client is a minimal FIX client.
-type client struct {
+// fixClient is a minimal FIX client.
+type fixClient struct {
 	net.Conn
-	mu   sync.Mutex
-	sent int // guarded by mu
+	in   *wire.Reader
+	sent int
 }
 
 const (
@@ -42,48 +29,51 @@ const (
 	bytesMax    = 1 << 16
 )
 
-// logOn connects, and calls reported for each accepted order.
-func logOn(address, username, password string, reported func(int)) (*client, error) {
-	conn, err := net.Dial("tcp", address)
-	for end := time.Now().Add(startWait); err != nil; conn, err = net.Dial("tcp", address) { // a gateway opens its port for HTTP first
-		if time.Now().After(end) {
+func overFIX(ctx context.Context, l login) (*connection, error) {
+	conn, err := net.Dial("tcp", l.fix)
+	for ; err != nil; conn, err = net.Dial("tcp", l.fix) { // a gateway opens its port for HTTP first
+		if !sleep.For(ctx, pollEvery) {
 			return nil, err
 		}
-		time.Sleep(time.Millisecond)
 	}
-	c := &client{Conn: conn}
+	hangUp := func() { _ = conn.Close() }
+	context.AfterFunc(ctx, hangUp)
+	c := &fixClient{Conn: conn, in: wire.NewReader(conn, bytesMax)}
 	var b wire.Body
 	b.Int(98, 0)   // EncryptMethod
 	b.Int(108, 60) // HeartBtInt
 	b.Add(141, "Y")
-	b.Add(tags.Username, username)
-	b.Add(tags.Password, password)
+	b.Add(tags.Username, l.key)
+	b.Add(tags.Password, l.secret)
 	if err := c.write("A", b); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	in := wire.NewReader(conn, bytesMax)
-	if answer, err := in.Read(); err != nil || answer.Get(tags.MsgType) != "A" {
+	if answer, err := c.in.Read(); err != nil || answer.Get(tags.MsgType) != "A" {
 		return nil, errors.Join(fmt.Errorf("logon: %v, %w", answer, err), c.Close())
 	}
-	go func() {
-		for {
-			m, err := in.Read()
-			if err != nil {
-				return
-			}
-			if m.Get(tags.MsgType) == "8" && m.Get(tags.ExecType) == "0" {
-				if id, ok := wire.Number(m.Get(tags.ClOrdID)); ok {
-					reported(int(id))
-				}
-			}
-		}
-	}()
-	return c, nil
+	return &connection{send: c.order, receive: c.lastReport, close: hangUp}, nil
 }
 
-func (c *client) write(kind string, body wire.Body) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+// Values of ExecType and OrdStatus.
+const (
+	accepted = "0"
+	expired  = "C"
+)
+
+func (c *fixClient) lastReport() (int, error) {
+	for {
+		switch m, err := c.in.Read(); {
+		case err != nil:
+			return 0, err
+		case m.Get(tags.ExecType) == expired:
+			return strconv.Atoi(m.Get(tags.ClOrdID))
+		case m.Get(tags.ExecType) != accepted:
+			return 0, fmt.Errorf("the gateway answers %v", m)
+		}
+	}
+}
+
+func (c *fixClient) write(kind string, body wire.Body) error {
 	c.sent++
 	var head wire.Body
 	head.Add(tags.MsgType, kind)
@@ -95,7 +85,7 @@ func (c *client) write(kind string, body wire.Body) error {
 	return err
 }
 
-func (c *client) order(_ context.Context, id int) error {
+func (c *fixClient) order(id int) error {
 	var b wire.Body
 	b.Int(tags.ClOrdID, int64(id))
 	b.Add(tags.OrderQty, "1")
@@ -110,7 +100,7 @@ func (c *client) order(_ context.Context, id int) error {
 }
 
 // overEcho is the floor: a quickfixgo session without an exchange.
-func overEcho(_ context.Context, _ string, reported func(int)) (*connection, error) {
+func overEcho(ctx context.Context) (*connection, error) {
 	var reserved ports.Set
 	defer reserved.Release() // the acceptor listens by then
 	free, err := reserved.Free(1)
@@ -131,16 +121,12 @@ func overEcho(_ context.Context, _ string, reported func(int)) (*connection, err
 	if err := acceptor.Start(); err != nil {
 		return nil, err
 	}
-	c, err := logOn(address, "", "", reported)
+	c, err := overFIX(ctx, login{fix: address})
 	if err != nil {
 		acceptor.Stop()
 		return nil, err
 	}
-	return &connection{send: c.order, close: func() error {
-		err := c.Close()
-		acceptor.Stop()
-		return err
-	}}, nil
+	return &connection{send: c.send, receive: c.receive, close: func() { c.close(); acceptor.Stop() }}, nil
 }
 
 // echo answers each order with a report that has the same fields as the gateway's.
@@ -161,8 +147,8 @@ func (echo) FromApp(m *quickfix.Message, id quickfix.SessionID) quickfix.Message
 	report := quickfix.NewMessage()
 	report.Header.SetString(tags.MsgType, "8")
 	for tag, value := range map[quickfix.Tag]string{
-		tags.OrderID: "68719476798", tags.ClOrdID: order, tags.ExecID: "IF2501-39", tags.ExecType: "0", tags.OrdStatus: "0", tags.Account: strconv.Itoa(account),
-		tags.Symbol: instrument, tags.Side: "1", tags.OrderQty: "1", tags.OrdType: "2", tags.Price: price, tags.TimeInForce: "3", tags.LeavesQty: "1", tags.CumQty: "0",
+		tags.OrderID: "68719476798", tags.ClOrdID: order, tags.ExecID: instrument + "-39", tags.ExecType: expired, tags.OrdStatus: expired, tags.Account: strconv.Itoa(buyer),
+		tags.Symbol: instrument, tags.Side: "1", tags.OrderQty: "1", tags.OrdType: "2", tags.Price: price, tags.TimeInForce: "3", tags.LeavesQty: "0", tags.CumQty: "0",
 		tags.AvgPx: "0", tags.TransactTime: time.Now().UTC().Format(sendingTime), tags.PositionEffect: "O",
 	} {
 		report.Body.SetString(tag, value)
