@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -170,6 +171,11 @@ func TestAReadFindsWhatOnlyTheJournalHas(t *testing.T) {
 	}
 	if seq, err := c.LastSeq(bounded(t), sym, client.Replica{}); err != nil || seq != last {
 		t.Errorf("last seq %d, %v; want %d", seq, err, last)
+	}
+	if held, err := c.DurableInstruments(bounded(t), "s2"); err != nil || !slices.ContainsFunc(held.Instruments, func(st *storagepb.InstrumentStats) bool {
+		return st.Instrument == sym.String() && st.LastSeq == last && st.LastTime == got[0].Time
+	}) {
+		t.Errorf("the shard's instruments: %v, %v; want seq %d", held, err, last)
 	}
 	for r, n := range map[client.Range]uint64{{}: last, {Limit: 5}: 5, {FromSeq: 2, ToSeq: 6}: 5, {FromSeq: last}: 1, {FromTime: got[0].Time + 1}: 0} {
 		got = nil

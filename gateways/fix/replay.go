@@ -102,7 +102,7 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 
 // eachFormer calls yield with each delisted instrument of a shard whose reports a client may lack, and releases the others.
 func (t *trader) eachFormer(ctx context.Context, shard string, known *listed.Known, has map[uint64]received.Reports, hold int, yield func(*instrument)) error {
-	held, err := t.server.options.Storage.Instruments(ctx, shard, client.Replica{})
+	held, err := t.server.options.Storage.DurableInstruments(ctx, shard)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 const (
@@ -24,6 +25,44 @@ var errComplete = errors.New("the read has all it wants")
 // number through. So a read after a durable answer finds the record, also if no exchange runs to deliver it.
 // If the journal does not answer, it calls again, which reads the shard once more.
 func (c *Client) complete(ctx context.Context, sym record.Symbol, through uint64, again func() error, yield Yield) error {
+	return c.readAhead(ctx, sym.String(), through, again, func(rs []record.Record) error {
+		if rs = slices.DeleteFunc(rs, func(r record.Record) bool { return r.Instrument != sym }); len(rs) == 0 {
+			return nil
+		}
+		return yield(rs)
+	})
+}
+
+// DurableInstruments is Instruments from the leader, but LastSeq, LastGlobalSeq and LastTime also count the durable records
+// that have not reached the shard yet.
+func (c *Client) DurableInstruments(ctx context.Context, shardName string) (held *storagepb.InstrumentsResponse, err error) {
+	ask := func() (err error) {
+		held, err = c.Instruments(ctx, shardName, Replica{})
+		return err
+	}
+	if err := ask(); err != nil {
+		return nil, err
+	}
+	newest := make(map[string]record.Header)
+	err = c.readAhead(ctx, "an instrument of "+shardName, held.CompleteThrough, ask, func(rs []record.Record) error {
+		for i := range rs {
+			newest[rs[i].Instrument.String()] = rs[i].Header
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, st := range held.Instruments {
+		if h := newest[st.Instrument]; h.Seq > st.LastSeq {
+			st.LastSeq, st.LastGlobalSeq, st.LastTime = h.Seq, h.GlobalSeq, h.Time
+		}
+	}
+	return held, nil
+}
+
+// readAhead is complete for the records of all instruments. what names those that the caller wants.
+func (c *Client) readAhead(ctx context.Context, what string, through uint64, again func() error, yield Yield) error {
 	wait := completeWait
 	if c.journalAway.Load() {
 		wait = completeGlance
@@ -42,14 +81,11 @@ func (c *Client) complete(ctx context.Context, sym record.Symbol, through uint64
 	}
 	state, err = c.ReadJournal(ctx, JournalRange{After: through}, func(rs []record.Record) error {
 		through = rs[len(rs)-1].GlobalSeq
-		if rs = slices.DeleteFunc(rs, func(r record.Record) bool { return r.Instrument != sym }); len(rs) == 0 {
-			return nil
-		}
 		return yield(rs)
 	})
 	if err == nil && through < state.Start {
 		return fmt.Errorf("read %s: its shard is known to be complete up to record %d, and the journal begins after %d: a running exchange mends that, or says that the shard must be restored",
-			sym, through, state.Start)
+			what, through, state.Start)
 	}
 	return err
 }
