@@ -4,7 +4,10 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -46,7 +49,7 @@ const attemptTimeout = 2 * time.Second
 
 // DialMembers is the Dial that uses gRPC.
 func DialMembers(m *client.Map, tls *identity.Source, lookup hosts.LookupFunc) (Admin, error) {
-	c, err := client.New(m, client.Options{AttemptTimeout: attemptTimeout, TLS: tls, Lookup: lookup})
+	c, err := client.New(m, client.Options{AttemptTimeout: attemptTimeout, TLS: tls, Lookup: lookup, Dial: []grpc.DialOption{connlimit.Reserved()}})
 	if err != nil {
 		return nil, err
 	}

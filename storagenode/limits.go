@@ -2,14 +2,13 @@ package storagenode
 
 import (
 	"context"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/peer"
 
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -18,63 +17,12 @@ import (
 // closes the connection, which still buffers everything that was sent on those streams.
 const undrainedMax = 4
 
-// limitedListener accepts a limited number of connections and closes all others at once.
-type limitedListener struct {
-	net.Listener
-	places  chan struct{} // one element for each open connection
-	metrics *metrics
-	open    sync.Map // by remote address: *limitedConn
-}
-
-// Accept returns the next connection within the limit.
-func (l *limitedListener) Accept() (net.Conn, error) {
-	for {
-		conn, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		select {
-		case l.places <- struct{}{}:
-			l.metrics.connections.Inc()
-			address := conn.RemoteAddr().String()
-			c := &limitedConn{Conn: conn}
-			c.leave = sync.OnceFunc(func() {
-				l.metrics.connections.Dec()
-				l.open.CompareAndDelete(address, c)
-				<-l.places
-			})
-			l.open.Store(address, c)
-			return c, nil
-		default:
-			l.metrics.connectionsRefused.Inc()
-			_ = conn.Close() // the peer will try again
-		}
-	}
-}
-
-type limitedConn struct {
-	net.Conn
-	leave     func()
-	undrained atomic.Int32 // streams that ended because their client read nothing
-}
-
 // undrained records that a stream of the call's connection was ended because its client
 // read nothing.
-func (l *limitedListener) undrained(ctx context.Context) {
-	p, ok := peer.FromContext(ctx)
-	if !ok {
-		return
+func undrained(ctx context.Context) {
+	if c := connlimit.Of(ctx); c != nil && c.Faults.Add(1) >= undrainedMax {
+		_ = c.Close() // gRPC notices it and frees all memory
 	}
-	c, ok := l.open.Load(p.Addr.String())
-	if ok && c.(*limitedConn).undrained.Add(1) >= undrainedMax {
-		_ = c.(*limitedConn).Close() // gRPC notices it and frees all memory
-	}
-}
-
-// Close closes the connection and frees its place.
-func (c *limitedConn) Close() error {
-	defer c.leave()
-	return c.Conn.Close()
 }
 
 // slowReaders ends a stream if its client reads nothing for too long. Such a stream holds a query slot, memory and a
@@ -82,7 +30,6 @@ func (c *limitedConn) Close() error {
 type slowReaders struct {
 	timeout time.Duration
 	metrics *metrics
-	ended   func(context.Context) // called with the context of each stream that was ended
 }
 
 func (i slowReaders) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
@@ -100,7 +47,7 @@ func (i slowReaders) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServ
 	case <-overdue:
 		// Returning ends the stream, and then the handler's Send fails.
 		i.metrics.readersEnded.Inc()
-		i.ended(ss.Context())
+		undrained(ss.Context())
 		return rpcerr.New(storagepb.Code_CODE_OVERLOADED, "the client has read nothing from the stream for %s", i.timeout)
 	}
 }

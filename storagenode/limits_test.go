@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
 
 	"github.com/countinghouse/countinghouse/storagenode"
@@ -180,6 +181,33 @@ func TestAppendStreamsAndConnectionsAreLimited(t *testing.T) {
 	}
 	eventually(t, "there is a place again", func() bool { return value(t, m, "countinghouse_node_connections") <= 1 })
 	write(t, m, "B", 1, 10, 1)
+}
+
+func TestAMemberReturnsWhileClientsHoldAllTheirConnections(t *testing.T) {
+	const connectionsMax = 24
+	c := newClusterOf(t, 3, storagenode.Options{ConnectionsMax: connectionsMax}, nil)
+	write(t, c.leader(), "A", 1, 10, 10)
+	away := c.leader()
+	away.stop()
+	for _, m := range c.members {
+		if m == away {
+			continue
+		}
+		m.admin().Status(testContext(t), &storagepb.StatusRequest{}) // the test's own connection gets its place
+		var err error
+		for range connectionsMax {
+			conn := narrow(t, m)
+			_, err = grpc_health_v1.NewHealthClient(conn).Check(testContext(t), &grpc_health_v1.HealthCheckRequest{})
+		}
+		if err == nil {
+			t.Fatal("clients have taken all connections")
+		}
+	}
+	away.restart()
+	eventually(t, "the member leads again, for which it must call the others", func() bool {
+		c.leader().admin().TransferLeadership(testContext(t), &storagepb.TransferLeadershipRequest{Id: away.id})
+		return away.leads()
+	})
 }
 
 // If all stream slots are taken, a new writer gets the slot of an idle stream.

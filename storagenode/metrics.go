@@ -11,11 +11,8 @@ type metrics struct {
 	records        prometheus.Counter
 	appendStreams  prometheus.Gauge
 	appendsRefused prometheus.Counter
-	connections    prometheus.Gauge
 	readersEnded   prometheus.Counter
-
-	connectionsRefused prometheus.Counter
-	callsForbidden     *prometheus.CounterVec
+	callsForbidden *prometheus.CounterVec
 
 	appendSeconds  prometheus.Histogram
 	queries        *prometheus.GaugeVec
@@ -37,12 +34,6 @@ func newMetrics() *metrics {
 		}),
 		appendsRefused: prometheus.NewCounter(prometheus.CounterOpts{
 			Namespace: namespace, Subsystem: subsystem, Name: "append_streams_refused_total", Help: "Append streams refused because too many were open.",
-		}),
-		connections: prometheus.NewGauge(prometheus.GaugeOpts{
-			Namespace: namespace, Subsystem: subsystem, Name: "connections", Help: "Connections that are open.",
-		}),
-		connectionsRefused: prometheus.NewCounter(prometheus.CounterOpts{
-			Namespace: namespace, Subsystem: subsystem, Name: "connections_refused_total", Help: "Connections closed at once because too many were open.",
 		}),
 		callsForbidden: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Namespace: namespace, Subsystem: subsystem, Name: "calls_forbidden_total",
@@ -71,7 +62,7 @@ func newMetrics() *metrics {
 func (m *metrics) all() []prometheus.Collector {
 	return []prometheus.Collector{
 		m.batches, m.records, m.appendStreams, m.appendSeconds, m.queries, m.queriesRefused, m.recordsRead,
-		m.appendsRefused, m.connections, m.connectionsRefused, m.readersEnded, m.callsForbidden,
+		m.appendsRefused, m.readersEnded, m.callsForbidden,
 	}
 }
 

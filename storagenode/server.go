@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/codec"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -51,7 +52,7 @@ type Options struct {
 	// limit, a new stream replaces one that has received nothing for ReaderTimeout.
 	AppendStreamsMax int
 	// ConnectionsMax is the maximum number of connections, including those of the shard's
-	// other members; default 4096. More are closed at once.
+	// other members; default 4096. An eighth is kept for members, exchanges and the operator.
 	ConnectionsMax int
 	// StreamsMax is the maximum number of concurrent calls on a connection; default 1024.
 	// Further calls wait in the client.
@@ -80,7 +81,7 @@ func (o Options) withDefaults() Options {
 		o.AppendStreamsMax = 256
 	}
 	if o.ConnectionsMax <= 0 {
-		o.ConnectionsMax = 4096
+		o.ConnectionsMax = connlimit.Default
 	}
 	if o.StreamsMax == 0 {
 		o.StreamsMax = 1024
@@ -105,7 +106,7 @@ type Server struct {
 	queries chan struct{} // one element for each running query
 	tails   chan struct{} // and for each tail
 	appends appendStreams
-	listens *limitedListener
+	limit   *connlimit.Limit
 	stop    context.CancelFunc
 	stopped context.Context // done after Stop
 
@@ -120,7 +121,7 @@ func New(r *replica.Replica, o Options) *Server {
 		queries: make(chan struct{}, o.QueriesMax), tails: make(chan struct{}, tailsPerQuery*o.QueriesMax),
 		appends: appendStreams{began: time.Now(), max: o.AppendStreamsMax, idle: o.ReaderTimeout, open: make(map[*appendStream]bool)},
 	}
-	s.listens = &limitedListener{places: make(chan struct{}, o.ConnectionsMax), metrics: s.metrics}
+	s.limit = connlimit.New(o.ConnectionsMax, "node")
 	s.stopped, s.stop = context.WithCancel(context.Background())
 	s.grpc = grpc.NewServer(s.serverOptions()...)
 	r.Transport().Register(s.grpc)
@@ -137,8 +138,9 @@ func New(r *replica.Replica, o Options) *Server {
 func (s *Server) serverOptions() []grpc.ServerOption {
 	guard := identityGuard{cluster: s.replica.Cluster(), shard: s.replica.Shard(), id: s.replica.ID(), timeline: s.replica.Timeline}
 	unary := []grpc.UnaryServerInterceptor{guard.unary}
-	stream := []grpc.StreamServerInterceptor{guard.stream, slowReaders{s.opts.ReaderTimeout, s.metrics, s.listens.undrained}.stream}
+	stream := []grpc.StreamServerInterceptor{guard.stream, slowReaders{s.opts.ReaderTimeout, s.metrics}.stream}
 	options := []grpc.ServerOption{
+		s.limit.ServerOption(),
 		grpc.ForceServerCodecV2(codec.New()),
 		grpc.WriteBufferSize(bufferBytes),
 		grpc.ReadBufferSize(bufferBytes),
@@ -161,8 +163,7 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 
 // Serve serves the listener until Stop is called or the listener fails.
 func (s *Server) Serve(l net.Listener) error {
-	s.listens.Listener = l
-	err := s.grpc.Serve(s.listens)
+	err := s.grpc.Serve(s.limit.Listen(l))
 	if errors.Is(err, grpc.ErrServerStopped) {
 		return nil
 	}
@@ -193,6 +194,7 @@ func (s *Server) Describe(ch chan<- *prometheus.Desc) {
 	for _, c := range s.metrics.all() {
 		c.Describe(ch)
 	}
+	s.limit.Describe(ch)
 	s.replica.Describe(ch)
 }
 
@@ -201,6 +203,7 @@ func (s *Server) Collect(ch chan<- prometheus.Metric) {
 	for _, c := range s.metrics.all() {
 		c.Collect(ch)
 	}
+	s.limit.Collect(ch)
 	s.replica.Collect(ch)
 }
 

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 )
@@ -68,7 +69,7 @@ func callingPair(cmd *cobra.Command, call func(context.Context, *grpc.ClientConn
 		if err != nil {
 			return err
 		}
-		conn, err := grpc.NewClient(args[0], grpc.WithTransportCredentials(transport))
+		conn, err := grpc.NewClient(args[0], grpc.WithTransportCredentials(transport), connlimit.Reserved())
 		if err != nil {
 			return program.Exit(program.ExitUsage, err)
 		}

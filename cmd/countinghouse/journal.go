@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -134,7 +135,7 @@ func newJournalBegin(s *settings) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			conn, err := grpc.NewClient(args[0], grpc.WithTransportCredentials(transport))
+			conn, err := grpc.NewClient(args[0], grpc.WithTransportCredentials(transport), connlimit.Reserved())
 			if err != nil {
 				return program.Exit(program.ExitUsage, err)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/roles"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 )
@@ -41,7 +42,7 @@ func (t *target) roles(ctx context.Context, addresses []string) ([]exchangeRole,
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	for i, address := range addresses {
-		conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(transport))
+		conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(transport), connlimit.Reserved())
 		if err != nil {
 			return nil, program.Exit(program.ExitUsage, err)
 		}

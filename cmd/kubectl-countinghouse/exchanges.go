@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/roles"
 	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/internal/output"
 )
 
@@ -65,7 +66,7 @@ func (s *session) role(ctx context.Context, shard *v1.InstrumentShard, pod strin
 	if certificate != nil {
 		transport = certificate.Client(identity.Identity{Cluster: shard.Spec.Cluster, Role: identity.Exchange})
 	}
-	conn, err := grpc.NewClient("passthrough:///"+pod, grpc.WithTransportCredentials(transport),
+	conn, err := grpc.NewClient("passthrough:///"+pod, grpc.WithTransportCredentials(transport), connlimit.Reserved(),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return s.reach(ctx, shard.Namespace, pod, exchangePort)
 		}))

@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -57,6 +58,7 @@ func (s *session) members(ctx context.Context, shard *v1.InstrumentShard, ids []
 		return nil, err
 	}
 	return client.New(m, client.Options{AttemptTimeout: s.timeout, TLS: certificate, Dial: []grpc.DialOption{
+		connlimit.Reserved(),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			pod, _, _ := strings.Cut(address, ".") // members name each other by their addresses in the cluster
 			return s.reach(ctx, shard.Namespace, pod, resource.PortGRPC)

@@ -25,6 +25,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/pair"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -53,7 +54,7 @@ type flags struct {
 	beginJournal                         bool
 	policy, subscriber                   string
 	segmentRecords, headroomRecords      int
-	liveOrdersMax                        int
+	liveOrdersMax, connectionsMax        int
 	init, acceptLoss                     bool
 	storageWait, offlineAfter, closeWait time.Duration
 	checkpointEvery, stopGrace           time.Duration
@@ -108,6 +109,7 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.instruments, "instruments", "", "file with the instruments' terms, which may change at any time (default: IF2501, IC2501 and IH2501)")
 	fs.StringVar(&f.listen, "listen", "127.0.0.1:0", "host:port to serve on; port 0 takes a free one")
 	fs.StringVar(&f.readersListen, "readers-listen", "", "host:port for read-only clients; their connections last 30 s, so that they follow the standby (default: none)")
+	fs.IntVar(&f.connectionsMax, "connections-max", connlimit.Default, "maximum open connections to --listen and --readers-listen together; an eighth of them is kept for the partner and the operator")
 	fs.StringVar(&f.metricsListen, "metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)")
 	fs.StringVar(&f.tlsDir, "tls-dir", "", "directory with tls.crt, tls.key and ca.crt, which may change at any time; all connections then need a certificate of the cluster (default: none, and no TLS)")
 	fs.StringVar(&f.dialFrom, "dial-from", "", "IP address of this machine from which to connect to shards and to the second exchange (default: the system chooses)")
@@ -157,6 +159,7 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 		{"policy", func() error { c.Policy, err = gateway.ParsePolicy(f.policy); return err }},
 		{"stop-grace", func() error { return notNegative(f.stopGrace) }},
 		{"subscriber", func() error { c.ExternalSubscriber, err = f.external(); return err }},
+		{"connections-max", f.checkConnections},
 		{"partner", f.checkPartner},
 		{"checkpoints-from", f.checkArchives},
 		{"dial-from", func() error { c.Client.Dial, err = f.dial(); return err }},
@@ -172,16 +175,23 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 // dial returns the dial options for connections to other processes.
 func (f *flags) dial() ([]grpc.DialOption, error) {
 	if f.dialFrom == "" {
-		return nil, nil
+		return []grpc.DialOption{connlimit.Reserved()}, nil
 	}
 	ip := net.ParseIP(f.dialFrom)
 	if ip == nil {
 		return nil, fmt.Errorf("%q is not an IP address", f.dialFrom)
 	}
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: ip}}
-	return []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+	return []grpc.DialOption{connlimit.Reserved(), grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 		return d.DialContext(ctx, "tcp", address)
 	})}, nil
+}
+
+func (f *flags) checkConnections() error {
+	if f.connectionsMax < 2 || f.connectionsMax > connlimit.Highest {
+		return fmt.Errorf("%d: use 2 to %d", f.connectionsMax, connlimit.Highest)
+	}
+	return nil
 }
 
 func (f *flags) checkPartner() error {

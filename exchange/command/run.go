@@ -78,7 +78,7 @@ func (f *flags) run(ctx context.Context, cmd *cobra.Command) (err error) {
 func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.Config, l, readers, metrics net.Listener) error {
 	shards := f.mapFile(config.Log)
 	config.Follow = shards.Follow
-	options := server.Options{TLS: config.Client.TLS, Metrics: []prometheus.Collector{shards}}
+	options := server.Options{ConnectionsMax: f.connectionsMax, TLS: config.Client.TLS, Metrics: []prometheus.Collector{shards}}
 	both, err := f.pair(cmd, &config, l)
 	if err != nil {
 		return err

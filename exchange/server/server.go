@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health"
@@ -32,6 +33,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/server/metrics"
 	"github.com/countinghouse/countinghouse/exchange/server/quota"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
@@ -48,6 +50,9 @@ type Backend interface {
 
 // Options configure a Server. A field that is zero has its default.
 type Options struct {
+	// ConnectionsMax bounds the connections of Serve and ServeReaders together. An eighth is kept for other exchanges
+	// and the operator. Default 4096.
+	ConnectionsMax int
 	// ConnectionStreamsMax bounds the concurrent calls on one connection. Default 1024.
 	ConnectionStreamsMax int
 	// MessageBytesMax bounds a request. Default 256 KiB.
@@ -91,6 +96,7 @@ func (o *Options) complete() error {
 		def   int
 		limit int
 	}{
+		{"ConnectionsMax", &o.ConnectionsMax, connlimit.Default, connlimit.Highest},
 		{"ConnectionStreamsMax", &o.ConnectionStreamsMax, 1024, 1 << 20},
 		{"MessageBytesMax", &o.MessageBytesMax, 256 << 10, 16 << 20},
 		{"DurableWaitsMax", &o.DurableWaitsMax, 65536, 1 << 24},
@@ -131,6 +137,7 @@ type Server struct {
 	options  Options
 	grpc     *grpc.Server
 	readers  *grpc.Server
+	limit    *connlimit.Limit
 	health   *health.Server
 	metrics  *metrics.Server
 	registry *prometheus.Registry
@@ -156,7 +163,8 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{options: o, metrics: metrics.NewServer(), stopping: make(chan struct{}), health: health.NewServer()}
-	s.registry = s.metrics.Register()
+	s.registry, s.limit = s.metrics.Register(), connlimit.New(o.ConnectionsMax, "exchange")
+	s.registry.MustRegister(s.limit)
 	for _, c := range o.Metrics {
 		if err := s.registry.Register(c); err != nil {
 			return nil, fmt.Errorf("exchange server: %w", err)
@@ -177,10 +185,11 @@ const WindowBytes = 1 << 20
 // means never.
 func (s *Server) serving(age time.Duration) *grpc.Server {
 	g := grpc.NewServer(append(s.protection(),
+		s.limit.ServerOption(),
 		grpc.MaxConcurrentStreams(uint32(s.options.ConnectionStreamsMax)),
 		grpc.StaticStreamWindowSize(WindowBytes), grpc.StaticConnWindowSize(WindowBytes),
 		grpc.MaxRecvMsgSize(s.options.MessageBytesMax),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 10 * time.Second, MaxConnectionAge: age}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: unacknowledgedMax, MaxConnectionAge: age}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 		grpc.ChainUnaryInterceptor(s.forwardUnary, s.admitUnary),
 		grpc.ChainStreamInterceptor(s.admitStream),
@@ -268,15 +277,34 @@ func (s *Server) admitStream(srv any, stream grpc.ServerStream, info *grpc.Strea
 }
 
 // Serve accepts connections on l until Stop is called.
-func (s *Server) Serve(l net.Listener) error { return serve(s.grpc, l) }
+func (s *Server) Serve(l net.Listener) error { return s.serve(s.grpc, l) }
 
 // ServeReaders is Serve for read-only clients. It asks them to reconnect after
 // Options.ReaderAge, so that they follow the standby when roles change. Reconnecting fails no
 // call.
-func (s *Server) ServeReaders(l net.Listener) error { return serve(s.readers, l) }
+func (s *Server) ServeReaders(l net.Listener) error { return s.serve(s.readers, l) }
 
-func serve(g *grpc.Server, l net.Listener) error {
-	if err := g.Serve(l); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+// unacknowledgedMax is how long a client's machine may leave data or a ping unacknowledged.
+const unacknowledgedMax = 10 * time.Second
+
+// userTimeout sets TCP_USER_TIMEOUT on each connection. gRPC does that only for a bare *net.TCPConn, and the limit wraps it.
+type userTimeout struct{ net.Listener }
+
+// Accept implements net.Listener. If the option can not be set, the keepalive ping finds a dead client later.
+func (l userTimeout) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if tcp, is := conn.(*net.TCPConn); is {
+		if raw, err := tcp.SyscallConn(); err == nil {
+			_ = raw.Control(func(fd uintptr) {
+				_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(unacknowledgedMax.Milliseconds()))
+			})
+		}
+	}
+	return conn, err
+}
+
+func (s *Server) serve(g *grpc.Server, l net.Listener) error {
+	if err := g.Serve(s.limit.Listen(userTimeout{l})); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 		return fmt.Errorf("exchange server: %w", err)
 	}
 	return nil

@@ -122,7 +122,7 @@ func (c *Config) bindBounds(fs *pflag.FlagSet) {
 	fs.IntVar(&c.AppendWindow, "append-window", 64, "maximum unanswered batches per append stream")
 	fs.IntVar(&c.QueriesMax, "queries-max", 256, "maximum concurrent queries; four times as many tails may run besides")
 	fs.IntVar(&c.AppendStreamsMax, "append-streams-max", 256, "maximum open append streams")
-	fs.IntVar(&c.ConnectionsMax, "connections-max", 4096, "maximum open connections, including those of the shard's other members")
+	fs.IntVar(&c.ConnectionsMax, "connections-max", 4096, "maximum open connections; an eighth of them is kept for members, exchanges and the operator")
 	fs.DurationVar(&c.ReaderTimeout, "reader-timeout", time.Minute, "how long a client may stop reading before its stream is closed")
 }
 

@@ -10,9 +10,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
 	"github.com/countinghouse/countinghouse/exchange/launch"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
@@ -87,7 +89,7 @@ func (f *options) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	c, err := client.New(m, client.Options{TLS: certificates, LookAhead: true})
+	c, err := client.New(m, client.Options{TLS: certificates, LookAhead: true, Dial: []grpc.DialOption{connlimit.Reserved()}})
 	if err != nil {
 		return fmt.Errorf("%w: --shards: %w", program.ErrUsage, err)
 	}
