@@ -11,12 +11,12 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/wallclock"
-	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -33,8 +33,11 @@ type Config struct {
 	// Recovery.Postponed. After the first settlement, daily limits follow from the last settlement price.
 	Instruments order.Set
 	// InstrumentFile, if set, is the file that Instruments come from; see order.LoadSet. It is reloaded when it
-	// changes. Instruments that it does not name are delisted, unless they have positions or orders.
+	// changes. Instruments that it does not name are delisted, unless they have positions or orders. The last
+	// file without a fault is copied next to the outbox; see LoadInstruments.
 	InstrumentFile string
+	// parsed has the content of InstrumentFile. Copies of a Config share it.
+	parsed *listing.Cache
 	// outdated is set if InstrumentFile could not be read at the start. Instruments then apply only to an exchange that
 	// has listed none yet.
 	outdated bool
@@ -172,7 +175,9 @@ func (c *Config) complete() error {
 	if err := c.check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
-	c.readInstruments()
+	if err := c.readInstruments(); err != nil {
+		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
 	c.OutboxDir = filepath.Clean(c.OutboxDir)
 	setDefault(&c.LiveOrdersMax, core.DefaultLiveOrdersMax)
 	setDefault(&c.HeadroomRecords, min(gateway.DefaultHeadroomRecords, c.segmentRecords()/2))
@@ -214,40 +219,18 @@ func setDefault[T comparable](v *T, def T) {
 	}
 }
 
-// readInstruments reloads the instrument file, because a takeover may come long after Instruments were read. A faulty
-// file must not prevent the takeover.
-func (c *Config) readInstruments() {
-	if c.InstrumentFile == "" {
-		return
-	}
-	newer := *c
-	var err error
-	if newer.Instruments, err = order.LoadSet(c.InstrumentFile); err == nil {
-		c.hours, newer.hours = &newer.Instruments, nil
-		err = newer.check()
-	}
-	if c.outdated = err != nil; err == nil {
-		*c = newer
-	}
-}
-
 func (c *Config) check() error {
 	switch {
 	case c.Shards == nil:
 		return errors.New("Shards: missing: give a shard map")
 	case c.OutboxDir == "":
 		return errors.New("OutboxDir: missing: name a directory for the outbox")
-	case len(c.Instruments.Instruments) == 0:
-		return errors.New("Instruments: none: list at least one")
 	case c.QuotaBytes < 0:
 		return fmt.Errorf("QuotaBytes: %d is negative", c.QuotaBytes)
 	case c.JournalBytes != 0 && c.JournalBytes < journalBytesMin:
 		return fmt.Errorf("JournalBytes: %d: use at least %d", c.JournalBytes, journalBytesMin)
 	case c.SegmentRecords < 0:
 		return fmt.Errorf("SegmentRecords: %d is negative", c.SegmentRecords)
-	case len(c.Instruments.Instruments) > c.readyRecords():
-		return fmt.Errorf("SegmentRecords: %d: a settlement writes a record for each of %d instruments at once, which must fit into %d files: use at least %d",
-			c.segmentRecords(), len(c.Instruments.Instruments), outbox.AheadMin, (len(c.Instruments.Instruments)+outbox.AheadMin-1)/outbox.AheadMin)
 	case c.LiveOrdersMax < 0:
 		return fmt.Errorf("LiveOrdersMax: %d; use 1 or more", c.LiveOrdersMax)
 	case c.HeadroomRecords > c.segmentRecords():
@@ -261,10 +244,7 @@ func (c *Config) check() error {
 	if err := c.Delivery.Check(); err != nil {
 		return fmt.Errorf("Delivery.%w", err)
 	}
-	if err := c.checkWaits(); err != nil {
-		return err
-	}
-	return c.checkInstruments()
+	return c.checkWaits()
 }
 
 func (c *Config) checkWaits() error {
@@ -274,24 +254,6 @@ func (c *Config) checkWaits() error {
 	}{{"StorageWait", c.StorageWait}, {"OfflineAfter", c.OfflineAfter}, {"CloseWait", c.CloseWait}, {"JournalKeep", c.JournalKeep}} {
 		if w.wait < 0 {
 			return fmt.Errorf("%s: %v is negative; use 1ns for no wait", w.name, w.wait)
-		}
-	}
-	return nil
-}
-
-// checkInstruments reports terms that cannot be traded on, and streams that no
-// shard owns.
-func (c *Config) checkInstruments() error {
-	if err := c.Instruments.Check(); err != nil {
-		return err
-	}
-	streams := []string{record.AccountStream}
-	for i := range c.Instruments.Instruments {
-		streams = append(streams, c.Instruments.Instruments[i].Symbol.String())
-	}
-	for _, name := range streams {
-		if c.Shards.ShardOf(name) == nil {
-			return fmt.Errorf("Shards: no shard owns %s: add it to one shard's instruments", name)
 		}
 	}
 	return nil

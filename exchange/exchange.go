@@ -67,6 +67,7 @@ type Exchange struct {
 	saved        checkpoint.Newest
 	phases       phases.Scheduler
 	reloaded     atomic.Pointer[order.Set] // the instrument file as last read; nil before that
+	faultyFile   atomic.Bool               // see fileWatch
 	verifying    atomic.Bool
 	verified     atomic.Uint64 // global sequence number of the last verified checkpoint
 	mismatches   atomic.Uint64 // checkpoints that failed verification
@@ -364,6 +365,7 @@ type Stats struct {
 	Checkpoint  Checkpoints
 	Subscriber  subscriber.Stats   // of all senders together
 	Senders     []subscriber.Stats // by shard, in the order of the shard map
+	FaultyFile  bool               // Config.InstrumentFile cannot be used as it is; the log says why
 }
 
 // Checkpoints identifies checkpoints by their global sequence numbers; 0 means none.
@@ -379,7 +381,7 @@ func (x *Exchange) Stats() Stats {
 	return Stats{
 		Core: x.router.Totals(), Outbox: x.outbox.Stats(),
 		Checkpoint: x.checkpointStats(), ClockOffset: x.router.ClockOffset(),
-		Subscriber: x.stats(), Senders: x.senders(),
+		Subscriber: x.stats(), Senders: x.senders(), FaultyFile: x.faultyFile.Load(),
 	}
 }
 

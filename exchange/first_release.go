@@ -14,7 +14,7 @@ import (
 // the currency, for good. So it first refuses instruments that are not those of the history.
 func (r *recovery) resume(b *rebuild.Rebuilder, gw *gateway.Gateway) (*core.Exchange, error) {
 	set, end := &r.config.Instruments, gw.Published()
-	if b.Money() == (order.Asset{}) && !r.isTakeover() {
+	if b.Money() == (order.Asset{}) && !r.keepsTerms() {
 		if _, err := listing.Difference(listing.Opening{Exchange: b.Watch(gw)}, set.Instruments, false); err != nil {
 			return nil, err
 		}

@@ -15,27 +15,78 @@ import (
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // list lists new instruments and records changed terms. It records nothing if any instrument's tick has changed.
 func (r *recovery) list(l listing.Opening) error {
-	if r.config.outdated && len(l.Instruments()) > 0 {
+	listed := l.Totals().Instruments
+	if r.config.outdated && (listed > 0 || r.config.hasAcceptedFile()) {
 		return nil
 	}
 	c, err := listing.Difference(l, r.config.Instruments.Instruments, r.config.InstrumentFile != "")
-	if err != nil && r.isTakeover() {
+	if err != nil && r.keepsTerms() {
 		r.config.Log.Warn("the instruments stay as they are", "because", err)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
+	tooMany := r.limit(&c, listed, l.Instrument)
 	r.recovery.Listed, r.recovery.Postponed, err = c.Apply(l)
-	for _, why := range r.recovery.Postponed {
-		r.config.Log.Warn("an instrument stays as it is for now", "because", why)
+	if passesSoon(err) && listed+r.recovery.Listed > 0 {
+		r.recovery.Postponed, err = append(r.recovery.Postponed, err), nil
+	}
+	if tooMany != nil {
+		r.recovery.Postponed = append(r.recovery.Postponed, tooMany)
+	}
+	if why := summary(r.recovery.Postponed); why != nil {
+		r.config.Log.Warn("some instruments stay as they are for now", "because", why)
 	}
 	return err
+}
+
+// keepsTerms reports whether the start goes on with the recorded terms if the wanted ones contradict them.
+func (r *recovery) keepsTerms() bool { return r.isTakeover() || r.config.hasAcceptedFile() }
+
+// passesSoon reports whether a change has failed for lack of a lease, or of room in the outbox.
+func passesSoon(err error) bool {
+	var refused *risk.Error
+	return errors.As(err, &refused) && (refused.Reason == risk.BacklogFull || refused.Reason == risk.Unavailable)
+}
+
+// reasonsMax is how many postponed changes a message explains.
+const reasonsMax = 8
+
+// summary joins the first errors and counts the others.
+func summary(errs []error) error {
+	if len(errs) > reasonsMax {
+		errs = append(errs[:reasonsMax:reasonsMax], fmt.Errorf("and %d more", len(errs)-reasonsMax))
+	}
+	return errors.Join(errs...)
+}
+
+// listedBeforeJournalMax is how many instruments a release without the journal can replay. Until the journal begins, a
+// cluster can go back to such a release.
+const listedBeforeJournalMax = 1024
+
+// limit takes the new instruments for which there is no room out of c, and returns why.
+func (x *Exchange) limit(c *listing.Changes, listed int, find func(record.Symbol) (core.InstrumentView, bool)) error {
+	most, remedy := x.config.readyRecords(), "a settlement writes a record for each at once, so use larger segments"
+	if most > listedBeforeJournalMax && !x.UsesJournal() && (!x.config.Init || x.granted.Load() != nil) {
+		most, remedy = listedBeforeJournalMax, "more need the journal, so begin it"
+	}
+	wanted := len(c.List)
+	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {
+		if _, known := find(t.Symbol); known {
+			return false
+		}
+		listed++
+		return listed > most
+	})
+	if len(c.List) == wanted {
+		return nil
+	}
+	return fmt.Errorf("%d new instruments wait, because at most %d can be listed: %s", wanted-len(c.List), most, remedy)
 }
 
 const (
@@ -48,26 +99,27 @@ const (
 // errUnowned means that an instrument has no shard yet.
 var errUnowned = errors.New("no shard takes its records: add it to one")
 
+// readiness is a shard's answer to whether it takes the records of new instruments.
+type readiness struct {
+	owned map[string]bool
+	err   error
+}
+
 // taken returns an error if no shard is ready for a new instrument's records. Listing it too soon would hold up durable
-// orders in all other instruments. writable remembers what each shard has said, so that a dead one is waited for once.
-func (x *Exchange) taken(instrument record.Symbol, writable map[string]error) error {
+// orders in all other instruments. asked remembers what each shard has said, so that it is asked once.
+func (x *Exchange) taken(instrument record.Symbol, asked map[string]readiness) error {
 	shard := x.client.ShardOf(instrument.String())
 	if shard == nil {
 		return errUnowned
 	}
-	ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
-	defer cancel()
-	err, asked := writable[shard.Name]
-	if !asked {
-		err = x.client.Writable(ctx, *shard)
+	ready, known := asked[shard.Name]
+	if !known {
+		ready.owned, ready.err = x.ownedBy(shard)
+		asked[shard.Name] = ready
 	}
-	if err == nil {
-		_, err = x.client.Instrument(ctx, instrument, client.Replica{})
-	}
-	if errors.Is(err, rpcerr.ErrNotOwner) {
+	err := ready.err
+	if err == nil && !ready.owned[instrument.String()] {
 		err = errors.New("it does not know the instrument yet")
-	} else {
-		writable[shard.Name] = err
 	}
 	if err == nil {
 		err = x.delivery.Add(shard.Name)
@@ -78,30 +130,84 @@ func (x *Exchange) taken(instrument record.Symbol, writable map[string]error) er
 	return nil
 }
 
+// ownedBy returns the instruments of a shard, or an error if it accepts no writes.
+func (x *Exchange) ownedBy(shard *client.Shard) (map[string]bool, error) {
+	ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
+	defer cancel()
+	if err := x.client.Writable(ctx, *shard); err != nil {
+		return nil, err
+	}
+	answer, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
+	owned := make(map[string]bool, len(answer.GetInstruments()))
+	for _, st := range answer.GetInstruments() {
+		owned[st.Instrument] = true
+	}
+	return owned, err
+}
+
+// postponed holds the changes that have to wait.
+type postponed struct {
+	why     []error
+	unowned []record.Symbol // new instruments that wait for a shard
+	day     uint32
+	journal bool
+	tried   time.Time
+}
+
+func (x *Exchange) postpone(why []error) postponed {
+	return postponed{why: why, day: x.router.Day(), journal: x.UsesJournal(), tried: time.Now()}
+}
+
+// due reports whether postponed changes are worth another comparison of all instruments.
+func (x *Exchange) due(p *postponed) bool {
+	if len(p.why) == 0 {
+		return false
+	}
+	asked := make(map[string]readiness)
+	return x.router.Day() != p.day || x.UsesJournal() != p.journal || time.Since(p.tried) >= postponedEvery || slices.ContainsFunc(p.why, passesSoon) ||
+		slices.ContainsFunc(p.unowned, func(instrument record.Symbol) bool { return x.taken(instrument, asked) == nil })
+}
+
 // keepInstruments applies changes of the instrument file, and retries postponed ones.
 func (x *Exchange) keepInstruments() {
-	file := listing.File{Path: x.config.InstrumentFile, Money: x.config.Instruments.Money()}
-	wanted, why := x.config.Instruments.Instruments, errors.Join(x.recovery.Postponed...)
-	day, tried := x.router.Day(), time.Now()
-	for ; x.alive.Err() == nil; sleep.Together(x.alive, instrumentsEvery) {
-		set, changed, err := file.Next()
-		switch {
-		case err != nil:
-			x.config.Log.Warn("the instruments stay as they are", "because", err)
-			continue
-		case changed:
+	file := newFileWatch(&x.config, x.client, x.router, &x.faultyFile)
+	wanted, waits := x.config.Instruments.Instruments, x.postpone(x.recovery.Postponed)
+	for alive := true; alive; alive = sleep.Together(x.alive, instrumentsEvery) {
+		if set := file.next(); set != nil {
 			wanted = set.Instruments
-			x.phases.Set(&set)
-			x.reloaded.Store(&set)
-		case why == nil, !errors.Is(why, errUnowned) && x.router.Day() == day && time.Since(tried) < postponedEvery:
+			x.phases.Set(set)
+			x.reloaded.Store(set)
+		} else if !x.due(&waits) {
 			continue
 		}
-		day, tried = x.router.Day(), time.Now()
-		logged := fmt.Sprint(why)
-		why = x.follow(wanted)
+		logged := fmt.Sprint(summary(waits.why))
+		waits = x.postpone(nil)
+		if err := x.follow(wanted, &waits); err != nil {
+			waits.why = slices.Insert(waits.why, 0, err)
+		}
 		x.phases.Follow(x.router) // the calendars may have changed
-		if why != nil && why.Error() != logged {
+		if why := summary(waits.why); why != nil && why.Error() != logged && x.router.Running() {
 			x.config.Log.Warn("some instruments stay as they are for now", "because", why)
+		}
+	}
+}
+
+// pagedList is a router that lets requests run while it copies a long list of instruments.
+type pagedList struct{ *router.Router }
+
+// pageInstruments is how many instruments a pagedList copies at a time.
+const pageInstruments = 1000
+
+func (l pagedList) Instruments() []core.InstrumentView {
+	all := make([]core.InstrumentView, 0, l.Totals().Instruments)
+	for q := (core.InstrumentQuery{Limit: pageInstruments}); ; q.After = all[len(all)-1].Terms.Symbol {
+		page, ok := core.InstrumentPage{}, false
+		l.Query(func(_ int64, e *core.Exchange) { page, ok = e.SelectInstruments(q) })
+		if !ok { // a settlement has delisted q.After
+			return l.Router.Instruments()
+		}
+		if all = append(all, page.Views...); !page.More {
+			return all
 		}
 	}
 }
@@ -126,30 +232,30 @@ func (l sameDay) ListInstrument(terms order.Instrument) (res core.Receipt, err e
 	return res, err
 }
 
-// follow lists and delists instruments while trading goes on. The error says what is postponed.
-func (x *Exchange) follow(wanted []order.Instrument) error {
+// follow lists and delists instruments while trading goes on. It adds what has to wait to waits.
+func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 	list := sameDay{x.router, x.router.Day()}
-	c, err := listing.Difference(list, wanted, x.config.InstrumentFile != "")
-	if err != nil {
+	c, err := listing.Difference(pagedList{x.router}, wanted, x.config.InstrumentFile != "")
+	if err != nil || !x.router.Running() {
 		return err
 	}
-	var waits []error
-	writable := make(map[string]error)
+	asked := make(map[string]readiness)
+	var unowned []error
 	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {
 		if _, listed := x.router.Instrument(t.Symbol); listed {
 			return false
 		}
-		err := x.taken(t.Symbol, writable)
+		err := x.taken(t.Symbol, asked)
 		if err != nil {
-			waits = append(waits, fmt.Errorf("instrument %s: %w", t.Symbol, err))
+			unowned, waits.unowned = append(unowned, fmt.Errorf("instrument %s: %w", t.Symbol, err)), append(waits.unowned, t.Symbol)
 		}
 		return err != nil
 	})
-	if len(c.List)+len(c.Delist) == 0 {
-		return errors.Join(waits...)
+	if err := errors.Join(x.limit(&c, x.router.Totals().Instruments, x.router.Instrument), summary(unowned)); err != nil {
+		waits.why = append(waits.why, err)
 	}
-	if most := x.config.readyRecords(); len(x.router.Instruments())+len(c.List) > most {
-		return fmt.Errorf("a settlement writes a record for each instrument at once, and at most %d fit into the outbox: use larger segments", most)
+	if len(c.List)+len(c.Delist) == 0 {
+		return nil
 	}
 	// An exchange that has taken over has fenced the existing streams, but not one that begins now. So ask the shards
 	// first.
@@ -160,9 +266,10 @@ func (x *Exchange) follow(wanted []order.Instrument) error {
 			return err
 		}
 	}
-	done, postponed, err := c.Apply(list)
+	done, refused, err := c.Apply(list)
 	if done > 0 {
 		x.config.Log.Info("instruments were listed, changed or delisted", "number", done)
 	}
-	return errors.Join(append(append(waits, postponed...), err)...)
+	waits.why = append(waits.why, refused...)
+	return err
 }

@@ -182,8 +182,11 @@ func TestInstrumentsFollowTheirFile(t *testing.T) {
 	}
 	mustEqual(t, "the state after another start", last, state(t, x))
 
-	// A different currency or minor unit would revalue all balances.
+	// A different currency or minor unit would revalue all balances. Without an earlier file, the start is refused.
 	closeDrained(t, x)
+	if err := os.Remove(config.instrumentCopy()); err != nil {
+		t.Fatal(err)
+	}
 	for was, now := range map[string]string{"CNY": "USD", `"0.01"`: `"0.001"`} {
 		file.write(strings.Replace(contracts("IF2503"), was, now, 1))
 		if _, err := Open(t.Context(), config); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), "in place of CNY with 2:") {

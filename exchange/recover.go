@@ -558,11 +558,11 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 }
 
 // checkMoney returns an error if the instruments' currency or minor unit differs from the accounts', which would
-// revalue all money. A takeover instead keeps the instruments that are listed.
+// revalue all money. See keepsTerms for the starts that go on instead.
 func (r *recovery) checkMoney(has order.Asset) error {
 	set := &r.config.Instruments
 	err := listing.CheckCurrency(has, set)
-	if err == nil || !r.isTakeover() {
+	if err == nil || !r.keepsTerms() {
 		return err
 	}
 	r.config.Log.Warn("the instruments stay as they are", "because", err)

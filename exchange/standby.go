@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/exchange/listing"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/router"
@@ -42,6 +42,7 @@ type Standby struct {
 	lag         lag
 	saved       checkpoint.Newest
 	spare       atomic.Pointer[outbox.Spare] // nil unless the standby is part of a pair
+	faultyFile  atomic.Bool                  // see fileWatch
 
 	doubts   atomic.Bool                     // set when the shards have lost records; cleared once recheck finds last in them
 	last     record.Record                   // the last one applied, zero before the first; owned by run
@@ -143,6 +144,9 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("standby of exchange %s: %w", config.Shards.Cluster, err), c.Close())
 	}
+	if has, set := s.rebuilt.Money(), &s.config.Instruments; config.InstrumentFile != "" && listing.CheckCurrency(has, set) != nil {
+		set.Currency, set.Decimals = has.Name.String(), int(has.Decimals) // watchFile reports it
+	}
 	s.router.Start(s.rebuilt.Watch(s.gateway))
 	running, end := context.WithCancel(context.Background())
 	s.end = end
@@ -151,6 +155,9 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	}
 	f.Await(longPollWait, s.hurry)
 	s.ended.Go(func() { s.run(running, f) })
+	if config.InstrumentFile != "" {
+		s.ended.Go(func() { s.watchFile(running) })
+	}
 	return s, nil
 }
 
@@ -207,9 +214,7 @@ func (s *Standby) read(ctx context.Context, f *streams.Follower) error {
 				}
 			}
 			s.last = *t.Records[len(t.Records)-1]
-			if len(*s.unmapped.Load()) > 0 || slices.ContainsFunc(t.Records, func(r *record.Record) bool { return r.Seq == 1 }) {
-				s.noteUnmapped()
-			}
+			s.noteNewStreams(t.Records)
 			s.lag.set(s.rebuilt.GlobalSeq())
 		})
 		return diverged(err)
@@ -336,7 +341,7 @@ func (s *Standby) discardSpare() error {
 // again.
 func (s *Standby) TakeOver(ctx context.Context, config Config) (*Exchange, error) {
 	s.stop()
-	config.Shards = s.Shards()
+	config.Shards, config.parsed = s.Shards(), s.config.parsed
 	err := config.complete()
 	if err == nil {
 		err = s.failure
@@ -385,7 +390,7 @@ func (s *Standby) Stats() Stats {
 	globalSeq, stored := s.lag.globalSeq, s.lag.stored
 	s.lag.mu.Unlock()
 	out := Stats{Core: s.router.Totals(), Checkpoint: Checkpoints{Newest: s.saved.GlobalSeq(), Time: s.saved.Time()}}
-	out.ClockOffset = s.router.ClockOffset()
+	out.ClockOffset, out.FaultyFile = s.router.ClockOffset(), s.faultyFile.Load()
 	out.Outbox.Published, out.Subscriber.Cursor = globalSeq, globalSeq
 	out.Subscriber.LagRecords = max(stored, globalSeq) - globalSeq
 	return out

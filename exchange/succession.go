@@ -103,3 +103,17 @@ func (s *Standby) noteUnmapped() {
 	}
 	s.unmapped.Store(&unmapped)
 }
+
+// noteNewStreams is noteUnmapped for the streams that begin with some records. It forgets those that have a shard by now.
+func (s *Standby) noteNewStreams(records []*record.Record) {
+	unmapped := *s.unmapped.Load()
+	for len(unmapped) > 0 && s.client.ShardOf(unmapped[0].String()) != nil {
+		unmapped = unmapped[1:]
+	}
+	for _, r := range records {
+		if r.Seq == 1 && s.client.ShardOf(r.Instrument.String()) == nil {
+			unmapped = append(unmapped, r.Instrument)
+		}
+	}
+	s.unmapped.Store(&unmapped)
+}

@@ -153,7 +153,7 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 	}{
 		{"shards", func() error { c.Shards, err = f.shardMap(); return err }},
 		{"outbox", func() error { return required(f.outbox) }},
-		{"instruments", func() error { c.Instruments, err = f.instrumentSet(); return err }},
+		{"instruments", func() error { return loadInstruments(&c) }},
 		{"quota", func() error { c.QuotaBytes = f.quota; return positive(f.quota) }},
 		{"journal-bytes", func() error { return positive(f.journalBytes) }},
 		{"policy", func() error { c.Policy, err = gateway.ParsePolicy(f.policy); return err }},
@@ -278,11 +278,12 @@ func (f *flags) mapFile(log *slog.Logger) *mapfile.File {
 	return &mapfile.File{Path: f.shards, Cluster: f.cluster, Log: log}
 }
 
-func (f *flags) instrumentSet() (order.Set, error) {
-	if f.instruments == "" {
-		return order.DefaultSet()
+func loadInstruments(c *exchange.Config) (err error) {
+	if c.InstrumentFile != "" {
+		return c.LoadInstruments()
 	}
-	return order.LoadSet(f.instruments)
+	c.Instruments, err = order.DefaultSet()
+	return err
 }
 
 func positive(bytes int64) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/participant"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/exchange/trigger"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -21,6 +22,7 @@ type Exchange struct {
 	markets  []*market.Market // in the order of listing
 	bySymbol market.Index
 	books    *matching.Arena
+	stops    trigger.Total  // of all markets
 	accounts gateway.Stream // the account stream
 	marks    []int64        // ticks, by market: last trade or settlement price, 0 before the first
 
@@ -34,7 +36,9 @@ type Exchange struct {
 	liveOrdersMax int                      // per book
 	former        map[record.Symbol]Former // delisted instruments
 
-	calendars calendar.Source // see Follow
+	calendars    calendar.Source // see Follow
+	phaseChanges uint64          // see PhaseChanges
+	versions     versions
 
 	firstListings map[record.Symbol]firstrelease.Listing // for Replayer.HasHash
 
@@ -135,6 +139,7 @@ func (e *Exchange) list(terms order.Instrument) *market.Market {
 		return m
 	}
 	m := market.New(&terms, e.former[terms.Symbol].Seq, e.books)
+	m.Stops.Total = &e.stops
 	delete(e.former, terms.Symbol)
 	m.Index = e.ledger.AddInstrument(&m.Terms)
 	e.markets = append(e.markets, m)

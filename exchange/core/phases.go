@@ -52,6 +52,7 @@ func (e *Exchange) recordPhase(now int64, m *market.Market, p calendar.Phase) bo
 // enter applies a phase. Stop orders trigger in continuous trading only. When continuous trading begins, they are
 // checked against the day's last trade, which may be from an auction.
 func (e *Exchange) enter(m *market.Market, p calendar.Phase) {
+	e.phaseChanges++
 	if p.Now == record.Continuous && m.Phase.Now != p.Now && m.Traffic.Volume > 0 {
 		m.Stops.Elect(e.marks[m.Index])
 	}

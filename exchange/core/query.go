@@ -157,15 +157,11 @@ func (e *Exchange) Owners() []record.Symbol { return e.participants.All() }
 
 // Totals returns the counters.
 func (e *Exchange) Totals() Totals {
-	t := Totals{
+	return Totals{
 		Orders: e.orders, Trades: e.trades, Published: e.published(), Gateway: e.gw.Stats(),
 		Accounts: e.ledger.Len(), Instruments: len(e.markets), Stopped: e.participants.Stopped(),
+		LiveOrders: e.books.Len(), Waiting: e.stops.Orders,
 	}
-	for _, m := range e.markets {
-		t.LiveOrders += m.Book.Len()
-		t.Waiting += m.Stops.Len()
-	}
-	return t
 }
 
 func (e *Exchange) published() uint64 {

@@ -92,7 +92,7 @@ func (e *Exchange) ActivateElected(now int64) {
 
 // Unfinished reports whether ActivateElected may have work to do.
 func (e *Exchange) Unfinished() bool {
-	return e.sweeping || e.matched != nil || len(e.lateUpdates) > 0 || e.Totals().Waiting > 0
+	return e.sweeping || e.matched != nil || len(e.lateUpdates) > 0 || e.stops.Elected > 0
 }
 
 // awaitedRecordsMax limits how much outbox space, in records, a triggered order may wait for. An order that needs more

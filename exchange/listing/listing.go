@@ -4,13 +4,10 @@ package listing
 import (
 	"errors"
 	"fmt"
-	"os"
-	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -51,9 +48,10 @@ type Changes struct {
 // Difference compares a list with the wanted instruments, ignoring expired ones. If only is
 // set, all others are delisted. A changed tick is an error.
 func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err error) {
-	listed := make(map[record.Symbol]core.InstrumentView)
-	for _, view := range l.Instruments() {
-		listed[view.Terms.Symbol] = view
+	views := l.Instruments()
+	listed := make(map[record.Symbol]*core.InstrumentView, len(views))
+	for i := range views {
+		listed[views[i].Terms.Symbol] = &views[i]
 	}
 	for _, want := range wanted {
 		have, known := listed[want.Symbol]
@@ -62,7 +60,7 @@ func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err er
 			continue
 		}
 		if known && !have.Expired { // an expired instrument's name is free after the next settlement
-			if want, err = reconcile(&have, want); err != nil {
+			if want, err = reconcile(have, want); err != nil {
 				return c, err
 			}
 		}
@@ -70,9 +68,9 @@ func Difference(l List, wanted []order.Instrument, only bool) (c Changes, err er
 			c.List, c.Opens = append(c.List, want), c.Opens || !known
 		}
 	}
-	for sym, have := range listed {
-		if only && !have.Expired {
-			c.Delist = append(c.Delist, sym)
+	for i := len(views) - 1; only && len(listed) > 0 && i >= 0; i-- { // last first, which renumbers the fewest markets
+		if have := listed[views[i].Terms.Symbol]; have != nil && !have.Expired {
+			c.Delist = append(c.Delist, have.Terms.Symbol)
 		}
 	}
 	return c, nil
@@ -136,43 +134,4 @@ func (c *Changes) Apply(l List) (done int, postponed []error, err error) {
 		}
 	}
 	return done, postponed, nil
-}
-
-// File is an instrument file that is reloaded when it changes. Path may be empty. Its currency
-// must match the accounts'.
-type File struct {
-	Path   string
-	Money  order.Asset
-	seen   os.FileInfo
-	logged string
-}
-
-// writtenFor is how long a file must be unchanged before it is used. A half-written file can
-// be valid, and would delist the missing instruments.
-const writtenFor = time.Second
-
-// Next returns the file's content if it has changed since the last call. It returns the same
-// error only once in a row.
-func (f *File) Next() (set order.Set, changed bool, err error) {
-	if f.Path == "" {
-		return set, false, nil
-	}
-	info, err := os.Stat(f.Path)
-	if err == nil && (atomicfile.Unchanged(info, f.seen) || f.seen != nil && time.Since(info.ModTime()).Abs() < writtenFor) {
-		return set, false, nil
-	}
-	if err == nil {
-		set, err = order.LoadSet(f.Path)
-	}
-	if err == nil {
-		err = CheckCurrency(f.Money, &set)
-	}
-	if err != nil && err.Error() == f.logged {
-		return set, false, nil
-	}
-	f.logged = fmt.Sprint(err)
-	if err == nil {
-		f.seen = info
-	}
-	return set, err == nil, err
 }

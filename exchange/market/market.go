@@ -26,6 +26,7 @@ type Market struct {
 	Until      map[uint64]uint32 // the last days of GTD orders in the book, by order id
 	Names      map[uint64]string // of orders in the book, by order id; see order.Stop
 	Stream     gateway.Stream
+	Seen       Seen
 	Phase      calendar.Phase
 	Halted     bool             // also when it has expired
 	Expired    bool             // it had its final settlement, and the next settlement delists it
@@ -36,6 +37,9 @@ type Market struct {
 
 	Traffic order.Traffic
 }
+
+// Seen is the version of the instrument list in which a query first saw the market's stream at Seq.
+type Seen struct{ Seq, Version uint64 }
 
 // New returns an empty market whose stream continues after seq.
 func New(terms *order.Instrument, seq uint64, books *matching.Arena) *Market {

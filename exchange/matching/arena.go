@@ -33,6 +33,9 @@ func NewArena() *Arena {
 	return &Arena{ids: ids{table: newTable(idBucketsMin), limit: idBucketsMin / 2}}
 }
 
+// Len returns the number of resting orders in all books.
+func (a *Arena) Len() int { return a.ids.count }
+
 // Acquire returns a zeroed order from the arena. It belongs to the caller until
 // Release. While it rests, only the book's methods may change Side, Price, Volume or
 // Remaining.

@@ -46,22 +46,31 @@ func DefaultSet() (Set, error) { return ParseSet(defaultFile) }
 
 // LoadSet reads an instrument file.
 func LoadSet(path string) (Set, error) {
-	info, err := os.Stat(path)
+	text, err := ReadFile(path)
 	if err != nil {
-		return Set{}, fmt.Errorf("%w: %w", ErrFile, err)
-	}
-	if info.Size() > maxFileBytes {
-		return Set{}, fmt.Errorf("%w %s: %d bytes; at most %d are read", ErrFile, path, info.Size(), maxFileBytes)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return Set{}, fmt.Errorf("%w: %w", ErrFile, err)
+		return Set{}, err
 	}
 	set, err := ParseSet(text)
 	if err != nil {
 		return Set{}, fmt.Errorf("%s: %w", path, err)
 	}
 	return set, nil
+}
+
+// ReadFile returns the text of an instrument file, unless it is too large for ParseSet.
+func ReadFile(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrFile, err)
+	}
+	if info.Size() > maxFileBytes {
+		return nil, fmt.Errorf("%w %s: %d bytes; at most %d are read: state shared terms once, in families", ErrFile, path, info.Size(), maxFileBytes)
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrFile, err)
+	}
+	return text, nil
 }
 
 // text accepts only a YAML string: an unquoted 0.1 would pass through a float64 first.
@@ -98,15 +107,19 @@ func (x text) decimal(field string) (decimal, error) {
 }
 
 type fileSet struct {
-	Currency    text                     `json:"currency"`
-	MinorUnit   text                     `json:"minor_unit"`
-	Assets      map[string]text          `json:"assets"`
-	Calendars   map[string]calendar.File `json:"calendars"`
-	Instruments []fileInstrument         `json:"instruments"`
+	Currency    text                      `json:"currency"`
+	MinorUnit   text                      `json:"minor_unit"`
+	Assets      map[string]text           `json:"assets"`
+	Calendars   map[string]calendar.File  `json:"calendars"`
+	Families    map[string]fileInstrument `json:"families"`
+	Instruments []fileInstrument          `json:"instruments"`
 }
 
 type fileInstrument struct {
 	Name         text `json:"name"`
+	Family       text `json:"family"`
+	Prefix       text `json:"prefix"`
+	Contracts    text `json:"contracts"`
 	Calendar     text `json:"calendar"`
 	Tick         text `json:"tick"`
 	Multiplier   text `json:"multiplier"`
@@ -116,7 +129,7 @@ type fileInstrument struct {
 		Long  text `json:"long"`
 		Short text `json:"short"`
 	} `json:"margin_per_lot"`
-	Spot           bool     `json:"spot"`
+	Spot           *bool    `json:"spot"`
 	Base           text     `json:"base"`
 	Quote          text     `json:"quote"`
 	MarginGroup    text     `json:"margin_group"`
@@ -125,12 +138,12 @@ type fileInstrument struct {
 	Floating       text     `json:"floating"`
 	Fees           fileFees `json:"fees"`
 	Reference      text     `json:"reference_price"`
-	BelowZero      bool     `json:"below_zero"`
+	BelowZero      *bool    `json:"below_zero"`
 	PriceLimit     text     `json:"price_limit"`
 	LimitAmount    text     `json:"price_limit_amount"`
 	LimitRounding  text     `json:"price_limit_rounding"`
-	MaxOrderVolume int64    `json:"max_order_volume"`
-	PositionLimit  int64    `json:"position_limit"`
+	MaxOrderVolume *int64   `json:"max_order_volume"`
+	PositionLimit  *int64   `json:"position_limit"`
 	LimitFor       text     `json:"position_limit_for"`
 	LastTradingDay text     `json:"last_trading_day"`
 	LastDayLimit   text     `json:"last_day_price_limit"`
@@ -189,6 +202,9 @@ func (f *fileSet) set() (Set, error) {
 	if n := len(f.Instruments); n == 0 || n > maxInstruments {
 		return Set{}, fmt.Errorf("instruments: %d are listed; a file lists 1 to %d", n, maxInstruments)
 	}
+	if err := f.checkFamilies(); err != nil {
+		return Set{}, err
+	}
 	calendars, err := f.calendars()
 	if err != nil {
 		return Set{}, err
@@ -196,26 +212,27 @@ func (f *fileSet) set() (Set, error) {
 	set := Set{Currency: currency, Decimals: minor.scale, Calendars: make(map[record.Symbol]*calendar.Calendar)}
 	seen := make(map[record.Symbol]bool)
 	for i := range f.Instruments {
-		t, err := f.Instruments[i].terms(minor)
-		if err == nil && f.Instruments[i].exchanges() {
-			err = f.pair(&t, &f.Instruments[i])
-		}
-		if err != nil {
+		first := len(set.Instruments)
+		if set.Instruments, err = f.expand(set.Instruments, &f.Instruments[i], minor); err != nil {
 			return Set{}, fmt.Errorf("instruments[%d]: %w", i, err)
 		}
-		if seen[t.Symbol] {
-			return Set{}, fmt.Errorf("instruments[%d]: name: %s is listed twice", i, t.Symbol)
+		added := set.Instruments[first:]
+		for k := range added {
+			if seen[added[k].Symbol] {
+				return Set{}, fmt.Errorf("instruments[%d]: name: %s is listed twice", i, added[k].Symbol)
+			}
+			seen[added[k].Symbol] = true
 		}
-		seen[t.Symbol] = true
-		set.Instruments = append(set.Instruments, t)
 		if f.Instruments[i].Calendar.raw == nil {
 			continue
 		}
 		name, err := f.Instruments[i].Calendar.read("calendar")
 		if err != nil || calendars[name] == nil {
-			return Set{}, fmt.Errorf("instruments[%d]: %s: calendar: %s is not the name of one of calendars", i, t.Symbol, f.Instruments[i].Calendar.raw)
+			return Set{}, fmt.Errorf("instruments[%d]: %s: calendar: %s is not the name of one of calendars", i, added[0].Symbol, f.Instruments[i].Calendar.raw)
 		}
-		set.Calendars[t.Symbol] = calendars[name]
+		for k := range added {
+			set.Calendars[added[k].Symbol] = calendars[name]
+		}
 	}
 	return set, f.checkAssets(set.Instruments)
 }
@@ -238,7 +255,7 @@ func (f *fileInstrument) terms(minor decimal) (Instrument, error) {
 	if err != nil {
 		return Instrument{}, err
 	}
-	t := Instrument{MaxOrderVolume: f.MaxOrderVolume, PositionLimit: f.PositionLimit}
+	t := Instrument{MaxOrderVolume: given(f.MaxOrderVolume), PositionLimit: given(f.PositionLimit)}
 	if t.Symbol, err = record.MakeSymbol(name); err != nil {
 		return Instrument{}, fmt.Errorf("name: %w", err)
 	}
@@ -272,7 +289,7 @@ func (f *fileInstrument) tick(t *Instrument, minor decimal) error {
 }
 
 func (f *fileInstrument) margins(t *Instrument, minor decimal) error {
-	if f.Spot || f.exchanges() {
+	if given(f.Spot) || f.exchanges() {
 		if f.LongMargin.raw != nil || f.ShortMargin.raw != nil || f.MarginPerLot != nil || f.MarginGroup.raw != nil {
 			return errors.New("spot: buyers pay in full, and there is no short selling; leave out long_margin, short_margin, margin_per_lot and margin_group")
 		}
@@ -354,7 +371,7 @@ func (f *fileInstrument) closing(t *Instrument, _ decimal) error {
 	if f.exchanges() {
 		return errors.New("closing: a base asset can be sold at once; leave it out")
 	}
-	if f.Spot {
+	if given(f.Spot) {
 		if rule != "next-day" {
 			return fmt.Errorf("closing: %q is not \"next-day\"; left out, spot can be sold at once", rule)
 		}
@@ -524,14 +541,20 @@ func (f *fileInstrument) prices(t *Instrument, _ decimal) error {
 	if err != nil {
 		return err
 	}
+	return f.reference(t, s)
+}
+
+// reference sets the terms that follow from the reference price s.
+func (f *fileInstrument) reference(t *Instrument, s string) error {
 	reference, err := t.ParsePrice(s)
 	if err != nil {
 		return fmt.Errorf("reference_price: %w", err)
 	}
-	if reference == 0 && !f.BelowZero {
+	if reference == 0 && !given(f.BelowZero) {
 		return errors.New("reference_price: is zero; if prices may be so, say below_zero: true")
 	}
-	if f.BelowZero || reference < 0 {
+	t.Options &^= record.BelowZero
+	if given(f.BelowZero) || reference < 0 {
 		t.Options |= record.BelowZero
 	}
 	t.LowerLimit, t.UpperLimit = t.LimitsAround(reference)
@@ -543,7 +566,7 @@ func (f *fileInstrument) prices(t *Instrument, _ decimal) error {
 
 // priceLimit reads the width of the daily limits, a share of the settlement price or an amount.
 func (f *fileInstrument) priceLimit(t *Instrument) error {
-	if f.LimitRounding.raw != nil && (f.LimitAmount.raw != nil || f.BelowZero) {
+	if f.LimitRounding.raw != nil && (f.LimitAmount.raw != nil || given(f.BelowZero)) {
 		return errors.New("price_limit_rounding: applies only to a price_limit on positive prices; leave it out")
 	}
 	if f.LimitAmount.raw == nil {

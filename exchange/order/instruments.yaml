@@ -2,6 +2,10 @@
 # currency, counted in whole minor units. Write decimals in quotes.
 #
 # name              1 to 16 letters, digits, '.', '-', '_', '/'
+# contracts         instead of name, for many instruments with the same terms: their names, each with an optional
+#                   reference price, such as "C-3800=120.4 C-3850=98.2"
+# prefix            what all names in contracts begin with, such as "IO2501-"
+# family            the entry of the top-level key families that has the fields which are left out here
 # tick              smallest step of the quoted price
 # multiplier        what one lot gains, in the currency, when the price rises by 1
 # long_margin,      margin as a fraction of the turnover

@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -25,7 +26,24 @@ type Calendars = map[record.Symbol]*calendar.Calendar
 type Scheduler struct {
 	calendars atomic.Pointer[Calendars] // nil for an instrument that trades at all times; no entry if that is unknown
 	log       *slog.Logger
+	quiet     atomic.Pointer[quiet]
 }
+
+// quiet is a time in which no phase is due, as long as calendars and phases stay as they are.
+type quiet struct {
+	calendars *Calendars
+	changes   uint64 // see core.Exchange.PhaseChanges
+	until     int64  // Unix nanoseconds
+}
+
+// inPhase is an instrument and its phase.
+type inPhase struct {
+	instrument record.Symbol
+	phase      calendar.Phase
+}
+
+// lookAheadEvery is how often a calendar is asked again about a phase whose end is beyond its horizon.
+const lookAheadEvery = time.Minute
 
 // retryEvery is how often blocked phase changes are retried, such as the end of a halted
 // auction.
@@ -39,15 +57,47 @@ const pauseMin = time.Millisecond
 // on changes that fell due while no exchange was active.
 func (k *Scheduler) Begin(e *core.Exchange, now int64, log *slog.Logger) {
 	k.log = log
-	for _, v := range e.Instruments() {
-		k.follow(e, now, v.Terms.Symbol) // Run retries those that fail
+	due, _ := overdue(*k.calendars.Load(), phasesOf(e), now)
+	for _, v := range due {
+		k.follow(e, now, v.instrument) // Run retries those that fail
 	}
+}
+
+func phasesOf(e *core.Exchange) []inPhase {
+	all := make([]inPhase, 0, e.Totals().Instruments)
+	for instrument, phase := range e.Phases() {
+		all = append(all, inPhase{instrument, phase})
+	}
+	return all
+}
+
+// overdue returns the instruments that are not in their phase at now, and the time until which all others are.
+func overdue(calendars Calendars, all []inPhase, now int64) (due []inPhase, until int64) {
+	current := make(map[*calendar.Calendar]calendar.Phase) // thousands of instruments share a calendar
+	until = math.MaxInt64
+	for _, v := range all {
+		c, known := calendars[v.instrument]
+		want, asked := current[c]
+		if !asked {
+			want = c.At(now)
+			current[c] = want
+		}
+		switch {
+		case known && v.phase != want, v.phase.Ends != 0 && now >= v.phase.Ends:
+			due = append(due, v)
+		case v.phase.Ends != 0:
+			until = min(until, v.phase.Ends)
+		case c != nil:
+			until = min(until, now+int64(lookAheadEvery))
+		}
+	}
+	return due, until
 }
 
 // Set replaces the calendars of the set's instruments. Others keep theirs, because they stay listed while they have
 // orders or positions. Calls must not overlap.
 func (k *Scheduler) Set(set *order.Set) {
-	all := Calendars{}
+	all := make(Calendars, len(set.Instruments))
 	if before := k.calendars.Load(); before != nil {
 		maps.Copy(all, *before)
 	}
@@ -83,19 +133,44 @@ func (k *Scheduler) DayAfter(instrument record.Symbol, day uint32) uint32 {
 
 // Follow moves all instruments to their current phase. It returns the delay until the next call.
 func (k *Scheduler) Follow(r *router.Router) (next time.Duration) {
-	next = retryEvery
-	for _, v := range r.Instruments() {
-		if v.Expired || v.Phase == (calendar.Phase{}) && (*k.calendars.Load())[v.Terms.Symbol] == nil {
-			continue
+	var all []inPhase
+	var now int64
+	q, before := quiet{calendars: k.calendars.Load()}, k.quiet.Load()
+	running := r.Query(func(at int64, e *core.Exchange) {
+		now, q.changes = at, e.PhaseChanges()
+		if before != nil && before.calendars == q.calendars && before.changes == q.changes && now < before.until {
+			q.until = before.until
+		} else {
+			all = phasesOf(e)
 		}
+	})
+	if !running {
+		return retryEvery
+	}
+	var due []inPhase
+	if all != nil {
+		if due, q.until = overdue(*q.calendars, all, now); len(due) == 0 {
+			k.quiet.Store(&q)
+		}
+	}
+	next = k.move(r, due)
+	return max(min(next, time.Duration(q.until-r.Now())), pauseMin)
+}
+
+// move moves instruments to their phases, and lets requests run in between. It returns the delay until their next check.
+func (k *Scheduler) move(r *router.Router, due []inPhase) (next time.Duration) {
+	next = retryEvery
+	logged := false
+	for _, v := range due {
 		left := retryEvery
 		res := r.Control(func(now int64, e *core.Exchange) (res core.Receipt) {
-			res, left = k.follow(e, now, v.Terms.Symbol)
+			res, left = k.follow(e, now, v.instrument)
 			return res
 		})
-		next = min(next, max(left, pauseMin))
-		if res.Reason == risk.BacklogFull {
-			k.log.Warn("the next phase of the trading day has to wait", "instrument", v.Terms.Symbol.String(), "phase", v.Phase.Now.String(), "because", res.Reason.Message())
+		next = min(next, left)
+		if res.Reason == risk.BacklogFull && !logged {
+			logged = true
+			k.log.Warn("the next phase of the trading day has to wait", "instrument", v.instrument.String(), "phase", v.phase.Now.String(), "because", res.Reason.Message())
 		}
 	}
 	return next

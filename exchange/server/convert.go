@@ -82,9 +82,8 @@ func (s *Server) notListed(name string) *reject {
 	return &reject{risk.UnknownInstrument, fmt.Sprintf("instrument: %q is not listed", name)}
 }
 
-// closed reports whether the exchange has ended. While it runs, Router.Instruments is not nil, even if nothing is
-// listed.
-func (s *Server) closed() bool { return s.x.Router().Instruments() == nil }
+// closed reports whether the exchange has ended.
+func (s *Server) closed() bool { return !s.x.Router().Running() }
 
 // ticks returns a request's price in ticks, from decimal or inTicks; 0 if neither is set. field is decimal's name.
 func ticks(t *order.Instrument, field, decimal string, inTicks int64) (int64, *reject) {

@@ -23,6 +23,8 @@ const AccountOrdersMax = 1 << 10
 // Invariants: each order is in byID and in one of the slices: in elected if and only if its Elected is
 // set. accounts has how many orders each account has, by account index, and no zeros.
 type List struct {
+	// Total, if set, counts the orders of all lists that share it.
+	Total *Total
 	// waiting has one slice of orders that wait for a rise, and one for a fall. Each slice ends with the next order to
 	// be elected: the nearest trigger price, then the lowest id.
 	waiting  [2][]*order.Stop
@@ -30,6 +32,9 @@ type List struct {
 	byID     map[uint64]*order.Stop
 	accounts map[uint32]int
 }
+
+// Total counts the orders of several lists, and how many of them are elected.
+type Total struct{ Orders, Elected int }
 
 // Len returns the number of orders.
 func (l *List) Len() int { return len(l.byID) }
@@ -51,14 +56,23 @@ func (l *List) Add(s *order.Stop) {
 		l.byID, l.accounts = make(map[uint64]*order.Stop), make(map[uint32]int)
 	}
 	l.byID[s.ID] = s
+	l.count(1, 0)
 	l.accounts[s.AccountIndex]++
 	if s.Elected {
+		l.count(0, 1)
 		l.elected = append(l.elected, s)
 		return
 	}
 	side := l.side(s)
 	at, _ := slices.BinarySearchFunc(*side, s, later)
 	*side = slices.Insert(*side, at, s)
+}
+
+func (l *List) count(orders, elected int) {
+	if l.Total != nil {
+		l.Total.Orders += orders
+		l.Total.Elected += elected
+	}
 }
 
 func (l *List) side(s *order.Stop) *[]*order.Stop { return &l.waiting[(s.Trigger-record.Rise)&1] }
@@ -79,6 +93,10 @@ func (l *List) Remove(id uint64) bool {
 		return false
 	}
 	delete(l.byID, id)
+	l.count(-1, 0)
+	if s.Elected {
+		l.count(0, -1)
+	}
 	if l.accounts[s.AccountIndex]--; l.accounts[s.AccountIndex] == 0 {
 		delete(l.accounts, s.AccountIndex)
 	}
@@ -105,6 +123,7 @@ func (l *List) Elect(price int64) {
 		for n := len(*side); n > 0 && (*side)[n-1].ReachedBy(price); n-- {
 			s := (*side)[n-1]
 			s.Elected = true
+			l.count(0, 1)
 			l.elected = append(l.elected, s)
 			(*side)[n-1] = nil
 			*side = (*side)[:n-1]

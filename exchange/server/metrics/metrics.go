@@ -117,6 +117,7 @@ var (
 	accountsDesc     = desc("accounts", "Accounts that are open.")
 	stoppedDesc      = desc("stopped_accounts", "Accounts that may send no orders, or only closing ones.")
 	instrumentsDesc  = desc("instruments", "Instruments that are listed.")
+	faultyFileDesc   = desc("instrument_file_faulty", "1 while the instrument file cannot be used as it is; the log says why.")
 	liveOrdersDesc   = desc("live_orders", "Orders that rest in all books.")
 	waitingDesc      = desc("waiting_orders", "Orders that wait for their trigger prices, in all instruments.")
 	waitsDesc        = desc("durable_waits", "Requests that wait for durability.")
@@ -128,7 +129,7 @@ func (x Exchange) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		ordersDesc, tradesDesc, publishedDesc, droppedDesc, backlogDesc, outboxFreeDesc, outboxUsedDesc,
 		outboxFilesDesc, quotaRefusedDesc, roomRefusedDesc, waitsDesc, subscribersDesc,
-		accountsDesc, stoppedDesc, instrumentsDesc, liveOrdersDesc, waitingDesc, replayDesc, ageDesc, unverifiedDesc, mismatchesDesc, clockDesc,
+		accountsDesc, stoppedDesc, instrumentsDesc, faultyFileDesc, liveOrdersDesc, waitingDesc, replayDesc, ageDesc, unverifiedDesc, mismatchesDesc, clockDesc,
 	} {
 		ch <- d
 	}
@@ -136,7 +137,10 @@ func (x Exchange) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (x Exchange) Collect(ch chan<- prometheus.Metric) {
-	st := x.Stats()
+	st, faulty := x.Stats(), 0.0
+	if st.FaultyFile {
+		faulty = 1
+	}
 	for _, m := range []struct {
 		d *prometheus.Desc
 		t prometheus.ValueType
@@ -155,6 +159,7 @@ func (x Exchange) Collect(ch chan<- prometheus.Metric) {
 		{accountsDesc, prometheus.GaugeValue, float64(st.Core.Accounts)},
 		{stoppedDesc, prometheus.GaugeValue, float64(st.Core.Stopped)},
 		{instrumentsDesc, prometheus.GaugeValue, float64(st.Core.Instruments)},
+		{faultyFileDesc, prometheus.GaugeValue, faulty},
 		{liveOrdersDesc, prometheus.GaugeValue, float64(st.Core.LiveOrders)},
 		{waitingDesc, prometheus.GaugeValue, float64(st.Core.Waiting)},
 		{replayDesc, prometheus.GaugeValue, float64(st.Outbox.Published - min(st.Outbox.Published, st.Checkpoint.Newest))},

@@ -79,8 +79,9 @@ func (f *File) Await(ctx context.Context, instruments []string) (*client.Map, er
 // unowned returns a message that names the instruments without a shard, or "" if all have one.
 func unowned(m *client.Map, instruments []string) string {
 	var names []string
+	owner := owners(m)
 	for _, name := range instruments {
-		if m.ShardOf(name) == nil {
+		if owner[name] == "" {
 			names = append(names, name)
 		}
 	}
@@ -187,7 +188,10 @@ func (f *File) note(c *client.Client, m *client.Map) {
 	for _, s := range c.Map().Shards {
 		members[s.Name] = len(c.Members(s.Name))
 	}
-	ignored := moved(owners(c.Map()), owners(m))
+	var ignored []string
+	if has := c.Map(); has != m {
+		ignored = moved(owners(has), owners(m))
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(ignored) > 0 && !slices.Equal(ignored, f.ignored) {
