@@ -69,7 +69,7 @@ func (c *Config) readInstruments() error {
 		}
 		c.hours = set
 	}
-	return cmp.Or(c.Instruments.Check(), c.fits(&c.Instruments, owned))
+	return cmp.Or(c.fits(&c.Instruments, owned), c.Instruments.Check())
 }
 
 // ownedIn returns the names of all streams in a shard map.

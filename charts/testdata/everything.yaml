@@ -3076,6 +3076,13 @@ spec:
           annotations:
             summary: "{{ $value }} instruments left their shard or moved since {{ $labels.pod }} started; restart it to apply that."
             runbook: docs/alerts.md#countinghouseinstrumentsignored
+        - alert: CountinghouseTermsFaulty
+          expr: countinghouse_exchange_instrument_file_faulty > 0
+          for: 2m
+          labels: {severity: warning}
+          annotations:
+            summary: "{{ $labels.pod }} cannot use its instrument file as it is; its log says why."
+            runbook: docs/alerts.md#countinghousetermsfaulty
     - name: countinghouse-history
       rules:
         # If the exporter is gone, its last value counts for an hour.

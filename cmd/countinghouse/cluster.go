@@ -194,7 +194,7 @@ func printCluster(p *output.Printer, path string, m *client.Map) {
 	var rows [][]string
 	for _, s := range m.Shards {
 		for _, member := range s.Members {
-			rows = append(rows, []string{s.Name, member.ID, member.Address, fmt.Sprint(s.Instruments)})
+			rows = append(rows, []string{s.Name, member.ID, member.Address, output.Clip(fmt.Sprint(s.Instruments), 80)})
 		}
 	}
 	p.Table([]string{"shard", "member", "address", "instruments"}, rows)

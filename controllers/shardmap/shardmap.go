@@ -3,6 +3,7 @@
 package shardmap
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -160,10 +161,10 @@ func (r *Reconciler) publish(ctx context.Context, req ctrl.Request) (ctrl.Result
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	if exists && have.Data[resource.ShardMapKey] == string(text) {
+	want := resource.ShardMapObject(req.Namespace, req.Name, string(text))
+	if key := resource.ShardMapKey; exists && have.Data[key] == want.Data[key] && bytes.Equal(have.BinaryData[key], want.BinaryData[key]) {
 		return ctrl.Result{RequeueAfter: recheckEvery}, nil
 	}
-	want := resource.ShardMapObject(req.Namespace, req.Name, string(text))
 	if exists {
 		want.ResourceVersion = have.ResourceVersion
 		err = r.Update(ctx, want)

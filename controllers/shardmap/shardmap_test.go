@@ -216,3 +216,18 @@ func TestARefusedNotificationIsNoObstacle(t *testing.T) {
 		t.Errorf("the other pod has the annotations %v, %v", b.Annotations, err)
 	}
 }
+
+func TestALargeMapIsCompressed(t *testing.T) {
+	text, err := Of("demo", []v1.InstrumentShard{*shard("s1", []string{"IF2501"}, v1.RoleLeader)}).YAML()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := resource.ShardMapObject("trading", "demo", string(text)+strings.Repeat("#", corev1.MaxSecretSize))
+	packed := c.BinaryData[resource.ShardMapKey]
+	if m, err := storage.ParseMap(packed); err != nil || m.ShardOf("IF2501") == nil || len(c.Data) > 0 || len(packed) > corev1.MaxSecretSize {
+		t.Errorf("%d bytes: %v, %v", len(packed), m, err)
+	}
+	if _, err := storage.ParseMap(packed[:len(packed)-1]); err == nil {
+		t.Error("a truncated map was read")
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
 
+	"github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
@@ -55,6 +56,7 @@ func dialHosts(ctx context.Context, addresses []string, source *identity.Source,
 	list.InitialState(state)
 	w := &watchdog{addresses: slices.Clone(addresses), names: names, transport: transport, began: time.Now(), links: make(map[*link]bool)}
 	conn, err := grpc.NewClient("exchanges:///all", grpc.WithResolvers(list), grpc.WithTransportCredentials(watchedTransport{transport, w}), grpc.WithContextDialer(names.Dial),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(exchangepb.AnswerBytesMax)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: aliveEvery, Timeout: aliveMax}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{BaseDelay: reconnectMin, Multiplier: 2, Jitter: 0.2, MaxDelay: reconnectMax}, MinConnectTimeout: connectMax,

@@ -86,6 +86,15 @@ func (e *Exchange) SelectInstruments(q InstrumentQuery) (page InstrumentPage, ok
 	return page, true
 }
 
+// Symbols returns the names of all instruments, in the order of their listing.
+func (e *Exchange) Symbols() []record.Symbol {
+	all := make([]record.Symbol, len(e.markets))
+	for i, m := range e.markets {
+		all[i] = m.Terms.Symbol
+	}
+	return all
+}
+
 // InstrumentsWithOrders returns the instruments in which an account has live orders, in the order of their listing.
 func (e *Exchange) InstrumentsWithOrders(account uint64) (instruments []record.Symbol) {
 	i, ok := e.ledger.Find(account)

@@ -2029,7 +2029,17 @@ func (x *SessionResponse) GetResponse() *OrderResponse {
 type InstrumentsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in AccountRequest.
-	Current       bool `protobuf:"varint,1,opt,name=current,proto3" json:"current,omitempty"`
+	Current bool `protobuf:"varint,1,opt,name=current,proto3" json:"current,omitempty"`
+	// For paging: only instruments that were listed after this one. Use the last name of the previous answer. If that
+	// instrument has been delisted since, the call fails with Aborted: begin again.
+	AfterInstrument string `protobuf:"bytes,2,opt,name=after_instrument,json=afterInstrument,proto3" json:"after_instrument,omitempty"`
+	// Instruments in the answer; 0 for the maximum, 10000. The answer has fewer if it would exceed 3 MiB.
+	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Only names that begin with this text.
+	Prefix string `protobuf:"bytes,4,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// The version of an earlier answer, of its first page: leave out instruments that have not changed since. Another
+	// exchange process does not know that version, and leaves out none.
+	ChangedSince  uint64 `protobuf:"varint,5,opt,name=changed_since,json=changedSince,proto3" json:"changed_since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2069,6 +2079,34 @@ func (x *InstrumentsRequest) GetCurrent() bool {
 		return x.Current
 	}
 	return false
+}
+
+func (x *InstrumentsRequest) GetAfterInstrument() string {
+	if x != nil {
+		return x.AfterInstrument
+	}
+	return ""
+}
+
+func (x *InstrumentsRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *InstrumentsRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *InstrumentsRequest) GetChangedSince() uint64 {
+	if x != nil {
+		return x.ChangedSince
+	}
+	return 0
 }
 
 type Instrument struct {
@@ -2480,7 +2518,13 @@ type InstrumentsResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Instruments []*Instrument          `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
 	// The currency of all accounts, such as "CNY".
-	Currency      string `protobuf:"bytes,2,opt,name=currency,proto3" json:"currency,omitempty"`
+	Currency string `protobuf:"bytes,2,opt,name=currency,proto3" json:"currency,omitempty"`
+	// There are further instruments: ask again after the last one.
+	More bool `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	// How many instruments are listed, whatever the request selects. A client that knows more has some delisted ones.
+	Listed uint32 `protobuf:"varint,4,opt,name=listed,proto3" json:"listed,omitempty"`
+	// For changed_since.
+	Version       uint64 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2527,6 +2571,27 @@ func (x *InstrumentsResponse) GetCurrency() string {
 		return x.Currency
 	}
 	return ""
+}
+
+func (x *InstrumentsResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *InstrumentsResponse) GetListed() uint32 {
+	if x != nil {
+		return x.Listed
+	}
+	return 0
+}
+
+func (x *InstrumentsResponse) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
 }
 
 type BookRequest struct {
@@ -3551,9 +3616,14 @@ type AccountRequest struct {
 	Account uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
 	// Get the answer from the active exchange, so that it reflects every request answered before. Otherwise a standby may
 	// answer from its own state, which is a few milliseconds older.
-	Current       bool `protobuf:"varint,2,opt,name=current,proto3" json:"current,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Current bool `protobuf:"varint,2,opt,name=current,proto3" json:"current,omitempty"`
+	// Positions in the answer, by name: at most 10000. With 0 it has all, and 20000 of them can exceed the 4 MiB that a
+	// gRPC client takes by default.
+	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// For paging: only positions in instruments with a later name. Use the last name of the previous answer.
+	AfterInstrument string `protobuf:"bytes,4,opt,name=after_instrument,json=afterInstrument,proto3" json:"after_instrument,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AccountRequest) Reset() {
@@ -3598,6 +3668,20 @@ func (x *AccountRequest) GetCurrent() bool {
 		return x.Current
 	}
 	return false
+}
+
+func (x *AccountRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *AccountRequest) GetAfterInstrument() string {
+	if x != nil {
+		return x.AfterInstrument
+	}
+	return ""
 }
 
 type Position struct {
@@ -3795,7 +3879,9 @@ type AccountResponse struct {
 	// Which orders the account may send.
 	Trading Trading `protobuf:"varint,13,opt,name=trading,proto3,enum=countinghouse.exchange.v1.Trading" json:"trading,omitempty"`
 	// The account's assets other than the currency.
-	Assets        []*AssetBalance `protobuf:"bytes,14,rep,name=assets,proto3" json:"assets,omitempty"`
+	Assets []*AssetBalance `protobuf:"bytes,14,rep,name=assets,proto3" json:"assets,omitempty"`
+	// There are further positions: call Account after the last one. Deposits and withdrawals answer with up to 10000.
+	MorePositions bool `protobuf:"varint,15,opt,name=more_positions,json=morePositions,proto3" json:"more_positions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3926,6 +4012,13 @@ func (x *AccountResponse) GetAssets() []*AssetBalance {
 		return x.Assets
 	}
 	return nil
+}
+
+func (x *AccountResponse) GetMorePositions() bool {
+	if x != nil {
+		return x.MorePositions
+	}
+	return false
 }
 
 // Decimal amounts.
@@ -4809,8 +4902,9 @@ func (x *RoleResponse) GetStale() bool {
 }
 
 type HaltRequest struct {
-	state      protoimpl.MessageState `protogen:"open.v1"`
-	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A name, or "*" for all instruments that have not expired.
+	Instrument string `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	// False resumes trading.
 	Halt          bool `protobuf:"varint,2,opt,name=halt,proto3" json:"halt,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4972,7 +5066,9 @@ type SettleResponse struct {
 	// as they were before the settlement.
 	UpdatesLate uint64 `protobuf:"varint,3,opt,name=updates_late,json=updatesLate,proto3" json:"updates_late,omitempty"`
 	// Instruments that had their final settlement.
-	Expired       []string `protobuf:"bytes,4,rep,name=expired,proto3" json:"expired,omitempty"`
+	Expired []string `protobuf:"bytes,4,rep,name=expired,proto3" json:"expired,omitempty"`
+	// close_out has only the first 100000 accounts: call CloseOuts after the last one.
+	MoreCloseOuts bool `protobuf:"varint,5,opt,name=more_close_outs,json=moreCloseOuts,proto3" json:"more_close_outs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5033,6 +5129,13 @@ func (x *SettleResponse) GetExpired() []string {
 		return x.Expired
 	}
 	return nil
+}
+
+func (x *SettleResponse) GetMoreCloseOuts() bool {
+	if x != nil {
+		return x.MoreCloseOuts
+	}
+	return false
 }
 
 type StateRequest struct {
@@ -5730,9 +5833,13 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0fSessionResponse\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12D\n" +
-	"\bresponse\x18\x02 \x01(\v2(.countinghouse.exchange.v1.OrderResponseR\bresponse\".\n" +
+	"\bresponse\x18\x02 \x01(\v2(.countinghouse.exchange.v1.OrderResponseR\bresponse\"\xac\x01\n" +
 	"\x12InstrumentsRequest\x12\x18\n" +
-	"\acurrent\x18\x01 \x01(\bR\acurrent\"\xeb\x06\n" +
+	"\acurrent\x18\x01 \x01(\bR\acurrent\x12)\n" +
+	"\x10after_instrument\x18\x02 \x01(\tR\x0fafterInstrument\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06prefix\x18\x04 \x01(\tR\x06prefix\x12#\n" +
+	"\rchanged_since\x18\x05 \x01(\x04R\fchangedSince\"\xeb\x06\n" +
 	"\n" +
 	"Instrument\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -5780,10 +5887,13 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x05taker\x18\b \x01(\v2\x1e.countinghouse.exchange.v1.FeeR\x05taker\"-\n" +
 	"\x03Fee\x12\x14\n" +
 	"\x05share\x18\x01 \x01(\tR\x05share\x12\x10\n" +
-	"\x03lot\x18\x02 \x01(\tR\x03lot\"z\n" +
+	"\x03lot\x18\x02 \x01(\tR\x03lot\"\xc0\x01\n" +
 	"\x13InstrumentsResponse\x12G\n" +
 	"\vinstruments\x18\x01 \x03(\v2%.countinghouse.exchange.v1.InstrumentR\vinstruments\x12\x1a\n" +
-	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"f\n" +
+	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\x12\x16\n" +
+	"\x06listed\x18\x04 \x01(\rR\x06listed\x12\x18\n" +
+	"\aversion\x18\x05 \x01(\x04R\aversion\"f\n" +
 	"\vBookRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -5887,10 +5997,12 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"instrument\x12\x16\n" +
 	"\x06volume\x18\x06 \x01(\x03R\x06volume\x12\x14\n" +
 	"\x05money\x18\a \x01(\tR\x05money\x12\x14\n" +
-	"\x05asset\x18\b \x01(\tR\x05asset\"D\n" +
+	"\x05asset\x18\b \x01(\tR\x05asset\"\x85\x01\n" +
 	"\x0eAccountRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
-	"\acurrent\x18\x02 \x01(\bR\acurrent\"\xb2\x04\n" +
+	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12)\n" +
+	"\x10after_instrument\x18\x04 \x01(\tR\x0fafterInstrument\"\xb2\x04\n" +
 	"\bPosition\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -5916,7 +6028,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\n" +
 	"long_price\x18\x10 \x01(\tR\tlongPrice\x12\x1f\n" +
 	"\vshort_price\x18\x11 \x01(\tR\n" +
-	"shortPrice\"\xad\x04\n" +
+	"shortPrice\"\xd4\x04\n" +
 	"\x0fAccountResponse\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
 	"\abalance\x18\x02 \x01(\x03R\abalance\x12\x16\n" +
@@ -5932,7 +6044,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0emargin_decimal\x18\v \x01(\tR\rmarginDecimal\x12+\n" +
 	"\x11available_decimal\x18\f \x01(\tR\x10availableDecimal\x12<\n" +
 	"\atrading\x18\r \x01(\x0e2\".countinghouse.exchange.v1.TradingR\atrading\x12?\n" +
-	"\x06assets\x18\x0e \x03(\v2'.countinghouse.exchange.v1.AssetBalanceR\x06assets\"j\n" +
+	"\x06assets\x18\x0e \x03(\v2'.countinghouse.exchange.v1.AssetBalanceR\x06assets\x12%\n" +
+	"\x0emore_positions\x18\x0f \x01(\bR\rmorePositions\"j\n" +
 	"\fAssetBalance\x12\x14\n" +
 	"\x05asset\x18\x01 \x01(\tR\x05asset\x12\x18\n" +
 	"\abalance\x18\x02 \x01(\tR\abalance\x12\x16\n" +
@@ -6016,12 +6129,13 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\aunusual\x18\x03 \x01(\bR\aunusual\x1a9\n" +
 	"\vPricesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x93\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbb\x01\n" +
 	"\x0eSettleResponse\x12\x1b\n" +
 	"\tclose_out\x18\x01 \x03(\x04R\bcloseOut\x12'\n" +
 	"\x0forders_canceled\x18\x02 \x01(\x04R\x0eordersCanceled\x12!\n" +
 	"\fupdates_late\x18\x03 \x01(\x04R\vupdatesLate\x12\x18\n" +
-	"\aexpired\x18\x04 \x03(\tR\aexpired\"\x0e\n" +
+	"\aexpired\x18\x04 \x03(\tR\aexpired\x12&\n" +
+	"\x0fmore_close_outs\x18\x05 \x01(\bR\rmoreCloseOuts\"\x0e\n" +
 	"\fStateRequest\"\xaa\x01\n" +
 	"\rStateResponse\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\tR\x04hash\x12\x1d\n" +

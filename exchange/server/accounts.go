@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -163,13 +164,27 @@ func (a *accounts) Account(ctx context.Context, r *pb.AccountRequest) (*pb.Accou
 	if err := a.notYours(ctx, r.Account); err != nil {
 		return nil, err
 	}
+	if r.Limit > pageMax {
+		return nil, invalid("limit", "%d; use up to %d, or 0 for all positions", r.Limit, pageMax)
+	}
 	return answerQuery(a.Server, r.Current, func() (*pb.AccountResponse, error) {
 		view, ok := a.x.Router().Account(r.Account)
 		if !ok {
 			return nil, a.unknownAccount(r.Account)
 		}
-		return a.account(&view), nil
+		out := a.account(&view)
+		if r.Limit > 0 || r.AfterInstrument != "" {
+			pagePositions(out, r.AfterInstrument, cmp.Or(int(r.Limit), len(out.Positions)))
+		}
+		return out, nil
 	})
+}
+
+// pagePositions sorts the positions by name, and keeps up to limit of them after a name.
+func pagePositions(a *pb.AccountResponse, after string, limit int) {
+	rest := slices.DeleteFunc(a.Positions, func(p *pb.Position) bool { return p.Instrument <= after })
+	slices.SortFunc(rest, func(p, q *pb.Position) int { return cmp.Compare(p.Instrument, q.Instrument) })
+	a.Positions, a.MorePositions = rest[:min(len(rest), limit)], len(rest) > limit
 }
 
 func (a *accounts) CloseOuts(_ context.Context, r *pb.CloseOutsRequest) (*pb.CloseOutsResponse, error) {
@@ -201,6 +216,9 @@ func (a *accounts) answer(id uint64, asset string, res core.Receipt, view core.A
 	}
 	out := a.account(&view)
 	out.Seq = res.Seq
+	if len(out.Positions) > pageMax { // an answer that is too large would look like a failure
+		pagePositions(out, "", pageMax)
+	}
 	return out, nil
 }
 
@@ -257,14 +275,37 @@ type control struct {
 	*Server
 }
 
-func (c *control) Halt(_ context.Context, r *pb.HaltRequest) (*pb.HaltResponse, error) {
-	sym, _, bad := c.termsOf(r.Instrument)
-	if bad != nil {
-		return nil, statusOf(bad.why, bad.message)
+// allInstruments stands for every instrument in a HaltRequest. It is not a valid name.
+const allInstruments = "*"
+
+// closeOutsMax bounds the accounts in a SettleResponse. With all instruments expiring, that is under 3 MiB.
+const closeOutsMax = 100_000
+
+// haltAll halts or resumes one instrument after the other.
+func (c *control) haltAll(act func(record.Symbol) core.Receipt) (*pb.HaltResponse, error) {
+	symbols, err := c.symbols("")
+	if err != nil {
+		return nil, err
 	}
+	for i, sym := range symbols {
+		if why := act(sym).Reason; why != risk.OK && why != risk.Expired && why != risk.UnknownInstrument { // it may have been delisted meanwhile
+			return nil, statusOf(why, fmt.Sprintf("%d of %d instruments are done: call again", i, len(symbols)))
+		}
+	}
+	return &pb.HaltResponse{}, nil
+}
+
+func (c *control) Halt(_ context.Context, r *pb.HaltRequest) (*pb.HaltResponse, error) {
 	act := c.x.Router().Resume
 	if r.Halt {
 		act = c.x.Router().Halt
+	}
+	if r.Instrument == allInstruments {
+		return c.haltAll(act)
+	}
+	sym, _, bad := c.termsOf(r.Instrument)
+	if bad != nil {
+		return nil, statusOf(bad.why, bad.message)
 	}
 	if err := statusOf(act(sym).Reason, "instrument: "+r.Instrument); err != nil {
 		return nil, err
@@ -291,7 +332,10 @@ func (c *control) Settle(_ context.Context, r *pb.SettleRequest) (*pb.SettleResp
 	if err := statusOf(res.Reason, res.Detail); err != nil {
 		return nil, err
 	}
-	out := &pb.SettleResponse{CloseOut: res.CloseOut, OrdersCanceled: uint64(res.OrdersCanceled), UpdatesLate: uint64(res.UpdatesLate)}
+	out := &pb.SettleResponse{
+		CloseOut: res.CloseOut[:min(len(res.CloseOut), closeOutsMax)], MoreCloseOuts: len(res.CloseOut) > closeOutsMax,
+		OrdersCanceled: uint64(res.OrdersCanceled), UpdatesLate: uint64(res.UpdatesLate),
+	}
 	for _, sym := range res.Expired {
 		out.Expired = append(out.Expired, sym.String())
 	}

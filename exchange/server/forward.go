@@ -52,7 +52,7 @@ func (s *Server) forward(ctx context.Context, method string, in, out proto.Messa
 		var reached peer.Peer
 		call, giveUp := context.WithCancel(ctx)
 		go s.cancelOnTakeover(call, giveUp)
-		err := s.options.Partner.Invoke(call, method, in, out, grpc.Peer(&reached))
+		err := s.options.Partner.Invoke(call, method, in, out, grpc.Peer(&reached), grpc.MaxCallRecvMsgSize(pb.AnswerBytesMax))
 		giveUp()
 		switch {
 		case err == nil && !refusedBy(out):

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/countinghouse/countinghouse/exchange/answers"
+	"github.com/countinghouse/countinghouse/exchange/core"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	requests "github.com/countinghouse/countinghouse/exchange/request"
@@ -46,7 +47,7 @@ func (e *orderEntry) liveOrders(r *pb.LiveOrdersRequest) (*pb.LiveOrdersResponse
 	if err != nil {
 		return nil, err
 	}
-	symbols, err := e.symbols(r.Instrument)
+	symbols, err := e.symbolsOr(r.Instrument, func(x *core.Exchange) []record.Symbol { return x.InstrumentsWithOrders(r.Account) })
 	if err != nil {
 		return nil, err
 	}
@@ -105,6 +106,11 @@ func (e *orderEntry) orderStatus(r *pb.OrderStatusRequest) (*pb.OrderStatusRespo
 // symbols returns the instrument with the given name, or all instruments if name is
 // empty.
 func (s *Server) symbols(name string) ([]record.Symbol, error) {
+	return s.symbolsOr(name, (*core.Exchange).Symbols)
+}
+
+// symbolsOr returns the instrument with the given name, or the result of all if name is empty.
+func (s *Server) symbolsOr(name string, all func(*core.Exchange) []record.Symbol) (symbols []record.Symbol, err error) {
 	if name != "" {
 		sym, _, bad := s.termsOf(name)
 		if bad != nil {
@@ -112,13 +118,8 @@ func (s *Server) symbols(name string) ([]record.Symbol, error) {
 		}
 		return []record.Symbol{sym}, nil
 	}
-	views := s.x.Router().Instruments()
-	if views == nil {
+	if !s.x.Router().Query(func(_ int64, e *core.Exchange) { symbols = all(e) }) {
 		return nil, statusOf(risk.Unavailable, "")
-	}
-	symbols := make([]record.Symbol, 0, len(views))
-	for i := range views {
-		symbols = append(symbols, views[i].Terms.Symbol)
 	}
 	return symbols, nil
 }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/countinghouse/countinghouse/exchange/core"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -34,47 +36,72 @@ const (
 var errDropped = errors.New("the outbox was full and the records were dropped")
 
 func (m *marketData) Instruments(_ context.Context, r *pb.InstrumentsRequest) (*pb.InstrumentsResponse, error) {
-	return answerQuery(m.Server, r.Current, m.instruments)
+	limit, err := pageOf(cmp.Or(r.Limit, pageMax))
+	if err != nil {
+		return nil, invalid("limit", "%d; use up to %d", r.Limit, pageMax)
+	}
+	q := core.InstrumentQuery{Prefix: r.Prefix, ChangedSince: r.ChangedSince, Limit: limit}
+	if r.AfterInstrument != "" {
+		if q.After, err = record.MakeSymbol(r.AfterInstrument); err != nil {
+			return nil, invalid("after_instrument", "%v", err)
+		}
+	}
+	return answerQuery(m.Server, r.Current, func() (*pb.InstrumentsResponse, error) { return m.instruments(q) })
 }
 
-func (m *marketData) instruments() (*pb.InstrumentsResponse, error) {
-	views := m.x.Router().Instruments()
-	if views == nil {
+// pageBytesMax keeps a list of instruments below the 4 MiB that a gRPC client takes by default.
+const pageBytesMax = 3 << 20
+
+func (m *marketData) instruments(q core.InstrumentQuery) (*pb.InstrumentsResponse, error) {
+	page, found := core.InstrumentPage{}, false
+	if !m.x.Router().Query(func(_ int64, e *core.Exchange) { page, found = e.SelectInstruments(q) }) {
 		return nil, statusOf(risk.Unavailable, "")
 	}
+	if !found {
+		return nil, newStatus(codes.Aborted, risk.UnknownInstrument.String(), fmt.Sprintf("after_instrument: %s is not listed: begin again without it", q.After))
+	}
 	set := m.money()
-	out := &pb.InstrumentsResponse{Currency: set.Currency}
-	for i := range views {
-		v := &views[i]
-		in := &pb.Instrument{
-			Name: v.Terms.Symbol.String(), Tick: v.Terms.FormatPrice(1), TickValue: v.Terms.TickValue, TickValueDecimal: set.FormatMoney(v.Terms.TickValue),
-			UpperLimit: v.Terms.UpperLimit, LowerLimit: v.Terms.LowerLimit, MaxOrderVolume: v.Terms.MaxOrderVolume,
-			Halted: v.Halted, LastSeq: v.Seq, LastTradingDay: v.Terms.LastDay, Expired: v.Expired,
-			UpperLimitPrice: v.Terms.FormatPrice(v.Terms.UpperLimit), LowerLimitPrice: v.Terms.FormatPrice(v.Terms.LowerLimit),
-			Volume: v.Volume, OpenInterest: v.OpenInterest, Phase: phase(v.Phase.Now), Costs: costs.Of(&v.Terms, set),
-		}
-		if p := &v.Terms.Pair; p.Paired() {
-			in.Base, in.Quote, in.Lot = p.Base.Name.String(), cmp.Or(p.Quote.Name.String(), set.Currency), p.Base.Format(p.BaseLot)
-		}
-		if v.Phase.Ends != 0 {
-			in.NextPhase, in.PhaseEnds = phase(v.Phase.Next), v.Phase.Ends
-		}
-		if money, fits := order.MulDiv(max(v.Turnover, -v.Turnover), v.Terms.TickValue, 1, order.Down); fits && v.Turnover < 0 {
-			in.Turnover = set.FormatMoney(-money)
-		} else if fits {
-			in.Turnover = set.FormatMoney(money)
-		}
-		if v.Traded {
-			in.LastPrice = v.Terms.FormatPrice(v.Last)
-		}
-		if v.Expired {
-			in.SettlementPrice = v.Final.String()
-		} else if v.Settled {
-			in.SettlementPrice = v.Terms.FormatPrice(v.Settlement)
+	out := &pb.InstrumentsResponse{Currency: set.Currency, More: page.More, Listed: uint32(page.Listed), Version: page.Version}
+	size := 0
+	for i := range page.Views {
+		in := instrumentOf(&page.Views[i], set)
+		if size += proto.Size(in) + 3; size > pageBytesMax { // with its tag and length
+			out.More = true
+			break
 		}
 		out.Instruments = append(out.Instruments, in)
 	}
 	return out, nil
+}
+
+func instrumentOf(v *core.InstrumentView, set *order.Set) *pb.Instrument {
+	in := &pb.Instrument{
+		Name: v.Terms.Symbol.String(), Tick: v.Terms.FormatPrice(1), TickValue: v.Terms.TickValue, TickValueDecimal: set.FormatMoney(v.Terms.TickValue),
+		UpperLimit: v.Terms.UpperLimit, LowerLimit: v.Terms.LowerLimit, MaxOrderVolume: v.Terms.MaxOrderVolume,
+		Halted: v.Halted, LastSeq: v.Seq, LastTradingDay: v.Terms.LastDay, Expired: v.Expired,
+		UpperLimitPrice: v.Terms.FormatPrice(v.Terms.UpperLimit), LowerLimitPrice: v.Terms.FormatPrice(v.Terms.LowerLimit),
+		Volume: v.Volume, OpenInterest: v.OpenInterest, Phase: phase(v.Phase.Now), Costs: costs.Of(&v.Terms, set),
+	}
+	if p := &v.Terms.Pair; p.Paired() {
+		in.Base, in.Quote, in.Lot = p.Base.Name.String(), cmp.Or(p.Quote.Name.String(), set.Currency), p.Base.Format(p.BaseLot)
+	}
+	if v.Phase.Ends != 0 {
+		in.NextPhase, in.PhaseEnds = phase(v.Phase.Next), v.Phase.Ends
+	}
+	if money, fits := order.MulDiv(max(v.Turnover, -v.Turnover), v.Terms.TickValue, 1, order.Down); fits && v.Turnover < 0 {
+		in.Turnover = set.FormatMoney(-money)
+	} else if fits {
+		in.Turnover = set.FormatMoney(money)
+	}
+	if v.Traded {
+		in.LastPrice = v.Terms.FormatPrice(v.Last)
+	}
+	if v.Expired {
+		in.SettlementPrice = v.Final.String()
+	} else if v.Settled {
+		in.SettlementPrice = v.Terms.FormatPrice(v.Settlement)
+	}
+	return in
 }
 
 // bookOf returns the requested instrument and depth, and the tick if prices are wanted as decimals.
@@ -115,7 +142,7 @@ func (m *marketData) book(r *pb.BookRequest) (*pb.BookSnapshot, error) {
 func (m *marketData) view(sym record.Symbol, depth int) (core.BookView, error) {
 	r := m.x.Router() // once, because a takeover may replace it
 	view, ok := r.Book(sym, depth)
-	if !ok && r.Instruments() == nil {
+	if !ok && !r.Running() {
 		return view, statusOf(risk.Unavailable, "")
 	} else if !ok {
 		return view, statusOf(risk.UnknownInstrument, "")

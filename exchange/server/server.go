@@ -55,7 +55,7 @@ type Options struct {
 	ConnectionsMax int
 	// ConnectionStreamsMax bounds the concurrent calls on one connection. Default 1024.
 	ConnectionStreamsMax int
-	// MessageBytesMax bounds a request. Default 256 KiB.
+	// MessageBytesMax bounds a request. Default 256 KiB. A settlement may always have pb.SettleBytesMax.
 	MessageBytesMax int
 	// DurableWaitsMax bounds the requests that wait for durability, and
 	// SessionDurableWaitsMax those of one session. Defaults 65536 and 16384.
@@ -188,11 +188,11 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 		s.limit.ServerOption(),
 		grpc.MaxConcurrentStreams(uint32(s.options.ConnectionStreamsMax)),
 		grpc.StaticStreamWindowSize(WindowBytes), grpc.StaticConnWindowSize(WindowBytes),
-		grpc.MaxRecvMsgSize(s.options.MessageBytesMax),
+		grpc.MaxRecvMsgSize(max(s.options.MessageBytesMax, pb.SettleBytesMax)),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: unacknowledgedMax, MaxConnectionAge: age}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
-		grpc.ChainUnaryInterceptor(s.forwardUnary, s.admitUnary),
-		grpc.ChainStreamInterceptor(s.admitStream),
+		grpc.ChainUnaryInterceptor(s.sizeUnary, s.forwardUnary, s.admitUnary),
+		grpc.ChainStreamInterceptor(s.sizeStream, s.admitStream),
 	)...)
 	pb.RegisterOrderEntryServer(g, &orderEntry{Server: s})
 	pb.RegisterUpgradeServer(g, &upgrade{Server: s})

@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"math/big"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -44,8 +46,12 @@ const (
 	Kept = 10 * time.Second
 	// UnknownAgeMax is how old the list may be when a name is not in it.
 	UnknownAgeMax = time.Second
-	// askMax is the timeout for fetching the list.
+	// askMax is the timeout for fetching one page of the list.
 	askMax = 2 * time.Second
+	// pageInstruments is the size of a page. Orders wait while the exchange copies one.
+	pageInstruments = 2000
+	// triesMax bounds the attempts to fetch the list while instruments are being delisted.
+	triesMax = 4
 )
 
 // List caches the list of instruments. It is safe for concurrent use.
@@ -58,22 +64,32 @@ type List struct {
 	mu    sync.Mutex
 	at    time.Time // guarded by mu, like what follows
 	known *Known
+	// bases has the last answers to Known (false) and Current (true). Different exchanges may give them, and each knows
+	// only its own versions.
+	bases map[bool]*Known
 }
 
-// Known is a snapshot of the list.
+// Known is a snapshot of the list. It never changes, and shares unchanged instruments with earlier snapshots.
 type Known struct {
 	All      []*Instrument
-	Currency string // the exchange's currency, empty until it has answered
-	byName   map[string]*Instrument
+	Currency string          // the exchange's currency, empty until it has answered
+	byName   map[string]int  // index in All
+	unusable map[string]bool // listed, but not in All
+	version  uint64
 	fold     func(string) string
 }
 
 // Find returns the instrument of a name, nil if it is not listed.
-func (k *Known) Find(name string) *Instrument { return k.byName[k.fold(name)] }
+func (k *Known) Find(name string) *Instrument {
+	if i, listed := k.byName[k.fold(name)]; listed {
+		return k.All[i]
+	}
+	return nil
+}
 
 // New returns an empty cache. Names are compared after applying fold.
 func New(market pb.MarketDataClient, log *slog.Logger, fold func(name string) string) *List {
-	return &List{market: market, log: log, fold: fold, known: &Known{fold: fold}}
+	return &List{market: market, log: log, fold: fold, known: &Known{fold: fold}, bases: make(map[bool]*Known)}
 }
 
 // Known returns the list, and fetches it if the cached one is older than age. On error, the list is nil.
@@ -99,34 +115,99 @@ func (l *List) Current(ctx context.Context) (*Known, error) { return l.ask(ctx, 
 
 // ask asks the exchange for the list.
 func (l *List) ask(ctx context.Context, current bool) (*Known, error) {
-	ctx, cancel := context.WithTimeout(ctx, askMax)
-	defer cancel()
 	began := time.Now()
-	answer, err := l.market.Instruments(ctx, &pb.InstrumentsRequest{Current: current})
-	if status.Code(err) == codes.DeadlineExceeded {
-		err = status.Error(codes.Unavailable, "no list of instruments came")
-	}
+	l.mu.Lock()
+	base := cmp.Or(l.bases[current], l.known)
+	l.mu.Unlock()
+	k, err := l.update(ctx, base, current)
 	if err != nil {
 		return nil, err
 	}
-	k := &Known{All: make([]*Instrument, 0, len(answer.Instruments)), Currency: answer.Currency, byName: make(map[string]*Instrument, len(answer.Instruments)), fold: l.fold}
-	for _, in := range answer.Instruments {
-		one, err := Read(in, answer.Currency)
-		switch {
-		case err != nil:
-			l.log.Warn("an instrument can not be traded here", "instrument", in.Name, "error", err)
-		case k.Find(in.Name) != nil:
-			l.log.Warn("an instrument can not be traded here: another one's name differs in the case of its letters only", "instrument", in.Name)
-		default:
-			k.All, k.byName[l.fold(in.Name)] = append(k.All, one), one
-		}
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.at.Before(began) {
+	if l.bases[current] = k; l.at.Before(began) {
 		l.known, l.at = k, began
 	}
 	return k, nil
+}
+
+// update fetches what has changed since base. If instruments have been delisted, it fetches the whole list.
+func (l *List) update(ctx context.Context, base *Known, current bool) (*Known, error) {
+	empty := &Known{fold: l.fold}
+	for range triesMax {
+		changes, err := l.fetch(ctx, base.version, current)
+		switch {
+		case status.Code(err) == codes.Aborted:
+		case err != nil:
+			return nil, err
+		case base.version == 0 || changes.Version == 0: // an exchange of an earlier release always sends all
+			return l.merge(empty, changes), nil
+		case changes.Version == base.version:
+			return base, nil
+		default:
+			if k := l.merge(base, changes); len(k.All)+len(k.unusable) == int(changes.Listed) {
+				return k, nil
+			}
+		}
+		base = empty
+	}
+	return nil, status.Error(codes.Unavailable, "instruments are being delisted: try again")
+}
+
+// fetch returns all pages as one answer, with the version of the first.
+func (l *List) fetch(ctx context.Context, since uint64, current bool) (all *pb.InstrumentsResponse, err error) {
+	for after := ""; ; after = all.Instruments[len(all.Instruments)-1].Name {
+		call, cancel := context.WithTimeout(ctx, askMax)
+		page, err := l.market.Instruments(call, &pb.InstrumentsRequest{Current: current, ChangedSince: since, AfterInstrument: after, Limit: pageInstruments})
+		cancel()
+		switch {
+		case status.Code(err) == codes.DeadlineExceeded:
+			return nil, status.Error(codes.Unavailable, "no list of instruments came")
+		case err != nil:
+			return nil, err
+		case all == nil:
+			all = page
+		default:
+			all.Instruments, all.Listed = append(all.Instruments, page.Instruments...), page.Listed
+		}
+		if !page.More || len(page.Instruments) == 0 {
+			return all, nil
+		}
+	}
+}
+
+// merge returns base with new and changed instruments.
+func (l *List) merge(base *Known, changes *pb.InstrumentsResponse) *Known {
+	k := *base
+	if k.Currency, k.version = changes.Currency, changes.Version; len(changes.Instruments) > 0 {
+		k.All = slices.Clone(k.All)
+	}
+	isNew := func(in *pb.Instrument) bool { return base.Find(in.Name) == nil }
+	if base.byName == nil || slices.ContainsFunc(changes.Instruments, isNew) {
+		k.byName = make(map[string]int, changes.Listed)
+		maps.Copy(k.byName, base.byName)
+	}
+	k.unusable = make(map[string]bool)
+	maps.Copy(k.unusable, base.unusable)
+	for _, in := range changes.Instruments {
+		one, err := Read(in, changes.Currency)
+		i, known := k.byName[l.fold(in.Name)]
+		switch {
+		case k.unusable[in.Name]:
+		case err != nil:
+			k.unusable[in.Name] = true
+			l.log.Warn("an instrument can not be traded here", "instrument", in.Name, "error", err)
+		case !known:
+			k.byName[l.fold(in.Name)] = len(k.All)
+			k.All = append(k.All, one)
+		case k.All[i].Name == in.Name:
+			k.All[i] = one
+		default:
+			k.unusable[in.Name] = true
+			l.log.Warn("an instrument can not be traded here: another one's name differs in the case of its letters only", "instrument", in.Name)
+		}
+	}
+	return &k
 }
 
 // Read converts an instrument of the exchange. currency applies unless the instrument has its own quote asset.

@@ -22,7 +22,7 @@ type Limits struct {
 	ClientCallsMax int
 	// ClientRate bounds a client's average requests per second, with bursts of twice as many. Default 2000.
 	ClientRate int
-	// BodyBytesMax bounds a request's body, other than that of an order session. Default 256 KiB.
+	// BodyBytesMax bounds a request's body, other than that of an order session or a settlement. Default 256 KiB.
 	BodyBytesMax int64
 	// CallMax is the timeout of a unary call. Default 30 s.
 	CallMax time.Duration

@@ -48,6 +48,19 @@ paths:
                      answer from its own state, which is a few milliseconds older.
                   schema:
                     type: boolean
+                - name: limit
+                  in: query
+                  description: |-
+                    Positions in the answer, by name: at most 10000. With 0 it has all, and 20000 of them can exceed the 4 MiB that a
+                     gRPC client takes by default.
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: afterInstrument
+                  in: query
+                  description: 'For paging: only positions in instruments with a later name. Use the last name of the previous answer.'
+                  schema:
+                    type: string
             responses:
                 "200":
                     description: OK
@@ -315,6 +328,31 @@ paths:
                   description: As in AccountRequest.
                   schema:
                     type: boolean
+                - name: afterInstrument
+                  in: query
+                  description: |-
+                    For paging: only instruments that were listed after this one. Use the last name of the previous answer. If that
+                     instrument has been delisted since, the call fails with Aborted: begin again.
+                  schema:
+                    type: string
+                - name: limit
+                  in: query
+                  description: Instruments in the answer; 0 for the maximum, 10000. The answer has fewer if it would exceed 3 MiB.
+                  schema:
+                    type: integer
+                    format: uint32
+                - name: prefix
+                  in: query
+                  description: Only names that begin with this text.
+                  schema:
+                    type: string
+                - name: changedSince
+                  in: query
+                  description: |-
+                    The version of an earlier answer, of its first page: leave out instruments that have not changed since. Another
+                     exchange process does not know that version, and leaves out none.
+                  schema:
+                    type: string
             responses:
                 "200":
                     description: OK
@@ -411,6 +449,7 @@ paths:
             parameters:
                 - name: instrument
                   in: path
+                  description: A name, or "*" for all instruments that have not expired.
                   required: true
                   schema:
                     type: string
@@ -731,6 +770,9 @@ components:
                     items:
                         $ref: '#/components/schemas/AssetBalance'
                     description: The account's assets other than the currency.
+                morePositions:
+                    type: boolean
+                    description: 'There are further positions: call Account after the last one. Deposits and withdrawals answer with up to 10000.'
         AmendRequest:
             type: object
             properties:
@@ -1008,6 +1050,7 @@ components:
             properties:
                 instrument:
                     type: string
+                    description: A name, or "*" for all instruments that have not expired.
                 halt:
                     type: boolean
                     description: False resumes trading.
@@ -1106,6 +1149,16 @@ components:
                 currency:
                     type: string
                     description: The currency of all accounts, such as "CNY".
+                more:
+                    type: boolean
+                    description: 'There are further instruments: ask again after the last one.'
+                listed:
+                    type: integer
+                    description: How many instruments are listed, whatever the request selects. A client that knows more has some delisted ones.
+                    format: uint32
+                version:
+                    type: string
+                    description: For changed_since.
         Level:
             type: object
             properties:
@@ -1615,6 +1668,9 @@ components:
                     items:
                         type: string
                     description: Instruments that had their final settlement.
+                moreCloseOuts:
+                    type: boolean
+                    description: 'close_out has only the first 100000 accounts: call CloseOuts after the last one.'
         StateResponse:
             type: object
             properties:

@@ -39,8 +39,11 @@ import (
 //go:embed openapi.yaml
 var openapi []byte
 
-// messageBytesMax bounds one message of a session and one answer of the exchange.
+// messageBytesMax bounds one message of a session, and any other once it is decompressed.
 const messageBytesMax = 4 << 20
+
+// pageBytesMax has room for 10,000 instruments or orders as JSON.
+const pageBytesMax = 12 << 20
 
 // Options configure a Server.
 type Options struct {
@@ -220,12 +223,16 @@ func serviceOf(name string) protoreflect.ServiceDescriptor {
 func (s *Server) api() (http.Handler, error) {
 	offered := make([]*vanguard.Service, len(services))
 	for i, name := range services {
-		offered[i] = vanguard.NewService(name, s.grpc)
+		most := uint32(pb.AnswerBytesMax)                                                                   // readBody and inflater bound the requests
+		if name == pb.OrderEntry_ServiceDesc.ServiceName || name == pb.MarketData_ServiceDesc.ServiceName { // their streams bypass readBody
+			most = pageBytesMax
+		}
+		offered[i] = vanguard.NewService(name, s.grpc, vanguard.WithMaxMessageBufferBytes(most))
 	}
 	return vanguard.NewTranscoder(offered,
 		vanguard.WithDefaultServiceOptions(
 			vanguard.WithTargetProtocols(vanguard.ProtocolGRPC), vanguard.WithTargetCodecs(vanguard.CodecProto),
-			vanguard.WithNoTargetCompression(), vanguard.WithMaxMessageBufferBytes(messageBytesMax),
+			vanguard.WithNoTargetCompression(),
 		),
 		vanguard.WithCodec(func(types vanguard.TypeResolver) vanguard.Codec {
 			c := vanguard.NewJSONCodec(types)
@@ -305,7 +312,7 @@ func (s *Server) guard(next *http.ServeMux) http.Handler {
 			defer prometheus.NewTimer(s.metrics.seconds).ObserveDuration()
 			s.setDeadlines(w)
 			if err := s.readBody(w, r); err != nil {
-				s.refuse(w, "body", bodyCode(err), status.Errorf(codes.InvalidArgument, "the body: %v: send at most %d bytes within %v", err, s.options.Limits.BodyBytesMax, s.options.Limits.CallMax))
+				s.refuse(w, "body", bodyCode(err), status.Errorf(codes.InvalidArgument, "the body: %v: send at most %d bytes within %v", err, s.bodyBytesMax(r), s.options.Limits.CallMax))
 				return
 			}
 		}
@@ -327,12 +334,21 @@ func (s *Server) setDeadlines(w http.ResponseWriter) {
 	_ = control.SetWriteDeadline(until.Add(s.options.Limits.ReadMax))
 }
 
+// bodyBytesMax returns how large a request may be. A settlement has a price for every instrument.
+func (s *Server) bodyBytesMax(r *http.Request) int64 {
+	if r.URL.Path == "/v1/settlements" || r.URL.Path == pb.Control_Settle_FullMethodName {
+		return max(s.options.Limits.BodyBytesMax, pb.SettleBytesMax)
+	}
+	return s.options.Limits.BodyBytesMax
+}
+
 // readBody reads the body of a request into memory, so that a bad one is refused here.
 func (s *Server) readBody(w http.ResponseWriter, r *http.Request) error {
-	if r.ContentLength > s.options.Limits.BodyBytesMax {
-		return &http.MaxBytesError{Limit: s.options.Limits.BodyBytesMax}
+	most := s.bodyBytesMax(r)
+	if r.ContentLength > most {
+		return &http.MaxBytesError{Limit: most}
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, s.options.Limits.BodyBytesMax))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
 	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	return err
 }

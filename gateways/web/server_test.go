@@ -508,3 +508,13 @@ func TestABrokenConnectionIsExplained(t *testing.T) {
 		}
 	}
 }
+
+// A settlement names every instrument, so it may be larger than other requests.
+func TestALargeSettlementReachesTheExchange(t *testing.T) {
+	g := start(t, Limits{BodyBytesMax: 16})
+	for _, path := range []string{"/v1/settlements", pb.Control_Settle_FullMethodName} {
+		if _, text := g.call("POST", path, `{"day": 20250102, "prices": {"NONE": "1"}}`); !strings.Contains(text, "is not listed") {
+			t.Errorf("%s: %s", path, text)
+		}
+	}
+}

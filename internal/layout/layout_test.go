@@ -97,7 +97,7 @@ var allowed = map[string][]string{
 	"internal/kernel":          {},
 	"exchange/gateway":         {"record", "exchange/calendar", "exchange/order"},
 	"exchange/answers":         {"record", "exchange/internal/cow", "exchange/order", "internal/prefetch"},
-	"exchange/connect":         {"identity", "storagenode/hosts"},
+	"exchange/connect":         {"exchange/exchangepb", "identity", "storagenode/hosts"},
 	"exchange/trigger":         {"record", "exchange/order"},
 	"exchange/participant":     {"record"},
 	"exchange/snapshot":        {"record", "exchange/account", "exchange/answers", "exchange/calendar", "exchange/order"},
@@ -138,7 +138,7 @@ var allowed = map[string][]string{
 	"exchange/server/metrics": {"identity", "exchange", "exchange/exchangepb"},
 
 	"gateways/web/page":       {},
-	"gateways/web/watch":      {"exchange/exchangepb", "exchange/order", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"gateways/web/watch":      {"exchange/exchangepb", "exchange/order", "gateways/listed", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"gateways/internal/final": {"exchange/streams", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/tape":           {"gateways/internal/final", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fapi/oneway":    {"exchange/exchangepb", "gateways/fapi/decimal", "gateways/fapi/errcode", "gateways/fapi/params"},

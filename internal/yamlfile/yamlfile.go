@@ -3,6 +3,7 @@ package yamlfile
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -37,6 +38,25 @@ func Decode(b []byte, into any) error {
 		return errors.New(`more than one YAML document: take out the line "---" and what follows it`)
 	}
 	return nil
+}
+
+// inflatedBytesMax bounds the text of a compressed file.
+const inflatedBytesMax = 32 << 20
+
+// Inflate returns the text of a file that may be compressed with gzip.
+func Inflate(b []byte) ([]byte, error) {
+	if !bytes.HasPrefix(b, []byte{0x1f, 0x8b}) {
+		return b, nil
+	}
+	r, err := gzip.NewReader(bytes.NewReader(b))
+	if err != nil {
+		return nil, err
+	}
+	text, err := io.ReadAll(io.LimitReader(r, inflatedBytesMax+1))
+	if len(text) > inflatedBytesMax {
+		return nil, fmt.Errorf("more than %d bytes once it is decompressed", inflatedBytesMax)
+	}
+	return text, err
 }
 
 // mismatch describes the first part of the value at path that does not fit into a t. It returns nil if all parts fit.

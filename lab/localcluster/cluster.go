@@ -154,9 +154,18 @@ func (c *Cluster) addShard(s Shard, addresses map[string]string) error {
 		peers[i] = id + "=" + members[i].Address
 	}
 	for i, m := range members {
-		c.add(m, append(args[i], "--peers", strings.Join(peers, ","), "--instruments", strings.Join(s.Instruments, ",")))
+		c.add(m, slices.Concat(args[i], []string{"--peers", strings.Join(peers, ",")}, instrumentFlags(s.Instruments)))
 	}
 	return nil
+}
+
+// instrumentFlags repeats the flag for a long list, because Linux limits each argument to 128 KiB.
+func instrumentFlags(names []string) (flags []string) {
+	const namesMax = 4096
+	for ; len(names) > namesMax; names = names[namesMax:] {
+		flags = append(flags, "--instruments", strings.Join(names[:namesMax], ","))
+	}
+	return append(flags, "--instruments", strings.Join(names, ","))
 }
 
 // newMember returns a new member and its own flags.
@@ -347,7 +356,11 @@ func (c *Cluster) RenewShard(ctx context.Context, shard string, instruments []st
 			return err
 		}
 		if i := slices.Index(p.argv, "--instruments"); i >= 0 {
-			p.argv[i+1] = strings.Join(instruments, ",")
+			end := i
+			for end < len(p.argv) && p.argv[end] == "--instruments" {
+				end += 2
+			}
+			p.argv = slices.Replace(p.argv, i, end, instrumentFlags(instruments)...)
 		}
 	}
 	for _, m := range members {

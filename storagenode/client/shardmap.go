@@ -47,10 +47,14 @@ func LoadMap(path string) (*Map, error) {
 	return m, nil
 }
 
-// ParseMap parses and checks a Map in YAML. A field it does not know is an error.
+// ParseMap parses and checks a Map in YAML, which may be compressed with gzip. A field it does not know is an error.
 func ParseMap(b []byte) (*Map, error) {
 	m := &Map{}
-	if err := yamlfile.Decode(b, m); err != nil {
+	b, err := yamlfile.Inflate(b)
+	if err == nil {
+		err = yamlfile.Decode(b, m)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("shard map: %w", err)
 	}
 	return m, m.Check()

@@ -14,6 +14,9 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 {{- if $x.instruments }}
+{{- if ge (len $x.instruments) 1048576 }}
+{{- fail "exchange.instruments: a ConfigMap holds 1 MiB: state shared terms once, with families and contracts (docs/contracts.md)" }}
+{{- end }}
 ---
 apiVersion: v1
 kind: ConfigMap

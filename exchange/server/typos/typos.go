@@ -27,16 +27,21 @@ func Find(day, last uint32, calendars map[record.Symbol]*calendar.Calendar, list
 	if !open && order.ValidDay(day) {
 		return fmt.Errorf("day: %d is no trading day by the calendar of any instrument", day)
 	}
+	finals := make(map[record.Symbol]order.FinalPrice)
+	for _, p := range prices {
+		if p.Final != (order.FinalPrice{}) {
+			finals[p.Instrument] = p.Final
+		}
+	}
 	for i := range listed {
 		t := &listed[i].Terms
-		for _, p := range prices {
-			if p.Instrument != t.Symbol || p.Final == (order.FinalPrice{}) {
-				continue
-			}
-			width := t.UpperLimit - t.LowerLimit
-			if _, price, ok := t.FinalWorth(p.Final); ok && (price < t.LowerLimit-width || price > t.UpperLimit+width) {
-				return fmt.Errorf("prices[%q]: the final price %s is far beyond the daily limits, %s to %s", t.Symbol, p.Final, t.FormatPrice(t.LowerLimit), t.FormatPrice(t.UpperLimit))
-			}
+		final, expires := finals[t.Symbol]
+		if !expires {
+			continue
+		}
+		width := t.UpperLimit - t.LowerLimit
+		if _, price, ok := t.FinalWorth(final); ok && (price < t.LowerLimit-width || price > t.UpperLimit+width) {
+			return fmt.Errorf("prices[%q]: the final price %s is far beyond the daily limits, %s to %s", t.Symbol, final, t.FormatPrice(t.LowerLimit), t.FormatPrice(t.UpperLimit))
 		}
 	}
 	return nil

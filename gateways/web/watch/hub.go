@@ -16,6 +16,8 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -46,9 +48,8 @@ const (
 	idleEvery = time.Second
 	// instrumentsEvery is newsEvery for the list of instruments, which may be long.
 	instrumentsEvery = 500 * time.Millisecond
-	// Long lists are polled less often: instrumentPause is added per instrument, memberPause per storage node.
-	instrumentPause = 5 * time.Millisecond
-	memberPause     = 2 * time.Millisecond
+	// memberPause is added per storage node, so that large clusters are polled less often.
+	memberPause = 2 * time.Millisecond
 	// answerMax is the timeout of a status call.
 	answerMax = 300 * time.Millisecond
 	// aliveEvery is the interval between keep-alive events.
@@ -62,6 +63,9 @@ type Hub struct {
 
 	exchanges, shards, instruments, journal topic
 
+	listed *listed.List
+	board  atomic.Pointer[board] // nil until the exchange has answered
+
 	answers answers
 	past    past // earlier states, to detect changes
 
@@ -72,7 +76,10 @@ type Hub struct {
 
 // New returns a hub. Call Run to start polling.
 func New(c Config) *Hub {
-	return &Hub{config: c, terms: map[string]*terms{}, feeds: map[string]*feed{}, past: newPast(), answers: answers{last: map[string]answered{}}}
+	return &Hub{
+		config: c, listed: listed.New(exchangepb.NewMarketDataClient(c.Exchange), c.Log, func(name string) string { return name }),
+		terms: map[string]*terms{}, feeds: map[string]*feed{}, past: newPast(), answers: answers{last: map[string]answered{}},
+	}
 }
 
 // Watchers returns how many pages are open.
@@ -186,6 +193,7 @@ type view struct {
 	trade uint64            // seq of the last trade
 	bar   int64             // time of the last bar
 	alive time.Time
+	board *board
 }
 
 // sendUpdates sends what the page has not seen.
@@ -195,7 +203,7 @@ func (v *view) sendUpdates() error {
 		kind string
 		from *topic
 	}{
-		{"instruments", &h.instruments}, {"exchanges", &h.exchanges}, {"shards", &h.shards}, {"journal", &h.journal}, {"book", &f.book}, {"delay", &f.delay},
+		{"listed", &h.instruments}, {"exchanges", &h.exchanges}, {"shards", &h.shards}, {"journal", &h.journal}, {"book", &f.book}, {"delay", &f.delay},
 	} {
 		text, version := of.from.after(v.seen[of.kind])
 		if text == nil {
@@ -205,6 +213,12 @@ func (v *view) sendUpdates() error {
 			return err
 		}
 		v.seen[of.kind] = version
+	}
+	if b := h.board.Load(); b != v.board {
+		if err := v.json("instruments", b.viewsWith(f.name)); err != nil {
+			return err
+		}
+		v.board = b
 	}
 	if err := v.market(); err != nil {
 		return err

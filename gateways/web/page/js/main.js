@@ -1,10 +1,10 @@
-import { $, clock, count, list, make, row, set } from './dom.js'
+import { $, call, clock, count, list, make, row, set } from './dom.js'
 import { candles, depth, merge } from './draw.js'
 import { Link } from './link.js'
 import { account, controls, life, participants } from './panels.js'
 
 // What the gateway has told.
-const now = { instruments: [], exchanges: [], members: 0, book: null, trades: [], bars: [], may: {}, chosen: '' }
+const now = { instruments: [], listed: 0, halted: 0, exchanges: [], members: 0, book: null, trades: [], bars: [], may: {}, chosen: '' }
 const drawn = new Set() // what must be drawn anew with the next picture
 let pointer = null, span = 10_000, rate = null
 
@@ -33,7 +33,33 @@ function choose(name) {
   link.watch(name)
 }
 
+// named returns the first names that begin with a text. Of a long list, the gateway sends only the most traded.
+const named = async (prefix, limit) => (await call(`v1/instruments?limit=${limit}&prefix=${encodeURIComponent(prefix)}`)).instruments.map(i => i.name)
+
+// find chooses an instrument that may not be shown, and returns whether it is listed.
+async function find(name) {
+  const listed = await call(`v1/instruments/${encodeURIComponent(name)}/book?depth=1`).then(() => true, () => false)
+  if (listed) choose(name)
+  return listed
+}
+
+const search = $('#instruments input')
+search.addEventListener('input', async () => {
+  const prefix = search.value
+  search.setCustomValidity('')
+  const names = await named(prefix, 20).catch(() => [])
+  if (prefix === search.value) $('#names').replaceChildren(...names.map(value => make('option', { value })))
+})
+search.form.addEventListener('submit', async e => {
+  e.preventDefault()
+  if (await find(search.value)) return
+  search.setCustomValidity(`${search.value} was not found.`)
+  search.reportValidity()
+})
+
 function showInstruments() {
+  search.form.hidden = now.listed <= now.instruments.length
+  set($('#instruments .answer'), `The most traded of ${count(now.listed)}.`)
   list($('#instruments tbody'), now.instruments, () => {
     const tr = row(4)()
     tr.children[0].append(make('button', { type: 'button', onclick: e => choose(e.target.textContent) }))
@@ -144,10 +170,15 @@ setInterval(stand, 5000)
 let ages = {}
 const link = new Link({
   hello(h) { now.may = h.may; controls(now); stand() },
+  listed(counts) { Object.assign(now, counts); if (now.instruments.length) showInstruments() },
   instruments(all) {
     now.instruments = all
     const wanted = decodeURIComponent(location.hash.slice(1))
-    if (!instrument() && all.length) choose((all.find(i => i.name === wanted) ?? all[0]).name)
+    if (!instrument() && all.length) {
+      const linked = wanted && !now.chosen
+      choose((all.find(i => i.name === wanted) ?? all[0]).name)
+      if (linked && wanted !== now.chosen && now.listed > all.length) find(wanted)
+    }
     showInstruments()
   },
   exchanges: showExchanges, shards: showShards, journal: showJournal, book: showBook, trades: showTrades, bars: showBars,
@@ -162,7 +193,7 @@ const link = new Link({
   else if (live) {
     // The gateway asks less often where there is much to ask for.
     if (ages.exchanges < 0) old.push('The exchange has not answered yet.')
-    else if (ages.exchanges > 3000 + 10 * now.instruments.length) old.push(`The exchange has not answered for ${seconds(ages.exchanges)}: books and prices are old.`)
+    else if (ages.exchanges > 3000 + now.listed / 10) old.push(`The exchange has not answered for ${seconds(ages.exchanges)}: books and prices are old.`)
     else if (ages.book > 3000) old.push(`The book is ${seconds(ages.book)} old.`)
     if (ages.shards > 3000 + 10 * now.members) old.push(`The shards have not been asked for ${seconds(ages.shards)}.`)
   }

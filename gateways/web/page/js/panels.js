@@ -84,7 +84,7 @@ export function controls(now) {
   if (!i) return
   set($('#halt'), `${i.halted ? 'Resume' : 'Halt'} ${i.name}`)
   $('#halt').disabled = i.expired
-  $('#haltall').disabled = now.instruments.every(i => i.halted)
+  $('#haltall').disabled = now.halted === now.listed
 }
 
 const halt = (name, halt) => call(`v1/instruments/${encodeURIComponent(name)}/halt`, {
@@ -102,8 +102,8 @@ $('#halt').addEventListener('click', async () => {
   if (await sure(question, i.halted ? 'Resume' : 'Halt')) act(() => halt(i.name, !i.halted))
 })
 $('#haltall').addEventListener('click', async () => {
-  const names = last.instruments.filter(i => !i.halted).map(i => i.name)
-  if (await sure(`Halt all ${names.length} instruments? Nobody can trade until each of them is resumed.`, 'Halt everything')) {
+  const names = last.listed > last.instruments.length ? ['*'] : last.instruments.filter(i => !i.halted).map(i => i.name)
+  if (await sure(`Halt all ${count(last.listed - last.halted)} instruments? Nobody can trade until each of them is resumed.`, 'Halt everything')) {
     act(() => Promise.all(names.map(n => halt(n, true))))
   }
 })
