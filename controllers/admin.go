@@ -95,8 +95,7 @@ func (a *members) SafeToRestart(ctx context.Context, id string) (bool, string, e
 }
 
 func (a *members) AssignInstruments(ctx context.Context, instruments []string) error {
-	_, err := a.c.AssignInstruments(ctx, a.shard, instruments)
-	return err
+	return a.c.Reassign(ctx, a.shard, instruments)
 }
 
 func (a *members) Records(ctx context.Context) (n int64, err error) {

@@ -101,7 +101,7 @@ var errUnowned = errors.New("no shard takes its records: add it to one")
 
 // readiness is a shard's answer to whether it takes the records of new instruments.
 type readiness struct {
-	owned map[string]bool
+	owned map[string]uint64 // the last seq of each
 	err   error
 }
 
@@ -118,8 +118,12 @@ func (x *Exchange) taken(instrument record.Symbol, asked map[string]readiness) e
 		asked[shard.Name] = ready
 	}
 	err := ready.err
-	if err == nil && !ready.owned[instrument.String()] {
+	lastSeq, owned := ready.owned[instrument.String()]
+	if err == nil && !owned {
 		err = errors.New("it does not know the instrument yet")
+	}
+	if _, former := x.router.FormerTick(instrument); err == nil && former && lastSeq == 0 {
+		err = errors.New("the name was listed before, and its stream is not there: give it to the shard that had it")
 	}
 	if err == nil {
 		err = x.delivery.Add(shard.Name)
@@ -131,16 +135,18 @@ func (x *Exchange) taken(instrument record.Symbol, asked map[string]readiness) e
 }
 
 // ownedBy returns the instruments of a shard, or an error if it accepts no writes.
-func (x *Exchange) ownedBy(shard *client.Shard) (map[string]bool, error) {
+func (x *Exchange) ownedBy(shard *client.Shard) (map[string]uint64, error) {
 	ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
 	defer cancel()
 	if err := x.client.Writable(ctx, *shard); err != nil {
 		return nil, err
 	}
 	answer, err := x.client.Instruments(ctx, shard.Name, client.Replica{})
-	owned := make(map[string]bool, len(answer.GetInstruments()))
+	owned := make(map[string]uint64, len(answer.GetInstruments()))
 	for _, st := range answer.GetInstruments() {
-		owned[st.Instrument] = true
+		if !st.Released {
+			owned[st.Instrument] = st.LastSeq
+		}
 	}
 	return owned, err
 }

@@ -122,7 +122,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 func (r *recovery) checkShards(b *rebuild.Rebuilder) error {
 	for sym, seq := range b.LastSeqs() {
 		switch s := r.client.ShardOf(sym.String()); {
-		case seq == 0 || r.plan.route == byOutbox:
+		case seq == 0 || r.plan.route == byOutbox || s == nil && b.Delisted(sym):
 		case s == nil:
 			return diverged(fmt.Errorf("no shard has %s, which had %d records before: %w: the shard map lacks a shard, or this instrument: add it", sym, seq, rebuild.ErrGap))
 		case r.config.Shards.Shard(s.Name) == nil:

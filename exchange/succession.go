@@ -97,21 +97,22 @@ func (s *Standby) Obstacle() error {
 func (s *Standby) noteUnmapped() {
 	var unmapped []record.Symbol
 	for sym, seq := range s.rebuilt.LastSeqs() {
-		if seq > 0 && s.client.ShardOf(sym.String()) == nil {
+		if seq > 0 && s.client.ShardOf(sym.String()) == nil && !s.rebuilt.Delisted(sym) {
 			unmapped = append(unmapped, sym)
 		}
 	}
 	s.unmapped.Store(&unmapped)
 }
 
-// noteNewStreams is noteUnmapped for the streams that begin with some records. It forgets those that have a shard by now.
+// noteNewStreams is noteUnmapped for the streams that some records begin or list. It forgets those that have a shard or are
+// delisted by now.
 func (s *Standby) noteNewStreams(records []*record.Record) {
 	unmapped := *s.unmapped.Load()
-	for len(unmapped) > 0 && s.client.ShardOf(unmapped[0].String()) != nil {
+	for len(unmapped) > 0 && (s.client.ShardOf(unmapped[0].String()) != nil || s.rebuilt.Delisted(unmapped[0])) {
 		unmapped = unmapped[1:]
 	}
 	for _, r := range records {
-		if r.Seq == 1 && s.client.ShardOf(r.Instrument.String()) == nil {
+		if (r.Seq == 1 || r.Type == record.TypeInstrumentListed) && s.client.ShardOf(r.Instrument.String()) == nil {
 			unmapped = append(unmapped, r.Instrument)
 		}
 	}

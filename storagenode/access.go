@@ -35,6 +35,9 @@ var Access = identity.Access{
 	storagepb.Query_Tail_FullMethodName:        readers,
 	storagepb.Query_Instruments_FullMethodName: readers,
 
+	storagepb.Stubs_Find_FullMethodName:    readers,
+	storagepb.Stubs_Restore_FullMethodName: writers,
+
 	// A leader calls Status on the other members to find one that can take over.
 	storagepb.Admin_Status_FullMethodName:             slices.Concat(members, readers),
 	storagepb.Admin_AddLearner_FullMethodName:         administrators,

@@ -26,8 +26,12 @@ type admin struct {
 }
 
 // Status serves storagepb.AdminServer.
-func (a *admin) Status(context.Context, *storagepb.StatusRequest) (*storagepb.StatusResponse, error) {
-	st := a.server.replica.Status()
+func (a *admin) Status(_ context.Context, req *storagepb.StatusRequest) (*storagepb.StatusResponse, error) {
+	status := a.server.replica.Status
+	if req.GetBrief() {
+		status = a.server.replica.BriefStatus
+	}
+	st := status()
 	st.Version = a.server.opts.Version
 	if tls := a.server.opts.TLS; tls != nil {
 		st.TrustedAuthorities, st.CertificateIssuer = tls.Trusted(), tls.Issuer()
@@ -151,7 +155,11 @@ func (a *admin) planTrims(ctx context.Context, streams []*storagepb.StreamTrim) 
 		if store.IsReserved(sym) {
 			return nil, errReserved(sym)
 		}
-		t, err := view.Shard.PlanTrim(sym, s.ThroughSeq, s.Chain, s.Where)
+		plan := view.Shard.PlanTrim
+		if s.Ended {
+			plan = view.Shard.PlanEnd
+		}
+		t, err := plan(sym, s.ThroughSeq, s.Chain, s.Where)
 		if err != nil {
 			return nil, err
 		}

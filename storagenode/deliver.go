@@ -105,7 +105,7 @@ func (j *journal) position(ctx context.Context) (*storagepb.ShardPosition, error
 	}
 	through := j.server.completeThrough(view.Shard)
 	last, epoch := view.Shard.LastRecords()
-	return &storagepb.ShardPosition{Epoch: epoch, CompleteThrough: through, LastRecords: record.SliceBytes(last)}, nil
+	return &storagepb.ShardPosition{Epoch: epoch, CompleteThrough: through, LastRecords: record.SliceBytes(last), HasStubs: view.Shard.HasStubs()}, nil
 }
 
 func (j *journal) takeDelivery(ctx context.Context, d *storagepb.Delivery) error {

@@ -83,7 +83,7 @@ func (i *ingest) open(ctx context.Context, syms []record.Symbol, epoch uint64) (
 
 // admit rejects all writers except the restore while the shard is being restored. A stale read is enough: before a
 // restore the shard owns no instruments, and admit rejects that state too.
-// It returns how many of syms, from the first on, the shard is known to own.
+// It returns how many of syms, from the first on, the shard is known to own or to have released.
 func (i *ingest) admit(ctx context.Context, syms []record.Symbol) (owned int, err error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	if len(md.Get(transport.MetadataRestore)) > 0 {
@@ -94,13 +94,9 @@ func (i *ingest) admit(ctx context.Context, syms []record.Symbol) (owned int, er
 		return 0, err
 	}
 	defer view.Release()
-	all := view.Shard.Owned()
-	owns := func(sym record.Symbol) bool {
-		_, found := slices.BinarySearchFunc(all, sym, record.Symbol.Compare)
-		return found
-	}
+	owns := view.Shard.Knows
 	switch {
-	case len(all) == 0:
+	case !view.Shard.Assigned():
 		if err := i.server.replica.CheckWritable(); err != nil { // report the cause, such as full disks
 			return 0, err
 		}

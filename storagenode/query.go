@@ -317,6 +317,9 @@ func (t *tail) step(ctx context.Context) (<-chan struct{}, error) {
 	return more, t.c.flush()
 }
 
+// answerBytesMax is the size of the largest answer: all instruments of a full shard, trimmed to a lake with a long name.
+const answerBytesMax = 32 << 20
+
 // instrumentsWaitMax bounds how long Instruments waits for a new entry.
 const instrumentsWaitMax = 10 * time.Second
 
@@ -370,13 +373,18 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 			list = append(list, st)
 		}
 	}
-	for _, st := range list {
-		out.Instruments = append(out.Instruments, &storagepb.InstrumentStats{
-			Instrument: st.Instrument.String(), Epoch: st.Epoch, LastSeq: st.LastSeq,
-			MemtableRecords: st.MemtableRecords, TableRecords: st.TableRecords, Tables: uint32(st.Tables),
-			TableBytes: st.TableBytes, Chain: st.Chain, FirstTime: st.FirstTime, LastTime: st.LastTime, LastGlobalSeq: st.LastGlobalSeq,
-			TrimmedSeq: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, TrimmedChain: st.TrimmedChain, Where: st.Where,
-		})
+	for i := range list {
+		out.Instruments = append(out.Instruments, statsProto(&list[i]))
 	}
 	return out, nil
+}
+
+func statsProto(st *store.Stats) *storagepb.InstrumentStats {
+	return &storagepb.InstrumentStats{
+		Instrument: st.Instrument.String(), Epoch: st.Epoch, LastSeq: st.LastSeq,
+		MemtableRecords: st.MemtableRecords, TableRecords: st.TableRecords, Tables: uint32(st.Tables),
+		TableBytes: st.TableBytes, Chain: st.Chain, FirstTime: st.FirstTime, LastTime: st.LastTime, LastGlobalSeq: st.LastGlobalSeq,
+		TrimmedSeq: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, TrimmedChain: st.TrimmedChain, Where: st.Where,
+		Ended: st.Ended, Released: st.Released,
+	}
 }

@@ -129,6 +129,7 @@ func New(r *replica.Replica, o Options) *Server {
 	storagepb.RegisterIngestServer(s.grpc, in)
 	storagepb.RegisterJournalServer(s.grpc, &journal{server: s, ingest: in})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
+	storagepb.RegisterStubsServer(s.grpc, &stubs{server: s})
 	storagepb.RegisterAdminServer(s.grpc, &admin{server: s})
 	grpc_health_v1.RegisterHealthServer(s.grpc, readiness{s.health, s})
 	s.health.SetServingStatus(ReadyService, grpc_health_v1.HealthCheckResponse_NOT_SERVING)
@@ -147,7 +148,7 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 		grpc.InitialWindowSize(windowBytes),
 		grpc.InitialConnWindowSize(windowBytes),
 		grpc.MaxRecvMsgSize(transport.MessageBytesMax),
-		grpc.MaxSendMsgSize(transport.MessageBytesMax),
+		grpc.MaxSendMsgSize(answerBytesMax),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveInterval, Timeout: keepaliveTimeout}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveMinimum, PermitWithoutStream: true}),
 		grpc.MaxConcurrentStreams(s.opts.StreamsMax),

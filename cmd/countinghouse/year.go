@@ -24,11 +24,11 @@ func newYear(s *settings) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "year",
 		Short: "Simulate a year of trading, and check that nothing grows but the lake",
-		Long: "Each trading day lists the contracts of a new month and ends those of an old one, starts an exchange,\n" +
+		Long: "Each trading day lists and expires 100 contracts, beside monthly futures. It starts an exchange,\n" +
 			"trades and settles, while an exporter copies the records to a lake and trims old ones from the shards.\n" +
 			"At the end it compares the accounts with what SQL computes from the lake's trades, and restores new\n" +
 			"shards from the lake. It exits with 1 if something differs, or if the last of three or more months takes\n" +
-			"1.5 times the disk, memory or start time of the second. It needs the programs of \"make lake\".",
+			"1.5 times the disk, files, names, memory or start time of the second. It needs the programs of \"make lake\".",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
@@ -74,8 +74,8 @@ func (s *settings) year(cmd *cobra.Command, c year.Config, keep string) (err err
 	p := s.printer(cmd)
 	c.Dir, c.Progress = dir, p.Progress
 	c.Month = func(m year.Month) {
-		p.Note("%s: %s records; shards %s, exchange starts in %.0f ms, memory %s, lake %s",
-			m.Month, output.Count(m.Records), output.Bytes(m.HotBytes), m.RestartMS, output.Bytes(m.RSSBytes), output.Bytes(m.LakeBytes))
+		p.Note("%s: %s records; shards %s in %d files, %d names, exchange starts in %.0f ms, memory %s, lake %s",
+			m.Month, output.Count(m.Records), output.Bytes(m.HotBytes), m.Files, m.Names, m.RestartMS, output.Bytes(m.RSSBytes), output.Bytes(m.LakeBytes))
 	}
 	r, err := year.Run(cmd.Context(), c)
 	if err != nil {

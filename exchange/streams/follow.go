@@ -106,7 +106,13 @@ func (f *Follower) readShards(ctx context.Context, until uint64, yield func(Tran
 	}
 	var parts []Part
 	for sym, end := range ends {
-		if next := max(f.next[sym], 1); next <= end.Seq {
+		next := max(f.next[sym], 1)
+		if end.TrimmedGlobalSeq <= f.through { // the follower forgets released streams
+			next = max(next, end.Trimmed+1)
+		} else if end.released {
+			return stored, end.errTrimmed()
+		}
+		if next <= end.Seq {
 			parts = append(parts, Part{End: end, First: next})
 		}
 	}
@@ -137,8 +143,14 @@ func (f *Follower) ends(ctx context.Context) (Ends, error) {
 		return nil, err
 	}
 	f.lost = false
+	trimmed := ends.trimmed()
 	for sym, next := range f.next {
-		f.lost = f.lost || next > ends[sym].Seq+1
+		if end, has := ends[sym]; end.released || !has && trimmed {
+			f.sum -= weighted(sym, next-1)
+			delete(f.next, sym)
+		} else if next > end.Seq+1 {
+			f.lost = true
+		}
 	}
 	return ends, nil
 }

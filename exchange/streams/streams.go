@@ -35,6 +35,8 @@ type End struct {
 	Trimmed          uint64 // seq of the last trimmed record, 0 for none
 	TrimmedGlobalSeq uint64 // of that record
 	Where            string // where the records up to Trimmed are
+
+	released bool // see storagepb.InstrumentStats
 }
 
 // errTrimmed returns the error for trimmed records.
@@ -93,8 +95,8 @@ func (e Ends) add(c *client.Client, shard string, from client.Replica, answer *s
 		if err != nil {
 			return fmt.Errorf("shard %s: %w", shard, err)
 		}
-		if owner := c.ShardOf(st.Instrument); owner == nil || owner.Name != shard {
-			if st.LastSeq == 0 {
+		if owner := c.ShardOf(st.Instrument); owner == nil && !st.Ended || owner != nil && owner.Name != shard {
+			if st.LastSeq == 0 || st.Released {
 				continue
 			}
 			return fmt.Errorf("shard %s holds %d records of %s, which the shard map does not give it: correct the shard map",
@@ -102,7 +104,7 @@ func (e Ends) add(c *client.Client, shard string, from client.Replica, answer *s
 		}
 		e[sym] = End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
 			CompleteThrough: answer.CompleteThrough, DeliveryEpoch: answer.DeliveryEpoch,
-			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where}
+			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where, released: st.Released}
 	}
 	return nil
 }
@@ -179,8 +181,12 @@ func (e Ends) CheckTrimmed(last map[record.Symbol]uint64) error {
 	return nil
 }
 
+// trimmed reports whether any record was trimmed.
+func (e Ends) trimmed() bool { return e.CheckTrimmed(nil) != nil }
+
 // After returns the records that follow the given last seq of each stream. It fails with rebuild.ErrGap if a stream
-// ends before that seq.
+// ends before that seq. Once the shards are trimmed, a stream may be absent, because delisted ones leave. If it has
+// later records after all, the reader finds a gap.
 func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
 	parts := e.All()
 	for i := range parts {
@@ -188,6 +194,9 @@ func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
 		if p.First += last[p.Symbol]; p.First > p.Seq+1 {
 			return nil, fmt.Errorf("%s ends with seq %d, and had %d records before: %w: restore the shard's data", p.Symbol, p.Seq, p.First-1, rebuild.ErrGap)
 		}
+	}
+	if e.trimmed() {
+		return parts, nil
 	}
 	for sym, seq := range last {
 		if _, ok := e[sym]; !ok && seq > 0 {

@@ -47,12 +47,12 @@ func refused(t *testing.T, err, want error, names ...string) {
 	}
 }
 
-// patch sets the file's byte at offset at to 2. Unless crcAt is 0, it also stores the checksum of the preceding bytes at crcAt. A
+// patch sets the file's byte at offset at to the next version. Unless crcAt is 0, it also stores the checksum of the preceding bytes at crcAt. A
 // negative crcAt counts from the end.
 func patch(t *testing.T, path string, at, crcAt int) {
 	t.Helper()
 	b := file(t, path)
-	b[at] = 2
+	b[at]++
 	if crcAt < 0 {
 		crcAt += len(b)
 	}
@@ -176,8 +176,13 @@ func TestLaterStore(t *testing.T) {
 	for _, name := range []string{"SHARD", "instruments/IF2501/MANIFEST"} {
 		dir := copied(t, "storagenode/store/testdata/shard-v1")
 		patch(t, filepath.Join(dir, name), 8, -4)
+		later, known := "version 2", "version 1"
+		if name == "SHARD" { // its version 2 holds stubs
+			patch(t, filepath.Join(dir, name), 8, -4)
+			later, known = "version 3", "version 2"
+		}
 		_, err := store.Open(vfs.Default, dir, store.Options{})
-		refused(t, err, record.ErrVersion, name, "version 2", "version 1")
+		refused(t, err, record.ErrVersion, name, later, known)
 	}
 }
 

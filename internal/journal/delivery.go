@@ -28,6 +28,7 @@ type delivery struct {
 	stored, read uint64
 	time         int64                     // of the record at read
 	streams      map[record.Symbol]*stream // nil for those of other shards
+	ended        map[record.Symbol]uint64  // see hasEnded
 	filled       []*stream
 	gathered     int
 	longest      int    // of the runs
@@ -101,6 +102,9 @@ func (d *delivery) streamOf(r *record.Record) (*stream, error) {
 	}
 	switch d.Storage.Owner(r.Instrument) {
 	case "": // the exchange may know a newer shard map than this process
+		if d.hasEnded(r) {
+			return nil, nil
+		}
 		return nil, fmt.Errorf("%w: %s seq %d waits in the journal; add the instrument to a shard", ErrUnowned, r.Instrument, r.Seq)
 	case d.shard:
 		held := d.held[r.Instrument]

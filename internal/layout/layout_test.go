@@ -58,7 +58,7 @@ var allowed = map[string][]string{
 	"storagenode/raftlogger":     {},
 	"storagenode/raftlog":        {"record", "storagenode/disk", "storagenode/durable", "storagenode/wal"},
 	"storagenode/snapshots":      {"record", "storagenode/disk", "storagenode/durable", "storagenode/rpcerr", "storagenode/storagepb", "storagenode/store", "storagenode/store/sharddir"},
-	"storagenode/statemachine":   {"record", "storagenode/datadir", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/store", "storagenode/store/memtable"},
+	"storagenode/statemachine":   {"record", "storagenode/datadir", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/store", "storagenode/store/sharddir", "storagenode/store/memtable"},
 	"storagenode/transport":      {"internal/connlimit", "storagenode/hosts", "storagenode/codec", "storagenode/raftlog", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/storagepb"},
 	"storagenode/replica":        {"storagenode/internal/boltlog", "storagenode/sharedcall", "record", "storagenode/datadir", "storagenode/disk", "storagenode/raftlog", "storagenode/raftlogger", "storagenode/rpcerr", "storagenode/snapshots", "storagenode/stablestore", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/transport", "storagenode/verify", "storagenode/wal"},
 	"storagenode/sharedcall":     {},
@@ -233,7 +233,7 @@ var allowed = map[string][]string{
 	"lake/pgserver":         {"lake/metrics", "lake/pgserver/access", "lake/query", "lake/query/sqltext", "lake/tables"},
 	"lake/flightserver":     {"lake/metrics", "lake/pgserver/access", "lake/query"},
 	"lake/reach":            {"exchange/streams", "identity", "internal/program", "lab/localcluster", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
-	"lake/restore":          {"exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"lake/restore":          {"exchange/checkpoint", "storagenode/sstable", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"lake/restore/command":  {"internal/output", "internal/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "storagenode/client"},
 	"lake/trim": {
 		"exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/wallclock", "lake/history", "lake/metrics", "lake/readback",

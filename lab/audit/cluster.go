@@ -22,12 +22,16 @@ func (c Cluster) Held(ctx context.Context, shard, member string, sym record.Symb
 	if err != nil {
 		return Held{}, err
 	}
+	var out Held
 	for _, st := range held.Instruments {
 		if st.Instrument == sym.String() {
-			return Held{Last: st.LastSeq, Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq}, nil
+			out.Last, out.Trimmed = st.LastSeq, st.TrimmedSeq
+		}
+		if st.Instrument == sym.String() || st.Ended { // the map may lack an ended stream, whose records then leave gaps
+			out.TrimmedGlobalSeq = max(out.TrimmedGlobalSeq, st.TrimmedGlobalSeq)
 		}
 	}
-	return Held{}, nil
+	return out, nil
 }
 
 // Streams returns the streams in a shard map, with the members of their shards.

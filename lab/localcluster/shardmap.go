@@ -97,11 +97,11 @@ func assign(ctx context.Context, c *client.Client, s *Shard, leader string) erro
 	if err != nil {
 		return err
 	}
-	missing := slices.Clone(s.Instruments)
+	owned := make(map[string]bool, len(held.Instruments))
 	for _, st := range held.Instruments {
-		missing = slices.DeleteFunc(missing, func(name string) bool { return name == st.Instrument })
+		owned[st.Instrument] = !st.Released
 	}
-	if len(missing) > 0 {
+	if slices.ContainsFunc(s.Instruments, func(name string) bool { return !owned[name] }) {
 		_, err = c.AssignInstruments(ctx, s.Name, s.Instruments)
 	}
 	return err

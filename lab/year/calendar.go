@@ -49,7 +49,7 @@ func contract(product string, month int) string {
 	return product + lastTradingDay(month).Format("0601")
 }
 
-// streams returns the names of all streams that are needed up to the day last.
+// streams returns the names of all streams that are needed up to the day last, except the series.
 func streams(last time.Time) []string {
 	names := []string{record.AccountStream}
 	for month := range nearest(last) + monthsOpen {
@@ -60,7 +60,7 @@ func streams(last time.Time) []string {
 	return names
 }
 
-// instrumentFile returns the instrument file for a day: the contracts of the monthsOpen nearest months.
+// instrumentFile returns the instrument file for a day: the contracts of the monthsOpen nearest months, and its series.
 func instrumentFile(day time.Time) string {
 	var b strings.Builder
 	b.WriteString("currency: CNY\nminor_unit: \"0.01\"\ninstruments:\n")
@@ -70,6 +70,11 @@ func instrumentFile(day time.Time) string {
 				`fees: {per: turnover, open: "0.000023", close: "0.000023", close_today: "0.00023"}, price_limit: "0.10", max_order_volume: 20, %s}`+"\n",
 				contract(p.name, month), lastTradingDay(month).Format(time.DateOnly), p.terms)
 		}
+	}
+	for _, name := range series(day) {
+		fmt.Fprintf(&b, `- {name: %s, last_trading_day: %q, tick: "0.2", long_margin: "0.12", short_margin: "0.12", `+
+			`fees: {per: lot, open: "1", close: "1", close_today: "1"}, price_limit: "0.10", max_order_volume: 20, %s}`+"\n",
+			name, day.Format(time.DateOnly), products[0].terms)
 	}
 	return b.String()
 }

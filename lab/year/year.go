@@ -1,5 +1,5 @@
 // Package year simulates a year of trading on one machine, with storage nodes, exporter and lake. It checks that disk
-// use, memory and restart time do not grow with the history.
+// use, files, names, memory and restart time do not grow with the history.
 package year
 
 import (
@@ -44,6 +44,8 @@ type Month struct {
 	RestartMS float64 `json:"restart_ms"` // from the start of the exchange's process to the answer to its first order: the median
 	RSSBytes  uint64  `json:"rss_bytes"`  // memory of storage nodes, exporter and exchange at the end of a day: the median
 	LakeBytes uint64  `json:"lake_bytes"` // data files of its tables, at the month's end
+	Files     int     `json:"files"`      // files and directories of the shards at the end of a day: the median
+	Names     int     `json:"names"`      // instruments that the shards own at the month's end
 }
 
 // Report is the result. Its JSON form is for machines.
@@ -75,11 +77,13 @@ type run struct {
 	last     statusLine
 	report   Report
 	month    []sample
+	names    int // instruments that the shards own
 }
 
 // sample is what was measured at the end of a day.
 type sample struct {
 	hot, memory uint64
+	files       int
 	restart     time.Duration
 }
 
@@ -92,7 +96,7 @@ func Run(ctx context.Context, c Config) (Report, error) {
 	err := r.start(ctx, streams(days[len(days)-1]))
 	for i := 0; i < len(days) && err == nil; i++ {
 		r.Progress("day %d of %d: %s", i+1, len(days), days[i].Format(time.DateOnly))
-		if err = r.day(ctx, days[i]); err == nil && (i+1 == len(days) || days[i+1].Month() != days[i].Month()) {
+		if err = r.day(ctx, days[:i+1]); err == nil && (i+1 == len(days) || days[i+1].Month() != days[i].Month()) {
 			err = r.endMonth(days[i])
 		}
 	}
@@ -157,8 +161,12 @@ func (r *run) stop() {
 	}
 }
 
-// day simulates one trading day.
-func (r *run) day(ctx context.Context, day time.Time) error {
+// day simulates the last of the trading days so far.
+func (r *run) day(ctx context.Context, days []time.Time) error {
+	if err := r.assign(ctx, days); err != nil {
+		return err
+	}
+	day := days[len(days)-1]
 	if err := atomicfile.Write(filepath.Join(r.Dir, instruments), []byte(instrumentFile(day))); err != nil {
 		return err
 	}
@@ -180,6 +188,7 @@ func (r *run) day(ctx context.Context, day time.Time) error {
 			return err
 		}
 		s.hot += bytes
+		s.files += countFiles(m.DataDir)
 		s.memory += memoryOf(r.cluster.PID(m.ID))
 	}
 	r.month = append(r.month, s)
@@ -229,6 +238,8 @@ func (r *run) endMonth(day time.Time) error {
 	m.RestartMS = float64(r.month[len(r.month)/2].restart.Microseconds()) / 1000
 	slices.SortFunc(r.month, func(a, b sample) int { return int(a.memory) - int(b.memory) })
 	m.RSSBytes = r.month[len(r.month)/2].memory
+	slices.SortFunc(r.month, func(a, b sample) int { return a.files - b.files })
+	m.Files, m.Names = r.month[len(r.month)/2].files, r.names
 	r.month = r.month[:0]
 	r.report.Months = append(r.report.Months, m)
 	r.Month(m)
@@ -250,6 +261,8 @@ func grown(months []Month) (faults []string) {
 		then, now float64
 	}{
 		{"bytes of the shards", float64(second.HotBytes), float64(last.HotBytes)},
+		{"files and directories", float64(second.Files), float64(last.Files)},
+		{"names of instruments", float64(second.Names), float64(last.Names)},
 		{"milliseconds until the exchange answers", second.RestartMS, last.RestartMS},
 		{"bytes of memory", float64(second.RSSBytes), float64(last.RSSBytes)},
 	} {
@@ -260,8 +273,8 @@ func grown(months []Month) (faults []string) {
 	return faults
 }
 
-// chains returns the last seq and the chain hash of every stream that has records.
-func chains(ctx context.Context, shards string) (map[string]string, error) {
+// chains returns the last seq and the chain hash of every stream that has records, also of the released series.
+func (r *run) chains(ctx context.Context, shards string) (map[string]string, error) {
 	m, err := client.LoadMap(shards)
 	if err != nil {
 		return nil, err
@@ -271,13 +284,21 @@ func chains(ctx context.Context, shards string) (map[string]string, error) {
 		return nil, err
 	}
 	defer c.Close()
+	var names []string
+	for _, day := range tradingDays(r.Days) {
+		names = append(names, series(day)...)
+	}
 	all := make(map[string]string)
 	for _, s := range m.Shards {
 		have, err := c.Instruments(ctx, s.Name, client.Replica{})
 		if err != nil {
 			return nil, err
 		}
-		for _, in := range have.Instruments {
+		released, err := c.Stubs(ctx, s.Name, client.Replica{}, names)
+		if err != nil {
+			return nil, err
+		}
+		for _, in := range slices.Concat(have.Instruments, released.Instruments) {
 			if in.LastSeq > 0 {
 				all[in.Instrument] = fmt.Sprintf("%d records, chain hash %08x", in.LastSeq, in.Chain)
 			}

@@ -77,16 +77,18 @@ type run struct {
 	senders  map[string]*sender              // by shard
 	firsts   map[record.Symbol]record.Record // of the lake's streams; nil until a shard turns out to have records
 	done     uint64
+	ended    ended
 	gap      bool // see limitToGap; the shard may have records after the cut
 }
 
 // stream tracks how far a stream was read from the lake, and what its shard already had.
 type stream struct {
 	readback.Stream
-	shard string
-	stays bool                       // its shard is not being restored
-	had   *storagepb.InstrumentStats // what the shard held when this run began
-	epoch uint64
+	shard  string
+	stays  bool                       // its shard is not being restored, or it has ended
+	endsAt uint64                     // its last seq if it has ended and stays in the lake, else 0
+	had    *storagepb.InstrumentStats // what the shard held when this run began
+	epoch  uint64
 }
 
 // Run restores the cut. After any error, including a cancelled ctx, it can be called again. It returns the final state
@@ -156,8 +158,12 @@ func (r *run) prepare(ctx context.Context) error {
 			r.streams[sym] = &stream{shard: shard.Name, stays: true}
 			continue
 		}
-		if shard == nil || stats == nil {
-			return fmt.Errorf("%s: %w: give it to a shard, and name it in the shard map", sym, ErrOwner)
+		if shard == nil || stats == nil || stats.Released {
+			if r.streams[sym], err = r.leaveInLake(ctx, sym); err != nil {
+				return err
+			}
+			total += r.streams[sym].endsAt
+			continue
 		}
 		r.streams[sym] = &stream{shard: shard.Name, had: stats}
 		if err := r.checkFirst(ctx, sym, stats); err != nil {
@@ -198,7 +204,9 @@ func (r *run) held(ctx context.Context) (map[string]*storagepb.InstrumentStats, 
 			return nil, err
 		}
 		for _, stats := range answer.Instruments {
-			held[stats.Instrument] = stats
+			if !stats.Released || held[stats.Instrument] == nil {
+				held[stats.Instrument] = stats
+			}
 		}
 	}
 	return held, nil
@@ -257,6 +265,9 @@ func (r *run) take(ctx context.Context, rs []record.Record) error {
 	if s == nil {
 		return fmt.Errorf("%s does not begin with its terms: %w", rs[0].Instrument, record.ErrCorrupt)
 	}
+	if s.endsAt > 0 && rs[len(rs)-1].Seq > s.endsAt { // it was listed again
+		return errOwner(rs[0].Instrument)
+	}
 	fresh := 0
 	for i := range rs {
 		if err := s.Add(&rs[i]); err != nil {
@@ -279,10 +290,13 @@ func (r *run) take(ctx context.Context, rs []record.Record) error {
 	return nil
 }
 
-// open opens all streams with a new epoch, which fences earlier writers. If only one shard is restored, the running
+// open stores the stubs, and opens all streams with a new epoch, which fences earlier writers. If only one shard is restored, the running
 // exchange can still take it over later. An exchange that starts on the shards reads the incarnation from the epoch,
 // and numbers its orders after it.
 func (r *run) open(ctx context.Context) error {
+	if err := r.storeStubs(ctx); err != nil {
+		return err
+	}
 	incarnation := order.IncarnationOf(r.contents.LastOrderID())
 	if r.Shard == "" || r.Fence {
 		incarnation += incarnationsFenced

@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -165,7 +166,9 @@ func (t *Trimmer) step(ctx context.Context, contents *readback.Contents, limit r
 	if err := t.replay(ctx, contents, b, cut.GlobalSeq, held); err != nil {
 		return 0, fmt.Errorf("read back records %d to %d from lake %s: %w", after+1, cut.GlobalSeq, t.Lake.Root(), err)
 	}
-	if err := t.save(ctx, b.Snapshot()); err != nil {
+	state := b.Snapshot()
+	noteDelisted(held, state)
+	if err := t.save(ctx, state); err != nil {
 		return 0, err
 	}
 	if err := t.removeOthers(ctx, after, cut.GlobalSeq); err != nil {
@@ -190,6 +193,19 @@ type stream struct {
 	shard   string
 	trimmed uint64 // seq up to which the shard is already trimmed
 	last    uint64 // seq of the shard's last record
+	ended   bool   // the shard knows that the stream has ended
+	ends    bool   // it ends with the record that was read back last
+}
+
+// released stands for a stream that has left the shards: all its records count as trimmed.
+func released() *stream { return &stream{trimmed: math.MaxUint64} }
+
+// noteDelisted marks the streams that end with this round. A name that was listed again has later records.
+func noteDelisted(held map[record.Symbol]*stream, state *core.Snapshot) {
+	for sym, s := range held {
+		f := state.Former[sym]
+		s.ends = !s.ended && f.TickSize > 0 && f.Seq == s.Seq && s.Seq == s.last
+	}
 }
 
 func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
@@ -206,9 +222,12 @@ func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
 			if err != nil {
 				return nil, err
 			}
+			if s.Released {
+				continue
+			}
 			held[sym] = &stream{
 				Stream: readback.Stream{Seq: s.TrimmedSeq, GlobalSeq: s.TrimmedGlobalSeq, Chain: s.TrimmedChain},
-				shard:  shard.Name, trimmed: s.TrimmedSeq, last: s.LastSeq,
+				shard:  shard.Name, trimmed: s.TrimmedSeq, last: s.LastSeq, ended: s.Ended,
 			}
 		}
 	}
@@ -216,7 +235,7 @@ func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
 }
 
 // base returns a rebuilder that starts from the newest checkpoint up to which all shards are trimmed, or from the
-// beginning.
+// beginning. It adds to held the delisted streams that no shard has any more.
 func (t *Trimmer) base(ctx context.Context, held map[record.Symbol]*stream) (*rebuild.Rebuilder, error) {
 	globalSeqs, err := t.Lake.Checkpoints(ctx)
 	if err != nil {
@@ -230,6 +249,11 @@ func (t *Trimmer) base(ctx context.Context, held map[record.Symbol]*stream) (*re
 		}
 		if err != nil {
 			return nil, err
+		}
+		for sym := range s.Former {
+			if held[sym] == nil {
+				held[sym] = released()
+			}
 		}
 		trimmed := true
 		for sym, seq := range s.LastSeqs() {
@@ -263,8 +287,12 @@ func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuil
 	var behind *behindError
 	in, err := from.Ordered(ctx, b.GlobalSeq(), through, func(rs []record.Record) error {
 		s := held[rs[0].Instrument]
-		if s == nil {
-			return fmt.Errorf("no shard has %s: correct the shard map", rs[0].Instrument)
+		if s == nil { // its checkpoint may be lost
+			if shard, _ := t.Client.Ended(ctx, rs[0].Instrument); shard == "" {
+				return fmt.Errorf("no shard has %s: correct the shard map", rs[0].Instrument)
+			}
+			s = released()
+			held[rs[0].Instrument] = s
 		}
 		for i := range rs {
 			if rs[i].Seq <= s.trimmed {
@@ -322,8 +350,8 @@ func (t *Trimmer) save(ctx context.Context, s *core.Snapshot) error {
 func (t *Trimmer) trim(ctx context.Context, held map[record.Symbol]*stream) error {
 	byShard := make(map[string][]*storagepb.StreamTrim)
 	for _, sym := range slices.SortedFunc(maps.Keys(held), record.Symbol.Compare) {
-		if s := held[sym]; s.Seq > s.trimmed {
-			byShard[s.shard] = append(byShard[s.shard], &storagepb.StreamTrim{Instrument: sym.String(), ThroughSeq: s.Seq, Chain: s.Chain, Where: t.Lake.Root()})
+		if s := held[sym]; s.Seq > s.trimmed || s.ends {
+			byShard[s.shard] = append(byShard[s.shard], &storagepb.StreamTrim{Instrument: sym.String(), ThroughSeq: s.Seq, Chain: s.Chain, Where: t.Lake.Root(), Ended: s.ends})
 		}
 	}
 	for shard, streams := range byShard {

@@ -36,13 +36,17 @@ func (c *Client) Status(ctx context.Context, shardName, member string) (*storage
 
 // Leader returns the status of the shard's leader, searching until ctx is done.
 func (c *Client) Leader(ctx context.Context, shardName string) (*storagepb.StatusResponse, error) {
+	return c.leader(ctx, shardName, false)
+}
+
+func (c *Client) leader(ctx context.Context, shardName string, brief bool) (*storagepb.StatusResponse, error) {
 	s, err := c.shardByName(shardName)
 	if err != nil {
 		return nil, err
 	}
 	var answer *storagepb.StatusResponse
 	err = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
-		if answer, err = c.leaderStatus(ctx, s, conn); err != nil {
+		if answer, err = c.leaderStatus(ctx, s, conn, brief); err != nil {
 			return err
 		}
 		return s.met(answer)
@@ -59,7 +63,7 @@ func (c *Client) Writable(ctx context.Context, shards ...Shard) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, s := range shards {
 		g.Go(func() error {
-			st, err := c.Leader(ctx, s.Name)
+			st, err := c.leader(ctx, s.Name, true)
 			if why := st.GetRefusesAppends(); why != "" {
 				return rpcerr.New(storagepb.Code_CODE_DISK_FULL, "shard %s accepts no records: %s", s.Name, why)
 			}

@@ -76,7 +76,7 @@ const (
 	streamWindowBytes = 1 << 20 // a node sees progress once per quarter of this, which is about one packed message
 	connWindowBytes   = 16 << 20
 	bufferBytes       = 128 << 10 // of a connection, each way
-	receiveBytesMax   = 16 << 20
+	receiveBytesMax   = 32 << 20
 )
 
 // Client is safe for concurrent use.

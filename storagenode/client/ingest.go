@@ -142,7 +142,7 @@ func (c *Client) Append(ctx context.Context, shardName string) (*Appender, error
 
 // askForLeader returns nil if the node leads its shard, and is not an abandoned member.
 func (c *Client) askForLeader(ctx context.Context, s *shard, conn *grpc.ClientConn) error {
-	st, err := c.leaderStatus(ctx, s, conn)
+	st, err := c.leaderStatus(ctx, s, conn, true)
 	if err != nil {
 		return err
 	}
@@ -150,10 +150,10 @@ func (c *Client) askForLeader(ctx context.Context, s *shard, conn *grpc.ClientCo
 }
 
 // leaderStatus returns the status of a node that leads its shard, or else an error that names the leader it knows.
-func (c *Client) leaderStatus(ctx context.Context, s *shard, conn *grpc.ClientConn) (*storagepb.StatusResponse, error) {
+func (c *Client) leaderStatus(ctx context.Context, s *shard, conn *grpc.ClientConn, brief bool) (*storagepb.StatusResponse, error) {
 	ctx, cancel := c.attempt(ctx)
 	defer cancel()
-	st, err := storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{})
+	st, err := storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{Brief: brief})
 	if err != nil || st.State == StateLeader {
 		return st, err
 	}

@@ -173,6 +173,9 @@ func (c *Client) Deliver(ctx context.Context, shardName string) (*Deliverer, err
 		}
 		return err
 	})
+	if err == nil {
+		err = c.addLastOfStubs(ctx, shardName, d.Position)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("deliver: %w", err)
 	}

@@ -104,7 +104,7 @@ func (c *Client) askForMembers(ctx context.Context, s *shard) {
 	ctx, cancel := context.WithTimeout(ctx, 2*c.o.AttemptTimeout) // enough to get past one hung member
 	defer cancel()
 	_ = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) error {
-		st, err := c.leaderStatus(ctx, s, conn)
+		st, err := c.leaderStatus(ctx, s, conn, true)
 		if err != nil {
 			return err
 		}

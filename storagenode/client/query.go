@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"time"
 
 	"google.golang.org/grpc"
@@ -131,7 +130,7 @@ func (c *Client) Instrument(ctx context.Context, sym record.Symbol, from Replica
 }
 
 func (c *Client) instrument(ctx context.Context, sym record.Symbol, from Replica) (st *storagepb.InstrumentStats, completeThrough uint64, err error) {
-	s, err := c.shardOf(sym)
+	s, err := c.shardToRead(ctx, sym)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -149,7 +148,7 @@ func (c *Client) instrument(ctx context.Context, sym record.Symbol, from Replica
 
 // Position returns how far the journal's records have reached a shard. The answer lists no instruments.
 func (c *Client) Position(ctx context.Context, shardName string) (*storagepb.InstrumentsResponse, error) {
-	return c.AwaitInstruments(ctx, shardName, News{FromGlobalSeq: math.MaxUint64})
+	return c.instruments(ctx, shardName, Replica{}, &storagepb.InstrumentsRequest{Instrument: record.RestoreStream})
 }
 
 // Get finds the records of an instrument that carry an id, in order of seq. If trimmed records may carry it too, Get
@@ -177,7 +176,7 @@ func (c *Client) Get(ctx context.Context, sym record.Symbol, id ByID, from Repli
 	return cmp.Or(c.completeRead(ctx, &progress, read, id.has, yield, false), err)
 }
 
-// Instruments returns the state of each instrument of a shard.
+// Instruments returns the state of each instrument of a shard, including the released ones that the map still gives it.
 func (c *Client) Instruments(ctx context.Context, shardName string, from Replica) (*storagepb.InstrumentsResponse, error) {
 	return c.instruments(ctx, shardName, from, &storagepb.InstrumentsRequest{Stale: from.stale()})
 }
@@ -206,6 +205,9 @@ func (c *Client) instruments(ctx context.Context, shardName string, from Replica
 		return err
 	}
 	err := c.route(ctx, shardName, from, call)
+	if err == nil && req.Instrument == "" && req.FromGlobalSeq == 0 {
+		err = c.addStubs(ctx, shardName, from, answer)
+	}
 	return answer, err
 }
 
@@ -227,7 +229,7 @@ func (c *Client) reading(ctx context.Context, sym record.Symbol, from Replica, c
 
 // read runs a streaming read of an instrument on the leader or a replica.
 func (c *Client) read(ctx context.Context, sym record.Symbol, from Replica, call func(context.Context, *grpc.ClientConn) error) error {
-	s, err := c.shardOf(sym)
+	s, err := c.shardToRead(ctx, sym)
 	if err != nil {
 		return err
 	}

@@ -305,9 +305,9 @@ func (r *Replica) beginToLead() {
 // on a full disk, so the caller retries.
 func (r *Replica) setFirstInstruments() error {
 	if view, err := r.Read(r.ctx, true); err == nil {
-		owned := len(view.Shard.Owned())
+		assigned := view.Shard.Assigned()
 		view.Release()
-		if owned > 0 {
+		if assigned {
 			return nil
 		}
 	}

@@ -337,5 +337,5 @@ func (r *Replica) statusOf(ctx context.Context, address string) (*storagepb.Stat
 	}
 	ctx, cancel := context.WithTimeout(transport.WithIdentity(ctx, r.cfg.Cluster, r.cfg.Shard), r.cfg.Transport.VoteTimeout)
 	defer cancel()
-	return storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{})
+	return storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{Brief: true})
 }

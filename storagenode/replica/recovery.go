@@ -320,5 +320,5 @@ func (r *Replica) probe(address string) (*storagepb.StatusResponse, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, probeTimeout)
 	defer cancel()
-	return storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{})
+	return storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{Brief: true})
 }

@@ -11,13 +11,19 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // Status returns what the member knows about itself and its shard. Only a leader reports
 // the progress of the others.
-func (r *Replica) Status() *storagepb.StatusResponse {
+func (r *Replica) Status() *storagepb.StatusResponse { return r.status(false) }
+
+// BriefStatus is Status without the instruments, except the mark of a restore.
+func (r *Replica) BriefStatus() *storagepb.StatusResponse { return r.status(true) }
+
+func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 	ra := r.raft()
 	leaderID, leaderAddress := r.Leader()
 	applied, _ := r.machine.Applied()
@@ -45,8 +51,12 @@ func (r *Replica) Status() *storagepb.StatusResponse {
 		out.SnapshotIndex = newest.Raft.Index
 	}
 	if view, err := r.Read(context.Background(), true); err == nil {
-		for _, sym := range view.Shard.Owned() {
-			out.Instruments = append(out.Instruments, sym.String())
+		if !brief {
+			for _, sym := range view.Shard.Owned() {
+				out.Instruments = append(out.Instruments, sym.String())
+			}
+		} else if view.Shard.Knows(record.MustSymbol(record.RestoreStream)) {
+			out.Instruments = []string{record.RestoreStream}
 		}
 		view.Release()
 	}
@@ -101,7 +111,7 @@ func (r *Replica) memberStates(st *storagepb.StatusResponse) []*storagepb.Member
 // is not safe, why gives the reason.
 func (r *Replica) SafeToRestart(ctx context.Context, member string) (safe bool, why string) {
 	member = cmp.Or(member, r.cfg.ID)
-	st := r.Status()
+	st := r.BriefStatus()
 	if st.LeaderId == "" {
 		return false, "the shard has no leader"
 	}

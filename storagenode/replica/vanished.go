@@ -18,7 +18,7 @@ var neededFiles = func() map[string]disk.Need {
 		datadir.SnapshotsDir + "/": disk.ByName, snapshot: disk.ByName, snapshot + "META": disk.ByName,
 	}
 	for _, store := range []string{"store-*[0-9]/", snapshot + "data/"} {
-		for _, name := range []string{"", "SHARD", "SNAPSHOT", "instruments/", "instruments/*/", "instruments/*/MANIFEST", "instruments/*/[0-9]*.sst"} {
+		for _, name := range []string{"", "SHARD", "QUIET", "SNAPSHOT", "instruments/", "instruments/*/", "instruments/*/MANIFEST", "instruments/*/[0-9]*.sst"} {
 			all[store+name] = disk.ByName
 		}
 	}

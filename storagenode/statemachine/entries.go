@@ -9,6 +9,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/store"
+	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
 // A command is a Raft log entry. The entry's Extensions hold the kind and version, its Data is the payload. So the
@@ -27,6 +28,7 @@ import (
 //	open stream  16 bytes instrument, 8 bytes epoch (little-endian)
 //	set owned    16 bytes for each instrument, in any order
 //	trim         see store.AppendTrims
+//	stubs        see sharddir.Stubs.Append
 //	others       see journal.go
 //
 // A member stops at an unknown kind or version, or at a damaged payload, because skipping the entry would make it
@@ -43,8 +45,9 @@ const (
 	commandOpenJournal commandKind = 7
 	commandMark        commandKind = 8
 	commandDelivery    commandKind = 9
+	commandStubs       commandKind = 10
 
-	lastCommand = commandDelivery
+	lastCommand = commandStubs
 )
 
 const (
@@ -102,6 +105,9 @@ func TrimEntry(trims []store.StreamTrim) raft.Log {
 	return raft.Log{Data: store.AppendTrims(nil, trims), Extensions: trimExtensions}
 }
 
+// StubsEntry returns the log entry for store.Shard.RestoreStubs.
+func StubsEntry(stubs sharddir.Stubs) raft.Log { return entryOf(commandStubs, stubs.Append(nil)) }
+
 // MakesRoom reports whether an entry frees space on the disks.
 func MakesRoom(entry *raft.Log) bool { return bytes.Equal(entry.Extensions, trimExtensions) }
 
@@ -140,6 +146,14 @@ func parseTrim(l *raft.Log) ([]store.StreamTrim, error) {
 	return trims, nil
 }
 
+func parseStubs(l *raft.Log) (sharddir.Stubs, error) {
+	stubs, err := sharddir.ParseStubs(l.Data)
+	if err != nil {
+		return nil, fmt.Errorf("log entry %d: %w", l.Index, err)
+	}
+	return stubs, nil
+}
+
 func parseOwned(l *raft.Log) ([]record.Symbol, error) {
 	if len(l.Data)%record.SymbolSize != 0 {
 		return nil, fmt.Errorf("log entry %d: %w: set owned of %d bytes", l.Index, record.ErrCorrupt, len(l.Data))
@@ -164,6 +178,8 @@ func CheckCommand(l *raft.Log) error {
 		_, _, err = parseOpen(l)
 	case commandSetOwned:
 		_, err = parseOwned(l)
+	case commandStubs:
+		_, err = parseStubs(l)
 	case commandTrim:
 		_, err = parseTrim(l)
 	case commandReserve, commandOpenJournal, commandMark, commandDelivery:

@@ -304,6 +304,12 @@ func (m *Machine) command(l *raft.Log) (any, error) {
 			return nil, err
 		}
 		return nil, apply(m)
+	case commandStubs:
+		stubs, err := parseStubs(l)
+		if err != nil {
+			return nil, err
+		}
+		return nil, shard.RestoreStubs(l.Index, stubs)
 	case commandTrim:
 		trims, err := parseTrim(l)
 		if err != nil {

@@ -672,7 +672,9 @@ type ShardPosition struct {
 	// The shard has all its records up to here.
 	CompleteThrough uint64 `protobuf:"varint,2,opt,name=complete_through,json=completeThrough,proto3" json:"complete_through,omitempty"`
 	// The last record of each stream that has one, 128 bytes each.
-	LastRecords   []byte `protobuf:"bytes,3,opt,name=last_records,json=lastRecords,proto3" json:"last_records,omitempty"`
+	LastRecords []byte `protobuf:"bytes,3,opt,name=last_records,json=lastRecords,proto3" json:"last_records,omitempty"`
+	// The shard has released instruments, which last_records omits; see Stubs.
+	HasStubs      bool `protobuf:"varint,4,opt,name=has_stubs,json=hasStubs,proto3" json:"has_stubs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -728,6 +730,13 @@ func (x *ShardPosition) GetLastRecords() []byte {
 	return nil
 }
 
+func (x *ShardPosition) GetHasStubs() bool {
+	if x != nil {
+		return x.HasStubs
+	}
+	return false
+}
+
 var File_storagenode_storagepb_journal_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_journal_proto_rawDesc = "" +
@@ -777,11 +786,12 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\abatches\x18\x02 \x03(\fR\abatches\x12\x16\n" +
 	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x18\n" +
 	"\athrough\x18\x04 \x01(\x04R\athrough\x12\x18\n" +
-	"\apersist\x18\x05 \x01(\bR\apersist\"s\n" +
+	"\apersist\x18\x05 \x01(\bR\apersist\"\x90\x01\n" +
 	"\rShardPosition\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12)\n" +
 	"\x10complete_through\x18\x02 \x01(\x04R\x0fcompleteThrough\x12!\n" +
-	"\flast_records\x18\x03 \x01(\fR\vlastRecords*^\n" +
+	"\flast_records\x18\x03 \x01(\fR\vlastRecords\x12\x1b\n" +
+	"\thas_stubs\x18\x04 \x01(\bR\bhasStubs*^\n" +
 	"\rJournalStatus\x12\x19\n" +
 	"\x15JOURNAL_STATUS_ABSENT\x10\x00\x12\x17\n" +
 	"\x13JOURNAL_STATUS_OPEN\x10\x01\x12\x19\n" +

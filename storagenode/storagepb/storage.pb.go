@@ -1065,8 +1065,13 @@ type InstrumentStats struct {
 	Where string `protobuf:"bytes,14,opt,name=where,proto3" json:"where,omitempty"`
 	// Global sequence number of the record trimmed_seq.
 	TrimmedGlobalSeq uint64 `protobuf:"varint,15,opt,name=trimmed_global_seq,json=trimmedGlobalSeq,proto3" json:"trimmed_global_seq,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The instrument is delisted, and all its records are trimmed. It may be taken off the shard's list and the shard map.
+	Ended bool `protobuf:"varint,16,opt,name=ended,proto3" json:"ended,omitempty"`
+	// It has ended and was taken off the list, so it takes no records. A list of all instruments has only the released one
+	// with the latest record, which shows how far the shard is trimmed. None counts for omitted_sum.
+	Released      bool `protobuf:"varint,17,opt,name=released,proto3" json:"released,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *InstrumentStats) Reset() {
@@ -1204,8 +1209,24 @@ func (x *InstrumentStats) GetTrimmedGlobalSeq() uint64 {
 	return 0
 }
 
+func (x *InstrumentStats) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
+func (x *InstrumentStats) GetReleased() bool {
+	if x != nil {
+		return x.Released
+	}
+	return false
+}
+
 type StatusRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The answer may omit all instruments but the mark of a restore.
+	Brief         bool `protobuf:"varint,1,opt,name=brief,proto3" json:"brief,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1238,6 +1259,13 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
 	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *StatusRequest) GetBrief() bool {
+	if x != nil {
+		return x.Brief
+	}
+	return false
 }
 
 type Member struct {
@@ -2422,7 +2450,9 @@ type StreamTrim struct {
 	Chain uint32 `protobuf:"varint,3,opt,name=chain,proto3" json:"chain,omitempty"`
 	// The location of the copy, such as the lake's URL, in at most 256 bytes. It is shown to readers who ask for trimmed
 	// records.
-	Where         string `protobuf:"bytes,4,opt,name=where,proto3" json:"where,omitempty"`
+	Where string `protobuf:"bytes,4,opt,name=where,proto3" json:"where,omitempty"`
+	// The instrument was delisted after through_seq. It has no effect in a shard that no journal has delivered to.
+	Ended         bool `protobuf:"varint,5,opt,name=ended,proto3" json:"ended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2483,6 +2513,13 @@ func (x *StreamTrim) GetWhere() string {
 		return x.Where
 	}
 	return ""
+}
+
+func (x *StreamTrim) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
 }
 
 type TrimResponse struct {
@@ -2754,7 +2791,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"omittedSum\x12)\n" +
 	"\x10complete_through\x18\x04 \x01(\x04R\x0fcompleteThrough\x12+\n" +
 	"\x11persisted_through\x18\x05 \x01(\x04R\x10persistedThrough\x12%\n" +
-	"\x0edelivery_epoch\x18\x06 \x01(\x04R\rdeliveryEpoch\"\xef\x03\n" +
+	"\x0edelivery_epoch\x18\x06 \x01(\x04R\rdeliveryEpoch\"\xa1\x04\n" +
 	"\x0fInstrumentStats\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -2776,8 +2813,11 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"trimmedSeq\x12#\n" +
 	"\rtrimmed_chain\x18\r \x01(\rR\ftrimmedChain\x12\x14\n" +
 	"\x05where\x18\x0e \x01(\tR\x05where\x12,\n" +
-	"\x12trimmed_global_seq\x18\x0f \x01(\x04R\x10trimmedGlobalSeq\"\x0f\n" +
-	"\rStatusRequest\"\xfe\x01\n" +
+	"\x12trimmed_global_seq\x18\x0f \x01(\x04R\x10trimmedGlobalSeq\x12\x14\n" +
+	"\x05ended\x18\x10 \x01(\bR\x05ended\x12\x1a\n" +
+	"\breleased\x18\x11 \x01(\bR\breleased\"%\n" +
+	"\rStatusRequest\x12\x14\n" +
+	"\x05brief\x18\x01 \x01(\bR\x05brief\"\xfe\x01\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
@@ -2870,7 +2910,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x19AssignInstrumentsResponse\x12 \n" +
 	"\vinstruments\x18\x01 \x03(\tR\vinstruments\"M\n" +
 	"\vTrimRequest\x12>\n" +
-	"\astreams\x18\x01 \x03(\v2$.countinghouse.storage.v1.StreamTrimR\astreams\"y\n" +
+	"\astreams\x18\x01 \x03(\v2$.countinghouse.storage.v1.StreamTrimR\astreams\"\x8f\x01\n" +
 	"\n" +
 	"StreamTrim\x12\x1e\n" +
 	"\n" +
@@ -2879,7 +2919,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\vthrough_seq\x18\x02 \x01(\x04R\n" +
 	"throughSeq\x12\x14\n" +
 	"\x05chain\x18\x03 \x01(\rR\x05chain\x12\x14\n" +
-	"\x05where\x18\x04 \x01(\tR\x05where\"\x0e\n" +
+	"\x05where\x18\x04 \x01(\tR\x05where\x12\x14\n" +
+	"\x05ended\x18\x05 \x01(\bR\x05ended\"\x0e\n" +
 	"\fTrimResponse\"\x0f\n" +
 	"\rVerifyRequest\"\xc0\x01\n" +
 	"\x0eVerifyResponse\x12\x18\n" +

@@ -447,7 +447,7 @@ type AdminClient interface {
 	// SafeToRestart says whether the shard keeps its quorum when a member stops.
 	SafeToRestart(ctx context.Context, in *SafeToRestartRequest, opts ...grpc.CallOption) (*SafeToRestartResponse, error)
 	// AssignInstruments replaces the list of instruments the shard owns. An
-	// instrument that holds records can not be taken off the list.
+	// instrument that holds records can not be taken off the list, unless it has ended; see InstrumentStats.
 	AssignInstruments(ctx context.Context, in *AssignInstrumentsRequest, opts ...grpc.CallOption) (*AssignInstrumentsResponse, error)
 	// Trim removes the oldest records of streams from all members, once they are stored elsewhere. The chains prove that
 	// the caller has identical copies: if one differs, the call fails with CODE_CORRUPT and trims nothing. Trim is
@@ -592,7 +592,7 @@ type AdminServer interface {
 	// SafeToRestart says whether the shard keeps its quorum when a member stops.
 	SafeToRestart(context.Context, *SafeToRestartRequest) (*SafeToRestartResponse, error)
 	// AssignInstruments replaces the list of instruments the shard owns. An
-	// instrument that holds records can not be taken off the list.
+	// instrument that holds records can not be taken off the list, unless it has ended; see InstrumentStats.
 	AssignInstruments(context.Context, *AssignInstrumentsRequest) (*AssignInstrumentsResponse, error)
 	// Trim removes the oldest records of streams from all members, once they are stored elsewhere. The chains prove that
 	// the caller has identical copies: if one differs, the call fails with CODE_CORRUPT and trims nothing. Trim is

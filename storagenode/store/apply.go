@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/durable"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
@@ -20,13 +19,13 @@ type OpenResult struct {
 
 // OpenStream raises the instrument's epoch. This fences every writer with a lower
 // epoch. It fails with CODE_NOT_OWNER, and with CODE_FENCED unless epoch is above the
-// current one. FSM goroutine only.
+// current one. A released instrument takes no records anyway, so OpenStream only reports its end. FSM goroutine only.
 func (s *Shard) OpenStream(index uint64, sym record.Symbol, epoch uint64) (OpenResult, error) {
 	if err := s.writable(); err != nil {
 		return OpenResult{}, err
 	}
 	defer s.noteApplied(index)
-	in, err := s.find(sym)
+	in, err := s.findReadable(sym)
 	if err != nil {
 		return OpenResult{}, err
 	}
@@ -92,7 +91,8 @@ func (s *Shard) append(index uint64, b *record.Batch, opens bool) (lastSeq uint6
 }
 
 // SetOwned makes the shard own exactly the given instruments, and returns when the list is durable. It fails with
-// CODE_INVALID if the list lacks an instrument that holds records. An instrument that is taken off the list loses its
+// CODE_INVALID if the list lacks an instrument that holds records, unless its stream has ended. Such an instrument is
+// released: only a stub remains. An instrument that is taken off the list loses its
 // epoch. index is the Raft index of the entry. A replayed entry that is not newer than the list changes nothing. On a
 // full disk SetOwned waits until there is room or Interrupt is called. FSM goroutine only.
 //
@@ -126,11 +126,7 @@ func (s *Shard) SetOwned(index uint64, instruments []record.Symbol) error {
 		return err
 	}
 	s.owned.Store(set)
-	if err := s.discard(removed); err != nil {
-		s.fail(err)
-		return s.writable()
-	}
-	return nil
+	return s.shed(removed, true)
 }
 
 // writeStateWhenRoom calls writeState until the disk has room: a committed entry must
@@ -163,52 +159,31 @@ func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, remov
 		}
 		in := old.bySymbol[sym]
 		if in == nil {
-			in, added = newInstrument(sharddir.InstrumentPath(s.fs, s.dir, sym), sym, index), true
+			in, added = s.enlist(sym, index, old.stubs), true
 		}
 		set.add(in)
 	}
+	var stubs []*sharddir.Manifest
 	for _, in := range old.sorted {
 		if set.bySymbol[in.sym] != nil {
 			continue
 		}
-		if n := in.view.Load().lastSeq; n > 0 {
-			e := rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s holds %d records and can not be taken off the shard's list; keep it on the list", in.sym, n)
-			e.Instrument, e.LastSeq = in.sym.String(), n
-			return nil, nil, false, e
+		stub, err := s.stubOf(in, index)
+		if err != nil {
+			return nil, nil, false, err
 		}
-		removed = append(removed, in)
-	}
-	return set, removed, added, nil
-}
-
-func (s *Shard) discard(removed []*instrument) error {
-	for _, in := range removed {
-		if err := s.discardOne(in); err != nil {
-			return err
+		if removed = append(removed, in); stub != nil {
+			stubs = append(stubs, stub)
 		}
-		in.wake()
 	}
-	return nil
-}
-
-func (s *Shard) discardOne(in *instrument) error {
-	in.diskMu.Lock()
-	defer in.diskMu.Unlock()
-	in.gone = true
-	if !in.hasDir {
-		return nil
-	}
-	if err := s.fs.RemoveAll(in.dir); err != nil {
-		return fmt.Errorf("directory %s: remove: %w", in.dir, err)
-	}
-	return durable.SyncDir(s.fs, s.fs.PathDir(in.dir))
+	return set, removed, added, set.setStubs(old.stubs.With(stubs))
 }
 
 // writeState replaces the file SHARD; the caller holds stateMu.
 func (s *Shard) writeState(ownedIndex, covered uint64, set *ownedSet) error {
-	state := &sharddir.State{OwnedIndex: ownedIndex, Covered: covered, Instruments: make([]sharddir.Instrument, len(set.sorted))}
+	state := &sharddir.State{OwnedIndex: ownedIndex, Covered: covered, Stubs: set.stubs, Instruments: make([]sharddir.Instrument, len(set.sorted))}
 	for i, in := range set.sorted {
-		state.Instruments[i] = sharddir.Instrument{Symbol: in.sym, Since: in.since, DurableSeq: in.durableSeq.Load()}
+		state.Instruments[i] = sharddir.Instrument{Symbol: in.sym, Since: in.since, DurableSeq: in.savedSeq()}
 	}
 	if _, err := state.Write(s.fs, s.dir); err != nil {
 		return fmt.Errorf("store %s: %w", s.dir, err)

@@ -16,8 +16,8 @@ import (
 // system commits concurrent fsyncs together.
 const persistParallel = 8
 
-// Flush makes everything that was applied before the call durable in tables and
-// manifests, and advances DurableIndex. On a full disk it fails with ENOSPC, and may be
+// Flush makes everything that was applied before the call durable in tables,
+// manifests and the file QUIET, and advances DurableIndex. On a full disk it fails with ENOSPC, and may be
 // called again.
 func (s *Shard) Flush() error {
 	if err := s.writable(); err != nil {
@@ -26,14 +26,23 @@ func (s *Shard) Flush() error {
 	s.work.hurried.Add(1)
 	defer s.work.hurried.Add(-1)
 	index := s.applied.Load()
+	set := s.owned.Load()
+	cuts := make([]*cut, len(set.sorted))
+	for i, in := range set.sorted {
+		cuts[i] = &cut{in, in.view.Load()}
+	}
+	quiet, others := s.splitQuiet(set, cuts)
 	var g errgroup.Group
 	g.SetLimit(persistParallel)
-	for _, in := range s.owned.Load().sorted {
-		if in.view.Load().index > in.durable.Load() {
-			g.Go(func() error { return s.flushInstrument(in) })
+	for _, c := range others {
+		if c.v.index > c.in.durable.Load() {
+			g.Go(func() error { return s.flushInstrument(c.in) })
 		}
 	}
 	if err := g.Wait(); err != nil {
+		return err
+	}
+	if _, err := s.saveQuiet(quiet); err != nil {
 		return err
 	}
 	return s.checkpoint(index)

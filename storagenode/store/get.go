@@ -3,11 +3,13 @@ package store
 import (
 	"context"
 	"errors"
+	"slices"
 	"sort"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
 )
 
 // GetQuery selects the records with an id.
@@ -28,13 +30,16 @@ func (s *Shard) Get(ctx context.Context, q GetQuery, yield func([]record.Record)
 	if q.ID.Value == 0 || q.ID.Kind < record.OrderID || q.ID.Kind > record.AccountID {
 		return rpcerr.New(storagepb.Code_CODE_INVALID, "get: give an order, trade or account id above 0")
 	}
-	instruments := s.owned.Load().listed
+	set := s.owned.Load()
+	instruments := set.listed
 	if q.Instrument != (record.Symbol{}) {
-		in, err := s.find(q.Instrument)
+		in, err := s.findReadable(q.Instrument)
 		if err != nil {
 			return err
 		}
 		instruments = []*instrument{in}
+	} else if i := slices.IndexFunc(set.stubs, func(m *sharddir.Manifest) bool { return q.FromSeq <= m.LastSeq && m.Trim.IDs.Has(q.ID) }); i >= 0 {
+		instruments = append([]*instrument{releasedAs(set.stubs[i])}, instruments...)
 	}
 	s.metrics.gets.Add(1)
 	g := &search{ctx: ctx, shard: s, id: q.ID, from: q.FromSeq, limit: q.Limit, yield: yield}

@@ -13,9 +13,14 @@ import (
 )
 
 type instrument struct {
-	sym   record.Symbol
-	dir   string
-	since uint64 // see sharddir.Instrument
+	sym      record.Symbol
+	dir      string
+	since    uint64 // see sharddir.Instrument
+	released bool   // it is not on the list, and stands for a stub during one read
+
+	// dirMu is held for reading while the directory is used without diskMu, and for writing to delete it. Lock order:
+	// dirMu, then diskMu.
+	dirMu sync.RWMutex
 
 	// mu serialises the FSM goroutine, flushes and compactions when they replace the
 	// view. It is held briefly, never during I/O.
@@ -24,15 +29,16 @@ type instrument struct {
 
 	// diskMu serialises writes to the instrument's files. Lock order: diskMu, then mu.
 	diskMu sync.Mutex
-	// disk is the current manifest. Invariant: it names the tables of view. Guarded by
-	// diskMu.
+	// disk is the current manifest. Invariant: it names the tables of view. Without a directory it
+	// says where the first table would begin. Guarded by diskMu.
 	disk   *sharddir.Manifest
 	hasDir bool // guarded by diskMu
 	gone   bool // taken off the list; guarded by diskMu
 
-	durableSeq atomic.Uint64 // copy of disk.LastSeq
-	durable    atomic.Uint64 // copy of disk.Index
-	queued     atomic.Bool   // in the flush queue
+	durableSeq atomic.Uint64        // last seq of the manifest in the directory
+	durable    atomic.Uint64        // index of that manifest; since without one
+	quiet      atomic.Pointer[view] // what the file QUIET holds, or nil
+	queued     atomic.Bool          // in the flush queue
 	watch      atomic.Pointer[chan struct{}]
 }
 

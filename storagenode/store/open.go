@@ -48,11 +48,17 @@ func (s *Shard) load() error {
 		in := newInstrument(sharddir.InstrumentPath(s.fs, s.dir, listed.Symbol), listed.Symbol, listed.Since)
 		if m != nil {
 			s.adopt(in, m)
+		} else if q, is := state.Quiet[in.sym]; is {
+			if err := s.adoptQuiet(in, q); err != nil {
+				return fmt.Errorf("instrument %s: %w", in.sym, err)
+			}
 		}
 		set.add(in)
 	}
+	state.Quiet = nil
+	err = set.setStubs(state.Stubs)
 	s.owned.Store(set)
-	return nil
+	return err
 }
 
 // adopt loads in from its manifest m.

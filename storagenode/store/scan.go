@@ -25,7 +25,7 @@ type ScanOptions struct {
 // stream's first record, or only its last, works even then. The iterator fails with CODE_TRIMMED if records are trimmed
 // before it reaches them.
 func (s *Shard) Scan(sym record.Symbol, o ScanOptions) (*Iterator, error) {
-	in, err := s.find(sym)
+	in, err := s.findReadable(sym)
 	if err != nil {
 		return nil, err
 	}

@@ -46,6 +46,9 @@ type Shard struct {
 	stateMu sync.Mutex
 	state   *sharddir.State
 
+	// quietMu guards the file QUIET. Lock order: quietMu before an instrument's locks.
+	quietMu sync.Mutex
+
 	work work
 }
 
@@ -55,6 +58,9 @@ type ownedSet struct {
 	bySymbol map[record.Symbol]*instrument
 	sorted   []*instrument
 	listed   []*instrument // sorted, without the reserved streams
+
+	stubs        sharddir.Stubs
+	lastReleased *sharddir.Manifest // the stub with the latest record among those that are not on the list, or nil
 }
 
 // find returns an instrument of the shard, or CODE_NOT_OWNER. A shard without any
@@ -66,7 +72,9 @@ func (s *Shard) find(sym record.Symbol) (*instrument, error) {
 		return in, nil
 	}
 	e := rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s is not on this shard's list; look it up in the shard map", sym)
-	if len(owned.listed) == 0 {
+	if stub := owned.stubs.Find(sym); stub != nil {
+		e = rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s was delisted and has left this shard, and its records are in %s; to list it again, put it back on this shard's list", sym, stub.Trim.Where)
+	} else if !s.Assigned() {
 		e = rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the shard has not been assigned its instruments yet, such as %s", sym)
 	}
 	s.metrics.refused(e.Code)

@@ -18,6 +18,7 @@ type Snapshot struct {
 	shard      *Shard
 	index      uint64
 	ownedIndex uint64
+	set        *ownedSet
 	cuts       []*cut
 
 	mu   sync.Mutex
@@ -33,7 +34,7 @@ type cut struct {
 // FSM goroutine only.
 func (s *Shard) Snapshot() *Snapshot {
 	set := s.owned.Load()
-	c := &Snapshot{shard: s, index: s.applied.Load(), cuts: make([]*cut, 0, len(set.sorted))}
+	c := &Snapshot{shard: s, set: set, index: s.applied.Load(), cuts: make([]*cut, 0, len(set.sorted))}
 	s.stateMu.Lock()
 	c.ownedIndex = s.state.OwnedIndex
 	s.stateMu.Unlock()
@@ -71,7 +72,7 @@ func (c *Snapshot) Index() uint64 { return c.index }
 func (c *Snapshot) Release() {
 	c.mu.Lock()
 	held := c.held
-	c.held, c.cuts = nil, nil
+	c.held, c.cuts, c.set = nil, nil, nil
 	c.mu.Unlock()
 	for _, t := range held {
 		t.drop()
@@ -80,7 +81,7 @@ func (c *Snapshot) Release() {
 
 // Persist first makes the snapshot durable in the shard itself, so that DurableIndex
 // reaches Index. Then it writes the snapshot to dir: hard links to tables, manifests at
-// exactly Index (links too, where the live ones are equal), and last the file SNAPSHOT,
+// exactly Index (links too, where the live ones are equal), QUIET, and last the file SNAPSHOT,
 // which lists all others with size and CRC32C.
 //
 // dir must not exist. Its parent must exist, on the shard's file system. The shard must
@@ -95,10 +96,11 @@ func (c *Snapshot) Persist(dir string) (sharddir.Listing, error) {
 	if err := sharddir.Make(fs, dir); err != nil {
 		return sharddir.Listing{}, fmt.Errorf("snapshot: %w", err)
 	}
-	parts := make([][]sharddir.ListedFile, len(c.cuts))
+	quiet, others := s.splitQuiet(c.set, c.cuts)
+	parts := make([][]sharddir.ListedFile, len(others))
 	var g errgroup.Group
 	g.SetLimit(persistParallel)
-	for i, cut := range c.cuts {
+	for i, cut := range others {
 		g.Go(func() (err error) {
 			parts[i], err = c.persistCut(cut, dir)
 			return err
@@ -107,12 +109,16 @@ func (c *Snapshot) Persist(dir string) (sharddir.Listing, error) {
 	if err := g.Wait(); err != nil {
 		return sharddir.Listing{}, err
 	}
+	files, err := c.persistQuiet(quiet, dir)
+	if err != nil {
+		return sharddir.Listing{}, err
+	}
 	if err := s.checkpoint(c.index); err != nil {
 		return sharddir.Listing{}, err
 	}
 	// The directories are synced last, so that the file system can commit all their links at once.
 	var syncs durable.Syncer
-	for i, cut := range c.cuts {
+	for i, cut := range others {
 		if len(parts[i]) > 0 {
 			syncs.Dir(fs, sharddir.InstrumentPath(fs, dir, cut.in.sym))
 		}
@@ -120,17 +126,33 @@ func (c *Snapshot) Persist(dir string) (sharddir.Listing, error) {
 	if err := syncs.Wait(); err != nil {
 		return sharddir.Listing{}, fmt.Errorf("snapshot: %w", err)
 	}
-	l, err := c.finish(dir, slices.Concat(parts...))
+	l, err := c.finish(dir, append(slices.Concat(parts...), files...))
 	if err == nil {
 		s.metrics.snapshots.Add(1)
 	}
 	return l, err
 }
 
+// persistQuiet makes the quiet streams durable, and writes them to the snapshot directory.
+func (c *Snapshot) persistQuiet(cuts []*cut, dir string) ([]sharddir.ListedFile, error) {
+	content, err := c.shard.saveQuiet(cuts)
+	if err != nil || len(cuts) == 0 {
+		return nil, err
+	}
+	if content == nil {
+		content = encodeQuiet(cuts)
+	}
+	file, err := content.Write(c.shard.fs, dir)
+	if err != nil {
+		return nil, fmt.Errorf("snapshot: %w", err)
+	}
+	return []sharddir.ListedFile{file}, nil
+}
+
 // finish writes SHARD, and SNAPSHOT once everything else is durable.
 func (c *Snapshot) finish(dir string, files []sharddir.ListedFile) (sharddir.Listing, error) {
 	fs := c.shard.fs
-	state := &sharddir.State{OwnedIndex: c.ownedIndex, Covered: c.index}
+	state := &sharddir.State{OwnedIndex: c.ownedIndex, Covered: c.index, Stubs: c.set.stubs}
 	for _, cut := range c.cuts {
 		state.Instruments = append(state.Instruments, sharddir.Instrument{Symbol: cut.in.sym, Since: cut.in.since, DurableSeq: cut.v.lastSeq})
 	}
@@ -149,6 +171,8 @@ func (c *Snapshot) finish(dir string, files []sharddir.ListedFile) (sharddir.Lis
 // directory. The caller must sync the instrument's directory there.
 func (c *Snapshot) persistCut(cut *cut, dir string) ([]sharddir.ListedFile, error) {
 	s, fs, in, v := c.shard, c.shard.fs, cut.in, cut.v
+	in.dirMu.RLock()
+	defer in.dirMu.RUnlock()
 	tables, whole, err := c.settle(cut)
 	if err != nil {
 		return nil, err

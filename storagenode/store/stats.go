@@ -22,13 +22,15 @@ type Stats struct {
 	LastTime         int64  // Unix nanoseconds of the last record
 	LastGlobalSeq    uint64
 	Index            uint64 // Raft index of the last entry that changed the instrument
+	Ended            bool   // it is delisted, and all its records are trimmed
+	Released         bool   // it has ended and was taken off the list
 }
 
 func (in *instrument) stats() Stats {
 	v := in.view.Load()
 	st := Stats{
 		Instrument: in.sym, Epoch: v.epoch, LastSeq: v.lastSeq, Tables: len(v.tables), Chain: v.chain,
-		FirstTime: v.firstTime, LastTime: v.lastTime, LastGlobalSeq: v.lastGlobalSeq, Index: v.index,
+		FirstTime: v.firstTime, LastTime: v.lastTime, LastGlobalSeq: v.lastGlobalSeq, Index: v.index, Ended: v.ended(), Released: in.released,
 		TrimmedSeq: v.trimmed(), MemtableRecords: v.lastSeq - max(v.flushedSeq, v.trimmed()),
 	}
 	st.TableRecords = v.lastSeq - st.TrimmedSeq - st.MemtableRecords
@@ -43,21 +45,26 @@ func (in *instrument) stats() Stats {
 
 // Instruments returns the state of the owned instruments, sorted by name. It omits those that end before a global
 // sequence number, and returns their checksum; see storagepb.InstrumentsResponse.OmittedSum. Each entry is consistent,
-// but the entries are not taken at the same moment.
+// but the entries are not taken at the same moment. The released instrument with the latest record follows, and stands
+// for all released ones.
 func (s *Shard) Instruments(fromGlobalSeq uint64) (list []Stats, omitted uint64) {
-	for _, in := range s.owned.Load().listed {
+	set := s.owned.Load()
+	for _, in := range set.listed {
 		if v := in.view.Load(); v.lastGlobalSeq < fromGlobalSeq {
 			omitted += v.lastSeq * in.sym.Hash()
 		} else {
 			list = append(list, in.stats())
 		}
 	}
+	if m := set.lastReleased; m != nil && m.LastGlobalSeq >= fromGlobalSeq {
+		list = append(list, releasedAs(m).stats())
+	}
 	return list, omitted
 }
 
 // Stats returns the state of one instrument. It fails with CODE_NOT_OWNER.
 func (s *Shard) Stats(sym record.Symbol) (Stats, error) {
-	in, err := s.find(sym)
+	in, err := s.findReadable(sym)
 	if err != nil {
 		return Stats{}, err
 	}
@@ -77,7 +84,7 @@ func (s *Shard) Owned() []record.Symbol {
 // LastSeq returns the instrument's last sequence number, or 0 if it holds no records.
 // It fails with CODE_NOT_OWNER.
 func (s *Shard) LastSeq(sym record.Symbol) (uint64, error) {
-	in, err := s.find(sym)
+	in, err := s.findReadable(sym)
 	if err != nil {
 		return 0, err
 	}
@@ -89,12 +96,12 @@ func (s *Shard) LastSeq(sym record.Symbol) (uint64, error) {
 // repeat: call Watch, read up to LastSeq, wait for the channel. Watch fails with
 // CODE_NOT_OWNER.
 func (s *Shard) Watch(sym record.Symbol) (<-chan struct{}, error) {
-	in, err := s.find(sym)
+	in, err := s.findReadable(sym)
 	if err != nil {
 		return nil, err
 	}
 	c := in.watched()
-	if s.work.stopped() || s.owned.Load().bySymbol[sym] != in { // the last wake may have come before watched
+	if s.work.stopped() || !in.released && s.owned.Load().bySymbol[sym] != in { // the last wake may have come before watched
 		in.wake()
 	}
 	return c, nil

@@ -30,6 +30,8 @@ type table struct {
 	refs int
 	pins int
 	open *sstable.Table
+	// abandoned suspends the first invariant: the file goes with its directory, and only present pins can read it.
+	abandoned bool
 
 	ids     atomic.Pointer[sstable.IDRanges] // nil until the table is first opened
 	touched atomic.Bool                      // read since the cache's clock hand last passed
@@ -44,7 +46,7 @@ func (c *tableCache) newTable(dir string, sym record.Symbol, meta sharddir.Table
 func (t *table) pin() (*sstable.Table, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.refs == 0 && t.pins == 0 {
+	if t.abandoned || t.refs == 0 && t.pins == 0 {
 		return nil, errGone
 	}
 	if t.open == nil {
@@ -91,7 +93,7 @@ func (t *table) unpin() {
 func (t *table) hold() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.refs == 0 {
+	if t.abandoned || t.refs == 0 {
 		return false
 	}
 	t.refs++
@@ -105,13 +107,23 @@ func (t *table) drop() {
 	t.removeIfUnused()
 }
 
+// abandon is drop before the table's directory is deleted.
+func (t *table) abandon() {
+	t.mu.Lock()
+	t.abandoned = true
+	t.mu.Unlock()
+	t.drop()
+}
+
 // removeIfUnused deletes the file when it has no refs and no pins. If that fails, the
 // next Open deletes the orphan.
 func (t *table) removeIfUnused() {
 	if t.refs > 0 || t.pins > 0 {
 		return
 	}
-	t.closeLocked()
+	if t.closeLocked(); t.abandoned {
+		return
+	}
 	if err := t.cache.fs.Remove(t.path); err != nil {
 		t.cache.removeErrors.Add(1)
 	}

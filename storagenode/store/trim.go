@@ -51,7 +51,7 @@ func ParseTrims(b []byte) ([]StreamTrim, error) {
 // It fails with CODE_NOT_OWNER, with CODE_INVALID, and with CODE_CORRUPT if the chain does not match. It reads at most
 // one table and one memtable.
 func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where string) (StreamTrim, error) {
-	in, err := s.find(sym)
+	in, err := s.findReadable(sym)
 	if err != nil {
 		return StreamTrim{}, err
 	}
@@ -79,6 +79,21 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 	}
 	out.Where = where
 	return StreamTrim{Instrument: sym, Trim: out}, nil
+}
+
+// PlanEnd is PlanTrim for a delisted instrument whose last record is seq. Once the trim is applied, the stream has ended,
+// and SetOwned can release it. A shard that takes no part in a journal only trims: its members may be too old.
+func (s *Shard) PlanEnd(sym record.Symbol, seq uint64, chain uint32, where string) (StreamTrim, error) {
+	t, err := s.PlanTrim(sym, seq, chain, where)
+	in := s.owned.Load().bySymbol[sym]
+	if err != nil || in == nil || !s.HasReserved() {
+		return t, err
+	}
+	if old := in.view.Load().trim; t.Seq == 0 && old != nil && old.Seq == seq && !old.Ended {
+		t.Trim = *old
+	}
+	t.Ended = t.Seq != 0
+	return t, nil
 }
 
 // describe returns the chain up to seq, and the range of times and ids of all records up
@@ -160,7 +175,7 @@ func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 			err = rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s: one entry trims it twice", in.sym) // a replay could not tell them apart
 		}
 		if err == nil {
-			err = in.applyTrim(index, &trims[i].Trim)
+			err = in.applyTrim(index, new(trims[i].Trim))
 		}
 		var refused *rpcerr.Error
 		if err != nil && !errors.As(err, &refused) {
@@ -170,7 +185,7 @@ func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 			s.metrics.refusedErr(err)
 			first = err
 		}
-		if err == nil {
+		if err == nil && !s.owned.Load().isQuiet(in, in.view.Load()) { // the next snapshot saves all quiet streams at once
 			s.work.flush(in)
 		}
 	}
@@ -184,7 +199,7 @@ func (in *instrument) applyTrim(index uint64, t *sharddir.Trim) error {
 	switch {
 	case index == v.index && index > in.since && (v.trim == nil || *v.trim != *t):
 		return in.otherEntry(v, "a trim up to seq %d", t.Seq)
-	case index <= v.index, t.Seq <= v.trimmed():
+	case index <= v.index, t.Seq < v.trimmed(), t.Seq == v.trimmed() && (!t.Ended || v.trim.Ended):
 		return nil
 	case t.Seq > v.lastSeq:
 		return rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s: trim up to seq %d of a stream that ends with %d", in.sym, t.Seq, v.lastSeq)
@@ -198,6 +213,9 @@ func (in *instrument) applyTrim(index uint64, t *sharddir.Trim) error {
 // trimmedError returns the CODE_TRIMMED error for a read of trimmed records.
 func (in *instrument) trimmedError(v *view) error {
 	e := rpcerr.New(storagepb.Code_CODE_TRIMMED, "instrument %s: the records up to seq %d were trimmed from the shard and are in %s; the shard has those from seq %d on", in.sym, v.trim.Seq, v.trim.Where, v.trim.Seq+1)
+	if v.ended() {
+		e = rpcerr.New(storagepb.Code_CODE_TRIMMED, "instrument %s was delisted: all its %d records were trimmed from the shard and are in %s", in.sym, v.lastSeq, v.trim.Where)
+	}
 	e.Instrument, e.FirstSeq, e.LastSeq, e.Where = in.sym.String(), v.trim.Seq+1, v.lastSeq, v.trim.Where
 	return e
 }

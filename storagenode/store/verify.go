@@ -31,13 +31,16 @@ func (s *Shard) Verify(ctx context.Context, report func(sharddir.Finding), progr
 			return c.Summary, err
 		}
 	}
-	return c.Summary, nil
+	_, err := c.Quiet(s.dir)
+	return c.Summary, err
 }
 
 // verify checks the instrument's manifest, its tables and its batches in memory. It reopens the files.
 func (in *instrument) verify(c *sharddir.Checker) error {
+	in.dirMu.RLock()
+	defer in.dirMu.RUnlock()
 	in.diskMu.Lock()
-	if in.disk.Index > in.since && !in.gone {
+	if in.durable.Load() > in.since {
 		if err := c.Manifest(in.dir, in.sym); err != nil {
 			in.diskMu.Unlock()
 			return err

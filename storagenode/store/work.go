@@ -193,8 +193,10 @@ func (w *work) runCompactions(s *Shard) {
 		if !ok {
 			return
 		}
+		in.dirMu.RLock()
 		s.trimInstrument(in)
 		s.compactInstrument(in)
+		in.dirMu.RUnlock()
 	}
 }
 

@@ -162,12 +162,32 @@ func (c *Checker) dir(dir string) error {
 	}
 	c.Summary.Files++
 	c.Summary.Index = state.HighestIndex()
+	saved, err := c.Quiet(dir)
+	if err != nil {
+		return err
+	}
 	for i := range state.Instruments {
-		if err := c.instrument(dir, &state.Instruments[i]); err != nil {
+		in := &state.Instruments[i]
+		if q := state.withoutDir(in, saved[in.Symbol]); q.replaces(c.FS, InstrumentPath(c.FS, dir, in.Symbol), in) {
+			c.Summary.Index = max(c.Summary.Index, q.Index)
+			err = c.Checked(len(q.Records))
+		} else {
+			err = c.instrument(dir, in)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return c.foreign(dir, state)
+}
+
+// Quiet checks the file QUIET of the shard in dir, and returns its streams.
+func (c *Checker) Quiet(dir string) (map[record.Symbol]Quiet, error) {
+	saved, err := readQuiet(c.FS, dir)
+	if saved != nil {
+		c.Summary.Files++
+	}
+	return saved, c.foundErr(c.FS.PathJoin(dir, quietFile), err)
 }
 
 // foreign reports directories of instruments that the shard does not own.
@@ -187,7 +207,7 @@ func (c *Checker) foreign(dir string, state *State) error {
 		if state.has(sym) {
 			continue
 		}
-		if m, err := readManifest(c.FS, path, sym); err == nil && m.LastSeq > 0 {
+		if m, err := readManifest(c.FS, path, sym); err == nil && state.disowns(m) {
 			c.Found(path, 0, "it holds %d records of an instrument that is not on the shard's list", m.LastSeq)
 		}
 	}

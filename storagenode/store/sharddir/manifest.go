@@ -114,7 +114,7 @@ func appendCRC(b []byte) []byte {
 }
 
 // cutCRC checks the CRC in the last four bytes of b and cuts it off. It also checks
-// magic and version, which all files of this package have in the same place.
+// magic and version, from 1 up to the given one, which all files of this package have in the same place.
 func cutCRC(b []byte, headerSize int, magic string, version uint16) ([]byte, error) {
 	if len(b) < headerSize+4 {
 		return nil, fmt.Errorf("%w: %d bytes; the header alone has %d", record.ErrCorrupt, len(b), headerSize)
@@ -126,7 +126,7 @@ func cutCRC(b []byte, headerSize int, magic string, version uint16) ([]byte, err
 	if got, want := crc32.Checksum(body, record.Castagnoli), binary.LittleEndian.Uint32(b[len(body):]); got != want {
 		return nil, fmt.Errorf("%w: CRC32C is %08x, stored is %08x", record.ErrCorrupt, got, want)
 	}
-	if v := binary.LittleEndian.Uint16(b[8:]); v != version {
+	if v := binary.LittleEndian.Uint16(b[8:]); v == 0 || v > version {
 		return nil, fmt.Errorf("%w %d (this build reads version %d)", record.ErrVersion, v, version)
 	}
 	return body, nil

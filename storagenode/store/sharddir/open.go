@@ -21,7 +21,7 @@ func Make(fs vfs.FS, dir string) error {
 }
 
 // Open reads the state of the shard in dir, which Make has created. It returns the manifests in the order of
-// State.Instruments; an instrument that was never flushed has nil. Open deletes what a crash left behind. If data that
+// State.Instruments; an instrument without a directory has nil. Open deletes what a crash left behind. If data that
 // SHARD or a manifest names is missing, it fails with an error that wraps record.ErrCorrupt. The caller must have
 // locked the directory.
 func Open(fs vfs.FS, dir string) (*State, []*Manifest, error) {
@@ -32,16 +32,56 @@ func Open(fs vfs.FS, dir string) (*State, []*Manifest, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if len(state.Stubs) > 0 { // they must be durable before their directories go
+		if err := durable.SyncDir(fs, dir); err != nil {
+			return nil, nil, err
+		}
+	}
 	if err := dropForeign(fs, dir, state); err != nil {
+		return nil, nil, err
+	}
+	if err := state.openQuiet(fs, dir); err != nil {
 		return nil, nil, err
 	}
 	manifests := make([]*Manifest, len(state.Instruments))
 	for i := range state.Instruments {
+		if _, is := state.Quiet[state.Instruments[i].Symbol]; is {
+			continue
+		}
 		if manifests[i], err = openInstrument(fs, dir, &state.Instruments[i]); err != nil {
 			return nil, nil, err
 		}
 	}
 	return state, manifests, removeListing(fs, dir)
+}
+
+// openQuiet sets s.Quiet, and deletes the older directories of those instruments.
+func (s *State) openQuiet(fs vfs.FS, dir string) error {
+	saved, err := readQuiet(fs, dir)
+	if err != nil {
+		return err
+	}
+	s.Quiet = make(map[record.Symbol]Quiet, len(saved))
+	for i := range s.Instruments {
+		in := &s.Instruments[i]
+		q, path := s.withoutDir(in, saved[in.Symbol]), InstrumentPath(fs, dir, in.Symbol)
+		if !q.replaces(fs, path, in) {
+			continue
+		}
+		if len(s.Quiet) == 0 { // a killed process may have renamed the file, and not synced that
+			if err := durable.SyncDir(fs, dir); err != nil {
+				return err
+			}
+		}
+		s.Quiet[in.Symbol] = q
+		if err := fs.RemoveAll(path); err != nil {
+			return fmt.Errorf("directory %s: remove: %w", path, err)
+		}
+	}
+	if len(s.Quiet) == 0 {
+		return nil
+	}
+	return durable.SyncDir(fs, fs.PathJoin(dir, instrumentsDir))
 }
 
 // create writes the SHARD file of an empty shard. If there are instrument directories
@@ -88,7 +128,7 @@ func removeListing(fs vfs.FS, dir string) error {
 }
 
 // dropForeign deletes the directories of instruments that are not on the list. They
-// hold no records. A crash leaves them behind after the list was written.
+// hold no untrimmed records. A crash leaves them behind after the list was written.
 func dropForeign(fs vfs.FS, dir string, state *State) error {
 	root := fs.PathJoin(dir, instrumentsDir)
 	names, err := listDir(fs, root)
@@ -104,7 +144,7 @@ func dropForeign(fs vfs.FS, dir string, state *State) error {
 			continue
 		}
 		dir := fs.PathJoin(root, name)
-		if m, err := readManifest(fs, dir, sym); err == nil && m.LastSeq > 0 {
+		if m, err := readManifest(fs, dir, sym); err == nil && state.disowns(m) {
 			return fmt.Errorf("directory %s: %w: it holds %d records of an instrument that is not on the shard's list", dir, record.ErrCorrupt, m.LastSeq)
 		} else if err != nil && !oserror.IsNotExist(err) {
 			return err

@@ -14,6 +14,7 @@ import (
 const (
 	shardMagic      = "CHSHARD1"
 	shardVersion    = 1
+	stubsVersion    = 2
 	shardHeaderSize = 32
 	shardEntrySize  = 32
 	// InstrumentsMax is the maximum number of instruments of a shard. Their list is no longer than the largest batch, so
@@ -21,7 +22,7 @@ const (
 	InstrumentsMax = 1 << 16
 	// ReservedStreams is the number of further streams that a shard may have for the journal.
 	ReservedStreams = 4
-	shardBytesMax   = shardHeaderSize + (InstrumentsMax+ReservedStreams)*shardEntrySize + 4
+	shardBytesMax   = shardHeaderSize + (InstrumentsMax+ReservedStreams)*shardEntrySize + StubsMax*entryBytesMax + 4
 )
 
 // State is the file SHARD: which instruments the shard owns, and up to which Raft index the directory no longer needs
@@ -29,13 +30,14 @@ const (
 //
 //	offset size  field
 //	     0    8  magic "CHSHARD1"
-//	     8    2  version, 1
+//	     8    2  version: 1, or 2 if there are stubs
 //	    10    2  zero
 //	    12    4  instruments n, at most InstrumentsMax + ReservedStreams
 //	    16    8  Raft index of the last change of the list
 //	    24    8  covered: every entry up to this Raft index is in manifests and tables
 //	    32  32n  instruments by name, see below
-//	32+32n    4  CRC32C of all bytes before
+//	32+32n       in version 2, the list of stubs; see Quiet
+//	          4  CRC32C of all bytes before
 //
 // Instrument, 32 bytes:
 //
@@ -47,6 +49,9 @@ type State struct {
 	OwnedIndex  uint64       // of the last entry that changed the list of instruments
 	Covered     uint64       // manifests and tables hold the effect of every entry up to here
 	Instruments []Instrument // sorted by name
+	Stubs       Stubs        // of all instruments that were ever released
+	// Quiet has the state of the instruments without a directory. Only Open sets it, and it is not part of this file.
+	Quiet map[record.Symbol]Quiet
 }
 
 // Instrument is an instrument on a shard's list.
@@ -77,20 +82,31 @@ func (s *State) encode() []byte {
 		b = le.AppendUint64(b, e.Since)
 		b = le.AppendUint64(b, e.DurableSeq)
 	}
+	if len(s.Stubs) > 0 {
+		le.PutUint16(b[8:], stubsVersion)
+		b = s.Stubs.Append(b)
+	}
 	return appendCRC(b)
 }
 
 func parseShard(b []byte) (*State, error) {
-	b, err := cutCRC(b, shardHeaderSize, shardMagic, shardVersion)
+	b, err := cutCRC(b, shardHeaderSize, shardMagic, stubsVersion)
 	if err != nil {
 		return nil, err
 	}
 	le := binary.LittleEndian
-	if n, have := int64(le.Uint32(b[12:])), int64(len(b)-shardHeaderSize); n*shardEntrySize != have || n > InstrumentsMax+ReservedStreams {
+	n, have, stubs := int64(le.Uint32(b[12:])), int64(len(b)-shardHeaderSize), le.Uint16(b[8:]) == stubsVersion
+	if n*shardEntrySize > have || stubs != (n*shardEntrySize < have) || n > InstrumentsMax+ReservedStreams {
 		return nil, fmt.Errorf("%w: %d instruments in %d bytes", record.ErrCorrupt, n, have)
 	}
 	s := &State{OwnedIndex: le.Uint64(b[16:]), Covered: le.Uint64(b[24:])}
-	for e := b[shardHeaderSize:]; len(e) > 0; e = e[shardEntrySize:] {
+	end := shardHeaderSize + n*shardEntrySize
+	if stubs {
+		if s.Stubs, err = ParseStubs(b[end:]); err != nil {
+			return nil, err
+		}
+	}
+	for e := b[shardHeaderSize:end]; len(e) > 0; e = e[shardEntrySize:] {
 		entry := Instrument{Since: le.Uint64(e[16:]), DurableSeq: le.Uint64(e[24:])}
 		copy(entry.Symbol[:], e)
 		if err := entry.Symbol.Check(); err != nil {
@@ -127,4 +143,10 @@ func readShard(fs vfs.FS, dir string) (*State, error) {
 		return nil, fmt.Errorf("shard file %s: %w", path, err)
 	}
 	return s, nil
+}
+
+// disowns reports whether m, the manifest of an instrument that is not on the list, has records that no stub covers.
+func (s *State) disowns(m *Manifest) bool {
+	stub := s.Stubs.Find(m.Instrument)
+	return m.LastSeq > 0 && (stub == nil || m.LastSeq > stub.LastSeq)
 }

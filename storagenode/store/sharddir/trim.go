@@ -10,6 +10,7 @@ import (
 
 const (
 	trimHeaderSize = 208
+	trimEnded      = 1 << 31
 	// WhereBytesMax is the maximum length of Trim.Where in bytes.
 	WhereBytesMax = 256
 )
@@ -22,7 +23,7 @@ const (
 //	     8    8  global sequence number of that record
 //	    16    8  maximum time of the trimmed records
 //	    24    4  chain up to seq, see sstable.ChainBatch
-//	    28    4  bytes of where n, at most WhereBytesMax
+//	    28    4  bytes of where n, at most WhereBytesMax; the highest bit is Ended
 //	    32   48  minimum and maximum of their order ids, trade ids and accounts; zero for none
 //	    80  128  the stream's first record
 //	   208    n  where
@@ -34,6 +35,7 @@ type Trim struct {
 	IDs       sstable.IDRanges
 	First     record.Record
 	Where     string // where the records are kept now, for error messages
+	Ended     bool   // the instrument was delisted after the record Seq
 }
 
 // Append appends the bytes of t to b.
@@ -43,7 +45,11 @@ func (t *Trim) Append(b []byte) []byte {
 	b = le.AppendUint64(b, t.GlobalSeq)
 	b = le.AppendUint64(b, uint64(t.MaxTime))
 	b = le.AppendUint32(b, t.Chain)
-	b = le.AppendUint32(b, uint32(len(t.Where)))
+	n := uint32(len(t.Where))
+	if t.Ended {
+		n |= trimEnded
+	}
+	b = le.AppendUint32(b, n)
 	for _, r := range t.IDs {
 		b = le.AppendUint64(le.AppendUint64(b, r.Min), r.Max)
 	}
@@ -60,6 +66,7 @@ func ParseTrim(b []byte) (t Trim, rest []byte, err error) {
 	le := binary.LittleEndian
 	t = Trim{Seq: le.Uint64(b), GlobalSeq: le.Uint64(b[8:]), MaxTime: int64(le.Uint64(b[16:])), Chain: le.Uint32(b[24:])}
 	n := le.Uint32(b[28:])
+	t.Ended, n = n&trimEnded != 0, n&^trimEnded
 	for i := range t.IDs {
 		t.IDs[i] = sstable.IDRange{Min: le.Uint64(b[32+16*i:]), Max: le.Uint64(b[40+16*i:])}
 	}
