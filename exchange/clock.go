@@ -34,7 +34,7 @@ func (c *Config) checkClock(ctx context.Context, shards *client.Client) error {
 	for _, shard := range c.Shards.Shards {
 		for _, m := range shard.Members {
 			asking.Go(func() {
-				st, err := shards.Status(ctx, shard.Name, m.ID)
+				st, err := shards.BriefStatus(ctx, shard.Name, m.ID)
 				if err != nil || st.ClockUnixNanos == 0 { // a node of an earlier release tells no time
 					return
 				}

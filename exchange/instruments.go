@@ -23,6 +23,9 @@ func (r *recovery) list(l listing.Opening) error {
 	if r.config.outdated && (listed > 0 || r.config.hasAcceptedFile()) {
 		return nil
 	}
+	if r.isTakeover() && r.config.InstrumentFile != "" && listed > pageInstruments {
+		return nil // keepInstruments compares a long list while trading goes on
+	}
 	c, err := listing.Difference(l, r.config.Instruments.Instruments, r.config.InstrumentFile != "")
 	if err != nil && r.keepsTerms() {
 		r.config.Log.Warn("the instruments stay as they are", "because", err)

@@ -60,7 +60,7 @@ func (x *Exchange) checkMembers(ctx context.Context, all bool) error {
 	for _, shard := range x.client.CurrentMap().Shards {
 		for _, m := range shard.Members {
 			g.Go(func() error {
-				st, err := x.client.Status(ctx, shard.Name, m.ID)
+				st, err := x.client.BriefStatus(ctx, shard.Name, m.ID)
 				switch {
 				case err == nil && !st.KnowsJournal:
 					return fmt.Errorf("member %s of shard %s runs release %s: upgrade it", m.ID, shard.Name, st.Version)

@@ -41,6 +41,8 @@ const (
 
 // flags are the command line.
 type flags struct {
+	shardFile *mapfile.File // see mapFile
+
 	cluster, shards, instruments, outbox string
 	listen, readersListen, metricsListen string
 	tlsDir                               string
@@ -151,7 +153,7 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 		flag string
 		set  func() error
 	}{
-		{"shards", func() error { c.Shards, err = f.shardMap(); return err }},
+		{"shards", func() error { c.Shards, err = f.shardMap(log); return err }},
 		{"outbox", func() error { return required(f.outbox) }},
 		{"instruments", func() error { return loadInstruments(&c) }},
 		{"quota", func() error { c.QuotaBytes = f.quota; return positive(f.quota) }},
@@ -263,11 +265,11 @@ func notNegative(d time.Duration) error {
 	return nil
 }
 
-func (f *flags) shardMap() (*client.Map, error) {
+func (f *flags) shardMap(log *slog.Logger) (*client.Map, error) {
 	if err := required(f.shards); err != nil {
 		return nil, err
 	}
-	m, err := f.mapFile(nil).Read()
+	m, err := f.mapFile(log).Read()
 	if errors.Is(err, fs.ErrNotExist) && f.cluster != "" {
 		return &client.Map{Cluster: f.cluster}, nil // awaitShards waits for the file
 	}
@@ -275,7 +277,10 @@ func (f *flags) shardMap() (*client.Map, error) {
 }
 
 func (f *flags) mapFile(log *slog.Logger) *mapfile.File {
-	return &mapfile.File{Path: f.shards, Cluster: f.cluster, Log: log}
+	if f.shardFile == nil {
+		f.shardFile = &mapfile.File{Path: f.shards, Cluster: f.cluster, Log: log}
+	}
+	return f.shardFile
 }
 
 func loadInstruments(c *exchange.Config) (err error) {

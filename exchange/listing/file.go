@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -25,6 +26,9 @@ type version struct {
 	text []byte
 	set  order.Set
 }
+
+// largeFileBytes is the size from which the parser's garbage, about 50 times the text, goes back to the system at once.
+const largeFileBytes = 1 << 20
 
 // Load is order.LoadSet. With an error it returns the last valid set, or nil. The caller must not change the set.
 func (c *Cache) Load(path string) (*order.Set, error) {
@@ -54,6 +58,9 @@ func (c *Cache) load(path string) (*version, error) {
 		c.fault = fmt.Errorf("%s: %w", path, err)
 	} else {
 		c.valid = &version{text, set}
+	}
+	if len(text) > largeFileBytes {
+		go debug.FreeOSMemory()
 	}
 	return c.valid, c.fault
 }

@@ -68,7 +68,8 @@ func (t *Instrument) Check() error {
 	if t.Symbol.String() == record.AccountStream {
 		return t.broken("the name is reserved for account changes")
 	}
-	for _, rule := range append(t.rules(), t.pairRules()...) {
+	var room [32]rule // on the stack
+	for _, rule := range append(t.rules(room[:0]), t.pairRules()...) {
 		if !rule.held {
 			return t.broken(rule.says)
 		}
@@ -81,8 +82,8 @@ type rule struct {
 	says string
 }
 
-func (t *Instrument) rules() []rule {
-	return []rule{
+func (t *Instrument) rules(to []rule) []rule {
+	return append(to, []rule{
 		{t.TickSize > 0, "the tick must be above zero"},
 		{t.Decimals <= maxDecimals, "a price has at most 12 decimals"},
 		{t.TickValue > 0 && t.TickValue <= maxAmount, "the value of a tick must be above zero and at most 2^60 minor units"},
@@ -103,7 +104,7 @@ func (t *Instrument) rules() []rule {
 		{t.LastDay == 0 || ValidDay(t.LastDay), "the last trading day is not a date"},
 		{t.LastLimit == 0 || t.LastDay != 0, "a price limit of the last trading day needs such a day"},
 		{t.fits(t.farthest(), t.MaxOrderVolume), "the largest order at the price limit farthest from zero is worth more than 2^60 minor units: lower the order volume limit or take a larger minor unit"},
-	}
+	}...)
 }
 
 func (t *Instrument) has(o record.Options) bool { return t.Options.Has(o) }

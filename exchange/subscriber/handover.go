@@ -1,6 +1,7 @@
 package subscriber
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
@@ -65,11 +67,21 @@ func streamsOf(m *client.Map) map[string][]string {
 	return all
 }
 
-// Write puts the grant into the outbox's directory.
+// lastWritten spares the exchange's own process the parsing of its grant, which names every stream twice.
+var lastWritten atomic.Pointer[writtenGrant]
+
+type writtenGrant struct {
+	Grant
+	text []byte
+}
+
+// Write puts the grant into the outbox's directory. Its maps must not change afterwards.
 func (g *Grant) Write(dir string) error {
 	b, err := json.MarshalIndent(g, "", "  ")
 	if err == nil {
-		err = atomicfile.WriteUnsynced(filepath.Join(dir, grantName), append(b, '\n'), 0o644)
+		b = append(b, '\n')
+		lastWritten.Store(&writtenGrant{*g, b})
+		err = atomicfile.WriteUnsynced(filepath.Join(dir, grantName), b, 0o644)
 	}
 	if err != nil {
 		return fmt.Errorf("subscriber: %s: %w", grantName, err)
@@ -78,14 +90,16 @@ func (g *Grant) Write(dir string) error {
 }
 
 // ReadGrant reads the grant in the outbox's directory. The error wraps
-// fs.ErrNotExist when there is none.
+// fs.ErrNotExist when there is none. The caller must not change the grant's maps.
 func ReadGrant(dir string) (*Grant, error) {
 	path, g := filepath.Join(dir, grantName), &Grant{}
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("subscriber: %w", err)
 	}
-	if err := json.Unmarshal(b, g); err != nil {
+	if own := lastWritten.Load(); own != nil && bytes.Equal(b, own.text) {
+		*g = own.Grant
+	} else if err := json.Unmarshal(b, g); err != nil {
 		return nil, fmt.Errorf("subscriber: %s: %w", path, err)
 	}
 	if g.Format != grantFormat && g.Format != grantFormatJournal {

@@ -34,6 +34,11 @@ func (c *Client) Status(ctx context.Context, shardName, member string) (*storage
 	return unary(ctx, c, shardName, Replica{member}, &storagepb.StatusRequest{}, storagepb.AdminClient.Status)
 }
 
+// BriefStatus is Status without the shard's instruments, for callers that poll.
+func (c *Client) BriefStatus(ctx context.Context, shardName, member string) (*storagepb.StatusResponse, error) {
+	return unary(ctx, c, shardName, Replica{member}, &storagepb.StatusRequest{Brief: true}, storagepb.AdminClient.Status)
+}
+
 // Leader returns the status of the shard's leader, searching until ctx is done.
 func (c *Client) Leader(ctx context.Context, shardName string) (*storagepb.StatusResponse, error) {
 	return c.leader(ctx, shardName, false)

@@ -72,7 +72,11 @@ func (m *Map) Check() error {
 	if len(m.Shards) == 0 {
 		return errors.New("shard map: shards is empty: list at least one")
 	}
-	names, owners := map[string]bool{}, map[string]string{}
+	streams := 0
+	for i := range m.Shards {
+		streams += len(m.Shards[i].Instruments)
+	}
+	names, owners := map[string]bool{}, make(map[string]string, streams)
 	ids, addresses := map[string]bool{}, map[string]bool{}
 	for i, s := range m.Shards {
 		if s.Name == "" || names[s.Name] {

@@ -165,7 +165,7 @@ func compare(a, b string) int {
 func (h *Hub) member(ctx context.Context, shard, id string) memberView {
 	ctx, cancel := context.WithTimeout(ctx, answerMax)
 	defer cancel()
-	s, err := h.config.Storage.Status(ctx, shard, id)
+	s, err := h.config.Storage.BriefStatus(ctx, shard, id)
 	if err != nil {
 		return recall(&h.answers, id, err, memberView{ID: id, State: down})
 	}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/gateways/gatewaytest"
 )
 
 // longList is an exchange that lists C0 to C999. Only C900 has traded.
@@ -30,5 +31,13 @@ func TestAPageGetsTheMostTradedAndItsOwn(t *testing.T) {
 	views := b.viewsWith("C500")
 	if len(views) != shownMax+1 || views[0].Name != "C500" || views[1].Name != "C0" || views[shownMax].Name != "C900" || b.count.Listed != 1000 || !h.Knows("C999") {
 		t.Errorf("%v of %+v", views, b.count)
+	}
+}
+
+func TestABriefStatusNamesNoInstruments(t *testing.T) {
+	w := gatewaytest.Start(t, 1)
+	m := w.Cluster.Members()[0]
+	if st, err := w.Storage.BriefStatus(t.Context(), m.Shard, m.ID); err != nil || st.Id != m.ID || len(st.Instruments) > 0 {
+		t.Error(st, err)
 	}
 }

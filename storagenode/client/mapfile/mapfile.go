@@ -3,6 +3,7 @@
 package mapfile
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -37,11 +38,13 @@ type File struct {
 	mu      sync.Mutex
 	members map[string]int // by shard
 	ignored []string       // instruments
+	text    []byte         // of the last valid map, which a start reads three times
+	parsed  *client.Map
 }
 
 // Read returns the map. Errors name the file and the field.
 func (f *File) Read() (*client.Map, error) {
-	m, err := client.LoadMap(f.Path)
+	m, err := f.load()
 	if err != nil {
 		return nil, err
 	}
@@ -49,6 +52,30 @@ func (f *File) Read() (*client.Map, error) {
 		return nil, fmt.Errorf("%s is of cluster %q, but --cluster is %q", f.Path, m.Cluster, f.Cluster)
 	}
 	return m, nil
+}
+
+// load is client.LoadMap, but parses only a text that has changed.
+func (f *File) load() (*client.Map, error) {
+	text, err := os.ReadFile(f.Path)
+	if err != nil {
+		return nil, fmt.Errorf("shard map: %w", err)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.parsed == nil || !bytes.Equal(text, f.text) {
+		m, err := client.ParseMap(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", f.Path, err)
+		}
+		f.text, f.parsed = text, m
+	}
+	m := *f.parsed
+	m.Shards = slices.Clone(m.Shards)
+	for i := range m.Shards {
+		s := &m.Shards[i]
+		s.Instruments, s.Members = slices.Clone(s.Instruments), slices.Clone(s.Members)
+	}
+	return &m, nil
 }
 
 // Await returns the map once the file exists and each instrument has a shard. If ctx is done
