@@ -6,7 +6,7 @@
 // Numbers are little-endian. A file begins with 16 bytes:
 //
 //	0  magic "CHCHECK1"
-//	8  version, 4 bytes: 1
+//	8  version, 4 bytes: 1, or 2 if the delisted instruments are too many for the head and follow it
 //	12 zero, 4 bytes
 //
 // checkpointpb.Part messages follow, each prefixed by a 4-byte length and a 4-byte CRC32C. The
@@ -22,6 +22,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"maps"
 	"math"
 	"slices"
 
@@ -37,10 +38,11 @@ import (
 )
 
 const (
-	magic     = "CHCHECK1"
-	version   = 1
-	partItems = 1 << 12 // accounts, positions, lots or orders after which a part ends
-	partBytes = 1 << 22 // maximum; a full part has less than 1 MB
+	magic       = "CHCHECK1"
+	version     = 1
+	versionLong = 2       // the delisted instruments follow the head
+	partItems   = 1 << 12 // accounts, positions, lots or orders after which a part ends
+	partBytes   = 1 << 22 // maximum; a full part has less than 1 MB
 )
 
 var le = binary.LittleEndian
@@ -48,16 +50,7 @@ var le = binary.LittleEndian
 // Write writes a checkpoint.
 func Write(to io.Writer, cluster string, s *core.Snapshot) error {
 	w := &writer{w: bufio.NewWriterSize(to, 1<<18)}
-	head := le.AppendUint32([]byte(magic), version)
-	_, w.err = w.w.Write(append(head, 0, 0, 0, 0))
-	w.part.Head = &pb.Head{
-		Cluster: cluster, GlobalSeq: s.GlobalSeq, Time: s.Time, LastOrderId: s.LastOrderID, LastTradeId: s.LastTradeID, Orders: s.Orders, Trades: s.Trades,
-		AccountSeq: s.AccountSeq, Day: s.Day, Currency: s.Money.Name.String(), CurrencyDecimals: uint32(s.Money.Decimals), Delisted: make(map[string]*pb.Delisted, len(s.Former)),
-		FirstRelease: s.FirstRelease,
-	}
-	for sym, f := range s.Former {
-		w.part.Head.Delisted[sym.String()] = &pb.Delisted{Seq: f.Seq, TickValue: f.TickValue, TickSize: f.TickSize, Decimals: uint32(f.Decimals), Pair: encodePair(&f.Pair)}
-	}
+	w.head(cluster, s)
 	for i := range s.Accounts {
 		w.part.Accounts = append(w.part.Accounts, &pb.Account{Id: s.Accounts[i].ID, Balance: s.Accounts[i].Balance, Participant: s.Participant(i).String()})
 		w.item()
@@ -88,9 +81,39 @@ func Write(to io.Writer, cluster string, s *core.Snapshot) error {
 	for _, chunk := range s.Cash {
 		w.answers(&w.part.Cash, chunk)
 	}
+	w.older(&w.part.OlderAnswers, &s.OlderAnswers)
+	w.older(&w.part.OlderCash, &s.OlderCash)
 	w.part.Last = true
 	w.flush()
 	return errors.Join(w.err, w.w.Flush())
+}
+
+// head begins the file, in the lowest version that can hold it.
+func (w *writer) head(cluster string, s *core.Snapshot) {
+	w.part.Head = &pb.Head{
+		Cluster: cluster, GlobalSeq: s.GlobalSeq, Time: s.Time, LastOrderId: s.LastOrderID, LastTradeId: s.LastTradeID, Orders: s.Orders, Trades: s.Trades,
+		AccountSeq: s.AccountSeq, Day: s.Day, Currency: s.Money.Name.String(), CurrencyDecimals: uint32(s.Money.Decimals), Delisted: make(map[string]*pb.Delisted, len(s.Former)),
+		FirstRelease: s.FirstRelease,
+	}
+	for sym, f := range s.Former {
+		w.part.Head.Delisted[sym.String()] = &pb.Delisted{Seq: f.Seq, TickValue: f.TickValue, TickSize: f.TickSize, Decimals: uint32(f.Decimals), Pair: encodePair(&f.Pair)}
+	}
+	v, size := uint32(version), proto.Size(&w.part)
+	var later map[string]*pb.Delisted
+	if size > partBytes {
+		v, later, w.part.Head.Delisted = versionLong, w.part.Head.Delisted, nil
+	}
+	_, w.err = w.w.Write(append(le.AppendUint32([]byte(magic), v), 0, 0, 0, 0))
+	if size > partBytes/2 {
+		w.flush()
+	}
+	for _, name := range slices.Sorted(maps.Keys(later)) {
+		if w.part.Delisted == nil {
+			w.part.Delisted = make(map[string]*pb.Delisted, partItems)
+		}
+		w.part.Delisted[name] = later[name]
+		w.item()
+	}
 }
 
 func encodeMarket(m *core.Market) *pb.Market {
@@ -143,7 +166,7 @@ func (w *writer) flush() {
 	w.text, w.err = proto.MarshalOptions{Deterministic: true}.MarshalAppend(w.text[:0], &w.part)
 	if w.err == nil && len(w.text) > partBytes { // the file would replace a checkpoint that can be read
 		w.err = fmt.Errorf("checkpoint: a part has %d bytes, and at most %d can be read back; the previous checkpoint stays, so starts will replay more: "+
-			"please report this, with the number of delisted instruments", len(w.text), partBytes)
+			"please report this", len(w.text), partBytes)
 	}
 	if w.err != nil {
 		return
@@ -308,8 +331,8 @@ func (r *reader) begin() error {
 	switch {
 	case string(head[:8]) != magic:
 		return fmt.Errorf("%w: it begins with %q", record.ErrCorrupt, head[:8])
-	case le.Uint32(head[8:]) != version:
-		return fmt.Errorf("%w %d (this build reads %d)", record.ErrVersion, le.Uint32(head[8:]), version)
+	case le.Uint32(head[8:]) != version && le.Uint32(head[8:]) != versionLong:
+		return fmt.Errorf("%w %d (this build reads %d and %d)", record.ErrVersion, le.Uint32(head[8:]), version, versionLong)
 	}
 	return nil
 }
@@ -360,14 +383,9 @@ func (r *reader) take() error {
 		if r.s.Money, err = decodeAsset(h.Currency, h.CurrencyDecimals); err != nil {
 			return fmt.Errorf("%w: currency: %w", record.ErrCorrupt, err)
 		}
-		for name, f := range h.Delisted {
-			sym, err := record.MakeSymbol(name)
-			pair, err2 := decodePair(f.Pair)
-			if err = errors.Join(err, err2); err != nil {
-				return fmt.Errorf("%w: %w", record.ErrCorrupt, err)
-			}
-			r.s.Former[sym] = core.Former{Seq: f.Seq, TickValue: f.TickValue, TickSize: f.TickSize, Decimals: uint8(f.Decimals), Pair: pair}
-		}
+	}
+	if err := errors.Join(r.delisted(r.part.Head.GetDelisted()), r.delisted(r.part.Delisted)); err != nil {
+		return err
 	}
 	if len(r.part.Accounts) > 0 && len(r.s.Markets) > 0 {
 		return fmt.Errorf("%w: accounts follow the markets", record.ErrCorrupt)
@@ -408,6 +426,14 @@ func (r *reader) take() error {
 			return err
 		}
 	}
+	return r.answers()
+}
+
+// answers adds the answers of a part.
+func (r *reader) answers() error {
+	if err := errors.Join(r.older(&r.s.OlderAnswers, r.part.OlderAnswers), r.older(&r.s.OlderCash, r.part.OlderCash)); err != nil {
+		return fmt.Errorf("%w: older answers: %w", record.ErrCorrupt, err)
+	}
 	for _, some := range []struct {
 		from *pb.Answers
 		to   *[][]answers.Answer
@@ -420,6 +446,18 @@ func (r *reader) take() error {
 			return fmt.Errorf("%w: answers: %w", record.ErrCorrupt, err)
 		}
 		*some.to = append(*some.to, decoded)
+	}
+	return nil
+}
+
+func (r *reader) delisted(all map[string]*pb.Delisted) error {
+	for name, f := range all {
+		sym, err := record.MakeSymbol(name)
+		pair, err2 := decodePair(f.Pair)
+		if err = errors.Join(err, err2); err != nil {
+			return fmt.Errorf("%w: %w", record.ErrCorrupt, err)
+		}
+		r.s.Former[sym] = core.Former{Seq: f.Seq, TickValue: f.TickValue, TickSize: f.TickSize, Decimals: uint8(f.Decimals), Pair: pair}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -79,8 +80,8 @@ func TestALaterVersionIsRefused(t *testing.T) {
 	if _, _, err := Read(bytes.NewReader(whole)); err != nil {
 		t.Fatal(err)
 	}
-	whole[8]++
-	if _, _, err := Read(bytes.NewReader(whole)); err == nil || !bytes.Contains([]byte(err.Error()), []byte("version 2")) {
+	whole[8] = versionLong + 1
+	if _, _, err := Read(bytes.NewReader(whole)); err == nil || !bytes.Contains([]byte(err.Error()), []byte("version 3")) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -110,7 +111,13 @@ func TestLargeContentIsReadBackOrRefused(t *testing.T) {
 	for i := range 150_000 {
 		s.Former[record.MustSymbol("DELISTED"+strconv.Itoa(i))] = core.Former{Seq: 1 << 40, TickValue: 1 << 20, TickSize: 1}
 	}
-	if err := Write(&out, "test", s); err == nil {
+	if err := Write(&out, "test", s); err != nil || out.Bytes()[8] != versionLong {
+		t.Fatalf("many delisted instruments are not written in their version: %v", err)
+	}
+	if _, back, err := Read(&out); err != nil || !maps.Equal(back.Former, s.Former) {
+		t.Errorf("the delisted instruments do not come back: %v", err)
+	}
+	if err := Write(&out, string(make([]byte, partBytes)), &core.Snapshot{}); err == nil {
 		t.Error("a head that is too large to read was written")
 	}
 }

@@ -44,7 +44,9 @@ func (e *Exchange) checkOpen(id uint64) risk.Reason {
 func (e *Exchange) open(id uint64, participant record.Symbol) error {
 	_, err := e.ledger.Open(id)
 	if err == nil {
-		e.stamps, e.highestIDs = append(e.stamps, 0), append(e.highestIDs, 0)
+		e.stamps = append(e.stamps, 0)
+		e.answers.Open(participant)
+		e.cash.Open(participant)
 		e.participants.Open(participant)
 		if i := uint32(e.ledger.Len() - 1); e.participants.Limits(i) != nil || participant != (record.Symbol{}) && e.ledger.Pools() {
 			e.ledger.Own(i, participant)

@@ -162,6 +162,9 @@ func (e *Exchange) Amend(now int64, a *AmendOrder) (res Result) {
 		return e.RefuseChange(now, a.Instrument, a.Account, a.OrderID, risk.BacklogFull)
 	}
 	m, o, reason := e.find(asked)
+	if a.ClientOrderID != 0 && e.amendTooOld(a, o) {
+		return Result{OrderID: a.OrderID, Reason: risk.TooOld}
+	}
 	if reason != risk.OK {
 		return e.refuseChange(now, asked, nil, reason)
 	}

@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/countinghouse/countinghouse/exchange/account"
+	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -13,11 +14,12 @@ import (
 // requests, the others only between them. From NewCopier to the last Step, the only requests that may change the
 // exchange are Submit, Amend, Cancel and CancelAll, each after Before.
 type Copier struct {
-	e      *Exchange
-	s      *Snapshot
-	ledger account.View
-	copied []bool // by market
-	next   int    // the markets before this one are copied
+	e             *Exchange
+	s             *Snapshot
+	ledger        account.View
+	answers, cash answers.View
+	copied        []bool // by market
+	next          int    // the markets before this one are copied
 }
 
 // A Step ends once it has copied stepOrders orders. A market itself counts as marketOrders orders.
@@ -35,6 +37,7 @@ func NewCopier(e *Exchange) *Copier {
 func (c *Copier) Begin() {
 	c.e.copyCounters(c.s, c.e.published())
 	c.s.Time, c.ledger = c.e.gw.Latest(), c.e.ledger.Share()
+	c.answers, c.cash = c.e.answers.Share(), c.e.cash.Share()
 }
 
 // Step copies some markets, and reports whether any are left.
@@ -68,8 +71,13 @@ func (c *Copier) copy(m *market.Market) {
 // Snapshot completes the snapshot, which is most of the work.
 func (c *Copier) Snapshot() *Snapshot {
 	copyLedger(c.s, &c.ledger)
+	c.s.OlderAnswers, c.s.OlderCash = c.answers.Older(), c.cash.Older()
 	return c.s
 }
 
 // End lets the exchange change its pages in place again.
-func (c *Copier) End() { c.e.ledger.Unshare(&c.ledger) }
+func (c *Copier) End() {
+	c.e.ledger.Unshare(&c.ledger)
+	c.e.answers.Unshare()
+	c.e.cash.Unshare()
+}

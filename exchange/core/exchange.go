@@ -48,11 +48,10 @@ type Exchange struct {
 	stamps      []uint64 // by account index: transaction that touched it last
 	transaction uint64
 
-	firstID uint64 // lowest order id and trade id of this incarnation; see BeginIDs
-	answers answers.List
-	cash    answers.List // answers to deposits and withdrawals
-	// highestIDs is, by account index, an upper bound of the client order ids in answers.
-	highestIDs   []uint64
+	firstID      uint64 // lowest order id and trade id of this incarnation; see BeginIDs
+	answers      answers.Memory
+	cash         answers.Memory // answers to deposits and withdrawals
+	sentAfter    uint64         // see SentAfter
 	participants participant.List
 	// sweeping is set while stopped accounts may still have orders to cancel.
 	sweeping bool
@@ -74,6 +73,7 @@ func New(gw *gateway.Gateway) *Exchange {
 func empty() *Exchange {
 	return &Exchange{
 		ledger:   account.NewLedger(),
+		cash:     answers.Memory{Filtered: true},
 		bySymbol: market.NewIndex(),
 		books:    matching.NewArena(),
 		former:   make(map[record.Symbol]Former),
@@ -151,7 +151,7 @@ func (e *Exchange) list(terms order.Instrument) *market.Market {
 
 // pool makes the ledger add up each participant's lots, if the instrument's position limit applies per participant.
 func (e *Exchange) pool(m *market.Market) {
-	if m.Terms.Options.Has(record.PooledLimit) {
+	if m.Terms.Options.Has(record.PooledLimit) && !e.ledger.Pools() { // once it pools, it knows all owners
 		for i, of := range e.participants.All() {
 			if of != (record.Symbol{}) {
 				e.ledger.Own(uint32(i), of)

@@ -51,7 +51,7 @@ func (p *Replayer) applyInsert(m *market.Market, b *record.OrderInsert) error {
 	p.answerTo = d.AccountIndex
 	p.answer = answers.Answer{
 		Account: d.Account, ID: d.ClientOrderID, OrderID: d.ID, Instrument: m.Terms.Symbol, Remaining: d.Volume, Request: record.TypeOrderInsert,
-		Terms: p.e.answers.TermsOf(&m.Terms.Symbol, &d, b.Trigger, b.TriggerPrice, b.ValidUntil, b.Display()),
+		Terms: p.e.answers.Recent().TermsOf(&m.Terms.Symbol, &d, b.Trigger, b.TriggerPrice, b.ValidUntil, b.Display()),
 	}
 	if b.Trigger != 0 {
 		p.answer.Status = uint8(Waiting)

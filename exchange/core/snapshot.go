@@ -34,6 +34,7 @@ func (e *Exchange) snapshot(globalSeq uint64) *Snapshot {
 	for _, m := range e.markets {
 		e.copyMarket(s, m)
 	}
+	s.OlderAnswers, s.OlderCash = e.answers.View().Older(), e.cash.View().Older()
 	ledger := e.ledger.View()
 	copyLedger(s, &ledger)
 	return s
@@ -55,7 +56,7 @@ func (e *Exchange) copyListed() *Snapshot {
 // copyCounters also shares the remembered answers with s.
 func (e *Exchange) copyCounters(s *Snapshot, globalSeq uint64) {
 	s.GlobalSeq, s.LastOrderID, s.LastTradeID, s.Orders, s.Trades = globalSeq, e.lastOrderID, e.lastTradeID, e.orders, e.trades
-	s.Answers, s.Cash = e.answers.Chunks(), e.cash.Chunks()
+	s.Answers, s.Cash = e.answers.Recent().Chunks(), e.cash.Recent().Chunks()
 }
 
 // copyMarket copies a market without its positions.
@@ -110,19 +111,8 @@ func Restore(s *Snapshot) (*Replayer, error) {
 	if err := e.ledger.CheckLocked(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
-	for _, chunk := range s.Answers {
-		for i := range chunk {
-			account, ok := e.ledger.Find(chunk[i].Account)
-			if !ok {
-				return nil, fmt.Errorf("%w: an answer to account %d, which is not open", ErrSnapshot, chunk[i].Account)
-			}
-			e.keep(account, &chunk[i])
-		}
-	}
-	for _, chunk := range s.Cash {
-		for i := range chunk {
-			*e.cash.Add(chunk[i].Account, chunk[i].ID) = chunk[i]
-		}
+	if err := errors.Join(e.answers.Restore(s.Answers, &s.OlderAnswers, e.ledger.Find), e.cash.Restore(s.Cash, &s.OlderCash, e.ledger.Find)); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	p := &Replayer{e: e, globalSeq: s.GlobalSeq, time: s.Time}
 	p.followFirstRelease(s.FirstRelease)

@@ -25,7 +25,7 @@ func (e *Exchange) wait(now int64, m *market.Market, n *NewOrder, d *order.Order
 	e.gw.Extended(&m.Stream, now, record.TypeOrderInsert, s)
 	res := Result{OrderID: s.ID, ClientOrderID: s.ClientOrderID, Status: Waiting, Remaining: s.Remaining}
 	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
-	terms := e.answers.TermsOf(&n.Instrument, d, s.Trigger, s.TriggerPrice, s.ValidUntil, s.Display)
+	terms := e.answers.Recent().TermsOf(&n.Instrument, d, s.Trigger, s.TriggerPrice, s.ValidUntil, s.Display)
 	e.remember(record.TypeOrderInsert, m, s.AccountIndex, s.ClientOrderID, terms, &res)
 	return res
 }

@@ -13,11 +13,14 @@ import (
 // Submit checks an order, matches it, and rests or cancels the remainder.
 func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 	e.sweep(now)
+	if n.Resend && e.tooOld(n) { // the drop copy gets no rejection, because the order may stand
+		return Result{ClientOrderID: n.ClientOrderID, Reason: risk.TooOld}
+	}
 	var draft order.Order
 	var own []*order.Order
 	m, reason := e.draft(n, &draft)
 	if reason == risk.OK {
-		if first := e.answered(draft.AccountIndex, n.Account, n.ClientOrderID); first != nil {
+		if first := e.answers.Find(draft.AccountIndex, n.Account, n.ClientOrderID); first != nil {
 			return e.again(now, m, n, &draft, first)
 		}
 		if n.ValidUntil != 0 && n.ValidUntil <= e.passed(m, e.day) {
@@ -63,7 +66,7 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 	}
 	e.run(now, m, o, &res)
 	if n.ClientOrderID != 0 {
-		e.remember(record.TypeOrderInsert, m, draft.AccountIndex, n.ClientOrderID, e.answers.TermsOf(&n.Instrument, &draft, 0, 0, n.ValidUntil, n.Display), &res)
+		e.remember(record.TypeOrderInsert, m, draft.AccountIndex, n.ClientOrderID, e.answers.Recent().TermsOf(&n.Instrument, &draft, 0, 0, n.ValidUntil, n.Display), &res)
 	}
 	if m.Stops.Len() > 0 {
 		e.trigger(now, m)

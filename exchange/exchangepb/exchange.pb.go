@@ -709,7 +709,8 @@ type SubmitRequest struct {
 	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
 	Account    uint64                 `protobuf:"varint,2,opt,name=account,proto3" json:"account,omitempty"`
 	// The client's id for the order, repeated in every answer; 0 for none. An account's orders, amends and cancels share
-	// one id space. The exchange remembers at least the last 262,144 ids across all accounts.
+	// one id space. The exchange remembers at least the last 262,144 ids across all accounts, and a busy participant
+	// pushes out only its own.
 	ClientOrderId uint64      `protobuf:"varint,3,opt,name=client_order_id,json=clientOrderId,proto3" json:"client_order_id,omitempty"`
 	Side          Side        `protobuf:"varint,4,opt,name=side,proto3,enum=countinghouse.exchange.v1.Side" json:"side,omitempty"`
 	Offset        Offset      `protobuf:"varint,5,opt,name=offset,proto3,enum=countinghouse.exchange.v1.Offset" json:"offset,omitempty"`
@@ -724,7 +725,8 @@ type SubmitRequest struct {
 	// rebuilt exchange then includes the order. The order trades at once either way.
 	Durable bool `protobuf:"varint,11,opt,name=durable,proto3" json:"durable,omitempty"`
 	// This is a retry, because the first answer may have been lost. If the exchange has accepted the order, it repeats
-	// that answer. Without resend, an order that reuses an id is rejected.
+	// that answer. Without resend, an order that reuses an id is rejected. If the exchange may have forgotten the order,
+	// the reason is too-old: this attempt had no effect, and the outcome of the first is unknown.
 	Resend bool `protobuf:"varint,12,opt,name=resend,proto3" json:"resend,omitempty"`
 	// Cancel the account's own orders that are in the way, instead of rejecting this one. These are the orders on the
 	// other side whose prices this one reaches, and, newest first, those that would close the same lots. A closing stop
@@ -746,8 +748,11 @@ type SubmitRequest struct {
 	// A text of up to 56 bytes, in place of client_order_id. The exchange answers with a client_order_id that stands for
 	// the text, and records the text with the order.
 	ClientOrderText string `protobuf:"bytes,19,opt,name=client_order_text,json=clientOrderText,proto3" json:"client_order_text,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The global_seq of any durable answer or stored record that the client had before its first attempt; 0 for none.
+	// Never raise it for a retry. It spares clients that do not count their ids up most rejections with too-old.
+	SentAfterGlobalSeq uint64 `protobuf:"varint,20,opt,name=sent_after_global_seq,json=sentAfterGlobalSeq,proto3" json:"sent_after_global_seq,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *SubmitRequest) Reset() {
@@ -913,6 +918,13 @@ func (x *SubmitRequest) GetClientOrderText() string {
 	return ""
 }
 
+func (x *SubmitRequest) GetSentAfterGlobalSeq() uint64 {
+	if x != nil {
+		return x.SentAfterGlobalSeq
+	}
+	return 0
+}
+
 type CancelRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
@@ -1017,8 +1029,12 @@ type AmendRequest struct {
 	ClientOrderId uint64 `protobuf:"varint,8,opt,name=client_order_id,json=clientOrderId,proto3" json:"client_order_id,omitempty"`
 	// As in SubmitRequest.
 	ClientOrderText string `protobuf:"bytes,9,opt,name=client_order_text,json=clientOrderText,proto3" json:"client_order_text,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// This is a retry. It is rejected with too-old if the exchange may have forgotten the first attempt.
+	Resend bool `protobuf:"varint,10,opt,name=resend,proto3" json:"resend,omitempty"`
+	// As in SubmitRequest.
+	SentAfterGlobalSeq uint64 `protobuf:"varint,11,opt,name=sent_after_global_seq,json=sentAfterGlobalSeq,proto3" json:"sent_after_global_seq,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *AmendRequest) Reset() {
@@ -1112,6 +1128,20 @@ func (x *AmendRequest) GetClientOrderText() string {
 		return x.ClientOrderText
 	}
 	return ""
+}
+
+func (x *AmendRequest) GetResend() bool {
+	if x != nil {
+		return x.Resend
+	}
+	return false
+}
+
+func (x *AmendRequest) GetSentAfterGlobalSeq() uint64 {
+	if x != nil {
+		return x.SentAfterGlobalSeq
+	}
+	return 0
 }
 
 type OrderResponse struct {
@@ -3507,7 +3537,8 @@ type CashRequest struct {
 	// Minor units of money. Set exactly one of money and amount, or neither to move lots.
 	Amount int64 `protobuf:"varint,2,opt,name=amount,proto3" json:"amount,omitempty"`
 	// An idempotency key; 0 for none. A request that repeats it is executed only once. The exchange remembers at least
-	// the last 262,144 references across all accounts.
+	// the last 262,144 references across all accounts. With one that it may have forgotten, the call fails with Unknown
+	// and the reason too-old.
 	Reference uint64 `protobuf:"varint,3,opt,name=reference,proto3" json:"reference,omitempty"`
 	// Delay the answer until the record is on disk on a quorum of its shard, so that it survives a failover. If that is
 	// uncertain, the call fails with Unknown, and can be retried with the same reference.
@@ -3520,9 +3551,11 @@ type CashRequest struct {
 	// Decimal amount such as "1000000.00".
 	Money string `protobuf:"bytes,7,opt,name=money,proto3" json:"money,omitempty"`
 	// The asset that money or amount is in: a base or quote asset such as "BTC". Empty for the currency.
-	Asset         string `protobuf:"bytes,8,opt,name=asset,proto3" json:"asset,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Asset string `protobuf:"bytes,8,opt,name=asset,proto3" json:"asset,omitempty"`
+	// As in SubmitRequest.
+	SentAfterGlobalSeq uint64 `protobuf:"varint,9,opt,name=sent_after_global_seq,json=sentAfterGlobalSeq,proto3" json:"sent_after_global_seq,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *CashRequest) Reset() {
@@ -3609,6 +3642,13 @@ func (x *CashRequest) GetAsset() string {
 		return x.Asset
 	}
 	return ""
+}
+
+func (x *CashRequest) GetSentAfterGlobalSeq() uint64 {
+	if x != nil {
+		return x.SentAfterGlobalSeq
+	}
+	return 0
 }
 
 type AccountRequest struct {
@@ -5703,7 +5743,7 @@ var File_exchange_exchangepb_exchange_proto protoreflect.FileDescriptor
 
 const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\n" +
-	"\"exchange/exchangepb/exchange.proto\x12\x19countinghouse.exchange.v1\x1a\x1cgoogle/api/annotations.proto\"\xfc\x05\n" +
+	"\"exchange/exchangepb/exchange.proto\x12\x19countinghouse.exchange.v1\x1a\x1cgoogle/api/annotations.proto\"\xaf\x06\n" +
 	"\rSubmitRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -5729,7 +5769,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\vvalid_until\x18\x11 \x01(\rR\n" +
 	"validUntil\x12\x18\n" +
 	"\adisplay\x18\x12 \x01(\x03R\adisplay\x12*\n" +
-	"\x11client_order_text\x18\x13 \x01(\tR\x0fclientOrderText\"\xd2\x01\n" +
+	"\x11client_order_text\x18\x13 \x01(\tR\x0fclientOrderText\x121\n" +
+	"\x15sent_after_global_seq\x18\x14 \x01(\x04R\x12sentAfterGlobalSeq\"\xd2\x01\n" +
 	"\rCancelRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -5738,7 +5779,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\border_id\x18\x03 \x01(\x04R\aorderId\x12\x18\n" +
 	"\adurable\x18\x04 \x01(\bR\adurable\x12&\n" +
 	"\x0fclient_order_id\x18\x05 \x01(\x04R\rclientOrderId\x12*\n" +
-	"\x11client_order_text\x18\x06 \x01(\tR\x0fclientOrderText\"\xa0\x02\n" +
+	"\x11client_order_text\x18\x06 \x01(\tR\x0fclientOrderText\"\xeb\x02\n" +
 	"\fAmendRequest\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -5751,7 +5792,10 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x06volume\x18\x06 \x01(\x03R\x06volume\x12\x18\n" +
 	"\adurable\x18\a \x01(\bR\adurable\x12&\n" +
 	"\x0fclient_order_id\x18\b \x01(\x04R\rclientOrderId\x12*\n" +
-	"\x11client_order_text\x18\t \x01(\tR\x0fclientOrderText\"\xab\x03\n" +
+	"\x11client_order_text\x18\t \x01(\tR\x0fclientOrderText\x12\x16\n" +
+	"\x06resend\x18\n" +
+	" \x01(\bR\x06resend\x121\n" +
+	"\x15sent_after_global_seq\x18\v \x01(\x04R\x12sentAfterGlobalSeq\"\xab\x03\n" +
 	"\rOrderResponse\x12\x19\n" +
 	"\border_id\x18\x01 \x01(\x04R\aorderId\x12&\n" +
 	"\x0fclient_order_id\x18\x02 \x01(\x04R\rclientOrderId\x12;\n" +
@@ -5986,7 +6030,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x11client_order_text\x18\x17 \x01(\tR\x0fclientOrderText\"P\n" +
 	"\x12OpenAccountRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12 \n" +
-	"\vparticipant\x18\x02 \x01(\tR\vparticipant\"\xdb\x01\n" +
+	"\vparticipant\x18\x02 \x01(\tR\vparticipant\"\x8e\x02\n" +
 	"\vCashRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x16\n" +
 	"\x06amount\x18\x02 \x01(\x03R\x06amount\x12\x1c\n" +
@@ -5997,7 +6041,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"instrument\x12\x16\n" +
 	"\x06volume\x18\x06 \x01(\x03R\x06volume\x12\x14\n" +
 	"\x05money\x18\a \x01(\tR\x05money\x12\x14\n" +
-	"\x05asset\x18\b \x01(\tR\x05asset\"\x85\x01\n" +
+	"\x05asset\x18\b \x01(\tR\x05asset\x121\n" +
+	"\x15sent_after_global_seq\x18\t \x01(\x04R\x12sentAfterGlobalSeq\"\x85\x01\n" +
 	"\x0eAccountRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x18\n" +
 	"\acurrent\x18\x02 \x01(\bR\acurrent\x12\x14\n" +

@@ -13,3 +13,7 @@ func (r *OrderResponse) Inconclusive(retry bool) bool {
 	}
 	return false
 }
+
+// TooOld reports whether the exchange has forgotten what became of an earlier attempt. That is no rejection of the
+// request, and sending it again does not help: its outcome is in the account's records. r may be nil.
+func (r *OrderResponse) TooOld() bool { return r.GetRejectReason() == "too-old" }

@@ -36,6 +36,9 @@ type NewOrder struct {
 	// risk.OffTick or risk.OutsideLimits. The order is refused for this reason unless
 	// an earlier check fails.
 	PriceFault risk.Reason
+	// SentAfter is a global sequence number that was final before the first attempt was sent, or 0. With it, a resend
+	// is refused as too old only if a later request of the account was forgotten.
+	SentAfter uint64
 }
 
 // CancelOrder asks to take an order off the book.
@@ -67,6 +70,8 @@ type AmendOrder struct {
 	// data states amends this way.
 	Open       int64
 	PriceFault risk.Reason // as in NewOrder
+	Resend     bool        // it is a retry, and is refused if its first attempt may have been forgotten
+	SentAfter  uint64      // as in NewOrder
 }
 
 // Status is what became of an order.

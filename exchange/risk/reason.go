@@ -117,6 +117,8 @@ const (
 	// Uncertain: another exchange may have taken over during the request. The request was executed, but the new active
 	// exchange may not know of it. Ask that one.
 	Uncertain
+	// TooOld: an earlier attempt may have been executed, and its answer forgotten. Its outcome is unknown.
+	TooOld
 
 	reasonLimit
 )
@@ -164,6 +166,7 @@ var names = [reasonLimit]struct{ name, message string }{
 	BacklogFull:          {"backlog-full", "the outbox or the journal has no room left; storage is behind, try again later"},
 	Unavailable:          {"unavailable", "the exchange is starting or stopping, or another one is active"},
 	Uncertain:            {"uncertain", "another exchange may have taken over during the request: ask it for the outcome"},
+	TooOld:               {"too-old", "the exchange has forgotten whether it executed a request with this id, and has not executed this one: look for the outcome in the account's records"},
 }
 
 // String returns the reason's name, such as "insufficient-funds"; "" for OK.

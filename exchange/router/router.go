@@ -397,6 +397,12 @@ func (r *Router) Answer(account, id uint64) (a answers.Answer, ok bool) {
 	return a, ok
 }
 
+// TooOld is Exchange.TooOld.
+func (r *Router) TooOld(account, id uint64) (old bool) {
+	r.locked(func(_ int64, e *core.Exchange) { old = e.TooOld(account, id) })
+	return old
+}
+
 // Orders is Exchange.Orders.
 func (r *Router) Orders(instrument record.Symbol, side record.Side) (orders []order.Order) {
 	r.locked(func(_ int64, e *core.Exchange) { orders = e.Orders(instrument, side) })

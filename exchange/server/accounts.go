@@ -62,7 +62,9 @@ func (a *accounts) move(ctx context.Context, r *pb.CashRequest, typ record.Type)
 		}
 		defer a.durableWaits.Add(-1)
 	}
-	res, view := a.x.Router().AccountRequest(r.Account, do)
+	res, view := a.x.Router().AccountRequest(r.Account, func(now int64, e *core.Exchange) core.Receipt {
+		return e.SentAfter(r.SentAfterGlobalSeq, func() core.Receipt { return do(now, e) })
+	})
 	if r.Durable && res.Reason == risk.OK {
 		if res.GlobalSeq == 0 {
 			return nil, uncertain(errDropped.Error())

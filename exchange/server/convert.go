@@ -127,7 +127,7 @@ func clientID(number uint64, text string) (id uint64, name string, bad *reject) 
 // the router, unless it is malformed.
 func (s *Server) newOrder(r *pb.SubmitRequest) (*core.NewOrder, *reject) {
 	sym, terms, unknown := s.termsOf(r.Instrument)
-	n := &core.NewOrder{Instrument: sym, Account: r.Account, Volume: r.Volume, Resend: r.Resend, CancelOwn: r.CancelOwn, ValidUntil: r.ValidUntil, Display: r.Display}
+	n := &core.NewOrder{Instrument: sym, Account: r.Account, Volume: r.Volume, Resend: r.Resend, SentAfter: r.SentAfterGlobalSeq, CancelOwn: r.CancelOwn, ValidUntil: r.ValidUntil, Display: r.Display}
 	var unnamed *reject
 	if n.ClientOrderID, n.Name, unnamed = clientID(r.ClientOrderId, r.ClientOrderText); unnamed != nil {
 		return n, unnamed
@@ -218,7 +218,7 @@ func iceberg(r *pb.SubmitRequest) *reject {
 // amendOrder is newOrder for an amend.
 func (s *Server) amendOrder(r *pb.AmendRequest) (*core.AmendOrder, *reject) {
 	sym, terms, bad := s.termsOf(r.Instrument)
-	a := &core.AmendOrder{Instrument: sym, Account: r.Account, OrderID: r.OrderId, Volume: r.Volume}
+	a := &core.AmendOrder{Instrument: sym, Account: r.Account, OrderID: r.OrderId, Volume: r.Volume, Resend: r.Resend, SentAfter: r.SentAfterGlobalSeq}
 	var unnamed *reject
 	if a.ClientOrderID, a.Name, unnamed = clientID(r.ClientOrderId, r.ClientOrderText); unnamed != nil {
 		return a, unnamed

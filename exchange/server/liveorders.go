@@ -89,6 +89,10 @@ func (e *orderEntry) orderStatus(r *pb.OrderStatusRequest) (*pb.OrderStatusRespo
 		return nil, statusOf(bad.why, bad.message)
 	}
 	answer, ok := router.Answer(r.Account, id)
+	if !ok && router.TooOld(r.Account, id) {
+		return nil, newStatus(codes.NotFound, risk.TooOld.String(), fmt.Sprintf(
+			"client_order_id: the exchange has forgotten whether a request of account %d had %d: look for it in the account's records", r.Account, id))
+	}
 	if !ok {
 		return nil, newStatus(codes.NotFound, risk.UnknownOrder.String(), fmt.Sprintf(
 			"client_order_id: no accepted request of account %d had %d among the last %d: it did not arrive, was refused or was lost; send it again with resend",

@@ -31,6 +31,7 @@ var grpcCodes = map[risk.Reason]codes.Code{
 	risk.Overloaded:           codes.ResourceExhausted,
 	risk.Unavailable:          codes.Unavailable,
 	risk.Uncertain:            codes.Unknown,
+	risk.TooOld:               codes.Unknown,
 }
 
 // statusOf returns the status of a refused request, nil for risk.OK.

@@ -34,6 +34,9 @@ type Snapshot struct {
 	// Answers has the remembered answers, oldest first. It is shared with the exchange and must not be modified.
 	Answers [][]answers.Answer
 	Cash    [][]answers.Answer // the same for deposits and withdrawals
+	// OlderAnswers and OlderCash tell of the requests before those. They are no part of State, because an exchange that
+	// started from a checkpoint of release f7594b1 knows less of them than a full replay.
+	OlderAnswers, OlderCash answers.Older
 
 	// FirstRelease means that release 715613b wrote the records so far, so a replay goes on by its rules.
 	FirstRelease bool

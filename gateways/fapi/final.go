@@ -87,6 +87,9 @@ func (s *Server) durably(r *request, send func(ctx context.Context, durable bool
 		r.late = true
 		return nil, errChangeNotFinal
 	}
+	if got.GetDurable() {
+		s.durable.Store(got.GlobalSeq)
+	}
 	return got, err
 }
 

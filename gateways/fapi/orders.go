@@ -126,6 +126,9 @@ func (s *Server) send(r *request, o *pb.SubmitRequest) (got *pb.OrderResponse, e
 	if !o.Resend && !time.Now().Before(r.until) { // earlier calls to the exchange have used up the window
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the exchange does not answer, and the recvWindow has ended: the order was not placed")
 	}
+	if !o.Resend {
+		o.SentAfterGlobalSeq = s.durable.Load()
+	}
 	err = r.retry(func() error {
 		got, err = s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
 			o.Durable = durable

@@ -56,6 +56,7 @@ type Server struct {
 	traders traders
 
 	feed      func() *final.Feed // needs Storage
+	durable   atomic.Uint64      // global sequence number of a recent durable answer
 	finalWait time.Duration      // finalMax, except in tests
 
 	sockets atomic.Int64

@@ -166,6 +166,7 @@ func (r *request) submit() error {
 	if err := r.offset(o); err != nil {
 		return err
 	}
+	o.Resend, o.SentAfterGlobalSeq = r.isResend(), r.sentAfter()
 	noted := a.expect(o.ClientOrderId, o.Instrument, r.refuseOrder)
 	got, err := r.send(func(retry bool) (*pb.OrderResponse, error) {
 		o.Resend = o.Resend || retry
@@ -213,10 +214,23 @@ func (r *request) send(do func(retry bool) (*pb.OrderResponse, error)) (got *pb.
 	return got, err
 }
 
+// sentAfter returns a global sequence number that comes before the first attempt of a request that is not stale, or 0.
+// Call it before the request is sent.
+func (r *request) sentAfter() uint64 {
+	feed := r.trader.server.records.feed // set before the request's account was followed
+	if r.isResend() {
+		return feed.Before(time.Now().Add(-staleAfter - clockSkewMax))
+	}
+	return feed.Through()
+}
+
 // refusedFields maps reject reasons to the FIX field at fault, where the exchange's message does not name it.
 var refusedFields = map[string]string{"would-trigger": "StopPx (99): ", "bad-day": "ExpireDate (432): "}
 
 func refused(got *pb.OrderResponse) error {
+	if got.TooOld() {
+		return unsure("too-old: ClOrdID (11): the exchange has forgotten whether it executed this before: ask for its status")
+	}
 	message := got.Message
 	if after, is := strings.CutPrefix(message, "display: "); is {
 		message = "MaxFloor (111): " + after
@@ -543,9 +557,11 @@ func (r *request) replace() error {
 	if err := r.keeps(c.now); err != nil {
 		return err
 	}
+	after := r.sentAfter()
 	return r.ask(c, func() (*pb.OrderResponse, error) {
 		return r.trader.server.entry.Amend(r, &pb.AmendRequest{
 			Instrument: c.instrument, Account: c.account.id, OrderId: c.order, ClientOrderId: c.number, ClientOrderText: r.Get(tags.ClOrdID), Price: o.Price, Volume: o.Volume,
+			Resend: r.sent || r.isResend(), SentAfterGlobalSeq: after,
 		})
 	})
 }

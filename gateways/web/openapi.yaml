@@ -802,6 +802,12 @@ components:
                 clientOrderText:
                     type: string
                     description: As in SubmitRequest.
+                resend:
+                    type: boolean
+                    description: This is a retry. It is rejected with too-old if the exchange may have forgotten the first attempt.
+                sentAfterGlobalSeq:
+                    type: string
+                    description: As in SubmitRequest.
             description: An amend cannot change a stop order's trigger price or an iceberg's display size.
         AssetBalance:
             type: object
@@ -878,7 +884,8 @@ components:
                     type: string
                     description: |-
                         An idempotency key; 0 for none. A request that repeats it is executed only once. The exchange remembers at least
-                         the last 262,144 references across all accounts.
+                         the last 262,144 references across all accounts. With one that it may have forgotten, the call fails with Unknown
+                         and the reason too-old.
                 durable:
                     type: boolean
                     description: |-
@@ -898,6 +905,9 @@ components:
                 asset:
                     type: string
                     description: 'The asset that money or amount is in: a base or quote asset such as "BTC". Empty for the currency.'
+                sentAfterGlobalSeq:
+                    type: string
+                    description: As in SubmitRequest.
         CloseOut:
             type: object
             properties:
@@ -1716,7 +1726,8 @@ components:
                     type: string
                     description: |-
                         The client's id for the order, repeated in every answer; 0 for none. An account's orders, amends and cancels share
-                         one id space. The exchange remembers at least the last 262,144 ids across all accounts.
+                         one id space. The exchange remembers at least the last 262,144 ids across all accounts, and a busy participant
+                         pushes out only its own.
                 side:
                     enum:
                         - SIDE_UNSPECIFIED
@@ -1770,7 +1781,8 @@ components:
                     type: boolean
                     description: |-
                         This is a retry, because the first answer may have been lost. If the exchange has accepted the order, it repeats
-                         that answer. Without resend, an order that reuses an id is rejected.
+                         that answer. Without resend, an order that reuses an id is rejected. If the exchange may have forgotten the order,
+                         the reason is too-old: this attempt had no effect, and the outcome of the first is unknown.
                 cancelOwn:
                     type: boolean
                     description: |-
@@ -1808,6 +1820,11 @@ components:
                     description: |-
                         A text of up to 56 bytes, in place of client_order_id. The exchange answers with a client_order_id that stands for
                          the text, and records the text with the order.
+                sentAfterGlobalSeq:
+                    type: string
+                    description: |-
+                        The global_seq of any durable answer or stored record that the client had before its first attempt; 0 for none.
+                         Never raise it for a retry. It spares clients that do not count their ids up most rejections with too-old.
 tags:
     - name: Accounts
       description: Accounts opens accounts, moves money and reports holdings.

@@ -43,7 +43,12 @@ type Part struct {
 	// What participants and accounts may do: ParticipantState records, of which only the body counts.
 	Participants [][]byte `protobuf:"bytes,9,rep,name=participants,proto3" json:"participants,omitempty"`
 	// What accounts own besides money.
-	Assets        []*Asset `protobuf:"bytes,10,rep,name=assets,proto3" json:"assets,omitempty"`
+	Assets []*Asset `protobuf:"bytes,10,rep,name=assets,proto3" json:"assets,omitempty"`
+	// What is known of requests before those in answers and cash. Release f7594b1 ignores both.
+	OlderAnswers *Older `protobuf:"bytes,11,opt,name=older_answers,json=olderAnswers,proto3" json:"older_answers,omitempty"`
+	OlderCash    *Older `protobuf:"bytes,12,opt,name=older_cash,json=olderCash,proto3" json:"older_cash,omitempty"`
+	// In version 2 only, in place of the head's.
+	Delisted      map[string]*Delisted `protobuf:"bytes,13,rep,name=delisted,proto3" json:"delisted,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -148,6 +153,170 @@ func (x *Part) GetAssets() []*Asset {
 	return nil
 }
 
+func (x *Part) GetOlderAnswers() *Older {
+	if x != nil {
+		return x.OlderAnswers
+	}
+	return nil
+}
+
+func (x *Part) GetOlderCash() *Older {
+	if x != nil {
+		return x.OlderCash
+	}
+	return nil
+}
+
+func (x *Part) GetDelisted() map[string]*Delisted {
+	if x != nil {
+		return x.Delisted
+	}
+	return nil
+}
+
+type Older struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Answers that were kept from being pushed out by a busy participant, the oldest first.
+	Spared *Answers `protobuf:"bytes,1,opt,name=spared,proto3" json:"spared,omitempty"`
+	// Ascending by account.
+	Forgotten []*Forgotten `protobuf:"bytes,2,rep,name=forgotten,proto3" json:"forgotten,omitempty"`
+	// Whole blocks of the filter of forgotten ids; see package answers.
+	Filter        []uint64 `protobuf:"fixed64,3,rep,packed,name=filter,proto3" json:"filter,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Older) Reset() {
+	*x = Older{}
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Older) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Older) ProtoMessage() {}
+
+func (x *Older) ProtoReflect() protoreflect.Message {
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Older.ProtoReflect.Descriptor instead.
+func (*Older) Descriptor() ([]byte, []int) {
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Older) GetSpared() *Answers {
+	if x != nil {
+		return x.Spared
+	}
+	return nil
+}
+
+func (x *Older) GetForgotten() []*Forgotten {
+	if x != nil {
+		return x.Forgotten
+	}
+	return nil
+}
+
+func (x *Older) GetFilter() []uint64 {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+// Sums up the forgotten answers of an account.
+type Forgotten struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Account uint32                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	// The bounds of their ids.
+	Low  uint64 `protobuf:"varint,2,opt,name=low,proto3" json:"low,omitempty"`
+	High uint64 `protobuf:"varint,3,opt,name=high,proto3" json:"high,omitempty"`
+	// Of the newest.
+	GlobalSeq uint64 `protobuf:"varint,4,opt,name=global_seq,json=globalSeq,proto3" json:"global_seq,omitempty"`
+	// How many of the last ones each had the highest id so far.
+	Rising        uint64 `protobuf:"varint,5,opt,name=rising,proto3" json:"rising,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Forgotten) Reset() {
+	*x = Forgotten{}
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Forgotten) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Forgotten) ProtoMessage() {}
+
+func (x *Forgotten) ProtoReflect() protoreflect.Message {
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Forgotten.ProtoReflect.Descriptor instead.
+func (*Forgotten) Descriptor() ([]byte, []int) {
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Forgotten) GetAccount() uint32 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *Forgotten) GetLow() uint64 {
+	if x != nil {
+		return x.Low
+	}
+	return 0
+}
+
+func (x *Forgotten) GetHigh() uint64 {
+	if x != nil {
+		return x.High
+	}
+	return 0
+}
+
+func (x *Forgotten) GetGlobalSeq() uint64 {
+	if x != nil {
+		return x.GlobalSeq
+	}
+	return 0
+}
+
+func (x *Forgotten) GetRising() uint64 {
+	if x != nil {
+		return x.Rising
+	}
+	return 0
+}
+
 type Asset struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Name     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -161,7 +330,7 @@ type Asset struct {
 
 func (x *Asset) Reset() {
 	*x = Asset{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[1]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -173,7 +342,7 @@ func (x *Asset) String() string {
 func (*Asset) ProtoMessage() {}
 
 func (x *Asset) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[1]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -186,7 +355,7 @@ func (x *Asset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Asset.ProtoReflect.Descriptor instead.
 func (*Asset) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{1}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Asset) GetName() string {
@@ -244,7 +413,7 @@ type Head struct {
 
 func (x *Head) Reset() {
 	*x = Head{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[2]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -256,7 +425,7 @@ func (x *Head) String() string {
 func (*Head) ProtoMessage() {}
 
 func (x *Head) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[2]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -269,7 +438,7 @@ func (x *Head) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Head.ProtoReflect.Descriptor instead.
 func (*Head) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{2}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Head) GetCluster() string {
@@ -375,7 +544,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[3]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -387,7 +556,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[3]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -400,7 +569,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{3}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Account) GetId() uint64 {
@@ -460,7 +629,7 @@ type Market struct {
 
 func (x *Market) Reset() {
 	*x = Market{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[4]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -472,7 +641,7 @@ func (x *Market) String() string {
 func (*Market) ProtoMessage() {}
 
 func (x *Market) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[4]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -485,7 +654,7 @@ func (x *Market) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Market.ProtoReflect.Descriptor instead.
 func (*Market) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{4}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Market) GetListed() []byte {
@@ -649,7 +818,7 @@ type Pair struct {
 
 func (x *Pair) Reset() {
 	*x = Pair{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[5]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -661,7 +830,7 @@ func (x *Pair) String() string {
 func (*Pair) ProtoMessage() {}
 
 func (x *Pair) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[5]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -674,7 +843,7 @@ func (x *Pair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pair.ProtoReflect.Descriptor instead.
 func (*Pair) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{5}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Pair) GetBase() string {
@@ -728,7 +897,7 @@ type Delisted struct {
 
 func (x *Delisted) Reset() {
 	*x = Delisted{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[6]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +909,7 @@ func (x *Delisted) String() string {
 func (*Delisted) ProtoMessage() {}
 
 func (x *Delisted) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[6]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +922,7 @@ func (x *Delisted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delisted.ProtoReflect.Descriptor instead.
 func (*Delisted) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{6}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Delisted) GetSeq() uint64 {
@@ -812,7 +981,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[7]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -824,7 +993,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[7]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -837,7 +1006,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{7}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Position) GetMarket() uint32 {
@@ -928,7 +1097,7 @@ type Leg struct {
 
 func (x *Leg) Reset() {
 	*x = Leg{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[8]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -940,7 +1109,7 @@ func (x *Leg) String() string {
 func (*Leg) ProtoMessage() {}
 
 func (x *Leg) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[8]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -953,7 +1122,7 @@ func (x *Leg) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leg.ProtoReflect.Descriptor instead.
 func (*Leg) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{8}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Leg) GetVolume() int64 {
@@ -995,7 +1164,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[9]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1176,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[9]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1189,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{9}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Answers) GetAccount() []uint64 {
@@ -1152,7 +1321,7 @@ type Order struct {
 
 func (x *Order) Reset() {
 	*x = Order{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[10]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1164,7 +1333,7 @@ func (x *Order) String() string {
 func (*Order) ProtoMessage() {}
 
 func (x *Order) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[10]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1177,7 +1346,7 @@ func (x *Order) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Order.ProtoReflect.Descriptor instead.
 func (*Order) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{10}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Order) GetId() uint64 {
@@ -1320,7 +1489,7 @@ type StopTrigger struct {
 
 func (x *StopTrigger) Reset() {
 	*x = StopTrigger{}
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[11]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1332,7 +1501,7 @@ func (x *StopTrigger) String() string {
 func (*StopTrigger) ProtoMessage() {}
 
 func (x *StopTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[11]
+	mi := &file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1345,7 +1514,7 @@ func (x *StopTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopTrigger.ProtoReflect.Descriptor instead.
 func (*StopTrigger) Descriptor() ([]byte, []int) {
-	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{11}
+	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StopTrigger) GetTrigger() uint32 {
@@ -1380,7 +1549,7 @@ var File_exchange_checkpoint_checkpointpb_checkpoint_proto protoreflect.FileDesc
 
 const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\n" +
-	"1exchange/checkpoint/checkpointpb/checkpoint.proto\x12\x1bcountinghouse.checkpoint.v1\"\xad\x04\n" +
+	"1exchange/checkpoint/checkpointpb/checkpoint.proto\x12\x1bcountinghouse.checkpoint.v1\"\xea\x06\n" +
 	"\x04Part\x125\n" +
 	"\x04head\x18\x01 \x01(\v2!.countinghouse.checkpoint.v1.HeadR\x04head\x12@\n" +
 	"\baccounts\x18\x02 \x03(\v2$.countinghouse.checkpoint.v1.AccountR\baccounts\x12=\n" +
@@ -1392,7 +1561,25 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\x04cash\x18\b \x01(\v2$.countinghouse.checkpoint.v1.AnswersR\x04cash\x12\"\n" +
 	"\fparticipants\x18\t \x03(\fR\fparticipants\x12:\n" +
 	"\x06assets\x18\n" +
-	" \x03(\v2\".countinghouse.checkpoint.v1.AssetR\x06assets\"k\n" +
+	" \x03(\v2\".countinghouse.checkpoint.v1.AssetR\x06assets\x12G\n" +
+	"\rolder_answers\x18\v \x01(\v2\".countinghouse.checkpoint.v1.OlderR\folderAnswers\x12A\n" +
+	"\n" +
+	"older_cash\x18\f \x01(\v2\".countinghouse.checkpoint.v1.OlderR\tolderCash\x12K\n" +
+	"\bdelisted\x18\r \x03(\v2/.countinghouse.checkpoint.v1.Part.DelistedEntryR\bdelisted\x1ab\n" +
+	"\rDelistedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12;\n" +
+	"\x05value\x18\x02 \x01(\v2%.countinghouse.checkpoint.v1.DelistedR\x05value:\x028\x01\"\xa3\x01\n" +
+	"\x05Older\x12<\n" +
+	"\x06spared\x18\x01 \x01(\v2$.countinghouse.checkpoint.v1.AnswersR\x06spared\x12D\n" +
+	"\tforgotten\x18\x02 \x03(\v2&.countinghouse.checkpoint.v1.ForgottenR\tforgotten\x12\x16\n" +
+	"\x06filter\x18\x03 \x03(\x06R\x06filter\"\x82\x01\n" +
+	"\tForgotten\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\rR\aaccount\x12\x10\n" +
+	"\x03low\x18\x02 \x01(\x04R\x03low\x12\x12\n" +
+	"\x04high\x18\x03 \x01(\x04R\x04high\x12\x1d\n" +
+	"\n" +
+	"global_seq\x18\x04 \x01(\x04R\tglobalSeq\x12\x16\n" +
+	"\x06rising\x18\x05 \x01(\x04R\x06rising\"k\n" +
 	"\x05Asset\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bdecimals\x18\x02 \x01(\rR\bdecimals\x12\x18\n" +
@@ -1541,47 +1728,56 @@ func file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescGZIP() []byte
 	return file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDescData
 }
 
-var file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_exchange_checkpoint_checkpointpb_checkpoint_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_exchange_checkpoint_checkpointpb_checkpoint_proto_goTypes = []any{
 	(*Part)(nil),        // 0: countinghouse.checkpoint.v1.Part
-	(*Asset)(nil),       // 1: countinghouse.checkpoint.v1.Asset
-	(*Head)(nil),        // 2: countinghouse.checkpoint.v1.Head
-	(*Account)(nil),     // 3: countinghouse.checkpoint.v1.Account
-	(*Market)(nil),      // 4: countinghouse.checkpoint.v1.Market
-	(*Pair)(nil),        // 5: countinghouse.checkpoint.v1.Pair
-	(*Delisted)(nil),    // 6: countinghouse.checkpoint.v1.Delisted
-	(*Position)(nil),    // 7: countinghouse.checkpoint.v1.Position
-	(*Leg)(nil),         // 8: countinghouse.checkpoint.v1.Leg
-	(*Answers)(nil),     // 9: countinghouse.checkpoint.v1.Answers
-	(*Order)(nil),       // 10: countinghouse.checkpoint.v1.Order
-	(*StopTrigger)(nil), // 11: countinghouse.checkpoint.v1.StopTrigger
-	nil,                 // 12: countinghouse.checkpoint.v1.Head.DelistedEntry
+	(*Older)(nil),       // 1: countinghouse.checkpoint.v1.Older
+	(*Forgotten)(nil),   // 2: countinghouse.checkpoint.v1.Forgotten
+	(*Asset)(nil),       // 3: countinghouse.checkpoint.v1.Asset
+	(*Head)(nil),        // 4: countinghouse.checkpoint.v1.Head
+	(*Account)(nil),     // 5: countinghouse.checkpoint.v1.Account
+	(*Market)(nil),      // 6: countinghouse.checkpoint.v1.Market
+	(*Pair)(nil),        // 7: countinghouse.checkpoint.v1.Pair
+	(*Delisted)(nil),    // 8: countinghouse.checkpoint.v1.Delisted
+	(*Position)(nil),    // 9: countinghouse.checkpoint.v1.Position
+	(*Leg)(nil),         // 10: countinghouse.checkpoint.v1.Leg
+	(*Answers)(nil),     // 11: countinghouse.checkpoint.v1.Answers
+	(*Order)(nil),       // 12: countinghouse.checkpoint.v1.Order
+	(*StopTrigger)(nil), // 13: countinghouse.checkpoint.v1.StopTrigger
+	nil,                 // 14: countinghouse.checkpoint.v1.Part.DelistedEntry
+	nil,                 // 15: countinghouse.checkpoint.v1.Head.DelistedEntry
 }
 var file_exchange_checkpoint_checkpointpb_checkpoint_proto_depIdxs = []int32{
-	2,  // 0: countinghouse.checkpoint.v1.Part.head:type_name -> countinghouse.checkpoint.v1.Head
-	3,  // 1: countinghouse.checkpoint.v1.Part.accounts:type_name -> countinghouse.checkpoint.v1.Account
-	4,  // 2: countinghouse.checkpoint.v1.Part.markets:type_name -> countinghouse.checkpoint.v1.Market
-	7,  // 3: countinghouse.checkpoint.v1.Part.positions:type_name -> countinghouse.checkpoint.v1.Position
-	10, // 4: countinghouse.checkpoint.v1.Part.orders:type_name -> countinghouse.checkpoint.v1.Order
-	9,  // 5: countinghouse.checkpoint.v1.Part.answers:type_name -> countinghouse.checkpoint.v1.Answers
-	9,  // 6: countinghouse.checkpoint.v1.Part.cash:type_name -> countinghouse.checkpoint.v1.Answers
-	1,  // 7: countinghouse.checkpoint.v1.Part.assets:type_name -> countinghouse.checkpoint.v1.Asset
-	12, // 8: countinghouse.checkpoint.v1.Head.delisted:type_name -> countinghouse.checkpoint.v1.Head.DelistedEntry
-	5,  // 9: countinghouse.checkpoint.v1.Market.pair:type_name -> countinghouse.checkpoint.v1.Pair
-	5,  // 10: countinghouse.checkpoint.v1.Delisted.pair:type_name -> countinghouse.checkpoint.v1.Pair
-	8,  // 11: countinghouse.checkpoint.v1.Position.long_today:type_name -> countinghouse.checkpoint.v1.Leg
-	8,  // 12: countinghouse.checkpoint.v1.Position.long_history:type_name -> countinghouse.checkpoint.v1.Leg
-	8,  // 13: countinghouse.checkpoint.v1.Position.short_today:type_name -> countinghouse.checkpoint.v1.Leg
-	8,  // 14: countinghouse.checkpoint.v1.Position.short_history:type_name -> countinghouse.checkpoint.v1.Leg
-	8,  // 15: countinghouse.checkpoint.v1.Position.long_opened:type_name -> countinghouse.checkpoint.v1.Leg
-	8,  // 16: countinghouse.checkpoint.v1.Position.short_opened:type_name -> countinghouse.checkpoint.v1.Leg
-	11, // 17: countinghouse.checkpoint.v1.Order.stop_trigger:type_name -> countinghouse.checkpoint.v1.StopTrigger
-	6,  // 18: countinghouse.checkpoint.v1.Head.DelistedEntry.value:type_name -> countinghouse.checkpoint.v1.Delisted
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	4,  // 0: countinghouse.checkpoint.v1.Part.head:type_name -> countinghouse.checkpoint.v1.Head
+	5,  // 1: countinghouse.checkpoint.v1.Part.accounts:type_name -> countinghouse.checkpoint.v1.Account
+	6,  // 2: countinghouse.checkpoint.v1.Part.markets:type_name -> countinghouse.checkpoint.v1.Market
+	9,  // 3: countinghouse.checkpoint.v1.Part.positions:type_name -> countinghouse.checkpoint.v1.Position
+	12, // 4: countinghouse.checkpoint.v1.Part.orders:type_name -> countinghouse.checkpoint.v1.Order
+	11, // 5: countinghouse.checkpoint.v1.Part.answers:type_name -> countinghouse.checkpoint.v1.Answers
+	11, // 6: countinghouse.checkpoint.v1.Part.cash:type_name -> countinghouse.checkpoint.v1.Answers
+	3,  // 7: countinghouse.checkpoint.v1.Part.assets:type_name -> countinghouse.checkpoint.v1.Asset
+	1,  // 8: countinghouse.checkpoint.v1.Part.older_answers:type_name -> countinghouse.checkpoint.v1.Older
+	1,  // 9: countinghouse.checkpoint.v1.Part.older_cash:type_name -> countinghouse.checkpoint.v1.Older
+	14, // 10: countinghouse.checkpoint.v1.Part.delisted:type_name -> countinghouse.checkpoint.v1.Part.DelistedEntry
+	11, // 11: countinghouse.checkpoint.v1.Older.spared:type_name -> countinghouse.checkpoint.v1.Answers
+	2,  // 12: countinghouse.checkpoint.v1.Older.forgotten:type_name -> countinghouse.checkpoint.v1.Forgotten
+	15, // 13: countinghouse.checkpoint.v1.Head.delisted:type_name -> countinghouse.checkpoint.v1.Head.DelistedEntry
+	7,  // 14: countinghouse.checkpoint.v1.Market.pair:type_name -> countinghouse.checkpoint.v1.Pair
+	7,  // 15: countinghouse.checkpoint.v1.Delisted.pair:type_name -> countinghouse.checkpoint.v1.Pair
+	10, // 16: countinghouse.checkpoint.v1.Position.long_today:type_name -> countinghouse.checkpoint.v1.Leg
+	10, // 17: countinghouse.checkpoint.v1.Position.long_history:type_name -> countinghouse.checkpoint.v1.Leg
+	10, // 18: countinghouse.checkpoint.v1.Position.short_today:type_name -> countinghouse.checkpoint.v1.Leg
+	10, // 19: countinghouse.checkpoint.v1.Position.short_history:type_name -> countinghouse.checkpoint.v1.Leg
+	10, // 20: countinghouse.checkpoint.v1.Position.long_opened:type_name -> countinghouse.checkpoint.v1.Leg
+	10, // 21: countinghouse.checkpoint.v1.Position.short_opened:type_name -> countinghouse.checkpoint.v1.Leg
+	13, // 22: countinghouse.checkpoint.v1.Order.stop_trigger:type_name -> countinghouse.checkpoint.v1.StopTrigger
+	8,  // 23: countinghouse.checkpoint.v1.Part.DelistedEntry.value:type_name -> countinghouse.checkpoint.v1.Delisted
+	8,  // 24: countinghouse.checkpoint.v1.Head.DelistedEntry.value:type_name -> countinghouse.checkpoint.v1.Delisted
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_exchange_checkpoint_checkpointpb_checkpoint_proto_init() }
@@ -1595,7 +1791,7 @@ func file_exchange_checkpoint_checkpointpb_checkpoint_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc), len(file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

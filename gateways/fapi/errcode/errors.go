@@ -38,7 +38,7 @@ var reasons = map[string]int{
 	"malformed": Invalid, "unknown-instrument": Symbol, "unknown-account": NoKey, "not-your-account": NoKey,
 	"trading-halted": Closed, "wrong-phase": Closed, "expired": Closed, "bad-volume": Volume, "off-tick": OffTick, "outside-limits": OutsideLimits,
 	"insufficient-funds": Funds, "would-trade": WouldTrade, "would-trigger": WouldTrigger,
-	"overloaded": Busy, "backlog-full": Busy, "book-full": Busy, "unavailable": Busy, "uncertain": Unknown,
+	"overloaded": Busy, "backlog-full": Busy, "book-full": Busy, "unavailable": Busy, "uncertain": Unknown, "too-old": Unknown,
 }
 
 // marketClosed is the exact text by which ccxt recognizes a closed market.

@@ -42,6 +42,7 @@ type Feed struct {
 	through uint64 // and up to which it has been read
 	streams map[record.Symbol]*stream
 	order   []*stream // the stream of each kept record, oldest first
+	marks   []mark    // the last marksMax, oldest first
 }
 
 // stream is what a feed has of one instrument.
@@ -124,6 +125,7 @@ func (f *Feed) reset(live bool, start uint64) {
 		s.wake()
 	}
 	clear(f.streams)
+	f.marks = nil
 	f.live, f.start, f.through, f.order = live, start, start, nil
 }
 
@@ -131,6 +133,7 @@ func (f *Feed) add(t streams.Transactions) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range t.Records {
+		f.mark(r)
 		s := f.stream(r.Instrument)
 		s.recent, f.order = append(s.recent, *r), append(f.order, s)
 		s.first, s.reached = s.recent[0].Seq, max(s.reached, r.Seq)
