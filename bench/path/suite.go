@@ -66,8 +66,9 @@ func venueRig(l layout) *rig {
 	v := &venue{layout: l}
 	who := measure.Contestant{System: l.String(), Ours: true, Durable: quorum, Note: "one gRPC session; buys and sells of one lot at one price, in random instruments"}
 	r := &rig{v.start, v.stop, slices.Concat(
-		trials(who, v.session(v.crossing, true), durableRate, durableLatency),
+		trials(who, v.session(v.crossing, true), durableRate),
 		trials(who, v.session(v.crossing, false), storedRate),
+		trials(who, v.session(v.crossing, true), durableLatency),
 	)}
 	if l == smallest {
 		floor := measure.Contestant{System: "bare append (floor)", Durable: quorum, Note: "one record, from the client straight to the same shard"}
@@ -79,14 +80,17 @@ func venueRig(l layout) *rig {
 func gatewayRig() *rig {
 	const note = "an IOC order that matches nothing, until the second of its two reports; --client-rate and --client-calls-max are raised"
 	v := &venue{layout: smallest}
-	return &rig{v.start, v.stop, slices.Concat(
+	all := slices.Concat(
 		trials(measure.Contestant{System: "FIX", Ours: true, Durable: quorum, Note: note}, v.throughGateway(overFIX), reportLatency, reportRate),
 		trials(measure.Contestant{System: "gRPC (part)", Durable: quorum, Note: "the same order as a durable one in a session, while no gateway runs"},
 			v.session(v.unmatched, true), reportLatency, reportRate),
 		trials(measure.Contestant{System: "futures API", Ours: true, Durable: quorum, Note: note}, v.throughGateway(overFutures), reportLatency, reportRate),
 		trials(measure.Contestant{System: "quickfixgo echo (floor)", Note: "an acceptor in the client's process that answers each order at once with one report"},
 			overEcho, reportLatency, reportRate),
-	)}
+	)
+	// The machine's speed drifts, so the trials of one load follow each other.
+	slices.SortStableFunc(all, func(a, b *trial) int { return a.load.window - b.load.window })
+	return &rig{v.start, v.stop, all}
 }
 
 func natsRig() *rig {
