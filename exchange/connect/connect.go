@@ -26,6 +26,9 @@ const (
 	// aliveEvery and aliveMax are the keepalive interval and timeout, which detect a dead machine if no exchange takes over.
 	aliveEvery = 10 * time.Second
 	aliveMax   = 3 * time.Second
+	// The flow control windows are fixed, because gRPC would send a ping after each answer to estimate them.
+	streamWindowBytes = 256 << 10
+	connWindowBytes   = 4 << 20
 )
 
 // Dial returns a connection to the first of the addresses (host:port) that answers, and fails over to the next. Either
@@ -57,6 +60,7 @@ func dialHosts(ctx context.Context, addresses []string, source *identity.Source,
 	w := &watchdog{addresses: slices.Clone(addresses), names: names, transport: transport, began: time.Now(), links: make(map[*link]bool)}
 	conn, err := grpc.NewClient("exchanges:///all", grpc.WithResolvers(list), grpc.WithTransportCredentials(watchedTransport{transport, w}), grpc.WithContextDialer(names.Dial),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(exchangepb.AnswerBytesMax)),
+		grpc.WithStaticStreamWindowSize(streamWindowBytes), grpc.WithStaticConnWindowSize(connWindowBytes),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: aliveEvery, Timeout: aliveMax}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{BaseDelay: reconnectMin, Multiplier: 2, Jitter: 0.2, MaxDelay: reconnectMax}, MinConnectTimeout: connectMax,

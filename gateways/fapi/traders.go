@@ -371,13 +371,11 @@ func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, ma
 		return
 	}
 	o.apply(recordOf(e), names.Name{})
-	t.publishOrder(in, e, o, "TRADE", object{
-		"l": decimalInt(e.Volume), "L": e.PriceDecimal, "Y": in.Worth(e.PriceDecimal, e.Volume), "t": e.TradeId, "m": maker, "n": fee, "N": in.Currency,
-	})
+	t.publishOrder(in, e, o, "TRADE", &fillUpdate{Price: e.PriceDecimal, Worth: in.Worth(e.PriceDecimal, e.Volume), Trade: e.TradeId, Maker: maker, Fee: fee, FeeAsset: in.Currency})
 }
 
 // publishOrder publishes an order update. REQUIRES: mu held.
-func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what string, more object) {
+func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what string, fill *fillUpdate) {
 	if o.Done() {
 		if t.done = append(t.done, finished{o.ID, o.first, o.Name.Number}); len(t.done) > doneMax {
 			if oldest := t.orders[t.done[0].id]; oldest == nil || oldest.Done() { // a failover may have revived it
@@ -396,21 +394,22 @@ func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what st
 		}})
 		return
 	}
-	body := object{
-		"s": o.In.Name, "c": o.Name.String(), "S": kinds.Side(o.side()), "o": kinds.Type(o.kind(), o.side(), 0), "ot": kinds.Type(o.kind(), o.side(), 0), "f": kinds.Force(o.kind(), o.force()), "q": decimalInt(o.Volume),
-		"p": o.limit(), "x": what, "X": o.status(), "i": o.ID, "l": "0", "z": decimalInt(o.Filled), "T": e.Time / 1e6, "ps": "BOTH", "R": o.reduceOnly(),
+	kind := kinds.Type(o.kind(), o.side(), 0)
+	body := orderUpdate{
+		Symbol: o.In.Name, Client: o.Name.String(), Side: kinds.Side(o.side()), Type: kind, OriginalType: kind, Force: kinds.Force(o.kind(), o.force()), Volume: o.Volume,
+		Limit: o.limit(), What: what, Status: o.status(), ID: o.ID, Filled: o.Filled, Time: e.Time / 1e6, PositionSide: "BOTH", ReduceOnly: o.reduceOnly(), fillUpdate: fill,
 	}
-	if average := o.average(); average != "" {
-		body["ap"], body["Z"] = average, in.Worth(in.Tick, o.Cost)
+	if body.Average = o.average(); body.Average != "" {
+		body.Turnover = in.Worth(in.Tick, o.Cost)
 	}
-	for k, v := range more {
-		body[k] = v
+	if fill != nil {
+		body.LastFilled = e.Volume
 	}
-	t.send(object{"e": "ORDER_TRADE_UPDATE", "E": time.Now().UnixMilli(), "T": e.Time / 1e6, "o": body})
+	t.send(&orderEvent{Kind: "ORDER_TRADE_UPDATE", Sent: time.Now().UnixMilli(), Time: body.Time, Order: body})
 }
 
 // send sends a message to the account's streams. REQUIRES: mu held.
-func (t *trader) send(message object) {
+func (t *trader) send(message any) {
 	text := encode(message)
 	for k, listenKey := range t.sockets {
 		k.Send(listenKey, text)
