@@ -29,6 +29,7 @@ type records struct {
 	starts   map[string]chan struct{} // closed once the stream's starting point is fixed
 	silent   []string                 // the shards that did not say where their streams ended when it began
 	begun    bool
+	stopped  bool         // no parked instrument may resume
 	feed     *final.Feed  // set with begun, like from
 	from     uint64       // the journal's end when it began, 0 if unknown; only a replay reports the records up to there
 	started  atomic.Int64 // when it began, in Unix nanoseconds
@@ -38,7 +39,7 @@ const (
 	// listEvery is how often the exchange is polled for new instruments. instrumentPause is added per listed
 	// instrument.
 	listEvery       = time.Second
-	instrumentPause = time.Millisecond
+	instrumentPause = 50 * time.Microsecond
 	// endsMax is how long clients wait for shards that do not answer.
 	endsMax = time.Second
 	// clockSkewMax bounds the clock skew between gateway and exchange.
@@ -87,6 +88,9 @@ func (s *Server) followRecords(ctx context.Context) error {
 			}
 			s.rejectLost(s.running)
 		}
+		s.records.mu.Lock()
+		defer s.records.mu.Unlock()
+		s.records.stopped = true
 	})
 	return nil
 }
@@ -128,20 +132,35 @@ func (s *Server) followNew(all []*instrument) {
 func (s *Server) tailFrom(in *instrument, seq uint64) {
 	starts := make(chan struct{})
 	s.records.tailed[in.Name], s.records.starts[in.Name] = true, starts
-	s.working.Go(func() {
-		last := s.tail(in, seq, starts)
+	started := sync.OnceFunc(func() { close(starts) })
+	read := func() {
+		last := s.tail(in, seq, started)
 		s.records.mu.Lock()
 		defer s.records.mu.Unlock()
 		delete(s.records.tailed, in.Name)
 		s.records.read[in.Name] = last
-	})
+	}
+	resume := func() {
+		s.records.mu.Lock()
+		defer s.records.mu.Unlock()
+		if !s.records.stopped {
+			s.working.Go(read)
+		}
+	}
+	// Most instruments of a large venue are quiet. Until its next record, one costs no goroutine and no call to its shard.
+	symbol, err := record.MakeSymbol(in.Name)
+	if err == nil && !in.Expired && seq > in.LastSeq && s.records.feed.Park(final.Position{Symbol: symbol, Next: seq, Spare: s.records.from}, resume) {
+		started()
+	} else {
+		s.working.Go(read)
+	}
 }
 
 var errDelisted = errors.New("the instrument has left the list")
 
 // tail reads an instrument's stream from next on until it expires or is delisted. It returns the last sequence number
 // read.
-func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last uint64) {
+func (s *Server) tail(in *instrument, next uint64, started func()) (last uint64) {
 	symbol, err := record.MakeSymbol(in.Name)
 	if err != nil { // the exchange lists no such name
 		return 0
@@ -157,7 +176,7 @@ func (s *Server) tail(in *instrument, next uint64, starts chan struct{}) (last u
 	s.records.mu.Lock()
 	s.records.read[in.Name] = max(s.records.read[in.Name], next-1) // earlier records are never delivered
 	s.records.mu.Unlock()
-	close(starts)
+	started()
 	if in.Expired && next > in.LastSeq { // no record would come to end the tail
 		return next - 1
 	}

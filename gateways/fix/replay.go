@@ -43,6 +43,18 @@ func (s *Server) awaitStart(ctx context.Context, in *instrument) error {
 	}
 }
 
+// started reports whether the starting point of an instrument's live stream is fixed.
+func (s *Server) started(in *instrument) bool {
+	s.records.mu.RLock()
+	defer s.records.mu.RUnlock()
+	select {
+	case <-s.records.starts[in.Name]:
+		return true
+	default:
+		return false
+	}
+}
+
 // awaitReplay waits until the client has its missed reports of an instrument, or of all if it is empty. A status that
 // overtook them would make a filled order look cancelled.
 func (r *request) awaitReplay(a *account, instrument string) error {
@@ -79,8 +91,19 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 			return t.repeat(ctx, in, has, hold)
 		})
 	}
+	byShard := map[string][]*instrument{}
 	for _, in := range known.All {
-		replay(in)
+		if shard := t.server.options.Storage.ShardOf(in.Name); shard != nil && t.server.started(in) {
+			byShard[shard.Name] = append(byShard[shard.Name], in)
+		} else {
+			replay(in)
+		}
+	}
+	for shard, ins := range byShard {
+		all.Go(func() error {
+			t.eachLacked(ctx, shard, ins, has, hold, replay)
+			return nil
+		})
 	}
 	for _, shard := range t.server.options.Storage.Map().Shards {
 		all.Go(func() error { return t.eachFormer(ctx, shard.Name, known, has, hold, replay) })
@@ -97,6 +120,29 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 		t.session.End("RawData (96): your reports since then can not be sent: " + why)
 	default:
 		t.out.End(hold)
+	}
+}
+
+// eachLacked calls yield with each of a shard's instruments whose reports a client may lack, and releases the others. So
+// all quiet instruments together cost one call. Their live streams must have started.
+func (t *trader) eachLacked(ctx context.Context, shard string, ins []*instrument, has map[uint64]received.Reports, hold int, yield func(*instrument)) {
+	quiet := map[string]uint64{} // last seq
+	if !t.server.shardIsDown(ins[0].Name) {
+		ctx, cancel := context.WithTimeout(ctx, answerMax)
+		defer cancel()
+		held, _ := t.server.options.Storage.DurableInstruments(ctx, shard) // without it, each instrument is searched
+		for _, st := range held.GetInstruments() {
+			if st.LastTime != 0 && !received.AnyLacks(has, st.Instrument, st.LastSeq, st.LastTime) {
+				quiet[st.Instrument] = st.LastSeq
+			}
+		}
+	}
+	for _, in := range ins {
+		if last, is := quiet[in.Name]; is {
+			t.out.Release(hold, in.Name, last)
+		} else {
+			yield(in)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -53,6 +54,7 @@ type stream struct {
 	reached uint64          // the highest seq that is known to be final
 	cut     bool            // a history cut has come
 	changed chan struct{}   // nil unless somebody waits
+	parked  []parked
 }
 
 var shared = struct {
@@ -123,6 +125,7 @@ func (f *Feed) reset(live bool, start uint64) {
 	defer f.mu.Unlock()
 	for _, s := range f.streams {
 		s.wake()
+		s.resume(math.MaxUint64)
 	}
 	clear(f.streams)
 	f.marks = nil
@@ -139,6 +142,7 @@ func (f *Feed) add(t streams.Transactions) error {
 		s.first, s.reached = s.recent[0].Seq, max(s.reached, r.Seq)
 		s.cut, f.through = s.cut || r.Type == record.TypeHistoryCut, r.GlobalSeq
 		s.wake()
+		s.resume(r.Seq)
 	}
 	for len(f.order) > max(recentRecordsMax, len(t.Records)) {
 		s := f.order[0]
@@ -187,4 +191,11 @@ func (f *Feed) Recent(symbol record.Symbol) (_ []record.Record, through uint64) 
 		return s.recent, f.through
 	}
 	return nil, f.through
+}
+
+// Live reports whether the feed follows a journal.
+func (f *Feed) Live() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.live
 }
