@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -18,9 +19,10 @@ import (
 // session is one Session stream. One goroutine runs its requests in the order in which
 // they arrive. Another sends the answers.
 type session struct {
-	e      *orderEntry
-	stream grpc.BidiStreamingServer[pb.SessionRequest, pb.SessionResponse]
-	who    caller
+	e       *orderEntry
+	stream  grpc.BidiStreamingServer[pb.SessionRequest, pb.SessionResponse]
+	who     caller
+	inOrder bool // see pb.InOrderKey
 
 	mu      sync.Mutex
 	changed *sync.Cond
@@ -37,6 +39,7 @@ type session struct {
 // received all answers.
 func (e *orderEntry) Session(stream grpc.BidiStreamingServer[pb.SessionRequest, pb.SessionResponse]) error {
 	s := &session{e: e, stream: stream, who: callerOf(stream.Context())}
+	s.inOrder = len(metadata.ValueFromIncomingContext(stream.Context(), pb.InOrderKey)) > 0
 	s.changed = sync.NewCond(&s.mu)
 	ctx, cancel := e.streaming(stream.Context())
 	defer cancel()
@@ -169,6 +172,9 @@ func (s *session) take(in *pb.SessionRequest) error {
 		if _, open := s.e.x.Load().participantOf(r.account); !open {
 			delete(s.accounts, r.account)
 		}
+	}
+	if s.inOrder && answer.Response.Inconclusive(false) {
+		return statusOf(risk.Unavailable, "a request must be sent again, so the later ones were not executed")
 	}
 	return nil
 }

@@ -143,7 +143,7 @@ func (r *request) offset(o *pb.SubmitRequest) (err error) {
 	return err
 }
 
-// submit submits an order. Its reports come from its records.
+// submit checks an order, and leaves it to Flush. Its reports come from its records.
 func (r *request) submit() error {
 	o, err := r.newOrder()
 	if err != nil {
@@ -154,6 +154,9 @@ func (r *request) submit() error {
 		return err
 	}
 	o.Account = a.id
+	if r.isResend() || o.TriggerPrice != "" { // the checks below ask the exchange what earlier orders have done
+		r.trader.Flush()
+	}
 	if handled, err := r.taken(a, o.ClientOrderId); handled || err != nil {
 		return err
 	}
@@ -167,21 +170,7 @@ func (r *request) submit() error {
 		return err
 	}
 	o.Resend, o.SentAfterGlobalSeq = r.isResend(), r.sentAfter()
-	noted := a.expect(o.ClientOrderId, o.Instrument, r.refuseOrder)
-	got, err := r.send(func(retry bool) (*pb.OrderResponse, error) {
-		o.Resend = o.Resend || retry
-		return r.trader.server.entry.Submit(r, o)
-	})
-	repeated := a.sent.Answered(noted, got.GetSeq())
-	switch {
-	case err != nil:
-		return err
-	case got.RejectReason != "":
-		return refused(got)
-	case repeated:
-		return r.repeated(a, o.ClientOrderId)
-	}
-	a.learn(o.ClientOrderId, got.OrderId)
+	r.trader.gather(&placement{request: r, order: o, owner: a})
 	return nil
 }
 

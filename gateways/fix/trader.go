@@ -46,6 +46,7 @@ type trader struct {
 	pace    *rate.Limiter
 	asked   chan struct{} // semaphore for the client's pending queries
 	search  chan struct{} // held while the shards are searched for the client
+	burst   []*placement  // used only by the goroutine that reads the client's messages
 
 	mu       sync.Mutex
 	holder   *Holder                  // guarded by mu, like what follows
@@ -368,17 +369,21 @@ func (t *trader) Take(m wire.Message, waited time.Duration) {
 	k := kinds[m.Get(tags.MsgType)]
 	r := &request{Context: ctx, Message: m, kind: k, trader: t, holder: t.holder, began: time.Now(), waited: waited}
 	t.mu.Unlock()
-	refuse := (*request).refuseBusiness
-	if k != nil {
-		refuse = k.refuse
+	refuse := func(f *faults.Fault) {
+		t.Flush() // rejections keep the order of the messages
+		if k == nil {
+			r.refuseBusiness(f)
+		} else {
+			k.refuse(r, f)
+		}
 	}
 	if !t.pace.Allow() {
 		t.server.metrics.refused.WithLabelValues("flood").Inc()
-		refuse(r, &faults.Fault{Reason: "overloaded", Business: 4, Text: fmt.Sprintf("more than %d messages a second: send fewer", t.server.options.Rate)})
+		refuse(&faults.Fault{Reason: "overloaded", Business: 4, Text: fmt.Sprintf("more than %d messages a second: send fewer", t.server.options.Rate)})
 		return
 	}
 	if k == nil {
-		refuse(r, &faults.Fault{Business: 3, Text: fmt.Sprintf("MsgType (35): %.10q: docs/fix.md lists what is supported", m.Get(tags.MsgType))})
+		refuse(&faults.Fault{Business: 3, Text: fmt.Sprintf("MsgType (35): %.10q: docs/fix.md lists what is supported", m.Get(tags.MsgType))})
 		return
 	}
 	err := r.holder.May(k.method)
@@ -393,7 +398,7 @@ func (t *trader) Take(m wire.Message, waited time.Duration) {
 		err = k.do(r)
 	}
 	if err != nil {
-		k.refuse(r, r.fault(err))
+		refuse(r.fault(err))
 	}
 }
 

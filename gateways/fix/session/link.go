@@ -9,6 +9,8 @@ import (
 const (
 	// queueBytesMax bounds the messages queued for a client. A resend of all kept reports must fit.
 	queueBytesMax = 2 * keptBytesMax
+	// readBytes is how much is read from a connection at once: about a hundred orders.
+	readBytes = 16 << 10
 	// writeMax is how long a write may block because the client does not read.
 	writeMax = 10 * time.Second
 	// lingerMax is how long a client may take to hang up after a Logout.
@@ -23,13 +25,13 @@ type link struct {
 	done      chan struct{} // closed when reading has ended
 
 	mu       sync.Mutex
-	queue    net.Buffers // guarded by mu, like what follows
-	queued   int         // bytes in queue
-	sent     time.Time   // when the last message was queued
-	received time.Time   // when the last message was read, or its handling ended
-	busy     bool        // a message is being handled
-	tested   bool        // a TestRequest is outstanding
-	ending   bool        // a Logout was queued, or the client reads too slowly
+	queue    []byte    // guarded by mu, like what follows
+	queued   int       // bytes in queue
+	sent     time.Time // when the last message was queued
+	received time.Time // when the last message was read, or its handling ended
+	busy     bool      // a message is being handled
+	tested   bool      // a TestRequest is outstanding
+	ending   bool      // a Logout was queued, or the client reads too slowly
 }
 
 func newLink(c net.Conn) *link {
@@ -50,7 +52,7 @@ func (l *link) put(message []byte) bool {
 		_ = l.Close() // the reader sees it
 		return false
 	}
-	l.queue = append(l.queue, message)
+	l.queue = append(l.queue, message...) // net.Buffers would write each message by itself to a wrapped connection
 	l.queued += len(message)
 	l.sent = time.Now()
 	select {
@@ -107,7 +109,7 @@ func (l *link) write(s *Session) {
 		l.queue = nil
 		l.mu.Unlock()
 		_ = l.SetWriteDeadline(time.Now().Add(writeMax)) // an error shows in the write
-		if _, err := next.WriteTo(l.Conn); err != nil {
+		if _, err := l.Write(next); err != nil {
 			_ = l.Close() // the reader sees it
 			return
 		}

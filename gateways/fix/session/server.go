@@ -6,6 +6,7 @@
 package session
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -228,7 +229,8 @@ func (s *Server) serve(c net.Conn) {
 		now := secure.ConnectionState()
 		c, state = secure, &now
 	}
-	in := wire.NewReader(c, messageBytesMax)
+	source := &input{from: c, before: func() {}}
+	in := wire.NewReader(bufio.NewReaderSize(source, readBytes), messageBytesMax)
 	first, err := in.Read()
 	wrong, is := errors.AsType[*wire.Malformed](err)
 	for ; is && wrong.Garbled; wrong, is = errors.AsType[*wire.Malformed](err) {
@@ -250,6 +252,7 @@ func (s *Server) serve(c net.Conn) {
 	}
 	defer one.leave(l)
 	go l.write(one)
+	source.before = func() { one.flush(l) }
 	one.read(l, in)
 }
 
@@ -282,7 +285,7 @@ func (s *Server) rejectLogon(c net.Conn, one *Session, first wire.Message, why s
 
 // header returns the first fields of a message to a client.
 func (s *Server) header(kind, client string, number int64, at time.Time) wire.Body {
-	var b wire.Body
+	b := make(wire.Body, 0, 96)
 	b.Add(tags.MsgType, kind)
 	b.Int(tags.MsgSeqNum, number)
 	b.Add(tags.SenderCompID, s.config.CompID)

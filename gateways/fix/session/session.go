@@ -59,7 +59,7 @@ type Session struct {
 	lost      bool     // the client lacks messages that cannot be resent: its next logon resets the session
 	begun     time.Time
 	reserved  int64 // the file reserves outgoing numbers below this
-	noted     int64 // the value of in that the file has; it excludes the message being handled
+	noted     int64 // the value of in that the file has; it excludes the messages being handled
 	file      *journal.File
 	notes     []string
 	cursors   map[string]uint64 // by stream; see Execution
@@ -302,11 +302,11 @@ func (s *Session) count(number int64) {
 	}
 }
 
-// noteIn stores which of the client's messages have been handled. REQUIRES: mu held.
-func (s *Session) noteIn() {
-	if s.in != s.noted && !s.lost {
-		s.noted = s.in
-		s.file.In(s.in)
+// noteIn stores that the client's messages before next have been handled. REQUIRES: mu held.
+func (s *Session) noteIn(next int64) {
+	if next != s.noted && !s.lost {
+		s.noted = next
+		s.file.In(next)
 	}
 }
 
@@ -446,7 +446,7 @@ func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start 
 	if !reset && number >= s.in {
 		s.ask(number)
 	}
-	s.noteIn()
+	s.noteIn(s.in)
 	return start, nil
 }
 

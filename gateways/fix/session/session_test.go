@@ -728,7 +728,7 @@ func TestARewrittenFileCountsFinishedMessages(t *testing.T) {
 	for range 2 {
 		s.restart()
 		s.in = 2
-		if s.noteIn(); s.file.Load().In != 2 {
+		if s.noteIn(s.in); s.file.Load().In != 2 {
 			t.Error("the Logon of a reset is not counted")
 		}
 	}
@@ -770,4 +770,35 @@ func TestPassMovesCursorsForward(t *testing.T) {
 	if got := cursors(); len(got) != 0 {
 		t.Errorf("after a reset, the file has the cursors %v", got)
 	}
+}
+
+// puttingOff is an application with gathered orders.
+type puttingOff struct {
+	Application
+	flush func()
+}
+
+func (p *puttingOff) Gathered() bool { return p.flush != nil }
+func (p *puttingOff) Flush()         { p.flush(); p.flush = nil }
+
+// After a crash the client must resend the orders that were put off, but none that it saw rejected.
+func TestTheFileCountsNoOrderThatIsPutOff(t *testing.T) {
+	kept, _ := keep(t, "")
+	s := &Session{file: kept.File("one")}
+	expects := func(want int64) {
+		t.Helper()
+		if got := s.file.Load().In; got != want {
+			t.Errorf("the next process expects message %d, want %d", got, want)
+		}
+	}
+	s.app = &puttingOff{flush: func() {
+		expects(1)
+		s.Handled(wire.Message{{Tag: 34, Value: "2"}})
+		expects(3)
+	}}
+	s.restart()
+	s.advance(5)
+	s.handledAll()
+	s.flush(newLink(nil))
+	expects(5)
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
@@ -20,23 +21,74 @@ func (s *Session) read(l *link, from *wire.Reader) {
 			if wrong.Garbled {
 				continue
 			}
+			s.flush(l)
 			s.Logout(wrong.Error())
 			break
 		}
 		if err != nil {
+			s.flush(l)
 			return
 		}
 		s.server.received.Add(1)
+		if m.Get(tags.MsgType) != "D" {
+			s.flush(l)
+		}
 		l.read(true)
 		if err := s.take(m); err != nil {
+			s.flush(l)
 			s.Logout(err.Error())
 		}
-		s.mu.Lock()
-		s.noteIn() // only now: after a crash during the handling, the client resends the message
-		s.mu.Unlock()
+		s.handledAll()
 		l.read(false)
 	}
+	s.flush(l)
 	l.drain()
+}
+
+// gatherer is an Application whose Take may put off a NewOrderSingle, to execute several at once. The session calls Flush
+// before any other message, before it reads from the connection, and at the connection's end.
+type gatherer interface {
+	Gathered() bool
+	Flush()
+}
+
+// input calls a function before each read.
+type input struct {
+	from   io.Reader
+	before func()
+}
+
+func (i *input) Read(p []byte) (int, error) {
+	i.before()
+	return i.from.Read(p)
+}
+
+func (s *Session) flush(l *link) {
+	if g, is := s.app.(gatherer); is && g.Gathered() {
+		l.read(true)
+		g.Flush()
+		s.handledAll()
+		l.read(false)
+	}
+}
+
+// handledAll stores that the messages so far are handled, unless some were put off. After a crash before that, the client
+// resends them.
+func (s *Session) handledAll() {
+	if g, is := s.app.(gatherer); is && g.Gathered() {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.noteIn(s.in)
+}
+
+// Handled stores that a message which the application had put off is handled, like all before it.
+func (s *Session) Handled(m wire.Message) {
+	number, _ := wire.Number(m.Get(tags.MsgSeqNum))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.noteIn(number + 1)
 }
 
 // clock estimates how long a client's messages were in flight or queued. The client's clock may be off, but by the same

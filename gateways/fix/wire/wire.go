@@ -215,11 +215,11 @@ func (b *Body) Int(tag int, n int64) { b.Add(tag, strconv.FormatInt(n, 10)) }
 // Frame returns the bytes of a message. header begins with MsgType.
 func Frame(header, body Body) []byte {
 	out := make([]byte, 0, len(header)+len(body)+32)
-	out = fmt.Appendf(out, "8=%s%c9=%d%c", Begin, soh, len(header)+len(body), soh)
-	out = append(append(out, header...), body...)
+	out = strconv.AppendInt(append(out, "8="+Begin+string(soh)+"9="...), int64(len(header)+len(body)), 10)
+	out = append(append(append(out, soh), header...), body...)
 	var sum byte
 	for _, b := range out {
 		sum += b
 	}
-	return fmt.Appendf(out, "10=%03d%c", sum, soh)
+	return append(out, '1', '0', '=', '0'+sum/100, '0'+sum/10%10, '0'+sum%10, soh)
 }
