@@ -36,6 +36,7 @@ var Access = identity.Access{
 	storagepb.Query_Instruments_FullMethodName: readers,
 
 	storagepb.Stubs_Find_FullMethodName:    readers,
+	storagepb.Stubs_List_FullMethodName:    readers,
 	storagepb.Stubs_Restore_FullMethodName: writers,
 
 	// A leader calls Status on the other members to find one that can take over.

@@ -40,6 +40,24 @@ func (s *stubs) Find(ctx context.Context, req *storagepb.FindStubsRequest) (*sto
 	return out, nil
 }
 
+// List serves storagepb.StubsServer.
+func (s *stubs) List(ctx context.Context, req *storagepb.ListStubsRequest) (*storagepb.FindStubsResponse, error) {
+	after, err := symbol(req.After)
+	if err != nil && req.After != "" {
+		return nil, err
+	}
+	view, err := s.server.replica.Read(ctx, false)
+	if err != nil {
+		return nil, asStatus(err)
+	}
+	defer view.Release()
+	out := new(storagepb.FindStubsResponse)
+	for _, st := range view.Shard.Released(after, req.FromTime, trimStreamsMax) {
+		out.Instruments = append(out.Instruments, statsProto(&st))
+	}
+	return out, nil
+}
+
 // Restore serves storagepb.StubsServer.
 func (s *stubs) Restore(ctx context.Context, req *storagepb.RestoreStubsRequest) (*storagepb.RestoreStubsResponse, error) {
 	if n, where := len(req.Stubs), len(req.Where); n == 0 || n > trimStreamsMax || where == 0 || where > sharddir.WhereBytesMax {

@@ -148,11 +148,11 @@ func (t *trader) eachLacked(ctx context.Context, shard string, ins []*instrument
 
 // eachFormer calls yield with each delisted instrument of a shard whose reports a client may lack, and releases the others.
 func (t *trader) eachFormer(ctx context.Context, shard string, known *listed.Known, has map[uint64]received.Reports, hold int, yield func(*instrument)) error {
-	held, err := t.server.options.Storage.DurableInstruments(ctx, shard)
+	held, err := t.server.past.Streams(ctx, shard, has)
 	if err != nil {
 		return err
 	}
-	for _, st := range held.Instruments {
+	for _, st := range held {
 		if known.Find(st.Instrument) != nil {
 			continue
 		}

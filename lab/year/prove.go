@@ -63,7 +63,7 @@ func (r *run) prove(ctx context.Context) error {
 	if err := r.compareAccounts(ctx); err != nil {
 		return err
 	}
-	was, err := r.chains(ctx, shards)
+	was, err := chains(ctx, shards)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (r *run) compareRestored(ctx context.Context, was map[string]string) error 
 		return err
 	}
 	defer c.Close()
-	is, err := r.chains(ctx, c.MapPath)
+	is, err := chains(ctx, c.MapPath)
 	if err != nil {
 		return err
 	}

@@ -274,7 +274,7 @@ func grown(months []Month) (faults []string) {
 }
 
 // chains returns the last seq and the chain hash of every stream that has records, also of the released series.
-func (r *run) chains(ctx context.Context, shards string) (map[string]string, error) {
+func chains(ctx context.Context, shards string) (map[string]string, error) {
 	m, err := client.LoadMap(shards)
 	if err != nil {
 		return nil, err
@@ -284,21 +284,17 @@ func (r *run) chains(ctx context.Context, shards string) (map[string]string, err
 		return nil, err
 	}
 	defer c.Close()
-	var names []string
-	for _, day := range tradingDays(r.Days) {
-		names = append(names, series(day)...)
-	}
 	all := make(map[string]string)
 	for _, s := range m.Shards {
 		have, err := c.Instruments(ctx, s.Name, client.Replica{})
 		if err != nil {
 			return nil, err
 		}
-		released, err := c.Stubs(ctx, s.Name, client.Replica{}, names)
+		released, err := c.Released(ctx, s.Name, 0)
 		if err != nil {
 			return nil, err
 		}
-		for _, in := range slices.Concat(have.Instruments, released.Instruments) {
+		for _, in := range slices.Concat(have.Instruments, released) {
 			if in.LastSeq > 0 {
 				all[in.Instrument] = fmt.Sprintf("%d records, chain hash %08x", in.LastSeq, in.Chain)
 			}

@@ -39,6 +39,25 @@ func (c *Client) Stubs(ctx context.Context, shardName string, from Replica, inst
 	return all, nil
 }
 
+// Released returns a shard's released instruments whose last record is not older than fromTime, in Unix nanoseconds.
+func (c *Client) Released(ctx context.Context, shardName string, fromTime int64) (all []*storagepb.InstrumentStats, err error) {
+	for after := ""; ; after = all[len(all)-1].Instrument {
+		var page *storagepb.FindStubsResponse
+		err := c.route(ctx, shardName, Replica{}, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
+			ctx, cancel := c.attempt(ctx)
+			defer cancel()
+			page, err = storagepb.NewStubsClient(conn).List(ctx, &storagepb.ListStubsRequest{After: after, FromTime: fromTime})
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		if all = append(all, page.Instruments...); len(page.Instruments) < stubsMax {
+			return all, nil
+		}
+	}
+}
+
 // RestoreStubs makes a shard remember released instruments, whose records are in where.
 func (c *Client) RestoreStubs(ctx context.Context, shardName, where string, stubs []*storagepb.Stub) error {
 	for part := range slices.Chunk(stubs, stubsMax) {

@@ -76,6 +76,60 @@ func (x *FindStubsRequest) GetStale() bool {
 	return false
 }
 
+type ListStubsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The last name of the previous answer; empty at first.
+	After string `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	// Omits instruments whose last record is older, in Unix nanoseconds.
+	FromTime      int64 `protobuf:"varint,2,opt,name=from_time,json=fromTime,proto3" json:"from_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListStubsRequest) Reset() {
+	*x = ListStubsRequest{}
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListStubsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListStubsRequest) ProtoMessage() {}
+
+func (x *ListStubsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListStubsRequest.ProtoReflect.Descriptor instead.
+func (*ListStubsRequest) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_stubs_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ListStubsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListStubsRequest) GetFromTime() int64 {
+	if x != nil {
+		return x.FromTime
+	}
+	return 0
+}
+
 type FindStubsResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Instruments []*InstrumentStats     `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
@@ -87,7 +141,7 @@ type FindStubsResponse struct {
 
 func (x *FindStubsResponse) Reset() {
 	*x = FindStubsResponse{}
-	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[1]
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -99,7 +153,7 @@ func (x *FindStubsResponse) String() string {
 func (*FindStubsResponse) ProtoMessage() {}
 
 func (x *FindStubsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[1]
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -112,7 +166,7 @@ func (x *FindStubsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindStubsResponse.ProtoReflect.Descriptor instead.
 func (*FindStubsResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_stubs_proto_rawDescGZIP(), []int{1}
+	return file_storagenode_storagepb_stubs_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *FindStubsResponse) GetInstruments() []*InstrumentStats {
@@ -141,7 +195,7 @@ type RestoreStubsRequest struct {
 
 func (x *RestoreStubsRequest) Reset() {
 	*x = RestoreStubsRequest{}
-	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[2]
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -153,7 +207,7 @@ func (x *RestoreStubsRequest) String() string {
 func (*RestoreStubsRequest) ProtoMessage() {}
 
 func (x *RestoreStubsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[2]
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -166,7 +220,7 @@ func (x *RestoreStubsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreStubsRequest.ProtoReflect.Descriptor instead.
 func (*RestoreStubsRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_stubs_proto_rawDescGZIP(), []int{2}
+	return file_storagenode_storagepb_stubs_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RestoreStubsRequest) GetStubs() []*Stub {
@@ -197,7 +251,7 @@ type Stub struct {
 
 func (x *Stub) Reset() {
 	*x = Stub{}
-	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[3]
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -209,7 +263,7 @@ func (x *Stub) String() string {
 func (*Stub) ProtoMessage() {}
 
 func (x *Stub) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[3]
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -222,7 +276,7 @@ func (x *Stub) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stub.ProtoReflect.Descriptor instead.
 func (*Stub) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_stubs_proto_rawDescGZIP(), []int{3}
+	return file_storagenode_storagepb_stubs_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Stub) GetFirstRecord() []byte {
@@ -261,7 +315,7 @@ type RestoreStubsResponse struct {
 
 func (x *RestoreStubsResponse) Reset() {
 	*x = RestoreStubsResponse{}
-	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[4]
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -273,7 +327,7 @@ func (x *RestoreStubsResponse) String() string {
 func (*RestoreStubsResponse) ProtoMessage() {}
 
 func (x *RestoreStubsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[4]
+	mi := &file_storagenode_storagepb_stubs_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -286,7 +340,7 @@ func (x *RestoreStubsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreStubsResponse.ProtoReflect.Descriptor instead.
 func (*RestoreStubsResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_stubs_proto_rawDescGZIP(), []int{4}
+	return file_storagenode_storagepb_stubs_proto_rawDescGZIP(), []int{5}
 }
 
 var File_storagenode_storagepb_stubs_proto protoreflect.FileDescriptor
@@ -296,7 +350,10 @@ const file_storagenode_storagepb_stubs_proto_rawDesc = "" +
 	"!storagenode/storagepb/stubs.proto\x12\x18countinghouse.storage.v1\x1a#storagenode/storagepb/storage.proto\"J\n" +
 	"\x10FindStubsRequest\x12 \n" +
 	"\vinstruments\x18\x01 \x03(\tR\vinstruments\x12\x14\n" +
-	"\x05stale\x18\x02 \x01(\bR\x05stale\"\x83\x01\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"E\n" +
+	"\x10ListStubsRequest\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x1b\n" +
+	"\tfrom_time\x18\x02 \x01(\x03R\bfromTime\"\x83\x01\n" +
 	"\x11FindStubsResponse\x12K\n" +
 	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12!\n" +
 	"\flast_records\x18\x02 \x01(\fR\vlastRecords\"a\n" +
@@ -309,9 +366,10 @@ const file_storagenode_storagepb_stubs_proto_rawDesc = "" +
 	"lastRecord\x12\x14\n" +
 	"\x05chain\x18\x03 \x01(\rR\x05chain\x12\x1b\n" +
 	"\tid_ranges\x18\x04 \x03(\x04R\bidRanges\"\x16\n" +
-	"\x14RestoreStubsResponse2\xd2\x01\n" +
+	"\x14RestoreStubsResponse2\xb3\x02\n" +
 	"\x05Stubs\x12_\n" +
-	"\x04Find\x12*.countinghouse.storage.v1.FindStubsRequest\x1a+.countinghouse.storage.v1.FindStubsResponse\x12h\n" +
+	"\x04Find\x12*.countinghouse.storage.v1.FindStubsRequest\x1a+.countinghouse.storage.v1.FindStubsResponse\x12_\n" +
+	"\x04List\x12*.countinghouse.storage.v1.ListStubsRequest\x1a+.countinghouse.storage.v1.FindStubsResponse\x12h\n" +
 	"\aRestore\x12-.countinghouse.storage.v1.RestoreStubsRequest\x1a..countinghouse.storage.v1.RestoreStubsResponseB>Z<github.com/countinghouse/countinghouse/storagenode/storagepbb\x06proto3"
 
 var (
@@ -326,24 +384,27 @@ func file_storagenode_storagepb_stubs_proto_rawDescGZIP() []byte {
 	return file_storagenode_storagepb_stubs_proto_rawDescData
 }
 
-var file_storagenode_storagepb_stubs_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_storagenode_storagepb_stubs_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_storagenode_storagepb_stubs_proto_goTypes = []any{
 	(*FindStubsRequest)(nil),     // 0: countinghouse.storage.v1.FindStubsRequest
-	(*FindStubsResponse)(nil),    // 1: countinghouse.storage.v1.FindStubsResponse
-	(*RestoreStubsRequest)(nil),  // 2: countinghouse.storage.v1.RestoreStubsRequest
-	(*Stub)(nil),                 // 3: countinghouse.storage.v1.Stub
-	(*RestoreStubsResponse)(nil), // 4: countinghouse.storage.v1.RestoreStubsResponse
-	(*InstrumentStats)(nil),      // 5: countinghouse.storage.v1.InstrumentStats
+	(*ListStubsRequest)(nil),     // 1: countinghouse.storage.v1.ListStubsRequest
+	(*FindStubsResponse)(nil),    // 2: countinghouse.storage.v1.FindStubsResponse
+	(*RestoreStubsRequest)(nil),  // 3: countinghouse.storage.v1.RestoreStubsRequest
+	(*Stub)(nil),                 // 4: countinghouse.storage.v1.Stub
+	(*RestoreStubsResponse)(nil), // 5: countinghouse.storage.v1.RestoreStubsResponse
+	(*InstrumentStats)(nil),      // 6: countinghouse.storage.v1.InstrumentStats
 }
 var file_storagenode_storagepb_stubs_proto_depIdxs = []int32{
-	5, // 0: countinghouse.storage.v1.FindStubsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
-	3, // 1: countinghouse.storage.v1.RestoreStubsRequest.stubs:type_name -> countinghouse.storage.v1.Stub
+	6, // 0: countinghouse.storage.v1.FindStubsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
+	4, // 1: countinghouse.storage.v1.RestoreStubsRequest.stubs:type_name -> countinghouse.storage.v1.Stub
 	0, // 2: countinghouse.storage.v1.Stubs.Find:input_type -> countinghouse.storage.v1.FindStubsRequest
-	2, // 3: countinghouse.storage.v1.Stubs.Restore:input_type -> countinghouse.storage.v1.RestoreStubsRequest
-	1, // 4: countinghouse.storage.v1.Stubs.Find:output_type -> countinghouse.storage.v1.FindStubsResponse
-	4, // 5: countinghouse.storage.v1.Stubs.Restore:output_type -> countinghouse.storage.v1.RestoreStubsResponse
-	4, // [4:6] is the sub-list for method output_type
-	2, // [2:4] is the sub-list for method input_type
+	1, // 3: countinghouse.storage.v1.Stubs.List:input_type -> countinghouse.storage.v1.ListStubsRequest
+	3, // 4: countinghouse.storage.v1.Stubs.Restore:input_type -> countinghouse.storage.v1.RestoreStubsRequest
+	2, // 5: countinghouse.storage.v1.Stubs.Find:output_type -> countinghouse.storage.v1.FindStubsResponse
+	2, // 6: countinghouse.storage.v1.Stubs.List:output_type -> countinghouse.storage.v1.FindStubsResponse
+	5, // 7: countinghouse.storage.v1.Stubs.Restore:output_type -> countinghouse.storage.v1.RestoreStubsResponse
+	5, // [5:8] is the sub-list for method output_type
+	2, // [2:5] is the sub-list for method input_type
 	2, // [2:2] is the sub-list for extension type_name
 	2, // [2:2] is the sub-list for extension extendee
 	0, // [0:2] is the sub-list for field type_name
@@ -361,7 +422,7 @@ func file_storagenode_storagepb_stubs_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_storagenode_storagepb_stubs_proto_rawDesc), len(file_storagenode_storagepb_stubs_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -22,6 +22,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Stubs_Find_FullMethodName    = "/countinghouse.storage.v1.Stubs/Find"
+	Stubs_List_FullMethodName    = "/countinghouse.storage.v1.Stubs/List"
 	Stubs_Restore_FullMethodName = "/countinghouse.storage.v1.Stubs/Restore"
 )
 
@@ -31,6 +32,8 @@ const (
 type StubsClient interface {
 	// Find returns the present state of those of the instruments that the shard has ever released.
 	Find(ctx context.Context, in *FindStubsRequest, opts ...grpc.CallOption) (*FindStubsResponse, error)
+	// List returns the next 1024 released instruments by name, or all the rest. It leaves last_records empty.
+	List(ctx context.Context, in *ListStubsRequest, opts ...grpc.CallOption) (*FindStubsResponse, error)
 	// Restore adds stubs, for a restore that leaves their records in the lake. It skips instruments that have records in the shard.
 	Restore(ctx context.Context, in *RestoreStubsRequest, opts ...grpc.CallOption) (*RestoreStubsResponse, error)
 }
@@ -53,6 +56,16 @@ func (c *stubsClient) Find(ctx context.Context, in *FindStubsRequest, opts ...gr
 	return out, nil
 }
 
+func (c *stubsClient) List(ctx context.Context, in *ListStubsRequest, opts ...grpc.CallOption) (*FindStubsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FindStubsResponse)
+	err := c.cc.Invoke(ctx, Stubs_List_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *stubsClient) Restore(ctx context.Context, in *RestoreStubsRequest, opts ...grpc.CallOption) (*RestoreStubsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RestoreStubsResponse)
@@ -69,6 +82,8 @@ func (c *stubsClient) Restore(ctx context.Context, in *RestoreStubsRequest, opts
 type StubsServer interface {
 	// Find returns the present state of those of the instruments that the shard has ever released.
 	Find(context.Context, *FindStubsRequest) (*FindStubsResponse, error)
+	// List returns the next 1024 released instruments by name, or all the rest. It leaves last_records empty.
+	List(context.Context, *ListStubsRequest) (*FindStubsResponse, error)
 	// Restore adds stubs, for a restore that leaves their records in the lake. It skips instruments that have records in the shard.
 	Restore(context.Context, *RestoreStubsRequest) (*RestoreStubsResponse, error)
 	mustEmbedUnimplementedStubsServer()
@@ -83,6 +98,9 @@ type UnimplementedStubsServer struct{}
 
 func (UnimplementedStubsServer) Find(context.Context, *FindStubsRequest) (*FindStubsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Find not implemented")
+}
+func (UnimplementedStubsServer) List(context.Context, *ListStubsRequest) (*FindStubsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method List not implemented")
 }
 func (UnimplementedStubsServer) Restore(context.Context, *RestoreStubsRequest) (*RestoreStubsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Restore not implemented")
@@ -126,6 +144,24 @@ func _Stubs_Find_Handler(srv interface{}, ctx context.Context, dec func(interfac
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Stubs_List_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListStubsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StubsServer).List(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Stubs_List_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StubsServer).List(ctx, req.(*ListStubsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Stubs_Restore_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RestoreStubsRequest)
 	if err := dec(in); err != nil {
@@ -154,6 +190,10 @@ var Stubs_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Find",
 			Handler:    _Stubs_Find_Handler,
+		},
+		{
+			MethodName: "List",
+			Handler:    _Stubs_List_Handler,
 		},
 		{
 			MethodName: "Restore",

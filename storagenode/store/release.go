@@ -93,6 +93,20 @@ func (s *Shard) Stub(sym record.Symbol) (Stats, *record.Record) {
 	return in.stats(), in.view.Load().lastRecord
 }
 
+// Released returns the first released instruments after a name whose last record is not older than fromTime.
+func (s *Shard) Released(after record.Symbol, fromTime int64, limit int) (list []Stats) {
+	set := s.owned.Load()
+	for _, m := range set.stubs {
+		if len(list) == limit {
+			break
+		}
+		if m.LastTime >= fromTime && m.Instrument.Compare(after) > 0 && set.bySymbol[m.Instrument] == nil {
+			list = append(list, releasedAs(m).stats())
+		}
+	}
+	return list
+}
+
 // RestoreStubs adds the stubs of instruments without records here, and returns when they are durable. It is a
 // change of the list, like SetOwned. FSM goroutine only.
 func (s *Shard) RestoreStubs(index uint64, stubs sharddir.Stubs) error {

@@ -245,7 +245,7 @@ func (r *Reader) FirstLacked(ctx context.Context, h *received.Reports, in *liste
 // if the name was never listed.
 func (r *Reader) Former(ctx context.Context, k *listed.Known, name string) (*listed.Instrument, error) {
 	symbol, err := record.MakeSymbol(name)
-	if err != nil || r.Storage.ShardOf(name) == nil {
+	if err != nil || !r.hasShard(ctx, symbol) {
 		return nil, nil
 	}
 	in, terms, decimals := &pb.Instrument{Name: name, Expired: true}, order.Instrument{}, decimalsOf(k)
