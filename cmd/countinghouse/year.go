@@ -16,32 +16,41 @@ import (
 const (
 	yearDaysMax    = 2500
 	yearRecordsMax = 10_000_000
-	yearKeepHot    = 10 * time.Second
+	// All contracts are restored into one shard at the end.
+	yearSeriesMax, yearContractsMax = 400, 65_000
+	yearKeepHot                     = 10 * time.Second
 )
 
 func newYear(s *settings) *cobra.Command {
-	c, keep := year.Config{Days: 250, RecordsPerDay: 20_000, KeepHot: yearKeepHot}, ""
+	c, keep := year.Config{Days: 250, RecordsPerDay: 20_000, ContractsPerDay: 100, KeepHot: yearKeepHot}, ""
 	cmd := &cobra.Command{
 		Use:   "year",
 		Short: "Simulate a year of trading, and check that nothing grows but the lake",
-		Long: "Each trading day lists and expires 100 contracts, beside monthly futures. It starts an exchange,\n" +
+		Long: "Each trading day lists and expires a series of contracts, beside monthly futures. It starts an exchange,\n" +
 			"trades and settles, while an exporter copies the records to a lake and trims old ones from the shards.\n" +
 			"At the end it compares the accounts with what SQL computes from the lake's trades, and restores new\n" +
 			"shards from the lake. It exits with 1 if something differs, or if the last of three or more months takes\n" +
 			"1.5 times the disk, files, names, memory or start time of the second. It needs the programs of \"make lake\".",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			most := min(yearSeriesMax, yearContractsMax/max(c.Days, 1))
+			if !cmd.Flags().Changed("contracts-per-day") {
+				c.ContractsPerDay = min(c.ContractsPerDay, most)
+			}
 			switch {
 			case c.Days < 1 || c.Days > yearDaysMax:
 				return program.Exit(program.ExitUsage, fmt.Errorf("--days %d: use 1 to %d", c.Days, yearDaysMax))
 			case c.RecordsPerDay < 1 || c.RecordsPerDay > yearRecordsMax:
 				return program.Exit(program.ExitUsage, fmt.Errorf("--records-per-day %d: use 1 to %d", c.RecordsPerDay, yearRecordsMax))
+			case c.ContractsPerDay < 0 || c.ContractsPerDay > most:
+				return program.Exit(program.ExitUsage, fmt.Errorf("--contracts-per-day %d: use 0 to %d for %d days", c.ContractsPerDay, most, c.Days))
 			}
 			return s.year(cmd, c, keep)
 		},
 	}
 	cmd.Flags().IntVar(&c.Days, "days", c.Days, "`number` of trading days")
 	cmd.Flags().Uint64Var(&c.RecordsPerDay, "records-per-day", c.RecordsPerDay, "minimum `number` of records per day")
+	cmd.Flags().IntVar(&c.ContractsPerDay, "contracts-per-day", c.ContractsPerDay, "`number` of contracts that are listed and expire each day; 65,000 in all at most")
 	cmd.Flags().DurationVar(&c.KeepHot, "keep-hot", c.KeepHot, "`time` after which records may be trimmed; a day takes some seconds")
 	cmd.Flags().StringVar(&keep, "data-dir", "", "keep all data in this `directory`, which must be empty (default: a temporary one that is removed)")
 	cmd.AddCommand(&cobra.Command{Use: "day DIR YYYYMMDD RECORDS", Hidden: true, Args: cobra.ExactArgs(3), RunE: func(cmd *cobra.Command, args []string) error {

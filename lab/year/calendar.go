@@ -61,7 +61,7 @@ func streams(last time.Time) []string {
 }
 
 // instrumentFile returns the instrument file for a day: the contracts of the monthsOpen nearest months, and its series.
-func instrumentFile(day time.Time) string {
+func instrumentFile(day time.Time, series []string) string {
 	var b strings.Builder
 	b.WriteString("currency: CNY\nminor_unit: \"0.01\"\ninstruments:\n")
 	for month := nearest(day); month < nearest(day)+monthsOpen; month++ {
@@ -71,7 +71,7 @@ func instrumentFile(day time.Time) string {
 				contract(p.name, month), lastTradingDay(month).Format(time.DateOnly), p.terms)
 		}
 	}
-	for _, name := range series(day) {
+	for _, name := range series {
 		fmt.Fprintf(&b, `- {name: %s, last_trading_day: %q, tick: "0.2", long_margin: "0.12", short_margin: "0.12", `+
 			`fees: {per: lot, open: "1", close: "1", close_today: "1"}, price_limit: "0.10", max_order_volume: 20, %s}`+"\n",
 			name, day.Format(time.DateOnly), products[0].terms)

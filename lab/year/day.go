@@ -134,7 +134,7 @@ func newFlow(x *exchange.Exchange, day uint32, records uint64) (*player.Player, 
 	flow, err := player.New(synthetic.Config{Seed: uint64(day), Events: max(records, 1000), Rate: 1e6, Accounts: accounts},
 		terms, func(i int) float64 {
 			if strings.HasPrefix(terms[i].Symbol.String(), seriesPrefix) {
-				return 1.0 / seriesContracts
+				return seriesWeight
 			}
 			return 1
 		})

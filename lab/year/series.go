@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// seriesContracts are listed each day, and expire at its end.
-	seriesContracts = 100
-	seriesPrefix    = "D"
-	// seriesKeptDays is how many trading days their names stay in the shard map.
+	// seriesWeight is how much a contract of a series is traded, against a monthly future.
+	seriesWeight = 0.01
+	seriesPrefix = "D"
+	// seriesKeptDays is how many trading days the names of a series stay in the shard map.
 	seriesKeptDays = 10
 	// releaseWait is how long the exporter may take to trim them, beyond twice Config.KeepHot.
 	releaseWait  = 2 * time.Minute
@@ -28,8 +28,8 @@ const (
 )
 
 // series returns the contracts that are traded only on one day.
-func series(day time.Time) []string {
-	names := make([]string, seriesContracts)
+func (c *Config) series(day time.Time) []string {
+	names := make([]string, c.ContractsPerDay)
 	for i := range names {
 		names[i] = fmt.Sprintf("%s%s-%02d", seriesPrefix, day.Format("060102"), i)
 	}
@@ -48,7 +48,7 @@ func (r *run) assign(ctx context.Context, days []time.Time) error {
 		m.Shards[i].Instruments = slices.DeleteFunc(m.Shards[i].Instruments, func(name string) bool { return strings.HasPrefix(name, seriesPrefix) })
 	}
 	for _, day := range days[max(len(days)-seriesKeptDays, 0):] {
-		for i, name := range series(day) {
+		for i, name := range r.series(day) {
 			s := &m.Shards[i%len(m.Shards)]
 			s.Instruments = append(s.Instruments, name)
 		}

@@ -33,6 +33,8 @@ type Config struct {
 	SQL           string   // path of countinghouse-sql
 	Progress      func(format string, args ...any)
 	Month         func(Month) // is called at the end of each month
+
+	ContractsPerDay int // are listed each day, and expire at its end
 }
 
 // Month holds the resources that a month used.
@@ -167,7 +169,7 @@ func (r *run) day(ctx context.Context, days []time.Time) error {
 		return err
 	}
 	day := days[len(days)-1]
-	if err := atomicfile.Write(filepath.Join(r.Dir, instruments), []byte(instrumentFile(day))); err != nil {
+	if err := atomicfile.Write(filepath.Join(r.Dir, instruments), []byte(instrumentFile(day, r.series(day)))); err != nil {
 		return err
 	}
 	r.last = statusLine{}

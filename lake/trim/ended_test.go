@@ -63,6 +63,7 @@ func (v *venue) config(c *client.Client) exchange.Config {
 	content := served(v.T, v.lake, 0)
 	return exchange.Config{
 		Shards: c.Map(), Instruments: set, OutboxDir: filepath.Join(v.TempDir(), "outbox"), SegmentRecords: 4096,
+		QuotaBytes: 8 << 20, OfflineAfter: time.Minute,
 		Archives: []checkpoint.Source{func(context.Context, uint64) (io.ReadCloser, error) {
 			return io.NopCloser(bytes.NewReader(content)), nil
 		}},
@@ -102,12 +103,16 @@ func (v *venue) restored() {
 	v.shards.Close()
 	v.shards = laketest.StartShards(v.T, 1)
 	v.must(v.shards.Client.Reassign(v.ctx, "s2", []string{"OTHER"}))
+	v.restore(v.shards.Client, "")
+}
+
+func (v *venue) restore(c *client.Client, shard string) {
 	contents, err := readback.Load(v.ctx, v.lake)
 	v.must(err)
 	cut, err := contents.Cut(v.ctx, readback.Point{})
 	v.must(err)
 	for range 2 {
-		v.must(errorOf(restore.Run(v.ctx, restore.Config{Client: v.shards.Client, Lake: v.lake, Cut: cut})))
+		v.must(errorOf(restore.Run(v.ctx, restore.Config{Client: c, Lake: v.lake, Cut: cut, Shard: shard})))
 	}
 }
 
@@ -136,15 +141,19 @@ func TestDelistedStreamsLeave(t *testing.T) {
 	standby, err := exchange.Follow(ctx, config)
 	v.must(err)
 	defer standby.Close()
-	for end := v.journalEnd(c); standby.Published() < end; {
-		v.must(ctx.Err(), standby.Err())
-		v.journalEnd(c)
-	}
 	v.must(standby.Obstacle())
 	x, err = standby.TakeOver(ctx, config)
 	v.must(err)
 	v.finish(x, v.withoutNames())
 
+	// The sender of a restored shard passes the records of ended streams that the journal still has.
+	v.must(v.shards.RenewShard(ctx, "s2", []string{record.RestoreStream}), c.Reassign(ctx, "s2", []string{record.RestoreStream}))
+	v.restore(v.withoutNames(), "s2")
+	v.must(c.Reassign(ctx, "s2", nil))
+	v.works(v.withoutNames())
+
+	v.restored()
+	v.works(v.shards.Client) // without a journal, a start opens every stream of the map
 	v.restored()
 	c = v.shards.Client
 	if _, err := streams.Follow(v.withoutNames(), 0).Read(ctx, func(streams.Transactions) error { return nil }); !errors.Is(err, rpcerr.ErrTrimmed) {
@@ -163,10 +172,4 @@ func TestDelistedStreamsLeave(t *testing.T) {
 	if err := c.Reassign(ctx, "s2", nil); !errors.Is(err, rpcerr.ErrInvalid) {
 		t.Errorf("a release of instruments that are trimmed, but listed: %v", err)
 	}
-}
-
-func (v *venue) journalEnd(c *client.Client) uint64 {
-	state, err := c.Journal(v.ctx)
-	v.must(err)
-	return state.End
 }

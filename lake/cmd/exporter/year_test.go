@@ -12,7 +12,7 @@ import (
 func TestYear(t *testing.T) {
 	dir := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), filepath.Join(build(t), "countinghouse"), "year", "--days", "25", "--records-per-day", "2000",
-		"--keep-hot", "4s", "--data-dir", filepath.Join(dir, "data"), "-o", "json")
+		"--contracts-per-day", "15", "--keep-hot", "4s", "--data-dir", filepath.Join(dir, "data"), "-o", "json")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
@@ -26,9 +26,13 @@ func TestYear(t *testing.T) {
 		Months            []struct {
 			Month    string
 			HotBytes uint64 `json:"hot_bytes"`
+			Names    int
 		}
 	}
 	if err := json.Unmarshal(out, &r); err != nil || !r.OK || !r.AccountsMatch || !r.RestoredIdentical || r.Days != 25 || len(r.Months) != 2 {
 		t.Fatalf("%v: %s", err, out)
+	}
+	if names := r.Months[1].Names; names == 0 || names != r.Months[0].Names {
+		t.Errorf("the number of names changes: %s", out)
 	}
 }
