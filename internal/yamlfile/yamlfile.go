@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,11 +34,23 @@ func Decode(b []byte, into any) error {
 		}
 		return err
 	}
+	if oneDocument(b) {
+		return nil
+	}
 	d := yamlv2.NewDecoder(bytes.NewReader(b))
 	if d.Decode(new(any)) == nil && !errors.Is(d.Decode(new(any)), io.EOF) {
 		return errors.New(`more than one YAML document: take out the line "---" and what follows it`)
 	}
 	return nil
+}
+
+// firstField matches a text that begins, after comments, with a field in the first column.
+var firstField = regexp.MustCompile(`\A(?:(?:#[ -~]*)?\n)*\w+:\s`)
+
+// oneDocument reports whether a text cannot have a second document, which spares a large file a second parse. Fields in
+// the first column go on until a document marker or a directive.
+func oneDocument(b []byte) bool {
+	return firstField.Match(b) && !slices.ContainsFunc([]string{"---", "...", "%"}, func(end string) bool { return bytes.Contains(b, []byte(end)) })
 }
 
 // inflatedBytesMax bounds the text of a compressed file.
