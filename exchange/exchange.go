@@ -115,7 +115,7 @@ func start(ctx context.Context, config Config, c *client.Client, from *Standby) 
 		x.checkpointed = subscriber.NewKnown(r.base.GlobalSeq(), r.base.LastSeqs())
 		x.saved.Copy(&from.saved)
 	}
-	x.checkpoints = CheckpointDir(config)
+	x.checkpoints = sparseCheckpoints(config)
 	x.alive, x.end = context.WithCancel(context.Background())
 	if config.Follow != nil {
 		x.background.Go(func() { config.Follow(x.alive, c) })
@@ -328,7 +328,7 @@ func (x *Exchange) close() (out Closed, err error) {
 	}
 	switch {
 	case ex != nil:
-		s := ex.Snapshot()
+		s := ex.SparseSnapshot()
 		s.Time = ex.Gateway().Latest()
 		out.State = s.State()
 		err = x.note(out.State)

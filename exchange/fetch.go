@@ -29,7 +29,7 @@ func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.
 		if from == nil {
 			continue
 		}
-		s, err := CheckpointDir(*c).Fetch(ctx, from, after, c.StorageWait)
+		s, err := sparseCheckpoints(*c).Fetch(ctx, from, after, c.StorageWait)
 		if err != nil {
 			c.Log.Warn("fetching a checkpoint failed", "error", err)
 		} else if s != nil {

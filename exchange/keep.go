@@ -31,6 +31,12 @@ func CheckpointDir(config Config) checkpoint.Dir {
 	return checkpoint.Dir{Path: config.OutboxDir + ".checkpoints", Cluster: config.Shards.Cluster}
 }
 
+func sparseCheckpoints(config Config) checkpoint.Dir {
+	dir := CheckpointDir(config)
+	dir.Sparse = true
+	return dir
+}
+
 // keepState periodically writes the state file and checkpoints. It also notes at once if records are dropped.
 func (x *Exchange) keepState() {
 	every := x.config.CheckpointEvery
@@ -62,7 +68,7 @@ func (x *Exchange) keepState() {
 		}
 		last = time.Now()
 		var copying time.Duration
-		if copied, copying = x.router.Snapshot(); copied == nil {
+		if copied, copying = x.router.SparseSnapshot(); copied == nil {
 			return
 		}
 		if err := x.noteHash(copied.GlobalSeq, copied.Hash()); err != nil {

@@ -14,7 +14,7 @@ import (
 // loadNewest returns the state of the newest readable checkpoint, or of an empty exchange, and notes which in saved.
 // fetchNewer, if set, is asked for a newer one, which is then kept.
 func (c *Config) loadNewest(ctx context.Context, saved *checkpoint.Newest, fetchNewer fetcher) (*rebuild.Rebuilder, error) {
-	dir := CheckpointDir(*c)
+	dir := sparseCheckpoints(*c)
 	s, damaged, err := dir.Newest()
 	for _, err := range damaged {
 		c.Log.Warn("skipping an unreadable checkpoint", "error", err)

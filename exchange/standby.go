@@ -124,7 +124,7 @@ func Follow(ctx context.Context, config Config) (*Standby, error) {
 	}
 	s := &Standby{
 		config: config, client: c, router: router.New(config.Clock), failed: make(chan struct{}), hurry: make(chan struct{}),
-		checkpoints: CheckpointDir(config),
+		checkpoints: sparseCheckpoints(config),
 	}
 	s.router.Bind(new(router.Lease)) // so that it refuses everything but queries
 	s.gateway = gateway.New(&s.lag, gateway.Options{HeadroomRecords: -1})
@@ -276,7 +276,7 @@ func (s *Standby) run(ctx context.Context, f *streams.Follower) {
 		}
 		if now := s.lag.Published(); s.config.CheckpointEvery > 0 && now > saved && (now-saved >= checkpointRecords || time.Since(at) >= s.config.CheckpointEvery) {
 			saved, at = now, time.Now()
-			state := s.rebuilt.Snapshot()
+			state := s.rebuilt.SparseSnapshot()
 			if err := s.checkpoints.Save(state); err != nil {
 				s.config.Log.Warn("writing a checkpoint failed", "error", err)
 			} else {

@@ -74,7 +74,7 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 		return diverged(err)
 	}
 	to.collect()
-	got := b.Snapshot()
+	got := b.SparseSnapshot()
 	to.collect()
 	if got.Time = to.time; digest(got) == to.digest {
 		return nil

@@ -25,6 +25,14 @@ const suffix = ".checkpoint"
 type Dir struct {
 	Path    string // made by Save
 	Cluster string // which the exchange belongs to
+	Sparse  bool   // read with ReadSparse
+}
+
+func (d Dir) read(from io.Reader) (string, *core.Snapshot, error) {
+	if d.Sparse {
+		return ReadSparse(from)
+	}
+	return Read(from)
 }
 
 // Save writes a checkpoint atomically, and removes old ones.
@@ -129,7 +137,7 @@ func (d Dir) load(globalSeq uint64) (string, *core.Snapshot, error) {
 		return "", nil, err
 	}
 	defer f.Close()
-	return Read(f)
+	return d.read(f)
 }
 
 // RemoveOne removes the checkpoint of a global sequence number.

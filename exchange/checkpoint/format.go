@@ -298,6 +298,12 @@ func (w *writer) answer(to *pb.Answers, a *answers.Answer) {
 
 // Read reads a checkpoint. Errors wrap record.ErrCorrupt or record.ErrVersion, or come from the io.Reader.
 func Read(from io.Reader) (cluster string, s *core.Snapshot, err error) {
+	cluster, s, err = ReadSparse(from)
+	return cluster, s.Spread(), err
+}
+
+// ReadSparse is Read without Spread, so the snapshot's size follows the positions held.
+func ReadSparse(from io.Reader) (cluster string, s *core.Snapshot, err error) {
 	r := &reader{r: bufio.NewReaderSize(from, 1<<18)}
 	if err := r.begin(); err != nil {
 		return "", nil, err
@@ -310,7 +316,6 @@ func Read(from io.Reader) (cluster string, s *core.Snapshot, err error) {
 	if _, err := r.r.ReadByte(); !errors.Is(err, io.EOF) {
 		return "", nil, fmt.Errorf("%w: bytes follow the last part", record.ErrCorrupt)
 	}
-	r.s.Spread()
 	return r.cluster, &r.s, nil
 }
 

@@ -68,7 +68,7 @@ func (c *Copier) copy(m *market.Market) {
 	}
 }
 
-// Snapshot completes the snapshot, which is most of the work.
+// Snapshot completes the sparse snapshot, which is most of the work.
 func (c *Copier) Snapshot() *Snapshot {
 	copyLedger(c.s, &c.ledger)
 	c.s.OlderAnswers, c.s.OlderCash = c.answers.Older(), c.cash.Older()

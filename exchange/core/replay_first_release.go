@@ -79,7 +79,7 @@ func (p *Replayer) readListing(b *record.InstrumentListed) (order.Instrument, er
 
 // HasHash reports whether hash is that of the state, as the release that wrote the records noted it.
 func (p *Replayer) HasHash(hash string) bool {
-	s := p.Snapshot()
+	s := p.SparseSnapshot()
 	return s.Hash() == hash || (p.firstRelease || p.undecided()) && firstrelease.Hash(s, p.e.firstListings) == hash
 }
 

@@ -25,7 +25,10 @@ type (
 )
 
 // Snapshot copies the exchange.
-func (e *Exchange) Snapshot() *Snapshot { return e.snapshot(e.published()) }
+func (e *Exchange) Snapshot() *Snapshot { return e.SparseSnapshot().Spread() }
+
+// SparseSnapshot is Snapshot with Market.Sparse in place of Market.Positions, so its size follows the positions held.
+func (e *Exchange) SparseSnapshot() *Snapshot { return e.snapshot(e.published()) }
 
 // snapshot copies the exchange at once. Unlike a Copier it only reads, so queries may run beside it.
 func (e *Exchange) snapshot(globalSeq uint64) *Snapshot {
@@ -70,7 +73,6 @@ func (e *Exchange) copyMarket(s *Snapshot, m *market.Market) {
 func copyLedger(s *Snapshot, v *account.View) {
 	s.Accounts, s.Assets = v.Accounts(), v.Assets()
 	v.Positions(func(n int) *[]account.Row[account.Position] { return &s.Markets[n].Sparse })
-	s.Spread()
 }
 
 // ErrSnapshot means that a snapshot describes a state that no exchange can reach.
@@ -201,7 +203,7 @@ func (e *Exchange) restoreOrder(m *market.Market, o order.Stop) error {
 // State returns the state in canonical form. It takes time and memory in proportion to accounts and live orders, so it
 // is meant for comparisons, not for the trading path. Most of the time goes into formatting. To format without blocking
 // the exchange, take a Snapshot and call its State.
-func (e *Exchange) State() State { return e.Snapshot().State() }
+func (e *Exchange) State() State { return e.SparseSnapshot().State() }
 
 // StateHash returns the hash of the exchange's state.
-func (e *Exchange) StateHash() string { return e.Snapshot().Hash() }
+func (e *Exchange) StateHash() string { return e.SparseSnapshot().Hash() }

@@ -217,8 +217,11 @@ func (b *Rebuilder) State() core.State { return b.replay.State() }
 func (b *Rebuilder) HasHash(hash string) bool { return b.replay.HasHash(hash) }
 
 // Snapshot returns a copy of the exchange after the last complete transaction.
-func (b *Rebuilder) Snapshot() *core.Snapshot {
-	s := b.replay.Snapshot()
+func (b *Rebuilder) Snapshot() *core.Snapshot { return b.SparseSnapshot().Spread() }
+
+// SparseSnapshot is Snapshot without Spread, so its size follows the positions held.
+func (b *Rebuilder) SparseSnapshot() *core.Snapshot {
+	s := b.replay.SparseSnapshot()
 	s.Time = b.latest
 	return s
 }

@@ -7,13 +7,14 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// sparseFlow returns a flow whose accounts are scattered among so many idle ones that its snapshots are sparse.
+// sparseFlow returns a flow whose accounts are scattered among many idle ones.
 func sparseFlow(t *testing.T, seed uint64) *flow {
 	f := newFlow(t, seed)
 	for id := uint64(10_000); id < 14_200; id++ {
@@ -107,11 +108,27 @@ func TestMemoryFollowsPositions(t *testing.T) {
 	if res := e.Settle(2, 20250102, prices); res.Reason != risk.OK || e.Totals().Trades != accounts/2 {
 		t.Fatalf("%+v after %+v", res, e.Totals())
 	}
-	if s := e.Snapshot(); !after(t, encoded(t, s)).HasHash(s.Hash()) {
+	if s := e.SparseSnapshot(); !after(t, encoded(t, s)).HasHash(s.Hash()) {
 		t.Error("the restored state differs")
 	}
 	if runtime.ReadMemStats(&end); end.TotalAlloc-before.TotalAlloc > bytesMax {
 		t.Errorf("%d bytes were allocated", end.TotalAlloc-before.TotalAlloc)
 	}
 	t.Logf("%d MiB", (end.TotalAlloc-before.TotalAlloc)>>20)
+}
+
+// Programs of release f7594b1 index positions by account, whatever the snapshot's size.
+func TestReleasedSnapshotsHaveAPositionForEachAccount(t *testing.T) {
+	f := sparseFlow(t, 1)
+	for range 200 {
+		f.step()
+	}
+	file := encoded(t, f.ex.SparseSnapshot())
+	_, read, err := checkpoint.Read(bytes.NewReader(file))
+	noError(t, err)
+	for name, s := range map[string]*core.Snapshot{"exchange": f.ex.Snapshot(), "checkpoint": read, "replay": after(t, file).Snapshot()} {
+		if n := len(s.Markets[0].Positions); n != len(s.Accounts) || !bytes.Equal(encoded(t, s), file) {
+			t.Errorf("%s: %d positions for %d accounts, or not the same content", name, n, len(s.Accounts))
+		}
+	}
 }

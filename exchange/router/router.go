@@ -459,7 +459,7 @@ func (r *Router) Owners() (owners []record.Symbol) {
 
 // State is Exchange.State. Other callers wait only as they do for Snapshot.
 func (r *Router) State() (s core.State, ok bool) {
-	copied, _ := r.Snapshot()
+	copied, _ := r.SparseSnapshot()
 	if copied == nil {
 		return core.State{}, false
 	}
@@ -469,6 +469,12 @@ func (r *Router) State() (s core.State, ok bool) {
 // Snapshot is Exchange.Snapshot; nil without an exchange. It blocks orders and queries only for short steps; took is
 // their sum.
 func (r *Router) Snapshot() (s *core.Snapshot, took time.Duration) {
+	s, took = r.SparseSnapshot()
+	return s.Spread(), took
+}
+
+// SparseSnapshot is Snapshot without Spread, so its size follows the positions held.
+func (r *Router) SparseSnapshot() (s *core.Snapshot, took time.Duration) {
 	r.snapshots.RLock()
 	defer r.snapshots.RUnlock()
 	c, took := r.copyMarkets()

@@ -56,7 +56,7 @@ type Market struct {
 	Volume     int64                           // lots traded since the last settlement
 	Turnover   int64                           // ticks × lots traded since the last settlement
 	LotWorth   int64                           // minor units, see account.Ledger
-	Positions  []account.Position              // by account index, in a small snapshot; see Spread. Read it with AllPositions
+	Positions  []account.Position              // by account index; nil in a sparse snapshot. AllPositions reads either
 	Sparse     []account.Row[account.Position] // ascending by account, in place of Positions
 	Opened     account.Opened                  // since the last settlement, nil if it is not kept
 	Late       []uint32                        // account indexes, ascending, of those whose settlement has no AccountUpdate yet
@@ -72,14 +72,11 @@ func (m *Market) AllPositions() iter.Seq2[uint32, *account.Position] {
 	return account.Rows(m.Positions, m.Sparse)
 }
 
-// spreadMax is the largest product of accounts and markets, or of accounts and assets, that Spread lays out in full.
-const spreadMax = 1 << 14
-
-// Spread moves a small snapshot's positions and amounts from Sparse to the lists by account index, which programs
-// written for release f7594b1 read. Whoever makes a snapshot calls it once.
-func (s *Snapshot) Spread() {
-	if len(s.Accounts)*max(len(s.Markets), len(s.Assets)) > spreadMax {
-		return
+// Spread moves a sparse snapshot's positions and amounts to the lists by account index, and returns s. Those take memory
+// for each account in each instrument.
+func (s *Snapshot) Spread() *Snapshot {
+	if s == nil {
+		return nil
 	}
 	for n := range s.Markets {
 		m := &s.Markets[n]
@@ -89,6 +86,7 @@ func (s *Snapshot) Spread() {
 		x := &s.Assets[n]
 		x.Amounts, x.Sparse = account.Dense(x.Sparse, len(s.Accounts)), nil
 	}
+	return s
 }
 
 // Stated returns a copy of an order from Bids or Asks, together with its last day, name and iceberg state.

@@ -86,7 +86,7 @@ func Fill(ctx context.Context, dir string, records uint64, out io.Writer) error 
 	if err := x.WaitDrained(ctx); err != nil {
 		return err
 	}
-	state, _ := x.Router().Snapshot()
+	state, _ := x.Router().SparseSnapshot()
 	return end(ctx, enc, state, statusLine{})
 }
 
@@ -97,7 +97,7 @@ func Start(ctx context.Context, dir string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	before, _ := x.Router().Snapshot()
+	before, _ := x.Router().SparseSnapshot()
 	terms := x.Config().Instruments.Instruments[0]
 	n := core.NewOrder{Instrument: terms.Symbol, Account: 1, Side: record.Buy, Offset: record.Open, Price: terms.LowerLimit, Volume: 1}
 	if res := x.Router().Submit(&n); res.Reason != risk.OK {

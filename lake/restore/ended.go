@@ -59,7 +59,7 @@ func (r *run) readEnded(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		_, s, err := checkpoint.Read(bytes.NewReader(content))
+		_, s, err := checkpoint.ReadSparse(bytes.NewReader(content))
 		if errors.Is(err, record.ErrCorrupt) {
 			continue
 		}

@@ -52,7 +52,7 @@ func (c *checkpoints) Checkpoint(r *pb.CheckpointRequest, to grpc.ServerStreamin
 		}
 		content, err := c.lake.Get(to.Context(), c.lake.CheckpointPath(globalSeq))
 		if err == nil {
-			_, _, err = checkpoint.Read(bytes.NewReader(content))
+			_, _, err = checkpoint.ReadSparse(bytes.NewReader(content))
 		}
 		if errors.Is(err, record.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
 			continue

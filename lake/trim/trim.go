@@ -166,7 +166,7 @@ func (t *Trimmer) step(ctx context.Context, contents *readback.Contents, limit r
 	if err := t.replay(ctx, contents, b, cut.GlobalSeq, held); err != nil {
 		return 0, fmt.Errorf("read back records %d to %d from lake %s: %w", after+1, cut.GlobalSeq, t.Lake.Root(), err)
 	}
-	state := b.Snapshot()
+	state := b.SparseSnapshot()
 	noteDelisted(held, state)
 	if err := t.save(ctx, state); err != nil {
 		return 0, err
@@ -272,7 +272,7 @@ func (t *Trimmer) load(ctx context.Context, globalSeq uint64) (*core.Snapshot, e
 	if err != nil {
 		return nil, err
 	}
-	cluster, s, err := checkpoint.Read(bytes.NewReader(content))
+	cluster, s, err := checkpoint.ReadSparse(bytes.NewReader(content))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
