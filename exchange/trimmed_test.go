@@ -87,7 +87,8 @@ func TestStartAfterRecordsHaveLeft(t *testing.T) {
 	after("with its own checkpoint, and accepting losses", loses, last.GlobalSeq)
 
 	without := copyOf(t, config)
-	if err := os.RemoveAll(without.OutboxDir + ".checkpoints"); err != nil {
+	// The outbox still has every record. With its state file, a start could replay it instead of reading the shards.
+	if err := errors.Join(os.RemoveAll(without.OutboxDir+".checkpoints"), os.Remove(without.OutboxDir+".state")); err != nil {
 		t.Fatal(err)
 	}
 	mustRefuse(t, without, ErrNoCheckpoint, "the test's lake")
