@@ -47,7 +47,11 @@ func (l *Ledger) reserve(instrument int, o *order.Order, lots, margin, fee int64
 		a.FrozenFee += fee
 		l.owners.add(i, margin)
 	}
-	h := l.edit(b, i).Holding(side, o.Offset)
+	row := b.rows.get(i) // edit, which is too large to be inlined
+	if row == 0 {
+		row = l.addRow(b, i)
+	}
+	h := l.positions.Edit(row).Holding(side, o.Offset)
 	switch {
 	case o.Offset.Opens() || b.base != nil: // of a base asset, all lots on order count as opening
 		h.Opening += lots

@@ -140,14 +140,17 @@ func (l *Ledger) scan(b *book) iter.Seq2[entry, *Position] {
 	}
 }
 
-// Prefetch starts to load an account and its position into the CPU cache.
+// Prefetch starts to load an account's position into the CPU cache.
 func (l *Ledger) Prefetch(instrument int, i uint32) {
-	l.prefetch(entry{i, l.books[instrument].rows.get(i)})
+	p := unsafe.Pointer(l.Peek(instrument, i))
+	prefetch.Lines(p, unsafe.Add(p, third), unsafe.Add(p, 2*third), p)
 }
+
+// third is a cache line of a position.
+const third = unsafe.Sizeof(Position{}) / 3
 
 func (l *Ledger) prefetch(e entry) {
 	p := unsafe.Pointer(l.positions.Get(e.row))
-	const third = unsafe.Sizeof(Position{}) / 3 // a cache line
 	prefetch.Lines(p, unsafe.Add(p, third), unsafe.Add(p, 2*third), unsafe.Pointer(l.accounts.Get(e.account)))
 }
 

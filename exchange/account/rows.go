@@ -10,8 +10,11 @@ type rowIndex struct {
 	count  int
 }
 
-// directPerRow is how many entries of rowIndex.direct a row pays for.
-const directPerRow = 16
+// rowIndex.direct may have directMin entries, and directPerRow more for each row.
+const (
+	directMin    = 512
+	directPerRow = 16
+)
 
 func (x *rowIndex) get(i uint32) uint32 {
 	if int(i) < len(x.direct) {
@@ -23,7 +26,7 @@ func (x *rowIndex) get(i uint32) uint32 {
 // put adds an account that has no row yet.
 func (x *rowIndex) put(i, row uint32) {
 	x.count++
-	if n := max(int(i)+1, 2*len(x.direct)); int(i) >= len(x.direct) && n <= directPerRow*x.count {
+	if n := max(int(i)+1, 2*len(x.direct)); int(i) >= len(x.direct) && n <= directMin+directPerRow*x.count {
 		x.widen(n)
 	}
 	switch {

@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"unsafe"
 
 	"github.com/countinghouse/countinghouse/exchange/internal/cow"
-	"github.com/countinghouse/countinghouse/internal/prefetch"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -46,24 +44,28 @@ type Forgotten struct {
 	Rising    uint64 // how many of the last ones each had the highest id so far
 }
 
-// tier is a List that knows the account indexes of its last Kept answers.
+// tier is a List with a stub for each of its last Kept answers.
 type tier struct {
 	List
-	accounts []uint32 // by position in a generation
+	stubs []stub // by position in a generation
 }
 
-// add is List.Add for account i. retired is the answer that was added Kept answers before, or nil; of is its account.
-func (t *tier) add(i uint32, account, id uint64) (added, retired *Answer, of uint32) {
-	added = t.Add(account, id)
-	if t.old.count == 0 {
-		t.accounts = append(t.accounts, i)
-		return added, nil, 0
+// stub is what it takes to retire an answer. Reading the answer itself would cost every request two cache lines.
+type stub struct {
+	id, globalSeq uint64
+	account       uint32 // index
+	used          bool
+}
+
+// swap stores the stub of the answer that was just added, and returns that of the one Kept answers before it.
+func (t *tier) swap(s stub) (retired stub) {
+	if len(t.stubs) < Kept {
+		t.stubs = append(t.stubs, s)
+		return stub{}
 	}
-	at := t.young.count - 1
-	of, t.accounts[at] = t.accounts[at], i
-	soon := t.old.at((at + answersQueued) % Kept)
-	prefetch.Lines(unsafe.Pointer(&soon.ID), unsafe.Pointer(&soon.GlobalSeq), unsafe.Pointer(&soon.Terms), unsafe.Pointer(&t.accounts[(at+answersQueued)%Kept]))
-	return added, t.old.at(at), of
+	at := &t.stubs[t.young.count-1]
+	retired, *at = *at, s
+	return retired
 }
 
 // Open adds an account with the next index. participant is zero if it has no owner.
@@ -118,52 +120,55 @@ func (m *Memory) Counts(i uint32) bool {
 	return i < m.forgotten.Len() && m.forgotten.Get(i).Rising >= countedMin
 }
 
-// Add is List.Add for the account with index i.
-func (m *Memory) Add(i uint32, account, id uint64) *Answer {
-	added, retired, of := m.addRecent(i, account, id)
-	if retired != nil && m.busy > 0 && m.members[m.members[of].owner].recent < Busy {
-		spared, older, olderOf := m.spared.add(of, retired.Account, retired.ID)
-		*spared = *retired
-		retired, of = older, olderOf
+// Add is List.Add for the account with index i. It also sets GlobalSeq.
+func (m *Memory) Add(i uint32, account, id, globalSeq uint64) *Answer {
+	added := m.recent.Add(account, id)
+	added.GlobalSeq = globalSeq
+	retired := m.count(stub{id, globalSeq, i, true})
+	if retired.used && m.busy > 0 && m.members[m.members[retired.account].owner].recent < Busy {
+		a := m.recent.old.at(m.recent.young.count - 1)
+		*m.spared.Add(a.Account, a.ID) = *a
+		retired = m.spared.swap(retired)
 	}
-	if retired != nil {
-		m.forget(of, retired)
+	if retired.used {
+		m.forget(retired)
 	}
 	return added
 }
 
-// addRecent is tier.add for the recent list. It keeps the counts.
-func (m *Memory) addRecent(i uint32, account, id uint64) (added, retired *Answer, of uint32) {
-	added, retired, of = m.recent.add(i, account, id)
-	own := &m.members[i]
-	own.highest = max(own.highest, id)
+// count is tier.swap for the recent list. It keeps the participants' counts.
+func (m *Memory) count(s stub) (retired stub) {
+	retired = m.recent.swap(s)
+	own := &m.members[s.account]
+	own.highest = max(own.highest, s.id)
 	owner := &m.members[own.owner]
 	if owner.recent++; owner.recent == Busy {
 		m.busy++
 	}
-	if retired != nil {
-		owner = &m.members[m.members[of].owner]
+	if retired.used {
+		owner = &m.members[m.members[retired.account].owner]
 		if owner.recent--; owner.recent == Busy-1 {
 			m.busy--
 		}
 	}
-	return added, retired, of
+	return retired
 }
 
-func (m *Memory) forget(i uint32, a *Answer) {
+func (m *Memory) forget(s stub) {
+	i := s.account
 	if i >= m.forgotten.Len() {
 		m.forgotten.Extend(i + 1)
 	}
 	f := m.forgotten.Edit(i)
-	if f.High == 0 || a.ID < f.Low {
-		f.Low = a.ID
+	if f.High == 0 || s.id < f.Low {
+		f.Low = s.id
 	}
-	if f.Rising++; a.ID <= f.High {
+	if f.Rising++; s.id <= f.High {
 		f.Rising = 0
 	}
-	f.High, f.GlobalSeq = max(f.High, a.ID), max(f.GlobalSeq, a.GlobalSeq)
+	f.High, f.GlobalSeq = max(f.High, s.id), max(f.GlobalSeq, s.globalSeq)
 	if m.Filtered {
-		m.filter.add(i, a.ID)
+		m.filter.add(i, s.id)
 	}
 }
 
@@ -211,19 +216,19 @@ func (m *Memory) Restore(recent [][]Answer, older *Older, index func(id uint64) 
 		for k := range chunk {
 			a := &chunk[k]
 			i, ok := index(a.Account)
-			var added *Answer
-			switch {
+			switch s := (stub{a.ID, a.GlobalSeq, i, true}); {
 			case !ok:
 				return fmt.Errorf("an answer to account %d, which is not open", a.Account)
 			case n < len(older.Spared):
-				added, _, _ = m.spared.add(i, a.Account, a.ID)
+				*m.spared.Add(a.Account, a.ID) = *a
+				m.spared.swap(s)
 				m.members[i].highest = max(m.members[i].highest, a.ID)
 			case len(older.Spared)+len(older.Forgotten) > 0:
-				added, _, _ = m.addRecent(i, a.Account, a.ID)
+				*m.recent.Add(a.Account, a.ID) = *a
+				m.count(s)
 			default: // nothing has retired yet, as in every checkpoint of release f7594b1
-				added = m.Add(i, a.Account, a.ID)
+				*m.Add(i, a.Account, a.ID, a.GlobalSeq) = *a
 			}
-			*added = *a
 		}
 	}
 	return nil

@@ -54,9 +54,10 @@ func TestNoAcceptedIDIsTakenForNew(t *testing.T) {
 		if n == restoreAt {
 			twin = restored(t, m.Recent().Chunks(), m.View().Older())
 		}
-		all[n], m.Add(s.account, uint64(s.account), s.id).GlobalSeq = s, uint64(n+1)
+		all[n] = s
+		m.Add(s.account, uint64(s.account), s.id, uint64(n+1))
 		if twin != nil {
-			twin.Add(s.account, uint64(s.account), s.id).GlobalSeq = uint64(n + 1)
+			twin.Add(s.account, uint64(s.account), s.id, uint64(n+1))
 		}
 	}
 	if !reflect.DeepEqual(m.forgotten.Slice(), twin.forgotten.Slice()) || m.spared.young.count != twin.spared.young.count {

@@ -17,15 +17,15 @@ func (e *Exchange) remember(typ record.Type, m *market.Market, account uint32, i
 }
 
 func (e *Exchange) rememberResult(typ record.Type, m *market.Market, account uint32, id uint64, terms uint32, res *Result) {
-	a := e.answers.Add(account, e.ledger.PeekAccount(account).ID, id)
+	a := e.answers.Add(account, e.ledger.PeekAccount(account).ID, id, res.GlobalSeq)
 	a.Instrument = m.Terms.Symbol
 	a.OrderID, a.Filled, a.Remaining = res.OrderID, res.Filled, res.Remaining
-	a.Turnover, a.Fees, a.Seq, a.GlobalSeq = res.Turnover, res.Fees, res.Seq, res.GlobalSeq
+	a.Turnover, a.Fees, a.Seq = res.Turnover, res.Fees, res.Seq
 	a.Request, a.Status, a.Terms = typ, uint8(res.Status), terms
 }
 
 func (e *Exchange) keep(account uint32, a *answers.Answer) {
-	*e.answers.Add(account, a.Account, a.ID) = *a
+	*e.answers.Add(account, a.Account, a.ID, a.GlobalSeq) = *a
 }
 
 // tooOld reports whether n is a resend whose first attempt may have been accepted and forgotten.
@@ -59,7 +59,7 @@ func (e *Exchange) rememberCash(typ record.Type, in record.Symbol, account uint6
 		return
 	}
 	i, _ := e.ledger.Find(account)
-	*e.cash.Add(i, account, reference) = answers.Answer{Instrument: in, Account: account, ID: reference, Filled: res.Balance, Remaining: amount, Seq: res.Seq, GlobalSeq: res.GlobalSeq, Request: typ}
+	*e.cash.Add(i, account, reference, res.GlobalSeq) = answers.Answer{Instrument: in, Account: account, ID: reference, Filled: res.Balance, Remaining: amount, Seq: res.Seq, GlobalSeq: res.GlobalSeq, Request: typ}
 }
 
 // Answer returns the remembered answer to an order, amend or cancel by client order id; ok is false if there is none.

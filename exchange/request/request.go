@@ -30,12 +30,12 @@ type NewOrder struct {
 	Trigger      record.Trigger
 	TriggerPrice int64  // ticks
 	ValidUntil   uint32 // yyyymmdd, the last day of a GTD order; 0 for others
-	// Display, if positive, makes this an iceberg order that shows this many lots at a time. It must be able to rest.
-	Display int64
 	// PriceFault is OK, or the reason why Price or TriggerPrice cannot state the requested price:
 	// risk.OffTick or risk.OutsideLimits. The order is refused for this reason unless
 	// an earlier check fails.
 	PriceFault risk.Reason
+	// Display, if positive, makes this an iceberg order that shows this many lots at a time. It must be able to rest.
+	Display int64
 	// SentAfter is a global sequence number that was final before the first attempt was sent, or 0. With it, a resend
 	// is refused as too old only if a later request of the account was forgotten.
 	SentAfter uint64

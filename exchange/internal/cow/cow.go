@@ -1,7 +1,10 @@
 // Package cow has a copy-on-write array, which a checkpoint reads while trading goes on.
 package cow
 
-import "slices"
+import (
+	"slices"
+	"unsafe"
+)
 
 // pageItems is the number of items that are allocated and copied together.
 const pageItems = 128
@@ -16,7 +19,12 @@ type View[T any] struct {
 func (v *View[T]) Len() uint32 { return v.count }
 
 // Get returns item i, which the caller must not modify. It may not show what a later Edit changes.
-func (v *View[T]) Get(i uint32) *T { return &v.pages[i/pageItems][i%pageItems] }
+func (v *View[T]) Get(i uint32) *T { return item(v.pages[i/pageItems], i) }
+
+// item is &page[i%pageItems] without the compiler's nil check, which would read the page's first cache line.
+func item[T any](page *[pageItems]T, i uint32) *T {
+	return (*T)(unsafe.Add(unsafe.Pointer(page), uintptr(i%pageItems)*unsafe.Sizeof(page[0])))
+}
 
 // Slice returns a copy of all items.
 func (v *View[T]) Slice() []T {
@@ -46,14 +54,14 @@ func (a *Array[T]) Edit(i uint32) *T {
 		copied := *a.pages[i/pageItems]
 		*page, a.pages[i/pageItems] = &copied, &copied
 	}
-	return &(*page)[i%pageItems]
+	return item(*page, i)
 }
 
 // Append adds an item and returns its index.
-func (a *Array[T]) Append(item T) uint32 {
+func (a *Array[T]) Append(value T) uint32 {
 	i := a.count
 	a.Extend(i + 1)
-	*a.Edit(i) = item
+	*a.Edit(i) = value
 	return i
 }
 
