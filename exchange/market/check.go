@@ -27,7 +27,7 @@ func (m *Market) CheckLots(l *account.Ledger, p *account.Position, d *order.Orde
 			return risk.PositionLimit
 		}
 	}
-	return risk.Worth(l.Account(d.AccountIndex), l.LotWorth(m.Index), record.Open, volume)
+	return risk.Worth(l.PeekAccount(d.AccountIndex), l.LotWorth(m.Index), record.Open, volume)
 }
 
 // InTheWay returns the account's resting closing orders that must be cancelled, newest first, to free the lots that d
@@ -69,7 +69,7 @@ func (m *Market) CheckMakers(p *account.Position, d *order.Order, cancelOwn bool
 // count, at the last prices in marks.
 func (m *Market) CheckFunds(l *account.Ledger, marks []int64, d, old *order.Order) risk.Reason {
 	more := l.Commits(m.Index, d, old)
-	a, inCurrency := l.Account(d.AccountIndex), m.Terms.InCurrency()
+	a, inCurrency := l.PeekAccount(d.AccountIndex), m.Terms.InCurrency()
 	cash := more
 	if d.Offset.Opens() && !m.Terms.Spot() { // floating profits may pay for margin, but not for what can be withdrawn
 		cash = 0

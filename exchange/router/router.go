@@ -23,17 +23,17 @@ import (
 // Before Start and after Close a Router answers requests with risk.Unavailable and
 // queries with nothing.
 type Router struct {
-	mu    sync.Mutex
-	ex    *core.Exchange // nil until Start and after Close
-	clock func() int64
-	last  int64  // time of the last request; times never go back
-	lease *Lease // nil without a standby
+	mu     sync.Mutex
+	ex     *core.Exchange // nil until Start and after Close
+	clock  func() int64
+	last   int64        // time of the last request; times never go back
+	lease  *Lease       // nil without a standby
+	copier *core.Copier // nil unless Snapshot is copying markets
 
 	// control is locked before mu by every change but an order, an amend or a cancel. Snapshot holds it until the
 	// markets are copied.
 	control   sync.Mutex
 	snapshots sync.RWMutex // read-locked by Snapshot, which uses the exchange until it returns
-	copier    *core.Copier // nil unless Snapshot is copying markets
 
 	refused [riskReasons]atomic.Uint64
 }
