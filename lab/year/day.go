@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/core"
@@ -26,6 +27,8 @@ const (
 	lagMax      = 1 << 16        // records; above this lag, the flow waits for the shards
 	instruments = "instruments.yaml"
 	outbox      = "outbox"
+	// journalKeep is about a simulated day. With the default of an hour, the journal would keep the whole year.
+	journalKeep = time.Second
 )
 
 // statusLine is a JSON line that a day's exchange process writes.
@@ -106,6 +109,7 @@ func open(ctx context.Context, dir string) (*exchange.Exchange, error) {
 	}
 	return exchange.Open(ctx, exchange.Config{
 		Shards: m, Instruments: set, InstrumentFile: file, OutboxDir: filepath.Join(dir, outbox), Delivery: delivery,
+		JournalKeep: journalKeep,
 	})
 }
 
