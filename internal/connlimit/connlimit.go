@@ -26,8 +26,10 @@ import (
 )
 
 const (
-	// Default is the default limit of a server. Highest is the most files that Linux lets a process open by default.
-	Default, Highest = 4096, 1 << 20
+	// Default is the default limit of a server.
+	Default = 4096
+	// Highest is the most files that Linux lets a process open by default.
+	Highest = 1 << 20
 	// reserveDivisor divides the limit into the number of places that clients can not take.
 	reserveDivisor = 8
 	// refusedFor is how long a refused connection stays open, so that its client learns why. Closing it then makes the
