@@ -199,6 +199,7 @@ type Ledger struct {
 
 	groups map[record.Symbol]*group
 	netted []*group // scratch for free
+	wide   wideLosses
 	owners owners
 	assets []*Asset // in the order in which instruments named them
 	pools  bool     // whether any instrument has ever had a pooled position limit
@@ -258,6 +259,7 @@ func (l *Ledger) RemoveInstrument(instrument int) { l.RemoveInstruments(instrume
 
 // RemoveInstruments is RemoveInstrument for several instruments. It renumbers the others once.
 func (l *Ledger) RemoveInstruments(instruments ...int) {
+	l.wide.forget()
 	from := len(l.books)
 	for _, n := range instruments {
 		b := l.books[n]

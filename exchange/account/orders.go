@@ -241,4 +241,5 @@ func (l *Ledger) remargin(b *book, i uint32, p *Position, h *Holding) {
 	margin := b.terms.MarginOf(side, h.Volume(), h.Cost())
 	l.tie(b, i, side, margin-h.Margin)
 	h.Margin = margin
+	l.wide.note(b)
 }

@@ -44,6 +44,7 @@ func (l *Ledger) CloseAll(instrument int, lot int64) {
 		p.Long, p.Short = Holding{}, Holding{}
 		l.note(b, i)
 	}
+	l.wide.note(b)
 	clear(b.pool)
 	clear(b.opened)
 }
@@ -192,6 +193,7 @@ func (l *Ledger) Withdrawable(i uint32, prices []int64) int64 { return l.free(i,
 func (l *Ledger) free(i uint32, prices []int64, profits bool) int64 {
 	free := l.accounts.Get(i).Available()
 	for instrument, p := range l.held(i) {
+		l.wide.visited++
 		b := l.books[instrument]
 		floating := b.floating(p, b.terms.Turnover(prices[instrument]))
 		switch {

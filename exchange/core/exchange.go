@@ -71,8 +71,10 @@ func New(gw *gateway.Gateway) *Exchange {
 }
 
 func empty() *Exchange {
+	ledger := account.NewLedger()
+	ledger.KeepLosses()
 	return &Exchange{
-		ledger:   account.NewLedger(),
+		ledger:   ledger,
 		cash:     answers.Memory{Filtered: true},
 		bySymbol: market.NewIndex(),
 		books:    matching.NewArena(),

@@ -81,7 +81,7 @@ func (m *Market) CheckFunds(l *account.Ledger, marks []int64, d, old *order.Orde
 	if inCurrency && more <= a.Available()-a.Worth || !d.Offset.Opens() || more <= 0 {
 		return risk.OK
 	}
-	if more > l.Spendable(m.Index, d.AccountIndex, marks) {
+	if !l.Affords(m.Index, d.AccountIndex, marks, more) {
 		return risk.InsufficientFunds
 	}
 	return risk.OK
