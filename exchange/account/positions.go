@@ -146,6 +146,14 @@ func (l *Ledger) Prefetch(instrument int, i uint32) {
 	prefetch.Lines(p, unsafe.Add(p, third), unsafe.Add(p, 2*third), p)
 }
 
+// PrefetchUpdate is Prefetch for all that Update reads.
+func (l *Ledger) PrefetchUpdate(instrument int, i uint32) {
+	l.prefetch(entry{i, l.books[instrument].rows.get(i)})
+}
+
+// PositionCount returns the number of positions that take memory, including empty ones.
+func (l *Ledger) PositionCount() int { return int(l.positions.Len()) - 1 - len(l.freeRows) }
+
 // third is a cache line of a position.
 const third = unsafe.Sizeof(Position{}) / 3
 

@@ -123,6 +123,9 @@ func (e *Exchange) portion(want int) int {
 }
 
 func (e *Exchange) settle(m *market.Market, s *gateway.Settlement) {
+	if e.lateUpdates == nil {
+		e.lateUpdates = make([]holding, 0, e.ledger.PositionCount())
+	}
 	for _, i := range e.ledger.Holders(m.Index) {
 		e.lateUpdates = append(e.lateUpdates, holding{m, i})
 	}
@@ -154,6 +157,9 @@ func (e *Exchange) stateSettled(now int64) bool {
 		n = e.portion(n)
 		if !e.gw.Begin(n, gateway.Urgent) {
 			return false
+		}
+		for _, h := range e.lateUpdates[:n] {
+			e.ledger.PrefetchUpdate(m.Index, h.account)
 		}
 		for _, h := range e.lateUpdates[:n] {
 			e.ledger.Update(m.Index, h.account, e.gw.Account(&m.Stream, now))
