@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -56,4 +57,24 @@ func TestHeapGrowsByHugePages(t *testing.T) {
 		t.Errorf("of 64 MB, %d bytes are in huge pages", n)
 	}
 	runtime.KeepAlive(kept)
+}
+
+// An ordinary allocation that begins in memory which the process has used before is cleared as a whole.
+func TestAdviceAfterGarbageTouchesNoMemory(t *testing.T) {
+	const size = 512 << 20
+	peak := func() int64 {
+		var use syscall.Rusage
+		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &use); err != nil {
+			t.Fatal(err)
+		}
+		return use.Maxrss << 10
+	}
+	before := peak()
+	for range 2 {
+		advise(size)
+		runtime.GC()
+	}
+	if grown := peak() - before; grown > size/4 {
+		t.Errorf("the peak has grown by %d MiB", grown>>20)
+	}
 }
