@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -93,5 +94,21 @@ func TestALongListWaitsForTheJournal(t *testing.T) {
 	x := open(t, config)
 	if n, why := x.Stats().Core.Instruments, fmt.Sprint(x.Recovery().Postponed); n != listedBeforeJournalMax || !strings.Contains(why, "3 new instruments wait") {
 		t.Errorf("%d are listed: %s", n, why)
+	}
+}
+
+// A mistyped name or prefix looks like a removal beside a new contract. A delisting would lose halts and settlement prices.
+func TestAMistypedNameDelistsNothing(t *testing.T) {
+	config, file := testConfig(t, startStorage(t, 1).Map()), contractFile{t, filepath.Join(t.TempDir(), "instruments.yaml")}
+	config.InstrumentFile = file.path
+	file.write(contracts("IF2501", "IC2501"))
+	x := open(t, config)
+	mistyped, err := order.ParseSet([]byte(contracts("IF2501", "JC2501")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var waits postponed
+	if err := x.follow(mistyped.Instruments, &waits); err != nil || x.Stats().Core.Instruments != 2 || !strings.Contains(fmt.Sprint(waits.why), "stay listed") {
+		t.Errorf("%d are listed: %v, %v", x.Stats().Core.Instruments, waits.why, err)
 	}
 }

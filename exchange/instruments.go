@@ -263,6 +263,10 @@ func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 	if err := errors.Join(x.limit(&c, x.router.Totals().Instruments, x.router.Instrument), summary(unowned)); err != nil {
 		waits.why = append(waits.why, err)
 	}
+	if len(c.Delist) > 0 && slices.ContainsFunc(waits.unowned, func(sym record.Symbol) bool { return x.client.ShardOf(sym.String()) == nil }) {
+		waits.why = append(waits.why, fmt.Errorf("%d instruments that the file lacks stay listed, because a name without a shard may be a typing error", len(c.Delist)))
+		c.Delist = nil
+	}
 	if len(c.List)+len(c.Delist) == 0 {
 		return nil
 	}

@@ -112,11 +112,12 @@ func TestInstrumentsFollowTheirFile(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 
-	// A faulty file changes nothing. Instruments with positions stay, unused ones are delisted, and a new contract
-	// waits for its shard.
+	// A faulty file changes nothing. A new contract waits for its shard. Then unused instruments are delisted, and
+	// those with positions stay.
 	file.write("instruments: [")
 	file.write(contracts("IF2502"))
-	awaitListed(t, x, "IF2501")
+	awaitStats(t, x.Stats, faultyFile)
+	awaitListed(t, x, "IF2501", "IC2501")
 	grown := storage.Map()
 	grown.Shards[0].Instruments = append(grown.Shards[0].Instruments, "IF2502")
 	if _, err := x.Client().AssignInstruments(t.Context(), grown.Shards[0].Name, grown.Shards[0].Instruments); err != nil {
