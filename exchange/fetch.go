@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 // fetcher returns a checkpoint from elsewhere, nil if there is none that is newer than after.
@@ -16,15 +18,25 @@ type fetcher func(ctx context.Context, after uint64) *core.Snapshot
 
 // fromPartner asks the other exchange.
 func (c *Config) fromPartner(ctx context.Context, after uint64) *core.Snapshot {
-	return c.fetch(ctx, after, c.FetchCheckpoint)
+	s, _ := c.fetch(ctx, after, c.FetchCheckpoint)
+	return s
 }
 
-// fromArchives returns the newest checkpoint of all archives.
+// archivePause is the time between two rounds of asking the archives.
+const archivePause = 500 * time.Millisecond
+
+// fromArchives returns the newest checkpoint of all archives. Without any, it waits StorageWait for those that fail,
+// because an exporter may be starting too.
 func (c *Config) fromArchives(ctx context.Context, after uint64) *core.Snapshot {
-	return c.fetch(ctx, after, c.Archives...)
+	for began := time.Now(); ; {
+		s, failed := c.fetch(ctx, after, c.Archives...)
+		if s != nil || !failed || time.Since(began) >= c.StorageWait || !sleep.For(ctx, archivePause) {
+			return s
+		}
+	}
 }
 
-func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.Source) (newest *core.Snapshot) {
+func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.Source) (newest *core.Snapshot, failed bool) {
 	for _, from := range sources {
 		if from == nil {
 			continue
@@ -32,12 +44,13 @@ func (c *Config) fetch(ctx context.Context, after uint64, sources ...checkpoint.
 		s, err := sparseCheckpoints(*c).Fetch(ctx, from, after, c.StorageWait)
 		if err != nil {
 			c.Log.Warn("fetching a checkpoint failed", "error", err)
+			failed = true
 		} else if s != nil {
 			c.Log.Info("fetched a checkpoint", "global_seq", s.GlobalSeq)
 			newest, after = s, s.GlobalSeq
 		}
 	}
-	return newest
+	return newest, failed
 }
 
 // errTrimmedStart returns the error for a start whose first records were trimmed, and that has no checkpoint.

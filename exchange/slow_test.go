@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -125,6 +126,16 @@ func TestSlowCheckpointSource(t *testing.T) {
 	}
 	if config.fromArchives(bounded(t), 0) == nil {
 		t.Error("no checkpoint was fetched")
+	}
+	asked := 0
+	config.StorageWait, config.Archives = time.Minute, []checkpoint.Source{func(_ context.Context, after uint64) (io.ReadCloser, error) {
+		if asked++; asked == 1 {
+			return nil, syscall.ECONNREFUSED
+		}
+		return CheckpointDir(config).Open(after)
+	}}
+	if config.fromArchives(bounded(t), 0) == nil {
+		t.Error("an exporter that was still starting was not asked again")
 	}
 }
 
