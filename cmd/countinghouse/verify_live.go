@@ -108,7 +108,7 @@ func compareRecords(ctx context.Context, p *output.Printer, c *client.Client, t 
 		found("%d global sequence numbers are on no record", result.Lost)
 	}
 	if result.Trimmed > 0 {
-		p.Note("%s records were trimmed and not compared", output.Count(result.Trimmed))
+		p.Note("%s records were trimmed and not compared, besides those of ended streams that the shard map lacks", output.Count(result.Trimmed))
 	}
 	if result.Voided > 0 {
 		p.Note("%s records were lost with an outbox, as a HistoryCut records", output.Count(result.Voided))
@@ -139,7 +139,7 @@ func auditAll(ctx context.Context, p *output.Printer, c *client.Client, t *targe
 			last = max(last, st.LastGlobalSeq)
 		}
 	}
-	return audit.Run(ctx, audit.Cluster{Client: c}, streams, last, func(records uint64) {
+	return audit.Run(ctx, audit.Cluster{Client: c}.Once(), streams, last, func(records uint64) {
 		p.Progress("comparing records: %s", output.Count(records))
 	})
 }

@@ -140,7 +140,7 @@ func (a *auditor) stream(ctx context.Context, s Stream, progress func(uint64)) e
 	last := held.Last
 	a.result.Trimmed += held.Trimmed
 	a.trimmed = max(a.trimmed, held.TrimmedGlobalSeq)
-	reference := make([]record.Record, 0, windowRecords)
+	reference := make([]record.Record, 0, min(last, windowRecords))
 	for first := held.Trimmed + 1; first <= last; first += windowRecords {
 		end := min(last, first+windowRecords-1)
 		reference = reference[:0]

@@ -18,20 +18,41 @@ func (c Cluster) Scan(ctx context.Context, _, member string, sym record.Symbol, 
 
 // Held implements Source.
 func (c Cluster) Held(ctx context.Context, shard, member string, sym record.Symbol) (Held, error) {
-	held, err := c.Client.Instruments(ctx, shard, client.Replica{Member: member})
-	if err != nil {
-		return Held{}, err
-	}
-	var out Held
-	for _, st := range held.Instruments {
-		if st.Instrument == sym.String() {
-			out.Last, out.Trimmed = st.LastSeq, st.TrimmedSeq
+	return c.Once().Held(ctx, shard, member, sym)
+}
+
+// Once returns a Source for one Run, which asks each member for its streams only once.
+func (c Cluster) Once() Source { return &once{c, make(map[[2]string]*heldStreams)} }
+
+type once struct {
+	Cluster
+	members map[[2]string]*heldStreams // by shard and member
+}
+
+type heldStreams struct {
+	byName map[string]Held
+	ended  uint64 // the last record of the ended streams. The map may lack them, and their records then leave gaps
+}
+
+func (o *once) Held(ctx context.Context, shard, member string, sym record.Symbol) (Held, error) {
+	key := [2]string{shard, member}
+	all := o.members[key]
+	if all == nil {
+		answer, err := o.Client.Instruments(ctx, shard, client.Replica{Member: member})
+		if err != nil {
+			return Held{}, err
 		}
-		if st.Instrument == sym.String() || st.Ended { // the map may lack an ended stream, whose records then leave gaps
-			out.TrimmedGlobalSeq = max(out.TrimmedGlobalSeq, st.TrimmedGlobalSeq)
+		all = &heldStreams{byName: make(map[string]Held, len(answer.Instruments))}
+		for _, st := range answer.Instruments {
+			if all.byName[st.Instrument] = (Held{st.LastSeq, st.TrimmedSeq, st.TrimmedGlobalSeq}); st.Ended {
+				all.ended = max(all.ended, st.TrimmedGlobalSeq)
+			}
 		}
+		o.members[key] = all
 	}
-	return out, nil
+	held := all.byName[sym.String()]
+	held.TrimmedGlobalSeq = max(held.TrimmedGlobalSeq, all.ended)
+	return held, nil
 }
 
 // Streams returns the streams in a shard map, with the members of their shards.

@@ -78,7 +78,7 @@ func (t *trial) audit(ctx context.Context) error {
 	}
 	published := t.report.Notifications.Received
 	last := time.Now()
-	result, err := audit.Run(ctx, audit.Cluster{Client: t.client}, streams, published, func(records uint64) {
+	result, err := audit.Run(ctx, audit.Cluster{Client: t.client}.Once(), streams, published, func(records uint64) {
 		if time.Since(last) < progressEvery {
 			return
 		}
