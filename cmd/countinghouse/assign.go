@@ -1,12 +1,16 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func newAssign(s *settings) *cobra.Command {
@@ -27,12 +31,19 @@ func newAssign(s *settings) *cobra.Command {
 				return err
 			}
 			defer c.Close()
+			for _, shard := range c.Map().Shards {
+				ctx, cancel := t.bounded(cmd.Context())
+				err := checkNoneMoves(ctx, c, shard.Name)
+				if cancel(); err != nil {
+					return fmt.Errorf("nothing was changed: %w", err)
+				}
+			}
 			var failed error
 			for _, shard := range c.Map().Shards {
 				ctx, cancel := t.bounded(cmd.Context())
 				err := c.Reassign(ctx, shard.Name, shard.Instruments)
 				if cancel(); err != nil {
-					failed = errors.Join(failed, fmt.Errorf("shard %s: %w", shard.Name, err))
+					failed = errors.Join(failed, err)
 					continue
 				}
 				s.printer(cmd).Note("shard %s owns %d instruments", shard.Name, len(shard.Instruments))
@@ -42,4 +53,30 @@ func newAssign(s *settings) *cobra.Command {
 	}
 	t.bind(cmd)
 	return cmd
+}
+
+// checkNoneMoves returns an error if the map gives another shard a stream that this one has, or has released.
+func checkNoneMoves(ctx context.Context, c *client.Client, shard string) error {
+	held, err := c.Instruments(ctx, shard, client.Replica{})
+	if err != nil {
+		return err
+	}
+	var elsewhere []string
+	if slices.ContainsFunc(held.Instruments, (*storagepb.InstrumentStats).GetReleased) { // a shard with stubs lists its newest
+		for _, other := range c.Map().Shards {
+			if other.Name != shard {
+				elsewhere = append(elsewhere, other.Instruments...)
+			}
+		}
+	}
+	stubs, err := c.Stubs(ctx, shard, client.Replica{}, elsewhere)
+	if err != nil {
+		return err
+	}
+	for _, st := range slices.Concat(held.Instruments, stubs.Instruments) {
+		if to := c.ShardOf(st.Instrument); st.LastSeq > 0 && to != nil && to.Name != shard {
+			return fmt.Errorf("the stream of %s is in shard %s, and cannot move to %s: correct the shard map", st.Instrument, shard, to.Name)
+		}
+	}
+	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -17,12 +18,13 @@ func TestAssign(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	assign := func(mapped, want []string) error {
+	assign := func(mapped, want []string, more ...client.Shard) error {
 		m, err := client.LoadMap(shards)
 		if err != nil {
 			t.Fatal(err)
 		}
 		m.Shards[0].Instruments = mapped
+		m.Shards = append(m.Shards, more...)
 		text, err := m.YAML()
 		if err == nil {
 			err = os.WriteFile(shards, text, 0o600)
@@ -46,5 +48,9 @@ func TestAssign(t *testing.T) {
 	}
 	if err := assign([]string{"B"}, []string{"B", "IF2501"}); err == nil || !strings.Contains(err.Error(), "IF2501 holds") {
 		t.Errorf("without a name that has records: %v", err)
+	}
+	other := client.Shard{Name: "s2", Instruments: []string{"IF2501"}, Members: []client.Member{{ID: "s2-0", Address: ports.For(t)}}}
+	if err := assign([]string{"C"}, []string{"B", "IF2501"}, other); err == nil || !strings.Contains(err.Error(), "cannot move to s2") {
+		t.Errorf("with that name in another shard: %v", err)
 	}
 }

@@ -99,7 +99,7 @@ func statsOf(ctx context.Context, c *client.Client, shard string, m client.Membe
 		out.Error = err.Error()
 		return out
 	}
-	out.Instruments = held.Instruments
+	out.Instruments = slices.DeleteFunc(held.Instruments, (*storagepb.InstrumentStats).GetReleased)
 	return out
 }
 

@@ -154,11 +154,16 @@ func (f *flags) print(p *output.Printer, cut readback.Cut, streams []restore.Str
 		return p.JSON(map[string]any{"global_seq": cut.GlobalSeq, "time": at, "records": cut.Records, "seconds": took.Seconds(), "streams": streams})
 	}
 	var rows [][]string
+	var held uint64
 	for _, s := range streams {
+		held += s.Records
 		rows = append(rows, []string{s.Instrument, s.Shard, output.Count(s.Records), s.Chain})
 	}
 	p.Table([]string{"stream", "shard", "records", "chain hash"}, rows)
 	p.Line("\nrestored in %.1f s: %s records, up to number %d of %s", took.Seconds(), output.Count(cut.Records), cut.GlobalSeq, at.Format("2006-01-02 15:04:05.000 UTC"))
+	if f.shard == "" && held < cut.Records {
+		p.Line("%s of them are of expired contracts and stay in the lake: an exchange needs an exporter's checkpoint, see --checkpoints-from", output.Count(cut.Records-held))
+	}
 	if dir := f.shards.DataDir(); dir != "" {
 		p.Line("\nrun the shards:      countinghouse cluster up --data-dir %s", dir)
 		p.Line("and an exchange:     exchange --shards %s --outbox NEWDIR", filepath.Join(dir, localcluster.MapFile))
