@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	yamlv2 "go.yaml.in/yaml/v2"
 	"sigs.k8s.io/yaml"
@@ -27,6 +28,10 @@ func Decode(b []byte, into any) error {
 		exact := func(d *json.Decoder) *json.Decoder { d.UseNumber(); return d }
 		if syntax := yaml.UnmarshalStrict(b, &document, exact); syntax != nil {
 			why := strings.NewReplacer("error converting YAML to JSON:", "", "yaml:", "", "json:", "").Replace(syntax.Error())
+			if strings.Contains(why, "UTF-8") && !utf8.Valid(b) {
+				line := 1 + slices.IndexFunc(bytes.Split(b, []byte("\n")), func(line []byte) bool { return !utf8.Valid(line) })
+				why = fmt.Sprintf("line %d is in another encoding: save the file as UTF-8", line)
+			}
 			return fmt.Errorf("invalid YAML: %s", strings.Join(strings.Fields(why), " "))
 		}
 		if plain := mismatch("", document, reflect.TypeOf(into)); plain != nil {

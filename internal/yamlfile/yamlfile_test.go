@@ -37,6 +37,7 @@ func TestErrorsNameTheFieldAndWhatBelongsThere(t *testing.T) {
 		`by_zone: []`:                               `by_zone: expected lines of "name: value", not []`,
 		`members: [{port: 9223372036854775807}, 1]`: `members[1]: expected the fields id, port, not 1`,
 		`open: .inf`:                                `invalid YAML: unsupported value: +Inf`,
+		"name: a\n# caf\xe9 noir\n":                 `invalid YAML: line 2 is in another encoding: save the file as UTF-8`,
 		`leader: 3`:                                 `leader: expected the fields id, port, not 3`,
 		`open: perhaps`:                             `open: expected true or false, not "perhaps"`,
 		`nmae: a`:                                   `unknown field "nmae": expected the fields by_zone, leader, members, name, open`,
