@@ -31,6 +31,7 @@ var allowed = map[string][]string{
 	"internal/pairrules":         {},
 	"internal/hugepages":         {},
 	"internal/wallclock":         {},
+	"internal/placement":         {"record"},
 	"internal/prefetch":          {},
 	"internal/ports":             {},
 	"internal/testlog":           {},
@@ -65,7 +66,7 @@ var allowed = map[string][]string{
 	"storagenode/verify":         {"record", "storagenode/internal/boltlog", "storagenode/datadir", "storagenode/raftlog", "storagenode/snapshots", "storagenode/stablestore", "storagenode/store/sharddir", "storagenode/wal"},
 	"storagenode":                {"internal/connlimit", "internal/journal/frame", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/replica", "storagenode/statemachine", "storagenode/storagepb", "storagenode/store", "storagenode/store/memtable", "storagenode/store/sharddir", "storagenode/transport"},
 	"storagenode/node":           {"internal/program", "identity", "record", "storagenode", "storagenode/datadir", "storagenode/replica", "version"},
-	"storagenode/client":         {"internal/journal/frame", "internal/yamlfile", "storagenode/hosts", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/storagepb"},
+	"storagenode/client":         {"internal/placement", "internal/journal/frame", "internal/yamlfile", "storagenode/hosts", "identity", "record", "storagenode/codec", "storagenode/rpcerr", "storagenode/storagepb"},
 	"storagenode/client/mapfile": {"internal/atomicfile", "storagenode/client"},
 
 	"storagenode/internal/boltlog":   {"record", "storagenode/datadir", "storagenode/durable", "storagenode/raftlog", "storagenode/statemachine", "storagenode/wal"},

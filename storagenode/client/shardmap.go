@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
+	"strings"
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/countinghouse/countinghouse/internal/placement"
 	"github.com/countinghouse/countinghouse/internal/yamlfile"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -24,6 +27,9 @@ type Shard struct {
 	Name        string   `json:"name"`
 	Instruments []string `json:"instruments"`
 	Members     []Member `json:"members"`
+	// Patterns, such as "IO26*", give the shard all instruments that start so. A name in any shard's Instruments wins
+	// over them, and so does a longer pattern.
+	Patterns []string `json:"patterns,omitempty"`
 	// learned holds the members that only the leader has named; see Client.CurrentMap.
 	learned []Member
 }
@@ -94,7 +100,19 @@ func (m *Map) Check() error {
 }
 
 func (s *Shard) checkInstruments(owners map[string]string) error {
+	for _, pattern := range s.Patterns {
+		if err := placement.CheckPattern(pattern); err != nil {
+			return fmt.Errorf("shard map: shard %s: %w", s.Name, err)
+		}
+		if other, ok := owners[pattern]; ok {
+			return fmt.Errorf("shard map: pattern %s is listed in shards %s and %s: it belongs to one", pattern, other, s.Name)
+		}
+		owners[pattern] = s.Name
+	}
 	for _, name := range s.Instruments {
+		if strings.HasSuffix(name, "*") {
+			return fmt.Errorf("shard map: shard %s: %s is no instrument: list it under patterns", s.Name, name)
+		}
 		if _, err := record.MakeSymbol(name); err != nil {
 			return fmt.Errorf("shard map: shard %s: %w", s.Name, err)
 		}
@@ -125,16 +143,18 @@ func (s *Shard) checkMembers(ids, addresses map[string]bool) error {
 	return nil
 }
 
-// ShardOf returns the shard that owns the instrument, or nil.
+// ShardOf returns the shard that owns the instrument, by its name or by a pattern, or nil.
 func (m *Map) ShardOf(instrument string) *Shard {
+	var patterns placement.Rules[*Shard]
 	for i := range m.Shards {
-		for _, name := range m.Shards[i].Instruments {
-			if name == instrument {
-				return &m.Shards[i]
-			}
+		s := &m.Shards[i]
+		if slices.Contains(s.Instruments, instrument) {
+			return s
 		}
+		patterns.Add(s, nil, s.Patterns)
 	}
-	return nil
+	s, _ := patterns.Owner(instrument)
+	return s
 }
 
 // Shard returns the shard of that name, or nil.
