@@ -13,6 +13,9 @@ import (
 
 const module = "github.com/countinghouse/countinghouse/"
 
+// public is the name of the module's root package in the table.
+const public = "."
+
 // everywhere may be imported by all packages.
 const everywhere = "internal/sleep"
 
@@ -204,6 +207,10 @@ var allowed = map[string][]string{
 
 	"charts": {},
 
+	public: {
+		"identity", "record",
+	},
+
 	// Deprecated import paths, which only forward.
 	"cmd/countinghouse/audit":   {"lab/audit", "storagenode/client"},
 	"cmd/countinghouse/carrier": {"cmd/countinghouse/subscribercmd"},
@@ -278,14 +285,14 @@ var allowed = map[string][]string{
 
 func TestImportsRunDownward(t *testing.T) {
 	for _, p := range listPackages(t) {
-		name := strings.TrimPrefix(p.ImportPath, module)
+		name, _ := ourName(p.ImportPath)
 		rule, ok := ruleFor(name)
 		if !ok {
 			t.Errorf("package %s stands in no row of the table: say what it may import", name)
 			continue
 		}
 		for _, imp := range p.Imports {
-			ours, is := strings.CutPrefix(imp, module)
+			ours, is := ourName(imp)
 			if is && ours != everywhere && !matches(rule, ours) {
 				t.Errorf("%s must not import %s", name, ours)
 			}
@@ -318,11 +325,31 @@ func isKubernetes(imp string) bool {
 
 func TestKubernetesStaysWhereItBelongs(t *testing.T) {
 	for _, p := range listPackages(t) {
-		name := strings.TrimPrefix(p.ImportPath, module)
+		name, _ := ourName(p.ImportPath)
 		if i := slices.IndexFunc(p.Imports, isKubernetes); i >= 0 && !matches(kubernetes, name) {
 			t.Errorf("%s must not import %s", name, p.Imports[i])
 		}
 	}
+}
+
+func TestPublicPackageNeedsNeitherKubernetesNorDuckDB(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), "go", "-C", "../..", "list", "-deps", public).Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	for imp := range strings.FieldsSeq(string(out)) {
+		if isKubernetes(imp) || strings.Contains(imp, "duckdb") {
+			t.Errorf("the public package depends on %s", imp)
+		}
+	}
+}
+
+// ourName returns a package's name in the table, and whether the package is ours.
+func ourName(importPath string) (string, bool) {
+	if importPath+"/" == module {
+		return public, true
+	}
+	return strings.CutPrefix(importPath, module)
 }
 
 type listed struct {
