@@ -34,6 +34,7 @@ var allowed = map[string][]string{
 	"internal/pairrules":         {},
 	"internal/hugepages":         {},
 	"internal/wallclock":         {},
+	"internal/mapedit":           {"internal/atomicfile", "internal/yamlfile", "storagenode/client"},
 	"internal/placement":         {"record"},
 	"internal/prefetch":          {},
 	"internal/ports":             {},
@@ -270,7 +271,7 @@ var allowed = map[string][]string{
 	"cmd/exchange":      {"internal/program", "exchange/command"},
 	"cmd/gateway":       {"gateways/command", "internal/program"},
 	"cmd/operator":      {"internal/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/readers", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
-	"cmd/countinghouse": {"internal/connlimit", "cmd/countinghouse/", "internal/output", "internal/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
+	"cmd/countinghouse": {"internal/mapedit", "internal/connlimit", "cmd/countinghouse/", "internal/output", "internal/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
 		"internal/connlimit", "internal/output", "internal/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",
