@@ -77,6 +77,7 @@ var allowed = map[string][]string{
 	"exchange/internal/firstrelease": {"record", "exchange/account", "exchange/order", "exchange/snapshot"},
 	"internal/journal/frame":         {"record"},
 	"internal/journal":               {"internal/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
+	"internal/move":                  {"record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/sim":                   {"internal/journal", "internal/journal/frame", "internal/pairrules", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/sim/simulate":          {"internal/sim"},
 	"exchange/internal/whole":        {"record"},

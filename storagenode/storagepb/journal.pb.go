@@ -674,7 +674,13 @@ type ShardPosition struct {
 	// The last record of each stream that has one, 128 bytes each.
 	LastRecords []byte `protobuf:"bytes,3,opt,name=last_records,json=lastRecords,proto3" json:"last_records,omitempty"`
 	// The shard has released instruments, which last_records omits; see Stubs.
-	HasStubs      bool `protobuf:"varint,4,opt,name=has_stubs,json=hasStubs,proto3" json:"has_stubs,omitempty"`
+	HasStubs bool `protobuf:"varint,4,opt,name=has_stubs,json=hasStubs,proto3" json:"has_stubs,omitempty"`
+	// It changes with each step of a move, which also ends the call.
+	MovesIndex uint64 `protobuf:"varint,6,opt,name=moves_index,json=movesIndex,proto3" json:"moves_index,omitempty"`
+	// The streams that have moved away, or have not arrived yet. The shard takes none of their records.
+	Elsewhere []string `protobuf:"bytes,7,rep,name=elsewhere,proto3" json:"elsewhere,omitempty"`
+	// The shard has the journal, and so the accounts.
+	HasJournal    bool `protobuf:"varint,8,opt,name=has_journal,json=hasJournal,proto3" json:"has_journal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -737,6 +743,27 @@ func (x *ShardPosition) GetHasStubs() bool {
 	return false
 }
 
+func (x *ShardPosition) GetMovesIndex() uint64 {
+	if x != nil {
+		return x.MovesIndex
+	}
+	return 0
+}
+
+func (x *ShardPosition) GetElsewhere() []string {
+	if x != nil {
+		return x.Elsewhere
+	}
+	return nil
+}
+
+func (x *ShardPosition) GetHasJournal() bool {
+	if x != nil {
+		return x.HasJournal
+	}
+	return false
+}
+
 var File_storagenode_storagepb_journal_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_journal_proto_rawDesc = "" +
@@ -786,12 +813,17 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\abatches\x18\x02 \x03(\fR\abatches\x12\x16\n" +
 	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x18\n" +
 	"\athrough\x18\x04 \x01(\x04R\athrough\x12\x18\n" +
-	"\apersist\x18\x05 \x01(\bR\apersist\"\x90\x01\n" +
+	"\apersist\x18\x05 \x01(\bR\apersist\"\xf0\x01\n" +
 	"\rShardPosition\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12)\n" +
 	"\x10complete_through\x18\x02 \x01(\x04R\x0fcompleteThrough\x12!\n" +
 	"\flast_records\x18\x03 \x01(\fR\vlastRecords\x12\x1b\n" +
-	"\thas_stubs\x18\x04 \x01(\bR\bhasStubs*^\n" +
+	"\thas_stubs\x18\x04 \x01(\bR\bhasStubs\x12\x1f\n" +
+	"\vmoves_index\x18\x06 \x01(\x04R\n" +
+	"movesIndex\x12\x1c\n" +
+	"\telsewhere\x18\a \x03(\tR\telsewhere\x12\x1f\n" +
+	"\vhas_journal\x18\b \x01(\bR\n" +
+	"hasJournal*^\n" +
 	"\rJournalStatus\x12\x19\n" +
 	"\x15JOURNAL_STATUS_ABSENT\x10\x00\x12\x17\n" +
 	"\x13JOURNAL_STATUS_OPEN\x10\x01\x12\x19\n" +

@@ -148,6 +148,7 @@ type ErrorDetail struct {
 	LeaderAddress string `protobuf:"bytes,8,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
 	Term          uint64 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
 	// CODE_TRIMMED: the oldest record in the shard, and the location of the older ones.
+	// CODE_NOT_OWNER: where is the other shard, if the stream moves or has moved.
 	FirstSeq      uint64 `protobuf:"varint,10,opt,name=first_seq,json=firstSeq,proto3" json:"first_seq,omitempty"`
 	Where         string `protobuf:"bytes,11,opt,name=where,proto3" json:"where,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -962,10 +963,12 @@ type InstrumentsResponse struct {
 	// The shard has all its records up to this global sequence number; later durable ones are in the journal. 0 if no
 	// journal has delivered here.
 	CompleteThrough uint64 `protobuf:"varint,4,opt,name=complete_through,json=completeThrough,proto3" json:"complete_through,omitempty"`
-	// What complete_through would fall back to under another leader.
+	// What complete_through would fall back to under another leader, or in the target of a move.
 	PersistedThrough uint64 `protobuf:"varint,5,opt,name=persisted_through,json=persistedThrough,proto3" json:"persisted_through,omitempty"`
 	// The epoch of the last delivery from the journal.
 	DeliveryEpoch uint64 `protobuf:"varint,6,opt,name=delivery_epoch,json=deliveryEpoch,proto3" json:"delivery_epoch,omitempty"`
+	// It changes with each step of a move; Moves.Holdings then says where the streams are. 0 before the first move.
+	MovesIndex    uint64 `protobuf:"varint,7,opt,name=moves_index,json=movesIndex,proto3" json:"moves_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1042,6 +1045,13 @@ func (x *InstrumentsResponse) GetDeliveryEpoch() uint64 {
 	return 0
 }
 
+func (x *InstrumentsResponse) GetMovesIndex() uint64 {
+	if x != nil {
+		return x.MovesIndex
+	}
+	return 0
+}
+
 type InstrumentStats struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Instrument string                 `protobuf:"bytes,1,opt,name=instrument,proto3" json:"instrument,omitempty"`
@@ -1069,7 +1079,9 @@ type InstrumentStats struct {
 	Ended bool `protobuf:"varint,16,opt,name=ended,proto3" json:"ended,omitempty"`
 	// It has ended and was taken off the list, so it takes no records. A list of all instruments has only the released one
 	// with the latest record, which shows how far the shard is trimmed. None counts for omitted_sum.
-	Released      bool `protobuf:"varint,17,opt,name=released,proto3" json:"released,omitempty"`
+	Released bool `protobuf:"varint,17,opt,name=released,proto3" json:"released,omitempty"`
+	// It is being handed over, so two shards may list it. The longer copy counts.
+	Moving        bool `protobuf:"varint,18,opt,name=moving,proto3" json:"moving,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1219,6 +1231,13 @@ func (x *InstrumentStats) GetEnded() bool {
 func (x *InstrumentStats) GetReleased() bool {
 	if x != nil {
 		return x.Released
+	}
+	return false
+}
+
+func (x *InstrumentStats) GetMoving() bool {
+	if x != nil {
+		return x.Moving
 	}
 	return false
 }
@@ -1499,7 +1518,13 @@ type StatusResponse struct {
 	// The node's wall clock. A starting exchange compares its own with it.
 	ClockUnixNanos int64 `protobuf:"varint,29,opt,name=clock_unix_nanos,json=clockUnixNanos,proto3" json:"clock_unix_nanos,omitempty"`
 	// The node can apply the journal's log entries.
-	KnowsJournal  bool `protobuf:"varint,30,opt,name=knows_journal,json=knowsJournal,proto3" json:"knows_journal,omitempty"`
+	KnowsJournal bool `protobuf:"varint,30,opt,name=knows_journal,json=knowsJournal,proto3" json:"knows_journal,omitempty"`
+	// The node can apply the log entries of moves.
+	KnowsMoves bool `protobuf:"varint,32,opt,name=knows_moves,json=knowsMoves,proto3" json:"knows_moves,omitempty"`
+	// As in InstrumentsResponse.
+	MovesIndex uint64 `protobuf:"varint,33,opt,name=moves_index,json=movesIndex,proto3" json:"moves_index,omitempty"`
+	// The shard is the source or the target of a move.
+	Moving        bool `protobuf:"varint,34,opt,name=moving,proto3" json:"moving,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1740,6 +1765,27 @@ func (x *StatusResponse) GetClockUnixNanos() int64 {
 func (x *StatusResponse) GetKnowsJournal() bool {
 	if x != nil {
 		return x.KnowsJournal
+	}
+	return false
+}
+
+func (x *StatusResponse) GetKnowsMoves() bool {
+	if x != nil {
+		return x.KnowsMoves
+	}
+	return false
+}
+
+func (x *StatusResponse) GetMovesIndex() uint64 {
+	if x != nil {
+		return x.MovesIndex
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetMoving() bool {
+	if x != nil {
+		return x.Moving
 	}
 	return false
 }
@@ -2697,6 +2743,326 @@ func (x *VerifyResponse) GetOk() bool {
 	return false
 }
 
+type FindStubsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 1024.
+	Instruments   []string `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
+	Stale         bool     `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindStubsRequest) Reset() {
+	*x = FindStubsRequest{}
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindStubsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindStubsRequest) ProtoMessage() {}
+
+func (x *FindStubsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindStubsRequest.ProtoReflect.Descriptor instead.
+func (*FindStubsRequest) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *FindStubsRequest) GetInstruments() []string {
+	if x != nil {
+		return x.Instruments
+	}
+	return nil
+}
+
+func (x *FindStubsRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
+type ListStubsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The last name of the previous answer; empty at first.
+	After string `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	// Omits instruments whose last record is older, in Unix nanoseconds.
+	FromTime      int64 `protobuf:"varint,2,opt,name=from_time,json=fromTime,proto3" json:"from_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListStubsRequest) Reset() {
+	*x = ListStubsRequest{}
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListStubsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListStubsRequest) ProtoMessage() {}
+
+func (x *ListStubsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListStubsRequest.ProtoReflect.Descriptor instead.
+func (*ListStubsRequest) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *ListStubsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListStubsRequest) GetFromTime() int64 {
+	if x != nil {
+		return x.FromTime
+	}
+	return 0
+}
+
+type FindStubsResponse struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Instruments []*InstrumentStats     `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
+	// The last record of each, 128 bytes each.
+	LastRecords   []byte `protobuf:"bytes,2,opt,name=last_records,json=lastRecords,proto3" json:"last_records,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindStubsResponse) Reset() {
+	*x = FindStubsResponse{}
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindStubsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindStubsResponse) ProtoMessage() {}
+
+func (x *FindStubsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindStubsResponse.ProtoReflect.Descriptor instead.
+func (*FindStubsResponse) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *FindStubsResponse) GetInstruments() []*InstrumentStats {
+	if x != nil {
+		return x.Instruments
+	}
+	return nil
+}
+
+func (x *FindStubsResponse) GetLastRecords() []byte {
+	if x != nil {
+		return x.LastRecords
+	}
+	return nil
+}
+
+type RestoreStubsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 1024.
+	Stubs []*Stub `protobuf:"bytes,1,rep,name=stubs,proto3" json:"stubs,omitempty"`
+	// As in StreamTrim.
+	Where         string `protobuf:"bytes,2,opt,name=where,proto3" json:"where,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoreStubsRequest) Reset() {
+	*x = RestoreStubsRequest{}
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoreStubsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoreStubsRequest) ProtoMessage() {}
+
+func (x *RestoreStubsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoreStubsRequest.ProtoReflect.Descriptor instead.
+func (*RestoreStubsRequest) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *RestoreStubsRequest) GetStubs() []*Stub {
+	if x != nil {
+		return x.Stubs
+	}
+	return nil
+}
+
+func (x *RestoreStubsRequest) GetWhere() string {
+	if x != nil {
+		return x.Where
+	}
+	return ""
+}
+
+type Stub struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	FirstRecord []byte                 `protobuf:"bytes,1,opt,name=first_record,json=firstRecord,proto3" json:"first_record,omitempty"`
+	LastRecord  []byte                 `protobuf:"bytes,2,opt,name=last_record,json=lastRecord,proto3" json:"last_record,omitempty"`
+	// CRC32C over all record bytes of the stream, in order.
+	Chain uint32 `protobuf:"varint,3,opt,name=chain,proto3" json:"chain,omitempty"`
+	// The lowest and the highest order id, trade id and account in the stream, in this order; zeros for none.
+	IdRanges      []uint64 `protobuf:"varint,4,rep,packed,name=id_ranges,json=idRanges,proto3" json:"id_ranges,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stub) Reset() {
+	*x = Stub{}
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stub) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stub) ProtoMessage() {}
+
+func (x *Stub) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stub.ProtoReflect.Descriptor instead.
+func (*Stub) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Stub) GetFirstRecord() []byte {
+	if x != nil {
+		return x.FirstRecord
+	}
+	return nil
+}
+
+func (x *Stub) GetLastRecord() []byte {
+	if x != nil {
+		return x.LastRecord
+	}
+	return nil
+}
+
+func (x *Stub) GetChain() uint32 {
+	if x != nil {
+		return x.Chain
+	}
+	return 0
+}
+
+func (x *Stub) GetIdRanges() []uint64 {
+	if x != nil {
+		return x.IdRanges
+	}
+	return nil
+}
+
+type RestoreStubsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoreStubsResponse) Reset() {
+	*x = RestoreStubsResponse{}
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoreStubsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoreStubsResponse) ProtoMessage() {}
+
+func (x *RestoreStubsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoreStubsResponse.ProtoReflect.Descriptor instead.
+func (*RestoreStubsResponse) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{39}
+}
+
 var File_storagenode_storagepb_storage_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_storage_proto_rawDesc = "" +
@@ -2783,7 +3149,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"instrument\x18\x04 \x01(\tR\n" +
 	"instrument\x12&\n" +
-	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\xa7\x02\n" +
+	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\xc8\x02\n" +
 	"\x13InstrumentsResponse\x12K\n" +
 	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12#\n" +
 	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12\x1f\n" +
@@ -2791,7 +3157,9 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"omittedSum\x12)\n" +
 	"\x10complete_through\x18\x04 \x01(\x04R\x0fcompleteThrough\x12+\n" +
 	"\x11persisted_through\x18\x05 \x01(\x04R\x10persistedThrough\x12%\n" +
-	"\x0edelivery_epoch\x18\x06 \x01(\x04R\rdeliveryEpoch\"\xa1\x04\n" +
+	"\x0edelivery_epoch\x18\x06 \x01(\x04R\rdeliveryEpoch\x12\x1f\n" +
+	"\vmoves_index\x18\a \x01(\x04R\n" +
+	"movesIndex\"\xb9\x04\n" +
 	"\x0fInstrumentStats\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -2815,7 +3183,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x05where\x18\x0e \x01(\tR\x05where\x12,\n" +
 	"\x12trimmed_global_seq\x18\x0f \x01(\x04R\x10trimmedGlobalSeq\x12\x14\n" +
 	"\x05ended\x18\x10 \x01(\bR\x05ended\x12\x1a\n" +
-	"\breleased\x18\x11 \x01(\bR\breleased\"%\n" +
+	"\breleased\x18\x11 \x01(\bR\breleased\x12\x16\n" +
+	"\x06moving\x18\x12 \x01(\bR\x06moving\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05brief\x18\x01 \x01(\bR\x05brief\"\xfe\x01\n" +
 	"\x06Member\x12\x0e\n" +
@@ -2836,7 +3205,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xd1\b\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xab\t\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x0e\n" +
@@ -2870,7 +3239,12 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x0frefuses_appends\x18\x1b \x01(\tR\x0erefusesAppends\x12\x1b\n" +
 	"\tlast_term\x18\x1c \x01(\x04R\blastTerm\x12(\n" +
 	"\x10clock_unix_nanos\x18\x1d \x01(\x03R\x0eclockUnixNanos\x12#\n" +
-	"\rknows_journal\x18\x1e \x01(\bR\fknowsJournal\"\xb6\x01\n" +
+	"\rknows_journal\x18\x1e \x01(\bR\fknowsJournal\x12\x1f\n" +
+	"\vknows_moves\x18  \x01(\bR\n" +
+	"knowsMoves\x12\x1f\n" +
+	"\vmoves_index\x18! \x01(\x04R\n" +
+	"movesIndex\x12\x16\n" +
+	"\x06moving\x18\" \x01(\bR\x06moving\"\xb6\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\btimeline\x18\x02 \x01(\x04R\btimeline\x12\"\n" +
@@ -2931,7 +3305,26 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x18\n" +
 	"\arecords\x18\x06 \x01(\x04R\arecords\x12\x12\n" +
 	"\x04done\x18\a \x01(\bR\x04done\x12\x0e\n" +
-	"\x02ok\x18\b \x01(\bR\x02ok*\xc7\x02\n" +
+	"\x02ok\x18\b \x01(\bR\x02ok\"J\n" +
+	"\x10FindStubsRequest\x12 \n" +
+	"\vinstruments\x18\x01 \x03(\tR\vinstruments\x12\x14\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"E\n" +
+	"\x10ListStubsRequest\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x1b\n" +
+	"\tfrom_time\x18\x02 \x01(\x03R\bfromTime\"\x83\x01\n" +
+	"\x11FindStubsResponse\x12K\n" +
+	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12!\n" +
+	"\flast_records\x18\x02 \x01(\fR\vlastRecords\"a\n" +
+	"\x13RestoreStubsRequest\x124\n" +
+	"\x05stubs\x18\x01 \x03(\v2\x1e.countinghouse.storage.v1.StubR\x05stubs\x12\x14\n" +
+	"\x05where\x18\x02 \x01(\tR\x05where\"}\n" +
+	"\x04Stub\x12!\n" +
+	"\ffirst_record\x18\x01 \x01(\fR\vfirstRecord\x12\x1f\n" +
+	"\vlast_record\x18\x02 \x01(\fR\n" +
+	"lastRecord\x12\x14\n" +
+	"\x05chain\x18\x03 \x01(\rR\x05chain\x12\x1b\n" +
+	"\tid_ranges\x18\x04 \x03(\x04R\bidRanges\"\x16\n" +
+	"\x14RestoreStubsResponse*\xc7\x02\n" +
 	"\x04Code\x12\x14\n" +
 	"\x10CODE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fCODE_NOT_LEADER\x10\x01\x12\x12\n" +
@@ -2970,7 +3363,11 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\rSafeToRestart\x12..countinghouse.storage.v1.SafeToRestartRequest\x1a/.countinghouse.storage.v1.SafeToRestartResponse\x12|\n" +
 	"\x11AssignInstruments\x122.countinghouse.storage.v1.AssignInstrumentsRequest\x1a3.countinghouse.storage.v1.AssignInstrumentsResponse\x12U\n" +
 	"\x04Trim\x12%.countinghouse.storage.v1.TrimRequest\x1a&.countinghouse.storage.v1.TrimResponse\x12]\n" +
-	"\x06Verify\x12'.countinghouse.storage.v1.VerifyRequest\x1a(.countinghouse.storage.v1.VerifyResponse0\x01B>Z<github.com/countinghouse/countinghouse/storagenode/storagepbb\x06proto3"
+	"\x06Verify\x12'.countinghouse.storage.v1.VerifyRequest\x1a(.countinghouse.storage.v1.VerifyResponse0\x012\xb3\x02\n" +
+	"\x05Stubs\x12_\n" +
+	"\x04Find\x12*.countinghouse.storage.v1.FindStubsRequest\x1a+.countinghouse.storage.v1.FindStubsResponse\x12_\n" +
+	"\x04List\x12*.countinghouse.storage.v1.ListStubsRequest\x1a+.countinghouse.storage.v1.FindStubsResponse\x12h\n" +
+	"\aRestore\x12-.countinghouse.storage.v1.RestoreStubsRequest\x1a..countinghouse.storage.v1.RestoreStubsResponseB>Z<github.com/countinghouse/countinghouse/storagenode/storagepbb\x06proto3"
 
 var (
 	file_storagenode_storagepb_storage_proto_rawDescOnce sync.Once
@@ -2985,7 +3382,7 @@ func file_storagenode_storagepb_storage_proto_rawDescGZIP() []byte {
 }
 
 var file_storagenode_storagepb_storage_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_storagenode_storagepb_storage_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_storagenode_storagepb_storage_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_storagenode_storagepb_storage_proto_goTypes = []any{
 	(Code)(0),                          // 0: countinghouse.storage.v1.Code
 	(*ErrorDetail)(nil),                // 1: countinghouse.storage.v1.ErrorDetail
@@ -3022,6 +3419,12 @@ var file_storagenode_storagepb_storage_proto_goTypes = []any{
 	(*TrimResponse)(nil),               // 32: countinghouse.storage.v1.TrimResponse
 	(*VerifyRequest)(nil),              // 33: countinghouse.storage.v1.VerifyRequest
 	(*VerifyResponse)(nil),             // 34: countinghouse.storage.v1.VerifyResponse
+	(*FindStubsRequest)(nil),           // 35: countinghouse.storage.v1.FindStubsRequest
+	(*ListStubsRequest)(nil),           // 36: countinghouse.storage.v1.ListStubsRequest
+	(*FindStubsResponse)(nil),          // 37: countinghouse.storage.v1.FindStubsResponse
+	(*RestoreStubsRequest)(nil),        // 38: countinghouse.storage.v1.RestoreStubsRequest
+	(*Stub)(nil),                       // 39: countinghouse.storage.v1.Stub
+	(*RestoreStubsResponse)(nil),       // 40: countinghouse.storage.v1.RestoreStubsResponse
 }
 var file_storagenode_storagepb_storage_proto_depIdxs = []int32{
 	0,  // 0: countinghouse.storage.v1.ErrorDetail.code:type_name -> countinghouse.storage.v1.Code
@@ -3034,43 +3437,51 @@ var file_storagenode_storagepb_storage_proto_depIdxs = []int32{
 	17, // 7: countinghouse.storage.v1.StatusResponse.recovery:type_name -> countinghouse.storage.v1.Recovery
 	14, // 8: countinghouse.storage.v1.Recovery.abandoned:type_name -> countinghouse.storage.v1.Member
 	31, // 9: countinghouse.storage.v1.TrimRequest.streams:type_name -> countinghouse.storage.v1.StreamTrim
-	2,  // 10: countinghouse.storage.v1.Ingest.OpenStream:input_type -> countinghouse.storage.v1.OpenStreamRequest
-	4,  // 11: countinghouse.storage.v1.Ingest.Append:input_type -> countinghouse.storage.v1.AppendRequest
-	7,  // 12: countinghouse.storage.v1.Query.Get:input_type -> countinghouse.storage.v1.GetRequest
-	8,  // 13: countinghouse.storage.v1.Query.Scan:input_type -> countinghouse.storage.v1.ScanRequest
-	9,  // 14: countinghouse.storage.v1.Query.Tail:input_type -> countinghouse.storage.v1.TailRequest
-	10, // 15: countinghouse.storage.v1.Query.Instruments:input_type -> countinghouse.storage.v1.InstrumentsRequest
-	13, // 16: countinghouse.storage.v1.Admin.Status:input_type -> countinghouse.storage.v1.StatusRequest
-	18, // 17: countinghouse.storage.v1.Admin.AddLearner:input_type -> countinghouse.storage.v1.AddLearnerRequest
-	19, // 18: countinghouse.storage.v1.Admin.Promote:input_type -> countinghouse.storage.v1.PromoteRequest
-	20, // 19: countinghouse.storage.v1.Admin.Remove:input_type -> countinghouse.storage.v1.RemoveRequest
-	22, // 20: countinghouse.storage.v1.Admin.TransferLeadership:input_type -> countinghouse.storage.v1.TransferLeadershipRequest
-	24, // 21: countinghouse.storage.v1.Admin.Snapshot:input_type -> countinghouse.storage.v1.SnapshotRequest
-	26, // 22: countinghouse.storage.v1.Admin.SafeToRestart:input_type -> countinghouse.storage.v1.SafeToRestartRequest
-	28, // 23: countinghouse.storage.v1.Admin.AssignInstruments:input_type -> countinghouse.storage.v1.AssignInstrumentsRequest
-	30, // 24: countinghouse.storage.v1.Admin.Trim:input_type -> countinghouse.storage.v1.TrimRequest
-	33, // 25: countinghouse.storage.v1.Admin.Verify:input_type -> countinghouse.storage.v1.VerifyRequest
-	3,  // 26: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
-	5,  // 27: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
-	6,  // 28: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
-	6,  // 29: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
-	6,  // 30: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
-	11, // 31: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
-	16, // 32: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
-	21, // 33: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
-	21, // 34: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
-	21, // 35: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
-	23, // 36: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
-	25, // 37: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
-	27, // 38: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
-	29, // 39: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
-	32, // 40: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
-	34, // 41: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
-	26, // [26:42] is the sub-list for method output_type
-	10, // [10:26] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	12, // 10: countinghouse.storage.v1.FindStubsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
+	39, // 11: countinghouse.storage.v1.RestoreStubsRequest.stubs:type_name -> countinghouse.storage.v1.Stub
+	2,  // 12: countinghouse.storage.v1.Ingest.OpenStream:input_type -> countinghouse.storage.v1.OpenStreamRequest
+	4,  // 13: countinghouse.storage.v1.Ingest.Append:input_type -> countinghouse.storage.v1.AppendRequest
+	7,  // 14: countinghouse.storage.v1.Query.Get:input_type -> countinghouse.storage.v1.GetRequest
+	8,  // 15: countinghouse.storage.v1.Query.Scan:input_type -> countinghouse.storage.v1.ScanRequest
+	9,  // 16: countinghouse.storage.v1.Query.Tail:input_type -> countinghouse.storage.v1.TailRequest
+	10, // 17: countinghouse.storage.v1.Query.Instruments:input_type -> countinghouse.storage.v1.InstrumentsRequest
+	13, // 18: countinghouse.storage.v1.Admin.Status:input_type -> countinghouse.storage.v1.StatusRequest
+	18, // 19: countinghouse.storage.v1.Admin.AddLearner:input_type -> countinghouse.storage.v1.AddLearnerRequest
+	19, // 20: countinghouse.storage.v1.Admin.Promote:input_type -> countinghouse.storage.v1.PromoteRequest
+	20, // 21: countinghouse.storage.v1.Admin.Remove:input_type -> countinghouse.storage.v1.RemoveRequest
+	22, // 22: countinghouse.storage.v1.Admin.TransferLeadership:input_type -> countinghouse.storage.v1.TransferLeadershipRequest
+	24, // 23: countinghouse.storage.v1.Admin.Snapshot:input_type -> countinghouse.storage.v1.SnapshotRequest
+	26, // 24: countinghouse.storage.v1.Admin.SafeToRestart:input_type -> countinghouse.storage.v1.SafeToRestartRequest
+	28, // 25: countinghouse.storage.v1.Admin.AssignInstruments:input_type -> countinghouse.storage.v1.AssignInstrumentsRequest
+	30, // 26: countinghouse.storage.v1.Admin.Trim:input_type -> countinghouse.storage.v1.TrimRequest
+	33, // 27: countinghouse.storage.v1.Admin.Verify:input_type -> countinghouse.storage.v1.VerifyRequest
+	35, // 28: countinghouse.storage.v1.Stubs.Find:input_type -> countinghouse.storage.v1.FindStubsRequest
+	36, // 29: countinghouse.storage.v1.Stubs.List:input_type -> countinghouse.storage.v1.ListStubsRequest
+	38, // 30: countinghouse.storage.v1.Stubs.Restore:input_type -> countinghouse.storage.v1.RestoreStubsRequest
+	3,  // 31: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
+	5,  // 32: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
+	6,  // 33: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
+	6,  // 34: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
+	6,  // 35: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
+	11, // 36: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
+	16, // 37: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
+	21, // 38: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
+	21, // 39: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
+	21, // 40: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
+	23, // 41: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
+	25, // 42: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
+	27, // 43: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
+	29, // 44: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
+	32, // 45: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
+	34, // 46: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
+	37, // 47: countinghouse.storage.v1.Stubs.Find:output_type -> countinghouse.storage.v1.FindStubsResponse
+	37, // 48: countinghouse.storage.v1.Stubs.List:output_type -> countinghouse.storage.v1.FindStubsResponse
+	40, // 49: countinghouse.storage.v1.Stubs.Restore:output_type -> countinghouse.storage.v1.RestoreStubsResponse
+	31, // [31:50] is the sub-list for method output_type
+	12, // [12:31] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_storagenode_storagepb_storage_proto_init() }
@@ -3084,9 +3495,9 @@ func file_storagenode_storagepb_storage_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_storagenode_storagepb_storage_proto_rawDesc), len(file_storagenode_storagepb_storage_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   34,
+			NumMessages:   40,
 			NumExtensions: 0,
-			NumServices:   3,
+			NumServices:   4,
 		},
 		GoTypes:           file_storagenode_storagepb_storage_proto_goTypes,
 		DependencyIndexes: file_storagenode_storagepb_storage_proto_depIdxs,

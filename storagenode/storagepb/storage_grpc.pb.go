@@ -889,3 +889,187 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 	},
 	Metadata: "storagenode/storagepb/storage.proto",
 }
+
+const (
+	Stubs_Find_FullMethodName    = "/countinghouse.storage.v1.Stubs/Find"
+	Stubs_List_FullMethodName    = "/countinghouse.storage.v1.Stubs/List"
+	Stubs_Restore_FullMethodName = "/countinghouse.storage.v1.Stubs/Restore"
+)
+
+// StubsClient is the client API for Stubs service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+type StubsClient interface {
+	// Find returns the present state of those of the instruments that the shard has ever released.
+	Find(ctx context.Context, in *FindStubsRequest, opts ...grpc.CallOption) (*FindStubsResponse, error)
+	// List returns the next 1024 released instruments by name, or all the rest. It leaves last_records empty.
+	List(ctx context.Context, in *ListStubsRequest, opts ...grpc.CallOption) (*FindStubsResponse, error)
+	// Restore adds stubs, for a restore that leaves their records in the lake. It skips instruments that have records in the shard.
+	Restore(ctx context.Context, in *RestoreStubsRequest, opts ...grpc.CallOption) (*RestoreStubsResponse, error)
+}
+
+type stubsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewStubsClient(cc grpc.ClientConnInterface) StubsClient {
+	return &stubsClient{cc}
+}
+
+func (c *stubsClient) Find(ctx context.Context, in *FindStubsRequest, opts ...grpc.CallOption) (*FindStubsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FindStubsResponse)
+	err := c.cc.Invoke(ctx, Stubs_Find_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *stubsClient) List(ctx context.Context, in *ListStubsRequest, opts ...grpc.CallOption) (*FindStubsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FindStubsResponse)
+	err := c.cc.Invoke(ctx, Stubs_List_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *stubsClient) Restore(ctx context.Context, in *RestoreStubsRequest, opts ...grpc.CallOption) (*RestoreStubsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RestoreStubsResponse)
+	err := c.cc.Invoke(ctx, Stubs_Restore_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// StubsServer is the server API for Stubs service.
+// All implementations must embed UnimplementedStubsServer
+// for forward compatibility.
+type StubsServer interface {
+	// Find returns the present state of those of the instruments that the shard has ever released.
+	Find(context.Context, *FindStubsRequest) (*FindStubsResponse, error)
+	// List returns the next 1024 released instruments by name, or all the rest. It leaves last_records empty.
+	List(context.Context, *ListStubsRequest) (*FindStubsResponse, error)
+	// Restore adds stubs, for a restore that leaves their records in the lake. It skips instruments that have records in the shard.
+	Restore(context.Context, *RestoreStubsRequest) (*RestoreStubsResponse, error)
+	mustEmbedUnimplementedStubsServer()
+}
+
+// UnimplementedStubsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedStubsServer struct{}
+
+func (UnimplementedStubsServer) Find(context.Context, *FindStubsRequest) (*FindStubsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Find not implemented")
+}
+func (UnimplementedStubsServer) List(context.Context, *ListStubsRequest) (*FindStubsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method List not implemented")
+}
+func (UnimplementedStubsServer) Restore(context.Context, *RestoreStubsRequest) (*RestoreStubsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Restore not implemented")
+}
+func (UnimplementedStubsServer) mustEmbedUnimplementedStubsServer() {}
+func (UnimplementedStubsServer) testEmbeddedByValue()               {}
+
+// UnsafeStubsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to StubsServer will
+// result in compilation errors.
+type UnsafeStubsServer interface {
+	mustEmbedUnimplementedStubsServer()
+}
+
+func RegisterStubsServer(s grpc.ServiceRegistrar, srv StubsServer) {
+	// If the following call panics, it indicates UnimplementedStubsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Stubs_ServiceDesc, srv)
+}
+
+func _Stubs_Find_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FindStubsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StubsServer).Find(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Stubs_Find_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StubsServer).Find(ctx, req.(*FindStubsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Stubs_List_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListStubsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StubsServer).List(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Stubs_List_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StubsServer).List(ctx, req.(*ListStubsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Stubs_Restore_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RestoreStubsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StubsServer).Restore(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Stubs_Restore_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StubsServer).Restore(ctx, req.(*RestoreStubsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Stubs_ServiceDesc is the grpc.ServiceDesc for Stubs service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Stubs_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "countinghouse.storage.v1.Stubs",
+	HandlerType: (*StubsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Find",
+			Handler:    _Stubs_Find_Handler,
+		},
+		{
+			MethodName: "List",
+			Handler:    _Stubs_List_Handler,
+		},
+		{
+			MethodName: "Restore",
+			Handler:    _Stubs_Restore_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "storagenode/storagepb/storage.proto",
+}

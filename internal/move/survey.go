@@ -1,0 +1,233 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// survey is what the two shards say about a Request.
+type survey struct {
+	Request
+	source, target    *storagepb.MoveStatus
+	leaving, arriving *storagepb.Move // the round between these two, as each knows it
+	progress          Progress
+	next              []string // the streams of a round that can begin now
+}
+
+func takeSurvey(ctx context.Context, c *client.Client, r Request) (s *survey, err error) {
+	if r.From == r.To {
+		return nil, fmt.Errorf("shard %s is both source and target: name two shards", r.From)
+	}
+	s = &survey{Request: r}
+	if s.source, err = statusOf(ctx, c, r.From); err != nil {
+		return nil, err
+	}
+	if s.target, err = statusOf(ctx, c, r.To); err != nil {
+		return nil, err
+	}
+	s.leaving, s.arriving = with(s.source.Leaving, r.To), with(s.target.Arriving, r.From)
+	from, err := contentOf(ctx, c, r.From)
+	if err == nil {
+		err = s.divide(ctx, c, from)
+	}
+	p := &s.progress
+	switch {
+	case err != nil:
+	case s.leaving != nil || s.arriving != nil:
+		s.describeRound(from)
+	case len(p.Left) == 0:
+		p.Phase = Done
+	default:
+		p.Phase = Waiting
+		if p.Reason, err = s.obstacle(ctx, c); p.Reason == "" {
+			s.chooseRound(from)
+		}
+	}
+	return s, err
+}
+
+func statusOf(ctx context.Context, c *client.Client, shard string) (*storagepb.MoveStatus, error) {
+	st, err := client.CallMoves(ctx, c, shard, storagepb.MovesClient.Status, new(storagepb.MoveStatusRequest))
+	if status.Code(err) == codes.Unimplemented { // a release without moves
+		return new(storagepb.MoveStatus), nil
+	}
+	return st, err
+}
+
+// with returns m if its other end is that shard, or else nil.
+func with(m *storagepb.Move, shard string) *storagepb.Move {
+	if m.GetPeer().GetShard() != shard {
+		return nil
+	}
+	return m
+}
+
+// content is what a shard has.
+type content struct {
+	records   map[string]uint64 // the untrimmed ones of each stream that has a history
+	stored    map[string]bool   // the streams whose history is not only in the journal
+	elsewhere map[string]string // see storagepb.ShardHoldings
+	listed    []string
+}
+
+func contentOf(ctx context.Context, c *client.Client, shard string) (content, error) {
+	listed, err := c.DurableInstruments(ctx, shard)
+	if err != nil {
+		return content{}, err
+	}
+	h, err := c.Holdings(ctx, shard)
+	if err != nil {
+		return content{}, err
+	}
+	out := content{records: make(map[string]uint64), stored: make(map[string]bool), elsewhere: make(map[string]string)}
+	for _, name := range slices.Concat(h.Held, h.Frozen) {
+		out.records[name], out.stored[name] = 0, true
+	}
+	for _, st := range listed.Instruments {
+		if out.listed = append(out.listed, st.Instrument); st.LastSeq > 0 {
+			out.records[st.Instrument] = st.LastSeq - st.TrimmedSeq
+		}
+	}
+	for _, f := range h.Elsewhere {
+		for _, name := range f.Streams {
+			out.elsewhere[name] = f.Peer.Shard
+			delete(out.records, name)
+		}
+	}
+	return out, nil
+}
+
+// divide finds out which of the requested streams have moved.
+func (s *survey) divide(ctx context.Context, c *client.Client, from content) error {
+	to, err := c.Holdings(ctx, s.To)
+	if err != nil {
+		return err
+	}
+	arrived := make(map[string]bool)
+	for _, name := range slices.Concat(to.Held, to.Frozen) {
+		arrived[name] = true
+	}
+	names := slices.Clone(s.Streams)
+	if s.All {
+		names = slices.AppendSeq(append(names, from.listed...), maps.Keys(from.records))
+		for name := range from.elsewhere {
+			if arrived[name] {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	p := &s.progress
+	for _, name := range slices.Compact(names) {
+		records, held := from.records[name]
+		switch {
+		case held && arrived[name] && !slices.Contains(s.leaving.GetStreams(), name):
+			return fmt.Errorf("shards %s and %s both hold records of %s: restore the one that should not", s.From, s.To, name)
+		case held && !arrived[name], !arrived[name] && slices.Contains(s.source.Arriving.GetStreams(), name):
+			p.Left, p.Records = append(p.Left, name), p.Records+records
+		case !arrived[name] && from.elsewhere[name] != "":
+			return fmt.Errorf("%s has moved from shard %s to %s: move it from the shard that has it now", name, s.From, from.elsewhere[name])
+		default:
+			p.Moved = append(p.Moved, name)
+		}
+	}
+	return nil
+}
+
+func (s *survey) targetBusy() bool { return s.target.Arriving != nil && s.arriving == nil }
+
+func (s *survey) awaitTarget() string {
+	return fmt.Sprintf("shard %s takes streams from %s first", s.To, s.target.Arriving.Peer.Shard)
+}
+
+func (s *survey) describeRound(from content) {
+	p := &s.progress
+	p.Phase, p.Reason = Copying, s.target.Problem
+	switch {
+	case s.targetBusy():
+		p.Phase, p.Reason = Waiting, s.awaitTarget()
+	case s.arriving.GetCalledOff():
+		p.Phase, p.Reason = Waiting, cmp.Or(p.Reason, "a round is being called off")
+	case s.leaving.Switched() || s.arriving.Switched():
+		p.Phase = Switching
+	}
+	if s.arriving == nil || s.arriving.Switched() || s.target.Records == 0 {
+		return
+	}
+	for _, name := range s.arriving.Streams { // the target's count includes the journal
+		p.Records -= min(p.Records, from.records[name])
+	}
+	p.Records, p.Copied = p.Records+s.target.Records, s.target.Records-s.target.Lacking
+}
+
+// obstacle returns why no round can begin, or "".
+func (s *survey) obstacle(ctx context.Context, c *client.Client) (string, error) {
+	switch {
+	case s.source.Leaving != nil:
+		return fmt.Sprintf("shard %s gives streams to %s first", s.From, s.source.Leaving.Peer.Shard), nil
+	case s.targetBusy():
+		return s.awaitTarget(), nil
+	}
+	for _, shard := range []string{s.From, s.To} {
+		if why, err := checkMembers(ctx, c, shard); why != "" || err != nil {
+			return why, err
+		}
+	}
+	journal, err := c.Journal(ctx)
+	if err != nil || journal.IsOpen() {
+		return "", err
+	}
+	return "the journal is not open, and must keep new records during a move: start the exchange, and after an upgrade begin the journal", nil
+}
+
+// memberWait is how long a member may take to state its release.
+const memberWait = 2 * time.Second
+
+// checkMembers returns why a shard can take part in no move. A member of an earlier release would stop at its log entries.
+func checkMembers(ctx context.Context, c *client.Client, shard string) (string, error) {
+	leader, err := c.Leader(ctx, shard)
+	switch {
+	case err != nil:
+		return "", err
+	case slices.Contains(leader.Instruments, record.RestoreStream):
+		return fmt.Sprintf("shard %s is being restored", shard), nil
+	case leader.MovesIndex != 0: // its log has such entries already
+		return "", nil
+	}
+	for _, m := range leader.Members {
+		asking, cancel := context.WithTimeout(ctx, memberWait)
+		st, err := c.BriefStatus(asking, shard, m.Id)
+		if cancel(); err != nil {
+			return fmt.Sprintf("member %s of shard %s does not answer, and may be too old for moves: bring it back, or replace it", m.Id, shard), ctx.Err()
+		}
+		if !st.KnowsMoves {
+			return fmt.Sprintf("member %s of shard %s runs release %s: upgrade it", m.Id, shard, st.Version), nil
+		}
+	}
+	return "", nil
+}
+
+// chooseRound sets next. The journal goes last and alone, because durable answers wait during its switch.
+func (s *survey) chooseRound(from content) {
+	ready := slices.DeleteFunc(slices.Clone(s.progress.Left), func(name string) bool {
+		_, arriving := slices.BinarySearch(s.source.Arriving.GetStreams(), name)
+		return arriving || !from.stored[name]
+	})
+	if len(ready) > 1 {
+		ready = slices.DeleteFunc(ready, func(name string) bool { return name == record.AccountStream })
+	}
+	if s.next = ready[:min(len(ready), storagepb.MoveStreamsMax)]; len(ready) == 0 {
+		s.progress.Reason = fmt.Sprintf("the records of %s have not reached shard %s yet: an exchange must run", Names(s.progress.Left), s.From)
+	}
+}
