@@ -96,6 +96,12 @@ type Config struct {
 	// it returns.
 	Yield func(ctx context.Context, fenced time.Time) error
 
+	// MayDisplace, if set, reports whether the writer of an incarnation may be fenced although it is alive. If it may
+	// not, the start watches it for up to 5 s, and fails with ErrOccupied if it is alive. Default: any writer is fenced.
+	MayDisplace func(incarnation uint64) bool
+	// OnFence, if set, is called with the incarnation with which this exchange has fenced. It must return quickly.
+	OnFence func(incarnation uint64)
+
 	// Leave, if set, is called at shutdown, once this process neither accepts requests nor makes records durable. Another
 	// exchange may then take over. See Exchange.Backlog.
 	Leave func(backlog uint64)
@@ -157,6 +163,7 @@ type Phase string
 const (
 	PhaseShards  Phase = "asking the shards"
 	PhaseCompare Phase = "comparing outbox and shards"
+	PhaseWatch   Phase = "watching whether the last exchange is alive"
 	PhaseDrain   Phase = "delivering what the outbox holds"
 	PhaseReplay  Phase = "replaying"
 )

@@ -123,7 +123,7 @@ func (x *Exchange) fenceLater(last uint64) {
 		case err == nil:
 			x.config.Log.Info("the shards are back, and all earlier exchanges are fenced", "incarnation", fenced.incarnation)
 			return
-		case errors.Is(err, ErrDiverged):
+		case errors.Is(err, ErrDiverged) || errors.Is(err, ErrOccupied):
 			x.delivery.Stopped(err)
 			return
 		case x.alive.Err() == nil && time.Since(loggedAt) >= x.config.StorageWait:

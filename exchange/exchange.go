@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/hugepages"
+	"github.com/countinghouse/countinghouse/internal/presence"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -53,6 +54,7 @@ type Exchange struct {
 	router     *router.Router
 	gateway    atomic.Pointer[gateway.Gateway]
 	recovery   Recovery
+	seat       seat
 	// incarnation is the one under which the streams were opened, or 0 before that.
 	incarnation atomic.Uint64
 	granting    sync.Mutex
@@ -124,6 +126,7 @@ func start(ctx context.Context, config Config, c *client.Client, from *Standby) 
 		err = whole(x.known, config.OutboxDir)
 	}
 	if err == nil {
+		x.seat.self = presence.Writer{Incarnation: x.known.IDs, Name: presence.Name(config.OutboxDir)}
 		err = r.run(ctx)
 	}
 	if errors.Is(err, outbox.ErrOptions) {
@@ -157,6 +160,7 @@ func (x *Exchange) open(ex *core.Exchange, router *router.Router) error {
 func (x *Exchange) release() error {
 	x.end()
 	x.background.Wait()
+	x.vacate()
 	var err error
 	if x.hold != nil {
 		err = x.hold.Close()

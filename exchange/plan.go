@@ -69,6 +69,9 @@ func (r *recovery) sealIfLost(ctx context.Context) error {
 	if err := r.agree(ctx); err != nil {
 		return err
 	}
+	if err := r.checkVacant(ctx, r.stored, r.config.StorageWait); err != nil {
+		return err
+	}
 	r.config.Log.Warn("the journal may lack records, so this start compares all shards", "journal", r.stored.journal.End, "outbox", r.outbox.Published())
 	_, err := readEnds(ctx, r.client, r.config.StorageWait) // nobody could trade on a sealed journal while one is away
 	if err == nil {
@@ -77,6 +80,7 @@ func (r *recovery) sealIfLost(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrShards, err)
 	}
+	r.seat.checked = r.lastIncarnation() + 1 // the seal's
 	return r.survey(ctx)
 }
 

@@ -64,6 +64,18 @@ func (x *Exchange) Writable(ctx context.Context) error {
 	return err
 }
 
+// Stoppable returns an error unless the records up to published become durable before ctx ends, and storage would let a
+// successor start.
+func (x *Exchange) Stoppable(ctx context.Context, published uint64) error {
+	if err := x.WaitDurable(ctx, published); err != nil {
+		return errors.New("some records are only in its outbox: bring back the journal's shard, or the subscriber")
+	}
+	if err := x.Writable(ctx); err != nil {
+		return fmt.Errorf("no successor could start, because storage accepts no records: %w", err)
+	}
+	return nil
+}
+
 // Probe returns the journal's end. It fails if Obstacle or Writable does.
 func (s *Standby) Probe(ctx context.Context) (JournalEnd, error) {
 	if err := s.Obstacle(); err != nil {

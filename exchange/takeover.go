@@ -63,10 +63,16 @@ func (x *Exchange) fence(
 		if err := agree(ctx, stored); err != nil {
 			return f, err
 		}
+		if err := x.checkVacant(ctx, stored, wait); err != nil {
+			return f, err
+		}
 		// A stream can be opened with an incarnation's first session only once, so two exchanges can never both fence
 		// with the same incarnation.
 		f = fencing{max(last, stored.incarnation(subscriber.LastIncarnation)) + 1, f.wantsJournal || x.wantsJournal(ctx, stored)}
 		fenced, err := openStorage(ctx, x.client, f.incarnation, regardless, stored, wait)
+		if err == nil {
+			x.announce(f.incarnation)
+		}
 		if err == nil && !fenced.same(stored) {
 			if err := agree(ctx, fenced); err != nil {
 				return f, err

@@ -30,6 +30,8 @@ var Access = identity.Access{
 	storagepb.Journal_NotePublished_FullMethodName: writers,
 	storagepb.Journal_NoteExported_FullMethodName:  {identity.Exporter},
 
+	storagepb.Presence_Announce_FullMethodName: writers,
+
 	storagepb.Query_Get_FullMethodName:         readers,
 	storagepb.Query_Scan_FullMethodName:        readers,
 	storagepb.Query_Tail_FullMethodName:        readers,

@@ -128,6 +128,7 @@ func New(r *replica.Replica, o Options) *Server {
 	in := &ingest{server: s, opening: make(chan struct{}, openStreamsMax)}
 	storagepb.RegisterIngestServer(s.grpc, in)
 	storagepb.RegisterJournalServer(s.grpc, &journal{server: s, ingest: in})
+	storagepb.RegisterPresenceServer(s.grpc, &presence{replica: r})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
 	storagepb.RegisterStubsServer(s.grpc, &stubs{server: s})
 	storagepb.RegisterAdminServer(s.grpc, &admin{server: s})

@@ -247,7 +247,7 @@ func TestOneSubscriberAtATime(t *testing.T) {
 	}
 }
 
-// An exchange on another outbox fences the old one. The old subscriber stops writing and tells its exchange, which stops too.
+// With --displace, an exchange on another outbox fences the old one. The old subscriber stops writing and tells its exchange, which stops too.
 func TestAnotherExchangeTakesOver(t *testing.T) {
 	w := newTwoProcesses(t)
 	old := mustStart(t, w.exchange...)
@@ -261,7 +261,7 @@ func TestAnotherExchangeTakesOver(t *testing.T) {
 			traded[a.instrument] = true
 		}
 	}
-	other := newArgs(w.exchange, "--outbox", filepath.Join(t.TempDir(), "other"))
+	other := newArgs(w.exchange, "--displace", "--outbox", filepath.Join(t.TempDir(), "other"))
 	fresh := mustStart(t, other...)
 	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)

@@ -42,6 +42,7 @@ const (
 // flags are the command line.
 type flags struct {
 	shardFile *mapfile.File // see mapFile
+	stoppable stoppable
 
 	cluster, shards, instruments, outbox string
 	listen, readersListen, metricsListen string
@@ -57,7 +58,7 @@ type flags struct {
 	policy, subscriber                   string
 	segmentRecords, headroomRecords      int
 	liveOrdersMax, connectionsMax        int
-	init, acceptLoss                     bool
+	init, acceptLoss, displace           bool
 	storageWait, offlineAfter, closeWait time.Duration
 	checkpointEvery, stopGrace           time.Duration
 	delivery                             launch.Delivery
@@ -126,6 +127,7 @@ func (f *flags) bind(cmd *cobra.Command) {
 	fs.StringVar(&f.subscriber, "subscriber", subscriberInternal, "who delivers the records to the shards: internal (this process) or external (a 'countinghouse subscriber' that shares the outbox)")
 	f.delivery.Bind(cmd)
 	fs.BoolVar(&f.acceptLoss, "accept-loss", false, "void stored records that cannot be replayed, because earlier ones were lost with an outbox")
+	fs.BoolVar(&f.displace, "displace", false, "start even if an exchange other than the partner is alive; it is fenced, and its undelivered records are lost")
 	fs.BoolVar(&f.init, "init", false, "declare the first start of a cluster without stored records; it may then start without storage")
 	fs.DurationVar(&f.storageWait, "storage-wait", 30*time.Second, "how long to wait for the shards that startup requires")
 	fs.DurationVar(&f.offlineAfter, "offline-after", 5*time.Second, "how long startup waits before it continues without unreachable shards, if checkpoint and outbox have all records")
@@ -147,6 +149,7 @@ func (f *flags) config(log *slog.Logger) (exchange.Config, error) {
 		StorageWait: f.storageWait, OfflineAfter: f.offlineAfter, CloseWait: f.closeWait, CheckpointEvery: f.checkpointEvery,
 		JournalBytes: f.journalBytes, JournalKeep: f.journalKeep, BeginJournal: f.beginJournal,
 		InstrumentFile: f.instruments, Log: log, Progress: logProgress(log),
+		MayDisplace: func(uint64) bool { return f.displace },
 	}
 	var err error
 	for _, step := range []struct {

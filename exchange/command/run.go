@@ -85,6 +85,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 	}
 	if both != nil {
 		defer both.Close()
+		f.stoppable.pair = both
 		options.Pair, options.Partner, options.Describe = both, both.Partner(), both.DescribeRole
 		options.Metrics = append(options.Metrics, both)
 	}
@@ -98,7 +99,7 @@ func (f *flags) serve(ctx context.Context, cmd *cobra.Command, config exchange.C
 		go config.Client.TLS.Run(following)
 	}
 	if metrics != nil {
-		h := program.Probes{Metrics: s.Metrics(), Alive: s.Alive(), Ready: s.Ready()}.Serve(metrics, config.Log)
+		h := program.Probes{Metrics: s.Metrics(), Alive: s.Alive(), Ready: s.Ready(), Stoppable: &f.stoppable}.Serve(metrics, config.Log)
 		defer h.Close()
 	}
 	running, cancel := context.WithCancelCause(ctx)
@@ -141,6 +142,7 @@ func (f *flags) pair(cmd *cobra.Command, config *exchange.Config, l net.Listener
 	}
 	return pair.New(pair.Config{
 		Cluster: config.Shards.Cluster, Partner: f.partner, TLS: config.Client.TLS, TakeoverAfter: f.takeoverAfter, Log: config.Log, Dial: config.Client.Dial,
+		Displace:  f.displace,
 		OnActive:  func(x *exchange.Exchange) { opened(cmd, x, l) },
 		OnStandby: func(s *exchange.Standby) { standing(cmd, s, l) },
 	})
@@ -152,6 +154,7 @@ func (f *flags) trade(ctx context.Context, cmd *cobra.Command, config exchange.C
 	if err != nil {
 		return err
 	}
+	f.stoppable.use(x)
 	if err = s.Start(x); err == nil {
 		opened(cmd, x, l)
 		select {
@@ -161,6 +164,7 @@ func (f *flags) trade(ctx context.Context, cmd *cobra.Command, config exchange.C
 			err = x.Err()
 		}
 	}
+	f.stoppable.use(nil)
 	s.Drain()
 	closed, closeErr := x.Close()
 	config.Log.Info("stopped", "global_seq", closed.State.GlobalSeq, "everything_delivered", closed.Drained)

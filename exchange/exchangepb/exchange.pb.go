@@ -5568,8 +5568,10 @@ type HeartbeatRequest struct {
 	DurableThrough uint64 `protobuf:"varint,6,opt,name=durable_through,json=durableThrough,proto3" json:"durable_through,omitempty"`
 	// The sender's last record; 0 if unknown.
 	PublishedThrough uint64 `protobuf:"varint,7,opt,name=published_through,json=publishedThrough,proto3" json:"published_through,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The highest incarnation with which the sender knows either exchange to have fenced. A higher one is a stranger's.
+	PairIncarnation *uint64 `protobuf:"varint,8,opt,name=pair_incarnation,json=pairIncarnation,proto3,oneof" json:"pair_incarnation,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *HeartbeatRequest) Reset() {
@@ -5651,6 +5653,13 @@ func (x *HeartbeatRequest) GetPublishedThrough() uint64 {
 	return 0
 }
 
+func (x *HeartbeatRequest) GetPairIncarnation() uint64 {
+	if x != nil && x.PairIncarnation != nil {
+		return *x.PairIncarnation
+	}
+	return 0
+}
+
 type HeartbeatResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Role     PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
@@ -5662,9 +5671,11 @@ type HeartbeatResponse struct {
 	// The last backlog_through that the callee has heard of.
 	BacklogThrough uint64 `protobuf:"varint,5,opt,name=backlog_through,json=backlogThrough,proto3" json:"backlog_through,omitempty"`
 	// Why this standby could not take over even with all records; usually empty.
-	Obstacle      string `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Obstacle string `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
+	// As in the request.
+	PairIncarnation *uint64 `protobuf:"varint,7,opt,name=pair_incarnation,json=pairIncarnation,proto3,oneof" json:"pair_incarnation,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *HeartbeatResponse) Reset() {
@@ -5737,6 +5748,13 @@ func (x *HeartbeatResponse) GetObstacle() string {
 		return x.Obstacle
 	}
 	return ""
+}
+
+func (x *HeartbeatResponse) GetPairIncarnation() uint64 {
+	if x != nil && x.PairIncarnation != nil {
+		return *x.PairIncarnation
+	}
+	return 0
 }
 
 var File_exchange_exchangepb_exchange_proto protoreflect.FileDescriptor
@@ -6199,7 +6217,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\acontent\x18\x01 \x01(\fR\acontent\"\x11\n" +
 	"\x0fHandoverRequest\"6\n" +
 	"\x10HandoverResponse\x12\"\n" +
-	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xa7\x02\n" +
+	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xec\x02\n" +
 	"\x10HeartbeatRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x127\n" +
 	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
@@ -6207,7 +6225,9 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0etakeover_after\x18\x04 \x01(\x03R\rtakeoverAfter\x12'\n" +
 	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12'\n" +
 	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\x12+\n" +
-	"\x11published_through\x18\a \x01(\x04R\x10publishedThrough\"\xf1\x01\n" +
+	"\x11published_through\x18\a \x01(\x04R\x10publishedThrough\x12.\n" +
+	"\x10pair_incarnation\x18\b \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01B\x13\n" +
+	"\x11_pair_incarnation\"\xb6\x02\n" +
 	"\x11HeartbeatResponse\x127\n" +
 	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
 	"\bpriority\x18\x02 \x01(\x04R\bpriority\x12\x1d\n" +
@@ -6215,7 +6235,9 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"global_seq\x18\x03 \x01(\x04R\tglobalSeq\x12#\n" +
 	"\rknows_journal\x18\x04 \x01(\bR\fknowsJournal\x12'\n" +
 	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12\x1a\n" +
-	"\bobstacle\x18\x06 \x01(\tR\bobstacle*9\n" +
+	"\bobstacle\x18\x06 \x01(\tR\bobstacle\x12.\n" +
+	"\x10pair_incarnation\x18\a \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01B\x13\n" +
+	"\x11_pair_incarnation*9\n" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +
@@ -6561,6 +6583,8 @@ func file_exchange_exchangepb_exchange_proto_init() {
 		(*SessionRequest_Amend)(nil),
 	}
 	file_exchange_exchangepb_exchange_proto_msgTypes[35].OneofWrappers = []any{}
+	file_exchange_exchangepb_exchange_proto_msgTypes[57].OneofWrappers = []any{}
+	file_exchange_exchangepb_exchange_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

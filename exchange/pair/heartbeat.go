@@ -18,10 +18,11 @@ import (
 // Heartbeat answers the partner with this exchange's role. A standby that answers an active partner promises
 // not to take over for TakeoverAfter.
 func (n *Node) Heartbeat(_ context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
-	switch {
-	case r.Cluster != n.config.Cluster:
+	if r.Cluster != n.config.Cluster {
 		return nil, status.Errorf(codes.FailedPrecondition, "this is an exchange of cluster %q, not %q", n.config.Cluster, r.Cluster)
-	case r.TakeoverAfter != int64(n.config.TakeoverAfter):
+	}
+	n.lineage.hear(r.PairIncarnation)
+	if r.TakeoverAfter != int64(n.config.TakeoverAfter) {
 		return nil, status.Errorf(codes.FailedPrecondition, "this exchange takes over after %v, not %v: set the same on both", n.config.TakeoverAfter, time.Duration(r.TakeoverAfter))
 	}
 	n.mu.Lock()
@@ -39,6 +40,7 @@ func (n *Node) Heartbeat(_ context.Context, r *pb.HeartbeatRequest) (*pb.Heartbe
 	a := reply.Answer
 	return &pb.HeartbeatResponse{
 		Role: pb.PairRole(a.Role), Priority: a.Priority, GlobalSeq: a.Applied, BacklogThrough: a.Owed, KnowsJournal: true, Obstacle: obstacle,
+		PairIncarnation: n.lineage.tell(),
 	}, nil
 }
 
@@ -60,7 +62,7 @@ func (n *Node) request(role pb.PairRole) *pb.HeartbeatRequest {
 	h := n.rules.Heartbeat(pairrules.Role(role))
 	return &pb.HeartbeatRequest{
 		Cluster: n.config.Cluster, Role: role, Priority: h.Priority, TakeoverAfter: int64(n.config.TakeoverAfter),
-		PublishedThrough: h.Published, DurableThrough: h.Durable, BacklogThrough: h.Owed,
+		PublishedThrough: h.Published, DurableThrough: h.Durable, BacklogThrough: h.Owed, PairIncarnation: n.lineage.tell(),
 	}
 }
 
@@ -92,6 +94,7 @@ func (n *Node) partnerKnowsJournal(ctx context.Context) error {
 // answered passes the result of a heartbeat to the rules. It logs once that the partner refuses this exchange.
 func (n *Node) answered(as pb.PairRole, sent time.Time, answer *pb.HeartbeatResponse, err error) {
 	if err == nil {
+		n.lineage.hear(answer.PairIncarnation)
 		n.step(pairrules.Answered{Answer: answerOf(answer), As: pairrules.Role(as), Sent: sent})
 	}
 	if refused := status.Code(err) == codes.FailedPrecondition; refused != n.refused.Swap(refused) && refused {

@@ -59,6 +59,8 @@ type Config struct {
 	// TakeoverAfter is how long the active exchange must be silent before the standby takes over. It must be the same
 	// on both. Default 600 ms.
 	TakeoverAfter time.Duration
+	// Displace lets the pair's first start fence a live exchange that is not of this pair. Otherwise it waits.
+	Displace bool
 	// OnActive, if set, is called whenever this exchange becomes active, and OnStandby whenever it becomes the standby.
 	OnActive  func(*exchange.Exchange)
 	OnStandby func(*exchange.Standby)
@@ -77,6 +79,7 @@ type Node struct {
 	partner pb.PairClient
 	names   *hosts.Book // caches the partner's address in case DNS fails
 	lease   router.Lease
+	lineage lineage
 
 	mu      sync.Mutex
 	rules   *pairrules.Machine
@@ -209,14 +212,15 @@ func (n *Node) become(role pb.PairRole, s *exchange.Standby) {
 	n.stepLocked(pairrules.Become{Role: pairrules.Role(role)})
 }
 
-// Run runs the exchange on host until ctx ends or a fatal error. It sets Lease, Yield, Leave, FetchCheckpoint and
-// PartnerKnowsJournal of c.
+// Run runs the exchange on host until ctx ends or a fatal error. It sets Lease, Yield, Leave, FetchCheckpoint,
+// MayDisplace, OnFence and PartnerKnowsJournal of c.
 func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 	defer close(n.ended)
 	if err := checkMovable(c.OutboxDir); err != nil {
 		return err
 	}
 	c.FetchCheckpoint, c.PartnerKnowsJournal = n.fetch, n.partnerKnowsJournal
+	c.MayDisplace, c.OnFence = n.mayDisplace, n.lineage.fenced
 	n.base, n.host = c, host
 	dir := exchange.CheckpointDir(c)
 	n.checkpoints.Store(&dir)
@@ -259,6 +263,10 @@ func (n *Node) alternate(ctx context.Context) error {
 				return err
 			}
 			first = n.awaitTurn(ctx)
+		case errors.Is(err, exchange.ErrOccupied):
+			n.become(pb.PairRole_PAIR_ROLE_STARTING, nil)
+			n.awaitStranger(ctx, err)
+			first = opening && n.awaitTurn(ctx)
 		case errors.Is(err, errHandover):
 		case opening && x == nil && errors.Is(err, exchange.ErrShards):
 			// The partner takes over if it reaches the shards. Otherwise nobody has taken over, and this exchange's

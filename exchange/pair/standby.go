@@ -148,7 +148,7 @@ func (n *Node) takeOver(ctx context.Context, s *exchange.Standby, t pairrules.Ta
 		n.step(pairrules.Confirmed{Asked: began}) // its own fence proves that nobody had fenced this exchange
 		n.takeover.Store(int64(time.Since(t.Wait.Confirmed)))
 		n.log.Warn("taken over", "took", time.Since(began), "global_seq", x.Recovery().GlobalSeq)
-	} else if !errors.Is(err, exchange.ErrDiverged) && !errors.Is(err, exchange.ErrConfig) && !errors.Is(err, exchange.ErrTerms) {
+	} else if !errors.Is(err, exchange.ErrOccupied) && !errors.Is(err, exchange.ErrDiverged) && !errors.Is(err, exchange.ErrConfig) && !errors.Is(err, exchange.ErrTerms) {
 		err = fmt.Errorf("%w: %w", exchange.ErrShards, err) // such as a connection that broke: try again
 	}
 	return x, err

@@ -32,6 +32,7 @@ var allowed = map[string][]string{
 	"internal/sleep":             {},
 	"internal/connlimit":         {"identity"},
 	"internal/pairrules":         {},
+	"internal/presence":          {"storagenode/storagepb"},
 	"internal/hugepages":         {},
 	"internal/wallclock":         {},
 	"internal/mapedit":           {"internal/atomicfile", "internal/yamlfile", "storagenode/client"},
@@ -129,7 +130,7 @@ var allowed = map[string][]string{
 		"internal/journal", "internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"exchange/held":   {"record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
-	"exchange":        {"internal/journal", "internal/atomicfile", "internal/hugepages", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
+	"exchange":        {"internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
 	"exchange/pair":   {"identity", "internal/atomicfile", "internal/pairrules", "storagenode/hosts", "storagenode/rpcerr", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/router", "exchange/server", "exchange/subscriber"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/program"},
 	"exchange/command": {

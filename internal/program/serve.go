@@ -44,6 +44,7 @@ func Registry() *prometheus.Registry {
 type Probes struct {
 	Metrics      http.Handler // at /metrics; see Handler
 	Alive, Ready http.Handler // at /healthz and /readyz; default: always 200
+	Stoppable    http.Handler // at /stoppable, if set
 }
 
 // Serve serves the probes on l until the server that it returns is closed.
@@ -51,6 +52,9 @@ func (p Probes) Serve(l net.Listener, log *slog.Logger) *http.Server {
 	ok := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ALIVE") })
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", p.Metrics)
+	if p.Stoppable != nil {
+		mux.Handle("/stoppable", p.Stoppable)
+	}
 	for path, h := range map[string]http.Handler{"/healthz": p.Alive, "/readyz": p.Ready} {
 		if h == nil {
 			h = ok

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/program"
+)
+
+const occupied = "another exchange or engine is writing"
+
+func mustTakeDurableOrder(t *testing.T, p *process) {
+	t.Helper()
+	out, err := pb.NewOrderEntryClient(p.dial(t)).Submit(t.Context(), &pb.SubmitRequest{
+		Instrument: "IF2501", Account: 1, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_OPEN, PriceTicks: middles["IF2501"], Volume: 1, Durable: true,
+	})
+	if err != nil || !out.Durable {
+		t.Fatalf("%v, %v: %s", out, err, p.log)
+	}
+}
+
+// Neither a lone exchange nor a pair displaces an idle exchange. Once that is dead, an empty outbox is enough to start.
+func TestStrangersLeaveALiveExchangeAlone(t *testing.T) {
+	t.Parallel()
+	_, shards := storage(t)
+	lone := func(more ...string) []string {
+		return append(more, "--shards", shards, "--outbox", filepath.Join(t.TempDir(), "outbox"), "--segment-records", "4096", "--quota", "64MiB")
+	}
+	first := mustStart(t, lone()...)
+	fund(t, first)
+	pair := twoMembers(t, shards, false)
+	for _, args := range [][]string{lone(), lone("--accept-loss")} {
+		p := start(t, args...)
+		if p.address != "" {
+			t.Fatalf("%v: it takes orders", args)
+		}
+		if <-p.exited; p.cmd.ProcessState.ExitCode() != program.ExitFailed || !strings.Contains(p.log.String(), occupied) {
+			t.Errorf("%v: %v: %s", args, p.cmd.ProcessState, p.log)
+		}
+	}
+	for _, m := range pair {
+		m.p.await(t, occupied)
+	}
+	mustTakeDurableOrder(t, first)
+	first.kill()
+	mustTakeDurableOrder(t, mustStart(t, lone()...))
+}
