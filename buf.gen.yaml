@@ -2,6 +2,7 @@ version: v2
 inputs:
   - directory: .
     paths:
+      - feedpb
       - storagenode
       - exchange
 plugins:

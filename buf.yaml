@@ -4,6 +4,7 @@ modules:
     includes:
       - storagenode/storagepb
       - exchange/exchangepb
+      - feedpb
       - exchange/checkpoint/checkpointpb
   - path: tools/generate/googleapis
 lint:

@@ -37,7 +37,8 @@ type Follower struct {
 	sum     uint64                   // of all streams before next; see weighted
 	news    news
 
-	lost bool // see Lost
+	lost     bool // see Lost
+	compares bool // see CompareWithShards
 
 	missing      uint64 // global sequence number of the missing record, 0 for none
 	missingSince time.Time
@@ -118,6 +119,9 @@ func (f *Follower) readShards(ctx context.Context, until uint64, yield func(Tran
 	}
 	if len(parts) == 0 {
 		return stored, nil
+	}
+	if err := f.compareLast(ctx); err != nil {
+		return stored, err
 	}
 	in := Open(ctx, f.client, parts)
 	defer in.Close()

@@ -144,6 +144,13 @@ var allowed = map[string][]string{
 	"exchange/server/costs":   {"exchange/exchangepb", "exchange/order", "record"},
 	"exchange/server/metrics": {"identity", "exchange", "exchange/exchangepb"},
 
+	"feedpb":           {},
+	"internal/httpapi": {},
+	"internal/feed": {
+		"feedpb", "identity", "internal/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
+		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+	},
+
 	"gateways/web/page":       {},
 	"gateways/web/watch":      {"exchange/exchangepb", "exchange/order", "gateways/listed", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"gateways/internal/final": {"exchange/streams", "record", "storagenode/client", "storagenode/rpcerr"},

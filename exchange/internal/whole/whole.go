@@ -47,7 +47,7 @@ func (t *Tracker) Add(r *record.Record) (length int, err error) {
 func (t *Tracker) addCut(r *record.Record) error {
 	cut := r.HistoryCut()
 	if cut.From != t.Through {
-		return fmt.Errorf("a history cut after record %d, but the last whole transaction ends with record %d", cut.From, t.Through)
+		return &CutError{From: cut.From, Through: t.Through}
 	}
 	if !t.Broken || cut.To != t.cutTo { // an earlier cut has ended, or was not stored whole
 		t.Cut = 0
@@ -57,4 +57,11 @@ func (t *Tracker) addCut(r *record.Record) error {
 	}
 	t.Broken, t.cutTo = true, cut.To
 	return nil
+}
+
+// CutError means that a history cut does not begin after the tracker's last transaction.
+type CutError struct{ From, Through uint64 }
+
+func (e *CutError) Error() string {
+	return fmt.Sprintf("a history cut after record %d, but the last whole transaction ends with record %d", e.From, e.Through)
 }

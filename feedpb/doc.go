@@ -1,0 +1,2 @@
+// Package feedpb is the gRPC protocol of the feed; see feed.proto.
+package feedpb

@@ -1,0 +1,151 @@
+package feed
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// filterValuesMax bounds each filter of a request.
+const filterValuesMax = 10_000
+
+// typeNames has the record types that become events.
+var typeNames = map[record.Type]string{
+	record.TypeTradeExecuted: "trade", record.TypeOrderInsert: "order", record.TypeOrderTriggered: "trigger",
+	record.TypeOrderAmend: "amend", record.TypeOrderCancel: "cancel", record.TypeAccountUpdate: "account_update",
+	record.TypeAccountOpened: "account_opened", record.TypeDeposit: "deposit", record.TypeWithdraw: "withdrawal",
+	record.TypeParticipantState: "restriction", record.TypeInstrumentListed: "listing",
+	record.TypeTradingState: "trading_state", record.TypeSettlement: "settlement",
+}
+
+// parseType takes the name of an event's type, or of its record's.
+func parseType(text string) (record.Type, error) {
+	var names []string
+	for t, name := range typeNames {
+		if text == name || text == t.String() {
+			return t, nil
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return 0, status.Errorf(codes.InvalidArgument, "types: %.40q is unknown: use %s", text, strings.Join(names, ", "))
+}
+
+// filter passes its keys, or everything if it is empty.
+type filter[T comparable] map[T]bool
+
+func (f filter[T]) passes(v T) bool { return len(f) == 0 || f[v] }
+
+// selection makes the events that one consumer wants and may see.
+type selection struct {
+	instruments filter[record.Symbol]
+	accounts    filter[uint64]
+	types       filter[record.Type]
+	sight       *sight
+	units       *units
+}
+
+func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowRequest) (*selection, error) {
+	if n := max(len(req.Instruments), len(req.Accounts), len(req.Types)); n > filterValuesMax {
+		return nil, status.Errorf(codes.InvalidArgument, "a filter has %d values: give at most %d", n, filterValuesMax)
+	}
+	sel := &selection{filter[record.Symbol]{}, filter[uint64]{}, filter[record.Type]{}, newSight(s, v), newUnits(s)}
+	for _, name := range req.Types {
+		t, err := parseType(name)
+		if err != nil {
+			return nil, err
+		}
+		sel.types[t] = true
+	}
+	for _, name := range req.Instruments {
+		sym, err := s.instrument(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		sel.instruments[sym] = true
+	}
+	for _, account := range req.Accounts {
+		switch visible, err := sel.sight.account(ctx, account); {
+		case err != nil:
+			return nil, err
+		case account == 0:
+			return nil, status.Error(codes.InvalidArgument, "accounts: 0 is no account: leave the filter out to get all")
+		case !visible:
+			return nil, status.Errorf(codes.PermissionDenied, "accounts: %d is not an account of your participant", account)
+		}
+		sel.accounts[account] = true
+	}
+	return sel, nil
+}
+
+// instrument refuses a name that no shard takes, so that a typing error does not look like a quiet market.
+func (s Source) instrument(ctx context.Context, name string) (record.Symbol, error) {
+	sym, err := record.MakeSymbol(name)
+	if err != nil {
+		return sym, status.Errorf(codes.InvalidArgument, "instruments: %.200v", err)
+	}
+	if s.Storage.ShardOf(name) == nil {
+		if shard, _ := s.Storage.Ended(ctx, sym); shard == "" {
+			return sym, status.Errorf(codes.NotFound, "instruments: no shard has %s", name)
+		}
+	}
+	return sym, nil
+}
+
+// events returns the selected events of a transaction.
+func (s *selection) events(ctx context.Context, rs []*record.Record) (events []*feedpb.Event, err error) {
+	for _, r := range rs {
+		s.units.learn(r)
+		s.sight.learn(r)
+	}
+	c := converter{units: s.units}
+	for _, r := range rs {
+		if r.Type == record.TypeOrderNamed {
+			c.name(r.OrderNamed())
+		}
+		if !s.wants(r) {
+			continue
+		}
+		shown, err := s.sight.show(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		if shown == nothing {
+			continue
+		}
+		e, err := c.event(ctx, r, shown)
+		if err != nil {
+			return nil, err
+		}
+		events = append(events, e)
+	}
+	return events, nil
+}
+
+func (s *selection) wants(r *record.Record) bool {
+	statesCurrency := r.Type == record.TypeAccountOpened && r.AccountOpened().Account == 0
+	if typeNames[r.Type] == "" || statesCurrency || !s.types.passes(r.Type) || !s.instruments.passes(r.Instrument) {
+		return false
+	}
+	if r.Type == record.TypeTradeExecuted {
+		return s.accounts.passes(r.TradeExecuted().MakerAccount) || s.accounts.passes(r.TradeExecuted().TakerAccount)
+	}
+	return s.accounts.passes(accountOf(r))
+}
+
+// accountOf returns the account of a record that is no trade, or 0.
+func accountOf(r *record.Record) uint64 {
+	var ids [record.MaxIDs]record.ID
+	for _, id := range ids[:r.IDs(&ids)] {
+		if id.Kind == record.AccountID {
+			return id.Value
+		}
+	}
+	return 0
+}

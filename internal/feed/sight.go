@@ -1,0 +1,145 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+)
+
+// Viewer says whose accounts a consumer sees.
+type Viewer struct {
+	All         bool
+	Participant string // unless All; empty for the accounts that were opened without one
+}
+
+// ViewerOf returns what the holder of a certificate or key sees.
+func ViewerOf(id identity.Identity) (Viewer, error) {
+	switch id.Role {
+	case identity.Trader:
+		return Viewer{Participant: id.Participant}, nil
+	case identity.Reader, identity.Operator, identity.Exchange, identity.Exporter: // they may read the shards too
+		return Viewer{All: true}, nil
+	}
+	return Viewer{}, status.Errorf(codes.PermissionDenied, "role %s may not follow the feed: use the role reader or trader", id.Role)
+}
+
+const (
+	// ownersMax bounds the accounts that a consumer remembers. At the bound it forgets them all.
+	ownersMax = 1 << 18
+	// limitedPause is the pause after the exchange has refused a query for its rate.
+	limitedPause = 100 * time.Millisecond
+)
+
+var accountStream = record.MustSymbol(record.AccountStream)
+
+// parts says how much of a record a viewer sees.
+type parts struct{ maker, taker bool }
+
+var nothing, everything = parts{}, parts{true, true}
+
+// sight decides what one viewer sees. An account never changes its owner.
+type sight struct {
+	Source
+	Viewer
+	own map[uint64]bool
+}
+
+func newSight(s Source, v Viewer) *sight { return &sight{s, v, make(map[uint64]bool)} }
+
+func (s *sight) learn(r *record.Record) {
+	if b := r.AccountOpened(); !s.All && r.Type == record.TypeAccountOpened {
+		s.remember(b.Account, b.Participant.String() == s.Participant)
+	}
+}
+
+func (s *sight) remember(account uint64, own bool) {
+	if len(s.own) >= ownersMax {
+		clear(s.own)
+	}
+	s.own[account] = own
+}
+
+func (s *sight) show(ctx context.Context, r *record.Record) (p parts, err error) {
+	switch t := r.Type; {
+	case s.All, t == record.TypeInstrumentListed, t == record.TypeTradingState, t == record.TypeSettlement:
+		return everything, nil
+	case t == record.TypeTradeExecuted:
+		if p.maker, err = s.account(ctx, r.TradeExecuted().MakerAccount); err == nil {
+			p.taker, err = s.account(ctx, r.TradeExecuted().TakerAccount)
+		}
+		return p, err
+	case t == record.TypeParticipantState && r.ParticipantState().Account == 0:
+		own := r.ParticipantState().Participant.String() == s.Participant
+		return parts{own, own}, nil
+	}
+	own, err := s.account(ctx, accountOf(r))
+	return parts{own, own}, err
+}
+
+// account reports whether the viewer sees an account. No trader sees one that was never opened.
+func (s *sight) account(ctx context.Context, account uint64) (own bool, err error) {
+	if s.All || account == 0 {
+		return s.All, nil
+	}
+	own, known := s.own[account]
+	if !known {
+		if own, err = s.lookUp(ctx, account); err == nil {
+			s.remember(account, own)
+		}
+	}
+	return own, err
+}
+
+func (s *sight) lookUp(ctx context.Context, account uint64) (own bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	opened := false
+	err = s.Storage.GetValid(ctx, accountStream, client.ByID{Account: account, Limit: 1}, client.Replica{}, func(rs []record.Record) error {
+		opened = rs[0].Type == record.TypeAccountOpened
+		own = opened && rs[0].AccountOpened().Participant.String() == s.Participant
+		return nil
+	})
+	switch {
+	case opened:
+		return own, nil
+	case !errors.Is(err, rpcerr.ErrTrimmed):
+		return false, err
+	case s.Exchange == nil:
+		return false, status.Error(codes.FailedPrecondition, "the owners of some accounts were trimmed from the shards: follow through a gateway of the exchange")
+	}
+	return s.askExchange(ctx, account)
+}
+
+func (s *sight) askExchange(ctx context.Context, account uint64) (own bool, err error) {
+	for {
+		answer, err := pb.NewAccountsClient(s.Exchange).Account(ctx, &pb.AccountRequest{Account: account, Limit: 1})
+		switch reason := reasonOf(err); {
+		case err == nil:
+			return answer.Participant == s.Participant, nil
+		case reason == "not-your-account", reason == "unknown-account":
+			return false, nil
+		case status.Code(err) != codes.ResourceExhausted || !sleep.For(ctx, limitedPause):
+			// The exchange's message may name the account.
+			return false, status.Errorf(codes.Unavailable, "the exchange does not tell the owner of an account (%s)", status.Code(err))
+		}
+	}
+}
+
+func reasonOf(err error) string {
+	for _, detail := range status.Convert(err).Details() {
+		if d, is := detail.(*pb.ErrorDetail); is {
+			return d.Reason
+		}
+	}
+	return ""
+}
