@@ -11,14 +11,12 @@ import (
 )
 
 var (
-	// The standby forwards mutating calls after checking the caller's role, so exchanges may make
-	// them.
+	// An exchange forwards what it cannot answer, queries too, after checking the caller's role. So exchanges may make
+	// all these calls.
 	traders   = []identity.Role{identity.Trader, identity.Exchange}
-	watchers  = []identity.Role{identity.Trader, identity.Reader, identity.Operator}
 	operators = []identity.Role{identity.Operator, identity.Exchange}
-	// Subscriptions are forwarded too.
-	subscribers = []identity.Role{identity.Trader, identity.Reader, identity.Operator, identity.Exchange}
-	anyone      = []identity.Role{identity.Exchange, identity.Reader, identity.Operator, identity.Trader}
+	auditors  = []identity.Role{identity.Reader, identity.Operator, identity.Exchange}
+	anyone    = []identity.Role{identity.Exchange, identity.Reader, identity.Operator, identity.Trader}
 )
 
 // Methods says which roles may call which method of an exchange with certificates. It
@@ -35,28 +33,28 @@ var Methods = identity.Access{
 	pb.OrderEntry_LiveOrders_FullMethodName:  {identity.Trader, identity.Operator, identity.Exchange},
 	pb.OrderEntry_OrderStatus_FullMethodName: {identity.Trader, identity.Operator, identity.Exchange},
 
-	pb.MarketData_Instruments_FullMethodName: watchers,
-	pb.MarketData_Book_FullMethodName:        watchers,
-	pb.MarketData_Books_FullMethodName:       subscribers,
-	pb.MarketData_Executions_FullMethodName:  subscribers,
+	pb.MarketData_Instruments_FullMethodName: anyone,
+	pb.MarketData_Book_FullMethodName:        anyone,
+	pb.MarketData_Books_FullMethodName:       anyone,
+	pb.MarketData_Executions_FullMethodName:  anyone,
 
 	// Only the operator moves money.
 	pb.Accounts_OpenAccount_FullMethodName: operators,
 	pb.Accounts_Deposit_FullMethodName:     operators,
 	pb.Accounts_Withdraw_FullMethodName:    operators,
 	pb.Accounts_Account_FullMethodName:     anyone,
-	pb.Accounts_CloseOuts_FullMethodName:   {identity.Reader, identity.Operator},
+	pb.Accounts_CloseOuts_FullMethodName:   auditors,
 
 	// A participant may stop itself.
 	pb.Participants_SetTrading_FullMethodName:   {identity.Trader, identity.Operator, identity.Exchange},
 	pb.Participants_SetLimits_FullMethodName:    operators,
-	pb.Participants_Restrictions_FullMethodName: watchers,
+	pb.Participants_Restrictions_FullMethodName: anyone,
 
 	pb.Upgrade_BeginJournal_FullMethodName: operators,
 
 	pb.Control_Halt_FullMethodName:   operators,
 	pb.Control_Settle_FullMethodName: operators,
-	pb.Control_State_FullMethodName:  {identity.Reader, identity.Operator},
+	pb.Control_State_FullMethodName:  auditors,
 	pb.Control_Role_FullMethodName:   {identity.Reader, identity.Operator},
 
 	pb.Pair_Heartbeat_FullMethodName:  {identity.Exchange},

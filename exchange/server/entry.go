@@ -14,7 +14,6 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
-	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -221,7 +220,7 @@ func (e *orderEntry) overloaded(who caller, r *request) *pb.OrderResponse {
 
 // Submit enters an order. An operator may send only closing orders.
 func (e *orderEntry) Submit(ctx context.Context, r *pb.SubmitRequest) (*pb.OrderResponse, error) {
-	if id, known := identity.FromContext(ctx); known && id.Role == identity.Operator && e.opens(r) {
+	if callerOf(ctx).operator && e.opens(r) {
 		return nil, status.Error(codes.PermissionDenied, "offset: an operator may close the positions of accounts, and open none")
 	}
 	return e.unary(ctx, e.submit(r))

@@ -15,9 +15,13 @@ import (
 // participantKey carries the trader's participant in a forwarded call. It is trusted only from an exchange.
 const participantKey = "countinghouse-participant"
 
+// operatorKey marks a forwarded call of an operator.
+const operatorKey = "countinghouse-operator"
+
 // caller identifies on whose behalf a call is made.
 type caller struct {
 	trader      bool // a trader may use only its participant's accounts
+	operator    bool // an operator may open no position
 	participant string
 }
 
@@ -33,12 +37,16 @@ func callerOf(ctx context.Context) caller {
 		if of := metadata.ValueFromIncomingContext(ctx, participantKey); len(of) == 1 {
 			return caller{trader: true, participant: of[0]}
 		}
+		return caller{operator: len(metadata.ValueFromIncomingContext(ctx, operatorKey)) > 0}
 	}
-	return caller{}
+	return caller{operator: id.Role == identity.Operator}
 }
 
 // attach adds the caller to a forwarded call.
 func (c caller) attach(ctx context.Context) context.Context {
+	if c.operator {
+		return metadata.AppendToOutgoingContext(ctx, operatorKey, "1")
+	}
 	if !c.trader {
 		return ctx
 	}
