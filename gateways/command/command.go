@@ -313,12 +313,6 @@ func (f *flags) readShards(ctx context.Context, o *web.Options) (stop func(), er
 	}
 	go file.Follow(ctx, storage)
 	o.Storage, o.Tapes = storage, tape.NewSet(storage, o.Log)
-	if o.Access.TLS != nil && o.Access.TLS.Self().Role == identity.Trader { // the page would show a trader the orders of others
-		return func() {
-			o.Tapes.Close()
-			_ = storage.Close()
-		}, nil
-	}
 	c := watch.Config{Exchange: o.Exchange, Storage: storage, Tapes: o.Tapes, Log: o.Log}
 	var own []*grpc.ClientConn
 	stop = func() {
@@ -327,6 +321,14 @@ func (f *flags) readShards(ctx context.Context, o *web.Options) (stop func(), er
 			_ = c.Close() // its calls have ended
 		}
 		_ = storage.Close()
+	}
+	if source != o.Access.TLS { // only readers and operators get the page, and it shows more than a trader may ask for
+		both, err := connect.Dial(ctx, f.exchanges, source)
+		if err != nil {
+			stop()
+			return nil, err
+		}
+		own, c.Exchange = append(own, both), both
 	}
 	for _, address := range f.exchanges {
 		one, err := connect.Dial(ctx, []string{address}, source)

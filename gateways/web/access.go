@@ -108,8 +108,11 @@ func (a *Access) identify(r *http.Request) (*http.Request, error) {
 			return nil, errNoKey
 		}
 		h := a.Keys.find(keyOf(r))
-		if h == nil || h.account != 0 { // a signing key is not valid without a signature
+		if h == nil {
 			return nil, errNoKey
+		}
+		if h.account != 0 { // a signing key is not valid without a signature
+			return nil, errSigningKey
 		}
 		return r.WithContext(context.WithValue(context.WithValue(r.Context(), callerKey{}, &h.id), holderKey{}, h.name)), nil
 	}
@@ -148,6 +151,8 @@ func (a *Access) whileValid(r *http.Request) (same *http.Request, done func()) {
 }
 
 var errNoKey = errors.New("show a certificate of the cluster, or a key that is valid")
+
+var errSigningKey = errors.New("this key is for the futures API and FIX: for other calls, make one with new-key and without --account")
 
 type holderKey struct{}
 
