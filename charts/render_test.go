@@ -95,6 +95,7 @@ var types = map[string]func() any{
 	"Service":                  func() any { return new(corev1.Service) },
 	"ServiceAccount":           func() any { return new(corev1.ServiceAccount) },
 	"ConfigMap":                func() any { return new(corev1.ConfigMap) },
+	"Secret":                   func() any { return new(corev1.Secret) },
 	"Namespace":                func() any { return new(corev1.Namespace) },
 	"PersistentVolumeClaim":    func() any { return new(corev1.PersistentVolumeClaim) },
 	"NetworkPolicy":            func() any { return new(networkingv1.NetworkPolicy) },

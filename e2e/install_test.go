@@ -294,9 +294,8 @@ func (s *suite) repeat(t *testing.T, how string, times int, end func()) {
 func (s *suite) endActive(t *testing.T, end func(context.Context, *corev1.Pod) error) {
 	t.Helper()
 	active := s.active(t)
-	if err := end(t.Context(), active); err != nil {
-		t.Fatal(err)
-	}
+	// An eviction waits until the operator has seen that the standby is back.
+	await(t, readyWait, "the active exchange may be stopped", func(ctx context.Context) error { return end(ctx, active) })
 	s.trader.trades(t)
 	s.replaced(t, active)
 }

@@ -1,7 +1,15 @@
 # Prefix of object names; the release name when empty.
 fullnameOverride: ""
-# Labels of every object.
+# Labels of every object, pod and new volume claim.
 commonLabels: {}
+# Labels of the exchanges' and FIX gateways' claims, instead of commonLabels. They cannot change once installed. Helm
+# keeps them by itself; with `helm template` or Argo CD, state them here before you change commonLabels.
+claimLabels: null
+# Annotations of every pod.
+commonAnnotations: {}
+# Security context of every pod. Unless empty, it replaces the default, which runs as user and group 65532. For
+# OpenShift: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+podSecurityContext: {}
 
 # The image holds /operator, /storagenode, /exchange and /countinghouse.
 image:
@@ -47,6 +55,7 @@ operator:
   resources:
     requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 512Mi}
+  podLabels: {}
   podAnnotations: {}
   nodeSelector: {}
   affinity: {}
@@ -88,8 +97,8 @@ metrics:
     enabled: false
     labels: {grafana_dashboard: "1"}
 
-# An exchange for the InstrumentShards in the release's namespace. Enable it in only one release
-# per exchange.cluster: a second would fence the first.
+# An exchange for the InstrumentShards in the release's namespace. Only one release per
+# exchange.cluster can run it.
 exchange:
   # Run it.
   enabled: false
@@ -155,9 +164,12 @@ exchange:
     requests: {cpu: "1", memory: 1Gi}
     limits: {memory: 4Gi}
   podDisruptionBudget:
-    # Keep drains from evicting both exchanges at once. Without a standby, a drain waits until
-    # you delete the pod, because trading stops while it moves.
+    # Keep drains from evicting both exchanges at once, or one that is unsafe to stop. Without a standby,
+    # a drain waits until you delete the pod, because trading stops while it moves.
     enabled: true
+  # An existing service account for the pods.
+  serviceAccountName: ""
+  podLabels: {}
   podAnnotations: {}
   nodeSelector: {}
   affinity: {}
@@ -170,11 +182,11 @@ gateway:
   # Run them.
   enabled: false
   replicas: 2
-  # The gateways' role, which limits what callers can do: reader for the page and market data,
-  # operator to also halt and move money, trader or trader-PARTICIPANT for orders. Install one
-  # release per role.
+  # The gateways' role, which limits what callers can do: reader for market data, operator to also
+  # halt and move money, trader or trader-PARTICIPANT for orders. Each shows the page to readers
+  # and operators. Install one release per role.
   role: reader
-  # host:port of each exchange, separated by a comma; those of this release when empty.
+  # host:port of each exchange, as a list or separated by a comma; those of this release when empty.
   exchanges: ""
   # Serve the trading bots' market data without a key.
   publicMarketData: false
@@ -185,6 +197,9 @@ gateway:
     secretName: ""
     # TLS secret for the host names that browsers and bots use, from a CA that they trust.
     hostSecretName: ""
+    # Without that secret: host names for which Helm makes <release>-gateway-host, valid for 825 days. Clients
+    # must trust its ca.crt. A change of the names, and each run of `helm template`, makes a new one.
+    hostNames: []
   fix:
     # Serve FIX 4.4. Requires a trader role.
     enabled: false
@@ -217,6 +232,9 @@ gateway:
     # Keep drains from taking away all gateways at once. A single one is protected only with FIX:
     # its sessions are on its volume, so a drain waits until you delete the pod.
     enabled: true
+  # An existing service account for the pods.
+  serviceAccountName: ""
+  podLabels: {}
   podAnnotations: {}
   nodeSelector: {}
   affinity: {}
@@ -315,6 +333,9 @@ history:
     tokenSecretName: ""
     # Port of the Service.
     port: 8181
+  # An existing service account for the pods.
+  serviceAccountName: ""
+  podLabels: {}
   podAnnotations: {}
   nodeSelector: {}
   affinity: {}

@@ -243,12 +243,12 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: countinghouse
         app.kubernetes.io/component: operator
         app.kubernetes.io/instance: x
-        helm.sh/chart: countinghouse-0.1.0
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/name: countinghouse
+        app.kubernetes.io/version: 0.1.0
+        helm.sh/chart: countinghouse-0.1.0
     spec:
       serviceAccountName: x-operator
       enableServiceLinks: false
@@ -336,6 +336,40 @@ spec:
       no operator runs, use --cascade=orphan, which keeps claims and pods'
     reason: Forbidden
 ---
+# Source: countinghouse/templates/hold.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: x
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: countinghouse-0.1.0
+  name: system-x-operator-hold
+spec:
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        countinghouse.io/unsafe-to-stop: "true"
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - DELETE
+      resources:
+      - pods
+  validations:
+  - expression: request.userInfo.username != 'system:serviceaccount:kube-system:statefulset-controller'
+      || oldObject.status.phase != 'Running'
+    message: the rollout waits, because this exchange is unsafe to stop
+    messageExpression: '''the rollout waits, because this exchange is unsafe to stop:
+      '' + oldObject.metadata.annotations[''countinghouse.io/unsafe-to-stop'']'
+    reason: Forbidden
+---
 # Source: countinghouse/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -353,6 +387,23 @@ metadata:
     helm.sh/resource-policy: keep
 spec:
   policyName: system-x-operator-retention
+  validationActions:
+  - Deny
+---
+# Source: countinghouse/templates/hold.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: x
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/version: 0.1.0
+    helm.sh/chart: countinghouse-0.1.0
+  name: system-x-operator-hold
+spec:
+  policyName: system-x-operator-hold
   validationActions:
   - Deny
 ---

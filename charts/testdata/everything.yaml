@@ -69,6 +69,34 @@ spec:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: exchange
       app.kubernetes.io/instance: x
+    matchExpressions:
+      - {key: countinghouse.io/unsafe-to-stop, operator: DoesNotExist}
+---
+# Source: countinghouse/templates/exchange.yaml
+# The operator moves a pod into this budget while stopping it would lose records or interrupt trading. The pod's
+# annotation of the same name as the label says why.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: x-exchange-unsafe-to-stop
+  namespace: system
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: exchange
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+    team: records
+spec:
+  maxUnavailable: 0
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: countinghouse
+      app.kubernetes.io/component: exchange
+      app.kubernetes.io/instance: x
+    matchExpressions:
+      - {key: countinghouse.io/unsafe-to-stop, operator: Exists}
 ---
 # Source: countinghouse/templates/gateway.yaml
 apiVersion: policy/v1
@@ -160,6 +188,7 @@ metadata:
     team: records
 ---
 # Source: countinghouse/templates/exchange.yaml
+# The pods always mount it, so that no change of the contracts restarts them.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -1879,6 +1908,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+    countinghouse.io/cluster: "demo"
 spec:
   type: ClusterIP
   selector:
@@ -1905,6 +1935,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+    countinghouse.io/cluster: "demo"
 spec:
   selector:
     app.kubernetes.io/name: countinghouse
@@ -1930,6 +1961,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+    countinghouse.io/cluster: "demo"
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -1956,6 +1988,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+    countinghouse.io/cluster: "demo"
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -1981,6 +2014,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
+    countinghouse.io/cluster: "demo"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -2180,12 +2214,13 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: countinghouse
         app.kubernetes.io/component: history
         app.kubernetes.io/instance: x
+        app.kubernetes.io/name: countinghouse
         countinghouse.io/storage-access: "true"
+        team: records
     spec:
-      serviceAccountName: x-history
+      serviceAccountName: "x-history"
       automountServiceAccountToken: false
       enableServiceLinks: false
       imagePullSecrets:
@@ -2354,12 +2389,12 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: countinghouse
         app.kubernetes.io/component: operator
         app.kubernetes.io/instance: x
-        helm.sh/chart: countinghouse-0.1.0
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/name: countinghouse
+        app.kubernetes.io/version: 0.1.0
+        helm.sh/chart: countinghouse-0.1.0
         team: records
     spec:
       serviceAccountName: x-operator
@@ -2448,13 +2483,14 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: countinghouse
         app.kubernetes.io/component: exchange
         app.kubernetes.io/instance: x
-        countinghouse.io/storage-access: "true"
+        app.kubernetes.io/name: countinghouse
         countinghouse.io/reads: "true"
+        countinghouse.io/storage-access: "true"
+        team: records
     spec:
-      serviceAccountName: x-exchange
+      serviceAccountName: "x-exchange"
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
@@ -2597,9 +2633,10 @@ spec:
     - metadata:
         name: data
         labels:
-          app.kubernetes.io/name: countinghouse
           app.kubernetes.io/component: exchange
           app.kubernetes.io/instance: x
+          app.kubernetes.io/name: countinghouse
+          team: records
       spec:
         accessModes: [ReadWriteOnce]
         storageClassName: fast
@@ -2628,9 +2665,10 @@ spec:
     - metadata:
         name: fix-sessions
         labels:
-          app.kubernetes.io/name: countinghouse
           app.kubernetes.io/component: gateway
           app.kubernetes.io/instance: x
+          app.kubernetes.io/name: countinghouse
+          team: records
       spec:
         accessModes: [ReadWriteOnce]
         resources:
@@ -2643,10 +2681,11 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: countinghouse
         app.kubernetes.io/component: gateway
         app.kubernetes.io/instance: x
+        app.kubernetes.io/name: countinghouse
         countinghouse.io/storage-access: "true"
+        team: records
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -29,6 +29,7 @@ import (
 	"github.com/countinghouse/countinghouse/config/crd"
 	"github.com/countinghouse/countinghouse/controllers"
 	"github.com/countinghouse/countinghouse/controllers/departure"
+	"github.com/countinghouse/countinghouse/controllers/hold"
 	"github.com/countinghouse/countinghouse/controllers/readers"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/shardmap"
@@ -167,6 +168,9 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 		return nil, err
 	}
 	if err := (&readers.Reconciler{Client: m.GetClient()}).SetupWithManager(m); err != nil {
+		return nil, err
+	}
+	if err := (&hold.Reconciler{Client: m.GetClient(), Events: recorder}).SetupWithManager(m); err != nil {
 		return nil, err
 	}
 	if err := metrics.Registry.Register(&shardmetrics.Collector{Shards: m.GetClient(), Works: m.Elected(), Operator: f.lease()}); err != nil {

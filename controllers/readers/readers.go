@@ -7,10 +7,7 @@ package readers
 import (
 	"context"
 	"errors"
-	"io"
-	"net"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
@@ -31,8 +28,6 @@ const (
 	pollEvery = 2 * time.Second
 	// askTimeout bounds one health check.
 	askTimeout = time.Second
-	// metricsPort is the name of the port with the health checks of an exchange.
-	metricsPort = "metrics"
 )
 
 // labelRelease is on all pods of a release of the chart.
@@ -98,23 +93,6 @@ func (r *Reconciler) role(ctx context.Context, pod *corev1.Pod) (active, standsB
 
 // health asks an exchange for the health of one of its services. It returns 0 without an answer.
 func (r *Reconciler) health(ctx context.Context, pod *corev1.Pod, service string) int {
-	for _, c := range pod.Spec.Containers {
-		i := slices.IndexFunc(c.Ports, func(p corev1.ContainerPort) bool { return p.Name == metricsPort })
-		if i < 0 {
-			continue
-		}
-		address := net.JoinHostPort(pod.Status.PodIP, strconv.Itoa(int(c.Ports[i].ContainerPort)))
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/readyz?service="+service, nil)
-		if err != nil {
-			return 0
-		}
-		answer, err := r.ask.Do(request)
-		if err != nil {
-			return 0
-		}
-		defer answer.Body.Close()
-		_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, 1<<10)) // so that the connection is used again
-		return answer.StatusCode
-	}
-	return 0
+	code, _ := podstate.Ask(ctx, &r.ask, pod, "/readyz?service="+service)
+	return code
 }

@@ -59,7 +59,7 @@ func TestReadersGoToTheStandby(t *testing.T) {
 			t.Fatal(err)
 		}
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: name, Labels: map[string]string{labelRelease: "records", resource.LabelReads: "true"}}}
-		pod.Spec.Containers = []corev1.Container{{Name: "exchange", Ports: []corev1.ContainerPort{{Name: metricsPort, ContainerPort: int32(number)}}}}
+		pod.Spec.Containers = []corev1.Container{{Name: "exchange", Ports: []corev1.ContainerPort{{Name: "metrics", ContainerPort: int32(number)}}}}
 		pod.Status.PodIP = host
 		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 		objects = append(objects, pod)

@@ -98,12 +98,16 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 
 {{/* What the restricted Pod Security standard asks of a pod. */}}
 {{- define "countinghouse.podSecurity" -}}
+{{- with .Values.podSecurityContext }}
+{{- toYaml . }}
+{{- else -}}
 runAsNonRoot: true
 runAsUser: 65532
 runAsGroup: 65532
 fsGroup: 65532
 fsGroupChangePolicy: OnRootMismatch
 seccompProfile: {type: RuntimeDefault}
+{{- end }}
 {{- end }}
 
 {{/* What the restricted Pod Security standard asks of a container. */}}
@@ -126,7 +130,7 @@ namespace only, or the others. */}}
 {{- end }}
 
 {{/* The memory limit, which the Go runtime tries to stay within, in bytes. Mapped files also count towards it, but
-the kernel can reclaim them. */}}
+the kernel can reclaim them. It is the limit after admission; without one, it is the node's memory. */}}
 {{- define "countinghouse.goMemoryLimit" -}}
 - name: GOMEMLIMIT
   valueFrom:

@@ -2,6 +2,12 @@
 {{- $name := include "countinghouse.exchange" . }}
 {{- $x := .Values.exchange }}
 {{- $subscriber := default "external" $x.subscriber }}
+{{- $instruments := default (.Files.Get "files/instruments.yaml") $x.instruments }}
+{{- if not (or (has "--displace" (default list $x.extraArgs)) (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
+{{- with include "countinghouse.otherExchange" . }}
+{{- fail (printf "exchange.enabled: %s already runs the exchange of cluster %s in this namespace: name its addresses in gateway.exchanges, or use another exchange.cluster" . $x.cluster) }}
+{{- end }}
+{{- end }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -13,11 +19,11 @@ metadata:
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-{{- if $x.instruments }}
-{{- if ge (len $x.instruments) 1048576 }}
+{{- if ge (len $instruments) 1048576 }}
 {{- fail "exchange.instruments: a ConfigMap holds 1 MiB: state shared terms once, with families and contracts (docs/contracts.md)" }}
 {{- end }}
 ---
+# The pods always mount it, so that no change of the contracts restarts them.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -27,8 +33,7 @@ metadata:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
 data:
   instruments.yaml: |
-    {{- $x.instruments | nindent 4 }}
-{{- end }}
+    {{- $instruments | nindent 4 }}
 ---
 apiVersion: v1
 kind: Service
@@ -37,6 +42,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
+    countinghouse.io/cluster: {{ quote $x.cluster }}
   {{- with $x.service.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -58,6 +64,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
+    countinghouse.io/cluster: {{ quote $x.cluster }}
 spec:
   selector:
     {{- include "countinghouse.exchangeSelector" . | nindent 4 }}
@@ -75,6 +82,7 @@ metadata:
   namespace: {{ $.Release.Namespace }}
   labels:
     {{- include "countinghouse.exchangeLabels" $ | nindent 4 }}
+    countinghouse.io/cluster: {{ quote $x.cluster }}
 spec:
   publishNotReadyAddresses: true
   selector:
@@ -92,6 +100,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
+    countinghouse.io/cluster: {{ quote $x.cluster }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -118,16 +127,10 @@ spec:
       {{- include "countinghouse.exchangeSelector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "countinghouse.exchangeSelector" . | nindent 8 }}
-        countinghouse.io/storage-access: "true"
-        countinghouse.io/reads: "true"
-      {{- with $x.podAnnotations }}
-      annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- $own := print (include "countinghouse.exchangeSelector" .) "\ncountinghouse.io/storage-access: 'true'\ncountinghouse.io/reads: 'true'" }}
+      {{- include "countinghouse.podMetadata" (list . $x $own) | nindent 6 }}
     spec:
-      serviceAccountName: {{ $name }}
+      serviceAccountName: {{ default $name $x.serviceAccountName | quote }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ $x.terminationGracePeriodSeconds }}
@@ -156,10 +159,8 @@ spec:
             {{- if $x.tls.enabled }}
             - --tls-dir=/tls
             {{- end }}
-          {{- if (($x.subscriberResources).limits).memory }}
           env:
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
-          {{- end }}
           ports:
             - {name: sub-metrics, containerPort: 7072, protocol: TCP}
           livenessProbe:
@@ -196,9 +197,7 @@ spec:
             - --close-wait={{ $x.closeWait }}
             - --log-level={{ $x.logLevel }}
             - --log-format={{ $x.logFormat }}
-            {{- if $x.instruments }}
             - --instruments=/instruments/instruments.yaml
-            {{- end }}
             {{- if $x.standby }}
             # Each exchange picks the address that is not its own.
             - --partner={{ include "countinghouse.exchangeAddresses" . }}
@@ -219,10 +218,8 @@ spec:
             {{- range $x.extraArgs }}
             - {{ . | quote }}
             {{- end }}
-          {{- if (($x.resources).limits).memory }}
           env:
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
-          {{- end }}
           ports:
             - {name: grpc, containerPort: 7070, protocol: TCP}
             - {name: metrics, containerPort: 7071, protocol: TCP}
@@ -249,9 +246,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: shards, mountPath: /shards, readOnly: true}
-            {{- if $x.instruments }}
             - {name: instruments, mountPath: /instruments, readOnly: true}
-            {{- end }}
             {{- if $x.tls.enabled }}
             - {name: tls, mountPath: /tls, readOnly: true}
             {{- end }}
@@ -263,11 +258,9 @@ spec:
         # The operator writes it when the shards are formed, and changes it with their members.
         - name: shards
           configMap: {name: {{ $x.cluster }}-shards, optional: true}
-        {{- if $x.instruments }}
         - name: instruments
           configMap:
             name: {{ $name }}-instruments
-        {{- end }}
         {{- if $x.tls.enabled }}
         - name: tls
           secret:
@@ -304,7 +297,7 @@ spec:
     - metadata:
         name: data
         labels:
-          {{- include "countinghouse.exchangeSelector" . | nindent 10 }}
+          {{- include "countinghouse.claimLabels" (list . $name (include "countinghouse.exchangeSelector" .)) | nindent 10 }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $x.storage.className }}
@@ -327,5 +320,24 @@ spec:
   selector:
     matchLabels:
       {{- include "countinghouse.exchangeSelector" . | nindent 6 }}
+    matchExpressions:
+      - {key: countinghouse.io/unsafe-to-stop, operator: DoesNotExist}
+---
+# The operator moves a pod into this budget while stopping it would lose records or interrupt trading. The pod's
+# annotation of the same name as the label says why.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}-unsafe-to-stop
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
+spec:
+  maxUnavailable: 0
+  selector:
+    matchLabels:
+      {{- include "countinghouse.exchangeSelector" . | nindent 6 }}
+    matchExpressions:
+      - {key: countinghouse.io/unsafe-to-stop, operator: Exists}
 {{- end }}
 {{- end }}

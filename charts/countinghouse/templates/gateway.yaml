@@ -3,6 +3,10 @@
 {{- $g := .Values.gateway }}
 {{- $cluster := .Values.exchange.cluster }}
 {{- $trader := hasPrefix "trader" $g.role }}
+{{- $hostSecret := $g.tls.hostSecretName }}
+{{- if $g.tls.hostNames }}
+{{- $hostSecret = default (printf "%s-host" $name) $hostSecret }}
+{{- end }}
 {{- if not .Values.exchange.tls.enabled }}
 {{- fail "gateway.enabled: clients are answered over TLS only: set exchange.tls.enabled, too" }}
 {{- end }}
@@ -71,7 +75,7 @@ spec:
     - metadata:
         name: fix-sessions
         labels:
-          {{- include "countinghouse.gatewaySelector" . | nindent 10 }}
+          {{- include "countinghouse.claimLabels" (list . $name (include "countinghouse.gatewaySelector" .)) | nindent 10 }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $g.fix.storage.className }}
@@ -85,14 +89,12 @@ spec:
       {{- include "countinghouse.gatewaySelector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "countinghouse.gatewaySelector" . | nindent 8 }}
-        countinghouse.io/storage-access: "true"
-      {{- with $g.podAnnotations }}
-      annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- $own := print (include "countinghouse.gatewaySelector" .) "\ncountinghouse.io/storage-access: 'true'" }}
+      {{- include "countinghouse.podMetadata" (list . $g $own) | nindent 6 }}
     spec:
+      {{- with $g.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       {{- with .Values.imagePullSecrets }}
@@ -107,12 +109,12 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/gateway]
           args:
-            - --exchange={{ default (include "countinghouse.exchangeAddresses" .) $g.exchanges }}
+            - --exchange={{ default (include "countinghouse.exchangeAddresses" .) $g.exchanges | join "," }}
             - --shards=/shards/shards.yaml
             - --listen=:8443
             - --metrics-listen=:7400
             - --tls-dir=/tls
-            {{- if $g.tls.hostSecretName }}
+            {{- if $hostSecret }}
             - --host-tls-dir=/host-tls
             {{- end }}
             - --log-level={{ $g.logLevel }}
@@ -134,10 +136,8 @@ spec:
             {{- range $g.extraArgs }}
             - {{ . | quote }}
             {{- end }}
-          {{- if (($g.resources).limits).memory }}
           env:
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
-          {{- end }}
           ports:
             - {name: https, containerPort: 8443, protocol: TCP}
             - {name: metrics, containerPort: 7400, protocol: TCP}
@@ -162,7 +162,7 @@ spec:
             {{- if $trader }}
             - {name: shards-tls, mountPath: /shards-tls, readOnly: true}
             {{- end }}
-            {{- if $g.tls.hostSecretName }}
+            {{- if $hostSecret }}
             - {name: host-tls, mountPath: /host-tls, readOnly: true}
             {{- end }}
             {{- if $g.keysSecretName }}
@@ -183,7 +183,7 @@ spec:
           secret:
             secretName: {{ $cluster }}-reader-tls
         {{- end }}
-        {{- with $g.tls.hostSecretName }}
+        {{- with $hostSecret }}
         - name: host-tls
           secret:
             secretName: {{ . | quote }}

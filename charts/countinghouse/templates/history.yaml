@@ -112,15 +112,10 @@ spec:
       {{- include "countinghouse.historySelector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "countinghouse.historySelector" . | nindent 8 }}
-        countinghouse.io/storage-access: "true"
-      {{- with $h.podAnnotations }}
-      annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- $own := print (include "countinghouse.historySelector" .) "\ncountinghouse.io/storage-access: 'true'" }}
+      {{- include "countinghouse.podMetadata" (list . $h $own) | nindent 6 }}
     spec:
-      serviceAccountName: {{ $name }}
+      serviceAccountName: {{ default $name $h.serviceAccountName | quote }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       {{- with .Values.imagePullSecrets }}
@@ -158,9 +153,7 @@ spec:
             {{- end }}
           env:
             {{- include "countinghouse.historyEnv" . | nindent 12 }}
-            {{- if (($h.resources).limits).memory }}
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
-            {{- end }}
           {{- with $h.s3.secretName }}
           envFrom:
             - secretRef: {name: {{ . }}}

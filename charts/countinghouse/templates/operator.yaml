@@ -27,12 +27,8 @@ spec:
       {{- include "countinghouse.operatorSelector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "countinghouse.operatorLabels" . | nindent 8 }}
-      {{- with .Values.operator.podAnnotations }}
-      annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- $own := include "countinghouse.operatorLabels" . }}
+      {{- include "countinghouse.podMetadata" (list . .Values.operator $own) | nindent 6 }}
     spec:
       serviceAccountName: {{ include "countinghouse.serviceAccount" . }}
       enableServiceLinks: false
@@ -66,9 +62,7 @@ spec:
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
-            {{- if ((.Values.operator.resources).limits).memory }}
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
-            {{- end }}
           ports:
             - {name: metrics, containerPort: 8080, protocol: TCP}
             - {name: health, containerPort: 8081, protocol: TCP}

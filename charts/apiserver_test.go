@@ -1,0 +1,108 @@
+//go:build !race
+
+package charts
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/countinghouse/countinghouse/controllers/hold"
+	"github.com/countinghouse/countinghouse/internal/apiserver"
+)
+
+func TestMain(m *testing.M) { os.Exit(apiserver.Main(m)) }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// liveHelm returns a function that runs Helm against the tests' API server, and returns all that it prints.
+func liveHelm(t *testing.T) func(args ...string) (string, error) {
+	c, path := apiserver.Config(t), filepath.Join(t.TempDir(), "kubeconfig")
+	must(t, clientcmd.WriteToFile(api.Config{
+		Clusters:  map[string]*api.Cluster{"test": {Server: c.Host, CertificateAuthorityData: c.CAData}},
+		AuthInfos: map[string]*api.AuthInfo{"test": {ClientCertificateData: c.CertData, ClientKeyData: c.KeyData}},
+		Contexts:  map[string]*api.Context{"test": {Cluster: "test", AuthInfo: "test"}}, CurrentContext: "test",
+	}, path))
+	return func(args ...string) (string, error) {
+		out, log, err := run(t, append(args, "--kubeconfig", path, "--namespace", namespace, "--disable-openapi-validation")...)
+		return out + log, err
+	}
+}
+
+// These parts of the chart depend on what the cluster has, so helm template cannot show them.
+func TestAPIServerRelease(t *testing.T) {
+	helm, kube := liveHelm(t), kubernetes.NewForConfigOrDie(apiserver.Config(t))
+	if out, err := helm("install", release, chart, "--create-namespace", "--values", chart+"/values-trial.yaml", "--set", "gateway.fix.enabled=true"); err != nil {
+		t.Fatal(out)
+	}
+	t.Run("an upgrade keeps claim templates and host certificate", func(t *testing.T) {
+		before, err := kube.CoreV1().Secrets(namespace).Get(t.Context(), "x-gateway-host", metav1.GetOptions{})
+		must(t, err)
+		if out, err := helm("upgrade", release, chart, "--reuse-values", "--set", "commonLabels.team=a"); err != nil {
+			t.Fatal(out)
+		}
+		after, err := kube.CoreV1().Secrets(namespace).Get(t.Context(), before.Name, metav1.GetOptions{})
+		must(t, err)
+		host, err := tls.X509KeyPair(after.Data["tls.crt"], after.Data["tls.key"])
+		must(t, err)
+		trusted := x509.NewCertPool()
+		trusted.AppendCertsFromPEM(before.Data["ca.crt"])
+		_, err = host.Leaf.Verify(x509.VerifyOptions{Roots: trusted, DNSName: "localhost"})
+		must(t, err)
+	})
+	t.Run("a second exchange is neither advised nor accepted", func(t *testing.T) {
+		notes, err := helm("install", "page", chart, "--set", "operator.enabled=false,gateway.enabled=true,gateway.exchanges={x-exchange-0:7070,x-exchange-1:7070}")
+		if err != nil || strings.Contains(notes, "exchange.enabled") {
+			t.Fatal(notes)
+		}
+		if out, err := helm("upgrade", "page", chart, "--reuse-values", "--set", "exchange.enabled=true"); err == nil || !strings.Contains(out, "x already runs the exchange") {
+			t.Error(out)
+		}
+	})
+	t.Run("a rollout waits", func(t *testing.T) { rolloutWaits(t, kube) })
+}
+
+func rolloutWaits(t *testing.T, kube kubernetes.Interface) {
+	config := apiserver.Config(t)
+	config.Impersonate.UserName = "system:serviceaccount:kube-system:statefulset-controller"
+	pods, controller := kube.CoreV1().Pods(namespace), kubernetes.NewForConfigOrDie(config).CoreV1().Pods(namespace)
+	p, err := pods.Create(t.Context(), &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: "x-exchange-0", Labels: map[string]string{hold.Key: "true"}, Annotations: map[string]string{hold.Key: "its reason"}},
+		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "exchange", Image: "none"}}},
+	}, metav1.CreateOptions{})
+	must(t, err)
+	dry := metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}
+	must(t, controller.Delete(t.Context(), p.Name, dry)) // it does not run
+	p.Status.Phase = corev1.PodRunning
+	p, err = pods.UpdateStatus(t.Context(), p, metav1.UpdateOptions{})
+	must(t, err)
+	err = wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, time.Minute, true, func(ctx context.Context) (bool, error) {
+		return false, controller.Delete(ctx, p.Name, dry) // until the API server has loaded the policy
+	})
+	if !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "its reason") {
+		t.Fatal(err)
+	}
+	must(t, pods.Delete(t.Context(), p.Name, dry)) // a person may
+	p.Labels = nil
+	_, err = pods.Update(t.Context(), p, metav1.UpdateOptions{})
+	must(t, err)
+	must(t, controller.Delete(t.Context(), p.Name, dry))
+}

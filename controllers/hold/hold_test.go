@@ -1,0 +1,66 @@
+package hold
+
+import (
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"github.com/countinghouse/countinghouse/controllers/resource"
+)
+
+func TestAPodIsMarkedWhileItsExchangeSaysSo(t *testing.T) {
+	var code atomic.Int64
+	exchange := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if code.Load() == 0 {
+			panic(http.ErrAbortHandler)
+		}
+		http.Error(w, "asked\n"+r.RequestURI, int(code.Load()))
+	}))
+	defer exchange.Close()
+	at := exchange.Listener.Addr().(*net.TCPAddr)
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "trading", Name: "x-0", Labels: map[string]string{labelRelease: "x", resource.LabelComponent: component}}}
+	pod.Spec.Containers = []corev1.Container{{Ports: []corev1.ContainerPort{{Name: "metrics", ContainerPort: int32(at.Port)}}}}
+	pod.Status = corev1.PodStatus{PodIP: at.IP.String(), Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}
+	partner := pod.DeepCopy()
+	partner.Name = "x-1"
+	recorder := events.NewFakeRecorder(8)
+	r := &Reconciler{Client: fake.NewClientBuilder().WithObjects(pod, partner).Build(), Events: recorder}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	after := func(answer int64, want string) {
+		t.Helper()
+		code.Store(answer)
+		key := client.ObjectKeyFromObject(pod)
+		result, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: key})
+		must(err)
+		must(r.Get(t.Context(), key, pod))
+		if pod.Annotations[Key] != want || (pod.Labels[Key] == "true") != (want != "") || result.RequeueAfter == 0 {
+			t.Fatalf("after %d: %v, %v, %v; want %q", answer, pod.Labels, pod.Annotations, result, want)
+		}
+	}
+	after(http.StatusNotFound, "")
+	after(http.StatusConflict, "asked /stoppable")
+	after(0, "asked /stoppable")
+	after(http.StatusOK, "")
+	must(r.Delete(t.Context(), partner))
+	after(http.StatusConflict, "asked /stoppable?alone")
+	pod.Status.Conditions = nil // it has crashed, and a rollout may be the remedy
+	must(r.Status().Update(t.Context(), pod))
+	after(0, "")
+	if len(recorder.Events) != 2 {
+		t.Errorf("%d events for two holds", len(recorder.Events))
+	}
+}

@@ -1,0 +1,40 @@
+package podstate
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// answerBytesMax leaves room for a few more words in an event.
+const answerBytesMax = 512
+
+// Ask gets a path from a pod's port named metrics. It returns the status code, 0 without an answer, and the start of
+// the body as one line.
+func Ask(ctx context.Context, c *http.Client, pod *corev1.Pod, path string) (code int, text string) {
+	for _, container := range pod.Spec.Containers {
+		i := slices.IndexFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.Name == "metrics" })
+		if i < 0 || pod.Status.PodIP == "" {
+			continue
+		}
+		address := net.JoinHostPort(pod.Status.PodIP, strconv.Itoa(int(container.Ports[i].ContainerPort)))
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+		if err != nil {
+			return 0, ""
+		}
+		answer, err := c.Do(request)
+		if err != nil {
+			return 0, ""
+		}
+		defer answer.Body.Close()
+		body, _ := io.ReadAll(io.LimitReader(answer.Body, answerBytesMax)) // the code counts even without it
+		return answer.StatusCode, strings.Join(strings.Fields(strings.ToValidUTF8(string(body), "")), " ")
+	}
+	return 0, ""
+}
