@@ -87,6 +87,8 @@ func TestEverything(t *testing.T) {
 		{"shards-deleted", s.deleteShards, true},
 		{"uninstall", s.uninstall, true},
 		{"namespace-deleted", s.deleteNamespace, true},
+		{"first-trade", s.firstTrade, true}, // in a new namespace of the same name
+		{"unsafe-to-stop", s.holdExchanges, true},
 	} {
 		began := time.Now()
 		ok := t.Run(step.name, func(t *testing.T) {

@@ -62,14 +62,7 @@ func (s *session) role(ctx context.Context, shard *v1.InstrumentShard, pod strin
 	if err != nil {
 		return nil, err
 	}
-	transport := insecure.NewCredentials()
-	if certificate != nil {
-		transport = certificate.Client(identity.Identity{Cluster: shard.Spec.Cluster, Role: identity.Exchange})
-	}
-	conn, err := grpc.NewClient("passthrough:///"+pod, grpc.WithTransportCredentials(transport), connlimit.Reserved(),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return s.reach(ctx, shard.Namespace, pod, exchangePort)
-		}))
+	conn, err := s.dialExchange(pod, certificate)
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +70,18 @@ func (s *session) role(ctx context.Context, shard *v1.InstrumentShard, pod strin
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	return exchangepb.NewControlClient(conn).Role(ctx, &exchangepb.RoleRequest{})
+}
+
+// dialExchange connects to an exchange's pod. certificate is nil without TLS.
+func (s *session) dialExchange(pod string, certificate *identity.Source) (*grpc.ClientConn, error) {
+	transport := insecure.NewCredentials()
+	if certificate != nil {
+		transport = certificate.Client(identity.Identity{Cluster: certificate.Self().Cluster, Role: identity.Exchange})
+	}
+	return grpc.NewClient("passthrough:///"+pod, grpc.WithTransportCredentials(transport), connlimit.Reserved(),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+			return s.reach(ctx, s.namespace, pod, exchangePort)
+		}))
 }
 
 func printExchanges(p *output.Printer, all []exchangeReport) {

@@ -50,6 +50,7 @@ func newRoot(connect func(*settings) (*session, error)) *cobra.Command {
 	fs.StringVar(&s.rules.ExplicitPath, "kubeconfig", "", "path of the kubeconfig file (default: as kubectl does)")
 	clientcmd.BindOverrideFlags(&s.overrides, fs, clientcmd.RecommendedConfigOverrideFlags(""))
 	root.AddCommand(newStatus(s), newPlan(s), newTransfer(s), newVerify(s), newRecover(s), newRestart(s), newHibernate(s), newFence(s), newReport(s))
+	root.AddCommand(append(newDesk(s), newPage(s))...)
 	return root
 }
 

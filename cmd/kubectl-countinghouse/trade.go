@@ -1,0 +1,120 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	corev1 "k8s.io/api/core/v1"
+	kube "sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/countinghouse/countinghouse/controllers/podstate"
+	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/desk"
+	"github.com/countinghouse/countinghouse/internal/program"
+)
+
+const labelRelease = "app.kubernetes.io/instance"
+
+// venue has the flags that choose a release's pod, and the certificate to show it.
+type venue struct{ release, secret, participant string }
+
+func (v *venue) bind(cmd *cobra.Command) *cobra.Command {
+	cmd.PersistentFlags().StringVar(&v.release, "release", "", "`name` of the Helm release, if the namespace has several")
+	cmd.PersistentFlags().StringVar(&v.secret, "tls-secret", "", "`name` of the secret with your certificate (default: the one that the operator has issued for the role)")
+	return cmd
+}
+
+// newDesk returns the commands account and order.
+func newDesk(s *settings) []*cobra.Command {
+	v := new(venue)
+	d := &desk.Desk{Format: &s.format, Timeout: &s.timeout, Dial: func(ctx context.Context, role identity.Role) (*grpc.ClientConn, error) {
+		session, err := s.connect(s)
+		if err != nil {
+			return nil, err
+		}
+		pod, err := v.pod(ctx, session, "exchange")
+		if err != nil {
+			return nil, err
+		}
+		certificate, err := v.certificate(ctx, session, pod, role)
+		if err != nil {
+			return nil, err
+		}
+		return session.dialExchange(pod.Name, certificate)
+	}}
+	order := v.bind(d.Order())
+	order.PersistentFlags().StringVar(&v.participant, "participant", "", "`name` of the account's owner, whose certificate is used")
+	return []*cobra.Command{v.bind(d.Account()), order}
+}
+
+// pod returns a ready pod of a component.
+func (v *venue) pod(ctx context.Context, s *session, component string) (ready *corev1.Pod, err error) {
+	labels := kube.MatchingLabels{resource.LabelName: "countinghouse", resource.LabelComponent: component}
+	if v.release != "" {
+		labels[labelRelease] = v.release
+	}
+	var pods corev1.PodList
+	if err := s.kube.List(ctx, &pods, kube.InNamespace(s.namespace), labels); err != nil {
+		return nil, apiError(err)
+	}
+	if len(pods.Items) == 0 {
+		return nil, program.Exit(program.ExitUsage, fmt.Errorf("found no %s in namespace %s: give --namespace, or set %[1]s.enabled in the chart", component, s.namespace))
+	}
+	for i := range pods.Items {
+		pod := &pods.Items[i]
+		if a, b := pods.Items[0].Labels[labelRelease], pod.Labels[labelRelease]; a != b {
+			return nil, program.Exit(program.ExitUsage, fmt.Errorf("the releases %s and %s both have %ss: choose one with --release", a, b, component))
+		}
+		if ready == nil && isRunning(pod) && podstate.Ready(pod) {
+			ready = pod
+		}
+	}
+	if ready == nil {
+		return nil, program.Exit(program.ExitUnavailable, fmt.Errorf("no %s is ready: see the log of pod %s", component, pods.Items[0].Name))
+	}
+	return ready, nil
+}
+
+// certificate returns a role's certificate for the cluster whose shard map a pod mounts; nil without TLS.
+func (v *venue) certificate(ctx context.Context, s *session, pod *corev1.Pod, role identity.Role) (*identity.Source, error) {
+	shards, err := s.shards(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	for i := range shards {
+		shard, cluster := &shards[i], shards[i].Spec.Cluster
+		if !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
+			return v.ConfigMap != nil && v.ConfigMap.Name == resource.ShardMap(cluster)
+		}) {
+			continue
+		}
+		name := resource.OperatorSecret(shard)
+		switch {
+		case name == "":
+			return nil, nil
+		case v.participant != "":
+			name = resource.ParticipantSecret(cluster, v.participant)
+		case role != identity.Operator:
+			name = resource.RoleSecret(cluster, string(role))
+		}
+		return s.certificateIn(ctx, cmp.Or(v.secret, name))
+	}
+	return nil, fmt.Errorf("pod %s uses none of the shards in namespace %s", pod.Name, s.namespace)
+}
+
+// certificateIn reads the certificate in a secret.
+func (s *session) certificateIn(ctx context.Context, name string) (source *identity.Source, err error) {
+	secret := new(corev1.Secret)
+	if err = apiError(s.kube.Get(ctx, kube.ObjectKey{Namespace: s.namespace, Name: name}, secret)); err == nil {
+		source, err = identity.FromPEM(secret.Data[identity.CertFile], secret.Data[identity.KeyFile], secret.Data[identity.TrustFile], identity.Options{})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the certificate in secret %s: %w", name, err)
+	}
+	return source, nil
+}
