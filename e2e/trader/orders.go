@@ -19,6 +19,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/resend"
 )
 
 const (
@@ -211,24 +212,22 @@ func (t *trader) pace(ctx context.Context, due chan<- time.Time) {
 // open opens the accounts, and retries until they exist. It returns false if ctx ends first.
 func (t *trader) open(ctx context.Context) bool {
 	accounts := pb.NewAccountsClient(t.money)
-	for n := uint64(1); n <= t.c.accounts; {
-		call, cancel := context.WithTimeout(ctx, t.c.timeout)
-		has, err := accounts.Account(call, &pb.AccountRequest{Account: n})
+	loop := resend.Loop{Timeout: t.c.timeout, Pause: retryWait, Again: resend.Always}
+	for n := uint64(1); n <= t.c.accounts; n++ {
+		err := loop.Do(ctx, func(call context.Context) error {
+			has, err := accounts.Account(call, &pb.AccountRequest{Account: n})
+			if err != nil {
+				has, err = accounts.OpenAccount(call, &pb.OpenAccountRequest{Account: n})
+			}
+			if err == nil && has.Balance == 0 { // an earlier attempt may have opened it, and got no further
+				_, err = accounts.Deposit(call, &pb.CashRequest{Account: n, Amount: accountCash, Reference: reference})
+			}
+			if err != nil {
+				log.Printf("open account %d: %v", n, err)
+			}
+			return err
+		})
 		if err != nil {
-			has, err = accounts.OpenAccount(call, &pb.OpenAccountRequest{Account: n})
-		}
-		if err == nil && has.Balance == 0 { // an earlier attempt may have opened it, and got no further
-			_, err = accounts.Deposit(call, &pb.CashRequest{Account: n, Amount: accountCash, Reference: reference})
-		}
-		cancel()
-		if err == nil {
-			n++
-			continue
-		}
-		log.Printf("open account %d: %v", n, err)
-		select {
-		case <-time.After(retryWait):
-		case <-ctx.Done():
 			return false
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
 	"github.com/countinghouse/countinghouse/gateways/fapi/oneway"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/resend"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -129,16 +129,11 @@ func (s *Server) send(r *request, o *pb.SubmitRequest) (got *pb.OrderResponse, e
 	if !o.Resend {
 		o.SentAfterGlobalSeq = s.durable.Load()
 	}
-	err = r.retry(func() error {
-		got, err = s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
+	got, err = resend.Loop{Until: r.until}.Order(r, &o.Resend, func(context.Context) (*pb.OrderResponse, error) {
+		return s.durably(r, func(ctx context.Context, durable bool) (*pb.OrderResponse, error) {
 			o.Durable = durable
 			return s.entry.Submit(ctx, o)
 		})
-		if got.Inconclusive(o.Resend) {
-			err = status.Error(codes.Unavailable, got.Message)
-		}
-		o.Resend = true
-		return err
 	})
 	if status.Code(err) == codes.Unavailable || errors.Is(err, errChangeNotFinal) {
 		err = errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the exchange may have taken the order, but has not confirmed that it is stored: ask for origClientOrderId %s", cmp.Or(o.ClientOrderText, strconv.FormatUint(o.ClientOrderId, 10)))
@@ -146,17 +141,12 @@ func (s *Server) send(r *request, o *pb.SubmitRequest) (got *pb.OrderResponse, e
 	return got, err
 }
 
-// retryPause is the pause between retries. A standby needs a few hundred milliseconds to take over.
+// retryPause is the pause between two looks for something that is on its way.
 const retryPause = 50 * time.Millisecond
 
 // retry retries do while the exchange is unavailable and the request's window lasts.
 func (r *request) retry(do func() error) error {
-	for {
-		err := do()
-		if status.Code(err) != codes.Unavailable || time.Until(r.until) < retryPause || !sleep.For(r, retryPause) {
-			return err
-		}
-	}
+	return resend.Loop{Until: r.until}.Do(r, func(context.Context) error { return do() })
 }
 
 // submitted builds the response to an accepted order. No error here may make the client send the order again.

@@ -95,8 +95,8 @@ func (p *placement) sendAlone() (*pb.OrderResponse, error) {
 	if err := p.stale(); err != nil && !p.sent {
 		return nil, err
 	}
-	return p.send(func(retry bool) (*pb.OrderResponse, error) {
-		p.order.Resend = p.order.Resend || retry
+	return whileUnsure.Order(ctx, &p.sent, func(ctx context.Context) (*pb.OrderResponse, error) {
+		p.order.Resend = p.order.Resend || p.sent
 		return p.trader.server.entry.Submit(ctx, p.order)
 	})
 }

@@ -191,18 +191,6 @@ func (r *request) stale() error {
 	return &faults.Fault{Tag: tags.SendingTime, Reason: "stale", Text: fmt.Sprintf("SendingTime (52), OrigSendingTime (122), TransactTime (60): this is %v old, and prices may have moved: send a new one. If your clock was set back, log on again", age.Round(time.Second))}
 }
 
-// send calls do until the exchange has answered. The exchange deduplicates the retries.
-func (r *request) send(do func(retry bool) (*pb.OrderResponse, error)) (got *pb.OrderResponse, err error) {
-	err = r.retry(func() error {
-		if got, err = do(r.sent); err == nil && got.Inconclusive(r.sent) {
-			err = status.Error(codes.Unavailable, got.Message)
-		}
-		r.sent = true
-		return err
-	})
-	return got, err
-}
-
 // sentAfter returns a global sequence number that comes before the first attempt of a request that is not stale, or 0.
 // Call it before the request is sent.
 func (r *request) sentAfter() uint64 {
@@ -592,7 +580,7 @@ func (r *request) keeps(o *state) error {
 // ask sends a cancel or replace to the exchange. Its reports come from its records.
 func (r *request) ask(c *change, do func() (*pb.OrderResponse, error)) error {
 	noted := c.account.expect(c.number, c.instrument, r.refuseChange)
-	got, err := r.send(func(bool) (*pb.OrderResponse, error) { return do() })
+	got, err := whileUnsure.Order(r, &r.sent, func(context.Context) (*pb.OrderResponse, error) { return do() })
 	repeated := c.account.sent.Answered(noted, got.GetSeq())
 	switch {
 	case err != nil:

@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/terms"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/internal/resend"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
@@ -292,14 +293,12 @@ func (r *request) account() (*account, error) {
 	}
 }
 
+// whileUnsure repeats a call while a FIX client would be told that its outcome is unknown.
+var whileUnsure = resend.Loop{Again: func(err error) bool { return faults.Of(err).Unsure }}
+
 // retry retries do while its outcome is unknown, so do must be idempotent.
 func (r *request) retry(do func() error) error {
-	for {
-		err := do()
-		if err == nil || !faults.Of(err).Unsure || !sleep.For(r, retryPause) {
-			return err
-		}
-	}
+	return whileUnsure.Do(r, func(context.Context) error { return do() })
 }
 
 // instrument returns the instrument that the message names.

@@ -138,17 +138,21 @@ var allowed = map[string][]string{
 		"internal/connlimit", "identity", "internal/program", "internal/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",
 		"storagenode/client", "storagenode/client/mapfile", "version",
 	},
-	"exchange/server":         {"internal/connlimit", "identity", "record", "exchange", "exchange/", "version"},
+	"exchange/server":         {"feedpb", "internal/connlimit", "identity", "record", "exchange", "exchange/", "version"},
 	"exchange/clientid":       {},
 	"exchange/server/quota":   {},
 	"exchange/server/typos":   {"exchange/calendar", "exchange/core", "exchange/order", "record"},
 	"exchange/server/costs":   {"exchange/exchangepb", "exchange/order", "record"},
 	"exchange/server/metrics": {"identity", "exchange", "exchange/exchangepb"},
 
+	"gateways/internal/rest":         {},
+	"gateways/internal/rest/openapi": {"gateways/internal/rest"},
+	"internal/resend":                {"exchange/exchangepb"},
+
 	"feedpb":           {},
 	"internal/httpapi": {},
 	"internal/feed": {
-		"feedpb", "identity", "internal/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
+		"storagenode/client/mapfile", "internal/resend", "feedpb", "identity", "internal/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
 		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 
@@ -167,7 +171,7 @@ var allowed = map[string][]string{
 	"gateways/fapi/signature": {"gateways/fapi/errcode"},
 	"gateways/fapi/span":      {"gateways/fapi/errcode", "gateways/fapi/params", "record"},
 	"gateways/fapi/prices":    {"exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/listed", "record"},
-	"gateways/fapi":           {"gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/fapi":           {"internal/resend", "gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fix/wire":       {},
 	"gateways/fix/session":    {"gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},
 	"gateways/fix/tags":       {},
@@ -188,7 +192,7 @@ var allowed = map[string][]string{
 		"exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/sleep", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"gateways/fix": {
-		"exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
+		"internal/resend", "exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
 		"storagenode/rpcerr",
 	},
 	"gateways/internal/orders": {
@@ -196,7 +200,7 @@ var allowed = map[string][]string{
 	},
 	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/ports", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},
 	"gateways/web": {
-		"exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/atomicfile", "internal/program", "storagenode/client", "storagenode/rpcerr",
+		"feedpb", "internal/feed", "internal/httpapi", "gateways/internal/rest", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/atomicfile", "internal/program", "storagenode/client", "storagenode/rpcerr",
 	},
 	"gateways/command": {
 		"exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/program", "internal/wallclock", "storagenode/client", "storagenode/client/mapfile", "version",
@@ -220,6 +224,7 @@ var allowed = map[string][]string{
 	"charts": {},
 
 	public: {
+		"exchange/connect", "exchange/exchangepb", "feedpb", "internal/feed", "internal/resend",
 		"identity", "record",
 	},
 
@@ -271,8 +276,8 @@ var allowed = map[string][]string{
 	"lab/diskfault":          {},
 	"lab/netfault":           {},
 	"lab/localcluster":       {"exchange/exchangepb", "internal/atomicfile", "internal/ports", "storagenode/client", "storagenode/node"},
-	"lab/takeover":           {"internal/atomicfile", "lab/localcluster", "record", "exchange", "exchange/exchangepb", "exchange/order", "exchange/risk", "exchange/server", "storagenode/client"},
-	"lab/playground":         {"lab/", "internal/output", "record", "exchange/", "gateways/web"},
+	"lab/takeover":           {"internal/resend", "internal/atomicfile", "lab/localcluster", "record", "exchange", "exchange/exchangepb", "exchange/order", "exchange/risk", "exchange/server", "storagenode/client"},
+	"lab/playground":         {"internal/resend", "lab/", "internal/output", "record", "exchange/", "gateways/web"},
 	"lab/orderflow":          {"record"},
 	"lab/orderflow/":         {"record", "lab/orderflow"},
 	"lab/orderflow/recorded": {"record", "lab/orderflow", "lab/orderflow/l3", "lab/orderflow/lobster", "exchange/order", "exchange/risk", "exchange/core"},
@@ -282,7 +287,7 @@ var allowed = map[string][]string{
 	"cmd/exchange":      {"internal/program", "exchange/command"},
 	"cmd/gateway":       {"gateways/command", "internal/program"},
 	"cmd/operator":      {"internal/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
-	"cmd/countinghouse": {"internal/desk", "internal/mapedit", "internal/connlimit", "cmd/countinghouse/", "internal/output", "internal/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
+	"cmd/countinghouse": {"feedpb", "internal/feed", "internal/desk", "internal/mapedit", "internal/connlimit", "cmd/countinghouse/", "internal/output", "internal/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
 		"internal/desk", "internal/connlimit", "internal/output", "internal/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",

@@ -2,7 +2,6 @@ package playground
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"google.golang.org/grpc"
@@ -12,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/resend"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -93,10 +93,8 @@ func (m *market) Submit(n *core.NewOrder) core.Result {
 	if n.Kind == record.Market {
 		r.PriceTicks = 0
 	}
-	return m.ask(n.Instrument, func(ctx context.Context) (*pb.OrderResponse, error) {
-		answer, err := pb.NewOrderEntryClient(m.conn).Submit(ctx, r)
-		r.Resend = true
-		return answer, err
+	return m.ask(n.Instrument, &r.Resend, func(ctx context.Context) (*pb.OrderResponse, error) {
+		return pb.NewOrderEntryClient(m.conn).Submit(ctx, r)
 	})
 }
 
@@ -104,7 +102,7 @@ func (m *market) Submit(n *core.NewOrder) core.Result {
 func (m *market) Cancel(c *core.CancelOrder) core.Result {
 	m.id++
 	r := &pb.CancelRequest{Instrument: c.Instrument.String(), Account: c.Account, OrderId: c.OrderID, ClientOrderId: m.id}
-	return m.ask(c.Instrument, func(ctx context.Context) (*pb.OrderResponse, error) {
+	return m.ask(c.Instrument, new(false), func(ctx context.Context) (*pb.OrderResponse, error) {
 		return pb.NewOrderEntryClient(m.conn).Cancel(ctx, r)
 	})
 }
@@ -113,7 +111,7 @@ func (m *market) Cancel(c *core.CancelOrder) core.Result {
 func (m *market) Amend(a *core.AmendOrder) core.Result {
 	m.id++
 	r := &pb.AmendRequest{Instrument: a.Instrument.String(), Account: a.Account, OrderId: a.OrderID, ClientOrderId: m.id, PriceTicks: a.Price, Volume: a.Volume}
-	return m.ask(a.Instrument, func(ctx context.Context) (*pb.OrderResponse, error) {
+	return m.ask(a.Instrument, &r.Resend, func(ctx context.Context) (*pb.OrderResponse, error) {
 		return pb.NewOrderEntryClient(m.conn).Amend(ctx, r)
 	})
 }
@@ -139,40 +137,24 @@ func (m *market) clear(account uint64) {
 	})
 }
 
+var untilAnswered = resend.Loop{Timeout: callMax, Again: resend.Always}
+
 // until retries a request until it is answered.
 func (m *market) until(send func(context.Context) error) {
-	for m.ctx.Err() == nil {
-		ctx, cancel := context.WithTimeout(m.ctx, callMax)
-		err := send(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		sleep.For(m.ctx, retryEvery)
-	}
+	_ = untilAnswered.Do(m.ctx, send) // fails only when the playground ends
 }
 
-// errAgain means that the exchange is unavailable, or does not know whether it accepted the order.
-var errAgain = errors.New("another exchange may take requests")
-
 // ask retries a request until it is answered, and collects the resulting events.
-func (m *market) ask(instrument record.Symbol, send func(context.Context) (*pb.OrderResponse, error)) core.Result {
-	res := core.Result{Reason: risk.Unavailable}
-	m.until(func(ctx context.Context) error {
-		answer, err := send(ctx)
-		if err == nil && answer.Inconclusive(false) {
-			err = errAgain
-		}
-		if err != nil {
-			return err
-		}
-		if res = result(answer); m.trades != nil {
-			m.await(answer)
-			m.top(instrument)
-		}
-		return nil
-	})
-	return res
+func (m *market) ask(instrument record.Symbol, sent *bool, send func(context.Context) (*pb.OrderResponse, error)) core.Result {
+	answer, err := untilAnswered.Order(m.ctx, sent, send)
+	if err != nil {
+		return core.Result{Reason: risk.Unavailable}
+	}
+	if m.trades != nil {
+		m.await(answer)
+		m.top(instrument)
+	}
+	return result(answer)
 }
 
 func result(a *pb.OrderResponse) core.Result {

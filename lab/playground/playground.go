@@ -21,6 +21,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/gateways/web"
 	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/resend"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/orderflow/recorded"
@@ -190,14 +191,19 @@ func (p *playground) fund(ctx context.Context) error {
 // retry repeats a request until an exchange answers it or a process exits. repeated means that an earlier attempt may
 // have taken effect.
 func (p *playground) retry(ctx context.Context, ask func() error) (repeated bool, err error) {
-	for err = ask(); (status.Code(err) == codes.Unavailable || status.Code(err) == codes.Unknown) && ctx.Err() == nil; err = ask() {
-		if ended := errors.Join(p.gateway.Ended(), p.cluster.Exchanges.Ended(0), p.cluster.Exchanges.Ended(1)); ended != nil {
-			return repeated, ended
+	var ended error
+	again := func(err error) bool {
+		if status.Code(err) != codes.Unavailable && status.Code(err) != codes.Unknown || ctx.Err() != nil {
+			return false
 		}
-		repeated = true
-		sleep.For(ctx, retryEvery)
+		repeated, ended = true, errors.Join(p.gateway.Ended(), p.cluster.Exchanges.Ended(0), p.cluster.Exchanges.Ended(1))
+		return ended == nil
 	}
-	if status.Code(err) == codes.DeadlineExceeded {
+	err = resend.Loop{Again: again}.Do(ctx, func(context.Context) error { return ask() })
+	if ended != nil {
+		return repeated, ended
+	}
+	if status.Code(err) == codes.DeadlineExceeded || err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		err = fmt.Errorf("%w; the exchanges have printed:\n%s\n\n%s", err, p.cluster.Exchanges.LogTail(0), p.cluster.Exchanges.LogTail(1))
 	}
 	return repeated, err

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/resend"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
@@ -84,17 +85,15 @@ func (c *trader) repeat(ctx context.Context, order *pb.SubmitRequest, first *pb.
 
 // send resends an order until it is answered. It returns nil if ctx is done first.
 func (c *trader) send(ctx context.Context, order *pb.SubmitRequest) *pb.OrderResponse {
-	for ctx.Err() == nil {
-		call, cancel := context.WithTimeout(ctx, callWait)
-		out, err := pb.NewOrderEntryClient(c.conns[c.to]).Submit(call, order)
-		cancel()
-		if err == nil && !out.Inconclusive(order.Resend) {
-			return out
-		}
-		c.to, order.Resend = 1-c.to, true
-		sleep.For(ctx, pollEvery)
+	// It changes exchanges by itself, to know which one has answered.
+	tryOther := func(error) bool {
+		c.to = 1 - c.to
+		return true
 	}
-	return nil
+	out, _ := resend.Loop{Timeout: callWait, Pause: pollEvery, Again: tryOther}.Order(ctx, &order.Resend, func(ctx context.Context) (*pb.OrderResponse, error) {
+		return pb.NewOrderEntryClient(c.conns[c.to]).Submit(ctx, order)
+	})
+	return out
 }
 
 // count asks the exchange for all accepted orders, and adds them to a report.
