@@ -3,8 +3,9 @@ inputs:
   - directory: .
     paths:
       - exchange/exchangepb
+      - feedpb
 plugins:
-  - local: [go, tool, -modfile=tools/generate/go.mod, protoc-gen-openapi]
+  - local: [go, run, ./gateways/internal/rest/openapi, go, tool, -modfile=tools/generate/go.mod, protoc-gen-openapi]
     out: gateways/web
     strategy: all
     opt:

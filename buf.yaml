@@ -6,7 +6,6 @@ modules:
       - exchange/exchangepb
       - feedpb
       - exchange/checkpoint/checkpointpb
-  - path: tools/generate/googleapis
 lint:
   use:
     - MINIMAL

@@ -32,6 +32,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/server/metrics"
 	"github.com/countinghouse/countinghouse/exchange/server/quota"
+	_ "github.com/countinghouse/countinghouse/feedpb" // gateways serve the feed, and forward reflection to the exchange
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/internal/sleep"

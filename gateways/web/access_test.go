@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/countinghouse/countinghouse/controllers/certificates"
@@ -133,8 +134,9 @@ func TestDistrustEndsOpenConnections(t *testing.T) {
 // Every method that a gateway offers is in the exchange's access table.
 func TestAccessKnowsAllMethods(t *testing.T) {
 	for _, name := range services {
-		for i := range serviceOf(name).Methods().Len() {
-			method := "/" + name + "/" + string(serviceOf(name).Methods().Get(i).Name())
+		methods := pb.File_exchange_exchangepb_exchange_proto.Services().ByName(protoreflect.FullName(name).Name()).Methods()
+		for i := range methods.Len() {
+			method := "/" + name + "/" + string(methods.Get(i).Name())
 			if len(access.Methods[method]) == 0 {
 				t.Errorf("nobody may call %s", method)
 			}

@@ -1,5 +1,5 @@
 // Package web serves an exchange over HTTP. One port speaks gRPC, gRPC-Web, Connect and REST with JSON, following the
-// annotations in exchange.proto. The exchange's streams are also available as server-sent events. The same port serves
+// routes of package rest. The exchange's streams are also available as server-sent events. The same port serves
 // a monitoring page, and the futures API of package fapi.
 //
 // The server is stateless: it may be restarted at any time, and there can be several. It calls the exchange with its

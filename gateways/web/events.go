@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/httpapi"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
@@ -29,27 +30,27 @@ func (s *subscription) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	from, err := s.subscribe(ctx, r)
 	if err != nil {
-		refuse(w, err)
+		httpapi.Refuse(w, err)
 		return
 	}
 	messages, ended := make(chan proto.Message), make(chan error, 1)
 	go func() { ended <- s.read(ctx, from, messages) }()
-	e := newEvents(w, s.server.options.Limits.ReadMax)
+	e := httpapi.NewEvents(w, s.server.options.Limits.ReadMax)
 	alive := time.NewTicker(aliveEvery)
 	defer alive.Stop()
-	for err := e.alive(); err == nil; {
+	for err := e.Alive(); err == nil; {
 		select {
 		case m := <-messages:
 			var text []byte
 			if text, err = inJSON.Marshal(m); err == nil {
-				err = e.send("", text)
+				err = e.Send("", text)
 			}
 		case err = <-ended:
 			if !errors.Is(err, io.EOF) {
-				_ = e.send("error", []byte(statusText(withRemedy(err)))) // the stream ends either way
+				_ = e.Send("error", []byte(httpapi.StatusText(withRemedy(err)))) // the stream ends either way
 			}
 		case <-alive.C:
-			err = e.alive()
+			err = e.Alive()
 		}
 	}
 }
@@ -124,39 +125,4 @@ func (s *subscription) subscribe(ctx context.Context, r *http.Request) (grpc.Cli
 		err = from.RecvMsg(s.out.New().Interface())
 	}
 	return from, err
-}
-
-// events writes server-sent events.
-type events struct {
-	w       http.ResponseWriter
-	control *http.ResponseController
-	wait    time.Duration
-}
-
-func newEvents(w http.ResponseWriter, wait time.Duration) *events {
-	h := w.Header()
-	h.Set("Content-Type", "text/event-stream")
-	h.Set("Cache-Control", "no-store")
-	h.Set("X-Accel-Buffering", "no") // for a reverse proxy
-	return &events{w: w, control: http.NewResponseController(w), wait: wait}
-}
-
-// send writes one event. It fails if the reader does not take it in time.
-func (e *events) send(name string, data []byte) error {
-	if name != "" {
-		name = "event: " + name + "\n"
-	}
-	return e.write(name + "data: " + string(data) + "\n\n")
-}
-
-func (e *events) alive() error { return e.write(":\n\n") }
-
-func (e *events) write(text string) error {
-	if err := e.control.SetWriteDeadline(time.Now().Add(e.wait)); err != nil {
-		return err
-	}
-	if _, err := io.WriteString(e.w, text); err != nil {
-		return err
-	}
-	return e.control.Flush()
 }

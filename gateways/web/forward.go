@@ -3,12 +3,12 @@ package web
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 )
@@ -16,7 +16,7 @@ import (
 // frame is a message that is passed on as it is.
 type frame []byte
 
-// frames is the codec of messages that are passed on.
+// frames is the codec of messages that are passed on. It leaves those of the feed to the standard codec.
 type frames struct{}
 
 var _ encoding.CodecV2 = frames{}
@@ -26,7 +26,7 @@ func (frames) Name() string { return "proto" }
 func (frames) Marshal(v any) (mem.BufferSlice, error) {
 	f, ok := v.(*frame)
 	if !ok {
-		return nil, fmt.Errorf("pass on a message: it is a %T", v)
+		return encoding.GetCodecV2(proto.Name).Marshal(v)
 	}
 	return mem.BufferSlice{mem.SliceBuffer(*f)}, nil
 }
@@ -34,7 +34,7 @@ func (frames) Marshal(v any) (mem.BufferSlice, error) {
 func (frames) Unmarshal(data mem.BufferSlice, v any) error {
 	f, ok := v.(*frame)
 	if !ok {
-		return fmt.Errorf("pass on a message: it is a %T", v)
+		return encoding.GetCodecV2(proto.Name).Unmarshal(data, v)
 	}
 	*f = data.Materialize()
 	return nil

@@ -317,6 +317,62 @@ paths:
                         application/json:
                             schema:
                                 $ref: '#/components/schemas/Status'
+    /v1/feed:
+        get:
+            tags:
+                - Feed
+            description: |-
+                Follow sends the transactions after a position. A trader gets only its participant's accounts, and the events that
+                 concern no account.
+
+                 After UNAVAILABLE, call again with the last position that you have processed. OUT_OF_RANGE means that the position
+                 was trimmed, and DATA_LOSS that it was rewritten. Both carry a PositionError, and their message says the same.
+            operationId: Feed_Follow
+            parameters:
+                - name: after
+                  in: query
+                  description: |-
+                    A Transaction.position, a global sequence number, "oldest" for the oldest record that is not trimmed, or "now".
+                     Empty for the beginning.
+                  schema:
+                    type: string
+                - name: instruments
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: accounts
+                  in: query
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: types
+                  in: query
+                  description: Values of Event.type.
+                  schema:
+                    type: array
+                    items:
+                        type: string
+                - name: untilNow
+                  in: query
+                  description: End the stream after the transactions that are final now.
+                  schema:
+                    type: boolean
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/FeedTransaction'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
     /v1/instruments:
         get:
             tags:
@@ -1047,6 +1103,444 @@ components:
                 lot:
                     type: string
             description: Fee is a share of the turnover, such as "0.000023", and an amount for each lot.
+        FeedAccountOpened:
+            type: object
+            properties:
+                account:
+                    type: string
+                participant:
+                    type: string
+                currency:
+                    type: string
+        FeedAccountUpdate:
+            type: object
+            properties:
+                account:
+                    type: string
+                balance:
+                    type: string
+                frozen:
+                    type: string
+                margin:
+                    type: string
+                realised:
+                    type: string
+                fees:
+                    type: string
+                long:
+                    type: string
+                    description: All lots held, and how many of them were opened today.
+                short:
+                    type: string
+                longToday:
+                    type: string
+                shortToday:
+                    type: string
+                assets:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedAssetBalance'
+                    description: In place of lots, if the instrument exchanges assets.
+            description: |-
+                AccountUpdate is the state of an account after the transaction. The fields from realised on cover only the event's
+                 instrument.
+        FeedAmend:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                clientOrderId:
+                    type: string
+                clientOrderText:
+                    type: string
+                account:
+                    type: string
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                    type: string
+                    format: enum
+                price:
+                    type: string
+                volume:
+                    type: string
+                    description: Lots left after the change.
+                oldPrice:
+                    type: string
+                oldVolume:
+                    type: string
+                keptPriority:
+                    type: boolean
+                frozenMargin:
+                    type: string
+                frozenFee:
+                    type: string
+        FeedAssetBalance:
+            type: object
+            properties:
+                asset:
+                    type: string
+                balance:
+                    type: string
+                locked:
+                    type: string
+        FeedCancel:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                clientOrderId:
+                    type: string
+                clientOrderText:
+                    type: string
+                account:
+                    type: string
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                    type: string
+                    format: enum
+                price:
+                    type: string
+                volume:
+                    type: string
+                    description: Lots cancelled.
+                reason:
+                    enum:
+                        - CANCEL_REASON_UNSPECIFIED
+                        - CANCEL_REASON_USER
+                        - CANCEL_REASON_IOC
+                        - CANCEL_REASON_FOK
+                        - CANCEL_REASON_END_OF_DAY
+                        - CANCEL_REASON_OWN
+                        - CANCEL_REASON_FUNDS
+                        - CANCEL_REASON_POSITION
+                        - CANCEL_REASON_POSITION_LIMIT
+                        - CANCEL_REASON_SELF_TRADE
+                        - CANCEL_REASON_WOULD_TRADE
+                        - CANCEL_REASON_LIMITS
+                        - CANCEL_REASON_BOOK_FULL
+                        - CANCEL_REASON_BACKLOG
+                        - CANCEL_REASON_CARRIED
+                        - CANCEL_REASON_STOPPED
+                        - CANCEL_REASON_PARTICIPANT_LIMIT
+                    type: string
+                    format: enum
+                releasedMargin:
+                    type: string
+                releasedFee:
+                    type: string
+        FeedEvent:
+            type: object
+            properties:
+                type:
+                    type: string
+                    description: The name of the body's field, such as "trade". Skip types that you do not know.
+                globalSeq:
+                    type: string
+                time:
+                    type: string
+                instrument:
+                    type: string
+                    description: Empty if the event concerns no instrument.
+                seq:
+                    type: string
+                    description: In the stream of the instrument, or of the accounts.
+                trade:
+                    $ref: '#/components/schemas/FeedTrade'
+                order:
+                    $ref: '#/components/schemas/FeedOrder'
+                trigger:
+                    allOf:
+                        - $ref: '#/components/schemas/FeedOrder'
+                    description: A stop order has reached its trigger price, or an order returns after a settlement.
+                amend:
+                    $ref: '#/components/schemas/FeedAmend'
+                cancel:
+                    $ref: '#/components/schemas/FeedCancel'
+                accountUpdate:
+                    $ref: '#/components/schemas/FeedAccountUpdate'
+                accountOpened:
+                    $ref: '#/components/schemas/FeedAccountOpened'
+                deposit:
+                    $ref: '#/components/schemas/FeedTransfer'
+                withdrawal:
+                    $ref: '#/components/schemas/FeedTransfer'
+                restriction:
+                    $ref: '#/components/schemas/FeedRestriction'
+                listing:
+                    $ref: '#/components/schemas/FeedListing'
+                tradingState:
+                    $ref: '#/components/schemas/FeedTradingState'
+                settlement:
+                    $ref: '#/components/schemas/FeedSettlement'
+        FeedListing:
+            type: object
+            properties:
+                tick:
+                    type: string
+                tickValueMinorUnits:
+                    type: string
+                    description: What a lot gains when the price rises by a tick. It is no decimal, because no record may have named the currency yet.
+            description: Listing means that an instrument was listed, or that its terms have changed. Its tick never changes.
+        FeedOrder:
+            type: object
+            properties:
+                orderId:
+                    type: string
+                clientOrderId:
+                    type: string
+                clientOrderText:
+                    type: string
+                    description: The text that client_order_id stands for, if the request gave one.
+                account:
+                    type: string
+                side:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                offset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                    type: string
+                    format: enum
+                price:
+                    type: string
+                    description: For a market order, the worst price it may trade at.
+                volume:
+                    type: string
+                kind:
+                    enum:
+                        - KIND_UNSPECIFIED
+                        - KIND_LIMIT
+                        - KIND_MARKET
+                        - KIND_POST_ONLY
+                    type: string
+                    format: enum
+                timeInForce:
+                    enum:
+                        - TIME_IN_FORCE_UNSPECIFIED
+                        - TIME_IN_FORCE_GFD
+                        - TIME_IN_FORCE_IOC
+                        - TIME_IN_FORCE_FOK
+                        - TIME_IN_FORCE_GTC
+                        - TIME_IN_FORCE_GTD
+                    type: string
+                    format: enum
+                trigger:
+                    enum:
+                        - TRIGGER_UNSPECIFIED
+                        - TRIGGER_RISE
+                        - TRIGGER_FALL
+                    type: string
+                    format: enum
+                triggerPrice:
+                    type: string
+                validUntil:
+                    type: integer
+                    description: yyyymmdd
+                    format: uint32
+                display:
+                    type: string
+                    description: An iceberg's visible lots.
+                frozenMargin:
+                    type: string
+                frozenFee:
+                    type: string
+        FeedRestriction:
+            type: object
+            properties:
+                participant:
+                    type: string
+                account:
+                    type: string
+                own:
+                    enum:
+                        - TRADING_UNSPECIFIED
+                        - TRADING_ALLOWED
+                        - TRADING_CLOSING_ONLY
+                        - TRADING_STOPPED
+                    type: string
+                    format: enum
+                operator:
+                    enum:
+                        - TRADING_UNSPECIFIED
+                        - TRADING_ALLOWED
+                        - TRADING_CLOSING_ONLY
+                        - TRADING_STOPPED
+                    type: string
+                    format: enum
+                requests:
+                    type: integer
+                    format: uint32
+                orderLots:
+                    type: string
+                orderValue:
+                    type: string
+                margin:
+                    type: string
+            description: Restriction replaces the restrictions of a participant or of an account. A limit of zero is none.
+        FeedSettlement:
+            type: object
+            properties:
+                day:
+                    type: integer
+                    description: yyyymmdd
+                    format: uint32
+                price:
+                    type: string
+                final:
+                    type: boolean
+                    description: All positions were closed at the price, and the instrument has expired.
+                upperLimit:
+                    type: string
+                    description: Of the next day; empty if final.
+                lowerLimit:
+                    type: string
+        FeedTrade:
+            type: object
+            properties:
+                tradeId:
+                    type: string
+                price:
+                    type: string
+                volume:
+                    type: string
+                takerSide:
+                    enum:
+                        - SIDE_UNSPECIFIED
+                        - SIDE_BUY
+                        - SIDE_SELL
+                    type: string
+                    format: enum
+                makerOrderId:
+                    type: string
+                makerAccount:
+                    type: string
+                makerFee:
+                    type: string
+                makerOffset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                    type: string
+                    format: enum
+                takerOrderId:
+                    type: string
+                takerAccount:
+                    type: string
+                takerFee:
+                    type: string
+                takerOffset:
+                    enum:
+                        - OFFSET_UNSPECIFIED
+                        - OFFSET_OPEN
+                        - OFFSET_CLOSE
+                        - OFFSET_CLOSE_TODAY
+                        - OFFSET_CLOSE_ANY
+                        - OFFSET_NET
+                    type: string
+                    format: enum
+                currency:
+                    type: string
+                    description: Of price and fees.
+                quantity:
+                    type: string
+                    description: The amount of the base asset, if the instrument has one.
+            description: For a trader, the order id, account, fee and offset of another participant's side are unset.
+        FeedTradingState:
+            type: object
+            properties:
+                halted:
+                    type: boolean
+                delisted:
+                    type: boolean
+                phase:
+                    enum:
+                        - PHASE_UNSPECIFIED
+                        - PHASE_CONTINUOUS
+                        - PHASE_AUCTION
+                        - PHASE_MATCH
+                        - PHASE_CLOSED
+                    type: string
+                    format: enum
+                phaseEnds:
+                    type: string
+                    description: 0 if the phase has no end.
+                lastTradingDay:
+                    type: integer
+                    description: yyyymmdd, 0 for none.
+                    format: uint32
+        FeedTransaction:
+            type: object
+            properties:
+                position:
+                    type: string
+                    description: Store it together with the effects of the events. Empty if more is set.
+                events:
+                    type: array
+                    items:
+                        $ref: '#/components/schemas/FeedEvent'
+                more:
+                    type: boolean
+                    description: The next message continues this transaction. A gRPC message has at most 4,096 events.
+            description: |-
+                Transaction has the selected events of one request to the engine. A message without events only reports the position:
+                 at the start, after 5 s of silence, and at the end.
+        FeedTransfer:
+            type: object
+            properties:
+                account:
+                    type: string
+                reference:
+                    type: string
+                asset:
+                    type: string
+                    description: The currency or asset of amount and balance.
+                amount:
+                    type: string
+                balance:
+                    type: string
+                    description: After the transfer.
+                volume:
+                    type: string
+                    description: Set if lots of the event's instrument were moved. amount is then the change of the balance.
         GoogleProtobufAny:
             type: object
             properties:
@@ -1830,6 +2324,7 @@ tags:
       description: Accounts opens accounts, moves money and reports holdings.
     - name: Control
       description: Control runs the trading day.
+    - name: Feed
     - name: MarketData
       description: MarketData publishes order books and the drop copy.
     - name: OrderEntry

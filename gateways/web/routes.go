@@ -16,6 +16,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/countinghouse/countinghouse/internal/httpapi"
 )
 
 // route is a method of the exchange that REST clients can call.
@@ -137,22 +139,22 @@ func fieldOf(of protoreflect.MessageDescriptor, name string) protoreflect.FieldD
 func (r *route) checked(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, from *http.Request) {
 		if from.ContentLength == 0 && r.body {
-			refuse(w, status.Errorf(codes.InvalidArgument, "%s takes a JSON object as its body, with Content-Type application/json; see /openapi.yaml", r.pattern))
+			httpapi.Refuse(w, status.Errorf(codes.InvalidArgument, "%s takes a JSON object as its body, with Content-Type application/json; see /openapi.yaml", r.pattern))
 			return
 		}
 		if from.ContentLength != 0 {
 			if !r.body {
-				refuse(w, status.Errorf(codes.InvalidArgument, "%s takes no body: put the fields into the URL, like ?instrument=IF2501", r.pattern))
+				httpapi.Refuse(w, status.Errorf(codes.InvalidArgument, "%s takes no body: put the fields into the URL, like ?instrument=IF2501", r.pattern))
 				return
 			}
 			if kind, _, err := mime.ParseMediaType(from.Header.Get("Content-Type")); err != nil || kind != "application/json" {
-				refuseAs(w, http.StatusUnsupportedMediaType, status.Errorf(codes.InvalidArgument, "Content-Type: %q: use application/json", from.Header.Get("Content-Type")))
+				httpapi.RefuseAs(w, http.StatusUnsupportedMediaType, status.Errorf(codes.InvalidArgument, "Content-Type: %q: use application/json", from.Header.Get("Content-Type")))
 				return
 			}
 			from.Header.Set("Content-Type", "application/json")
 		}
 		if _, err := r.request(from); err != nil {
-			refuse(w, err)
+			httpapi.Refuse(w, err)
 			return
 		}
 		r.ask(from)

@@ -26,13 +26,18 @@ import (
 	"google.golang.org/grpc/reflection/grpc_reflection_v1alpha"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/feedpb"
 	"github.com/countinghouse/countinghouse/gateways/fapi"
 	"github.com/countinghouse/countinghouse/gateways/fix"
+	"github.com/countinghouse/countinghouse/gateways/internal/rest"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/gateways/web/page"
 	"github.com/countinghouse/countinghouse/gateways/web/watch"
+	"github.com/countinghouse/countinghouse/internal/feed"
+	"github.com/countinghouse/countinghouse/internal/httpapi"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -53,7 +58,7 @@ type Options struct {
 	Access Access
 	// Watch provides the page's data; nil for no page.
 	Watch *watch.Hub
-	// Storage and Tapes read the shards, for futures clients that ask for trades, bars and old orders; nil for none.
+	// Storage and Tapes read the shards, for the feed and for futures clients that ask for trades, bars and old orders; nil for none.
 	Storage *client.Client
 	Tapes   *tape.Set
 	// Limits bound what clients can do.
@@ -72,8 +77,10 @@ type Server struct {
 	http        *http.Server
 	grpc        *grpc.Server
 	futures     *fapi.Server
-	lasting     map[string]bool // patterns of long-lived requests with unbounded bodies, including streaming gRPC methods
-	signed      map[string]bool // patterns whose handlers check keys themselves
+	feed        *feed.Server
+	described   protoreflect.ServiceDescriptors // the exchange's services, with their routes
+	lasting     map[string]bool                 // patterns of long-lived requests with unbounded bodies, including streaming gRPC methods
+	signed      map[string]bool                 // patterns whose handlers check keys themselves
 
 	stopping context.Context // ends the streams that would not end by themselves
 	stop     context.CancelFunc
@@ -95,7 +102,11 @@ func New(o Options) (*Server, error) {
 	if err := o.Limits.complete(); err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
 	}
-	s := &Server{options: o, lasting: map[string]bool{}, signed: map[string]bool{}}
+	described, err := rest.Services(pb.File_exchange_exchangepb_exchange_proto)
+	if err != nil {
+		return nil, fmt.Errorf("gateway: %w", err)
+	}
+	s := &Server{options: o, described: described, lasting: map[string]bool{}, signed: map[string]bool{}}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.clients = clients{limits: &s.options.Limits, known: map[string]*clientState{}}
 	s.futures = fapi.New(fapi.Options{
@@ -104,9 +115,11 @@ func New(o Options) (*Server, error) {
 	s.metrics = newMetrics(s)
 	s.connections = &connections{limits: &s.options.Limits, from: map[string]int{}, refused: s.metrics.refused.WithLabelValues("connection").Inc}
 	s.grpc = grpc.NewServer(
-		grpc.ForceServerCodecV2(frames{}), grpc.MaxRecvMsgSize(messageBytesMax), grpc.StreamInterceptor(s.options.Access.gate),
+		grpc.ForceServerCodecV2(frames{}), grpc.MaxRecvMsgSize(messageBytesMax), grpc.StreamInterceptor(s.gate),
 		grpc.UnknownServiceHandler(s.forward),
 	)
+	s.feed = feed.NewServer(feed.Source{Storage: o.Storage, Exchange: o.Exchange}, s.viewer)
+	feedpb.RegisterFeedServer(s.grpc, s.feed)
 	paths, err := s.paths()
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
@@ -136,7 +149,7 @@ func (s *Server) paths() (*http.ServeMux, error) {
 	mux.Handle("/v1/", unknown(mux))
 	for _, name := range services {
 		mux.Handle("/"+name+"/", named(api))
-		routes, err := routesOf(serviceOf(name))
+		routes, err := routesOf(s.serviceOf(name))
 		if err != nil {
 			return nil, err
 		}
@@ -147,10 +160,12 @@ func (s *Server) paths() (*http.ServeMux, error) {
 				mux.Handle(r.pattern, r.checked(api))
 			}
 		}
-		for m := range streamsOf(serviceOf(name)) {
+		for m := range streamsOf(s.serviceOf(name)) {
 			s.lasts(mux, "/"+name+"/"+m, api)
 		}
 	}
+	s.lasts(mux, feed.Pattern, s.feed)
+	s.lasts(mux, feedpb.Feed_Follow_FullMethodName, api)
 	for _, service := range standard {
 		path := "/" + service.ServiceName + "/"
 		mux.Handle(path, s.grpc)
@@ -215,8 +230,8 @@ func streamsOf(service protoreflect.ServiceDescriptor) iter.Seq[string] {
 	}
 }
 
-func serviceOf(name string) protoreflect.ServiceDescriptor {
-	return pb.File_exchange_exchangepb_exchange_proto.Services().ByName(protoreflect.FullName(name).Name())
+func (s *Server) serviceOf(name string) protoreflect.ServiceDescriptor {
+	return s.described.ByName(protoreflect.FullName(name).Name())
 }
 
 // api returns the handler of the exchange's own methods, in all protocols.
@@ -227,8 +242,9 @@ func (s *Server) api() (http.Handler, error) {
 		if name == pb.OrderEntry_ServiceDesc.ServiceName || name == pb.MarketData_ServiceDesc.ServiceName { // their streams bypass readBody
 			most = pageBytesMax
 		}
-		offered[i] = vanguard.NewService(name, s.grpc, vanguard.WithMaxMessageBufferBytes(most))
+		offered[i] = vanguard.NewServiceWithSchema(s.serviceOf(name), s.grpc, vanguard.WithTypeResolver(protoregistry.GlobalTypes), vanguard.WithMaxMessageBufferBytes(most))
 	}
+	offered = append(offered, vanguard.NewService(feedpb.Feed_ServiceDesc.ServiceName, s.grpc, vanguard.WithMaxMessageBufferBytes(messageBytesMax)))
 	return vanguard.NewTranscoder(offered,
 		vanguard.WithDefaultServiceOptions(
 			vanguard.WithTargetProtocols(vanguard.ProtocolGRPC), vanguard.WithTargetCodecs(vanguard.CodecProto),
@@ -244,7 +260,7 @@ func (s *Server) api() (http.Handler, error) {
 			func() connect.Decompressor { return &inflater{} },
 		),
 		vanguard.WithUnknownHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			refuse(w, status.Errorf(codes.NotFound, "there is no %s %s: /openapi.yaml lists what there is", r.Method, r.URL.Path))
+			httpapi.Refuse(w, status.Errorf(codes.NotFound, "there is no %s %s: /openapi.yaml lists what there is", r.Method, r.URL.Path))
 		})),
 	)
 }
@@ -271,10 +287,10 @@ func unknown(known *http.ServeMux) http.Handler {
 			}
 		}
 		if allowed := w.Header().Values("Allow"); allowed != nil {
-			refuseAs(w, http.StatusMethodNotAllowed, status.Errorf(codes.Unimplemented, "%s takes %s, not %s: /openapi.yaml lists what there is", r.URL.Path, strings.Join(allowed, ", "), r.Method))
+			httpapi.RefuseAs(w, http.StatusMethodNotAllowed, status.Errorf(codes.Unimplemented, "%s takes %s, not %s: /openapi.yaml lists what there is", r.URL.Path, strings.Join(allowed, ", "), r.Method))
 			return
 		}
-		refuse(w, status.Errorf(codes.NotFound, "there is no %s %s: /openapi.yaml lists what there is", r.Method, r.URL.Path))
+		httpapi.Refuse(w, status.Errorf(codes.NotFound, "there is no %s %s: /openapi.yaml lists what there is", r.Method, r.URL.Path))
 	})
 }
 
@@ -323,7 +339,7 @@ func (s *Server) guard(next *http.ServeMux) http.Handler {
 
 func (s *Server) refuse(w http.ResponseWriter, why string, code int, err error) {
 	s.metrics.refused.WithLabelValues(why).Inc()
-	refuseAs(w, code, err)
+	httpapi.RefuseAs(w, code, err)
 }
 
 // setDeadlines bounds the time to read a request's body and to write its response. The deadlines end with the request.
@@ -389,6 +405,7 @@ func (s *Server) Stop(grace time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
 	s.stop()
+	s.feed.Stop()
 	s.futures.Stop()
 	if s.http.Shutdown(ctx) != nil {
 		_ = s.http.Close()

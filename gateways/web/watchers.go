@@ -12,6 +12,7 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/httpapi"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
@@ -20,7 +21,7 @@ func (s *Server) watchers(next http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.options.Access.TLS != nil {
 			if id := callerOf(r.Context()); id == nil || id.Role != identity.Reader && id.Role != identity.Operator {
-				refuse(w, status.Error(codes.PermissionDenied, "the page is for the roles reader and operator"))
+				httpapi.Refuse(w, status.Error(codes.PermissionDenied, "the page is for the roles reader and operator"))
 				return
 			}
 		}
@@ -50,7 +51,7 @@ func (s *Server) news(w http.ResponseWriter, r *http.Request) {
 	instrument := r.URL.Query().Get("instrument")
 	switch {
 	case instrument != "" && !s.options.Watch.Knows(instrument):
-		refuse(w, status.Errorf(codes.NotFound, "instrument: %q is not listed, or the exchange has not answered yet", instrument))
+		httpapi.Refuse(w, status.Errorf(codes.NotFound, "instrument: %q is not listed, or the exchange has not answered yet", instrument))
 		return
 	case s.options.Watch.Watchers() >= s.options.Limits.WatchersMax:
 		s.refuse(w, "watchers", http.StatusServiceUnavailable, status.Errorf(codes.ResourceExhausted, "%d pages are open already", s.options.Limits.WatchersMax))
@@ -58,13 +59,13 @@ func (s *Server) news(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := s.untilStop(r.Context())
 	defer cancel()
-	e := newEvents(w, s.options.Limits.ReadMax)
+	e := httpapi.NewEvents(w, s.options.Limits.ReadMax)
 	text, err := json.Marshal(s.greeting(r))
 	if err == nil {
-		err = e.send("hello", text)
+		err = e.Send("hello", text)
 	}
 	if err == nil {
-		_ = s.options.Watch.Follow(ctx, instrument, e.send) // ends when the page closes or the server stops
+		_ = s.options.Watch.Follow(ctx, instrument, e.Send) // ends when the page closes or the server stops
 	}
 }
 
@@ -72,11 +73,11 @@ func (s *Server) news(w http.ResponseWriter, r *http.Request) {
 func (s *Server) life(w http.ResponseWriter, r *http.Request) {
 	id, err := strconv.ParseUint(r.PathValue("order"), 10, 64)
 	if err != nil {
-		refuse(w, status.Errorf(codes.InvalidArgument, "order: %q is no order's number", r.PathValue("order")))
+		httpapi.Refuse(w, status.Errorf(codes.InvalidArgument, "order: %q is no order's number", r.PathValue("order")))
 		return
 	}
 	if !s.options.Watch.Knows(r.PathValue("instrument")) {
-		refuse(w, status.Errorf(codes.NotFound, "instrument: %q is not listed", r.PathValue("instrument")))
+		httpapi.Refuse(w, status.Errorf(codes.NotFound, "instrument: %q is not listed", r.PathValue("instrument")))
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), s.options.Limits.CallMax)
@@ -84,11 +85,11 @@ func (s *Server) life(w http.ResponseWriter, r *http.Request) {
 	steps, err := s.options.Watch.Life(ctx, r.PathValue("instrument"), id)
 	switch {
 	case errors.Is(err, rpcerr.ErrTrimmed):
-		refuse(w, status.Errorf(codes.NotFound, "order %d: %v", id, err))
+		httpapi.Refuse(w, status.Errorf(codes.NotFound, "order %d: %v", id, err))
 	case err != nil:
-		refuse(w, status.Errorf(codes.Unavailable, "the shard does not answer: %v", err))
+		httpapi.Refuse(w, status.Errorf(codes.Unavailable, "the shard does not answer: %v", err))
 	case steps == nil:
-		refuse(w, status.Errorf(codes.NotFound, "order: nothing is stored of %d in %s", id, r.PathValue("instrument")))
+		httpapi.Refuse(w, status.Errorf(codes.NotFound, "order: nothing is stored of %d in %s", id, r.PathValue("instrument")))
 	default:
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(steps) // fails only if the page has closed

@@ -118,7 +118,7 @@ func asStatus(ctx context.Context, err error) error {
 	case errors.As(err, new(*PositionError)):
 		return err
 	case errors.Is(err, record.ErrCorrupt), errors.Is(err, record.ErrVersion):
-		return status.Error(codes.Internal, err.Error())
+		return status.Error(codes.FailedPrecondition, err.Error())
 	}
 	switch status.Code(err) {
 	case codes.InvalidArgument, codes.NotFound, codes.FailedPrecondition, codes.PermissionDenied, codes.Unauthenticated:

@@ -34,7 +34,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	events, begun := httpapi.NewEvents(w, writeWait), false
 	err = s.serve(r.Context(), req, func(t *feedpb.Transaction) error {
-		text, err := inJSON.Marshal(t)
+		text, err := JSON(inJSON, t)
 		if err != nil {
 			return err
 		}

@@ -87,12 +87,6 @@ func (s Source) resolve(ctx context.Context, text string) (p position, inJournal
 	return p, journal.IsOpen() && p.globalSeq >= journal.Start, err
 }
 
-// End returns the last global sequence number.
-func (s Source) End(ctx context.Context) (uint64, error) {
-	p, _, err := s.resolve(ctx, Now)
-	return p.globalSeq, err
-}
-
 func (s Source) end(ctx context.Context, journal *storagepb.JournalState) (uint64, error) {
 	if journal.IsOpen() {
 		return journal.End, nil

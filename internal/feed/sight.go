@@ -3,14 +3,13 @@ package feed
 import (
 	"context"
 	"errors"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/resend"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -33,12 +32,8 @@ func ViewerOf(id identity.Identity) (Viewer, error) {
 	return Viewer{}, status.Errorf(codes.PermissionDenied, "role %s may not follow the feed: use the role reader or trader", id.Role)
 }
 
-const (
-	// ownersMax bounds the accounts that a consumer remembers. At the bound it forgets them all.
-	ownersMax = 1 << 18
-	// limitedPause is the pause after the exchange has refused a query for its rate.
-	limitedPause = 100 * time.Millisecond
-)
+// ownersMax bounds the accounts that a consumer remembers. At the bound it forgets them all.
+const ownersMax = 1 << 18
 
 var accountStream = record.MustSymbol(record.AccountStream)
 
@@ -121,25 +116,15 @@ func (s *sight) lookUp(ctx context.Context, account uint64) (own bool, err error
 }
 
 func (s *sight) askExchange(ctx context.Context, account uint64) (own bool, err error) {
-	for {
+	limited := func(err error) bool { return status.Code(err) == codes.ResourceExhausted }
+	err = resend.Loop{Again: limited}.Do(ctx, func(ctx context.Context) error {
 		answer, err := pb.NewAccountsClient(s.Exchange).Account(ctx, &pb.AccountRequest{Account: account, Limit: 1})
-		switch reason := reasonOf(err); {
-		case err == nil:
-			return answer.Participant == s.Participant, nil
-		case reason == "not-your-account", reason == "unknown-account":
-			return false, nil
-		case status.Code(err) != codes.ResourceExhausted || !sleep.For(ctx, limitedPause):
-			// The exchange's message may name the account.
-			return false, status.Errorf(codes.Unavailable, "the exchange does not tell the owner of an account (%s)", status.Code(err))
-		}
+		own = err == nil && answer.Participant == s.Participant
+		return err
+	})
+	if err == nil || resend.Reason(err) == "not-your-account" || resend.Reason(err) == "unknown-account" {
+		return own, nil
 	}
-}
-
-func reasonOf(err error) string {
-	for _, detail := range status.Convert(err).Details() {
-		if d, is := detail.(*pb.ErrorDetail); is {
-			return d.Reason
-		}
-	}
-	return ""
+	// The exchange's message may name the account.
+	return false, status.Errorf(codes.Unavailable, "the exchange does not tell the owner of an account (%s)", status.Code(err))
 }

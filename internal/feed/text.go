@@ -1,0 +1,56 @@
+package feed
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+)
+
+// JSON returns a transaction without the blanks that protojson adds in some builds.
+func JSON(o protojson.MarshalOptions, t *feedpb.Transaction) ([]byte, error) {
+	text, err := o.Marshal(t)
+	if err != nil {
+		return nil, err
+	}
+	var b bytes.Buffer
+	err = json.Compact(&b, text)
+	return b.Bytes(), err
+}
+
+// Fields returns the body of an event for people, as " name=value" for each field that is set.
+func Fields(e *feedpb.Event) string {
+	var b strings.Builder
+	m := e.ProtoReflect()
+	if body := m.WhichOneof(m.Descriptor().Oneofs().ByName("body")); body != nil {
+		writeFields(&b, m.Get(body).Message())
+	}
+	return b.String()
+}
+
+func writeFields(b *strings.Builder, m protoreflect.Message) {
+	fields := m.Descriptor().Fields()
+	for i := range fields.Len() {
+		f := fields.Get(i)
+		switch v := m.Get(f); {
+		case !m.Has(f):
+		case f.IsList() && f.Message() != nil:
+			for j := range v.List().Len() {
+				writeFields(b, v.List().Get(j).Message())
+			}
+		case f.Enum() != nil && f.Enum().Values().ByNumber(v.Enum()) != nil:
+			values := f.Enum().Values()
+			prefix := strings.TrimSuffix(string(values.Get(0).Name()), "UNSPECIFIED")
+			fmt.Fprintf(b, " %s=%s", f.Name(), strings.ToLower(strings.TrimPrefix(string(values.ByNumber(v.Enum()).Name()), prefix)))
+		case f.Name() == "client_order_text": // traders choose it
+			fmt.Fprintf(b, " %s=%q", f.Name(), v)
+		default:
+			fmt.Fprintf(b, " %s=%v", f.Name(), v)
+		}
+	}
+}
