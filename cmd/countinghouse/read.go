@@ -162,11 +162,23 @@ func newTail(s *settings) *cobra.Command {
 	var types typesFlag
 	var fromSeq, last uint64
 	var follow bool
+	var all feedTail
 	cmd := &cobra.Command{
-		Use:   "tail INSTRUMENT",
-		Short: "Print an instrument's last records, and with -f every further one as it is stored",
-		Args:  cobra.ExactArgs(1),
+		Use:   "tail [INSTRUMENT]",
+		Short: "Print the last events of all instruments or the last records of one, and with -f every further one",
+		Long: "Without an argument, prints the feed: the final events of all instruments and accounts in order, with decimals.\n" +
+			"--from and --last then count global sequence numbers. With an instrument, prints its records as they are stored.",
+		Example: "  countinghouse tail --shards shards.yaml -f --type trade\n" +
+			"  countinghouse tail --server 127.0.0.1:8080 --after oldest --account 1000 -o json\n" +
+			"  countinghouse tail IF2501 --shards shards.yaml",
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return all.run(cmd, &t, all.request(cmd, types.names, fromSeq, follow), last, s.format)
+			}
+			if err := all.checkUnused(cmd); err != nil {
+				return err
+			}
 			return s.printRecords(cmd, &t, &types, args[0], func(ctx context.Context, c *client.Client, sym record.Symbol, yield client.Yield) error {
 				next, err := tailStart(ctx, c, sym, t.from(), fromSeq, last)
 				if err != nil {
@@ -183,11 +195,12 @@ func newTail(s *settings) *cobra.Command {
 			})
 		},
 	}
-	t.bind(cmd)
+	t.bindOptional(cmd)
 	types.bind(cmd)
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on until interrupted")
 	cmd.Flags().Uint64Var(&fromSeq, "from", 0, "start at this sequence `number`")
 	cmd.Flags().Uint64VarP(&last, "last", "n", 10, "start `this` many records before the end")
+	all.bind(cmd)
 	return cmd
 }
 

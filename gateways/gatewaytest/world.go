@@ -187,8 +187,7 @@ func (w *World) BeginJournal(t *testing.T) {
 // Kill kills a member of a shard, once all shards have the records so far.
 func (w *World) Kill(t *testing.T, member string) {
 	t.Helper()
-	w.awaitDurable(t)
-	must(t, w.x.WaitDrained(t.Context()))
+	w.Drain(t)
 	must(t, w.Cluster.KillNode(member))
 }
 
@@ -203,4 +202,24 @@ func (w *World) Serve(t *testing.T, o server.Options) string {
 	must(t, err)
 	go func() { _ = s.Serve(l) }() // until Stop
 	return l.Addr().String()
+}
+
+// ListNew lists an instrument that is not in the default set, in the shard s1. It needs a world from StartWith.
+func (w *World) ListNew(t *testing.T, terms order.Instrument) {
+	t.Helper()
+	_, err := w.x.Router().ListInstrument(terms)
+	must(t, err)
+}
+
+// StartWith starts a world whose shard has one member, and owns a further name.
+func StartWith(t *testing.T, name string) *World {
+	t.Helper()
+	return start(t, false, localcluster.Shard{Name: "s1", Instruments: []string{"IF2501", "IC2501", "IH2501", name, record.AccountStream}, Replicas: 1})
+}
+
+// Drain waits until all shards have the records so far.
+func (w *World) Drain(t *testing.T) {
+	t.Helper()
+	w.awaitDurable(t)
+	must(t, w.x.WaitDrained(t.Context()))
 }

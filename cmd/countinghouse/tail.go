@@ -1,0 +1,143 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/feed"
+	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/program"
+)
+
+// feedTail is the command tail without an instrument.
+type feedTail struct {
+	servers, instruments []string
+	accounts             []uint
+	after                string
+}
+
+func (f *feedTail) bind(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVar(&f.servers, "server", nil, "read the feed of gateways or sidecars at these `addresses`, instead of --shards")
+	cmd.Flags().StringSliceVar(&f.instruments, "instrument", nil, "print only the feed's events of these `instruments`")
+	cmd.Flags().UintSliceVar(&f.accounts, "account", nil, "print only the feed's events of these `accounts`")
+	cmd.Flags().StringVar(&f.after, "after", "", "start the feed after this `position` or global sequence number, or at \"oldest\" or \"now\"")
+	cmd.MarkFlagsOneRequired("shards", "server")
+	cmd.MarkFlagsMutuallyExclusive("shards", "server")
+	cmd.MarkFlagsMutuallyExclusive("after", "from")
+	cmd.MarkFlagsMutuallyExclusive("after", "last")
+}
+
+// checkUnused refuses the feed's flags for the tail of one stream.
+func (f *feedTail) checkUnused(cmd *cobra.Command) error {
+	for _, name := range []string{"server", "instrument", "account", "after"} {
+		if cmd.Flags().Changed(name) {
+			return program.Exit(program.ExitUsage, fmt.Errorf("--%s is for the feed: name the instrument with --instrument instead of as an argument", name))
+		}
+	}
+	return nil
+}
+
+func (f *feedTail) request(cmd *cobra.Command, types []string, from uint64, follow bool) *feedpb.FollowRequest {
+	req := &feedpb.FollowRequest{After: f.after, Instruments: f.instruments, Types: types, UntilNow: !follow}
+	for _, account := range f.accounts {
+		req.Accounts = append(req.Accounts, uint64(account))
+	}
+	if from > 0 || cmd.Flags().Changed("after") && f.after == "" { // a script's first position is empty
+		req.After = strconv.FormatUint(max(from, 1)-1, 10)
+	}
+	return req
+}
+
+func (f *feedTail) open(cmd *cobra.Command, t *target) (*feed.Client, error) {
+	source, err := certificate(t.tlsDir)
+	switch log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)); {
+	case err != nil:
+		return nil, err
+	case t.replica != "":
+		return nil, errors.New("--replica: the feed comes from the leaders: name an instrument, or leave the flag out")
+	case len(f.servers) > 0:
+		return feed.OfServers(f.servers, source, log)
+	default:
+		return feed.OfShards(t.shards, source, log)
+	}
+}
+
+// run prints the feed. If the request has no position, it begins last records before the end.
+func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest, last uint64, format output.Format) error {
+	c, err := f.open(cmd, t)
+	if err != nil {
+		return program.Exit(program.ExitUsage, err)
+	}
+	defer c.Close()
+	ctx, started := untilFirst(cmd.Context(), t.timeout.orDefault())
+	if req.After == "" {
+		req.After, err = beforeEnd(ctx, c, last)
+	}
+	at := ""
+	if err == nil {
+		err = c.Follow(ctx, req, func(tx *feedpb.Transaction) error {
+			started()
+			at = tx.Position
+			return printTransaction(cmd.OutOrStdout(), tx, format)
+		})
+	}
+	switch st := status.Convert(err); {
+	case errors.Is(context.Cause(ctx), errNoAnswer):
+		return reached(errNoAnswer)
+	case st.Code() == codes.InvalidArgument:
+		return program.Exit(program.ExitUsage, errors.New(st.Message()))
+	case err != nil && (req.UntilNow || !errors.Is(err, context.Canceled)):
+		return program.Exit(program.ExitFailed, errors.New(st.Message()))
+	case format != output.JSON && at != "":
+		fmt.Fprintf(cmd.ErrOrStderr(), "go on with --after %s\n", at)
+	}
+	return nil
+}
+
+// beforeEnd returns the position that is n records before the end, or the oldest one if that is later.
+func beforeEnd(ctx context.Context, c *feed.Client, n uint64) (string, error) {
+	now, err := c.Resolve(ctx, feed.Now)
+	if err != nil {
+		return "", err
+	}
+	end, err := strconv.ParseUint(now, 10, 64)
+	if err != nil {
+		return "", err
+	}
+	start, err := c.Resolve(ctx, strconv.FormatUint(end-min(end, n), 10))
+	if gone, is := errors.AsType[*feed.PositionError](err); is && gone.Resume != "" {
+		return gone.Resume, nil
+	}
+	return start, err
+}
+
+// printTransaction prints a line for each event, or one JSON object for all.
+func printTransaction(out io.Writer, tx *feedpb.Transaction, format output.Format) error {
+	if len(tx.Events) == 0 {
+		return nil
+	}
+	if format == output.JSON {
+		text, err := feed.JSON(protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true}, tx)
+		if err == nil {
+			_, err = out.Write(append(text, '\n'))
+		}
+		return err
+	}
+	var b strings.Builder
+	for _, e := range tx.Events {
+		fmt.Fprintf(&b, "%10d  %-30s  %-10s %-14s%s\n", e.GlobalSeq, clock(e.Time), e.Instrument, e.Type, feed.Fields(e))
+	}
+	_, err := io.WriteString(out, b.String())
+	return err
+}

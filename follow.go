@@ -1,0 +1,98 @@
+package countinghouse
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/feed"
+)
+
+// Positions for FollowOptions.After.
+const (
+	Oldest = feed.Oldest // before the oldest record that is not trimmed
+	Now    = feed.Now    // after the last final transaction
+)
+
+// FollowOptions say where Follow reads, and what. Set either Shards or Servers.
+type FollowOptions struct {
+	Shards  string       // the file with the shard map; the certificate must be allowed to read the shards
+	Servers []string     // host:port of gateways or sidecars; a trader gets only its participant's accounts
+	TLSDir  string       // a directory with tls.crt, tls.key and ca.crt; empty for plaintext
+	Log     *slog.Logger // gets a warning for each interruption; nil for slog.Default
+
+	// After is a Transaction.Position, a global sequence number, Oldest or Now. Empty means the beginning.
+	After string
+
+	// An event must pass all three filters. An empty filter passes everything.
+	Instruments []string
+	Accounts    []uint64
+	Types       []string // values of Event.Type
+
+	// UntilNow ends the sequence after the transactions that are final now.
+	UntilNow bool
+	// Progress adds a transaction without events at the start, and after 5 s without one. Store these positions too if the
+	// filters seldom pass anything, or the last stored one may get trimmed.
+	Progress bool
+}
+
+// Transaction has the selected events of one request to the engine.
+type Transaction struct {
+	// Position is where Follow resumes. Store it atomically with the effects of the events, and each takes effect once.
+	Position string
+	Events   []Event
+}
+
+// PositionError means that Follow cannot go on from a position. Its text says what to do. Its field Resume is the
+// position that works instead, if one is known, and Lake says where trimmed records are.
+type PositionError = feed.PositionError
+
+// A PositionError wraps one of these.
+var (
+	ErrTrimmed   = feed.ErrTrimmed   // the records after the position are only in the lake
+	ErrRewritten = feed.ErrRewritten // a restore or an accepted loss has undone the position
+)
+
+var errBreak = errors.New("the caller has left the loop")
+
+// Follow yields final transactions in order, each once. It waits out failures of leaders, servers and the network. An
+// error is the last thing that it yields: the context's, a *PositionError, or a refusal of the options.
+func Follow(ctx context.Context, o FollowOptions) iter.Seq2[Transaction, error] {
+	return func(yield func(Transaction, error) bool) {
+		err := o.follow(ctx, func(in *feedpb.Transaction) error {
+			t, err := transactionOf(in)
+			if err == nil && (len(t.Events) > 0 || o.Progress) && !yield(t, nil) {
+				return errBreak
+			}
+			return err
+		})
+		if err != nil && !errors.Is(err, errBreak) {
+			yield(Transaction{}, err)
+		}
+	}
+}
+
+func (o FollowOptions) follow(ctx context.Context, yield feed.Yield) error {
+	source, err := certificate(o.TLSDir)
+	if err != nil {
+		return err
+	}
+	var c *feed.Client
+	switch log := cmp.Or(o.Log, slog.Default()); {
+	case (o.Shards == "") == (len(o.Servers) == 0):
+		err = errors.New("set either Shards or Servers")
+	case o.Shards != "":
+		c, err = feed.OfShards(o.Shards, source, log)
+	default:
+		c, err = feed.OfServers(o.Servers, source, log)
+	}
+	if err != nil {
+		return fmt.Errorf("countinghouse: follow: %w", err)
+	}
+	defer c.Close()
+	return c.Follow(ctx, &feedpb.FollowRequest{After: o.After, Instruments: o.Instruments, Accounts: o.Accounts, Types: o.Types, UntilNow: o.UntilNow}, yield)
+}

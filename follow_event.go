@@ -1,0 +1,81 @@
+package countinghouse
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/countinghouse/countinghouse/feedpb"
+)
+
+// Event is one result of a request.
+type Event struct {
+	// Type is "trade", "order", "amend", "cancel", "account_update", or another type of feed.proto.
+	Type       string
+	GlobalSeq  uint64
+	Time       time.Time
+	Instrument string // empty if the event concerns none
+
+	// For the five types above, the field of that name is set.
+	Trade         *Trade         `json:",omitempty"`
+	Order         *Order         `json:",omitempty"`
+	Amend         *Amend         `json:",omitempty"`
+	Cancel        *Cancel        `json:",omitempty"`
+	AccountUpdate *AccountUpdate `json:",omitempty"`
+
+	// Detail is always set. It also has the rarer fields and types, such as trigger prices, deposits and settlements.
+	Detail *feedpb.Event
+}
+
+func transactionOf(in *feedpb.Transaction) (Transaction, error) {
+	t := Transaction{Position: in.Position, Events: make([]Event, len(in.Events))}
+	var d decimalReader
+	for i, e := range in.Events {
+		t.Events[i] = eventOf(e, &d)
+	}
+	return t, d.err
+}
+
+// decimalReader reads the decimals of a message, and keeps the first error. An unset field is zero.
+type decimalReader struct{ err error }
+
+func (r *decimalReader) read(text string) Decimal {
+	d, err := ParseDecimal(cmp.Or(text, "0"))
+	r.err = cmp.Or(r.err, err)
+	return d
+}
+
+func eventOf(in *feedpb.Event, d *decimalReader) Event {
+	e := Event{Type: in.Type, GlobalSeq: in.GlobalSeq, Time: time.Unix(0, in.Time), Instrument: in.Instrument, Detail: in}
+	if b := in.GetTrade(); b != nil {
+		e.Trade = &Trade{
+			Instrument: in.Instrument, ID: b.TradeId, Price: d.read(b.Price), Volume: b.Volume, TakerSide: Side(b.TakerSide),
+			MakerOrderID: b.MakerOrderId, MakerAccount: b.MakerAccount, MakerFee: d.read(b.MakerFee), MakerOffset: Offset(b.MakerOffset),
+			TakerOrderID: b.TakerOrderId, TakerAccount: b.TakerAccount, TakerFee: d.read(b.TakerFee), TakerOffset: Offset(b.TakerOffset),
+		}
+	}
+	if b := in.GetOrder(); b != nil {
+		e.Order = &Order{
+			Instrument: in.Instrument, ID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account, Price: d.read(b.Price), Volume: b.Volume,
+			Side: Side(b.Side), Offset: Offset(b.Offset), Kind: Kind(b.Kind), TimeInForce: TimeInForce(b.TimeInForce),
+		}
+	}
+	if b := in.GetAmend(); b != nil {
+		e.Amend = &Amend{
+			Instrument: in.Instrument, OrderID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account, Price: d.read(b.Price), Volume: b.Volume,
+			OldPrice: d.read(b.OldPrice), OldVolume: b.OldVolume, Side: Side(b.Side), Offset: Offset(b.Offset), KeptPriority: b.KeptPriority,
+		}
+	}
+	if b := in.GetCancel(); b != nil {
+		e.Cancel = &Cancel{
+			Instrument: in.Instrument, OrderID: b.OrderId, ClientOrderID: b.ClientOrderId, Account: b.Account, Price: d.read(b.Price), Volume: b.Volume,
+			Side: Side(b.Side), Offset: Offset(b.Offset), Reason: CancelReason(b.Reason),
+		}
+	}
+	if b := in.GetAccountUpdate(); b != nil {
+		e.AccountUpdate = &AccountUpdate{
+			Instrument: in.Instrument, Account: b.Account, Balance: d.read(b.Balance), Frozen: d.read(b.Frozen), Margin: d.read(b.Margin),
+			Long: b.Long, Short: b.Short, Realised: d.read(b.Realised), Fees: d.read(b.Fees),
+		}
+	}
+	return e
+}

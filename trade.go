@@ -1,0 +1,156 @@
+package countinghouse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse/exchange/connect"
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/resend"
+)
+
+// DialOptions say where a Trader trades.
+type DialOptions struct {
+	Exchanges []string // host:port of the exchange, or of both exchanges of a pair
+	TLSDir    string   // a directory with tls.crt, tls.key and ca.crt; empty for plaintext
+}
+
+// requestTimeout applies if a request's context has no deadline, so that no order enters the book long after it was meant.
+const requestTimeout = 10 * time.Second
+
+// ErrUnknownOutcome means that a request may or may not have been executed. Send it again with Resend and the
+// ClientOrderID of the OrderResponse, or look for that id with Follow. After any other error the call had no effect.
+var ErrUnknownOutcome = errors.New("the outcome is unknown")
+
+// RejectedError is the exchange's refusal of a request.
+type RejectedError struct {
+	Reason  string // such as "insufficient-funds"
+	Message string
+}
+
+func (e *RejectedError) Error() string { return e.Reason + ": " + e.Message }
+
+// Trader sends requests to the exchange. If an answer is lost, it fails over and resends the request, which the exchange
+// executes only once. It tries until the context ends, or for 10 s if that has no deadline. It is safe for concurrent use.
+type Trader struct {
+	conn    *grpc.ClientConn
+	entry   pb.OrderEntryClient
+	stop    context.CancelFunc
+	durable atomic.Uint64 // the global sequence number of a recent durable answer
+
+	mu         sync.Mutex
+	lastMicros uint64 // of the last id; guarded by mu
+}
+
+// Dial returns a Trader, which connects at its first request.
+func Dial(o DialOptions) (*Trader, error) {
+	if len(o.Exchanges) == 0 {
+		return nil, errors.New("countinghouse: Exchanges: give at least one host:port")
+	}
+	for _, address := range o.Exchanges {
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return nil, fmt.Errorf("countinghouse: Exchanges: %w", err)
+		}
+	}
+	source, err := certificate(o.TLSDir)
+	if err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	if source != nil {
+		go source.Run(ctx)
+	}
+	conn, err := connect.Dial(ctx, o.Exchanges, source)
+	if err != nil {
+		stop()
+		return nil, fmt.Errorf("countinghouse: %w", err)
+	}
+	return &Trader{conn: conn, entry: pb.NewOrderEntryClient(conn), stop: stop}, nil
+}
+
+// Conn returns the connection for the other calls of package exchangepb, such as books and accounts. They fail over too,
+// but are not resent.
+func (t *Trader) Conn() grpc.ClientConnInterface { return t.conn }
+
+// Close ends the connection. Live orders stay.
+func (t *Trader) Close() error {
+	t.stop()
+	return t.conn.Close()
+}
+
+// idRandomBits tell apart the ids that two processes choose in the same microsecond.
+const idRandomBits = 11
+
+// nextID returns a client order id. Ids rise, also across restarts, so the exchange can tell a new one from a forgotten one.
+func (t *Trader) nextID() uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lastMicros = max(t.lastMicros+1, uint64(time.Now().UnixMicro()))
+	return t.lastMicros<<idRandomBits | rand.Uint64N(1<<idRandomBits)
+}
+
+// attempt has the fields by which the exchange recognizes a repeated request.
+type attempt struct {
+	id, sentAfter   uint64
+	resend, durable bool
+}
+
+type entryCall func(context.Context, attempt, grpc.CallOption) (*pb.OrderResponse, error)
+
+func (t *Trader) send(ctx context.Context, a attempt, call entryCall) (OrderResponse, error) {
+	switch {
+	case a.resend && a.id == 0:
+		return OrderResponse{}, errors.New("countinghouse: Resend needs the ClientOrderID of the first attempt")
+	case a.id == 0:
+		a.id = t.nextID()
+	}
+	if !a.resend {
+		a.sentAfter = t.durable.Load()
+	}
+	if _, has := ctx.Deadline(); !has {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+	}
+	got, err := resend.Loop{}.Order(ctx, new(a.resend), func(ctx context.Context) (*pb.OrderResponse, error) { return a.try(ctx, call) })
+	unanswered := OrderResponse{ClientOrderID: a.id}
+	switch {
+	case err != nil && !a.resend:
+		return unanswered, fmt.Errorf("countinghouse: the request had no effect: %w", errors.Join(err, ctx.Err()))
+	case err != nil:
+		return unanswered, fmt.Errorf("countinghouse: client order id %d: %w: %w", a.id, ErrUnknownOutcome, errors.Join(err, ctx.Err()))
+	case got.TooOld():
+		return unanswered, fmt.Errorf("countinghouse: client order id %d: %w: %s", a.id, ErrUnknownOutcome, got.Message)
+	case got.RejectReason != "":
+		return unanswered, &RejectedError{got.RejectReason, got.Message}
+	case got.Durable:
+		t.durable.Store(got.GlobalSeq)
+	}
+	return responseOf(got), nil
+}
+
+// try makes one attempt, and sets resend if it may have been executed.
+func (a *attempt) try(ctx context.Context, call entryCall) (*pb.OrderResponse, error) {
+	var reached peer.Peer
+	got, err := call(ctx, *a, grpc.Peer(&reached))
+	switch status.Code(err) {
+	case codes.PermissionDenied, codes.Unauthenticated, codes.Unimplemented, codes.InvalidArgument:
+	default:
+		a.resend = a.resend || reached.Addr != nil
+	}
+	if err == nil && got.RejectReason == "" && a.durable && !got.Durable { // a takeover may undo it: the next exchange knows
+		return nil, status.Error(codes.Unavailable, got.Message)
+	}
+	return got, err
+}
