@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -114,10 +115,12 @@ func (x *Exchange) awaitShards(ctx context.Context, through uint64, giveUp func(
 }
 
 func (x *Exchange) pollShards(ctx context.Context, through uint64) error {
-	for i, shard := range x.client.Map().Shards {
-		for {
+	for _, shard := range x.client.Map().Shards {
+		for x.client.Map().Shard(shard.Name) != nil {
 			if x.subscriber != nil {
-				if all := x.subscriber.Senders(); i < len(all) && all[i].State == subscriber.StateRunning && all[i].Cursor >= through {
+				if slices.ContainsFunc(x.subscriber.Senders(), func(s subscriber.Stats) bool {
+					return s.Shard == shard.Name && s.State == subscriber.StateRunning && s.Cursor >= through
+				}) {
 					break
 				}
 			} else if at, err := x.client.Position(ctx, shard.Name); err == nil && at.CompleteThrough >= through {

@@ -41,6 +41,11 @@ func (x *Exchange) keepJournal() {
 	k := &journalKeeper{Exchange: x, Retention: journal.Retention{Keep: x.config.JournalKeep, BytesMax: uint64(x.config.JournalBytes)}}
 	for ; x.alive.Err() == nil; sleep.Together(x.alive, pollEvery) {
 		ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
+		for _, shard := range x.client.Map().Shards { // a move lists nothing in its target, whose cursor counts while the journal is repaired
+			if x.UsesJournal() {
+				_ = x.delivery.Add(shard.Name) // it fails until the shard's sender runs
+			}
+		}
 		switch {
 		case x.UsesJournal() && k.due():
 			k.tend(ctx)
@@ -100,11 +105,16 @@ func (k *journalKeeper) trim(ctx context.Context, state *storagepb.JournalState)
 
 // shardsThrough returns how far all shards have their records, 0 if one does not answer.
 func (k *journalKeeper) shardsThrough(ctx context.Context) uint64 {
-	through := uint64(math.MaxUint64)
-	for _, at := range k.positions(ctx, fenceTimeout/2) {
-		through = min(through, at.GetPersistedThrough())
+	for ctx.Err() == nil {
+		through, before := uint64(math.MaxUint64), k.client.Map()
+		for _, at := range k.positions(ctx, fenceTimeout/2) {
+			through = min(through, at.GetPersistedThrough())
+		}
+		if k.client.Map() == before { // or else a stream may have left a shard that answered late, for one that answered early
+			return through
+		}
 	}
-	return through
+	return 0
 }
 
 var (

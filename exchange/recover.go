@@ -118,14 +118,14 @@ func (r *recovery) run(ctx context.Context) (err error) {
 }
 
 // checkShards returns an error if the shard map lacks a stream with records, or if its shard has entered the map during
-// the start. Nobody would deliver there.
+// a start without the journal. Nobody would deliver there.
 func (r *recovery) checkShards(b *rebuild.Rebuilder) error {
 	for sym, seq := range b.LastSeqs() {
 		switch s := r.client.ShardOf(sym.String()); {
 		case seq == 0 || r.plan.route == byOutbox || s == nil && b.Delisted(sym):
 		case s == nil:
 			return diverged(fmt.Errorf("no shard has %s, which had %d records before: %w: the shard map lacks a shard, or this instrument: add it", sym, seq, rebuild.ErrGap))
-		case r.config.Shards.Shard(s.Name) == nil:
+		case r.config.Shards.Shard(s.Name) == nil && r.plan.route != byJournal:
 			return fmt.Errorf("shard %s has entered the shard map during the start: start again", s.Name) // not ErrShards, which is retried with the same map
 		}
 	}

@@ -304,7 +304,11 @@ func (r *recovery) deliverRest(ctx context.Context, stored uint64) error {
 
 // passAll moves the cursors past all records of the outbox, which the journal has.
 func (r *recovery) passAll() error {
-	for _, name := range subscriber.CursorNames(r.config.Shards) {
+	former, err := subscriber.FormerCursorNames(r.config.OutboxDir, r.config.Shards)
+	if err != nil {
+		return err
+	}
+	for _, name := range append(former, subscriber.CursorNames(r.config.Shards)...) {
 		reader, err := outbox.OpenReader(r.config.OutboxDir, name)
 		if err != nil {
 			return err

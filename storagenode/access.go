@@ -1,8 +1,11 @@
 package storagenode
 
 import (
+	"cmp"
+	"context"
 	"slices"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/countinghouse/countinghouse/identity"
@@ -17,7 +20,7 @@ var (
 )
 
 // Access lists, for every method that a node serves, the roles that may call it when TLS is on. The role node means
-// nodes of the same shard.
+// nodes of the same shard; see acrossShards for the exception.
 var Access = identity.Access{
 	storagepb.Ingest_OpenStream_FullMethodName: writers,
 	storagepb.Ingest_Append_FullMethodName:     writers,
@@ -41,6 +44,14 @@ var Access = identity.Access{
 	storagepb.Stubs_List_FullMethodName:    readers,
 	storagepb.Stubs_Restore_FullMethodName: writers,
 
+	storagepb.Moves_Status_FullMethodName:   readers,
+	storagepb.Moves_Holdings_FullMethodName: readers,
+	storagepb.Moves_Offer_FullMethodName:    administrators,
+	storagepb.Moves_Withdraw_FullMethodName: administrators,
+	storagepb.Moves_Accept_FullMethodName:   administrators,
+	storagepb.Moves_Fetch_FullMethodName:    members,
+	storagepb.Moves_Finish_FullMethodName:   members,
+
 	// A leader calls Status on the other members to find one that can take over.
 	storagepb.Admin_Status_FullMethodName:             slices.Concat(members, readers),
 	storagepb.Admin_AddLearner_FullMethodName:         administrators,
@@ -63,4 +74,16 @@ var Access = identity.Access{
 	grpc_health_v1.Health_Check_FullMethodName: identity.Roles,
 	grpc_health_v1.Health_List_FullMethodName:  identity.Roles,
 	grpc_health_v1.Health_Watch_FullMethodName: identity.Roles,
+}
+
+// acrossShards is gate.Unary, but lets the nodes of any shard make the calls of a move's target. Those calls work only on
+// streams that an operator has offered to the shard in the caller's certificate.
+func acrossShards(gate identity.Gate) grpc.UnaryServerInterceptor {
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+		g := gate
+		if r, names := req.(interface{ GetShard() string }); names && (info.FullMethod == storagepb.Moves_Fetch_FullMethodName || info.FullMethod == storagepb.Moves_Finish_FullMethodName) {
+			g.Shard = cmp.Or(r.GetShard(), g.Shard)
+		}
+		return g.Unary(ctx, req, info, next)
+	}
 }

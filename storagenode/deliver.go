@@ -20,13 +20,14 @@ type deliveryStream = grpc.BidiStreamingServer[storagepb.Delivery, storagepb.Sha
 
 // delivered is how far the last delivery to this member has completed the shard. It is ahead of the mark
 // store.Delivered, and only in memory: a shard without traffic then writes next to nothing.
-type delivered struct{ epoch, through uint64 }
+type delivered struct{ epoch, arrival, through uint64 }
 
 // completeThrough returns the global sequence number up to which the shard has all its records. Call it before reading
 // them.
 func (s *Server) completeThrough(shard *store.Shard) uint64 {
+	arrival := shard.Moves().GetLastArrival()
 	through, epoch := shard.Mark(store.Delivered)
-	if d := s.delivered.Load(); d != nil && d.epoch == epoch {
+	if d := s.delivered.Load(); d != nil && d.epoch == epoch && d.arrival == arrival {
 		return max(through, d.through)
 	}
 	return through
@@ -71,7 +72,7 @@ func (j *journal) Deliver(stream deliveryStream) error {
 }
 
 func (j *journal) takeDeliveries(stream deliveryStream, place *appendStream) error {
-	answer, err := j.position(stream.Context())
+	answer, moves, err := j.position(stream.Context())
 	if err != nil {
 		return err
 	}
@@ -87,37 +88,48 @@ func (j *journal) takeDeliveries(stream deliveryStream, place *appendStream) err
 			return err
 		}
 		place.used.Store(j.server.appends.now())
-		if err := j.takeDelivery(stream.Context(), d); err != nil {
+		if err := j.takeDelivery(stream.Context(), d, moves); err != nil {
 			return err
 		}
-		j.server.delivered.Store(&delivered{d.Epoch, d.Through})
+		j.server.delivered.Store(&delivered{d.Epoch, moves.GetLastArrival(), d.Through})
 	}
 }
 
-func (j *journal) position(ctx context.Context) (*storagepb.ShardPosition, error) {
+// position also returns the state of moves for which it holds.
+func (j *journal) position(ctx context.Context) (*storagepb.ShardPosition, *storagepb.MoveState, error) {
 	view, err := j.server.replica.Read(ctx, false)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer view.Release()
 	if _, err := j.ingest.admit(ctx, nil); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	moves := view.Shard.Moves()
 	through := j.server.completeThrough(view.Shard)
 	last, epoch := view.Shard.LastRecords()
-	return &storagepb.ShardPosition{Epoch: epoch, CompleteThrough: through, LastRecords: record.SliceBytes(last), HasStubs: view.Shard.HasStubs()}, nil
+	p := &storagepb.ShardPosition{
+		Epoch: epoch, CompleteThrough: through, LastRecords: record.SliceBytes(last), HasStubs: view.Shard.HasStubs(),
+		MovesIndex: moves.GetIndex(), HasJournal: view.Shard.HasJournal(),
+	}
+	for _, f := range store.Elsewhere(moves) {
+		p.Elsewhere = append(p.Elsewhere, f.Streams...)
+	}
+	return p, moves, nil
 }
 
-func (j *journal) takeDelivery(ctx context.Context, d *storagepb.Delivery) error {
+func (j *journal) takeDelivery(ctx context.Context, d *storagepb.Delivery, moves *storagepb.MoveState) error {
 	r, m, arrived := j.server.replica, j.server.metrics, time.Now()
 	view, err := r.Read(ctx, r.IsLeader())
 	if err != nil {
 		return err
 	}
 	_, epoch := view.Shard.Mark(store.Delivered)
-	reserved := view.Shard.HasReserved()
+	reserved, stepped := view.Shard.HasReserved(), view.Shard.Moves().GetIndex() != moves.GetIndex()
 	view.Release()
 	switch {
+	case stepped:
+		return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "streams are moving: connect again")
 	case d.Epoch < epoch:
 		e := rpcerr.New(storagepb.Code_CODE_FENCED, "a sender with epoch %d has replaced epoch %d", epoch, d.Epoch)
 		e.Epoch = epoch
@@ -134,7 +146,7 @@ func (j *journal) takeDelivery(ctx context.Context, d *storagepb.Delivery) error
 			return err
 		}
 	}
-	if err := r.Commit(ctx, entry, records); err != nil {
+	if err := r.Commit(ctx, statemachine.AfterArrival(entry, moves.GetLastArrival()), records); err != nil {
 		m.batches.WithLabelValues(asRPCError(err).Code.String()).Add(float64(len(d.Batches)))
 		return err
 	}

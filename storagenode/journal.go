@@ -30,6 +30,15 @@ const carrierBytes = 88
 
 // journalOf returns the state of a shard's journal, and its carriers.
 func (s *Server) journalOf(shard *store.Shard) (*storagepb.JournalState, frame.Carriers, error) {
+	if err := shard.CheckJournalHere(); err != nil {
+		return nil, frame.Carriers{}, err
+	}
+	state, carriers, err := s.storedJournal(shard)
+	return state, carriers, cmp.Or(shard.CheckJournalHere(), err) // a move may have emptied it meanwhile
+}
+
+// storedJournal is journalOf, also for a journal that a move has frozen.
+func (s *Server) storedJournal(shard *store.Shard) (*storagepb.JournalState, frame.Carriers, error) {
 	state := &storagepb.JournalState{Timeline: s.replica.Timeline()}
 	carriers := frame.Carriers{At: func(seq uint64) (record.Record, error) { return carrierAt(shard, seq) }}
 	if !shard.HasReserved() {
@@ -51,6 +60,9 @@ func (s *Server) journalOf(shard *store.Shard) (*storagepb.JournalState, frame.C
 	first, err := carriers.At(carriers.First)
 	if err != nil {
 		return nil, carriers, err
+	}
+	if arrival := shard.Moves().GetJournal(); arrival.GetSeq() == tip.Seq {
+		tip.Timeline, tip.Sealed = arrival.Timeline, !arrival.Open
 	}
 	state.Status = storagepb.JournalStatus_JOURNAL_STATUS_OPEN
 	if tip.Sealed || tip.Timeline != state.Timeline {

@@ -32,7 +32,10 @@ func (p *presence) Announce(ctx context.Context, a *storagepb.Announcement) (*st
 	if err != nil {
 		return nil, asStatus(err)
 	}
-	view.Release()
+	err = view.Shard.CheckHere(accountStream)
+	if view.Release(); err != nil {
+		return nil, asStatus(err)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if a.Incarnation > p.last.Incarnation {

@@ -129,6 +129,9 @@ func (q *query) Get(req *storagepb.GetRequest, stream recordsStream) error {
 		return asStatus(err)
 	}
 	defer view.Release()
+	if err := view.Shard.CheckHere(selection.Instrument); err != nil { // first, because an arrival sets the position back
+		return asStatus(err)
+	}
 	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex, through: q.server.completeThrough(view.Shard)}
 	err = view.Shard.Get(stream.Context(), selection, func(rs []record.Record) error { return c.add(rs, nil) })
 	if errors.Is(err, rpcerr.ErrTrimmed) { // send the matches that are still in the shard
@@ -178,6 +181,9 @@ func (q *query) Scan(req *storagepb.ScanRequest, stream recordsStream) error {
 		return asStatus(err)
 	}
 	defer view.Release()
+	if err := view.Shard.CheckHere(sym); err != nil { // first, because an arrival sets the position back
+		return asStatus(err)
+	}
 	c := &chunker{server: q.server, stream: stream, applied: view.AppliedIndex, through: q.server.completeThrough(view.Shard), packed: req.Packed}
 	_, err = scanInto(c, view, sym, store.ScanOptions{
 		FromSeq: req.FromSeq, ToSeq: req.ToSeq, FromTime: req.FromTime, ToTime: req.ToTime, Limit: req.Limit,
@@ -361,8 +367,24 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 		return nil, asStatus(err)
 	}
 	defer view.Release()
-	out := &storagepb.InstrumentsResponse{AppliedIndex: view.AppliedIndex, CompleteThrough: q.server.completeThrough(view.Shard)}
+	for {
+		moves := view.Shard.Moves()
+		if err := view.Shard.CheckHere(only); err != nil {
+			return nil, asStatus(err)
+		}
+		if out := q.instruments(view, moves, req, only); view.Shard.Moves() == moves {
+			return out, nil
+		}
+	}
+}
+
+// instruments returns an answer that holds unless moves has changed meanwhile.
+func (q *query) instruments(view *statemachine.View, moves *storagepb.MoveState, req *storagepb.InstrumentsRequest, only record.Symbol) *storagepb.InstrumentsResponse {
+	out := &storagepb.InstrumentsResponse{AppliedIndex: view.AppliedIndex, MovesIndex: moves.GetIndex(), CompleteThrough: q.server.completeThrough(view.Shard)}
 	out.PersistedThrough, out.DeliveryEpoch = view.Shard.Mark(store.Delivered)
+	if leaving := moves.GetLeaving(); leaving.Switched() { // the target goes back there
+		out.PersistedThrough = min(out.PersistedThrough, leaving.Through)
+	}
 	var list []store.Stats
 	if req.Instrument == "" {
 		list, out.OmittedSum = view.Shard.Instruments(req.FromGlobalSeq)
@@ -376,7 +398,7 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 	for i := range list {
 		out.Instruments = append(out.Instruments, statsProto(&list[i]))
 	}
-	return out, nil
+	return out
 }
 
 func statsProto(st *store.Stats) *storagepb.InstrumentStats {
@@ -385,6 +407,6 @@ func statsProto(st *store.Stats) *storagepb.InstrumentStats {
 		MemtableRecords: st.MemtableRecords, TableRecords: st.TableRecords, Tables: uint32(st.Tables),
 		TableBytes: st.TableBytes, Chain: st.Chain, FirstTime: st.FirstTime, LastTime: st.LastTime, LastGlobalSeq: st.LastGlobalSeq,
 		TrimmedSeq: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, TrimmedChain: st.TrimmedChain, Where: st.Where,
-		Ended: st.Ended, Released: st.Released,
+		Ended: st.Ended, Released: st.Released, Moving: st.Moving,
 	}
 }

@@ -111,6 +111,7 @@ type Server struct {
 	stopped context.Context // done after Stop
 
 	delivered atomic.Pointer[delivered]
+	mover     *mover
 }
 
 // New returns a server for r. Call Serve to accept connections.
@@ -131,6 +132,8 @@ func New(r *replica.Replica, o Options) *Server {
 	storagepb.RegisterPresenceServer(s.grpc, &presence{replica: r})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
 	storagepb.RegisterStubsServer(s.grpc, &stubs{server: s})
+	s.mover = &mover{server: s, wanted: make(chan struct{}, 1)}
+	storagepb.RegisterMovesServer(s.grpc, &moves{server: s})
 	storagepb.RegisterAdminServer(s.grpc, &admin{server: s})
 	grpc_health_v1.RegisterHealthServer(s.grpc, readiness{s.health, s})
 	s.health.SetServingStatus(ReadyService, grpc_health_v1.HealthCheckResponse_NOT_SERVING)
@@ -156,7 +159,7 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 	}
 	if s.opts.TLS != nil {
 		gate := identity.Gate{Access: Access, Shard: s.replica.Shard(), Refused: s.metrics.forbid}
-		unary = append([]grpc.UnaryServerInterceptor{gate.Unary}, unary...)
+		unary = append([]grpc.UnaryServerInterceptor{acrossShards(gate)}, unary...)
 		stream = append([]grpc.StreamServerInterceptor{gate.Stream}, stream...)
 		options = append(options, grpc.Creds(s.opts.TLS.Server()))
 	}
@@ -165,6 +168,7 @@ func (s *Server) serverOptions() []grpc.ServerOption {
 
 // Serve serves the listener until Stop is called or the listener fails.
 func (s *Server) Serve(l net.Listener) error {
+	s.mover.started.Do(func() { go s.mover.run(s.stopped) })
 	err := s.grpc.Serve(s.limit.Listen(l))
 	if errors.Is(err, grpc.ErrServerStopped) {
 		return nil

@@ -31,15 +31,16 @@ func newAssign(s *settings) *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			for _, shard := range c.Map().Shards {
+			wanted := c.Map() // the client corrects its own by what the shards hold
+			for _, shard := range wanted.Shards {
 				ctx, cancel := t.bounded(cmd.Context())
-				err := checkNoneMoves(ctx, c, shard.Name)
+				err := checkNoneMoves(ctx, c, wanted, shard.Name)
 				if cancel(); err != nil {
 					return fmt.Errorf("nothing was changed: %w", err)
 				}
 			}
 			var failed error
-			for _, shard := range c.Map().Shards {
+			for _, shard := range wanted.Shards {
 				ctx, cancel := t.bounded(cmd.Context())
 				err := c.Reassign(ctx, shard.Name, shard.Instruments)
 				if cancel(); err != nil {
@@ -56,14 +57,14 @@ func newAssign(s *settings) *cobra.Command {
 }
 
 // checkNoneMoves returns an error if the map gives another shard a stream that this one has, or has released.
-func checkNoneMoves(ctx context.Context, c *client.Client, shard string) error {
+func checkNoneMoves(ctx context.Context, c *client.Client, wanted *client.Map, shard string) error {
 	held, err := c.Instruments(ctx, shard, client.Replica{})
 	if err != nil {
 		return err
 	}
 	var elsewhere []string
 	if slices.ContainsFunc(held.Instruments, (*storagepb.InstrumentStats).GetReleased) { // a shard with stubs lists its newest
-		for _, other := range c.Map().Shards {
+		for _, other := range wanted.Shards {
 			if other.Name != shard {
 				elsewhere = append(elsewhere, other.Instruments...)
 			}
@@ -73,9 +74,10 @@ func checkNoneMoves(ctx context.Context, c *client.Client, shard string) error {
 	if err != nil {
 		return err
 	}
+	rules := rulesOf(wanted)
 	for _, st := range slices.Concat(held.Instruments, stubs.Instruments) {
-		if to := c.ShardOf(st.Instrument); st.LastSeq > 0 && to != nil && to.Name != shard {
-			return fmt.Errorf("the stream of %s is in shard %s, and cannot move to %s: correct the shard map", st.Instrument, shard, to.Name)
+		if to, has := rules.Owner(st.Instrument); st.LastSeq > 0 && has && to != shard {
+			return fmt.Errorf("the stream of %s is in shard %s, and cannot move to %s by an edit: use \"countinghouse move\", or correct the shard map", st.Instrument, shard, to)
 		}
 	}
 	return nil

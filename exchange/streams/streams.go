@@ -62,7 +62,16 @@ type asker func(ctx context.Context, shard string, from client.Replica) (*storag
 
 // readEnds also returns the checksum of the streams that the answers omit; see weighted.
 func readEnds(ctx context.Context, c *client.Client, from func(shard string) client.Replica, ask asker) (all Ends, omitted uint64, err error) {
-	shards := c.Map().Shards
+	for {
+		m := c.Map()
+		// A stream that moves between two answers may be in neither. The later answer then changes the client's map.
+		if all, omitted, err = readEndsOf(ctx, c, m.Shards, from, ask); c.Map() == m || err != nil && ctx.Err() != nil {
+			return all, omitted, err
+		}
+	}
+}
+
+func readEndsOf(ctx context.Context, c *client.Client, shards []client.Shard, from func(shard string) client.Replica, ask asker) (all Ends, omitted uint64, err error) {
 	answers := make([]*storagepb.InstrumentsResponse, len(shards))
 	replicas := make([]client.Replica, len(shards))
 	g, ctx := errgroup.WithContext(ctx)
@@ -95,7 +104,10 @@ func (e Ends) add(c *client.Client, shard string, from client.Replica, answer *s
 		if err != nil {
 			return fmt.Errorf("shard %s: %w", shard, err)
 		}
-		if owner := c.ShardOf(st.Instrument); owner == nil && !st.Ended || owner != nil && owner.Name != shard {
+		if other, twice := e[sym]; twice && st.Moving && other.Seq >= st.LastSeq {
+			continue
+		}
+		if owner := c.ShardOf(st.Instrument); owner == nil && !st.Ended || owner != nil && owner.Name != shard && !st.Moving {
 			if st.LastSeq == 0 || st.Released {
 				continue
 			}

@@ -4,32 +4,44 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // cursors is the outbox as the journal's writer sees it. The cursors of all shards move together, behind the journal.
 // They part only while the shards are filled straight from the outbox.
 type cursors struct {
-	lead *sender // its cursor is the highest: that of a new shard begins at the oldest record
-	all  []*sender
+	lead   *sender // its cursor is the highest: that of a new shard begins at the oldest record
+	all    []*sender
+	former []*outbox.Reader
 }
 
 func (s *Subscriber) cursors() cursors {
-	return cursors{all: s.senders, lead: slices.MaxFunc(s.senders, func(a, b *sender) int { return cmp.Compare(a.reader.Cursor(), b.reader.Cursor()) })}
+	return cursors{all: s.senders, former: s.former, lead: slices.MaxFunc(s.senders, func(a, b *sender) int { return cmp.Compare(a.reader.Cursor(), b.reader.Cursor()) })}
 }
 
 func (c cursors) Published() uint64 { return c.lead.reader.Published() }
 
-func (c cursors) Durable() uint64 { return c.lead.reader.Cursor() }
+func (c cursors) Durable() uint64 {
+	durable := c.lead.reader.Cursor()
+	for _, r := range c.former {
+		durable = max(durable, r.Cursor())
+	}
+	return durable
+}
 
 func (c cursors) SetDurable(globalSeq uint64) {
 	c.noteOldest()
 	for _, sd := range c.all {
 		sd.reader.SetCursor(globalSeq)
+	}
+	for _, r := range c.former {
+		r.SetCursor(globalSeq)
 	}
 	c.lead.moved()
 }
@@ -71,4 +83,37 @@ func (c cursors) Await(ctx context.Context, after uint64, d time.Duration) {
 			began, d = time.Now(), d-time.Since(began)
 		}
 	}
+}
+
+// openFormer opens the cursors of shards that have left the map. They move on behind the journal with the others, because
+// the outbox recycles behind them, and the exchange may still watch them.
+func (s *Subscriber) openFormer() error {
+	names, err := FormerCursorNames(s.config.OutboxDir, s.config.Shards)
+	for _, name := range names {
+		r, err := outbox.OpenReader(s.config.OutboxDir, name)
+		if err != nil {
+			return err
+		}
+		s.former = append(s.former, r)
+	}
+	return err
+}
+
+// FormerCursorNames returns an outbox's cursors of shards that m lacks.
+func FormerCursorNames(dir string, m *client.Map) (names []string, err error) {
+	all, err := outbox.ListCursors(dir)
+	for _, c := range all {
+		if shard, is := strings.CutPrefix(c.Name, CursorName("")); is && m.Shard(shard) == nil {
+			names = append(names, c.Name)
+		}
+	}
+	return names, err
+}
+
+func (s *Subscriber) readers() []*outbox.Reader {
+	all := slices.Clone(s.former)
+	for _, sd := range s.senders {
+		all = append(all, sd.reader)
+	}
+	return all
 }

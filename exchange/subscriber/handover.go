@@ -14,6 +14,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -109,8 +110,12 @@ func ReadGrant(dir string) (*Grant, error) {
 }
 
 // Fits returns an error if m assigns one of the exchange's streams to another shard or to none. m may
-// have extra streams: the exchange picks up new shards and instruments while it runs.
+// have extra streams: the exchange picks up new shards and instruments while it runs. With a journal, m only has to
+// lead there: streams may have moved, and no sender passes a record without a shard.
 func (g *Grant) Fits(m *client.Map) error {
+	if g.RequiresJournal() && m.ShardOf(record.AccountStream) != nil {
+		return nil
+	}
 	own := streamsOf(m)
 	for _, name := range slices.Sorted(maps.Keys(g.Shards)) {
 		for _, stream := range g.Shards[name] {

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -126,11 +128,17 @@ var errFilled = errors.New("the shard has all records")
 
 // fill delivers what is published now straight from the outbox, including what shards lack behind their cursors.
 func (j *journalRun) fill(ctx context.Context) (uint64, error) {
+	if !slices.Equal(CursorNames(j.config.Storage.Shards()), CursorNames(j.config.Shards)) {
+		return 0, errNewShard
+	}
 	through, known := j.senders[0].reader.Published(), j.known()
 	g, filling := errgroup.WithContext(ctx)
 	for _, sd := range j.senders {
 		sd.begun, sd.last, sd.through = false, math.MaxUint32, through
-		for _, name := range j.config.Storage.Shards().Shard(sd.shard).Instruments {
+		clear(sd.foreign) // streams may have moved since the sender began
+		maps.DeleteFunc(sd.streams, func(sym record.Symbol, _ *stream) bool { return j.journal.Storage.Owner(sym) != sd.shard })
+		sd.used = slices.DeleteFunc(sd.used, func(s *stream) bool { return sd.streams[s.sym] == nil })
+		for _, name := range cmp.Or(j.config.Storage.Shards().Shard(sd.shard), new(client.Shard)).Instruments {
 			sym := record.MustSymbol(name)
 			sd.streams[sym] = cmp.Or(sd.streams[sym], &stream{sym: sym})
 			sd.streams[sym].durable = known[sym]

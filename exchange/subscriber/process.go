@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -205,7 +206,7 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 			return errors.New("subscriber: the exchange has a journal, which only a Storage from FromClient reaches, or one that wraps it")
 		}
 	}
-	s, socket, err := p.open(c)
+	s, socket, err := p.open(c, grant.Journal)
 	switch {
 	case err != nil && p.config.Hold != nil && !errors.Is(err, outbox.ErrCursorInUse):
 		return err
@@ -225,7 +226,7 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 	p.noteWaiting("")
 	p.config.Log.Info("delivering", "outbox", p.config.OutboxDir, "incarnation", grant.Incarnation, "from", s.Stats().Cursor, "published", s.senders[0].reader.Published())
 	var watching sync.WaitGroup
-	watching.Go(func() { p.watch(ctx, grant, socket, len(c.Shards.Shards), cancel) })
+	watching.Go(func() { p.watch(ctx, grant, socket, c.Shards, cancel) })
 	watching.Go(func() {
 		for ctx.Err() == nil {
 			socket.Broadcast(p.recheck)
@@ -255,10 +256,15 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 }
 
 // open opens the cursors and the socket.
-func (p *Process) open(c Config) (*Subscriber, *wakeup.Socket, error) {
+func (p *Process) open(c Config, journal bool) (*Subscriber, *wakeup.Socket, error) {
 	s, err := New(c)
 	if err != nil {
 		return nil, nil, err
+	}
+	if journal {
+		if err := s.openFormer(); err != nil {
+			return nil, nil, errors.Join(err, s.closeReaders())
+		}
 	}
 	socket, err := wakeup.Open(c.OutboxDir, subscriberSocket, exchangeSocket, c.Log)
 	if err == nil && !p.hold.Valid() { // the grant is not for these cursors
@@ -274,18 +280,18 @@ func (p *Process) open(c Config) (*Subscriber, *wakeup.Socket, error) {
 var (
 	errGrantVoid  = errors.New("the exchange has started again")
 	errNextTenure = errors.New("the session numbers are used up")
-	errNewShard   = errors.New("there is a new shard")
+	errNewShard   = errors.New("the shards have changed")
 	errJournal    = errors.New("the journal begins")
 )
 
-// watch stops delivery when the grant expires or asks for the journal, or a shard is added. Delivery then restarts with
-// a sender for each shard.
-func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket, shards int, cancel context.CancelCauseFunc) {
+// watch stops delivery when the grant expires or asks for the journal, or a shard is added or removed. Delivery then
+// restarts with a sender for each shard.
+func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket, shards *client.Map, cancel context.CancelCauseFunc) {
 	var changed <-chan struct{}
 	for ; ctx.Err() == nil; sleep.Until(ctx, changed) {
 		changed = p.changes.Next()
-		if now := len(p.config.Storage.Shards().Shards); now > shards {
-			p.config.Log.Info("a shard was added", "shards", now)
+		if now := p.config.Storage.Shards(); !slices.Equal(CursorNames(now), CursorNames(shards)) {
+			p.config.Log.Info("a shard was added or removed", "shards", len(now.Shards))
 			cancel(errNewShard)
 			return
 		}

@@ -10,7 +10,7 @@ import (
 // Storage is the part of the storage client that senders use. Senders call it
 // concurrently.
 type Storage interface {
-	// Shards returns the current shard map. Shards and instruments may be added, but never change.
+	// Shards returns the current shard map. Until there is a journal, shards and streams with records are only added.
 	Shards() *client.Map
 	// OpenStreams opens the first few of a shard's streams with an epoch, as client.Client.OpenStreams does.
 	OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error)

@@ -17,6 +17,7 @@ import (
 type Subscriber struct {
 	config  Config
 	senders []*sender
+	former  []*outbox.Reader // see openFormer
 	// onStop, if set, is called once for each sender that stops for good, from the sender's goroutine.
 	onStop   func(shard string, err error)
 	reported sync.Once
@@ -73,8 +74,8 @@ func (s *Subscriber) connect(moved func(), grown func() <-chan struct{}) {
 // not be watching a new shard's cursor yet.
 func (s *Subscriber) report(openCount uint64, err error) {
 	s.reported.Do(func() {
-		for _, sd := range s.senders {
-			sd.reader.SetNote(openCount, encodeReport(err))
+		for _, r := range s.readers() {
+			r.SetNote(openCount, encodeReport(err))
 		}
 	})
 }
@@ -100,8 +101,8 @@ func (s *Subscriber) Run(ctx context.Context) error {
 // closeReaders releases the cursors; they stay where they are.
 func (s *Subscriber) closeReaders() error {
 	var errs []error
-	for _, sd := range s.senders {
-		errs = append(errs, sd.reader.Close())
+	for _, r := range s.readers() {
+		errs = append(errs, r.Close())
 	}
 	return errors.Join(errs...)
 }

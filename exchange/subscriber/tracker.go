@@ -36,6 +36,7 @@ type TrackerConfig struct {
 type Tracker struct {
 	config  TrackerConfig
 	senders atomic.Pointer[[]senderView] // in the order of the shard map, then as added
+	adding  sync.Mutex
 	socket  *wakeup.Socket
 	local   atomic.Pointer[wakeup.Socket] // the subscriber's, if it runs in this process
 	recheck time.Duration
@@ -79,8 +80,10 @@ func NewTracker(c TrackerConfig) (*Tracker, error) {
 
 // Add starts following a shard's sender, if it is new. The exchange must not publish records
 // for that shard earlier, or they would be reported durable too soon. Add fails until the
-// sender has started and caught up with the others. It is not safe for concurrent use.
+// sender has started and caught up with the others.
 func (t *Tracker) Add(shard string) error {
+	t.adding.Lock()
+	defer t.adding.Unlock()
 	senders := *t.senders.Load()
 	for _, sd := range senders {
 		if sd.shard == shard {

@@ -14,15 +14,17 @@ import (
 // delivery is a connection to a shard, with the records gathered for the next Raft entry.
 type delivery struct {
 	*Config
-	shard    string
-	link     Link[*storagepb.Delivery]
-	position *storagepb.ShardPosition
-	held     map[record.Symbol]record.Record // the last of each stream when the connection began
-	newest   uint64                          // the highest position that the shard had seen then
-	epoch    uint64
-	moved    func(Progress)
-	inFlight func(batches int)
-	silent   bool // the shard is told no new position
+	shard     string
+	link      Link[*storagepb.Delivery]
+	position  *storagepb.ShardPosition
+	held      map[record.Symbol]record.Record // the last of each stream when the connection began
+	newest    uint64                          // the highest position that the shard had seen then
+	elsewhere map[string]bool                 // of position
+	searched  bool                            // see owner
+	epoch     uint64
+	moved     func(Progress)
+	inFlight  func(batches int)
+	silent    bool // the shard is told no new position
 
 	// Invariant: the shard has all its records up to stored, and filled has the others up to read.
 	stored, read uint64
@@ -59,6 +61,10 @@ func (c *Config) connect(ctx context.Context, shard string) (*delivery, error) {
 	d := &delivery{
 		Config: c, shard: shard, link: link, position: position, newest: at, stored: at, read: at, moved: func(Progress) {}, inFlight: func(int) {},
 		held: make(map[record.Symbol]record.Record, len(last)), streams: make(map[record.Symbol]*stream),
+	}
+	d.elsewhere = make(map[string]bool, len(position.Elsewhere))
+	for _, name := range position.Elsewhere {
+		d.elsewhere[name] = true
 	}
 	for _, r := range last {
 		d.held[r.Instrument], d.newest, d.records = r, max(d.newest, r.GlobalSeq), d.records+r.Seq
@@ -100,10 +106,13 @@ func (d *delivery) streamOf(r *record.Record) (*stream, error) {
 	if met {
 		return s, nil
 	}
-	switch d.Storage.Owner(r.Instrument) {
+	switch d.owner(r.Instrument, r.Seq > 1) {
 	case "": // the exchange may know a newer shard map than this process
 		if d.hasEnded(r) {
 			return nil, nil
+		}
+		if d.hasHolder(r.Instrument) {
+			break
 		}
 		return nil, fmt.Errorf("%w: %s seq %d waits in the journal; add the instrument to a shard", ErrUnowned, r.Instrument, r.Seq)
 	case d.shard:

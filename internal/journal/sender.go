@@ -160,7 +160,7 @@ const positionEvery = 50 * time.Millisecond
 func (s *Sender) checkOlder(ctx context.Context, d *delivery, state *State, known map[record.Symbol]uint64) error {
 	behind := make(map[record.Symbol]uint64)
 	for sym, seq := range known {
-		if s.Storage.Owner(sym) == s.Shard && seq > d.held[sym].Seq {
+		if seq > d.held[sym].Seq && d.owner(sym, true) == s.Shard {
 			behind[sym] = seq
 		}
 	}

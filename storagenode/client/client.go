@@ -81,7 +81,7 @@ const (
 
 // Client is safe for concurrent use.
 type Client struct {
-	m     atomic.Pointer[indexedMap]
+	m     atomic.Pointer[routes]
 	o     Options
 	hosts *hosts.Book
 	end   context.CancelFunc // stops the goroutines that LookAhead starts
@@ -90,7 +90,7 @@ type Client struct {
 
 	lookingAhead sync.Mutex // so that an older list of addresses never replaces a newer one
 
-	mu     sync.RWMutex // held for writing while m and shards grow
+	mu     sync.RWMutex // held for writing while m and shards change
 	shards map[string]*shard
 	closed bool
 }
@@ -158,65 +158,6 @@ func (c *Client) dialOptions(s *shard) []grpc.DialOption {
 		}),
 	}
 	return append(options, o.Dial...)
-}
-
-// Map returns the shard map given to New, plus additions by Extend. Its member lists may be
-// stale; see CurrentMap.
-func (c *Client) Map() *Map { return c.m.Load().Map }
-
-// ShardOf is Map().ShardOf in constant time.
-func (c *Client) ShardOf(instrument string) *Shard { return c.m.Load().owners[instrument] }
-
-// indexedMap is a Map with the owner of each instrument.
-type indexedMap struct {
-	*Map
-	owners map[string]*Shard
-}
-
-func index(m *Map) *indexedMap {
-	owners := make(map[string]*Shard)
-	for i := range m.Shards {
-		for _, name := range m.Shards[i].Instruments {
-			owners[name] = &m.Shards[i]
-		}
-	}
-	return &indexedMap{m, owners}
-}
-
-// Extend adds the new shards and instruments of a newer map. It ignores moves and removals.
-func (c *Client) Extend(newer *Map) {
-	if c.extend(newer) && c.o.LookAhead {
-		c.lookAhead()
-	}
-}
-
-func (c *Client) extend(newer *Map) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	old := c.Map()
-	m := &Map{Cluster: old.Cluster, Shards: slices.Clone(old.Shards)}
-	added := 0
-	for i := range newer.Shards {
-		s := newer.Shards[i]
-		fresh := slices.Clone(s.Instruments)
-		fresh = slices.DeleteFunc(fresh, func(name string) bool { return c.ShardOf(name) != nil })
-		known := m.Shard(s.Name)
-		switch {
-		case known == nil && !c.closed:
-			s.Instruments = fresh
-			m.Shards = append(m.Shards, s)
-			c.add(&s)
-		case known == nil || len(fresh) == 0:
-			continue
-		default:
-			known.Instruments = append(slices.Clip(known.Instruments), fresh...)
-		}
-		added++
-	}
-	if added > 0 {
-		c.m.Store(index(m))
-	}
-	return added > 0
 }
 
 // Close ends all connections and every call that uses them.

@@ -43,6 +43,9 @@ func (c *Client) DurableInstruments(ctx context.Context, shardName string) (held
 	if err := ask(); err != nil {
 		return nil, err
 	}
+	if len(held.Instruments) == 0 {
+		return held, nil
+	}
 	newest := make(map[string]record.Header)
 	err = c.readAhead(ctx, "an instrument of "+shardName, held.CompleteThrough, ask, func(rs []record.Record) error {
 		for i := range rs {

@@ -32,18 +32,13 @@ func (c *Client) onJournal(ctx context.Context, call func(context.Context, stora
 	if c.JournalShard() == nil {
 		return nil
 	}
-	return c.read(ctx, accountStream, Replica{}, func(ctx context.Context, conn *grpc.ClientConn) error {
+	return c.readIn(ctx, accountStream, Replica{}, func(ctx context.Context, s *shard, conn *grpc.ClientConn) error {
 		err := call(ctx, storagepb.NewJournalClient(conn))
 		if status.Code(err) == codes.Unimplemented && rpcerr.FromError(err) == nil && !errors.As(err, new(errYield)) {
-			return c.askForLeader(ctx, c.mustShard(c.JournalShard()), conn) // a follower of an earlier release proves nothing
+			return c.askForLeader(ctx, s, conn) // a follower of an earlier release proves nothing
 		}
 		return err
 	})
-}
-
-func (c *Client) mustShard(def *Shard) *shard {
-	s, _ := c.shardByName(def.Name) // shards never leave the map
-	return s
 }
 
 func journalCall[Req any](ctx context.Context, c *Client, req Req,
@@ -155,7 +150,7 @@ func (c *Client) Deliver(ctx context.Context, shardName string) (*Deliverer, err
 	if err != nil {
 		return nil, err
 	}
-	if len(c.Map().Shard(shardName).Instruments) == 0 {
+	if len(c.instrumentsOf(shardName)) == 0 {
 		// A shard without instruments admits only a restore. It gets no records, but must learn positions all the same.
 		ctx = Restoring(ctx)
 	}
@@ -173,6 +168,9 @@ func (c *Client) Deliver(ctx context.Context, shardName string) (*Deliverer, err
 		}
 		return err
 	})
+	if err == nil {
+		err = c.noteMoves(ctx, shardName, d.Position.MovesIndex)
+	}
 	if err == nil {
 		err = c.addLastOfStubs(ctx, shardName, d.Position)
 	}

@@ -130,20 +130,19 @@ func (c *Client) Instrument(ctx context.Context, sym record.Symbol, from Replica
 }
 
 func (c *Client) instrument(ctx context.Context, sym record.Symbol, from Replica) (st *storagepb.InstrumentStats, completeThrough uint64, err error) {
-	s, err := c.shardToRead(ctx, sym)
-	if err != nil {
-		return nil, 0, err
-	}
-	answer, err := c.instruments(ctx, s.def.Name, from, &storagepb.InstrumentsRequest{Stale: from.stale(), Instrument: sym.String()})
-	if err != nil {
-		return nil, 0, err
-	}
-	for _, st := range answer.Instruments {
-		if st.Instrument == sym.String() {
-			return st, answer.CompleteThrough, nil
+	err = c.read(ctx, sym, from, func(ctx context.Context, conn *grpc.ClientConn) error {
+		ctx, cancel := c.attempt(ctx)
+		defer cancel()
+		answer, err := storagepb.NewQueryClient(conn).Instruments(ctx, &storagepb.InstrumentsRequest{Stale: from.stale(), Instrument: sym.String()})
+		for _, listed := range answer.GetInstruments() {
+			if listed.Instrument == sym.String() {
+				st, completeThrough = listed, answer.CompleteThrough
+				return nil
+			}
 		}
-	}
-	return nil, 0, fmt.Errorf("instrument %s: %w", sym, rpcerr.ErrNotOwner)
+		return cmp.Or[error](err, rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s: not owner", sym))
+	})
+	return st, completeThrough, err
 }
 
 // Position returns how far the journal's records have reached a shard. The answer lists no instruments.
@@ -205,6 +204,9 @@ func (c *Client) instruments(ctx context.Context, shardName string, from Replica
 		return err
 	}
 	err := c.route(ctx, shardName, from, call)
+	if err == nil && !from.stale() {
+		err = c.noteMoves(ctx, shardName, answer.MovesIndex)
+	}
 	if err == nil && req.Instrument == "" && req.FromGlobalSeq == 0 {
 		err = c.addStubs(ctx, shardName, from, answer)
 	}
@@ -229,16 +231,18 @@ func (c *Client) reading(ctx context.Context, sym record.Symbol, from Replica, c
 
 // read runs a streaming read of an instrument on the leader or a replica.
 func (c *Client) read(ctx context.Context, sym record.Symbol, from Replica, call func(context.Context, *grpc.ClientConn) error) error {
-	s, err := c.shardToRead(ctx, sym)
-	if err != nil {
-		return err
-	}
+	return c.readIn(ctx, sym, from, func(ctx context.Context, _ *shard, conn *grpc.ClientConn) error { return call(ctx, conn) })
+}
+
+// readIn is read for a call that needs to know its shard.
+func (c *Client) readIn(ctx context.Context, sym record.Symbol, from Replica, call func(context.Context, *shard, *grpc.ClientConn) error) (err error) {
 	streamCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if from.stale() {
-		err = c.onMember(streamCtx, s.def.Name, from.Member, call)
-	} else {
-		err = c.onLeader(streamCtx, s, call)
+	var s *shard
+	if !from.stale() {
+		err = c.onOwner(streamCtx, sym, call)
+	} else if s, err = c.shardToRead(ctx, sym); err == nil {
+		err = c.onMember(streamCtx, s.def.Name, from.Member, func(ctx context.Context, conn *grpc.ClientConn) error { return call(ctx, s, conn) })
 	}
 	var own errYield
 	if errors.As(err, &own) {

@@ -29,7 +29,8 @@ type shard struct {
 	options []grpc.DialOption
 	connect hosts.DialFunc
 
-	timeline atomic.Uint64 // the highest that a leader has reported
+	timeline   atomic.Uint64 // the highest that a leader has reported
+	movesIndex uint64        // of the holdings that the map reflects; guarded by Client.mu
 
 	mu      sync.Mutex
 	members []Member         // the shard map's members, at least one; then any that only the leader has named

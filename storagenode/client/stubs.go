@@ -119,7 +119,7 @@ func (c *Client) shardToRead(ctx context.Context, sym record.Symbol) (*shard, er
 // mappedStubs returns the stubs of the instruments that the map gives a shard, except those in answered. A map may keep
 // released names, and their streams must not seem lost to its users.
 func (c *Client) mappedStubs(ctx context.Context, shardName string, from Replica, answered map[string]bool) (*storagepb.FindStubsResponse, error) {
-	names := slices.DeleteFunc(slices.Clone(c.Map().Shard(shardName).Instruments), func(name string) bool { return answered[name] })
+	names := slices.DeleteFunc(slices.Clone(c.instrumentsOf(shardName)), func(name string) bool { return answered[name] })
 	return c.Stubs(ctx, shardName, from, names)
 }
 
@@ -157,7 +157,48 @@ func (c *Client) addLastOfStubs(ctx context.Context, shardName string, to *stora
 
 // Reassign is AssignInstruments that makes as much of the change as it can. If the shard must keep some instruments
 // because they hold records, it still takes the new ones and releases the others. The error then names one that it keeps.
+// Records that only the journal has so far count too, if the map has the journal's shard.
 func (c *Client) Reassign(ctx context.Context, shardName string, instruments []string) error {
+	awaited, err := c.awaited(ctx, shardName, instruments)
+	if err == nil {
+		err = c.assignWhatCan(ctx, shardName, slices.Concat(instruments, awaited))
+	}
+	if err != nil || len(awaited) == 0 {
+		return err
+	}
+	e := rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s has records in the journal that are on their way to shard %s, and can not be taken off its list", awaited[0], shardName)
+	e.Instrument, e.LastSeq = awaited[0], 1
+	return e
+}
+
+// awaited returns the instruments that a shard would give up for this list, although the journal has records for them.
+func (c *Client) awaited(ctx context.Context, shardName string, instruments []string) (names []string, err error) {
+	if c.JournalShard() == nil {
+		return nil, nil
+	}
+	held, err := c.Instruments(ctx, shardName, Replica{})
+	leaving := make(map[string]bool)
+	for _, st := range held.GetInstruments() {
+		if !isLive(st) && !st.Released && st.Instrument != RestoreStream {
+			leaving[st.Instrument] = true
+		}
+	}
+	for _, name := range instruments {
+		delete(leaving, name)
+	}
+	if err != nil || len(leaving) == 0 {
+		return nil, err
+	}
+	held, err = c.DurableInstruments(ctx, shardName)
+	for _, st := range held.GetInstruments() {
+		if leaving[st.Instrument] && isLive(st) && cmp.Or(c.Locate(ctx, record.MustSymbol(st.Instrument)), shardName) == shardName {
+			names = append(names, st.Instrument)
+		}
+	}
+	return names, err
+}
+
+func (c *Client) assignWhatCan(ctx context.Context, shardName string, instruments []string) error {
 	_, refusal := c.AssignInstruments(ctx, shardName, instruments)
 	if e := rpcerr.FromError(refusal); e == nil || e.Code != storagepb.Code_CODE_INVALID || e.LastSeq == 0 {
 		return refusal

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -38,7 +39,7 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 		ClockUnixNanos: r.cfg.WallClock().UnixNano(),
 		Receiving:      r.transport.Receiving(),
 		DiskFreeBytes:  r.disk.FreeBytes(), DiskFull: r.disk.Full(),
-		RefusesAppends: r.refusesAppends(), KnowsJournal: true,
+		RefusesAppends: r.refusesAppends(), KnowsJournal: true, KnowsMoves: true,
 	}
 	if leaderID == "" {
 		out.LastTerm, _ = r.logs.TermAt(out.LastIndex) // 0 for an empty log
@@ -58,11 +59,16 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 		} else if view.Shard.Knows(record.MustSymbol(record.RestoreStream)) {
 			out.Instruments = []string{record.RestoreStream}
 		}
+		moves := view.Shard.Moves()
+		out.MovesIndex, out.Moving = moves.GetIndex(), moves.GetLeaving() != nil || moves.GetArriving() != nil
 		view.Release()
 	}
 	out.Members = r.memberStates(out)
 	return out
 }
+
+// Logger returns the member's log.
+func (r *Replica) Logger() *slog.Logger { return r.cfg.Logger }
 
 // DiskFreeBytes returns the free space of the data directory, or 0 if it is unknown.
 func (r *Replica) DiskFreeBytes() uint64 { return r.disk.FreeBytes() }

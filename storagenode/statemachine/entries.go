@@ -29,7 +29,7 @@ import (
 //	set owned    16 bytes for each instrument, in any order
 //	trim         see store.AppendTrims
 //	stubs        see sharddir.Stubs.Append
-//	others       see journal.go
+//	others       see journal.go and move.go
 //
 // A member stops at an unknown kind or version, or at a damaged payload, because skipping the entry would make it
 // diverge. The numbers must never be reused.
@@ -47,7 +47,11 @@ const (
 	commandDelivery    commandKind = 9
 	commandStubs       commandKind = 10
 
-	lastCommand = commandStubs
+	commandMoveStep             commandKind = 12
+	commandMoveCopy             commandKind = 13
+	commandDeliveryAfterArrival commandKind = 14
+
+	lastCommand = commandDeliveryAfterArrival
 )
 
 const (
@@ -182,7 +186,7 @@ func CheckCommand(l *raft.Log) error {
 		_, err = parseStubs(l)
 	case commandTrim:
 		_, err = parseTrim(l)
-	case commandReserve, commandOpenJournal, commandMark, commandDelivery:
+	case commandReserve, commandOpenJournal, commandMark, commandDelivery, commandMoveStep, commandMoveCopy, commandDeliveryAfterArrival:
 		_, err = parseJournal(kind, l)
 	}
 	return err

@@ -85,7 +85,7 @@ func parseDelivered(epoch uint64, data []byte, parse func([]byte) (record.Batch,
 	return batches, nil
 }
 
-// parseJournal decodes one of the journal's commands, and returns the function that applies it.
+// parseJournal decodes a command of the journal or of a move, and returns the function that applies it.
 func parseJournal(kind commandKind, l *raft.Log) (apply func(*Machine) error, err error) {
 	word := func(at int) uint64 { return binary.LittleEndian.Uint64(l.Data[at:]) }
 	switch n := len(l.Data); {
@@ -103,22 +103,30 @@ func parseJournal(kind commandKind, l *raft.Log) (apply func(*Machine) error, er
 		}, nil
 	case kind == commandMark && n == markBytes && (store.Mark(l.Data) == store.Exported || store.Mark(l.Data) == store.Published):
 		return func(m *Machine) error { return m.Shard().SetMark(l.Index, store.Mark(l.Data), word(16), word(24)) }, nil
-	case kind == commandDelivery && n >= deliveryHeadBytes:
-		batches, err := parseDelivered(word(0), l.Data[deliveryHeadBytes:], memtable.ParsePacked)
+	case kind == commandMoveStep:
+		return parseMoveStep(l)
+	case kind == commandMoveCopy:
+		return parseMoveCopy(l)
+	case kind == commandDelivery && n >= deliveryHeadBytes, kind == commandDeliveryAfterArrival && n >= deliveryHeadBytes+8:
+		var arrival uint64
+		if kind == commandDeliveryAfterArrival {
+			arrival, n = word(n-8), n-8
+		}
+		batches, err := parseDelivered(word(0), l.Data[deliveryHeadBytes:n], memtable.ParsePacked)
 		if err != nil {
 			return nil, fmt.Errorf("log entry %d: %w", l.Index, err)
 		}
-		return func(m *Machine) error { return m.deliver(l.Index, word(0), word(8), batches) }, nil
+		return func(m *Machine) error { return m.deliver(arrival, l.Index, word(0), word(8), batches) }, nil
 	}
 	return nil, fmt.Errorf("log entry %d: %w: command kind %d of %d bytes", l.Index, record.ErrCorrupt, kind, len(l.Data))
 }
 
-func (m *Machine) deliver(index, epoch, before uint64, batches []record.Batch) error {
+func (m *Machine) deliver(arrival, index, epoch, before uint64, batches []record.Batch) error {
 	records := 0
 	for i := range batches {
 		m.bytes, records = m.bytes+int64(batches[i].Size()), records+batches[i].Len()
 	}
-	err := m.Shard().Deliver(index, epoch, before, batches)
+	err := m.Shard().DeliverAfter(arrival, index, epoch, before, batches)
 	if err == nil {
 		m.metrics.records.Add(float64(records))
 	}

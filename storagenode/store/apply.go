@@ -25,6 +25,9 @@ func (s *Shard) OpenStream(index uint64, sym record.Symbol, epoch uint64) (OpenR
 		return OpenResult{}, err
 	}
 	defer s.noteApplied(index)
+	if err := s.owned.Load().moves.checkWrite(index, sym); err != nil {
+		return OpenResult{}, err
+	}
 	in, err := s.findReadable(sym)
 	if err != nil {
 		return OpenResult{}, err
@@ -65,7 +68,7 @@ func (s *Shard) awaitRoom(index uint64) error {
 
 // append stores one batch of an entry. If opens is set, the batch may raise the stream's epoch.
 func (s *Shard) append(index uint64, b *record.Batch, opens bool) (lastSeq uint64, err error) {
-	in, err := s.find(b.Instrument)
+	in, err := s.findToWrite(index, b.Instrument)
 	if err != nil {
 		return 0, err
 	}
@@ -81,13 +84,18 @@ func (s *Shard) append(index uint64, b *record.Batch, opens bool) (lastSeq uint6
 	in.wake()
 	s.metrics.batches.Add(1)
 	s.metrics.records.Add(uint64(b.Len()))
-	total := s.memBytes.Add(after.mem.Bytes() - before.mem.Bytes())
-	if after.mem.Bytes() >= s.opts.MemtableBytesMax {
+	s.grew(in, before.mem.Bytes(), after.mem.Bytes())
+	return after.lastSeq, nil
+}
+
+// grew counts the new bytes of a memtable, and starts a flush if one is due.
+func (s *Shard) grew(in *instrument, before, after int64) {
+	total := s.memBytes.Add(after - before)
+	if after >= s.opts.MemtableBytesMax {
 		s.work.flush(in)
 	} else if total >= s.opts.flushAtBytes() {
 		s.work.flushLargest()
 	}
-	return after.lastSeq, nil
 }
 
 // SetOwned makes the shard own exactly the given instruments, and returns when the list is durable. It fails with
@@ -108,7 +116,7 @@ func (s *Shard) SetOwned(index uint64, instruments []record.Symbol) error {
 	if index <= s.state.OwnedIndex {
 		return nil
 	}
-	wanted := slices.Clone(instruments)
+	wanted := s.owned.Load().respectMoves(slices.Clone(instruments))
 	if s.HasReserved() {
 		wanted = append(wanted, reserved[:]...)
 	}
@@ -152,7 +160,7 @@ func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, remov
 		return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%d instruments; a shard owns at most %d, use more shards", n, sharddir.InstrumentsMax)
 	}
 	old := s.owned.Load()
-	set = &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(wanted))}
+	set = &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(wanted)), moves: old.moves}
 	for _, sym := range wanted {
 		if err := sym.Check(); err != nil {
 			return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%v", err)
@@ -181,7 +189,7 @@ func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, remov
 
 // writeState replaces the file SHARD; the caller holds stateMu.
 func (s *Shard) writeState(ownedIndex, covered uint64, set *ownedSet) error {
-	state := &sharddir.State{OwnedIndex: ownedIndex, Covered: covered, Stubs: set.stubs, Instruments: make([]sharddir.Instrument, len(set.sorted))}
+	state := &sharddir.State{OwnedIndex: ownedIndex, Covered: covered, Stubs: set.stubs, Moves: set.moves.encoded, Instruments: make([]sharddir.Instrument, len(set.sorted))}
 	for i, in := range set.sorted {
 		state.Instruments[i] = sharddir.Instrument{Symbol: in.sym, Since: in.since, DurableSeq: in.savedSeq()}
 	}

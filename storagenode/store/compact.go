@@ -152,7 +152,7 @@ func (s *Shard) compactPart(in *instrument, t *table, w **sstable.Writer, first,
 	}
 	var buf sstable.Buffer
 	for next := t.meta.First; next <= t.meta.Last; {
-		if s.work.stopped() {
+		if s.work.stopped() || in.movedTo.Load() != nil {
 			return errClosed
 		}
 		rs, err := open.Read(next, t.meta.Last, &buf)

@@ -31,7 +31,7 @@ func (s *Shard) Get(ctx context.Context, q GetQuery, yield func([]record.Record)
 		return rpcerr.New(storagepb.Code_CODE_INVALID, "get: give an order, trade or account id above 0")
 	}
 	set := s.owned.Load()
-	instruments := set.listed
+	instruments := set.served()
 	if q.Instrument != (record.Symbol{}) {
 		in, err := s.findReadable(q.Instrument)
 		if err != nil {

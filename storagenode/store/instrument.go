@@ -40,6 +40,7 @@ type instrument struct {
 	quiet      atomic.Pointer[view] // what the file QUIET holds, or nil
 	queued     atomic.Bool          // in the flush queue
 	watch      atomic.Pointer[chan struct{}]
+	movedTo    atomic.Pointer[string] // set before a move drops the records: the shard that has them
 }
 
 func newInstrument(dir string, sym record.Symbol, since uint64) *instrument {

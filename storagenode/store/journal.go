@@ -54,7 +54,7 @@ func (s *Shard) SetMark(index uint64, m Mark, epoch, position uint64) error {
 		return err
 	}
 	defer s.noteApplied(index)
-	in, err := s.find(record.Symbol(m))
+	in, err := s.findToWrite(index, record.Symbol(m))
 	if err != nil {
 		return err
 	}
@@ -78,6 +78,12 @@ func (s *Shard) SetMark(index uint64, m Mark, epoch, position uint64) error {
 // Each stream decides by itself, because in a replay some streams are ahead of others. That is why the mark cannot
 // depend on these batches.
 func (s *Shard) Deliver(index, epoch, before uint64, batches []record.Batch) error {
+	return s.DeliverAfter(0, index, epoch, before, batches)
+}
+
+// DeliverAfter is Deliver from a sender that knew a storagepb.MoveState.LastArrival. If streams have arrived since, it has
+// passed their records by, and so does not move the mark.
+func (s *Shard) DeliverAfter(arrival, index, epoch, before uint64, batches []record.Batch) error {
 	var refused error
 	for i := range batches {
 		if err := s.awaitRoom(index); err != nil {
@@ -88,6 +94,10 @@ func (s *Shard) Deliver(index, epoch, before uint64, batches []record.Batch) err
 			return err
 		}
 		refused = cmp.Or(refused, err)
+	}
+	if arrival != s.Moves().GetLastArrival() {
+		s.noteApplied(index)
+		return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "streams have arrived in the shard: connect again")
 	}
 	return cmp.Or(s.SetMark(index, Delivered, epoch, before), refused)
 }
@@ -105,7 +115,7 @@ func (s *Shard) OpenJournalAt(index, epoch, seq uint64, chain uint32) (OpenResul
 // deliveries.
 func (s *Shard) LastRecords() (last []record.Record, epoch uint64) {
 	_, epoch = s.Mark(Delivered)
-	for _, in := range s.owned.Load().listed {
+	for _, in := range s.owned.Load().served() {
 		v := in.view.Load()
 		if epoch = max(epoch, v.epoch); v.lastRecord != nil {
 			last = append(last, *v.lastRecord)

@@ -56,6 +56,9 @@ func (s *Shard) load() error {
 		set.add(in)
 	}
 	state.Quiet = nil
+	if set.moves, err = parseMoves(state.Moves); err != nil {
+		return err
+	}
 	err = set.setStubs(state.Stubs)
 	s.owned.Store(set)
 	return err

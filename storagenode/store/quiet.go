@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/countinghouse/countinghouse/record"
@@ -116,8 +117,8 @@ func (s *Shard) mergeQuiet(cuts []*cut) (all []*cut, changed bool) {
 	return all, changed
 }
 
-// shed deletes the directories and memtables of instruments without untrimmed records. Their state must be durable
-// elsewhere: in the file QUIET, or in SHARD if they are gone from the list. Every error is fatal.
+// shed deletes the directories and memtables of instruments without untrimmed records, or that a move drops. Their
+// state must be durable elsewhere: in the file QUIET, or in SHARD if they are gone from the list. Every error is fatal.
 func (s *Shard) shed(instruments []*instrument, gone bool) (err error) {
 	parent := ""
 	for i := 0; i < len(instruments) && err == nil; i++ {
@@ -150,6 +151,12 @@ func (s *Shard) shedOne(in *instrument, gone bool) (removed bool, err error) {
 	m := old.manifest(in.sym, nil)
 	if m.LastRecord != nil {
 		m.LastRecord = new(*m.LastRecord) // a copy, so that its batch can be freed
+	}
+	if in.movedTo.Load() != nil && m.LastSeq > 0 { // every read that is under way ends in trimmedError
+		m.Trim = &sharddir.Trim{Seq: m.LastSeq, Chain: m.Chain}
+		for i := range m.Trim.IDs {
+			m.Trim.IDs[i].Min, m.Trim.IDs[i].Max = 1, math.MaxUint64
+		}
 	}
 	v := viewOf(m, nil)
 	in.publish(v)

@@ -57,18 +57,23 @@ func releasedAs(stub *sharddir.Manifest) *instrument {
 
 // findReadable is find for readers, to whom a released instrument is a stream whose records are all trimmed.
 func (s *Shard) findReadable(sym record.Symbol) (*instrument, error) {
-	if set := s.owned.Load(); set.bySymbol[sym] == nil {
-		if stub := set.stubs.Find(sym); stub != nil {
-			return releasedAs(stub), nil
-		}
+	set := s.owned.Load()
+	if err := set.moves.checkHere(sym); err != nil {
+		return nil, err
 	}
-	return s.find(sym)
+	if in := set.bySymbol[sym]; in != nil {
+		return in, nil
+	}
+	if stub := set.stubs.Find(sym); stub != nil {
+		return releasedAs(stub), nil
+	}
+	return nil, s.errNotListed(set, sym)
 }
 
-// Assigned reports whether the shard owns an instrument, or has released one.
+// Assigned reports whether the shard owns an instrument, has released one, or has taken part in a move.
 func (s *Shard) Assigned() bool {
 	set := s.owned.Load()
-	return len(set.listed) > 0 || len(set.stubs) > 0
+	return len(set.listed) > 0 || len(set.stubs) > 0 || set.moves.state != nil
 }
 
 // HasStubs reports whether the shard has ever released an instrument.
@@ -122,9 +127,9 @@ func (s *Shard) RestoreStubs(index uint64, stubs sharddir.Stubs) error {
 	old := s.owned.Load()
 	stubs = slices.DeleteFunc(slices.Clone(stubs), func(m *sharddir.Manifest) bool {
 		in := old.bySymbol[m.Instrument]
-		return IsReserved(m.Instrument) || old.stubs.Find(m.Instrument) != nil || in != nil && in.view.Load().lastSeq > 0
+		return IsReserved(m.Instrument) || old.moves.checkHere(m.Instrument) != nil || old.stubs.Find(m.Instrument) != nil || in != nil && in.view.Load().lastSeq > 0
 	})
-	set := &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(old.sorted))}
+	set := &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(old.sorted)), moves: old.moves}
 	var replaced []*instrument
 	for _, in := range old.sorted {
 		if stubs.Find(in.sym) != nil {

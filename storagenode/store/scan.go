@@ -44,6 +44,9 @@ func (s *Shard) Scan(sym record.Symbol, o ScanOptions) (*Iterator, error) {
 	if o.ToTime != 0 {
 		it.toTime = o.ToTime
 	}
+	if in.movedTo.Load() != nil {
+		return nil, in.trimmedError(v)
+	}
 	if it.next <= v.trimmed() {
 		if r := v.copyOf(it.next); r != nil && it.to == it.next {
 			it.loaded, it.next = []record.Record{*r}, it.next+1

@@ -61,6 +61,8 @@ type ownedSet struct {
 
 	stubs        sharddir.Stubs
 	lastReleased *sharddir.Manifest // the stub with the latest record among those that are not on the list, or nil
+
+	moves moves
 }
 
 // find returns an instrument of the shard, or CODE_NOT_OWNER. A shard without any
@@ -71,6 +73,10 @@ func (s *Shard) find(sym record.Symbol) (*instrument, error) {
 	if in := owned.bySymbol[sym]; in != nil {
 		return in, nil
 	}
+	return nil, s.errNotListed(owned, sym)
+}
+
+func (s *Shard) errNotListed(owned *ownedSet, sym record.Symbol) error {
 	e := rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s is not on this shard's list; look it up in the shard map", sym)
 	if stub := owned.stubs.Find(sym); stub != nil {
 		e = rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "instrument %s was delisted and has left this shard, and its records are in %s; to list it again, put it back on this shard's list", sym, stub.Trim.Where)
@@ -79,7 +85,7 @@ func (s *Shard) find(sym record.Symbol) (*instrument, error) {
 	}
 	s.metrics.refused(e.Code)
 	e.Instrument = sym.String()
-	return nil, e
+	return e
 }
 
 // AppliedIndex returns the highest Raft index that was passed to SetOwned, OpenStream, Append, Trim or Advance. After

@@ -24,6 +24,7 @@ type Stats struct {
 	Index            uint64 // Raft index of the last entry that changed the instrument
 	Ended            bool   // it is delisted, and all its records are trimmed
 	Released         bool   // it has ended and was taken off the list
+	Moving           bool   // another shard may list it too; only Instruments sets it
 }
 
 func (in *instrument) stats() Stats {
@@ -49,11 +50,13 @@ func (in *instrument) stats() Stats {
 // for all released ones.
 func (s *Shard) Instruments(fromGlobalSeq uint64) (list []Stats, omitted uint64) {
 	set := s.owned.Load()
-	for _, in := range set.listed {
+	for _, in := range set.served() {
 		if v := in.view.Load(); v.lastGlobalSeq < fromGlobalSeq {
 			omitted += v.lastSeq * in.sym.Hash()
 		} else {
-			list = append(list, in.stats())
+			st := in.stats()
+			st.Moving = set.moves.switching(in.sym)
+			list = append(list, st)
 		}
 	}
 	if m := set.lastReleased; m != nil && m.LastGlobalSeq >= fromGlobalSeq {
@@ -73,7 +76,7 @@ func (s *Shard) Stats(sym record.Symbol) (Stats, error) {
 
 // Owned returns the instruments that the shard owns, sorted by name.
 func (s *Shard) Owned() []record.Symbol {
-	sorted := s.owned.Load().listed
+	sorted := s.owned.Load().served()
 	syms := make([]record.Symbol, len(sorted))
 	for i, in := range sorted {
 		syms[i] = in.sym

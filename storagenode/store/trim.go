@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -66,7 +67,7 @@ func (s *Shard) PlanTrim(sym record.Symbol, seq uint64, chain uint32, where stri
 	for errors.Is(err, errGone) {
 		out, err = in.describe(seq)
 	}
-	if err != nil {
+	if err = cmp.Or(err, s.CheckHere(sym)); err != nil {
 		return StreamTrim{}, s.read(err)
 	}
 	if out.Seq > seq || seq == v.trimmed() && out.Chain == chain {
@@ -170,7 +171,7 @@ func (s *Shard) Trim(index uint64, trims []StreamTrim) error {
 	defer s.noteApplied(index) // only after all trims are applied: a flush may run meanwhile
 	var first error
 	for i := range trims {
-		in, err := s.find(trims[i].Instrument)
+		in, err := s.findToWrite(index, trims[i].Instrument)
 		if err == nil && slices.ContainsFunc(trims[:i], func(t StreamTrim) bool { return t.Instrument == in.sym }) {
 			err = rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s: one entry trims it twice", in.sym) // a replay could not tell them apart
 		}
@@ -212,6 +213,9 @@ func (in *instrument) applyTrim(index uint64, t *sharddir.Trim) error {
 
 // trimmedError returns the CODE_TRIMMED error for a read of trimmed records.
 func (in *instrument) trimmedError(v *view) error {
+	if shard := in.movedTo.Load(); shard != nil {
+		return errElsewhere(in.sym, *shard)
+	}
 	e := rpcerr.New(storagepb.Code_CODE_TRIMMED, "instrument %s: the records up to seq %d were trimmed from the shard and are in %s; the shard has those from seq %d on", in.sym, v.trim.Seq, v.trim.Where, v.trim.Seq+1)
 	if v.ended() {
 		e = rpcerr.New(storagepb.Code_CODE_TRIMMED, "instrument %s was delisted: all its %d records were trimmed from the shard and are in %s", in.sym, v.lastSeq, v.trim.Where)

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -20,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/placement"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -73,7 +73,7 @@ func (f *File) load() (*client.Map, error) {
 	m.Shards = slices.Clone(m.Shards)
 	for i := range m.Shards {
 		s := &m.Shards[i]
-		s.Instruments, s.Members = slices.Clone(s.Instruments), slices.Clone(s.Members)
+		s.Patterns, s.Instruments, s.Members = slices.Clone(s.Patterns), slices.Clone(s.Instruments), slices.Clone(s.Members)
 	}
 	return &m, nil
 }
@@ -106,9 +106,12 @@ func (f *File) Await(ctx context.Context, instruments []string) (*client.Map, er
 // unowned returns a message that names the instruments without a shard, or "" if all have one.
 func unowned(m *client.Map, instruments []string) string {
 	var names []string
-	owner := owners(m)
+	var rules placement.Rules[string]
+	for _, s := range m.Shards {
+		rules.Add(s.Name, s.Instruments, s.Patterns)
+	}
 	for _, name := range instruments {
-		if owner[name] == "" {
+		if _, owned := rules.Owner(name); !owned {
 			names = append(names, name)
 		}
 	}
@@ -154,14 +157,20 @@ func (f *File) Next(ctx context.Context, last *client.Map) (*client.Map, error) 
 	}
 }
 
-// Follow keeps the client's members in line with the file, and adds new shards and instruments, until ctx is done. A
-// client cannot move or remove an instrument. Follow logs and counts such changes; they take effect at the next start.
+// Follow keeps the client's map in line with the file until ctx is done. It logs and counts the changes that the shards
+// contradict, because they may break the next start; see client.Client.Adopt.
 func (f *File) Follow(ctx context.Context, c *client.Client) {
 	last, logged := c.Map(), ""
-	f.note(c, last)
-	for {
+	f.noteMembers(c)
+	for changed := false; ; changed = last.Cluster == c.Map().Cluster {
+		current, outdated := context.WithCancel(ctx)
+		var adopting sync.WaitGroup
+		if changed {
+			adopting.Go(func() { f.adopt(current, c, last) })
+		}
 		m, err := f.Next(ctx, last)
-		if err != nil {
+		outdated()
+		if adopting.Wait(); err != nil {
 			return
 		}
 		last = m
@@ -173,7 +182,38 @@ func (f *File) Follow(ctx context.Context, c *client.Client) {
 			f.Log.Warn("cannot update the members of a shard: keeping the previous ones", "file", f.Path, "because", why)
 		}
 		logged = why
-		f.note(c, m)
+		f.noteMembers(c)
+	}
+}
+
+// adoptPauseMax bounds the pause between two attempts to adopt a map, which doubles.
+const adoptPauseMax = 30 * time.Second
+
+// adopt gives the client a map, again and again until no conflict is left.
+func (f *File) adopt(ctx context.Context, c *client.Client, m *client.Map) {
+	var logged client.Conflicts
+	for wait := pollInterval; ; wait = min(2*wait, adoptPauseMax) {
+		left := c.Adopt(ctx, m)
+		if len(left.Abandoned) > 0 {
+			f.Log.Error("instruments have left the shard map with a shard that does not answer: if they have records, bring the shard back before the next start",
+				"file", f.Path, "instruments", listed(left.Abandoned))
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		if len(left.Shards) > 0 && !slices.Equal(left.Shards, logged.Shards) {
+			f.Log.Warn("a shard that is still needed stays in use: put it into the shard map before the next start", "file", f.Path, "because", "there is no shard "+listed(left.Shards))
+		}
+		if len(left.Instruments) > 0 && !slices.Equal(left.Instruments, logged.Instruments) {
+			f.Log.Warn("instruments stay with the shard that has their records: correct the shard map before the next start, or move them", "file", f.Path, "instruments", listed(left.Instruments))
+		}
+		f.noteMembers(c)
+		f.mu.Lock()
+		f.ignored, logged = left.Instruments, left
+		f.mu.Unlock()
+		if len(left.Shards)+len(left.Instruments) == 0 || !sleep.For(ctx, wait) {
+			return
+		}
 	}
 }
 
@@ -185,11 +225,7 @@ func (f *File) setMembers(c *client.Client, m *client.Map) error {
 	var errs []error
 	for _, shard := range c.Map().Shards {
 		now := m.Shard(shard.Name)
-		if now == nil {
-			errs = append(errs, fmt.Errorf("there is no shard %s any more", shard.Name))
-			continue
-		}
-		if slices.Equal(now.Members, c.Members(shard.Name)) {
+		if now == nil || slices.Equal(now.Members, c.Members(shard.Name)) {
 			continue
 		}
 		if err := c.SetMembers(shard.Name, now.Members); err != nil {
@@ -209,45 +245,14 @@ func ids(members []client.Member) string {
 	return strings.Join(names, " ")
 }
 
-// note updates the metrics, and logs the instruments whose change needs a restart.
-func (f *File) note(c *client.Client, m *client.Map) {
+func (f *File) noteMembers(c *client.Client) {
 	members := make(map[string]int)
 	for _, s := range c.Map().Shards {
 		members[s.Name] = len(c.Members(s.Name))
 	}
-	var ignored []string
-	if has := c.Map(); has != m {
-		ignored = moved(owners(has), owners(m))
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(ignored) > 0 && !slices.Equal(ignored, f.ignored) {
-		f.Log.Warn("instruments were moved or removed in the shard map: this takes effect at the next start", "instruments", listed(ignored))
-	}
-	f.members, f.ignored = members, ignored
-}
-
-func owners(m *client.Map) map[string]string {
-	out := make(map[string]string)
-	for _, s := range m.Shards {
-		for _, name := range s.Instruments {
-			out[name] = s.Name
-		}
-	}
-	return out
-}
-
-// moved returns the instruments whose shard differs between a and b.
-func moved(a, b map[string]string) []string {
-	differ := make(map[string]bool)
-	for name, shard := range a {
-		differ[name] = b[name] != shard
-	}
-	for name, shard := range b {
-		differ[name] = a[name] != shard
-	}
-	maps.DeleteFunc(differ, func(_ string, does bool) bool { return !does })
-	return slices.Sorted(maps.Keys(differ))
+	f.members = members
 }
 
 func pause(ctx context.Context) error {
@@ -257,7 +262,7 @@ func pause(ctx context.Context) error {
 
 var (
 	ignoredDesc = prometheus.NewDesc("countinghouse_shards_ignored_instruments",
-		"Instruments that were moved or removed in the shard map. The change takes effect at the next start.", nil, nil)
+		"Instruments that the shard map does not give to the shard that has their records. The next start may fail.", nil, nil)
 	membersDesc = prometheus.NewDesc("countinghouse_shards_members", "Members of a shard in the shard map.", []string{"shard"}, nil)
 )
 

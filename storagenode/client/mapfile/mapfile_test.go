@@ -151,7 +151,7 @@ func TestFollow(t *testing.T) {
 	if got := c.Members("s1"); len(got) != 2 || got[0].Address != "127.0.0.1:3" {
 		t.Errorf("the members are %v", got)
 	}
-	want := `# HELP countinghouse_shards_ignored_instruments Instruments that were moved or removed in the shard map. The change takes effect at the next start.
+	want := `# HELP countinghouse_shards_ignored_instruments Instruments that the shard map does not give to the shard that has their records. The next start may fail.
 # TYPE countinghouse_shards_ignored_instruments gauge
 countinghouse_shards_ignored_instruments 0
 # HELP countinghouse_shards_members Members of a shard in the shard map.

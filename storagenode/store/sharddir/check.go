@@ -171,7 +171,7 @@ func (c *Checker) dir(dir string) error {
 		if q := state.withoutDir(in, saved[in.Symbol]); q.replaces(c.FS, InstrumentPath(c.FS, dir, in.Symbol), in) {
 			c.Summary.Index = max(c.Summary.Index, q.Index)
 			err = c.Checked(len(q.Records))
-		} else {
+		} else if !state.wiped(c.FS, dir, in) {
 			err = c.instrument(dir, in)
 		}
 		if err != nil {

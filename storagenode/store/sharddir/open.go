@@ -32,7 +32,7 @@ func Open(fs vfs.FS, dir string) (*State, []*Manifest, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if len(state.Stubs) > 0 { // they must be durable before their directories go
+	if len(state.Stubs)+len(state.Moves) > 0 { // they must be durable before their directories go
 		if err := durable.SyncDir(fs, dir); err != nil {
 			return nil, nil, err
 		}
@@ -127,13 +127,20 @@ func removeListing(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// dropForeign deletes the directories of instruments that are not on the list. They
-// hold no untrimmed records. A crash leaves them behind after the list was written.
+// dropForeign deletes the directories of instruments that are not on the list, or that a move has emptied. They
+// hold no record that only this shard has. A crash leaves them behind after the list was written.
 func dropForeign(fs vfs.FS, dir string, state *State) error {
 	root := fs.PathJoin(dir, instrumentsDir)
 	names, err := listDir(fs, root)
 	if err != nil {
 		return err
+	}
+	for i := range state.Instruments {
+		if in := &state.Instruments[i]; state.wiped(fs, dir, in) {
+			if err := fs.RemoveAll(InstrumentPath(fs, dir, in.Symbol)); err != nil {
+				return fmt.Errorf("instrument %s: remove: %w", in.Symbol, err)
+			}
+		}
 	}
 	for _, name := range names {
 		sym, err := symbolOf(name)

@@ -15,6 +15,7 @@ const (
 	shardMagic      = "CHSHARD1"
 	shardVersion    = 1
 	stubsVersion    = 2
+	movesVersion    = 3
 	shardHeaderSize = 32
 	shardEntrySize  = 32
 	// InstrumentsMax is the maximum number of instruments of a shard. Their list is no longer than the largest batch, so
@@ -22,7 +23,9 @@ const (
 	InstrumentsMax = 1 << 16
 	// ReservedStreams is the number of further streams that a shard may have for the journal.
 	ReservedStreams = 4
-	shardBytesMax   = shardHeaderSize + (InstrumentsMax+ReservedStreams)*shardEntrySize + StubsMax*entryBytesMax + 4
+	// MovesBytesMax is the maximum length of State.Moves.
+	MovesBytesMax = 24 << 20
+	shardBytesMax = MovesBytesMax + 4 + shardHeaderSize + (InstrumentsMax+ReservedStreams)*shardEntrySize + StubsMax*entryBytesMax + 4
 )
 
 // State is the file SHARD: which instruments the shard owns, and up to which Raft index the directory no longer needs
@@ -30,13 +33,14 @@ const (
 //
 //	offset size  field
 //	     0    8  magic "CHSHARD1"
-//	     8    2  version: 1, or 2 if there are stubs
+//	     8    2  version: 1, 2 if there are stubs, 3 after a move
 //	    10    2  zero
 //	    12    4  instruments n, at most InstrumentsMax + ReservedStreams
 //	    16    8  Raft index of the last change of the list
 //	    24    8  covered: every entry up to this Raft index is in manifests and tables
 //	    32  32n  instruments by name, see below
-//	32+32n       in version 2, the list of stubs; see Quiet
+//	32+32n       in version 3, the length of Moves in 4 bytes, and Moves
+//	             from version 2 on, the list of stubs; see Quiet
 //	          4  CRC32C of all bytes before
 //
 // Instrument, 32 bytes:
@@ -50,6 +54,7 @@ type State struct {
 	Covered     uint64       // manifests and tables hold the effect of every entry up to here
 	Instruments []Instrument // sorted by name
 	Stubs       Stubs        // of all instruments that were ever released
+	Moves       []byte       // a storagepb.MoveState; empty before the first move
 	// Quiet has the state of the instruments without a directory. Only Open sets it, and it is not part of this file.
 	Quiet map[record.Symbol]Quiet
 }
@@ -82,7 +87,10 @@ func (s *State) encode() []byte {
 		b = le.AppendUint64(b, e.Since)
 		b = le.AppendUint64(b, e.DurableSeq)
 	}
-	if len(s.Stubs) > 0 {
+	if len(s.Moves) > 0 {
+		le.PutUint16(b[8:], movesVersion)
+		b = s.Stubs.Append(append(le.AppendUint32(b, uint32(len(s.Moves))), s.Moves...))
+	} else if len(s.Stubs) > 0 {
 		le.PutUint16(b[8:], stubsVersion)
 		b = s.Stubs.Append(b)
 	}
@@ -90,19 +98,26 @@ func (s *State) encode() []byte {
 }
 
 func parseShard(b []byte) (*State, error) {
-	b, err := cutCRC(b, shardHeaderSize, shardMagic, stubsVersion)
+	b, err := cutCRC(b, shardHeaderSize, shardMagic, movesVersion)
 	if err != nil {
 		return nil, err
 	}
 	le := binary.LittleEndian
-	n, have, stubs := int64(le.Uint32(b[12:])), int64(len(b)-shardHeaderSize), le.Uint16(b[8:]) == stubsVersion
+	n, have, stubs := int64(le.Uint32(b[12:])), int64(len(b)-shardHeaderSize), le.Uint16(b[8:]) >= stubsVersion
 	if n*shardEntrySize > have || stubs != (n*shardEntrySize < have) || n > InstrumentsMax+ReservedStreams {
 		return nil, fmt.Errorf("%w: %d instruments in %d bytes", record.ErrCorrupt, n, have)
 	}
 	s := &State{OwnedIndex: le.Uint64(b[16:]), Covered: le.Uint64(b[24:])}
 	end := shardHeaderSize + n*shardEntrySize
+	rest := b[end:]
+	if le.Uint16(b[8:]) == movesVersion {
+		if len(rest) < 4 || le.Uint32(rest) == 0 || int(le.Uint32(rest)) > len(rest)-4 {
+			return nil, fmt.Errorf("%w: it ends within the moves", record.ErrCorrupt)
+		}
+		s.Moves, rest = slices.Clone(rest[4:][:le.Uint32(rest)]), rest[4+le.Uint32(rest):]
+	}
 	if stubs {
-		if s.Stubs, err = ParseStubs(b[end:]); err != nil {
+		if s.Stubs, err = ParseStubs(rest); err != nil {
 			return nil, err
 		}
 	}
@@ -147,6 +162,19 @@ func readShard(fs vfs.FS, dir string) (*State, error) {
 
 // disowns reports whether m, the manifest of an instrument that is not on the list, has records that no stub covers.
 func (s *State) disowns(m *Manifest) bool {
+	if len(s.Moves) > 0 && m.Index < s.OwnedIndex { // a move has dropped it
+		return false
+	}
 	stub := s.Stubs.Find(m.Instrument)
 	return m.LastSeq > 0 && (stub == nil || m.LastSeq > stub.LastSeq)
+}
+
+// wiped reports whether a listed instrument's directory is from before the last change of the list, in which a move
+// emptied the instrument.
+func (s *State) wiped(fs vfs.FS, dir string, in *Instrument) bool {
+	if len(s.Moves) == 0 || in.Since != s.OwnedIndex || in.DurableSeq > 0 {
+		return false
+	}
+	m, err := readManifest(fs, InstrumentPath(fs, dir, in.Symbol), in.Symbol)
+	return err == nil && m.Index < in.Since
 }
