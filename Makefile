@@ -93,7 +93,7 @@ generate: ## code from the .proto files, the CRD and deep copies from api/, RBAC
 	$(TOOL) controller-gen object crd paths=./api/... output:crd:dir=config/crd
 	$(TOOL) controller-gen rbac:roleName=countinghouse-operator paths=./controllers/... output:rbac:dir=config/rbac
 	cp config/crd/countinghouse.io_instrumentshards.yaml $(CHART)/crds/instrumentshards.yaml
-	cp config/rbac/role.yaml config/admission/policy.yaml $(CHART)/files/
+	cp config/rbac/role.yaml config/admission/*policy.yaml config/admission/*binding.yaml $(CHART)/files/
 	$(GO) test ./internal/docs -run 'Page$$' -rewrite
 	$(GO) -C bench run ./results/generate
 

@@ -61,7 +61,7 @@ func TestKustomizations(t *testing.T) {
 	}
 	restricted := api.LevelVersion{Level: api.LevelRestricted, Version: api.LatestVersion()}
 	for dir, kinds := range map[string]string{
-		"../config/default":      "ClusterRole ClusterRoleBinding CustomResourceDefinition Deployment Namespace ServiceAccount ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding",
+		"../config/default":      "ClusterRole ClusterRoleBinding CustomResourceDefinition Deployment Namespace ServiceAccount ValidatingAdmissionPolicy ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding ValidatingAdmissionPolicyBinding",
 		"../config/samples":      "InstrumentShard InstrumentShard PersistentVolumeClaim PodDisruptionBudget Service StatefulSet",
 		"../config/samples/kind": "InstrumentShard InstrumentShard",
 	} {

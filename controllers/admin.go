@@ -49,11 +49,15 @@ const attemptTimeout = 2 * time.Second
 
 // DialMembers is the Dial that uses gRPC.
 func DialMembers(m *client.Map, tls *identity.Source, lookup hosts.LookupFunc) (Admin, error) {
-	c, err := client.New(m, client.Options{AttemptTimeout: attemptTimeout, TLS: tls, Lookup: lookup, Dial: []grpc.DialOption{connlimit.Reserved()}})
+	c, err := dialShards(m, tls, lookup)
 	if err != nil {
 		return nil, err
 	}
 	return &members{c: c, shard: m.Shards[0].Name}, nil
+}
+
+func dialShards(m *client.Map, tls *identity.Source, lookup hosts.LookupFunc) (*client.Client, error) {
+	return client.New(m, client.Options{AttemptTimeout: attemptTimeout, TLS: tls, Lookup: lookup, Dial: []grpc.DialOption{connlimit.Reserved()}})
 }
 
 type members struct {
@@ -104,6 +108,21 @@ func (a *members) Records(ctx context.Context) (n int64, err error) {
 		n += int64(st.LastSeq)
 	}
 	return n, err
+}
+
+func (a *members) held(ctx context.Context) ([]string, error) {
+	h, err := a.c.Holdings(ctx, a.shard)
+	return append(h.GetHeld(), h.GetFrozen()...), err
+}
+
+func (a *members) ended(ctx context.Context) (names []string, err error) {
+	listed, err := a.c.Instruments(ctx, a.shard, client.Replica{})
+	for _, st := range listed.GetInstruments() {
+		if st.Ended && !st.Released {
+			names = append(names, st.Instrument)
+		}
+	}
+	return names, err
 }
 
 func (a *members) Close() error { return a.c.Close() }

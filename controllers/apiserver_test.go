@@ -21,9 +21,16 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/internal/apiserver"
+	"github.com/countinghouse/countinghouse/storagenode/node"
 )
 
-func TestMain(m *testing.M) { os.Exit(apiserver.Main(m)) }
+// The test binary stands in for the storage nodes of a venue.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
+		os.Exit(node.Execute(context.Background(), os.Args[2:]))
+	}
+	os.Exit(apiserver.Main(m))
+}
 
 // operatorName is a user with exactly the rights that the operator requests.
 const operatorName = "countinghouse-operator"

@@ -15,6 +15,7 @@
 //     until all certificates have followed; see certificates.
 //   - The operator removes, restarts or promotes a member only if a leader says that this
 //     is safe.
+//   - The status of its source records a move before the shards begin it; see relocate.
 //   - A deletion needs no operator: the garbage collector deletes what a shard owns.
 //
 // +kubebuilder:rbac:groups=countinghouse.io,resources=instrumentshards,verbs=get;list;watch;update;patch

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
@@ -16,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // accept determines which instruments the shard owns. If two shards of a cluster name the
@@ -28,8 +30,17 @@ func (p *pass) accept(ctx context.Context) error {
 		return err
 	}
 	st := p.status()
-	own, refused := decide.Instruments(p.shard, all.Items)
-	st.Instruments, st.RefusedInstruments = slices.Sorted(slices.Values(append(own, decide.Unreleased(p.shard, p.raft)...))), refused
+	p.layout = decide.NewLayout(p.shard, all.Items)
+	share := p.layout.Share(p.raft)
+	st.Instruments, st.Patterns, st.RefusedInstruments, st.Arriving = share.Instruments, share.Patterns, share.Refused, share.Arriving
+	// The source of a move waits for this, and no records may come before the claims are kept.
+	if len(p.layout.Incoming()) > 0 && (p.before.HoldsRecords || p.claimsAreKept() && !p.isForming()) {
+		st.HoldsRecords = true
+	}
+	if len(p.before.Patterns) == 0 && (!st.Bootstrapped || !p.claimsAreKept() || p.isForming()) && len(st.Patterns) > 0 {
+		st.Patterns = nil // with a pattern in the shard map, the exchange would assign instruments by itself
+		p.later("the shard gets no patterns before its volume claims are kept")
+	}
 	return nil
 }
 
@@ -120,7 +131,7 @@ func (p *pass) adopt(ctx context.Context) error {
 		st.Members = append(st.Members, v1.MemberStatus{ID: id, Role: v1.RoleJoining, ClaimUID: p.claims[id].UID})
 	}
 	p.sortMembers()
-	st.Bootstrapped = true
+	st.Bootstrapped, st.HoldsRecords = true, true // until a leader says that the volumes are empty
 	if err := p.remember(ctx); err != nil {
 		return err
 	}
@@ -234,7 +245,7 @@ func (p *pass) formation(m *v1.MemberStatus) resource.Formation {
 // assign sends the shard the list of instruments that it owns.
 func (p *pass) assign(ctx context.Context) error {
 	decide.RecallRestore(p.shard, p.raft, p.now())
-	list := decide.List(p.shard, p.raft)
+	list := p.layout.List(p.raft, p.inventory.ended)
 	if p.raft == nil || slices.Equal(p.raft.Instruments, list) {
 		return nil
 	}
@@ -243,6 +254,10 @@ func (p *pass) assign(ctx context.Context) error {
 		return nil
 	}
 	return p.step(ctx, "instruments are assigned", func(ctx context.Context) error {
+		if _, ok := p.admin.(holder); ok && !sets.New(list...).Insert(storage.RestoreStream).HasAll(p.raft.Instruments...) {
+			// So far, the records of an instrument may be only in the journal.
+			return p.withNeighbours(ctx, nil, func(c *storage.Client) error { return c.Reassign(ctx, p.shard.Name, list) })
+		}
 		return p.admin.AssignInstruments(ctx, list) // a shard never gives up an instrument with records
 	})
 }

@@ -31,7 +31,9 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
+	"github.com/countinghouse/countinghouse/identity"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/hosts"
 )
 
 const (
@@ -76,6 +78,10 @@ type Reconciler struct {
 
 	indexed bool // the Client's cache has the index indexShard
 	volumes reclaim.Volumes
+	// inventories holds an inventory for each shard, by namespaced name.
+	inventories sync.Map
+	// dialShards, if set, stands in for the function of that name.
+	dialShards func(*storage.Map, *identity.Source, hosts.LookupFunc) (*storage.Client, error)
 
 	tenuresMu sync.Mutex
 	managers  map[string]namespaceManager // by namespace
@@ -104,6 +110,7 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 		For(&v1.InstrumentShard{}, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
 		Owns(&corev1.Pod{}).Owns(&corev1.Service{}).Owns(&policyv1.PodDisruptionBudget{}).Owns(&networkingv1.NetworkPolicy{}).
 		Watches(&corev1.PersistentVolumeClaim{}, handler.EnqueueRequestsFromMapFunc(ofShard)).
+		Watches(&v1.InstrumentShard{}, handler.EnqueueRequestsFromMapFunc(r.concerned), builder.WithPredicates(shareChanged)).
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(ofCluster)).
 		WithOptions(controller.Options{MaxConcurrentReconciles: r.Workers, RateLimiter: retry.Delays()}).
 		Complete(r)
@@ -164,6 +171,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 // leave cleans up after a deleted shard.
 func (r *Reconciler) leave(ctx context.Context, shard types.NamespacedName) (ctrl.Result, error) {
+	r.inventories.Delete(shard)
 	err := errors.Join(reclaim.DropForming(ctx, r, r.Uncached, shard), r.dropCertificates(ctx, shard.Namespace), r.leaveNamespace(ctx, shard.Namespace))
 	if apierrors.IsConflict(err) {
 		return ctrl.Result{RequeueAfter: requeueAtOnce}, nil
@@ -178,6 +186,8 @@ func (p *pass) again() time.Duration {
 	switch {
 	case p.settled() && !p.upkeep || p.shard.Spec.Paused && p.shard.DeletionTimestamp.IsZero():
 		return requeueLater
+	case p.status().Move != nil:
+		return requeueSoon
 	case p.settled():
 		kind = v1.ConditionCertificatesReady
 	}
@@ -202,6 +212,10 @@ type pass struct {
 	admin  Admin
 	raft   *decide.View  // nil if no leader answers
 	asked  time.Duration // time spent waiting for members so far
+	// layout is the cluster around the shard; accept sets it.
+	layout *decide.Layout
+	// inventory is empty if no leader answers.
+	inventory inventory
 	// authoritySecret is the secret of the cluster's authority, as last read or written.
 	authoritySecret *corev1.Secret
 	// reformed is set after step has changed the membership, leader or instruments, which makes raft stale.
@@ -244,6 +258,7 @@ func (p *pass) reconcile(ctx context.Context) error {
 		p.later("the shard is being deleted")
 		return client.IgnoreNotFound(p.report(ctx))
 	}
+	p.takeInventory(ctx)
 	if p.shard.Spec.Paused {
 		if err := errors.Join(p.retain(ctx), p.certificates(ctx)); err != nil {
 			return err
@@ -255,7 +270,7 @@ func (p *pass) reconcile(ctx context.Context) error {
 	if p.shard.Spec.Hibernated {
 		phases = append(phases, p.hibernate)
 	} else {
-		phases = append(phases, p.recover, p.runPods, p.assign, p.restore, p.membership, p.rollout)
+		phases = append(phases, p.recover, p.runPods, p.assign, p.restore, p.membership, p.rollout, p.relocate)
 	}
 	for _, phase := range phases {
 		if err := phase(ctx); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/retry"
 )
 
 // replaceUntested is the age at which a pod that does not start is replaced, even without
@@ -121,8 +122,25 @@ func (p *pass) getsFenced(id string) bool {
 func (p *pass) admittedDifferently(ctx context.Context, pod, fresh *corev1.Pod) bool {
 	fresh.Name += "-dry-run" // the pod itself exists
 	if err := p.r.Create(ctx, fresh, client.DryRunAll); err != nil {
-		overQuota := apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota")
-		return overQuota && p.now().After(pod.CreationTimestamp.Add(replaceUntested))
+		return overQuota(err) && p.now().After(pod.CreationTimestamp.Add(replaceUntested))
 	}
 	return !equality.Semantic.DeepEqual(podstate.AdmissionOf(fresh), podstate.AdmissionOf(pod))
+}
+
+// admitsSuccessor reports whether the API server would accept a member's next pod, and stalls the shard if not. A quota
+// proves nothing, because the present pod still counts against it.
+func (p *pass) admitsSuccessor(ctx context.Context, id string) bool {
+	next, err := resource.Pod(p.shard, id, resource.Formation{}, p.r.Defaults)
+	if err == nil {
+		err = p.r.Create(ctx, next, client.DryRunAll) // admission and validation come before the check of the name
+	}
+	if retry.Refused(err) && !overQuota(err) {
+		p.stall("member %s keeps its pod, because a new one would be rejected: %v", id, err)
+		return false
+	}
+	return true
+}
+
+func overQuota(err error) bool {
+	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota")
 }

@@ -155,13 +155,14 @@ func TestABadSpecStops(t *testing.T) {
 	w.expect()
 }
 
-// The API server refuses the first pod with a new spec. No other pod is deleted, although the quorum would allow it.
+// The API server refuses the first pod with a new spec, which a dry run did not show. No other pod is deleted, although the
+// quorum would allow it.
 func TestARefusedSpecStops(t *testing.T) {
 	w := newWorld(t)
 	w.runs(5)
 	w.operator = interceptor.NewClient(w.operator, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
-			if pod, ok := o.(*corev1.Pod); ok && pod.Spec.Containers[0].Image == badImage {
+			if pod, ok := o.(*corev1.Pod); ok && pod.Spec.Containers[0].Image == badImage && !isDryRun(opts) {
 				return apierrors.NewForbidden(corev1.Resource("pods"), o.GetName(), errors.New("denied by a policy"))
 			}
 			return c.Create(ctx, o, opts...)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,6 +18,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/controllers/internal/note"
 	"github.com/countinghouse/countinghouse/controllers/podstate"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
@@ -24,6 +26,9 @@ import (
 
 // checkedEvery is how often Checked is refreshed if nothing else changes. Each refresh is a write to the API server.
 const checkedEvery = v1.StatusLifetime - time.Minute
+
+// patternsShown bounds the patterns in InstrumentSummary.
+const patternsShown = 3
 
 // report stores the status if it has changed, or if Checked is due for a refresh.
 func (p *pass) report(ctx context.Context) error {
@@ -37,7 +42,7 @@ func (p *pass) report(ctx context.Context) error {
 	for i := range st.Members {
 		p.describe(&st.Members[i])
 	}
-	st.InstrumentSummary = decide.Summary(st.Instruments)
+	st.InstrumentSummary = strings.TrimSpace(decide.Summary(st.Instruments) + " " + strings.Join(st.Patterns[:min(len(st.Patterns), patternsShown)], " "))
 	p.conditions()
 	p.recoveryCondition()
 	p.restoreCondition()
@@ -81,6 +86,7 @@ func (p *pass) describe(m *v1.MemberStatus) {
 		m.Pod, m.Ready = pod.Name, podstate.Ready(pod)
 		m.Fenced = pod.Annotations[resource.AnnotationFenced] != ""
 	}
+	p.timeStart(m, pod)
 	// The member's last role would not do: a learner may have been promoted just before it was lost.
 	if m.Role == v1.RoleLost && p.raft != nil && !p.raft.Pending {
 		m.NonVoter = !p.raft.Members[m.ID].GetVoter()
@@ -112,6 +118,17 @@ func (p *pass) describe(m *v1.MemberStatus) {
 		m.Role = v1.RoleLearner
 	}
 	st.Replicas++
+}
+
+// timeStart keeps m.WaitingSince. The age of the pod would not do: there may be none, or a new one every few seconds
+// because the kubelet rejects each. A changed spec gets the full time again.
+func (p *pass) timeStart(m *v1.MemberStatus, pod *corev1.Pod) {
+	switch {
+	case p.shard.Spec.Hibernated || p.shard.Spec.Paused || !decide.Stays(m) || pod != nil && pod.Status.Phase == corev1.PodRunning:
+		m.WaitingSince = nil
+	case m.WaitingSince == nil || p.before.ObservedGeneration != p.shard.Generation:
+		m.WaitingSince = new(metav1.NewTime(p.now().Truncate(time.Second)))
+	}
 }
 
 func (p *pass) conditions() {
@@ -161,8 +178,10 @@ func (p *pass) conditions() {
 		p.condition(v1.ConditionQuorumLost, false, "Quorum", "enough members have their volume")
 	}
 	if n := len(st.RefusedInstruments); n > 0 {
-		p.condition(v1.ConditionAccepted, false, "OwnedByOthers", fmt.Sprintf("%d instruments belong to other shards, such as %s to %s",
+		p.condition(v1.ConditionAccepted, false, "OwnedByOthers", fmt.Sprintf("%d instruments belong to other shards, such as %s to %s: to move one, remove it there",
 			n, st.RefusedInstruments[0].Name, st.RefusedInstruments[0].Owner))
+	} else if n := len(st.Arriving); n > 0 {
+		p.condition(v1.ConditionAccepted, true, "Arriving", fmt.Sprintf("%d instruments have yet to move here", n))
 	} else {
 		p.condition(v1.ConditionAccepted, true, "Accepted", "the shard has every instrument that it names")
 	}
@@ -213,6 +232,11 @@ func (p *pass) summarize() {
 			message = cmp.Or(message, fmt.Sprintf("the pod of member %s does not start: %s", id, why))
 		}
 	}
+	for _, m := range p.status().Members {
+		if m.WaitingSince != nil && p.now().Sub(m.WaitingSince.Time) >= podstate.StalledAfter {
+			message = cmp.Or(message, fmt.Sprintf("the pod of member %s does not start: %s", m.ID, cmp.Or(podstate.Failure(p.pods[m.ID]), p.next())))
+		}
+	}
 	p.reportProgressing()
 	// Each condition is set once: a change back and forth would be a new transition.
 	switch {
@@ -250,13 +274,13 @@ func (p *pass) condition(kind string, is bool, reason, message string) {
 		value = metav1.ConditionTrue
 	}
 	meta.SetStatusCondition(&p.status().Conditions, metav1.Condition{
-		Type: kind, Status: value, Reason: reason, Message: message, ObservedGeneration: p.shard.Generation,
+		Type: kind, Status: value, Reason: reason, Message: note.Condition(message), ObservedGeneration: p.shard.Generation,
 		LastTransitionTime: metav1.NewTime(p.now().Truncate(time.Second)),
 	})
 }
 
 func (p *pass) event(kind, reason, format string, args ...any) {
 	if p.r.Events != nil {
-		p.r.Events.Eventf(p.shard, nil, kind, reason, "Reconcile", format, args...)
+		p.r.Events.Eventf(p.shard, nil, kind, reason, "Reconcile", "%s", note.Event(fmt.Sprintf(format, args...)))
 	}
 }

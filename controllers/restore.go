@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
@@ -56,6 +57,8 @@ func (p *pass) fill(ctx context.Context, pod *corev1.Pod) error {
 		}
 	}
 	switch {
+	case step.Create != nil && !p.patternsArePublished(ctx):
+		p.later("the restore begins when the shard map has the shard's patterns")
 	case step.Create != nil:
 		return p.create(ctx, step.Create)
 	case step.Delete, step.Retry != nil && p.admittedDifferently(ctx, pod, step.Retry):
@@ -68,6 +71,20 @@ func (p *pass) fill(ctx context.Context, pod *corev1.Pod) error {
 		return p.remember(ctx)
 	}
 	return nil
+}
+
+// patternsArePublished reports whether the shard map has the patterns of the spec. A restore with an older map would
+// leave out their streams, and succeed.
+func (p *pass) patternsArePublished(ctx context.Context) bool {
+	if len(p.shard.Spec.Patterns) == 0 {
+		return true
+	}
+	published := new(corev1.ConfigMap)
+	if p.r.Uncached.Get(ctx, types.NamespacedName{Namespace: p.shard.Namespace, Name: resource.ShardMap(p.shard.Spec.Cluster)}, published) != nil {
+		return false
+	}
+	m, err := decide.PublishedMap(published)
+	return err == nil && m.Shard(p.shard.Name) != nil && sets.New(m.Shard(p.shard.Name).Patterns...).HasAll(p.shard.Spec.Patterns...)
 }
 
 // restoreCondition sets the condition for a shard that is, was or cannot be restored.

@@ -21,12 +21,13 @@ import (
 const leaderlessFor = 30 * time.Second
 
 // rollout replaces one outdated pod: followers first, starting with the least healthy, and the leader last, after a
-// leadership transfer. Only three things hold it up:
+// leadership transfer. Only four things hold it up:
 //
 //   - A change of the membership that is not committed, because it decides who counts
 //     towards the quorum.
 //   - Too few other voters that are ready and have caught up. The shard itself decides.
 //   - A pod with the new spec that is not ready, because the spec may be at fault.
+//   - An API server that would reject the new pod.
 func (p *pass) rollout(ctx context.Context) error {
 	if p.raft == nil {
 		return p.replaceLeaderless(ctx)
@@ -45,6 +46,8 @@ func (p *pass) rollout(ctx context.Context) error {
 		return failed
 	case p.unproven() != "" && podstate.Ready(p.pods[id]):
 		p.later("further pods are replaced once member %s is ready", p.unproven())
+		return nil
+	case !p.admitsSuccessor(ctx, id):
 		return nil
 	case id == p.raft.Leader && p.raft.Voters() > 1:
 		return p.step(ctx, fmt.Sprintf("leadership moves off member %s, whose pod is to be replaced", id), func(ctx context.Context) error {

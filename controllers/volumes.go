@@ -16,6 +16,7 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/controllers/internal/note"
 	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
@@ -167,7 +168,7 @@ func (p *pass) growAll(ctx context.Context, small []*corev1.PersistentVolumeClai
 		return nil
 	}
 	meta.SetStatusCondition(&p.status().Conditions, metav1.Condition{
-		Type: v1.ConditionVolumesGrown, Status: metav1.ConditionFalse, Reason: "Refused", Message: why,
+		Type: v1.ConditionVolumesGrown, Status: metav1.ConditionFalse, Reason: "Refused", Message: note.Condition(why),
 		ObservedGeneration: p.shard.Generation, LastTransitionTime: metav1.NewTime(p.now().Truncate(time.Second)),
 	})
 	return nil

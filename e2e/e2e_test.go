@@ -70,6 +70,7 @@ func TestEverything(t *testing.T) {
 		{"outage status", s.outageStatus, false},
 		{"history", s.exportHistory, false}, // with namespaced roles again
 		{"shard-added", s.addShard, true},
+		{"reshaped", s.reshape, false},
 		{"operator-stopped", s.stopOperator, false},
 		{"exchange-restarted", s.restartExchange, false},
 		{"rotated", s.endRotation, false},
@@ -170,7 +171,7 @@ func newShard(name string, instruments ...string) *v1.InstrumentShard {
 func (s *suite) invalid(t *testing.T) {
 	for want, f := range map[string]func(*v1.InstrumentShard){
 		"spec.replicas":         func(x *v1.InstrumentShard) { x.Spec.Replicas = 2 },
-		"spec.instruments":      func(x *v1.InstrumentShard) { x.Spec.Instruments = nil },
+		"spec.instruments":      func(x *v1.InstrumentShard) { x.Spec.Instruments = []string{"A B"} },
 		"spec.storage.size":     func(x *v1.InstrumentShard) { x.Spec.Storage.Size = quantity("1Mi") },
 		"the cluster can not":   nil,
 		"can not be made small": nil,
@@ -521,6 +522,7 @@ func (s *suite) deleteShards(t *testing.T) {
 		abandoned = r.Abandoned
 	}
 	for _, name := range []string{"index", "futures"} {
+		s.allowDeletion(t, name)
 		shard := s.cluster.shard(t, namespace, name)
 		if err := s.Delete(t.Context(), shard); err != nil {
 			t.Fatal(err)

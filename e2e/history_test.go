@@ -71,6 +71,7 @@ func (s *suite) exportHistory(t *testing.T) {
 // lake lacks come from the exchange's outbox. Then it removes the exporter and the lake.
 func (s *suite) restoreShard(t *testing.T) {
 	s.change(t, namespace, "futures", func(x *v1.InstrumentShard) { x.Spec.Storage.Retention.WhenDeleted = v1.RetentionDelete })
+	s.allowDeletion(t, "futures")
 	old := s.settled(t, namespace, "futures")
 	if err := s.Delete(t.Context(), old); err != nil {
 		t.Fatal(err)

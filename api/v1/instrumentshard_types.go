@@ -59,15 +59,31 @@ type InstrumentShardSpec struct {
 
 	// Instruments that the shard owns, such as IF2501; "__ACCOUNT__" is the stream of the accounts. If two shards of a
 	// cluster name the same instrument, its current owner keeps it. If it has no owner, the older shard gets it.
+	// A name that leaves one shard and enters another moves there with its records.
 	//
+	// +optional
 	// +listType=set
-	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=10000
 	// +kubebuilder:validation:items:MinLength=1
 	// +kubebuilder:validation:items:MaxLength=16
 	// +kubebuilder:validation:items:Pattern=`^[!-~]+$`
 	// +kubebuilder:validation:XValidation:rule="!('__RESTORE__' in self)",message="__RESTORE__ is the name of a stream that shards have while they are restored: use another one"
 	Instruments []string `json:"instruments"`
+
+	// Patterns give the shard every instrument whose name starts in a certain way, such as IO26*. A name in any shard's
+	// instruments wins over a pattern, and a longer pattern over a shorter one. No pattern matches the accounts.
+	//
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=256
+	// +kubebuilder:validation:items:MaxLength=17
+	// +kubebuilder:validation:XValidation:rule="self.all(p, p.matches('^[!-)+-~]*[*]$') && !p.startsWith('__'))",message="give the start of an instrument's name, followed by one *, such as IO26*"
+	Patterns []string `json:"patterns,omitempty"`
+
+	// MoveBytesPerSecond limits the rate at which streams are copied from or to this shard. If both shards of a move
+	// set it, the lower rate applies; if neither does, the storage node's default. A change restarts nothing.
+	//
+	// +kubebuilder:validation:Minimum=1024
+	MoveBytesPerSecond int64 `json:"moveBytesPerSecond,omitempty"`
 
 	// Replicas is the number of members: 1, 3, 5 or 7. It is raised and lowered by one
 	// member at a time.
@@ -117,6 +133,11 @@ type InstrumentShardSpec struct {
 	//
 	// +kubebuilder:default={}
 	Scheduling SchedulingSpec `json:"scheduling,omitzero"`
+
+	// PodTemplate adds to the pods of members and restores. A change replaces the members' pods, one at a time.
+	//
+	// +optional
+	PodTemplate PodTemplate `json:"podTemplate,omitzero"`
 
 	// TLS says where the members' certificates come from.
 	//
@@ -394,4 +415,39 @@ type SchedulingSpec struct {
 	//
 	// +kubebuilder:validation:MaxLength=253
 	PriorityClassName string `json:"priorityClassName,omitempty"`
+}
+
+// PodTemplate holds the parts of a pod that a cluster's policies may prescribe.
+type PodTemplate struct {
+	// Metadata of the pods. The operator's own keys, and all that start with countinghouse.io/, are ignored.
+	//
+	// +optional
+	Metadata PodMetadata `json:"metadata,omitzero"`
+	// Spec of the pods.
+	//
+	// +optional
+	Spec PodSettings `json:"spec,omitzero"`
+}
+
+// PodMetadata holds labels and annotations.
+type PodMetadata struct {
+	// Labels of the pods, and of volume claims that are created from now on.
+	//
+	// +kubebuilder:validation:MaxProperties=64
+	Labels map[string]string `json:"labels,omitempty"`
+	// Annotations of the pods.
+	//
+	// +kubebuilder:validation:MaxProperties=64
+	Annotations map[string]string `json:"annotations,omitempty"`
+}
+
+// PodSettings says as whom a pod runs.
+type PodSettings struct {
+	// ServiceAccountName of the pods. Its token is not mounted.
+	//
+	// +kubebuilder:validation:MaxLength=253
+	ServiceAccountName string `json:"serviceAccountName,omitempty"`
+	// SecurityContext replaces the default, which has 65532 as user, group and fsGroup. With {} the pods name no ids, as
+	// OpenShift requires. Unless they are set, runAsNonRoot is true and seccompProfile is RuntimeDefault.
+	SecurityContext *corev1.PodSecurityContext `json:"securityContext,omitempty"`
 }

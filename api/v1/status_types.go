@@ -60,12 +60,30 @@ type InstrumentShardStatus struct {
 	// follows spec.storage.retention.whenDeleted.
 	OwnsClaims bool `json:"ownsClaims,omitempty"`
 
+	// HoldsRecords is true while the shard has records or is receiving a stream. An admission policy then refuses
+	// to delete it, as long as its exchange is installed.
+	HoldsRecords bool `json:"holdsRecords,omitempty"`
+
 	// Instruments that the shard owns.
 	//
 	// +listType=set
 	Instruments []string `json:"instruments,omitempty"`
 
-	// RefusedInstruments are named in the spec, but another shard owns them.
+	// Patterns that the shard owns.
+	//
+	// +listType=set
+	Patterns []string `json:"patterns,omitempty"`
+
+	// Arriving are instruments that belong to this shard, and have yet to move here.
+	//
+	// +listType=map
+	// +listMapKey=name
+	Arriving []ArrivingInstrument `json:"arriving,omitempty"`
+
+	// Move of streams to another shard that is under way. A shard makes one at a time.
+	Move *MoveStatus `json:"move,omitempty"`
+
+	// RefusedInstruments are names or patterns in the spec, but another shard owns them.
 	//
 	// +listType=map
 	// +listMapKey=name
@@ -113,6 +131,8 @@ type MemberStatus struct {
 	Role MemberRole `json:"role,omitempty"`
 	// Ready is set while the member knows a leader and has caught up.
 	Ready bool `json:"ready,omitempty"`
+	// WaitingSince is when the member began to wait for a pod that runs. After five minutes the shard is Stalled.
+	WaitingSince *metav1.Time `json:"waitingSince,omitempty"`
 	// Fenced is set if the member's latest pod was taken out of service.
 	Fenced bool `json:"fenced,omitempty"`
 	// ClaimUID is the UID of the volume claim with the member's data. A claim with a different UID is a different disk,
@@ -132,6 +152,12 @@ type MemberStatus struct {
 // permanently lost its quorum. Setting it abandons the other members, and the records
 // that they acknowledged without this one.
 const AnnotationRecoverFrom = "countinghouse.io/recover-from"
+
+// AnnotationAllowDeletion with the value "true" lets a shard be deleted although an exchange needs its records.
+const AnnotationAllowDeletion = "countinghouse.io/allow-deletion"
+
+// AnnotationInheritLabels lists labels of the shard, separated by commas, that count as labels of spec.podTemplate.
+const AnnotationInheritLabels = "countinghouse.io/inherit-labels"
 
 // Annotations that request an operation.
 const (
@@ -218,6 +244,57 @@ type RefusedInstrument struct {
 	Name string `json:"name"`
 	// Owner is the shard that owns it.
 	Owner string `json:"owner"`
+}
+
+// ArrivingInstrument is an instrument that will move to a shard.
+type ArrivingInstrument struct {
+	// Name of the instrument.
+	Name string `json:"name"`
+	// From is the shard that has it now. Its status shows the progress.
+	From string `json:"from"`
+}
+
+// MovePhase is the progress of a move.
+//
+// +kubebuilder:validation:Enum=Waiting;Copying;Switching;CallingOff;Publishing
+type MovePhase string
+
+// The phases.
+const (
+	// MoveWaiting: the shards cannot begin or go on yet.
+	MoveWaiting MovePhase = "Waiting"
+	// MoveCopying: the target copies records, and the source goes on taking new ones.
+	MoveCopying MovePhase = "Copying"
+	// MoveSwitching: the target takes over.
+	MoveSwitching MovePhase = "Switching"
+	// MoveCallingOff: the specs have changed, and the target drops what it has not taken over.
+	MoveCallingOff MovePhase = "CallingOff"
+	// MovePublishing: the shards are done, and the target's status and the shard map have yet to show it.
+	MovePublishing MovePhase = "Publishing"
+)
+
+// MoveStatus records a move, in the status of its source.
+type MoveStatus struct {
+	// To is the target.
+	To string `json:"to"`
+	// Phase of the move.
+	Phase MovePhase `json:"phase"`
+	// Instruments that move.
+	//
+	// +listType=set
+	Instruments []string `json:"instruments,omitempty"`
+	// Moved are the instruments that the target has taken over.
+	//
+	// +listType=set
+	Moved []string `json:"moved,omitempty"`
+	// Stubs is set if the instruments are released ones, which are in no shard map.
+	Stubs bool `json:"stubs,omitempty"`
+	// Records is the number of records to copy.
+	Records int64 `json:"records,omitempty"`
+	// Copied is how many of them the target has.
+	Copied int64 `json:"copied,omitempty"`
+	// StartedAt is when the move was recorded.
+	StartedAt metav1.Time `json:"startedAt"`
 }
 
 // The condition types.

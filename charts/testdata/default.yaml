@@ -305,6 +305,45 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  name: system-x-operator-records
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+  annotations:
+    # Shards outlive the operator, and need the policy most when it is gone.
+    helm.sh/resource-policy: keep
+spec:
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - countinghouse.io
+      apiVersions:
+      - v1
+      operations:
+      - DELETE
+      resources:
+      - instrumentshards
+  paramKind:
+    apiVersion: v1
+    kind: Service
+  validations:
+  - expression: '!oldObject.?status.?holdsRecords.orValue(false) || has(oldObject.metadata.deletionTimestamp)
+      || has(params.metadata.deletionTimestamp) || params.metadata.labels[?''countinghouse.io/cluster''].orValue(oldObject.spec.cluster)
+      != oldObject.spec.cluster || oldObject.metadata.?annotations[?''countinghouse.io/allow-deletion''].orValue('''')
+      == ''true'' || namespaceObject.status.phase == ''Terminating'''
+    message: 'the shard holds records that the exchange in this namespace needs: move
+      them with kubectl countinghouse drain, or uninstall the exchange first; to delete
+      the shard and create it again, annotate it with countinghouse.io/allow-deletion=true'
+    reason: Forbidden
+---
+# Source: countinghouse/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
   name: system-x-operator-retention
   labels:
     app.kubernetes.io/name: countinghouse
@@ -369,6 +408,32 @@ spec:
     messageExpression: '''the rollout waits, because this exchange is unsafe to stop:
       '' + oldObject.metadata.annotations[''countinghouse.io/unsafe-to-stop'']'
     reason: Forbidden
+---
+# Source: countinghouse/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: system-x-operator-records
+  labels:
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: x
+    helm.sh/chart: countinghouse-0.1.0
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "0.1.0"
+  annotations:
+    # Shards outlive the operator, and need the policy most when it is gone.
+    helm.sh/resource-policy: keep
+spec:
+  paramRef:
+    parameterNotFoundAction: Allow
+    selector:
+      matchLabels:
+        app.kubernetes.io/component: exchange
+        app.kubernetes.io/name: countinghouse
+  policyName: system-x-operator-records
+  validationActions:
+  - Deny
 ---
 # Source: countinghouse/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1

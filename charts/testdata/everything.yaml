@@ -2793,6 +2793,7 @@ metadata:
   annotations:
     # Uninstalling the chart must not delete the records.
     helm.sh/resource-policy: keep
+    countinghouse.io/inherit-labels: "team"
 spec:
   cluster: demo
   instruments:

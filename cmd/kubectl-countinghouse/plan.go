@@ -44,13 +44,9 @@ func newPlan(s *settings) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			plans := []shardPlan{}
-			for _, u := range objects {
-				plan, err := sess.plan(cmd.Context(), u)
-				if err != nil {
-					return err
-				}
-				plans = append(plans, *plan)
+			plans, err := sess.plans(cmd.Context(), objects)
+			if err != nil {
+				return err
 			}
 			return printPlans(s.printer(cmd), plans)
 		},
@@ -106,7 +102,28 @@ type shardPlan struct {
 // fieldOwner is the field manager of kubectl apply --server-side.
 const fieldOwner = "kubectl"
 
-func (s *session) plan(ctx context.Context, u *unstructured.Unstructured) (*shardPlan, error) {
+// plans plans each shard as if the whole file were applied, because a move takes the edits of two shards.
+func (s *session) plans(ctx context.Context, objects []*unstructured.Unstructured) ([]shardPlan, error) {
+	file := make([]*decide.Situation, len(objects))
+	for i, u := range objects {
+		var err error
+		if file[i], err = s.dryRun(ctx, u); err != nil {
+			return nil, err
+		}
+	}
+	plans := []shardPlan{}
+	for _, in := range file {
+		plan, err := s.plan(ctx, *in, file)
+		if err != nil {
+			return nil, err
+		}
+		plans = append(plans, *plan)
+	}
+	return plans, nil
+}
+
+// dryRun returns a shard as it is, and as the API server would store it.
+func (s *session) dryRun(ctx context.Context, u *unstructured.Unstructured) (*decide.Situation, error) {
 	if u.GetNamespace() == "" {
 		u.SetNamespace(s.namespace)
 	}
@@ -127,11 +144,26 @@ func (s *session) plan(ctx context.Context, u *unstructured.Unstructured) (*shar
 	if in.Wanted.CreationTimestamp.IsZero() {
 		in.Wanted.CreationTimestamp = metav1.NewTime(s.now()) // it would be the youngest
 	}
+	return &in, nil
+}
+
+func (s *session) plan(ctx context.Context, in decide.Situation, file []*decide.Situation) (*shardPlan, error) {
+	key := kube.ObjectKeyFromObject(in.Wanted)
 	var others v1.InstrumentShardList
 	if err := s.kube.List(ctx, &others, kube.InNamespace(key.Namespace)); err != nil {
 		return nil, apiError(err)
 	}
 	in.Others = others.Items
+	for _, other := range file {
+		switch live := shardNamed(in.Others, other.Wanted.Name); {
+		case other.Wanted.Namespace != key.Namespace:
+		case live == nil:
+			in.Others = append(in.Others, *other.Wanted)
+		default:
+			live.Spec = other.Wanted.Spec
+		}
+	}
+	in.Records = s.movingRecords(ctx, in)
 	if in.Live != nil {
 		v, err := s.look(ctx, in.Live)
 		if err != nil {
@@ -144,6 +176,25 @@ func (s *session) plan(ctx context.Context, u *unstructured.Unstructured) (*shar
 		return nil, err
 	}
 	return &shardPlan{Shard: key.Name, New: in.Live == nil, Plan: *plan}, nil
+}
+
+// movingRecords asks the sources of a shard's moves how many records they store.
+func (s *session) movingRecords(ctx context.Context, in decide.Situation) map[string]uint64 {
+	layout, sources := decide.NewLayout(in.Wanted, in.Others), map[string]bool{}
+	if len(layout.Leaving(in.Wanted.Status.Instruments, false)) > 0 {
+		sources[in.Wanted.Name] = true
+	}
+	for _, a := range layout.Share(nil).Arriving {
+		sources[a.From] = true
+	}
+	records := make(map[string]uint64)
+	for name := range sources {
+		t, _ := s.count(ctx, layout.Shard(name)) // without an answer, the plan has no estimate
+		for stream, n := range t.stored {
+			records[stream] = uint64(n)
+		}
+	}
+	return records
 }
 
 func printPlans(p *output.Printer, plans []shardPlan) error {

@@ -1,16 +1,22 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	kube "sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 )
@@ -47,9 +53,29 @@ func newStatus(s *settings) *cobra.Command {
 					return err
 				}
 			}
-			return printReports(s.printer(cmd), sess.namespace, reports, exchanges)
+			err = printReports(s.printer(cmd), sess.namespace, reports, exchanges)
+			if len(args) == 0 {
+				err = errors.Join(err, sess.missingShards(cmd.Context(), found))
+			}
+			return err
 		},
 	}
+}
+
+// missingShards returns an error for each shard that was deleted with its records. It passes over shard maps that the user
+// may not read.
+func (s *session) missingShards(ctx context.Context, shards []v1.InstrumentShard) (err error) {
+	seen := make(map[string]bool)
+	for i := range shards {
+		name, published := resource.ShardMap(shards[i].Spec.Cluster), new(corev1.ConfigMap)
+		if !seen[name] && s.kube.Get(ctx, kube.ObjectKey{Namespace: s.namespace, Name: name}, published) == nil {
+			for _, missing := range decide.MissingShards(published, shards) {
+				err = errors.Join(err, errors.New(decide.MissingWarning(missing)))
+			}
+		}
+		seen[name] = true
+	}
+	return err
 }
 
 func first(args []string) string {
@@ -61,18 +87,21 @@ func first(args []string) string {
 
 // report is what status shows of a shard.
 type report struct {
-	Shard       string                 `json:"shard"`
-	Namespace   string                 `json:"namespace"`
-	Cluster     string                 `json:"cluster"`
-	Age         string                 `json:"age"`
-	Replicas    int32                  `json:"replicas"`
-	Ready       int32                  `json:"ready"`
-	Leader      string                 `json:"leader"`
-	Term        uint64                 `json:"term,omitempty"`
-	Timeline    uint64                 `json:"timeline,omitempty"` // recoveries from a lost quorum
-	Instruments []string               `json:"instruments"`
-	Refused     []v1.RefusedInstrument `json:"refused_instruments"`
-	Next        string                 `json:"next"`
+	Shard       string                  `json:"shard"`
+	Namespace   string                  `json:"namespace"`
+	Cluster     string                  `json:"cluster"`
+	Age         string                  `json:"age"`
+	Replicas    int32                   `json:"replicas"`
+	Ready       int32                   `json:"ready"`
+	Leader      string                  `json:"leader"`
+	Term        uint64                  `json:"term,omitempty"`
+	Timeline    uint64                  `json:"timeline,omitempty"` // recoveries from a lost quorum
+	Instruments []string                `json:"instruments"`
+	Refused     []v1.RefusedInstrument  `json:"refused_instruments"`
+	Patterns    []string                `json:"patterns,omitempty"`
+	Arriving    []v1.ArrivingInstrument `json:"arriving,omitempty"`
+	Move        *v1.MoveStatus          `json:"move,omitempty"`
+	Next        string                  `json:"next"`
 	// OperatorSilent is when the operator stopped working, if it has. The conditions date from then.
 	OperatorSilent *metav1.Time       `json:"operator_silent_since,omitempty"`
 	Healthy        bool               `json:"healthy"`
@@ -120,7 +149,7 @@ func (s *session) report(v *view) report {
 		Replicas:    v.shard.Spec.Replicas,
 		Instruments: append([]string{}, st.Instruments...), Refused: append([]v1.RefusedInstrument{}, st.RefusedInstruments...),
 		Members: []memberReport{}, Conditions: []conditionReport{},
-		Next: s.next(v), Recovery: st.Recovery,
+		Next: s.next(v), Recovery: st.Recovery, Patterns: st.Patterns, Arriving: st.Arriving, Move: st.Move,
 	}
 	if v.leader != nil {
 		r.Leader, r.Term, r.Timeline = v.leader.Id, v.leader.Term, v.leader.Timeline
@@ -256,6 +285,15 @@ func printReport(p *output.Printer, r *report) {
 	}
 	p.Line("%s: %s · cluster %s · %d of %d ready · %s · age %s", r.Shard, state, r.Cluster, r.Ready, r.Replicas, leader, r.Age)
 	printWrapped(p, "instruments", fmt.Sprintf("%d: %s", len(r.Instruments), output.Clip(strings.Join(r.Instruments, " "), screenWidth-wrapIndent-8)))
+	if len(r.Patterns) > 0 {
+		printWrapped(p, "patterns", strings.Join(r.Patterns, " "))
+	}
+	if len(r.Arriving) > 0 {
+		printWrapped(p, "arriving", fmt.Sprintf("%d, such as %s from shard %s", len(r.Arriving), r.Arriving[0].Name, r.Arriving[0].From))
+	}
+	if r.Move != nil {
+		printWrapped(p, "move", "to shard "+r.Move.To+": "+moveProgress(r.Move))
+	}
 	for _, refused := range r.Refused {
 		printWrapped(p, "refused", fmt.Sprintf("%s belongs to shard %s", refused.Name, refused.Owner))
 	}

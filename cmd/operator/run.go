@@ -31,6 +31,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/departure"
 	"github.com/countinghouse/countinghouse/controllers/hold"
 	"github.com/countinghouse/countinghouse/controllers/readers"
+	"github.com/countinghouse/countinghouse/controllers/reclaim"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/shardmap"
 	"github.com/countinghouse/countinghouse/controllers/shardmetrics"
@@ -173,6 +174,9 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	if err := (&hold.Reconciler{Client: m.GetClient(), Events: recorder}).SetupWithManager(m); err != nil {
 		return nil, err
 	}
+	if err := (&reclaim.Reconciler{Client: m.GetClient(), Uncached: m.GetAPIReader(), Events: recorder}).SetupWithManager(m); err != nil {
+		return nil, err
+	}
 	if err := metrics.Registry.Register(&shardmetrics.Collector{Shards: m.GetClient(), Works: m.Elected(), Operator: f.lease()}); err != nil {
 		return nil, err
 	}
@@ -182,14 +186,14 @@ func (f *flags) manager(rc *rest.Config) (ctrl.Manager, error) {
 	return m, m.AddReadyzCheck("alive", healthz.Ping)
 }
 
-// cache limits the manager's cache to the shards' objects and the exchanges' pods, so that it does not grow with the
-// Kubernetes cluster.
+// cache limits the manager's cache to the shards' objects, the exchanges' pods and the chart's claims, so that it does
+// not grow with the Kubernetes cluster.
 func (f *flags) cache() cache.Options {
 	own := cache.ByObject{Label: labels.SelectorFromSet(resource.AllLabels())}
 	o := cache.Options{
 		DefaultTransform: cache.TransformStripManagedFields(),
 		ByObject: map[client.Object]cache.ByObject{
-			&corev1.Pod{}: {Label: resource.Pods()}, &corev1.PersistentVolumeClaim{}: own, &corev1.Service{}: own,
+			&corev1.Pod{}: {Label: resource.Pods()}, &corev1.PersistentVolumeClaim{}: {Label: resource.Claims()}, &corev1.Service{}: own,
 			&policyv1.PodDisruptionBudget{}: own, &networkingv1.NetworkPolicy{}: own,
 			// Never cache secrets that are not the operator's.
 			&corev1.Secret{}: {Label: labels.SelectorFromSet(resource.CertificateLabels())},

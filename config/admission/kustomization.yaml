@@ -3,3 +3,5 @@ kind: Kustomization
 resources:
   - policy.yaml
   - binding.yaml
+  - records-policy.yaml
+  - records-binding.yaml

@@ -126,13 +126,13 @@ spec:
                 description: |-
                   Instruments that the shard owns, such as IF2501; "__ACCOUNT__" is the stream of the accounts. If two shards of a
                   cluster name the same instrument, its current owner keeps it. If it has no owner, the older shard gets it.
+                  A name that leaves one shard and enters another moves there with its records.
                 items:
                   maxLength: 16
                   minLength: 1
                   pattern: ^[!-~]+$
                   type: string
                 maxItems: 10000
-                minItems: 1
                 type: array
                 x-kubernetes-list-type: set
                 x-kubernetes-validations:
@@ -206,11 +206,296 @@ spec:
                     minimum: 1048576
                     type: integer
                 type: object
+              moveBytesPerSecond:
+                description: |-
+                  MoveBytesPerSecond limits the rate at which streams are copied from or to this shard. If both shards of a move
+                  set it, the lower rate applies; if neither does, the storage node's default. A change restarts nothing.
+                format: int64
+                minimum: 1024
+                type: integer
+              patterns:
+                description: |-
+                  Patterns give the shard every instrument whose name starts in a certain way, such as IO26*. A name in any shard's
+                  instruments wins over a pattern, and a longer pattern over a shorter one. No pattern matches the accounts.
+                items:
+                  maxLength: 17
+                  type: string
+                maxItems: 256
+                type: array
+                x-kubernetes-list-type: set
+                x-kubernetes-validations:
+                - message: give the start of an instrument's name, followed by one
+                    *, such as IO26*
+                  rule: self.all(p, p.matches('^[!-)+-~]*[*]$') && !p.startsWith('__'))
               paused:
                 description: |-
                   Paused stops the operator from changing the shard. The members keep running. Certificates are still renewed,
                   because the members would otherwise soon reject each other.
                 type: boolean
+              podTemplate:
+                description: PodTemplate adds to the pods of members and restores.
+                  A change replaces the members' pods, one at a time.
+                properties:
+                  metadata:
+                    description: Metadata of the pods. The operator's own keys, and
+                      all that start with countinghouse.io/, are ignored.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Annotations of the pods.
+                        maxProperties: 64
+                        type: object
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Labels of the pods, and of volume claims that
+                          are created from now on.
+                        maxProperties: 64
+                        type: object
+                    type: object
+                  spec:
+                    description: Spec of the pods.
+                    properties:
+                      securityContext:
+                        description: |-
+                          SecurityContext replaces the default, which has 65532 as user, group and fsGroup. With {} the pods name no ids, as
+                          OpenShift requires. Unless they are set, runAsNonRoot is true and seccompProfile is RuntimeDefault.
+                        properties:
+                          appArmorProfile:
+                            description: |-
+                              appArmorProfile is the AppArmor options to use by the containers in this pod.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            properties:
+                              localhostProfile:
+                                description: |-
+                                  localhostProfile indicates a profile loaded on the node that should be used.
+                                  The profile must be preconfigured on the node to work.
+                                  Must match the loaded name of the profile.
+                                  Must be set if and only if type is "Localhost".
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of AppArmor profile will be applied.
+                                  Valid options are:
+                                    Localhost - a profile pre-loaded on the node.
+                                    RuntimeDefault - the container runtime's default profile.
+                                    Unconfined - no AppArmor enforcement.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          fsGroup:
+                            description: |-
+                              A special supplemental group that applies to all containers in a pod.
+                              Some volume types allow the Kubelet to change the ownership of that volume
+                              to be owned by the pod:
+
+                              1. The owning GID will be the FSGroup
+                              2. The setgid bit is set (new files created in the volume will be owned by FSGroup)
+                              3. The permission bits are OR'd with rw-rw----
+
+                              If unset, the Kubelet will not modify the ownership and permissions of any volume.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          fsGroupChangePolicy:
+                            description: |-
+                              fsGroupChangePolicy defines behavior of changing ownership and permission of the volume
+                              before being exposed inside Pod. This field will only apply to
+                              volume types which support fsGroup based ownership(and permissions).
+                              It will have no effect on ephemeral volume types such as: secret, configmaps
+                              and emptydir.
+                              Valid values are "OnRootMismatch" and "Always". If not specified, "Always" is used.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            type: string
+                          runAsGroup:
+                            description: |-
+                              The GID to run the entrypoint of the container process.
+                              Uses runtime default if unset.
+                              May also be set in SecurityContext.  If set in both SecurityContext and
+                              PodSecurityContext, the value specified in SecurityContext takes precedence
+                              for that container.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          runAsNonRoot:
+                            description: |-
+                              Indicates that the container must run as a non-root user.
+                              If true, the Kubelet will validate the image at runtime to ensure that it
+                              does not run as UID 0 (root) and fail to start the container if it does.
+                              If unset or false, no such validation will be performed.
+                              May also be set in SecurityContext.  If set in both SecurityContext and
+                              PodSecurityContext, the value specified in SecurityContext takes precedence.
+                            type: boolean
+                          runAsUser:
+                            description: |-
+                              The UID to run the entrypoint of the container process.
+                              Defaults to user specified in image metadata if unspecified.
+                              May also be set in SecurityContext.  If set in both SecurityContext and
+                              PodSecurityContext, the value specified in SecurityContext takes precedence
+                              for that container.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          seLinuxChangePolicy:
+                            description: |-
+                              seLinuxChangePolicy defines how the container's SELinux label is applied to all volumes used by the Pod.
+                              It has no effect on nodes that do not support SELinux or to volumes does not support SELinux.
+                              Valid values are "MountOption" and "Recursive".
+
+                              "Recursive" means relabeling of all files on all Pod volumes by the container runtime.
+                              This may be slow for large volumes, but allows mixing privileged and unprivileged Pods sharing the same volume on the same node.
+
+                              "MountOption" mounts all eligible Pod volumes with `-o context` mount option.
+                              This requires all Pods that share the same volume to use the same SELinux label.
+                              It is not possible to share the same volume among privileged and unprivileged Pods.
+                              Eligible volumes are in-tree FibreChannel and iSCSI volumes, and all CSI volumes
+                              whose CSI driver announces SELinux support by setting spec.seLinuxMount: true in their
+                              CSIDriver instance. Other volumes are always re-labelled recursively.
+
+                              If not specified, "MountOption" is used.
+
+                              This field affects only Pods that have SELinux label set, either in PodSecurityContext or in SecurityContext of all containers.
+
+                              All Pods that use the same volume should use the same seLinuxChangePolicy, otherwise some pods can get stuck in ContainerCreating state.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            type: string
+                          seLinuxOptions:
+                            description: |-
+                              The SELinux context to be applied to all containers.
+                              If unspecified, the container runtime will allocate a random SELinux context for each
+                              container.  May also be set in SecurityContext.  If set in
+                              both SecurityContext and PodSecurityContext, the value specified in SecurityContext
+                              takes precedence for that container.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            properties:
+                              level:
+                                description: Level is SELinux level label that applies
+                                  to the container.
+                                type: string
+                              role:
+                                description: Role is a SELinux role label that applies
+                                  to the container.
+                                type: string
+                              type:
+                                description: Type is a SELinux type label that applies
+                                  to the container.
+                                type: string
+                              user:
+                                description: User is a SELinux user label that applies
+                                  to the container.
+                                type: string
+                            type: object
+                          seccompProfile:
+                            description: |-
+                              The seccomp options to use by the containers in this pod.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            properties:
+                              localhostProfile:
+                                description: |-
+                                  localhostProfile indicates a profile defined in a file on the node should be used.
+                                  The profile must be preconfigured on the node to work.
+                                  Must be a descending path, relative to the kubelet's configured seccomp profile location.
+                                  Must be set if type is "Localhost". Must NOT be set for any other type.
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of seccomp profile will be applied.
+                                  Valid options are:
+
+                                  Localhost - a profile defined in a file on the node should be used.
+                                  RuntimeDefault - the container runtime default profile should be used.
+                                  Unconfined - no profile should be applied.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          supplementalGroups:
+                            description: |-
+                              A list of groups applied to the first process run in each container, in
+                              addition to the container's primary GID and fsGroup (if specified).  If
+                              the SupplementalGroupsPolicy feature is enabled, the
+                              supplementalGroupsPolicy field determines whether these are in addition
+                              to or instead of any group memberships defined in the container image.
+                              If unspecified, no additional groups are added, though group memberships
+                              defined in the container image may still be used, depending on the
+                              supplementalGroupsPolicy field.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            items:
+                              format: int64
+                              type: integer
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          supplementalGroupsPolicy:
+                            description: |-
+                              Defines how supplemental groups of the first container processes are calculated.
+                              Valid values are "Merge" and "Strict". If not specified, "Merge" is used.
+                              (Alpha) Using the field requires the SupplementalGroupsPolicy feature gate to be enabled
+                              and the container runtime must implement support for this feature.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            type: string
+                          sysctls:
+                            description: |-
+                              Sysctls hold a list of namespaced sysctls used for the pod. Pods with unsupported
+                              sysctls (by the container runtime) might fail to launch.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            items:
+                              description: Sysctl defines a kernel parameter to be
+                                set
+                              properties:
+                                name:
+                                  description: Name of a property to set
+                                  type: string
+                                value:
+                                  description: Value of a property to set
+                                  type: string
+                              required:
+                              - name
+                              - value
+                              type: object
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          windowsOptions:
+                            description: |-
+                              The Windows specific settings applied to all containers.
+                              If unspecified, the options within a container's SecurityContext will be used.
+                              If set in both SecurityContext and PodSecurityContext, the value specified in SecurityContext takes precedence.
+                              Note that this field cannot be set when spec.os.name is linux.
+                            properties:
+                              gmsaCredentialSpec:
+                                description: |-
+                                  GMSACredentialSpec is where the GMSA admission webhook
+                                  (https://github.com/kubernetes-sigs/windows-gmsa) inlines the contents of the
+                                  GMSA credential spec named by the GMSACredentialSpecName field.
+                                type: string
+                              gmsaCredentialSpecName:
+                                description: GMSACredentialSpecName is the name of
+                                  the GMSA credential spec to use.
+                                type: string
+                              hostProcess:
+                                description: |-
+                                  HostProcess determines if a container should be run as a 'Host Process' container.
+                                  All of a Pod's containers must have the same effective HostProcess value
+                                  (it is not allowed to have a mix of HostProcess containers and non-HostProcess containers).
+                                  In addition, if HostProcess is true then HostNetwork must also be set to true.
+                                type: boolean
+                              runAsUserName:
+                                description: |-
+                                  The UserName in Windows to run the entrypoint of the container process.
+                                  Defaults to the user specified in image metadata if unspecified.
+                                  May also be set in PodSecurityContext. If set in both SecurityContext and
+                                  PodSecurityContext, the value specified in SecurityContext takes precedence.
+                                type: string
+                            type: object
+                        type: object
+                      serviceAccountName:
+                        description: ServiceAccountName of the pods. Its token is
+                          not mounted.
+                        maxLength: 253
+                        type: string
+                    type: object
+                type: object
               replicas:
                 default: 3
                 description: |-
@@ -1656,8 +1941,6 @@ spec:
                   rule: duration(self.authorityLifetime) >= duration(self.certificateLifetime)
                     + duration(self.certificateLifetime) + duration(self.certificateLifetime)
                     + duration(self.certificateLifetime)
-            required:
-            - instruments
             type: object
           status:
             default:
@@ -1665,6 +1948,28 @@ spec:
             description: Status has a default, because kstatus takes an object without
               a status for ready.
             properties:
+              arriving:
+                description: Arriving are instruments that belong to this shard, and
+                  have yet to move here.
+                items:
+                  description: ArrivingInstrument is an instrument that will move
+                    to a shard.
+                  properties:
+                    from:
+                      description: From is the shard that has it now. Its status shows
+                        the progress.
+                      type: string
+                    name:
+                      description: Name of the instrument.
+                      type: string
+                  required:
+                  - from
+                  - name
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               bootstrapped:
                 description: |-
                   Bootstrapped is set once the first members have formed the shard. From then on
@@ -1738,6 +2043,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              holdsRecords:
+                description: |-
+                  HoldsRecords is true while the shard has records or is receiving a stream. An admission policy then refuses
+                  to delete it, as long as its exchange is installed.
+                type: boolean
               instrumentSummary:
                 description: InstrumentSummary abbreviates Instruments for display.
                 type: string
@@ -1801,6 +2111,11 @@ spec:
                         Volume is the member's persistent volume, if the operator has made sure that it outlives its claim, by changing
                         its reclaim policy if necessary. It does so if volumes are to be retained when the shard is deleted.
                       type: string
+                    waitingSince:
+                      description: WaitingSince is when the member began to wait for
+                        a pod that runs. After five minutes the shard is Stalled.
+                      format: date-time
+                      type: string
                   required:
                   - id
                   type: object
@@ -1808,6 +2123,56 @@ spec:
                 x-kubernetes-list-map-keys:
                 - id
                 x-kubernetes-list-type: map
+              move:
+                description: Move of streams to another shard that is under way. A
+                  shard makes one at a time.
+                properties:
+                  copied:
+                    description: Copied is how many of them the target has.
+                    format: int64
+                    type: integer
+                  instruments:
+                    description: Instruments that move.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: set
+                  moved:
+                    description: Moved are the instruments that the target has taken
+                      over.
+                    items:
+                      type: string
+                    type: array
+                    x-kubernetes-list-type: set
+                  phase:
+                    description: Phase of the move.
+                    enum:
+                    - Waiting
+                    - Copying
+                    - Switching
+                    - CallingOff
+                    - Publishing
+                    type: string
+                  records:
+                    description: Records is the number of records to copy.
+                    format: int64
+                    type: integer
+                  startedAt:
+                    description: StartedAt is when the move was recorded.
+                    format: date-time
+                    type: string
+                  stubs:
+                    description: Stubs is set if the instruments are released ones,
+                      which are in no shard map.
+                    type: boolean
+                  to:
+                    description: To is the target.
+                    type: string
+                required:
+                - phase
+                - startedAt
+                - to
+                type: object
               nextMember:
                 description: NextMember is the number of the next member. Numbers
                   are never reused, because a member's id identifies its data.
@@ -1828,6 +2193,12 @@ spec:
                   OwnsClaims is true while deleting the shard may delete volume claims with records. It
                   follows spec.storage.retention.whenDeleted.
                 type: boolean
+              patterns:
+                description: Patterns that the shard owns.
+                items:
+                  type: string
+                type: array
+                x-kubernetes-list-type: set
               readyReplicas:
                 description: ReadyReplicas is the number of members that are ready.
                 format: int32
@@ -1882,8 +2253,8 @@ spec:
                 - token
                 type: object
               refusedInstruments:
-                description: RefusedInstruments are named in the spec, but another
-                  shard owns them.
+                description: RefusedInstruments are names or patterns in the spec,
+                  but another shard owns them.
                 items:
                   description: RefusedInstrument is an instrument that another shard
                     owns.

@@ -14,6 +14,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: exchange
+  labels: # while a Service has these, shards with records cannot be deleted
+    app.kubernetes.io/name: countinghouse
+    app.kubernetes.io/component: exchange
 spec:
   selector:
     app.kubernetes.io/name: countinghouse

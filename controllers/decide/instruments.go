@@ -23,9 +23,11 @@ func Instruments(shard *v1.InstrumentShard, all []v1.InstrumentShard) (own []str
 		if other.UID == shard.UID || other.Spec.Cluster != shard.Spec.Cluster {
 			continue
 		}
-		for _, name := range slices.Concat(other.Spec.Instruments, other.Status.Instruments) {
-			if by := first[name]; by != nil && comesFirst(other, by, name) {
-				first[name] = other
+		for _, names := range [...][]string{other.Spec.Instruments, other.Status.Instruments} {
+			for _, name := range names {
+				if by := first[name]; by != nil && comesFirst(other, by, name) {
+					first[name] = other
+				}
 			}
 		}
 	}
@@ -48,17 +50,26 @@ func comesFirst(a, b *v1.InstrumentShard, name string) bool {
 	if has := slices.Contains(a.Status.Instruments, name); has != slices.Contains(b.Status.Instruments, name) {
 		return has
 	}
+	// A shard that has a stream without naming it has it on its leader's word. The other has only asked for it.
+	if names := slices.Contains(a.Spec.Instruments, name); names != slices.Contains(b.Spec.Instruments, name) {
+		return !names
+	}
 	if yielded := refusedFor(a, name) != ""; yielded != (refusedFor(b, name) != "") {
 		return !yielded
 	}
 	return older(a, b)
 }
 
-// refusedFor returns the owner of an instrument that the status of s lists as refused, or "" if it is not listed.
+// refusedFor returns the owner of an instrument that the status of s lists as refused or arriving, or "".
 func refusedFor(s *v1.InstrumentShard, name string) string {
 	for _, r := range s.Status.RefusedInstruments {
 		if r.Name == name {
 			return r.Owner
+		}
+	}
+	for _, a := range s.Status.Arriving {
+		if a.Name == name {
+			return a.From
 		}
 	}
 	return ""

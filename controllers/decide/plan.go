@@ -6,12 +6,15 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/move"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -23,6 +26,7 @@ const (
 	StepCreate      StepKind = "create"   // a first member gets its volume and its pod
 	StepGrow        StepKind = "grow"     // a volume becomes larger
 	StepInstruments StepKind = "assign"   // the shard gets the list of its instruments
+	StepMove        StepKind = "move"     // instruments move to or from another shard
 	StepJoin        StepKind = "join"     // a member gets a volume and a pod, and becomes a learner, then a voter
 	StepTransfer    StepKind = "transfer" // the leadership moves
 	StepLeave       StepKind = "leave"    // a member leaves the shard, its pod ends
@@ -51,6 +55,8 @@ type Situation struct {
 	Wanted *v1.InstrumentShard
 	// Others are the shards of the namespace. They may include Live.
 	Others []v1.InstrumentShard
+	// Records holds the stored records of the instruments that may move, as far as they are known.
+	Records map[string]uint64
 	// Leader is the status that the leader reports, nil if none answers. The leader
 	// stored in the shard's status may be outdated.
 	Leader *storagepb.StatusResponse
@@ -144,17 +150,59 @@ func (p *planner) instruments() {
 	if p.raft != nil {
 		have = p.raft.Instruments
 	}
-	own, refused := Instruments(p.in.Wanted, p.in.Others)
-	for _, r := range refused {
+	layout := NewLayout(p.in.Wanted, p.in.Others)
+	share := layout.Share(p.raft)
+	for _, r := range share.Refused {
 		p.warn("instrument %s is refused: shard %s has it already, or is older", r.Name, r.Owner)
 	}
-	gained, lost := without(own, have), without(have, own)
+	if gained := without(share.Patterns, p.in.Wanted.Status.Patterns); len(gained) > 0 {
+		p.step(StepInstruments, "", "the shard gets new instruments that match %s", join(gained))
+	}
+	if lost := without(p.in.Wanted.Status.Patterns, share.Patterns); len(lost) > 0 {
+		p.step(StepInstruments, "", "the shard no longer gets new instruments that match %s", join(lost))
+	}
+	p.relocate(layout, have, share.Arriving)
+	gained, lost := without(within(share.Instruments, p.in.Wanted.Spec.Instruments), have), layout.Unnamed(have)[""]
 	if len(gained) > 0 {
 		p.step(StepInstruments, "", "the shard gains %s", Summary(gained))
 	}
 	if len(lost) > 0 {
 		p.step(StepInstruments, "", "the shard loses %s", Summary(lost))
 		p.warn("the shard keeps instruments that hold records: if any of %s has records, none of them is removed", strings.Join(lost, ", "))
+	}
+}
+
+// relocate lists the moves from and to the shard.
+func (p *planner) relocate(layout *Layout, have []string, arriving []v1.ArrivingInstrument) {
+	if m := p.in.Wanted.Status.Move; m != nil && !layout.Wants(m) {
+		p.step(StepMove, "", "the move to shard %s is called off", m.To)
+	}
+	sources := make(map[string][]string)
+	for _, a := range arriving {
+		sources[a.From] = append(sources[a.From], a.Name)
+	}
+	p.moves(layout, "to", layout.Leaving(have, false))
+	p.moves(layout, "here from", sources)
+}
+
+func (p *planner) moves(layout *Layout, direction string, byShard map[string][]string) {
+	for _, name := range slices.Sorted(maps.Keys(byShard)) {
+		other, streams := layout.Shard(name), byShard[name]
+		records, cost := uint64(0), ""
+		for _, stream := range streams {
+			records += p.in.Records[stream]
+		}
+		if records > 0 {
+			seconds := records*record.Size/cmp.Or(MoveRate(p.in.Wanted, other), move.DefaultBytesPerSecond) + 1
+			cost = fmt.Sprintf("; copying %d records takes about %s at the rate limit", records, time.Duration(seconds)*time.Second)
+		}
+		p.step(StepMove, "", "instruments move %s shard %s while they trade (%s)%s", direction, name, Summary(streams), cost)
+		if slices.Contains(streams, record.AccountStream) {
+			p.warn("the journal moves with the accounts: durable answers pause while it switches")
+		}
+		if other.Status.Bootstrapped && !CanMove(other) {
+			p.warn("shard %s is paused or not available: the move waits for it", name)
+		}
 	}
 }
 

@@ -19,6 +19,9 @@ type View struct {
 	Refuses     string   // why the leader takes no records, "" if it does
 	Recovery    string   // token of the leader's last recovery from a lost quorum
 	Abandoned   []string // IDs of the members that this recovery abandoned
+	Applied     uint64   // index of the last applied entry
+	MovesIndex  uint64   // changes with each step of a move of streams
+	Moving      bool     // the shard is the source or the target of such a move
 }
 
 // ViewOf returns the view of a leader.
@@ -26,6 +29,7 @@ func ViewOf(st *storagepb.StatusResponse) *View {
 	v := &View{
 		Leader: st.Id, Index: st.MembershipIndex, Pending: st.MembershipPending, Members: make(map[string]*storagepb.Member),
 		Instruments: st.Instruments, Refuses: st.RefusesAppends, Recovery: st.Recovery.GetToken(),
+		Applied: st.AppliedIndex, MovesIndex: st.MovesIndex, Moving: st.Moving,
 	}
 	for _, m := range st.Members {
 		v.Members[m.Id] = m

@@ -84,14 +84,20 @@ func Stuck(pod *corev1.Pod, now time.Time) bool {
 }
 
 // Failure returns what keeps a pod from starting, in the words of the scheduler or the
-// kubelet, or "".
+// kubelet, or "". The pod may be nil.
 func Failure(pod *corev1.Pod) string {
+	if pod == nil {
+		return ""
+	}
+	if pod.Status.Phase == corev1.PodFailed && pod.Status.Reason != "" {
+		return pod.Status.Reason
+	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return cmp.Or(c.Message, c.Reason, "no node suits it")
 		}
 	}
-	for _, c := range pod.Status.ContainerStatuses {
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if w := c.State.Waiting; w != nil && w.Reason != "" && w.Reason != "ContainerCreating" {
 			return w.Reason // the message has changing numbers
 		}
@@ -99,8 +105,8 @@ func Failure(pod *corev1.Pod) string {
 	return ""
 }
 
-// stalledAfter is how long a pod may fail to start before somebody has to look at it.
-const stalledAfter = 5 * time.Minute
+// StalledAfter is how long a pod may fail to start before somebody has to look at it.
+const StalledAfter = 5 * time.Minute
 
 const (
 	// A container is in a crash loop if it is not ready and has exited crashesMin times, the last time within
@@ -109,10 +115,13 @@ const (
 	crashedWithin = 10 * time.Minute // the kubelet waits up to 5 minutes between two starts
 )
 
-// LastingFailure is like Failure, but returns "" until the pod is stalledAfter old. It also detects failures that only
+// LastingFailure is like Failure, but returns "" until the pod is StalledAfter old. It also detects failures that only
 // show over time: the kubelet reports a missing secret just like a normal start.
 func LastingFailure(pod *corev1.Pod, now time.Time) string {
-	if now.Before(pod.CreationTimestamp.Add(stalledAfter)) {
+	if why := Failure(pod); why == "InvalidImageName" || why == "ErrImageNeverPull" { // waiting mends neither
+		return why
+	}
+	if now.Before(pod.CreationTimestamp.Add(StalledAfter)) {
 		return ""
 	}
 	for _, c := range pod.Status.ContainerStatuses {

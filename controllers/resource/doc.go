@@ -113,9 +113,14 @@ func AllLabels() map[string]string {
 }
 
 // Pods selects the pods of all shards, restores and exchanges.
-func Pods() labels.Selector {
+func Pods() labels.Selector { return components(componentValue, restoreValue, "exchange") }
+
+// Claims selects the volume claims of all shards, exchanges, lakes and gateways.
+func Claims() labels.Selector { return components(componentValue, "exchange", "history", "gateway") }
+
+func components(values ...string) labels.Selector {
 	name, _ := labels.NewRequirement(LabelName, selection.Equals, []string{nameValue})
-	component, _ := labels.NewRequirement(LabelComponent, selection.In, []string{componentValue, restoreValue, "exchange"})
+	component, _ := labels.NewRequirement(LabelComponent, selection.In, values)
 	return labels.NewSelector().Add(*name, *component) // the requirements are constant and valid
 }
 

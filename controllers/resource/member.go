@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -40,6 +41,7 @@ func Claim(s *v1.InstrumentShard, member string, owns bool) *corev1.PersistentVo
 		},
 	}
 	c.Labels[LabelMember] = member
+	c.Labels = extend(c.Labels, template(s).Metadata.Labels)
 	if owns {
 		c.ObjectMeta = owned(s, c.ObjectMeta)
 	}
@@ -90,6 +92,7 @@ func Pod(s *v1.InstrumentShard, member string, f Formation, d Defaults) (*corev1
 		p.Annotations[AnnotationFenced] = "true"
 		fence(&p.Spec.Containers[0])
 	}
+	decorate(s, p)
 	return p, nil
 }
 
@@ -109,6 +112,9 @@ func SpecHash(s *v1.InstrumentShard) (string, error) {
 	}
 	if asked := s.Annotations[v1.AnnotationRestart]; asked != "" {
 		values = append(values, asked)
+	}
+	if t := template(s); !equality.Semantic.DeepEqual(t, new(v1.PodTemplate)) { // pods from before this field keep their hash
+		values = append(values, t)
 	}
 	hash, err := Hash(values)
 	if err != nil {
@@ -132,14 +138,10 @@ func podSpec(s *v1.InstrumentShard, member string, f Formation, d Defaults) core
 		Affinity:                      sched.Affinity,
 		Tolerations:                   sched.Tolerations,
 		TopologySpreadConstraints:     spread(s),
-		SecurityContext: &corev1.PodSecurityContext{
-			RunAsNonRoot: ptr(true), RunAsUser: ptr[int64](userID), RunAsGroup: ptr[int64](userID), FSGroup: ptr[int64](userID),
-			// Do not walk through a volume with many tables at each start.
-			FSGroupChangePolicy: ptr(corev1.FSGroupChangeOnRootMismatch),
-			SeccompProfile:      &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
-		},
-		Containers: []corev1.Container{container(s, member, f, d)},
-		Volumes:    volumes(s, member),
+		ServiceAccountName:            s.Spec.PodTemplate.Spec.ServiceAccountName,
+		SecurityContext:               securityContext(s),
+		Containers:                    []corev1.Container{container(s, member, f, d)},
+		Volumes:                       volumes(s, member),
 	}
 }
 
@@ -152,9 +154,8 @@ func volumes(s *v1.InstrumentShard, member string) []corev1.Volume {
 		out = append(out, corev1.Volume{
 			Name: "tls",
 			VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
-				// The pod's group may read the files. The pod starts only when the secret
-				// exists.
-				SecretName: name, DefaultMode: ptr[int32](0o440), Optional: ptr(false),
+				// The pod starts only when the secret exists.
+				SecretName: name, DefaultMode: secretMode(s), Optional: ptr(false),
 			}},
 		})
 	}
@@ -196,7 +197,7 @@ func container(s *v1.InstrumentShard, member string, f Formation, d Defaults) co
 	}
 	return corev1.Container{
 		Name: Container, Image: image, ImagePullPolicy: s.Spec.ImagePullPolicy,
-		Command: []string{"/storagenode"}, Args: args(s, member, f), Env: environment(s), Resources: s.Spec.Resources,
+		Command: []string{"/storagenode"}, Args: args(s, member, f), Env: environment(), Resources: s.Spec.Resources,
 		Ports: []corev1.ContainerPort{
 			{Name: "grpc", ContainerPort: PortGRPC, Protocol: corev1.ProtocolTCP},
 			{Name: "metrics", ContainerPort: PortMetrics, Protocol: corev1.ProtocolTCP},
@@ -265,16 +266,15 @@ func args(s *v1.InstrumentShard, member string, f Formation) []string {
 
 // memoryPercent is the percentage of the memory limit that the Go runtime tries to stay
 // within. Mapped tables and gRPC's buffers need the rest.
-const memoryPercent = 85
+const memoryPercent = "85"
 
-// environment passes the memory limit to the Go runtime. The runtime derives GOMAXPROCS from the CPU limit, and the
-// storage node raises it.
-func environment(s *v1.InstrumentShard) []corev1.EnvVar {
-	limit, ok := s.Spec.Resources.Limits[corev1.ResourceMemory]
-	if !ok || limit.Value() <= 0 {
-		return nil
+// environment passes the memory limit to the Go runtime. The kubelet fills it in, because admission may set or change
+// it. The runtime derives GOMAXPROCS from the CPU limit, and the storage node raises it.
+func environment() []corev1.EnvVar {
+	return []corev1.EnvVar{
+		{Name: "GOMEMLIMIT", ValueFrom: &corev1.EnvVarSource{ResourceFieldRef: &corev1.ResourceFieldSelector{Resource: "limits.memory"}}},
+		{Name: "GOMEMLIMIT_PERCENT", Value: memoryPercent},
 	}
-	return []corev1.EnvVar{{Name: "GOMEMLIMIT", Value: fmt.Sprintf("%dB", limit.Value()/100*memoryPercent)}}
 }
 
 // ClaimGrows reports whether a claim requests less storage than the shard's spec.

@@ -192,22 +192,13 @@ func TestMemberNames(t *testing.T) {
 	}
 }
 
+// A limit range or a webhook may set the limit, so its value must come from the kubelet.
 func TestMemoryLimitReachesTheRuntime(t *testing.T) {
 	s := shard()
-	find := func() string {
-		for _, e := range pod(t, s, "futures-0", Formation{}, defaults).Spec.Containers[0].Env {
-			if e.Name == "GOMEMLIMIT" {
-				return e.Value
-			}
-		}
-		return ""
-	}
-	if got := find(); got != "1825361060B" { // 85 % of 2 GiB
-		t.Errorf("GOMEMLIMIT=%s", got)
-	}
 	s.Spec.Resources.Limits = nil
-	if got := find(); got != "" {
-		t.Errorf("GOMEMLIMIT=%s without a limit", got)
+	env := pod(t, s, "futures-0", Formation{}, defaults).Spec.Containers[0].Env
+	if len(env) != 2 || env[0].Name != "GOMEMLIMIT" || env[0].ValueFrom.ResourceFieldRef.Resource != "limits.memory" || env[1].Value != "85" {
+		t.Errorf("%+v", env)
 	}
 }
 

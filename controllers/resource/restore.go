@@ -34,14 +34,11 @@ func Restore(s *v1.InstrumentShard) (*corev1.Pod, error) {
 			PriorityClassName:            sched.PriorityClassName,
 			NodeSelector:                 sched.NodeSelector,
 			Tolerations:                  sched.Tolerations,
-			SecurityContext: &corev1.PodSecurityContext{
-				RunAsNonRoot: ptr(true), RunAsUser: ptr[int64](userID), RunAsGroup: ptr[int64](userID), FSGroup: ptr[int64](userID),
-				FSGroupChangePolicy: ptr(corev1.FSGroupChangeOnRootMismatch),
-				SeccompProfile:      &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
-			},
+			ServiceAccountName:           s.Spec.PodTemplate.Spec.ServiceAccountName,
+			SecurityContext:              securityContext(s),
 			Containers: []corev1.Container{{
 				Name: RestoreContainer, Image: r.Image, ImagePullPolicy: s.Spec.ImagePullPolicy,
-				Command: []string{"/exporter", "restore"},
+				Command: []string{"/exporter", "restore"}, Env: environment(),
 				Args: []string{
 					"--from=" + cmp.Or(r.Lake, lakeMount), "--shards=/shards/" + ShardMapKey, "--shard=" + s.Name,
 				},
@@ -79,7 +76,7 @@ func Restore(s *v1.InstrumentShard) (*corev1.Pod, error) {
 	if NodeSecret(s) != "" {
 		c.Args = append(c.Args, "--tls-dir=/tls")
 		mount("tls", "/tls", corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
-			SecretName: cmp.Or(r.TLSSecretName, RoleSecret(s.Spec.Cluster, "exchange")), DefaultMode: ptr[int32](0o440),
+			SecretName: cmp.Or(r.TLSSecretName, RoleSecret(s.Spec.Cluster, "exchange")), DefaultMode: secretMode(s),
 		}})
 	}
 	if r.At != "" {
@@ -100,5 +97,6 @@ func Restore(s *v1.InstrumentShard) (*corev1.Pod, error) {
 	}
 	built, err := Hash(pod.Spec)
 	pod.Annotations = map[string]string{AnnotationBuilt: built}
+	decorate(s, pod)
 	return pod, err
 }

@@ -56,8 +56,8 @@ func DisruptionBudget(s *v1.InstrumentShard, voters, others int32) *policyv1.Pod
 	}
 }
 
-// NetworkPolicy lets three kinds of pods connect to members: other members, pods of the
-// same namespace with LabelAccess, and the operator. Everybody may read metrics.
+// NetworkPolicy lets three kinds of pods connect to members: storage nodes, which copy moving streams
+// from each other, pods of the same namespace with LabelAccess, and the operator. Everybody may read metrics.
 func NetworkPolicy(s *v1.InstrumentShard, operatorNamespace string) *networkingv1.NetworkPolicy {
 	tcp := corev1.ProtocolTCP
 	from := func(labels map[string]string) networkingv1.NetworkPolicyPeer {
@@ -73,7 +73,7 @@ func NetworkPolicy(s *v1.InstrumentShard, operatorNamespace string) *networkingv
 			PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress},
 			Ingress: []networkingv1.NetworkPolicyIngressRule{
 				{
-					From:  []networkingv1.NetworkPolicyPeer{from(ShardLabels(s.Name)), from(map[string]string{LabelAccess: AccessAllowed}), operator},
+					From:  []networkingv1.NetworkPolicyPeer{from(AllLabels()), from(map[string]string{LabelAccess: AccessAllowed}), operator},
 					Ports: []networkingv1.NetworkPolicyPort{{Protocol: &tcp, Port: port(PortGRPC)}},
 				},
 				{Ports: []networkingv1.NetworkPolicyPort{{Protocol: &tcp, Port: port(PortMetrics)}}},

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -27,6 +29,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/controllers/decide"
+	"github.com/countinghouse/countinghouse/controllers/internal/note"
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/controllers/retry"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
@@ -39,7 +43,7 @@ const settle = 500 * time.Millisecond
 // recheckEvery is how often an unchanged map is checked, in case it was deleted.
 const recheckEvery = time.Minute
 
-// Of returns a cluster's shard map. It lists the shards that are bootstrapped and have instruments. Non-voting
+// Of returns a cluster's shard map. It lists the shards that are bootstrapped and in use. Non-voting
 // members are left out, unless a shard has no voters.
 func Of(cluster string, shards []v1.InstrumentShard) *storage.Map {
 	m := &storage.Map{Cluster: cluster}
@@ -51,13 +55,35 @@ func Of(cluster string, shards []v1.InstrumentShard) *storage.Map {
 			m.Shards = append(m.Shards, *def)
 		}
 	}
+	for i := range shards {
+		dropHandedOver(m, &shards[i])
+	}
 	slices.SortFunc(m.Shards, func(a, b storage.Shard) int { return cmp.Compare(a.Name, b.Name) })
 	return m
 }
 
+// dropHandedOver takes the streams and patterns from a shard's entry that its status still lists although another
+// shard has taken them over.
+func dropHandedOver(m *storage.Map, s *v1.InstrumentShard) {
+	givenUp := sets.New(s.Status.Patterns...).Delete(s.Spec.Patterns...)
+	if s.Status.Move == nil && len(givenUp) == 0 || m.Shard(s.Name) == nil {
+		return
+	}
+	own := m.Shard(s.Name)
+	for _, other := range m.Shards {
+		if s.Status.Move != nil && other.Name == s.Status.Move.To {
+			own.Instruments = slices.DeleteFunc(own.Instruments, sets.New(s.Status.Move.Moved...).Intersection(sets.New(other.Instruments...)).Has)
+		}
+		if other.Name != s.Name {
+			own.Patterns = slices.DeleteFunc(own.Patterns, func(p string) bool { return givenUp.Has(p) && slices.Contains(other.Patterns, p) })
+		}
+	}
+}
+
 // of returns a shard's entry in the map, or nil if it has none.
 func of(s *v1.InstrumentShard) *storage.Shard {
-	if !s.Status.Bootstrapped || len(s.Status.Instruments) == 0 || len(s.Status.Members) == 0 {
+	used := s.Status.HoldsRecords || len(s.Status.Instruments)+len(s.Status.Patterns)+len(s.Status.Arriving) > 0
+	if !s.Status.Bootstrapped || !used || len(s.Status.Members) == 0 {
 		return nil
 	}
 	var voting, all []storage.Member
@@ -67,7 +93,7 @@ func of(s *v1.InstrumentShard) *storage.Shard {
 			voting = append(voting, all[len(all)-1])
 		}
 	}
-	def := &storage.Shard{Name: s.Name, Instruments: slices.Sorted(slices.Values(s.Status.Instruments)), Members: voting}
+	def := &storage.Shard{Name: s.Name, Instruments: slices.Sorted(slices.Values(s.Status.Instruments)), Patterns: slices.Clone(s.Status.Patterns), Members: voting}
 	if len(voting) == 0 {
 		def.Members = all
 	}
@@ -110,7 +136,7 @@ func (r *Reconciler) SetupWithManager(m ctrl.Manager) error {
 		CreateFunc: func(_ context.Context, e event.CreateEvent, q queue) { enqueue(e.Object, q) },
 		UpdateFunc: func(_ context.Context, e event.UpdateEvent, q queue) {
 			before, _ := e.ObjectOld.(*v1.InstrumentShard)
-			if now, ok := e.ObjectNew.(*v1.InstrumentShard); ok && before != nil && !reflect.DeepEqual(of(before), of(now)) {
+			if now, ok := e.ObjectNew.(*v1.InstrumentShard); ok && before != nil && (before.Status.HoldsRecords != now.Status.HoldsRecords || !reflect.DeepEqual(of(before), of(now))) {
 				enqueue(now, q)
 			}
 		},
@@ -152,8 +178,12 @@ func (r *Reconciler) publish(ctx context.Context, req ctrl.Request) (ctrl.Result
 	if foreign {
 		return ctrl.Result{}, fmt.Errorf("ConfigMap %s %w", have.Name, errForeign)
 	}
-	m := Of(req.Name, shards.Items)
-	if err := m.Check(); err != nil { // no shard is formed yet, or an instrument is moving
+	m, missing := Of(req.Name, shards.Items), decide.MissingShards(have, shards.Items)
+	m.Shards = append(m.Shards, missing...)
+	for _, s := range missing {
+		r.warn(&shards.Items[first], "ShardMissing", decide.MissingWarning(s))
+	}
+	if err := m.Check(); err != nil { // no shard is formed yet, or two have yet to settle a claim
 		log.FromContext(ctx).V(1).Info("the shard map stays as it is", "because", err.Error())
 		return ctrl.Result{RequeueAfter: recheckEvery}, nil
 	}
@@ -162,7 +192,8 @@ func (r *Reconciler) publish(ctx context.Context, req ctrl.Request) (ctrl.Result
 		return ctrl.Result{}, err
 	}
 	want := resource.ShardMapObject(req.Namespace, req.Name, string(text))
-	if key := resource.ShardMapKey; exists && have.Data[key] == want.Data[key] && bytes.Equal(have.BinaryData[key], want.BinaryData[key]) {
+	want.Annotations = map[string]string{resource.AnnotationHolders: holders(req.Name, shards.Items, missing)}
+	if exists && same(have, want) {
 		return ctrl.Result{RequeueAfter: recheckEvery}, nil
 	}
 	if exists {
@@ -175,13 +206,38 @@ func (r *Reconciler) publish(ctx context.Context, req ctrl.Request) (ctrl.Result
 		return ctrl.Result{RequeueAfter: settle}, nil
 	}
 	if err != nil {
-		r.Events.Eventf(shards.Items[first].DeepCopy(), nil, corev1.EventTypeWarning, "ShardMapOutdated", "Publish", "ConfigMap %s: %v", want.Name, err)
+		r.warn(&shards.Items[first], "ShardMapOutdated", fmt.Sprintf("ConfigMap %s: %v", want.Name, err))
 		return ctrl.Result{}, fmt.Errorf("shard map of cluster %s: %w", req.Name, err)
 	}
 	if err := r.touchPods(ctx, want); err != nil {
 		log.FromContext(ctx).Error(err, "some pods get the new shard map only when their kubelet next looks for changes")
 	}
 	return ctrl.Result{RequeueAfter: recheckEvery}, nil
+}
+
+// holders returns the value of resource.AnnotationHolders.
+func holders(cluster string, shards []v1.InstrumentShard, missing []storage.Shard) string {
+	names := sets.New[string]()
+	for i := range shards {
+		if s := &shards[i]; s.Spec.Cluster == cluster && s.Status.HoldsRecords {
+			names.Insert(s.Name)
+		}
+	}
+	for _, s := range missing {
+		names.Insert(s.Name)
+	}
+	return strings.Join(sets.List(names), ",")
+}
+
+func same(a, b *corev1.ConfigMap) bool {
+	const key = resource.ShardMapKey
+	return a.Data[key] == b.Data[key] && bytes.Equal(a.BinaryData[key], b.BinaryData[key]) && a.Annotations[resource.AnnotationHolders] == b.Annotations[resource.AnnotationHolders]
+}
+
+func (r *Reconciler) warn(on *v1.InstrumentShard, reason, text string) {
+	if r.Events != nil {
+		r.Events.Eventf(on.DeepCopy(), nil, corev1.EventTypeWarning, reason, "Publish", "%s", note.Event(text))
+	}
 }
 
 // touchPods touches the pods that mount the map, so that their kubelets refresh it immediately

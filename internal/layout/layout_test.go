@@ -208,18 +208,20 @@ var allowed = map[string][]string{
 
 	"api/v1":                   {},
 	"config/crd":               {},
-	"controllers":              {"internal/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
+	"controllers":              {"controllers/internal/note", "internal/move", "record", "internal/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
 	"controllers/certificates": {"identity"},
 	"controllers/resource":     {"api/v1"},
-	"controllers/decide":       {"api/v1", "controllers/podstate", "controllers/resource", "storagenode/client", "storagenode/storagepb"},
+	"controllers/decide":       {"internal/move", "internal/placement", "record", "api/v1", "controllers/podstate", "controllers/resource", "storagenode/client", "storagenode/storagepb"},
 	"controllers/departure":    {"api/v1", "internal/sleep"},
 	"controllers/hold":         {"controllers/podstate", "controllers/resource", "controllers/retry"},
 	"controllers/podstate":     {"controllers/resource"},
 	"controllers/readers":      {"controllers/podstate", "controllers/resource", "controllers/retry"},
-	"controllers/reclaim":      {"api/v1", "controllers/resource"},
+	"controllers/reclaim":      {"controllers/internal/note", "controllers/retry", "api/v1", "controllers/resource"},
 	"controllers/retry":        {},
-	"controllers/shardmap":     {"api/v1", "controllers/resource", "controllers/retry", "storagenode/client"},
+	"controllers/shardmap":     {"controllers/decide", "controllers/internal/note", "api/v1", "controllers/resource", "controllers/retry", "storagenode/client"},
 	"controllers/shardmetrics": {"api/v1"},
+
+	"controllers/internal/note": {},
 
 	"charts": {},
 
@@ -286,10 +288,10 @@ var allowed = map[string][]string{
 	"cmd/storagenode":   {"storagenode/node", "version"},
 	"cmd/exchange":      {"internal/program", "exchange/command"},
 	"cmd/gateway":       {"gateways/command", "internal/program"},
-	"cmd/operator":      {"internal/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
+	"cmd/operator":      {"internal/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/reclaim", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
 	"cmd/countinghouse": {"internal/placement", "internal/move", "feedpb", "internal/feed", "internal/desk", "internal/mapedit", "internal/connlimit", "cmd/countinghouse/", "internal/output", "internal/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
-		"internal/desk", "internal/connlimit", "internal/output", "internal/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
+		"internal/desk", "internal/connlimit", "internal/sleep", "record", "internal/output", "internal/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",
 	},
 	"cmd/countinghouse/instruments":   {"exchange/order", "exchange/venues", "internal/output", "internal/program"},

@@ -77,6 +77,7 @@ func CatchBrokenPipe() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 func Run(ctx context.Context, root *cobra.Command, args []string, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(ctx, StopSignals...)
 	defer stop()
+	shareMemory()
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

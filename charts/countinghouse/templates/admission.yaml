@@ -1,8 +1,9 @@
 {{- /* Only a release that creates a ClusterRole is known to have the rights for cluster-wide objects. */}}
 {{- if and .Values.operator.enabled .Values.rbac.create (not .Values.watchNamespaces) }}
-{{- $name := printf "%s-%s-retention" .Release.Namespace (include "countinghouse.operator" .) }}
-{{- $policy := (.Files.Get "files/policy.yaml" | fromYaml).spec }}
-{{- $binding := dict "policyName" $name "validationActions" (list "Deny") }}
+{{- range $guards, $files := dict "retention" "files/" "records" "files/records-" }}
+{{- $name := printf "%s-%s-%s" $.Release.Namespace (include "countinghouse.operator" $) $guards }}
+{{- $policy := ($.Files.Get (print $files "policy.yaml") | fromYaml).spec }}
+{{- $binding := set ($.Files.Get (print $files "binding.yaml") | fromYaml).spec "policyName" $name }}
 {{- range $kind, $spec := dict "ValidatingAdmissionPolicy" $policy "ValidatingAdmissionPolicyBinding" $binding }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -16,5 +17,6 @@ metadata:
     helm.sh/resource-policy: keep
 spec:
   {{- toYaml $spec | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end }}

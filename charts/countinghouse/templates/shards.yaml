@@ -10,6 +10,17 @@ metadata:
   annotations:
     # Uninstalling the chart must not delete the records.
     helm.sh/resource-policy: keep
+    {{- /* Not spec.podTemplate: during an upgrade the CRD may still be one without that field. */}}
+    {{- with $.Values.commonLabels }}
+    countinghouse.io/inherit-labels: {{ keys . | sortAlpha | join "," | quote }}
+    {{- end }}
 spec:
-  {{- toYaml .spec | nindent 2 }}
+  {{- $spec := deepCopy .spec }}
+  {{- with $.Values.commonAnnotations }}
+  {{- $spec = merge $spec (dict "podTemplate" (dict "metadata" (dict "annotations" .))) }}
+  {{- end }}
+  {{- if and $.Values.podSecurityContext (not (hasKey (dig "podTemplate" "spec" dict $spec) "securityContext")) }}
+  {{- $spec = merge $spec (dict "podTemplate" (dict "spec" (dict "securityContext" $.Values.podSecurityContext))) }}
+  {{- end }}
+  {{- toYaml $spec | nindent 2 }}
 {{- end }}

@@ -2,7 +2,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    countinghouse.io/built: 99c431b730f0fd6c
+    countinghouse.io/built: 8a3e7c714cc98f93
     countinghouse.io/spec-hash: 76a533282c6bd0ee
   labels:
     app.kubernetes.io/component: storage-node
@@ -47,7 +47,12 @@ spec:
     - /storagenode
     env:
     - name: GOMEMLIMIT
-      value: 1825361060B
+      valueFrom:
+        resourceFieldRef:
+          divisor: "0"
+          resource: limits.memory
+    - name: GOMEMLIMIT_PERCENT
+      value: "85"
     image: countinghouse:v1
     imagePullPolicy: IfNotPresent
     livenessProbe:

@@ -2,7 +2,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    countinghouse.io/built: 2003a971acab7727
+    countinghouse.io/built: 8a6b4c714cb12fda
     countinghouse.io/spec-hash: 0a60bec515bdb337
   labels:
     app.kubernetes.io/component: storage-node
@@ -46,7 +46,12 @@ spec:
     - /storagenode
     env:
     - name: GOMEMLIMIT
-      value: 1825361060B
+      valueFrom:
+        resourceFieldRef:
+          divisor: "0"
+          resource: limits.memory
+    - name: GOMEMLIMIT_PERCENT
+      value: "85"
     image: countinghouse:v1
     imagePullPolicy: IfNotPresent
     livenessProbe:

@@ -22,7 +22,6 @@ spec:
         matchLabels:
           app.kubernetes.io/component: storage-node
           app.kubernetes.io/name: countinghouse
-          countinghouse.io/shard: futures
     - podSelector:
         matchLabels:
           countinghouse.io/storage-access: "true"
