@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -105,16 +106,17 @@ func (k *journalKeeper) trim(ctx context.Context, state *storagepb.JournalState)
 
 // shardsThrough returns how far all shards have their records, 0 if one does not answer.
 func (k *journalKeeper) shardsThrough(ctx context.Context) uint64 {
-	for ctx.Err() == nil {
-		through, before := uint64(math.MaxUint64), k.client.Map()
+	var through uint64
+	if err := k.client.AskAll(ctx, func([]client.Shard) error {
+		through = math.MaxUint64
 		for _, at := range k.positions(ctx, fenceTimeout/2) {
 			through = min(through, at.GetPersistedThrough())
 		}
-		if k.client.Map() == before { // or else a stream may have left a shard that answered late, for one that answered early
-			return through
-		}
+		return nil
+	}); err != nil {
+		return 0
 	}
-	return 0
+	return through
 }
 
 var (

@@ -64,6 +64,8 @@ type cluster struct {
 	change  func(*replica.Config)
 	options storagenode.Options
 	dial    credentials.TransportCredentials // for the tests' own connections
+
+	holdsMover bool
 }
 
 // newCluster starts n voters that own the instruments A, B and C.
@@ -161,6 +163,9 @@ func (m *member) start(l net.Listener) error {
 	options := m.cluster.options
 	options.Version = "test"
 	n.server = storagenode.New(n.replica, options)
+	if m.cluster.holdsMover {
+		n.server.HoldMover()
+	}
 	go n.server.Serve(l)
 	n.conn, err = grpc.NewClient("passthrough:///"+m.address,
 		grpc.WithTransportCredentials(m.cluster.dial), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(16<<20)))

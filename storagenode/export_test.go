@@ -1,6 +1,20 @@
 package storagenode
 
-import "google.golang.org/grpc"
+import (
+	"context"
+
+	"google.golang.org/grpc"
+)
 
 // Services returns the services that the server serves.
 func (s *Server) Services() map[string]grpc.ServiceInfo { return s.grpc.GetServiceInfo() }
+
+// HoldMover leaves the turns of a move to MoveTurn. Call it before Serve.
+func (s *Server) HoldMover() { s.mover.started.Do(func() {}) }
+
+// MoveTurn takes one turn of the arriving move.
+func (s *Server) MoveTurn(ctx context.Context) error {
+	defer s.mover.disconnect()
+	_, err := s.mover.turn(ctx)
+	return err
+}

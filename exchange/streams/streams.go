@@ -62,13 +62,11 @@ type asker func(ctx context.Context, shard string, from client.Replica) (*storag
 
 // readEnds also returns the checksum of the streams that the answers omit; see weighted.
 func readEnds(ctx context.Context, c *client.Client, from func(shard string) client.Replica, ask asker) (all Ends, omitted uint64, err error) {
-	for {
-		m := c.Map()
-		// A stream that moves between two answers may be in neither. The later answer then changes the client's map.
-		if all, omitted, err = readEndsOf(ctx, c, m.Shards, from, ask); c.Map() == m || err != nil && ctx.Err() != nil {
-			return all, omitted, err
-		}
-	}
+	err = c.AskAll(ctx, func(shards []client.Shard) (err error) {
+		all, omitted, err = readEndsOf(ctx, c, shards, from, ask)
+		return err
+	})
+	return all, omitted, err
 }
 
 func readEndsOf(ctx context.Context, c *client.Client, shards []client.Shard, from func(shard string) client.Replica, ask asker) (all Ends, omitted uint64, err error) {

@@ -1,10 +1,12 @@
 package fix
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sort"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -105,9 +107,7 @@ func (t *trader) catchUp(has map[uint64]received.Reports, hold int) {
 			return nil
 		})
 	}
-	for _, shard := range t.server.options.Storage.Map().Shards {
-		all.Go(func() error { return t.eachFormer(ctx, shard.Name, known, has, hold, replay) })
-	}
+	all.Go(func() error { return t.eachFormer(ctx, known, has, hold, replay) })
 	switch err := all.Wait(); {
 	case errors.Is(err, errNewLogon):
 	case ctx.Err() != nil: // the gateway stops, and the next process sends the rest
@@ -146,14 +146,31 @@ func (t *trader) eachLacked(ctx context.Context, shard string, ins []*instrument
 	}
 }
 
-// eachFormer calls yield with each delisted instrument of a shard whose reports a client may lack, and releases the others.
-func (t *trader) eachFormer(ctx context.Context, shard string, known *listed.Known, has map[uint64]received.Reports, hold int, yield func(*instrument)) error {
+// eachFormer calls yield with each delisted instrument whose reports a client may lack, and releases the others.
+func (t *trader) eachFormer(ctx context.Context, known *listed.Known, has map[uint64]received.Reports, hold int, yield func(*instrument)) error {
+	var met sync.Map
+	var failed error // a name that was met is not tried again
+	return t.server.options.Storage.AskAll(ctx, func(shards []client.Shard) error {
+		var all errgroup.Group
+		for _, shard := range shards {
+			all.Go(func() error { return t.eachFormerIn(ctx, shard.Name, &met, known, has, hold, yield) })
+		}
+		failed = cmp.Or(failed, all.Wait())
+		return failed
+	})
+}
+
+// eachFormerIn is eachFormer for one shard. It skips the names in met, and adds the others.
+func (t *trader) eachFormerIn(ctx context.Context, shard string, met *sync.Map, known *listed.Known, has map[uint64]received.Reports, hold int, yield func(*instrument)) error {
 	held, err := t.server.past.Streams(ctx, shard, has)
 	if err != nil {
 		return err
 	}
 	for _, st := range held {
 		if known.Find(st.Instrument) != nil {
+			continue
+		}
+		if _, again := met.LoadOrStore(st.Instrument, true); again {
 			continue
 		}
 		if !received.AnyLacks(has, st.Instrument, st.LastSeq, st.LastTime) {

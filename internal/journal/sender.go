@@ -32,6 +32,8 @@ type Sender struct {
 
 	lacks    error  // the last result of checkOlder,
 	lacksFor []byte // and the shard's last records then
+
+	gap, searched string // the last ErrMissing of a delivery, and the last for which the whole journal was read
 }
 
 // Progress is what a shard has confirmed.
@@ -78,11 +80,17 @@ func (s *Sender) session(ctx context.Context) error {
 			return s.lacks
 		}
 		d.read, d.stored = state.Start, state.Start
+	} else if s.gap != s.searched { // a map may have given the first records of a stream to a shard that never got them
+		d.read, d.stored = state.Start, state.Start
 	}
+	s.searched = s.gap
 	for err = d.flush(); err == nil && ctx.Err() == nil; err = s.turn(ctx, d) {
 		if d.silent && s.canCheck(d, state) {
 			break
 		}
+	}
+	if errors.Is(err, ErrMissing) {
+		s.gap = err.Error()
 	}
 	return err
 }

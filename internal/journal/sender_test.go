@@ -94,3 +94,30 @@ func feedEachMillisecond(f *Feed, commits, records int) {
 		time.Sleep(time.Millisecond)
 	}
 }
+
+// passedShard has passed the first of the journal's two records, which a map gave to another shard then.
+type passedShard struct{ slowShard }
+
+func (passedShard) State(context.Context) (*State, error) {
+	return &State{Status: storagepb.JournalStatus_JOURNAL_STATUS_OPEN, End: 2}, nil
+}
+
+func (s passedShard) Deliver(context.Context, string) (Link[*storagepb.Delivery], *storagepb.ShardPosition, error) {
+	return s, &storagepb.ShardPosition{CompleteThrough: 1}, nil
+}
+
+func TestASenderGoesBackForRecordsThatItHasPassed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		var stored uint64
+		s := &Sender{
+			Config: &Config{Storage: passedShard{}, Clock: SystemClock{}, BatchRecords: 100, Linger: time.Second, CheckEvery: time.Minute, RetryMin: time.Second, RetryMax: time.Second},
+			Shard:  "s", Feed: new(Feed), Report: func(error) {}, Moved: func(p Progress) { stored = p.Records },
+		}
+		feedEachMillisecond(s.Feed, 1, 2)
+		if err := s.Run(ctx); stored != 2 {
+			t.Errorf("%d records were delivered: %v", stored, err)
+		}
+	})
+}

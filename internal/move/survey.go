@@ -50,7 +50,7 @@ func takeSurvey(ctx context.Context, c *client.Client, r Request) (s *survey, er
 		p.Phase = Done
 	default:
 		p.Phase = Waiting
-		if p.Reason, err = s.obstacle(ctx, c); p.Reason == "" {
+		if p.Reason, err = s.obstacle(ctx, c, from); p.Reason == "" {
 			s.chooseRound(from)
 		}
 	}
@@ -78,6 +78,7 @@ type content struct {
 	records   map[string]uint64 // the untrimmed ones of each stream that has a history
 	stored    map[string]bool   // the streams whose history is not only in the journal
 	elsewhere map[string]string // see storagepb.ShardHoldings
+	bytes     map[string]uint64 // of each stream's tables
 	listed    []string
 }
 
@@ -90,13 +91,13 @@ func contentOf(ctx context.Context, c *client.Client, shard string) (content, er
 	if err != nil {
 		return content{}, err
 	}
-	out := content{records: make(map[string]uint64), stored: make(map[string]bool), elsewhere: make(map[string]string)}
+	out := content{records: make(map[string]uint64), stored: make(map[string]bool), elsewhere: make(map[string]string), bytes: make(map[string]uint64)}
 	for _, name := range slices.Concat(h.Held, h.Frozen) {
 		out.records[name], out.stored[name] = 0, true
 	}
 	for _, st := range listed.Instruments {
 		if out.listed = append(out.listed, st.Instrument); st.LastSeq > 0 {
-			out.records[st.Instrument] = st.LastSeq - st.TrimmedSeq
+			out.records[st.Instrument], out.bytes[st.Instrument] = st.LastSeq-st.TrimmedSeq, st.TableBytes
 		}
 	}
 	for _, f := range h.Elsewhere {
@@ -133,7 +134,7 @@ func (s *survey) divide(ctx context.Context, c *client.Client, from content) err
 		records, held := from.records[name]
 		switch {
 		case held && arrived[name] && !slices.Contains(s.leaving.GetStreams(), name):
-			return fmt.Errorf("shards %s and %s both hold records of %s: restore the one that should not", s.From, s.To, name)
+			return fmt.Errorf("shards %s and %s both hold records of %s: start the one that should not without data, and restore its other streams", s.From, s.To, name)
 		case held && !arrived[name], !arrived[name] && slices.Contains(s.source.Arriving.GetStreams(), name):
 			p.Left, p.Records = append(p.Left, name), p.Records+records
 		case !arrived[name] && from.elsewhere[name] != "":
@@ -172,7 +173,7 @@ func (s *survey) describeRound(from content) {
 }
 
 // obstacle returns why no round can begin, or "".
-func (s *survey) obstacle(ctx context.Context, c *client.Client) (string, error) {
+func (s *survey) obstacle(ctx context.Context, c *client.Client, from content) (string, error) {
 	switch {
 	case s.source.Leaving != nil:
 		return fmt.Sprintf("shard %s gives streams to %s first", s.From, s.source.Leaving.Peer.Shard), nil
@@ -185,10 +186,30 @@ func (s *survey) obstacle(ctx context.Context, c *client.Client) (string, error)
 		}
 	}
 	journal, err := c.Journal(ctx)
-	if err != nil || journal.IsOpen() {
+	if err != nil {
 		return "", err
 	}
+	if journal.IsOpen() {
+		from.bytes[record.AccountStream] += journal.Bytes
+		return s.checkRoom(ctx, c, from)
+	}
 	return "the journal is not open, and must keep new records during a move: start the exchange, and after an upgrade begin the journal", nil
+}
+
+// checkRoom returns why the target cannot take the streams. Half of its free space stays for its log and its own streams.
+func (s *survey) checkRoom(ctx context.Context, c *client.Client, from content) (string, error) {
+	leader, err := c.Leader(ctx, s.To)
+	if err != nil {
+		return "", err
+	}
+	var bytes uint64
+	for _, name := range s.progress.Left {
+		bytes += from.bytes[name]
+	}
+	if leader.RefusesAppends != "" || leader.DiskFreeBytes != 0 && bytes > leader.DiskFreeBytes/2 {
+		return fmt.Sprintf("the streams would take more than half of the free space of shard %s: give it larger disks, or move less", s.To), nil
+	}
+	return "", nil
 }
 
 // memberWait is how long a member may take to state its release.

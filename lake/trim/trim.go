@@ -208,11 +208,19 @@ func noteDelisted(held map[record.Symbol]*stream, state *core.Snapshot) {
 	}
 }
 
-func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
+func (t *Trimmer) held(ctx context.Context) (held map[record.Symbol]*stream, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
+	err = t.Client.AskAll(ctx, func(shards []client.Shard) (err error) {
+		held, err = t.heldBy(ctx, shards)
+		return err
+	})
+	return held, err
+}
+
+func (t *Trimmer) heldBy(ctx context.Context, shards []client.Shard) (map[record.Symbol]*stream, error) {
 	held := make(map[record.Symbol]*stream)
-	for _, shard := range t.Client.Map().Shards {
+	for _, shard := range shards {
 		answer, err := t.Client.Instruments(ctx, shard.Name, client.Replica{})
 		if err != nil {
 			return nil, err
@@ -222,7 +230,7 @@ func (t *Trimmer) held(ctx context.Context) (map[record.Symbol]*stream, error) {
 			if err != nil {
 				return nil, err
 			}
-			if s.Released {
+			if other := held[sym]; s.Released || s.Moving && other != nil && other.last > s.LastSeq {
 				continue
 			}
 			held[sym] = &stream{

@@ -1,10 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
@@ -131,8 +134,31 @@ func (c *Client) AssignInstruments(ctx context.Context, shardName string, instru
 }
 
 // Trim removes the oldest records of streams from a shard; see storagepb.StreamTrim. The shard reads records to compare
-// the chains, so only ctx limits the call's duration.
+// the chains, so only ctx limits the call's duration. It follows streams that have moved on from that shard.
 func (c *Client) Trim(ctx context.Context, shardName string, streams []*storagepb.StreamTrim) error {
+	pauses := pauser{min: c.o.RetryPauseMin, max: c.o.RetryPauseMax}
+	for left := map[string][]*storagepb.StreamTrim{shardName: streams}; len(left) > 0; {
+		name := slices.Min(slices.Collect(maps.Keys(left)))
+		part := left[name]
+		delete(left, name)
+		err := c.trimIn(ctx, name, part)
+		if err == nil {
+			continue
+		}
+		moved := rpcerr.FromError(err)
+		if !errors.Is(err, rpcerr.ErrNotOwner) || moved.Where == "" || c.ShardOf(moved.Instrument) == nil || pauses.wait(ctx) != nil {
+			return err
+		}
+		c.survey(ctx, []string{name, moved.Where}, nil)
+		for _, t := range part {
+			owner := cmp.Or(c.m.Load().owner(t.Instrument), name)
+			left[owner] = append(left[owner], t)
+		}
+	}
+	return nil
+}
+
+func (c *Client) trimIn(ctx context.Context, shardName string, streams []*storagepb.StreamTrim) error {
 	s, err := c.shardByName(shardName)
 	if err != nil {
 		return err

@@ -11,16 +11,18 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// Extend adds the new shards, instruments and patterns of a newer map. It ignores moves and removals; see Adopt.
+// Extend adds the new shards, instruments and patterns of a newer map. It takes nothing from a shard, not even from its
+// patterns; see Adopt.
 func (c *Client) Extend(newer *Map) {
 	c.reroute(func(old *routes, m *Map) (added bool) {
 		for _, s := range newer.Shards {
 			s.Instruments = slices.DeleteFunc(slices.Clone(s.Instruments), func(name string) bool {
 				_, named := old.owners.Named(name)
-				return named
+				return named || cmp.Or(old.owner(name), s.Name) != s.Name
 			})
 			s.Patterns = slices.DeleteFunc(slices.Clone(s.Patterns), func(pattern string) bool {
-				return slices.ContainsFunc(old.Shards, func(s Shard) bool { return slices.Contains(s.Patterns, pattern) })
+				owner, has := old.owners.Owner(pattern) // a pattern matches itself, and those that are shorter
+				return has && (owner.Name != s.Name || slices.Contains(owner.Patterns, pattern))
 			})
 			if known := m.Shard(s.Name); known == nil {
 				m.Shards, added = append(m.Shards, s), true
@@ -28,7 +30,7 @@ func (c *Client) Extend(newer *Map) {
 				known.Instruments, known.Patterns, added = slices.Concat(known.Instruments, s.Instruments), slices.Concat(known.Patterns, s.Patterns), true
 			}
 		}
-		return added
+		return c.relearnIf(added)
 	})
 }
 
@@ -38,15 +40,15 @@ type Conflicts struct {
 	Instruments []string
 	// Shards are missing from the newer map, and still needed.
 	Shards []string
-	// Abandoned are instruments that have left the map with a shard that did not answer. Only that call reports them.
+	// Abandoned are instruments that no other shard has, of a shard that has left without an answer. Only that call reports them.
 	Abandoned []string
 }
 
 // Adopt makes the client's map that of newer, except for members, and except where the shards contradict it. It asks
 // those that lose something, for a few seconds at most. Call it again while there are conflicts: they may pass.
 //
-// A shard that newer lacks leaves unless it says that it holds records, or the journal is not open elsewhere. If it is
-// only down, no sender passes its records, so the journal keeps them.
+// A shard that newer lacks stays while it holds records, or the journal is not open elsewhere. One that does not answer
+// stays if it had records when it last did, and newer gives some of its names to no shard.
 func (c *Client) Adopt(ctx context.Context, newer *Map) (left Conflicts) {
 	before, wanted := c.m.Load(), index(newer)
 	c.Extend(newer)
@@ -65,12 +67,13 @@ func (c *Client) Adopt(ctx context.Context, newer *Map) (left Conflicts) {
 			if newer.Shard(s.Name) != nil {
 				return false
 			}
-			h := answers[s.Name]
-			needed := !journal || len(h.GetHeld())+len(h.GetFrozen())+len(live[s.Name]) > 0 || before.Shard(s.Name) == nil || old.owner(record.AccountStream) == s.Name
+			homeless := slices.DeleteFunc(slices.Concat(s.Instruments, s.Patterns), func(name string) bool { return wanted.owner(name) != "" })
+			holds := len(live[s.Name]) > 0 || c.shards[s.Name].holds.Load() && (answers[s.Name] != nil || len(homeless) > 0)
+			needed := holds || !journal || before.Shard(s.Name) == nil || old.owner(record.AccountStream) == s.Name
 			if needed {
 				left.Shards = append(left.Shards, s.Name)
-			} else if h == nil {
-				left.Abandoned = append(left.Abandoned, slices.DeleteFunc(slices.Concat(s.Instruments, s.Patterns), func(name string) bool { return wanted.owner(name) != "" })...)
+			} else if answers[s.Name] == nil { // no other shard has their records, or the survey had moved them
+				left.Abandoned = append(left.Abandoned, s.Instruments...)
 			}
 			return !needed
 		})
@@ -82,14 +85,28 @@ func (c *Client) Adopt(ctx context.Context, newer *Map) (left Conflicts) {
 					kept[name] = s.Name
 				}
 			}
-			def := cmp.Or(newer.Shard(s.Name), new(Shard))
+			def := newer.Shard(s.Name)
+			if def == nil {
+				def = &Shard{Patterns: slices.DeleteFunc(slices.Clone(s.Patterns), func(p string) bool { return wanted.owner(p) != "" })}
+			}
 			s.Instruments, s.Patterns = def.Instruments, def.Patterns
 		}
 		m.give(kept)
 		left.Instruments = slices.Sorted(maps.Keys(kept))
-		return !reflect.DeepEqual(m, old.Map)
+		return c.relearnIf(!reflect.DeepEqual(m, old.Map))
 	})
 	return left
+}
+
+// relearnIf makes the client ask the shards about their moves again if its map has changed, and returns changed. The caller
+// holds mu.
+func (c *Client) relearnIf(changed bool) bool {
+	if changed {
+		for _, s := range c.shards {
+			s.movesIndex = 0
+		}
+	}
+	return changed
 }
 
 // losers returns the shards from which newer may take a stream.

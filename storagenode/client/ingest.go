@@ -154,6 +154,9 @@ func (c *Client) leaderStatus(ctx context.Context, s *shard, conn *grpc.ClientCo
 	ctx, cancel := c.attempt(ctx)
 	defer cancel()
 	st, err := storagepb.NewAdminClient(conn).Status(ctx, &storagepb.StatusRequest{Brief: brief})
+	if st.GetState() == StateLeader {
+		s.holds.Store(st.HoldsStreams)
+	}
 	if err != nil || st.State == StateLeader {
 		return st, err
 	}

@@ -182,6 +182,9 @@ func (c *Client) Deliver(ctx context.Context, shardName string) (*Deliverer, err
 
 // Send returns once a quorum has the delivery on disk. After an error, some of its batches may be stored.
 func (d *Deliverer) Send(delivery *storagepb.Delivery) error {
+	if len(delivery.Batches) > 0 {
+		d.shard.holds.Store(true)
+	}
 	_ = d.stream.Send(delivery) // if this fails, Recv says why
 	if _, err := d.stream.Recv(); err != nil {
 		d.shard.notLeader(d.address, err)

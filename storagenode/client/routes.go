@@ -107,6 +107,7 @@ func (c *Client) learn(ctx context.Context, shardName string) (*storagepb.ShardH
 		if s == nil {
 			return false
 		}
+		s.holds.Store(len(h.Held)+len(h.Frozen) > 0)
 		for _, name := range h.Held {
 			if owner := old.owner(name); owner != "" && owner != shardName {
 				homes[name] = shardName
@@ -119,7 +120,9 @@ func (c *Client) learn(ctx context.Context, shardName string) (*storagepb.ShardH
 					homes[name] = f.Peer.GetShard()
 				}
 			}
-			if len(homes) > before && m.Shard(f.Peer.GetShard()) == nil {
+			if peer := c.shards[f.Peer.GetShard()]; len(homes) > before && peer != nil {
+				peer.movesIndex = 0 // it may forward them again
+			} else if len(homes) > before && m.Shard(f.Peer.GetShard()) == nil {
 				m.Shards = append(m.Shards, ShardOfPeer(f.Peer))
 			}
 		}
@@ -140,6 +143,20 @@ func (c *Client) noteMoves(ctx context.Context, shardName string, movesIndex uin
 		_, err = c.learn(ctx, shardName)
 	}
 	return err
+}
+
+// AskAll calls ask, which asks each of the shards for its instruments or its position, until the map has stayed the same
+// during a call. A stream that moves between two answers may be in neither, but the later answer then changes the map.
+// One that is being handed over may be in both; see storagepb.InstrumentStats.Moving.
+func (c *Client) AskAll(ctx context.Context, ask func([]Shard) error) error {
+	for {
+		m := c.Map()
+		if err := ask(m.Shards); c.Map() == m {
+			return err
+		} else if ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
+		}
+	}
 }
 
 // surveyWait is how long a shard may take to say what it holds, if the client can do without its answer.

@@ -31,6 +31,7 @@ type shard struct {
 
 	timeline   atomic.Uint64 // the highest that a leader has reported
 	movesIndex uint64        // of the holdings that the map reflects; guarded by Client.mu
+	holds      atomic.Bool   // it had records when it last answered
 
 	mu      sync.Mutex
 	members []Member         // the shard map's members, at least one; then any that only the leader has named

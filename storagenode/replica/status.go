@@ -59,6 +59,7 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 		} else if view.Shard.Knows(record.MustSymbol(record.RestoreStream)) {
 			out.Instruments = []string{record.RestoreStream}
 		}
+		out.HoldsStreams = view.Shard.HoldsAny()
 		moves := view.Shard.Moves()
 		out.MovesIndex, out.Moving = moves.GetIndex(), moves.GetLeaving() != nil || moves.GetArriving() != nil
 		view.Release()

@@ -1524,7 +1524,9 @@ type StatusResponse struct {
 	// As in InstrumentsResponse.
 	MovesIndex uint64 `protobuf:"varint,33,opt,name=moves_index,json=movesIndex,proto3" json:"moves_index,omitempty"`
 	// The shard is the source or the target of a move.
-	Moving        bool `protobuf:"varint,34,opt,name=moving,proto3" json:"moving,omitempty"`
+	Moving bool `protobuf:"varint,34,opt,name=moving,proto3" json:"moving,omitempty"`
+	// The shard has the history of some stream.
+	HoldsStreams  bool `protobuf:"varint,35,opt,name=holds_streams,json=holdsStreams,proto3" json:"holds_streams,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1786,6 +1788,13 @@ func (x *StatusResponse) GetMovesIndex() uint64 {
 func (x *StatusResponse) GetMoving() bool {
 	if x != nil {
 		return x.Moving
+	}
+	return false
+}
+
+func (x *StatusResponse) GetHoldsStreams() bool {
+	if x != nil {
+		return x.HoldsStreams
 	}
 	return false
 }
@@ -3205,7 +3214,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xab\t\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xd0\t\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x0e\n" +
@@ -3244,7 +3253,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"knowsMoves\x12\x1f\n" +
 	"\vmoves_index\x18! \x01(\x04R\n" +
 	"movesIndex\x12\x16\n" +
-	"\x06moving\x18\" \x01(\bR\x06moving\"\xb6\x01\n" +
+	"\x06moving\x18\" \x01(\bR\x06moving\x12#\n" +
+	"\rholds_streams\x18# \x01(\bR\fholdsStreams\"\xb6\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\btimeline\x18\x02 \x01(\x04R\btimeline\x12\"\n" +

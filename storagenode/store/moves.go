@@ -166,6 +166,12 @@ func (o *ownedSet) respectMoves(wanted []record.Symbol) []record.Symbol {
 // Holds reports whether a stream has a history in this shard.
 func (s *Shard) Holds(sym record.Symbol) bool { return s.owned.Load().holds(sym) }
 
+// HoldsAny reports whether any stream has a history in this shard.
+func (s *Shard) HoldsAny() bool {
+	set := s.owned.Load()
+	return len(set.stubs) > 0 || slices.ContainsFunc(set.listed, func(in *instrument) bool { return set.holds(in.sym) })
+}
+
 func (o *ownedSet) holds(sym record.Symbol) bool {
 	if in := o.bySymbol[sym]; in != nil {
 		return !o.moves.arriving[sym] && (in.view.Load().lastSeq > 0 || sym == accountStream && o.hasJournal())

@@ -198,7 +198,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} instruments left their shard or moved since {{ $labels.pod }} started; restart it to apply that."
+          summary: "{{ $value }} instruments are not where the shard map of {{ $labels.pod }} says; correct the map before it restarts."
           runbook: docs/alerts.md#countinghouseinstrumentsignored
       - alert: CountinghouseTermsFaulty
         expr: countinghouse_exchange_instrument_file_faulty > 0

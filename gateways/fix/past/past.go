@@ -281,11 +281,19 @@ func decimalsOf(k *listed.Known) int {
 
 // NextSeqs returns the next sequence number of each instrument's stream. It omits shards that do not answer within
 // wait, and returns their names.
-func (r *Reader) NextSeqs(ctx context.Context, wait time.Duration) (_ map[string]uint64, silent []string) {
+func (r *Reader) NextSeqs(ctx context.Context, wait time.Duration) (all map[string]uint64, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
+	_ = r.Storage.AskAll(ctx, func(shards []client.Shard) error { // silent says what has failed
+		all, silent = r.nextSeqsIn(ctx, shards)
+		return nil
+	})
+	return all, silent
+}
+
+func (r *Reader) nextSeqsIn(ctx context.Context, shards []client.Shard) (_ map[string]uint64, silent []string) {
 	all, mu, asked := map[string]uint64{}, sync.Mutex{}, sync.WaitGroup{}
-	for _, shard := range r.Storage.Map().Shards {
+	for _, shard := range shards {
 		asked.Go(func() {
 			answer, err := r.Storage.Instruments(ctx, shard.Name, client.Replica{})
 			mu.Lock()
@@ -295,7 +303,7 @@ func (r *Reader) NextSeqs(ctx context.Context, wait time.Duration) (_ map[string
 				return
 			}
 			for _, st := range answer.Instruments {
-				all[st.Instrument] = st.LastSeq + 1
+				all[st.Instrument] = max(all[st.Instrument], st.LastSeq+1)
 			}
 		})
 	}

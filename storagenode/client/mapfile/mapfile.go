@@ -195,7 +195,7 @@ func (f *File) adopt(ctx context.Context, c *client.Client, m *client.Map) {
 	for wait := pollInterval; ; wait = min(2*wait, adoptPauseMax) {
 		left := c.Adopt(ctx, m)
 		if len(left.Abandoned) > 0 {
-			f.Log.Error("instruments have left the shard map with a shard that does not answer: if they have records, bring the shard back before the next start",
+			f.Log.Warn("a shard that does not answer has left the shard map: if these instruments have records there, bring it back before the next start",
 				"file", f.Path, "instruments", listed(left.Abandoned))
 		}
 		if ctx.Err() != nil {
