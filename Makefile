@@ -167,6 +167,23 @@ release: ## both images for amd64 and arm64, reproducible, with SBOMs, in bin/re
 	done
 	@$(PACK) --out $(RELEASE)/lake/image $(if $(LAKE_PUSH),--push $(LAKE_PUSH)) $(RELEASE)/lake/linux-amd64 $(RELEASE)/lake/linux-arm64
 
+VERSION   :=
+PLATFORMS := linux/$(shell $(GO) env GOHOSTARCH) darwin/arm64
+
+.PHONY: tag dist test-dist
+tag: ## tag HEAD as VERSION, so that go install finds all programs
+	@tools/dist/tag $(VERSION)
+
+dist: ## archives of all programs for PLATFORMS, the packaged chart and checksums, in bin/dist
+	@tools/dist/version $(VERSION) >/dev/null
+	@echo "building Helm (minutes the first time)"
+	@$(GO) build -modfile=tools/helm/go.mod -o $(HELM) helm.sh/helm/v3/cmd/helm
+	@rm -rf $(BIN)/dist
+	@tools/dist/build $(BIN)/dist "$$(tools/dist/version $(VERSION))" $(HELM) $(PLATFORMS)
+
+test-dist: dist ## outside the checkout, run the demo and a query from the archive, and after go install from a clone
+	@tools/dist/try $(BIN)/dist
+
 # Two tests need the page faults and madvise of a real kernel.
 test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated (qemu-aarch64-static)
 	CGO_ENABLED=0 GOARCH=arm64 TEST_EMULATOR=qemu-aarch64-static $(GO) test -count 1 -exec qemu-aarch64-static -skip 'TestFaultInMapping|TestPagesAhead' ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./exchange/outbox
