@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/router"
+	"github.com/countinghouse/countinghouse/internal/placement"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -72,25 +73,20 @@ func (c *Config) readInstruments() error {
 	return cmp.Or(c.fits(&c.Instruments, owned), c.Instruments.Check())
 }
 
-// ownedIn returns the names of all streams in a shard map.
-func ownedIn(m *client.Map) map[record.Symbol]bool {
-	n := 0
+// ownedIn returns a function that reports whether a shard map gives a stream a shard.
+func ownedIn(m *client.Map) func(stream string) bool {
+	var rules placement.Rules[struct{}]
 	for i := range m.Shards {
-		n += len(m.Shards[i].Instruments)
+		rules.Add(struct{}{}, m.Shards[i].Instruments, m.Shards[i].Patterns)
 	}
-	owned := make(map[record.Symbol]bool, n)
-	for i := range m.Shards {
-		for _, name := range m.Shards[i].Instruments {
-			var sym record.Symbol
-			copy(sym[:], name)
-			owned[sym] = true
-		}
+	return func(stream string) bool {
+		_, owned := rules.Owner(stream)
+		return owned
 	}
-	return owned
 }
 
 // fits returns an error if the outbox or the shards cannot take the records of a set.
-func (c *Config) fits(set *order.Set, owned map[record.Symbol]bool) error {
+func (c *Config) fits(set *order.Set, owned func(stream string) bool) error {
 	const unowned = "Shards: no shard owns %s: add it to one shard's instruments"
 	switch n := len(set.Instruments); {
 	case n == 0:
@@ -98,11 +94,11 @@ func (c *Config) fits(set *order.Set, owned map[record.Symbol]bool) error {
 	case n > c.readyRecords():
 		return fmt.Errorf("SegmentRecords: %d: a settlement writes a record for each of %d instruments at once, which must fit into %d files: use at least %d",
 			c.segmentRecords(), n, outbox.AheadMin, (n+outbox.AheadMin-1)/outbox.AheadMin)
-	case !owned[record.MustSymbol(record.AccountStream)]:
+	case !owned(record.AccountStream):
 		return fmt.Errorf(unowned, record.AccountStream)
 	}
 	for i := range set.Instruments {
-		if sym := set.Instruments[i].Symbol; !owned[sym] {
+		if sym := set.Instruments[i].Symbol; !owned(sym.String()) {
 			return fmt.Errorf(unowned, sym)
 		}
 	}

@@ -34,7 +34,7 @@ func (r *recovery) list(l listing.Opening) error {
 	if err != nil {
 		return err
 	}
-	tooMany := r.limit(&c, listed, l.Instrument)
+	tooMany := errors.Join(r.limit(&c, listed, l.Instrument), r.claimAtStart(&c, l))
 	r.recovery.Listed, r.recovery.Postponed, err = c.Apply(l)
 	if passesSoon(err) && listed+r.recovery.Listed > 0 {
 		r.recovery.Postponed, err = append(r.recovery.Postponed, err), nil
@@ -172,7 +172,7 @@ func (x *Exchange) due(p *postponed) bool {
 	if len(p.why) == 0 {
 		return false
 	}
-	asked := make(map[string]readiness)
+	asked := x.claim(p.unowned, fenceTimeout)
 	return x.router.Day() != p.day || x.UsesJournal() != p.journal || time.Since(p.tried) >= postponedEvery || slices.ContainsFunc(p.why, passesSoon) ||
 		slices.ContainsFunc(p.unowned, func(instrument record.Symbol) bool { return x.taken(instrument, asked) == nil })
 }
@@ -248,7 +248,7 @@ func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 	if err != nil || !x.router.Running() {
 		return err
 	}
-	asked := make(map[string]readiness)
+	asked := x.claim(unlisted(c.List, x.router.Instrument), fenceTimeout)
 	var unowned []error
 	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {
 		if _, listed := x.router.Instrument(t.Symbol); listed {

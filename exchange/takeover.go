@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -216,7 +217,7 @@ func openAll(ctx context.Context, c *client.Client, incarnation uint64, before s
 	ends = make(streams.Ends)
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
-	for _, shard := range c.Map().Shards {
+	for _, shard := range c.Map().Naming(maps.Keys(before)).Shards {
 		rest := make([]record.Symbol, len(shard.Instruments))
 		for i, name := range shard.Instruments {
 			rest[i] = record.MustSymbol(name)

@@ -24,6 +24,7 @@ var (
 var Access = identity.Access{
 	storagepb.Ingest_OpenStream_FullMethodName: writers,
 	storagepb.Ingest_Append_FullMethodName:     writers,
+	storagepb.Claims_Claim_FullMethodName:      writers,
 
 	storagepb.Journal_State_FullMethodName:         readers,
 	storagepb.Journal_Read_FullMethodName:          readers,

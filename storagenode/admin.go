@@ -92,12 +92,34 @@ func (a *admin) SafeToRestart(ctx context.Context, req *storagepb.SafeToRestartR
 
 // AssignInstruments serves storagepb.AdminServer.
 func (a *admin) AssignInstruments(ctx context.Context, req *storagepb.AssignInstrumentsRequest) (*storagepb.AssignInstrumentsResponse, error) {
-	if n := len(req.Instruments); n > sharddir.InstrumentsMax { // a larger entry might not fit into the log
-		return nil, asStatus(rpcerr.New(storagepb.Code_CODE_INVALID, "instruments: %d; a shard owns at most %d, use more shards", n, sharddir.InstrumentsMax))
+	instruments, err := assignable(req.Instruments)
+	if err != nil {
+		return nil, err
 	}
-	instruments := make([]record.Symbol, len(req.Instruments))
-	for i, name := range req.Instruments {
-		var err error
+	a.server.assigning.Lock()
+	defer a.server.assigning.Unlock()
+	if err := a.server.replica.SetOwned(ctx, instruments); err != nil {
+		return nil, asStatus(err)
+	}
+	names := slices.Sorted(slices.Values(req.Instruments))
+	return &storagepb.AssignInstrumentsResponse{Instruments: slices.Compact(names)}, nil
+}
+
+// checkListLength refuses a list before it is proposed: a larger entry might not fit into the log.
+func checkListLength(n int) error {
+	if n > sharddir.InstrumentsMax {
+		return rpcerr.New(storagepb.Code_CODE_INVALID, "instruments: %d; a shard owns at most %d, use more shards", n, sharddir.InstrumentsMax)
+	}
+	return nil
+}
+
+// assignable parses names for a shard's list.
+func assignable(names []string) (instruments []record.Symbol, err error) {
+	if err := checkListLength(len(names)); err != nil {
+		return nil, err
+	}
+	instruments = make([]record.Symbol, len(names))
+	for i, name := range names {
 		if instruments[i], err = symbol(name); err != nil {
 			return nil, err
 		}
@@ -105,11 +127,7 @@ func (a *admin) AssignInstruments(ctx context.Context, req *storagepb.AssignInst
 			return nil, errReserved(instruments[i])
 		}
 	}
-	if err := a.server.replica.SetOwned(ctx, instruments); err != nil {
-		return nil, asStatus(err)
-	}
-	names := slices.Sorted(slices.Values(req.Instruments))
-	return &storagepb.AssignInstrumentsResponse{Instruments: slices.Compact(names)}, nil
+	return instruments, nil
 }
 
 // trimStreamsMax is the maximum number of streams in a TrimRequest.

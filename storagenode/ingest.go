@@ -13,6 +13,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -96,7 +97,7 @@ func (i *ingest) admit(ctx context.Context, syms []record.Symbol) (owned int, er
 	defer view.Release()
 	owns := view.Shard.Knows
 	switch {
-	case !view.Shard.Assigned():
+	case !view.Shard.Assigned() && len(md.Get(client.UnnamedKey)) == 0:
 		if err := i.server.replica.CheckWritable(); err != nil { // report the cause, such as full disks
 			return 0, err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -112,6 +113,7 @@ type Server struct {
 
 	delivered atomic.Pointer[delivered]
 	mover     *mover
+	assigning sync.Mutex // held while the list of instruments is replaced, since a claim reads it first
 }
 
 // New returns a server for r. Call Serve to accept connections.
@@ -129,6 +131,7 @@ func New(r *replica.Replica, o Options) *Server {
 	in := &ingest{server: s, opening: make(chan struct{}, openStreamsMax)}
 	storagepb.RegisterIngestServer(s.grpc, in)
 	storagepb.RegisterJournalServer(s.grpc, &journal{server: s, ingest: in})
+	storagepb.RegisterClaimsServer(s.grpc, &claims{server: s, ingest: in})
 	storagepb.RegisterPresenceServer(s.grpc, &presence{replica: r})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
 	storagepb.RegisterStubsServer(s.grpc, &stubs{server: s})

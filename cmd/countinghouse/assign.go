@@ -42,12 +42,16 @@ func newAssign(s *settings) *cobra.Command {
 			var failed error
 			for _, shard := range wanted.Shards {
 				ctx, cancel := t.bounded(cmd.Context())
-				err := c.Reassign(ctx, shard.Name, shard.Instruments)
+				present, err := c.Instruments(ctx, shard.Name, client.Replica{})
+				list := wanted.ListOf(shard.Name, present)
+				if err == nil {
+					err = c.Reassign(ctx, shard.Name, list)
+				}
 				if cancel(); err != nil {
 					failed = errors.Join(failed, err)
 					continue
 				}
-				s.printer(cmd).Note("shard %s owns %d instruments", shard.Name, len(shard.Instruments))
+				s.printer(cmd).Note("shard %s owns %d instruments", shard.Name, len(list))
 			}
 			return failed
 		},

@@ -3,12 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/replicas"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/lab/audit"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -124,10 +126,7 @@ func compareRecords(ctx context.Context, p *output.Printer, c *client.Client, t 
 }
 
 func auditAll(ctx context.Context, p *output.Printer, c *client.Client, t *target) (audit.Result, error) {
-	streams, err := audit.Streams(c.Map())
-	if err != nil {
-		return audit.Result{}, err
-	}
+	var stored []record.Symbol
 	var last uint64
 	for _, s := range c.Map().Shards {
 		asking, cancel := t.bounded(ctx)
@@ -136,8 +135,18 @@ func auditAll(ctx context.Context, p *output.Printer, c *client.Client, t *targe
 			return audit.Result{}, err
 		}
 		for _, st := range held.Instruments {
-			last = max(last, st.LastGlobalSeq)
+			sym, err := record.MakeSymbol(st.Instrument)
+			if err != nil {
+				return audit.Result{}, err
+			}
+			if st.LastSeq > 0 {
+				stored, last = append(stored, sym), max(last, st.LastGlobalSeq)
+			}
 		}
+	}
+	streams, err := audit.Streams(c.Map().Naming(slices.Values(stored)))
+	if err != nil {
+		return audit.Result{}, err
 	}
 	return audit.Run(ctx, audit.Cluster{Client: c}.Once(), streams, last, func(records uint64) {
 		p.Progress("comparing records: %s", output.Count(records))

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/placement"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -25,7 +26,7 @@ type History struct {
 	dir    string
 	cursor string
 	Reader *outbox.Reader
-	owner  map[record.Symbol]string // shard by stream
+	owners placement.Rules[string]
 	// CursorsAtOpen has each shard's cursor from when the history was opened. Comparisons use it, because an external
 	// subscriber may since have delivered more than the shards held when they were asked.
 	CursorsAtOpen map[string]uint64
@@ -42,16 +43,19 @@ func Open(dir, cursor string, m *client.Map) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &History{dir: dir, cursor: cursor, Reader: reader, owner: make(map[record.Symbol]string)}
+	h := &History{dir: dir, cursor: cursor, Reader: reader}
 	for i := range m.Shards {
-		for _, name := range m.Shards[i].Instruments {
-			h.owner[record.MustSymbol(name)] = m.Shards[i].Name
-		}
+		h.owners.Add(m.Shards[i].Name, m.Shards[i].Instruments, m.Shards[i].Patterns)
 	}
 	if h.CursorsAtOpen, err = h.Delivered(m); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
 	return h, nil
+}
+
+func (h *History) owner(sym record.Symbol) string {
+	shard, _ := h.owners.Owner(sym.String())
+	return shard
 }
 
 // Close removes the cursor, so that the records can be recycled.
@@ -155,7 +159,7 @@ func (s *outboxSource) wanted(r *record.Record) (bool, error) {
 	case void || s.cursors == nil:
 		return !void, nil
 	}
-	shard, ok := s.h.owner[r.Instrument]
+	shard, ok := s.h.owners.Owner(r.Instrument.String())
 	if !ok {
 		return false, fmt.Errorf("%w: the outbox holds %s seq %d, but the shard map gives %s to no shard: correct the shard map",
 			subscriber.ErrDiverged, r.Instrument, r.Seq, r.Instrument)
@@ -237,7 +241,7 @@ func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
 		own, ok := h.Reader.At(r.GlobalSeq)
 		inOutbox := ok && !outbox.Void(own)
 		if inOutbox && *own != *r {
-			return subscriber.Differ(h.owner[r.Instrument], r, own)
+			return subscriber.Differ(h.owner(r.Instrument), r, own)
 		}
 		if !inOutbox && r.Type == record.TypeHistoryCut && r.HistoryCut().From < waiting.last && r.HistoryCut().To >= waiting.first {
 			return fmt.Errorf("%w: another exchange has voided records %d to %d, of which the outbox %s still holds some; move it away to continue from the shards",
@@ -271,7 +275,7 @@ func (h *History) waiting(stored streams.Ends, cursors map[string]uint64) (span,
 		seen[r.Instrument] = true
 		if end := stored[r.Instrument]; r.Seq > end.Seq+1 {
 			return span{}, fmt.Errorf("%w: the outbox continues with %s seq %d, but shard %s holds it up to seq %d only: records %d to %d are lost there; "+
-				"restore the shard's data", subscriber.ErrDiverged, r.Instrument, r.Seq, h.owner[r.Instrument], end.Seq, end.Seq+1, r.Seq-1)
+				"restore the shard's data", subscriber.ErrDiverged, r.Instrument, r.Seq, h.owner(r.Instrument), end.Seq, end.Seq+1, r.Seq-1)
 		}
 	}
 }
@@ -300,7 +304,7 @@ func (h *History) compareLast(ctx context.Context, c *client.Client, stored stre
 	close(last)
 	for r := range last {
 		if own, ok := h.Reader.At(r.GlobalSeq); ok && !outbox.Void(own) && *own != r {
-			return subscriber.Differ(h.owner[r.Instrument], &r, own)
+			return subscriber.Differ(h.owner(r.Instrument), &r, own)
 		}
 	}
 	return h.Reader.Err()

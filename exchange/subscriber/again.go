@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -131,17 +132,24 @@ func RewindAll(
 ) (again uint64, err error) {
 	for i := range m.Shards {
 		shard := &m.Shards[i]
-		held := make(map[record.Symbol]client.OpenResult, len(shard.Instruments))
-		for _, name := range shard.Instruments {
-			sym := record.MustSymbol(name)
-			held[sym] = client.OpenResult{LastSeq: stored[sym]}
-		}
 		reader, err := outbox.OpenReader(dir, CursorName(shard.Name))
 		for errors.Is(err, outbox.ErrCursorInUse) && sleep.For(ctx, cursorPause) {
 			reader, err = outbox.OpenReader(dir, CursorName(shard.Name))
 		}
 		if err != nil {
 			return 0, err
+		}
+		if len(shard.Patterns) > 0 {
+			kept, err := streamsBehind(reader)
+			if err != nil {
+				return 0, errors.Join(err, reader.Close())
+			}
+			shard = m.Naming(maps.Keys(kept)).Shard(shard.Name)
+		}
+		held := make(map[record.Symbol]client.OpenResult, len(shard.Instruments))
+		for _, name := range shard.Instruments {
+			sym := record.MustSymbol(name)
+			held[sym] = client.OpenResult{LastSeq: stored[sym]}
 		}
 		delivered := reader.Cursor()
 		n, err := Rewind(reader, shard.Name, acked[shard.Name], held, nil, known)
@@ -153,6 +161,18 @@ func RewindAll(
 		}
 	}
 	return again, nil
+}
+
+// streamsBehind returns the streams of which the outbox has records behind a cursor.
+func streamsBehind(reader *outbox.Reader) (map[record.Symbol]bool, error) {
+	kept := make(map[record.Symbol]bool)
+	_, err := reader.Rewind(func(r *record.Record) (yes, more bool) {
+		if !outbox.Void(r) {
+			kept[r.Instrument] = true
+		}
+		return false, true
+	})
+	return kept, err
 }
 
 // gap is a run of records that neither a shard nor the outbox has.

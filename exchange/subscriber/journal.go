@@ -132,13 +132,14 @@ func (j *journalRun) fill(ctx context.Context) (uint64, error) {
 		return 0, errNewShard
 	}
 	through, known := j.senders[0].reader.Published(), j.known()
+	shards := j.config.Storage.Shards().Naming(maps.Keys(known))
 	g, filling := errgroup.WithContext(ctx)
 	for _, sd := range j.senders {
 		sd.begun, sd.last, sd.through = false, math.MaxUint32, through
 		clear(sd.foreign) // streams may have moved since the sender began
 		maps.DeleteFunc(sd.streams, func(sym record.Symbol, _ *stream) bool { return j.journal.Storage.Owner(sym) != sd.shard })
 		sd.used = slices.DeleteFunc(sd.used, func(s *stream) bool { return sd.streams[s.sym] == nil })
-		for _, name := range cmp.Or(j.config.Storage.Shards().Shard(sd.shard), new(client.Shard)).Instruments {
+		for _, name := range cmp.Or(shards.Shard(sd.shard), new(client.Shard)).Instruments {
 			sym := record.MustSymbol(name)
 			sd.streams[sym] = cmp.Or(sd.streams[sym], &stream{sym: sym})
 			sd.streams[sym].durable = known[sym]

@@ -2,12 +2,14 @@ package journal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"time"
 
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -93,7 +95,27 @@ func (r Remote) Deliver(ctx context.Context, shard string) (Link[*storagepb.Deli
 	}); err != nil {
 		return nil, nil, err
 	}
-	return remoteLink[*storagepb.Delivery]{w, r.AnswerTimeout, to.Send}, to.Position, nil
+	return remoteLink[*storagepb.Delivery]{w, r.AnswerTimeout, func(d *storagepb.Delivery) error {
+		err := to.Send(d)
+		if errors.Is(err, rpcerr.ErrNotOwner) && rpcerr.FromError(err).Where == "" {
+			err = errors.Join(err, r.claim(ctx, shard, d)) // for the next connection
+		}
+		return err
+	}}, to.Position, nil
+}
+
+// claim gives a shard the instruments of a delivery that it has refused. It was down when they were listed, or has lost
+// them from its list since.
+func (r Remote) claim(ctx context.Context, shard string, d *storagepb.Delivery) error {
+	names := make([]string, len(d.Batches))
+	for i, packed := range d.Batches {
+		b, err := record.CheckPacked(packed)
+		if err != nil {
+			return err
+		}
+		names[i] = b.Instrument.String()
+	}
+	return r.Client.ClaimUnheld(ctx, shard, names)
 }
 
 // Owner implements Storage.

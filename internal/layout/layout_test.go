@@ -78,7 +78,7 @@ var allowed = map[string][]string{
 	"storagenode/internal/boltlog":   {"record", "storagenode/datadir", "storagenode/durable", "storagenode/raftlog", "storagenode/statemachine", "storagenode/wal"},
 	"exchange/internal/firstrelease": {"record", "exchange/account", "exchange/order", "exchange/snapshot"},
 	"internal/journal/frame":         {"record"},
-	"internal/journal":               {"internal/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
+	"internal/journal":               {"storagenode/rpcerr", "internal/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/move":                  {"record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/sim":                   {"internal/journal", "internal/journal/frame", "internal/pairrules", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/sim/simulate":          {"internal/sim"},
@@ -130,8 +130,8 @@ var allowed = map[string][]string{
 	"exchange/subscriber": {
 		"internal/journal", "internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
-	"exchange/held":   {"record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
-	"exchange":        {"internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
+	"exchange/held":   {"internal/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
+	"exchange":        {"internal/placement", "internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
 	"exchange/pair":   {"identity", "internal/atomicfile", "internal/pairrules", "storagenode/hosts", "storagenode/rpcerr", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/router", "exchange/server", "exchange/subscriber"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/program"},
 	"exchange/command": {

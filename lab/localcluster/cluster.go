@@ -20,7 +20,8 @@ import (
 type Shard struct {
 	Name        string
 	Instruments []string
-	Replicas    int // 1, 3, 5 or 7
+	Replicas    int      // 1, 3, 5 or 7
+	Patterns    []string // see client.Shard
 }
 
 // Options configure a cluster.

@@ -23,7 +23,7 @@ func Layout(dir string) (cluster string, shards []Shard, err error) {
 		return "", nil, fmt.Errorf("local cluster: %w", err)
 	}
 	for _, s := range m.Shards {
-		shards = append(shards, Shard{Name: s.Name, Instruments: s.Instruments, Replicas: len(s.Members)})
+		shards = append(shards, Shard{Name: s.Name, Instruments: s.Instruments, Patterns: s.Patterns, Replicas: len(s.Members)})
 	}
 	return m.Cluster, shards, nil
 }
@@ -50,7 +50,7 @@ func (c *Cluster) keepLayout() error {
 	for i := range c.options.Shards {
 		s := &c.options.Shards[i]
 		wanted := s.Instruments
-		s.Instruments = slices.Clone(kept.Shard(s.Name).Instruments)
+		s.Instruments, s.Patterns = slices.Clone(kept.Shard(s.Name).Instruments), kept.Shard(s.Name).Patterns
 		for _, name := range wanted {
 			if kept.ShardOf(name) == nil {
 				s.Instruments = append(s.Instruments, name)

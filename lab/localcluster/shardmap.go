@@ -21,7 +21,7 @@ const leaderWait = 30 * time.Second
 func (c *Cluster) Map() *client.Map {
 	m := &client.Map{Cluster: c.options.Cluster}
 	for _, s := range c.options.Shards {
-		shard := client.Shard{Name: s.Name, Instruments: s.Instruments}
+		shard := client.Shard{Name: s.Name, Instruments: s.Instruments, Patterns: s.Patterns}
 		for _, member := range c.Of(s.Name) {
 			shard.Members = append(shard.Members, client.Member{ID: member.ID, Address: member.Address})
 		}
@@ -102,7 +102,7 @@ func assign(ctx context.Context, c *client.Client, s *Shard, leader string) erro
 		owned[st.Instrument] = !st.Released
 	}
 	if slices.ContainsFunc(s.Instruments, func(name string) bool { return !owned[name] }) {
-		_, err = c.AssignInstruments(ctx, s.Name, s.Instruments)
+		_, err = c.AssignInstruments(ctx, s.Name, c.Map().ListOf(s.Name, held))
 	}
 	return err
 }

@@ -36,6 +36,8 @@ func (c *Config) series(day time.Time) []string {
 	return names
 }
 
+func inSeries(name string) bool { return strings.HasPrefix(name, seriesPrefix) }
+
 // assign gives the shards and the map the series of the last days. It waits until the shards release the older ones.
 func (r *run) assign(ctx context.Context, days []time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*r.KeepHot+releaseWait)
@@ -45,7 +47,7 @@ func (r *run) assign(ctx context.Context, days []time.Time) error {
 		return err
 	}
 	for i := range m.Shards {
-		m.Shards[i].Instruments = slices.DeleteFunc(m.Shards[i].Instruments, func(name string) bool { return strings.HasPrefix(name, seriesPrefix) })
+		m.Shards[i].Instruments = slices.DeleteFunc(m.Shards[i].Instruments, inSeries)
 	}
 	for _, day := range days[max(len(days)-seriesKeptDays, 0):] {
 		for i, name := range r.series(day) {
@@ -73,6 +75,9 @@ func (r *run) assign(ctx context.Context, days []time.Time) error {
 		}
 		r.names += len(st.Instruments)
 	}
+	// The last shard has its series by a pattern, which also matches the names that the others have released.
+	last := &m.Shards[len(m.Shards)-1]
+	last.Instruments, last.Patterns = slices.DeleteFunc(last.Instruments, inSeries), []string{seriesPrefix + "*"}
 	content, err := m.YAML()
 	if err != nil {
 		return err

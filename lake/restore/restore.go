@@ -158,6 +158,14 @@ func (r *run) prepare(ctx context.Context) error {
 			r.streams[sym] = &stream{shard: shard.Name, stays: true}
 			continue
 		}
+		if stats == nil && r.Client.ByPattern(sym.String()) != nil {
+			if err := r.readEnded(ctx); err != nil {
+				return err
+			}
+			if r.ended.lastSeqs[sym] == 0 { // opening the stream claims it
+				stats = &storagepb.InstrumentStats{Instrument: sym.String()}
+			}
+		}
 		if shard == nil || stats == nil || stats.Released {
 			if r.streams[sym], err = r.leaveInLake(ctx, sym); err != nil {
 				return err

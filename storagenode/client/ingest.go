@@ -47,6 +47,11 @@ func (c *Client) OpenStreams(ctx context.Context, syms []record.Symbol, epoch ui
 	for _, sym := range syms[1:min(len(syms), openStreamsMax)] {
 		req.More = append(req.More, sym.String())
 	}
+	if c.Map().HasPatterns() {
+		if err := c.claimToOpen(ctx, s.def.Name, append([]string{req.Instrument}, req.More...)); err != nil {
+			return nil, fmt.Errorf("open stream %s: %w", syms[0], err)
+		}
+	}
 	var answer *storagepb.OpenStreamResponse
 	err = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) error {
 		ctx, cancel := c.attempt(ctx)

@@ -150,10 +150,7 @@ func (c *Client) Deliver(ctx context.Context, shardName string) (*Deliverer, err
 	if err != nil {
 		return nil, err
 	}
-	if len(c.instrumentsOf(shardName)) == 0 {
-		// A shard without instruments admits only a restore. It gets no records, but must learn positions all the same.
-		ctx = Restoring(ctx)
-	}
+	ctx = c.markUnnamed(ctx, shardName)
 	d := &Deliverer{shard: s}
 	err = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
 		if err := c.askForLeader(ctx, s, conn); err != nil {

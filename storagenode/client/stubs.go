@@ -119,8 +119,15 @@ func (c *Client) shardToRead(ctx context.Context, sym record.Symbol) (*shard, er
 // mappedStubs returns the stubs of the instruments that the map gives a shard, except those in answered. A map may keep
 // released names, and their streams must not seem lost to its users.
 func (c *Client) mappedStubs(ctx context.Context, shardName string, from Replica, answered map[string]bool) (*storagepb.FindStubsResponse, error) {
-	names := slices.DeleteFunc(slices.Clone(c.instrumentsOf(shardName)), func(name string) bool { return answered[name] })
-	return c.Stubs(ctx, shardName, from, names)
+	names := slices.Clone(c.instrumentsOf(shardName))
+	if !from.stale() { // a stale read must work without a leader
+		matched, err := c.heldByPattern(ctx, shardName)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, matched...)
+	}
+	return c.Stubs(ctx, shardName, from, slices.DeleteFunc(names, func(name string) bool { return answered[name] }))
 }
 
 // addStubs adds mappedStubs to the list of all instruments of a shard.

@@ -47,9 +47,9 @@ const (
 	commandDelivery    commandKind = 9
 	commandStubs       commandKind = 10
 
-	commandMoveStep             commandKind = 12
-	commandMoveCopy             commandKind = 13
-	commandDeliveryAfterArrival commandKind = 14
+	commandMoveStep             commandKind = 11
+	commandMoveCopy             commandKind = 12
+	commandDeliveryAfterArrival commandKind = 13
 
 	lastCommand = commandDeliveryAfterArrival
 )

@@ -3072,6 +3072,86 @@ func (*RestoreStubsResponse) Descriptor() ([]byte, []int) {
 	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{39}
 }
 
+type ClaimRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Instruments   []string               `protobuf:"bytes,1,rep,name=instruments,proto3" json:"instruments,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClaimRequest) Reset() {
+	*x = ClaimRequest{}
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClaimRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClaimRequest) ProtoMessage() {}
+
+func (x *ClaimRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClaimRequest.ProtoReflect.Descriptor instead.
+func (*ClaimRequest) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *ClaimRequest) GetInstruments() []string {
+	if x != nil {
+		return x.Instruments
+	}
+	return nil
+}
+
+type ClaimResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClaimResponse) Reset() {
+	*x = ClaimResponse{}
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClaimResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClaimResponse) ProtoMessage() {}
+
+func (x *ClaimResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_storage_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClaimResponse.ProtoReflect.Descriptor instead.
+func (*ClaimResponse) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_storage_proto_rawDescGZIP(), []int{41}
+}
+
 var File_storagenode_storagepb_storage_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_storage_proto_rawDesc = "" +
@@ -3334,7 +3414,10 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"lastRecord\x12\x14\n" +
 	"\x05chain\x18\x03 \x01(\rR\x05chain\x12\x1b\n" +
 	"\tid_ranges\x18\x04 \x03(\x04R\bidRanges\"\x16\n" +
-	"\x14RestoreStubsResponse*\xc7\x02\n" +
+	"\x14RestoreStubsResponse\"0\n" +
+	"\fClaimRequest\x12 \n" +
+	"\vinstruments\x18\x01 \x03(\tR\vinstruments\"\x0f\n" +
+	"\rClaimResponse*\xc7\x02\n" +
 	"\x04Code\x12\x14\n" +
 	"\x10CODE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fCODE_NOT_LEADER\x10\x01\x12\x12\n" +
@@ -3377,7 +3460,9 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x05Stubs\x12_\n" +
 	"\x04Find\x12*.countinghouse.storage.v1.FindStubsRequest\x1a+.countinghouse.storage.v1.FindStubsResponse\x12_\n" +
 	"\x04List\x12*.countinghouse.storage.v1.ListStubsRequest\x1a+.countinghouse.storage.v1.FindStubsResponse\x12h\n" +
-	"\aRestore\x12-.countinghouse.storage.v1.RestoreStubsRequest\x1a..countinghouse.storage.v1.RestoreStubsResponseB>Z<github.com/countinghouse/countinghouse/storagenode/storagepbb\x06proto3"
+	"\aRestore\x12-.countinghouse.storage.v1.RestoreStubsRequest\x1a..countinghouse.storage.v1.RestoreStubsResponse2b\n" +
+	"\x06Claims\x12X\n" +
+	"\x05Claim\x12&.countinghouse.storage.v1.ClaimRequest\x1a'.countinghouse.storage.v1.ClaimResponseB>Z<github.com/countinghouse/countinghouse/storagenode/storagepbb\x06proto3"
 
 var (
 	file_storagenode_storagepb_storage_proto_rawDescOnce sync.Once
@@ -3392,7 +3477,7 @@ func file_storagenode_storagepb_storage_proto_rawDescGZIP() []byte {
 }
 
 var file_storagenode_storagepb_storage_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_storagenode_storagepb_storage_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_storagenode_storagepb_storage_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_storagenode_storagepb_storage_proto_goTypes = []any{
 	(Code)(0),                          // 0: countinghouse.storage.v1.Code
 	(*ErrorDetail)(nil),                // 1: countinghouse.storage.v1.ErrorDetail
@@ -3435,6 +3520,8 @@ var file_storagenode_storagepb_storage_proto_goTypes = []any{
 	(*RestoreStubsRequest)(nil),        // 38: countinghouse.storage.v1.RestoreStubsRequest
 	(*Stub)(nil),                       // 39: countinghouse.storage.v1.Stub
 	(*RestoreStubsResponse)(nil),       // 40: countinghouse.storage.v1.RestoreStubsResponse
+	(*ClaimRequest)(nil),               // 41: countinghouse.storage.v1.ClaimRequest
+	(*ClaimResponse)(nil),              // 42: countinghouse.storage.v1.ClaimResponse
 }
 var file_storagenode_storagepb_storage_proto_depIdxs = []int32{
 	0,  // 0: countinghouse.storage.v1.ErrorDetail.code:type_name -> countinghouse.storage.v1.Code
@@ -3468,27 +3555,29 @@ var file_storagenode_storagepb_storage_proto_depIdxs = []int32{
 	35, // 28: countinghouse.storage.v1.Stubs.Find:input_type -> countinghouse.storage.v1.FindStubsRequest
 	36, // 29: countinghouse.storage.v1.Stubs.List:input_type -> countinghouse.storage.v1.ListStubsRequest
 	38, // 30: countinghouse.storage.v1.Stubs.Restore:input_type -> countinghouse.storage.v1.RestoreStubsRequest
-	3,  // 31: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
-	5,  // 32: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
-	6,  // 33: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
-	6,  // 34: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
-	6,  // 35: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
-	11, // 36: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
-	16, // 37: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
-	21, // 38: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
-	21, // 39: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
-	21, // 40: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
-	23, // 41: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
-	25, // 42: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
-	27, // 43: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
-	29, // 44: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
-	32, // 45: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
-	34, // 46: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
-	37, // 47: countinghouse.storage.v1.Stubs.Find:output_type -> countinghouse.storage.v1.FindStubsResponse
-	37, // 48: countinghouse.storage.v1.Stubs.List:output_type -> countinghouse.storage.v1.FindStubsResponse
-	40, // 49: countinghouse.storage.v1.Stubs.Restore:output_type -> countinghouse.storage.v1.RestoreStubsResponse
-	31, // [31:50] is the sub-list for method output_type
-	12, // [12:31] is the sub-list for method input_type
+	41, // 31: countinghouse.storage.v1.Claims.Claim:input_type -> countinghouse.storage.v1.ClaimRequest
+	3,  // 32: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
+	5,  // 33: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
+	6,  // 34: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
+	6,  // 35: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
+	6,  // 36: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
+	11, // 37: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
+	16, // 38: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
+	21, // 39: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
+	21, // 40: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
+	21, // 41: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
+	23, // 42: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
+	25, // 43: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
+	27, // 44: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
+	29, // 45: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
+	32, // 46: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
+	34, // 47: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
+	37, // 48: countinghouse.storage.v1.Stubs.Find:output_type -> countinghouse.storage.v1.FindStubsResponse
+	37, // 49: countinghouse.storage.v1.Stubs.List:output_type -> countinghouse.storage.v1.FindStubsResponse
+	40, // 50: countinghouse.storage.v1.Stubs.Restore:output_type -> countinghouse.storage.v1.RestoreStubsResponse
+	42, // 51: countinghouse.storage.v1.Claims.Claim:output_type -> countinghouse.storage.v1.ClaimResponse
+	32, // [32:52] is the sub-list for method output_type
+	12, // [12:32] is the sub-list for method input_type
 	12, // [12:12] is the sub-list for extension type_name
 	12, // [12:12] is the sub-list for extension extendee
 	0,  // [0:12] is the sub-list for field type_name
@@ -3505,9 +3594,9 @@ func file_storagenode_storagepb_storage_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_storagenode_storagepb_storage_proto_rawDesc), len(file_storagenode_storagepb_storage_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   40,
+			NumMessages:   42,
 			NumExtensions: 0,
-			NumServices:   4,
+			NumServices:   5,
 		},
 		GoTypes:           file_storagenode_storagepb_storage_proto_goTypes,
 		DependencyIndexes: file_storagenode_storagepb_storage_proto_depIdxs,

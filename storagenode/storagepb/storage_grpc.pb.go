@@ -1073,3 +1073,111 @@ var Stubs_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "storagenode/storagepb/storage.proto",
 }
+
+const (
+	Claims_Claim_FullMethodName = "/countinghouse.storage.v1.Claims/Claim"
+)
+
+// ClaimsClient is the client API for Claims service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Claims lets a writer give a shard the instruments that the shard map's patterns match.
+type ClaimsClient interface {
+	// Claim adds instruments to the shard's list. It skips those that have moved away.
+	Claim(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*ClaimResponse, error)
+}
+
+type claimsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewClaimsClient(cc grpc.ClientConnInterface) ClaimsClient {
+	return &claimsClient{cc}
+}
+
+func (c *claimsClient) Claim(ctx context.Context, in *ClaimRequest, opts ...grpc.CallOption) (*ClaimResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ClaimResponse)
+	err := c.cc.Invoke(ctx, Claims_Claim_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ClaimsServer is the server API for Claims service.
+// All implementations must embed UnimplementedClaimsServer
+// for forward compatibility.
+//
+// Claims lets a writer give a shard the instruments that the shard map's patterns match.
+type ClaimsServer interface {
+	// Claim adds instruments to the shard's list. It skips those that have moved away.
+	Claim(context.Context, *ClaimRequest) (*ClaimResponse, error)
+	mustEmbedUnimplementedClaimsServer()
+}
+
+// UnimplementedClaimsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedClaimsServer struct{}
+
+func (UnimplementedClaimsServer) Claim(context.Context, *ClaimRequest) (*ClaimResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Claim not implemented")
+}
+func (UnimplementedClaimsServer) mustEmbedUnimplementedClaimsServer() {}
+func (UnimplementedClaimsServer) testEmbeddedByValue()                {}
+
+// UnsafeClaimsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ClaimsServer will
+// result in compilation errors.
+type UnsafeClaimsServer interface {
+	mustEmbedUnimplementedClaimsServer()
+}
+
+func RegisterClaimsServer(s grpc.ServiceRegistrar, srv ClaimsServer) {
+	// If the following call panics, it indicates UnimplementedClaimsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Claims_ServiceDesc, srv)
+}
+
+func _Claims_Claim_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ClaimRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClaimsServer).Claim(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Claims_Claim_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClaimsServer).Claim(ctx, req.(*ClaimRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Claims_ServiceDesc is the grpc.ServiceDesc for Claims service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Claims_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "countinghouse.storage.v1.Claims",
+	HandlerType: (*ClaimsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Claim",
+			Handler:    _Claims_Claim_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "storagenode/storagepb/storage.proto",
+}

@@ -55,7 +55,7 @@ func Compare(ctx context.Context, c *client.Client, shard client.Shard, wait tim
 		if out.Answered < 2 && len(shard.Members) > 1 {
 			return out, errors.New("fewer than two replicas answer: there is nothing to compare")
 		}
-		if cmp.settled(shard.Instruments) || len(cmp.differences) > 0 || time.Now().After(deadline) || ctx.Err() != nil {
+		if cmp.settled(cmp.streams(shard)) || len(cmp.differences) > 0 || time.Now().After(deadline) || ctx.Err() != nil {
 			break
 		}
 		time.Sleep(comparePause)
@@ -123,6 +123,20 @@ func (c *comparison) differ(format string, args ...any) {
 	}
 }
 
+// streams returns those that the shard names, and those with records that a pattern or a move has brought.
+func (c *comparison) streams(shard client.Shard) []string {
+	names := slices.Clone(shard.Instruments)
+	for _, held := range c.latest {
+		for name, st := range held {
+			if st.LastSeq > 0 && !st.Released {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // settled reports whether all members are at the same place in all streams.
 func (c *comparison) settled(instruments []string) bool {
 	return !slices.ContainsFunc(instruments, func(name string) bool { return c.apart(name) != "" })
@@ -167,7 +181,7 @@ func (c *comparison) findings(shard client.Shard) []Finding {
 	for _, d := range c.differences {
 		all = append(all, Finding{What: d + "; find out which one is right with verify of the stopped members, and replace the other"})
 	}
-	for _, name := range shard.Instruments {
+	for _, name := range c.streams(shard) {
 		apart := c.apart(name)
 		if apart != "" && c.steady {
 			all = append(all, Finding{What: apart + ", though they have applied the same entries of the log; replace the member that is wrong"})
