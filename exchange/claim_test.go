@@ -3,12 +3,18 @@ package exchange
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/countinghouse/countinghouse/internal/move"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // startPatterns starts shards whose map names no instrument. Nobody assigns anything to s2.
@@ -91,5 +97,23 @@ func TestAWipedShardGetsWhatItsPatternsMatch(t *testing.T) {
 				mustRebuild(t, storage.Map(), closeDrained(t, x))
 			})
 		}
+	}
+}
+
+func TestOnlyTheRestoreClaimsInAShardThatWaitsForIt(t *testing.T) {
+	t.Parallel()
+	m := startShards(t, []localcluster.Shard{{Name: "s1", Instruments: []string{record.RestoreStream}, Replicas: 1}}).Map()
+	conn, err := grpc.NewClient(m.Shards[0].Members[0].Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	ctx := metadata.AppendToOutgoingContext(bounded(t), client.ClusterKey, m.Cluster, client.ShardKey, "s1", client.UnnamedKey, "1")
+	claims, req := storagepb.NewClaimsClient(conn), &storagepb.ClaimRequest{Instruments: []string{"IF2501"}}
+	if _, err := claims.Claim(ctx, req); err == nil || !strings.Contains(err.Error(), "being restored") {
+		t.Errorf("a writer: %v", err)
+	}
+	if _, err := claims.Claim(client.Restoring(ctx), req); err != nil {
+		t.Errorf("the restore: %v", err)
 	}
 }

@@ -97,7 +97,7 @@ func (i *ingest) admit(ctx context.Context, syms []record.Symbol) (owned int, er
 	defer view.Release()
 	owns := view.Shard.Knows
 	switch {
-	case !view.Shard.Assigned() && len(md.Get(client.UnnamedKey)) == 0:
+	case !view.Shard.Assigned() && (len(md.Get(client.UnnamedKey)) == 0 || i.server.replica.HasFirstInstruments()):
 		if err := i.server.replica.CheckWritable(); err != nil { // report the cause, such as full disks
 			return 0, err
 		}

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // Defaults apply where a shard's spec has no value.
@@ -256,6 +257,10 @@ func args(s *v1.InstrumentShard, member string, f Formation) []string {
 	}
 	if len(f.Peers) == 0 {
 		return append(out, "--join")
+	}
+	// An exchange may claim instruments as soon as the shard has a leader, so the mark cannot wait for the operator.
+	if len(s.Spec.Patterns) > 0 && s.Spec.Restore != nil {
+		out = append(out, "--instruments="+record.RestoreStream)
 	}
 	var peers []string
 	for _, p := range f.Peers {

@@ -265,3 +265,14 @@ func TestARestoreRunsBesideTheLake(t *testing.T) {
 		t.Errorf("%+v", term)
 	}
 }
+
+func TestAShardWithPatternsFormsAsBeingRestored(t *testing.T) {
+	s := shard()
+	s.Spec.Patterns = []string{"*"}
+	for _, s.Spec.Restore = range []*v1.RestoreSpec{nil, {}} {
+		got := args(s, "futures-0", Formation{Peers: []string{"futures-0"}})
+		if slices.Contains(got, "--instruments=__RESTORE__") != (s.Spec.Restore != nil) {
+			t.Errorf("with restore %v: %v", s.Spec.Restore, got)
+		}
+	}
+}

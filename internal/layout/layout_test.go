@@ -210,7 +210,7 @@ var allowed = map[string][]string{
 	"config/crd":               {},
 	"controllers":              {"controllers/internal/note", "internal/move", "record", "internal/connlimit", "storagenode/hosts", "api/v1", "controllers/certificates", "controllers/decide", "controllers/podstate", "controllers/reclaim", "controllers/resource", "controllers/retry", "identity", "storagenode/client", "storagenode/storagepb"},
 	"controllers/certificates": {"identity"},
-	"controllers/resource":     {"api/v1"},
+	"controllers/resource":     {"api/v1", "record"},
 	"controllers/decide":       {"internal/move", "internal/placement", "record", "api/v1", "controllers/podstate", "controllers/resource", "storagenode/client", "storagenode/storagepb"},
 	"controllers/departure":    {"api/v1", "internal/sleep"},
 	"controllers/hold":         {"controllers/podstate", "controllers/resource", "controllers/retry"},

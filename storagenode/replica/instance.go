@@ -313,3 +313,6 @@ func (r *Replica) setFirstInstruments() error {
 	}
 	return r.SetOwned(r.ctx, r.cfg.Instruments)
 }
+
+// HasFirstInstruments reports whether this member assigns instruments to a new shard that it leads.
+func (r *Replica) HasFirstInstruments() bool { return len(r.cfg.Instruments) > 0 }
