@@ -125,6 +125,7 @@ func symbol(name string) (record.Symbol, error) {
 type pendingBatch struct {
 	answer   *storagepb.AppendResponse // complete if proposal is nil
 	proposal *replica.Proposal
+	request  *storagepb.AppendRequest
 	records  int
 	arrived  time.Time
 }
@@ -184,7 +185,7 @@ func (i *ingest) receive(ctx context.Context, stream appendStreamServer, place *
 // take checks a batch and proposes it. If a check fails, only this batch is refused; the
 // stream continues.
 func (i *ingest) take(ctx context.Context, req *storagepb.AppendRequest) *pendingBatch {
-	p := &pendingBatch{arrived: time.Now(), answer: &storagepb.AppendResponse{}}
+	p := &pendingBatch{request: req, arrived: time.Now(), answer: &storagepb.AppendResponse{}}
 	parse, packed := record.ParseBatch, []byte(nil)
 	if req.Packed {
 		parse, packed = memtable.ParsePacked, req.Batch
@@ -237,6 +238,9 @@ func (i *ingest) complete(p *pendingBatch) {
 	m := i.server.metrics
 	if p.proposal != nil {
 		last, err := p.proposal.Wait()
+		if errors.Is(err, rpcerr.ErrDuplicate) {
+			err = i.confirmDuplicate(p.request, asRPCError(err))
+		}
 		p.answer.LastSeq = last
 		if err != nil {
 			e := asRPCError(err)

@@ -18,6 +18,9 @@ func TestAppendIsExactlyOnce(t *testing.T) {
 		t.Fatalf("an empty stream opened as %+v", r)
 	}
 	stored(t, send(t, leader, batch(t, "A", 1, 1, 10), batch(t, "A", 1, 11, 5)))
+	other := records("A", 1, 10)
+	other[4].OrderInsert().Volume++
+	otherBatch, _ := record.AppendBatch(nil, 1, other)
 	for _, a := range []struct {
 		name       string
 		batch      []byte
@@ -26,6 +29,7 @@ func TestAppendIsExactlyOnce(t *testing.T) {
 	}{
 		{"duplicate", batch(t, "A", 1, 11, 5), storagepb.Code_CODE_DUPLICATE, 0, 15},
 		{"old duplicate", batch(t, "A", 1, 1, 10), storagepb.Code_CODE_DUPLICATE, 0, 15},
+		{"another record under a used seq", otherBatch, storagepb.Code_CODE_INVALID, 16, 15},
 		{"gap", batch(t, "A", 1, 17, 5), storagepb.Code_CODE_GAP, 16, 0},
 		{"straddle", batch(t, "A", 1, 14, 5), storagepb.Code_CODE_GAP, 16, 0},
 		{"not owner", batch(t, "Z", 1, 1, 1), storagepb.Code_CODE_NOT_OWNER, 0, 0},

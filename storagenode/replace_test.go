@@ -43,6 +43,9 @@ func publish(t *testing.T, w *outbox.Writer) *publisher {
 			for i := range slots {
 				slots[i] = w.Next()
 				*slots[i] = records("A", seq, 1)[0]
+				if seq == 1 {
+					slots[i].Type = record.TypeInstrumentListed
+				}
 				seq++
 			}
 			w.Commit()

@@ -35,7 +35,8 @@ type Info struct {
 	Whole          []Run     // their ranges, ascending
 	Problems       []Problem // empty when all is well
 
-	oldest uint64 // position of the oldest cursor, or the base
+	oldest   uint64 // position of the oldest cursor, or the base
+	lastSeqs map[record.Symbol]uint64
 }
 
 // Run is a range of global sequence numbers, both ends included.
@@ -76,7 +77,7 @@ func Inspect(dir string) (*Info, error) {
 		Dir: dir, Cluster: h.cluster, OpenCount: h.openCount, BootID: h.bootID,
 		SegmentRecords: h.segmentRecords, Base: h.base, Published: c.published.Load(), WriterPID: lastWriter(dir),
 	}
-	info.First = info.Published + 1
+	info.First, info.lastSeqs = info.Published+1, make(map[record.Symbol]uint64)
 	info.checkHeaders(c)
 	numbers, err := listSegments(dir)
 	if err != nil {
@@ -178,6 +179,9 @@ func (info *Info) checkSegment(dir string, h *header, number, behind uint64) (ui
 			if errors.Is(err, ErrVersion) {
 				return 0, fmt.Errorf("outbox: %s: %w", path, err)
 			}
+			if err == nil {
+				err = info.checkSeq(&s.slots[i])
+			}
 			runs.add(i, g, err)
 			continue
 		}
@@ -190,10 +194,20 @@ func (info *Info) checkSegment(dir string, h *header, number, behind uint64) (ui
 	}
 	runs.end()
 	if checkSegmentHeader(s.data, h, number) != nil { // recycled meanwhile
+		clear(info.lastSeqs)
 		return behind, nil
 	}
 	runs.keep()
 	return behind, nil
+}
+
+// checkSeq returns an error if the writer has given r the seq of an earlier record of its stream.
+func (info *Info) checkSeq(r *record.Record) error {
+	if last, known := info.lastSeqs[r.Instrument]; known && r.Seq <= last && !Void(r) {
+		return fmt.Errorf("record %d has %s seq %d, which an earlier record has used", r.GlobalSeq, r.Instrument, r.Seq)
+	}
+	info.lastSeqs[r.Instrument] = r.Seq
+	return nil
 }
 
 // runs groups a segment's records into ranges of intact and of damaged ones.

@@ -60,7 +60,13 @@ func (c cursors) Read(after uint64, most int) ([]record.Record, error) {
 	if err := r.Seek(after); err != nil {
 		return nil, err
 	}
-	return r.PeekWhole(most), r.Err()
+	rs := r.PeekWhole(most)
+	for i := range rs {
+		if err := checkListed(&rs[i]); err != nil {
+			return nil, err
+		}
+	}
+	return rs, r.Err()
 }
 
 func (c cursors) At(globalSeq uint64) (*record.Record, bool) {

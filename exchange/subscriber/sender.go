@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -29,6 +30,7 @@ type stream struct {
 	opened   bool
 	durable  uint64         // last seq on a quorum, as far as is known
 	next     uint64         // the seq to be gathered next
+	openedAt uint64         // the stream's last seq when it was opened
 	stored   *record.Record // the stream's last record when it was opened, or nil
 	group    group
 	received uint64 // highest seq read in this process
@@ -263,6 +265,9 @@ func (sd *sender) take(ctx context.Context, r *record.Record, now time.Time) (bo
 	if r.Seq > s.next {
 		return true, missing(sd.shard, []gap{{s.sym, s.next, r.Seq - 1}})
 	}
+	if err := checkListed(r); err != nil {
+		return true, fmt.Errorf("%w: %w", ErrOutbox, err)
+	}
 	s.next++
 	sd.batcher.add(s, r, now)
 	if sd.batcher.full(s) && sd.inFlight() < sd.options.Window {
@@ -276,7 +281,9 @@ func (sd *sender) take(ctx context.Context, r *record.Record, now time.Time) (bo
 func (sd *sender) passStored(s *stream, r *record.Record) error {
 	last := s.stored
 	switch {
-	case last == nil || r.Seq > last.Seq || r.Seq < last.Seq && r.GlobalSeq < last.GlobalSeq:
+	case r.Seq > s.openedAt || r.Seq == 0: // a session reads each record once
+		return journal.UsedSeq(r)
+	case last == nil || r.Seq < last.Seq && r.GlobalSeq < last.GlobalSeq:
 		return nil
 	case r.Seq == last.Seq && bytes.Equal(r.Bytes(), last.Bytes()):
 		return nil
@@ -405,7 +412,7 @@ func (sd *sender) resume(s *stream, res client.OpenResult) error {
 		sd.begun = false
 		return errShardLostRecords
 	}
-	s.opened, s.next, s.stored = true, res.LastSeq+1, res.LastRecord
+	s.opened, s.openedAt, s.next, s.stored = true, res.LastSeq, res.LastSeq+1, res.LastRecord
 	s.durable = max(s.durable, res.LastSeq)
 	sd.countDurable(s)
 	sd.state.Store(int32(StateRunning))

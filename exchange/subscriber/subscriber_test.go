@@ -90,6 +90,9 @@ func (r *rig) write(names []string) {
 		slot.Version, slot.Type, slot.Instrument = record.Version, record.TypeDeposit, sym
 		slot.Seq, slot.Time = uint64(len(r.published[sym])+1), time.Now().UnixNano()
 		slot.CashMove().Amount = int64(slot.GlobalSeq * 7)
+		if slot.Seq == 1 {
+			slot.Type = record.TypeInstrumentListed
+		}
 		slots = append(slots, slot)
 		r.published[sym] = append(r.published[sym], record.Record{})
 	}

@@ -130,6 +130,8 @@ func (d *delivery) take(s *stream, r *record.Record) error {
 		return fmt.Errorf("%w: shard %s holds %s, and the journal %s: they belong to different histories; restore the shard", ErrDiverged, d.shard, &s.held, r)
 	case order <= 0:
 		return nil
+	case r.Seq < s.next:
+		return UsedSeq(r)
 	case r.Seq != s.next:
 		return d.missing(r.Instrument, s.next, r.Seq-1)
 	}

@@ -23,6 +23,8 @@ type Writer struct {
 
 	epoch   uint64 // the last one that was tried
 	tenured bool   // the journal was opened in the tenure of epoch
+
+	lastSeqs map[record.Symbol]uint64 // of the streams that this process has written to
 }
 
 // Run writes until ctx ends, or an error is permanent.
@@ -93,6 +95,7 @@ func (w *Writer) resume(ctx context.Context) (*frame.Encoder, error) {
 	}
 	w.Outbox.SetDurable(state.End)
 	w.Feed.skipTo(state.End, durable)
+	w.lastSeqs = w.Feed.LastSeqs()
 	return frames, nil
 }
 
@@ -113,6 +116,9 @@ func (w *Writer) commit(link Link[[][]byte], frames *frame.Encoder, rs []record.
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrOutbox, err)
 		}
+		if err := w.checkSeqs(next[:taken]); err != nil {
+			return nil, err
+		}
 		batches, rs = append(batches, batch), append(rs, next[:taken]...)
 	}
 	if err := link.Send(batches); err != nil {
@@ -124,6 +130,28 @@ func (w *Writer) commit(link Link[[][]byte], frames *frame.Encoder, rs []record.
 		w.Feed.add(rs[:whole:whole])
 	}
 	return rs[whole:], nil
+}
+
+// checkSeqs keeps a record with a used seq from becoming durable. No shard would take it.
+func (w *Writer) checkSeqs(rs []record.Record) error {
+	for i := 0; i < len(rs); {
+		sym := rs[i].Instrument
+		last := w.lastSeqs[sym]
+		for ; i < len(rs) && rs[i].Instrument == sym; i++ {
+			if rs[i].Seq <= last {
+				return UsedSeq(&rs[i])
+			}
+			last = rs[i].Seq
+		}
+		w.lastSeqs[sym] = last
+	}
+	return nil
+}
+
+// UsedSeq returns the ErrDiverged for a record whose seq an earlier record of its stream has.
+func UsedSeq(r *record.Record) error {
+	return fmt.Errorf("%w: record %d has %s seq %d, which an earlier record has used: publish with the Writer of package countinghouse, which numbers records",
+		ErrDiverged, r.GlobalSeq, r.Instrument, r.Seq)
 }
 
 var errEnough = errors.New("read far enough")

@@ -77,7 +77,7 @@ func (s *appending) wrongBatch(p probe) ([]byte, expectation, error) {
 func (s *appending) refused(e expectation, ack client.Ack) error {
 	r := ack.Error
 	want := map[probe]storagepb.Code{
-		probeAgain: storagepb.Code_CODE_DUPLICATE, probeOlder: storagepb.Code_CODE_DUPLICATE,
+		probeAgain: storagepb.Code_CODE_DUPLICATE, probeOlder: storagepb.Code_CODE_INVALID, // its content differs
 		probeOverlap: storagepb.Code_CODE_GAP, probeGap: storagepb.Code_CODE_GAP,
 		probeOldEpoch: storagepb.Code_CODE_FENCED, probeNewEpoch: storagepb.Code_CODE_FENCED, probeCorrupt: storagepb.Code_CODE_CORRUPT,
 	}[e.probe]
