@@ -1,4 +1,9 @@
-// Package countinghouse is the Go client of Countinghouse.
+// Package countinghouse is the Go client of Countinghouse. It does three jobs:
 //
-// Prices and money are exact [Decimal] numbers. Volumes are whole lots.
+//   - [OpenWriter] stores the trades, orders and account updates of your own matching engine, without making it wait.
+//     It needs Linux.
+//   - [Follow] reads all final transactions in order, from any position.
+//   - [Dial] trades on the exchange of Countinghouse, across its failovers.
+//
+// In events, prices and money are exact [Decimal] numbers. Volumes are whole lots.
 package countinghouse

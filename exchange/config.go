@@ -17,6 +17,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/wallclock"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -41,6 +42,8 @@ type Config struct {
 	// outdated is set if InstrumentFile could not be read at the start. Instruments then apply only to an exchange that
 	// has listed none yet.
 	outdated bool
+	// acceptForeign is set for a Recorder, which has no Instruments; see OpenRecorder.
+	acceptForeign func(first *record.AccountOpened) error
 	// systemClock is set if Clock is the default.
 	systemClock bool
 	// hours, if set, has newer calendars than Instruments: those of a file that could be read but not used.

@@ -60,6 +60,9 @@ func (c *Config) LoadInstruments() error {
 // readInstruments reloads the instrument file, because a takeover may come long after Instruments were read. If the file
 // has a fault, Instruments stay and must be usable.
 func (c *Config) readInstruments() error {
+	if c.isForeign() {
+		return nil
+	}
 	owned := ownedIn(c.Shards)
 	if c.InstrumentFile != "" {
 		c.parsed = cmp.Or(c.parsed, new(listing.Cache))

@@ -125,7 +125,7 @@ func (x *Exchange) taken(instrument record.Symbol, asked map[string]readiness) e
 	if err == nil && !owned {
 		err = errors.New("it does not know the instrument yet")
 	}
-	if _, former := x.router.FormerTick(instrument); err == nil && former && lastSeq == 0 {
+	if err == nil && lastSeq == 0 && x.wasListed(instrument) {
 		err = errors.New("the name was listed before, and its stream is not there: give it to the shard that had it")
 	}
 	if err == nil {
@@ -135,6 +135,14 @@ func (x *Exchange) taken(instrument record.Symbol, asked map[string]readiness) e
 		return fmt.Errorf("%w: shard %s: %w", errUnowned, shard.Name, err)
 	}
 	return nil
+}
+
+// wasListed reports whether an instrument was delisted. A foreign engine delists none.
+func (x *Exchange) wasListed(instrument record.Symbol) (former bool) {
+	if !x.config.isForeign() {
+		_, former = x.router.FormerTick(instrument)
+	}
+	return former
 }
 
 // ownedBy returns the instruments of a shard, or an error if it accepts no writes.

@@ -36,6 +36,8 @@ func (x *Exchange) checkVacant(ctx context.Context, stored *survey, wait time.Du
 	stop := x.report(ctx, func() Progress { return Progress{Phase: PhaseWatch} })
 	defer stop()
 	switch err := presence.Check(ctx, x.client, x.seat.self, last); {
+	case errors.Is(err, ErrOccupied) && x.config.isForeign():
+		return fmt.Errorf("%w: stop it first; the option Displace (--displace) takes its place, and loses what it has not delivered", err)
 	case errors.Is(err, ErrOccupied):
 		return fmt.Errorf("%w: stop it first, or pair the two with --partner; --displace takes its place, and loses what it has not delivered", err)
 	case err != nil:

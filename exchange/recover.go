@@ -245,6 +245,8 @@ const emptyOutbox = "the outbox is empty; if this is the cluster's first start a
 // shardsNeeded returns why the start needs the shards, or "" if it does not.
 func (r *recovery) shardsNeeded() string {
 	switch {
+	case r.config.isForeign():
+		return "only they know how far the engine has got"
 	case r.known.NeedsShards:
 		return "the machine went down since the outbox was last checked, and only the shards know what it lost"
 	case r.empty() && !r.config.Init:
@@ -313,7 +315,7 @@ func (r *recovery) takeOver(ctx context.Context) error {
 
 // agree checks that outbox and shards have the same history.
 func (r *recovery) agree(ctx context.Context) error {
-	if err := cmp.Or(r.checkAhead(), r.checkFinal()); err != nil {
+	if err := cmp.Or(r.checkEngine(ctx), r.checkAhead(), r.checkFinal()); err != nil {
 		return err
 	}
 	return r.compare(ctx)

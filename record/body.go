@@ -231,15 +231,24 @@ type AccountUpdate struct {
 // AccountOpened adds an account, in AccountStream. All other records give money in minor units of the account's
 // currency. The exception is an instrument with a Quote asset, whose margins and fees are in that asset.
 //
-// With Account 0 it opens nothing: it ends the records of release 715613b, which stated no currency.
+// With Account 0 it opens nothing: it ends the records of release 715613b, which stated no currency. If Foreign is set
+// too, it is a sequence mark: it states a foreign engine's own number of the transaction that it ends.
 type AccountOpened struct {
 	Header
 	Account     uint64  // 48
 	Currency    [8]byte // 56: such as "CNY", padded with zero bytes
 	Decimals    uint8   // 64: a minor unit is 10^-Decimals of the currency
-	_           [7]byte
+	Foreign     uint8   // 65: 1 in a sequence mark
+	_           [6]byte
 	Participant Symbol // 72: the account's owner, zero for none
-	_           [40]byte
+	Sequence    uint64 // 88: of a sequence mark
+	_           [32]byte
+}
+
+// IsSequenceMark reports whether r is a foreign engine's sequence mark; see AccountOpened. Such an engine's
+// AccountStream begins with one.
+func (r *Record) IsSequenceMark() bool {
+	return r.Type == TypeAccountOpened && r.AccountOpened().Account == 0 && r.AccountOpened().Foreign == 1
 }
 
 // CashMove is the body of Deposit and Withdraw. In AccountStream it moves cash or a named

@@ -159,7 +159,11 @@ func (r *Record) Fields() []Field {
 		}
 	case TypeAccountOpened:
 		b := r.AccountOpened()
-		return []Field{{"account", b.Account}, {"currency", string(bytes.TrimRight(b.Currency[:], "\x00"))}, {"decimals", uint64(b.Decimals)}, {"participant", b.Participant.String()}}
+		fields := []Field{{"account", b.Account}, {"currency", string(bytes.TrimRight(b.Currency[:], "\x00"))}, {"decimals", uint64(b.Decimals)}, {"participant", b.Participant.String()}}
+		if b.Foreign != 0 || b.Sequence != 0 {
+			fields = append(fields, Field{"foreign", uint64(b.Foreign)}, Field{"sequence", b.Sequence})
+		}
+		return fields
 	case TypeDeposit, TypeWithdraw:
 		b := r.CashMove()
 		return []Field{
@@ -249,7 +253,7 @@ func (r *Record) Diff(other *Record) []string {
 		mine, theirs = mine[:headerFields], theirs[:headerFields]
 	}
 	var differ []string
-	for i := range mine {
+	for i := range min(len(mine), len(theirs)) { // a sequence mark has more
 		if mine[i].Value != theirs[i].Value {
 			differ = append(differ, fmt.Sprintf("%s %v not %v", mine[i].Name, mine[i].Value, theirs[i].Value))
 		}

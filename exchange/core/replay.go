@@ -184,6 +184,9 @@ func (p *Replayer) applyCut(r *record.Record) {
 func (p *Replayer) applyAccount(r *record.Record) error {
 	switch r.Type {
 	case record.TypeAccountOpened:
+		if r.IsSequenceMark() {
+			return errors.New("a foreign engine has written these records: give this exchange a cluster of its own")
+		}
 		b := r.AccountOpened()
 		upgrades := b.Account == upgradeAccount && (p.firstRelease || p.undecided() && p.e.ledger.Len() > 0)
 		p.e.money = order.Asset{Decimals: b.Decimals}

@@ -136,6 +136,9 @@ func (g *Gateway) Published() uint64 { return g.sink.Published() }
 // HoldOrders makes the sink count as full for the class Orders, or ends that. It returns the previous setting.
 func (g *Gateway) HoldOrders(hold bool) bool { return g.held.Swap(hold) }
 
+// OrdersHeld returns the setting of HoldOrders.
+func (g *Gateway) OrdersHeld() bool { return g.held.Load() }
+
 func (g *Gateway) reserve(worst int, class Class) bool {
 	if class == Orders {
 		return !g.held.Load() && g.sink.Reserve(worst+g.headroom)

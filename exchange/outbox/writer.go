@@ -167,6 +167,10 @@ func (w *Writer) Next() *record.Record {
 	return r
 }
 
+// Upcoming returns the slots that Next will return, as far as they are in the current segment. They are zero. The
+// goroutine that publishes may fill them early, and must zero them again if it does not take them.
+func (w *Writer) Upcoming() []record.Record { return w.slots[w.at:] }
+
 // turn goes on to the next segment, if that is ready.
 func (w *Writer) turn() bool {
 	seg := w.preallocator.ready(w.current + 1)

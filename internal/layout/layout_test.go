@@ -225,8 +225,14 @@ var allowed = map[string][]string{
 
 	"charts": {},
 
+	"sidecarpb":        {},
+	"examples/":        {public},
+	"internal/engine":  {"exchange/outbox", "exchange/outbox/files", "exchange/streams", "internal/atomicfile", "internal/ports", "record", "storagenode/client", "storagenode/node", "storagenode/rpcerr"},
+	"internal/sidecar": {public, "exchange", "feedpb", "identity", "internal/connlimit", "internal/feed", "internal/httpapi", "internal/output", "internal/program", "sidecarpb", "storagenode/client", "storagenode/client/mapfile"},
+
 	public: {
 		"exchange/connect", "exchange/exchangepb", "feedpb", "internal/feed", "internal/resend",
+		"exchange", "exchange/launch", "exchange/outbox", "exchange/subscriber", "internal/connlimit", "internal/engine", "internal/wallclock", "storagenode/client", "storagenode/client/mapfile", "storagenode/rpcerr",
 		"identity", "record",
 	},
 
@@ -264,7 +270,7 @@ var allowed = map[string][]string{
 	"lake/restore/command":  {"internal/output", "internal/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "storagenode/client"},
 	"lake/trim": {
 		"exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/wallclock", "lake/history", "lake/metrics", "lake/readback",
-		"lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+		"lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"lake/cmd/": {
 		"identity", "internal/output", "internal/program", "internal/wallclock", "lake/export", "lake/flightserver", "lake/pgserver", "lake/pgserver/access", "lake/query", "lake/query/sqltext",
@@ -289,7 +295,7 @@ var allowed = map[string][]string{
 	"cmd/exchange":      {"internal/program", "exchange/command"},
 	"cmd/gateway":       {"gateways/command", "internal/program"},
 	"cmd/operator":      {"internal/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/reclaim", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
-	"cmd/countinghouse": {"internal/placement", "internal/move", "feedpb", "internal/feed", "internal/desk", "internal/mapedit", "internal/connlimit", "cmd/countinghouse/", "internal/output", "internal/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
+	"cmd/countinghouse": {"internal/sidecar", "internal/placement", "internal/move", "feedpb", "internal/feed", "internal/desk", "internal/mapedit", "internal/connlimit", "cmd/countinghouse/", "internal/output", "internal/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
 		"internal/desk", "internal/connlimit", "internal/sleep", "record", "internal/output", "internal/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",

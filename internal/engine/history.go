@@ -1,0 +1,174 @@
+// Package engine has the storage side of a foreign engine's writer: it reads the engine's sequence numbers back from
+// the records, and runs an embedded storage node.
+//
+// # Sequence marks
+//
+// A record has no room for the engine's sequence number. So a transaction has the number after that of the one before
+// it, unless its last record is a sequence mark (record.Record.IsSequenceMark), which states the number. A mark that
+// repeats the number before it ends a transaction of the writer itself, such as a listing.
+//
+// The writer keeps two rules: the cluster's first record is a mark, and so is the last record of the account stream.
+// The lake's trimmer keeps the records after the last mark in the shards. The sequence is therefore as durable as the
+// records, and needs no file.
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+)
+
+// Accounts is record.AccountStream.
+var Accounts = record.MustSymbol(record.AccountStream)
+
+// errEnough ends a read.
+var errEnough = errors.New("read far enough")
+
+// Firsts returns the first record of each stream that has one.
+func Firsts(ctx context.Context, c *client.Client, ends streams.Ends) ([]record.Record, error) {
+	var firsts []record.Record
+	var mu sync.Mutex
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(16)
+	for sym, end := range ends {
+		if end.Seq == 0 {
+			continue
+		}
+		g.Go(func() error {
+			return c.Scan(ctx, sym, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
+				mu.Lock()
+				defer mu.Unlock()
+				firsts = append(firsts, rs[0])
+				return nil
+			})
+		})
+	}
+	err := g.Wait()
+	return firsts, err
+}
+
+// LastSequence returns the engine's number of the last transaction. The shards must have all records.
+func LastSequence(ctx context.Context, c *client.Client, ends streams.Ends) (uint64, error) {
+	mark, err := markFrom(ctx, c, ends[Accounts].Seq)
+	if err != nil {
+		return 0, err
+	}
+	last := mark.Sequence
+	through, err := readAfter(ctx, c, mark, func(sequence uint64, _ []*record.Record) error {
+		last = sequence
+		return nil
+	})
+	if err == nil && through != ends.GlobalSeq() {
+		err = fmt.Errorf("the records end with %d instead of %d: another writer has taken over, or a shard has lost records", through, ends.GlobalSeq())
+	}
+	return last, err
+}
+
+// markFrom returns the first mark at or after a seq of the account stream.
+func markFrom(ctx context.Context, c *client.Client, seq uint64) (mark *record.AccountOpened, err error) {
+	for n, more := uint64(1), true; mark == nil && more && err == nil; seq, n = seq+n, 2*n {
+		more = false
+		err = c.Scan(ctx, Accounts, client.Range{FromSeq: seq, ToSeq: seq + n - 1}, client.Replica{}, func(rs []record.Record) error {
+			for i := 0; i < len(rs) && mark == nil; i++ {
+				if more = true; rs[i].IsSequenceMark() {
+					mark = rs[i].AccountOpened()
+				}
+			}
+			return nil
+		})
+	}
+	if mark == nil && err == nil {
+		err = fmt.Errorf("%w: %s does not end with a sequence mark", record.ErrCorrupt, Accounts)
+	}
+	return mark, err
+}
+
+// readAfter yields the engine's transactions after a mark, without their marks. It returns how far it has read.
+func readAfter(ctx context.Context, c *client.Client, mark *record.AccountOpened, yield func(sequence uint64, rs []*record.Record) error) (uint64, error) {
+	last, f := mark.Sequence, streams.Follow(c, mark.GlobalSeq)
+	_, err := f.Read(ctx, func(t streams.Transactions) error {
+		sequence, rs := last+1, t.Records
+		if end := rs[len(rs)-1]; end.IsSequenceMark() {
+			sequence, rs = end.AccountOpened().Sequence, rs[:len(rs)-1]
+		}
+		if sequence == last {
+			return nil
+		}
+		last = sequence
+		return yield(sequence, rs)
+	})
+	return f.Through(), err
+}
+
+// windowRecords is about how many records a Window holds: 2 MiB.
+const windowRecords = 1 << 14
+
+// Window holds the stored transactions with the numbers From to To. An engine that repeats one usually repeats the next
+// ones too.
+type Window struct {
+	From, To     uint64
+	Transactions map[uint64][]record.Record
+}
+
+// ReadWindow reads from a sequence number on, up to which all is durable. The error wraps rpcerr.ErrTrimmed if only
+// the lake has that transaction.
+func ReadWindow(ctx context.Context, c *client.Client, from uint64) (Window, error) {
+	mark, err := markBefore(ctx, c, from)
+	if err != nil {
+		return Window{}, err
+	}
+	w, records := Window{From: from, Transactions: make(map[uint64][]record.Record)}, 0
+	_, err = readAfter(ctx, c, mark, func(sequence uint64, rs []*record.Record) error {
+		if w.To = sequence; sequence < from {
+			return nil
+		}
+		copied := make([]record.Record, len(rs))
+		for i, r := range rs {
+			copied[i] = *r
+		}
+		w.Transactions[sequence] = copied
+		if records += len(rs) + 1; records >= windowRecords {
+			return errEnough
+		}
+		return nil
+	})
+	switch {
+	case err != nil && !errors.Is(err, errEnough):
+		return Window{}, err
+	case w.To < from:
+		return Window{}, errors.New("the shards do not have it yet")
+	}
+	return w, nil
+}
+
+// markBefore returns the last mark with a lower sequence number, by a binary search.
+func markBefore(ctx context.Context, c *client.Client, sequence uint64) (found *record.AccountOpened, err error) {
+	stream, err := c.Instrument(ctx, Accounts, client.Replica{})
+	if err != nil {
+		return nil, err
+	}
+	for low, high := stream.TrimmedSeq+1, max(stream.LastSeq, 1); low <= high; {
+		middle := low + (high-low)/2
+		mark, err := markFrom(ctx, c, middle)
+		switch {
+		case err != nil:
+			return nil, err
+		case mark.Sequence < sequence:
+			found, low = mark, mark.Seq+1
+		default:
+			high = middle - 1
+		}
+	}
+	if found == nil {
+		return nil, fmt.Errorf("%w: it is in %s", rpcerr.ErrTrimmed, stream.Where)
+	}
+	return found, nil
+}

@@ -1,0 +1,346 @@
+//go:build linux
+
+package countinghouse
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/engine"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+)
+
+// Errors of a Writer; test with errors.Is. A Publish that fails has stored nothing.
+var (
+	// ErrInvalid means that something cannot be stored and exported exactly. The error names the field.
+	ErrInvalid = errors.New("invalid")
+	// ErrConflict means that something else is stored under the sequence number, or under the instrument's name.
+	ErrConflict = errors.New("conflicts with what is stored")
+	// ErrSequence means that a repeated transaction cannot be compared, because only the lake still has it.
+	ErrSequence = errors.New("the sequence number is too old")
+	// ErrFull means that the backlog or the journal has no room, because storage is down or slower than the engine.
+	// Publish the same transaction again later.
+	ErrFull = errors.New("countinghouse: the backlog is full: publish this transaction again later")
+	// ErrFenced means that another writer has taken over. What was not durable by then does not count.
+	ErrFenced = subscriber.ErrFenced
+	// ErrOccupied means that the cluster has a writer that is alive; see WriterOptions.Displace.
+	ErrOccupied = exchange.ErrOccupied
+	// ErrOtherEngine means that the cluster belongs to the exchange of Countinghouse.
+	ErrOtherEngine = exchange.ErrOtherEngine
+	// ErrClosed means that Close was called.
+	ErrClosed = errors.New("countinghouse: the writer is closed")
+)
+
+const (
+	// EntriesMax is the most entries of one transaction.
+	EntriesMax = 1 << 16
+	// markRecords is the number of records after which a sequence mark is due. It bounds what a start reads.
+	markRecords = 1 << 14
+	// storageWait bounds a read of stored records.
+	storageWait = 30 * time.Second
+	// aheadMax is how far a transaction's time may be ahead of the clock. Records are kept by their times.
+	aheadMax = time.Minute
+)
+
+// Writer stores the transactions of your own matching engine. It is safe for concurrent use, and needs Linux.
+type Writer struct {
+	recorder *exchange.Recorder
+	outbox   *outbox.Writer
+	embedded *engine.Embedded // nil with WriterOptions.Shards
+	shards   string
+
+	mu sync.Mutex // never held while waiting for storage
+	encoder
+	sequence uint64 // the engine's number of the last transaction
+	unmarked int    // records since the last sequence mark; see package internal/engine
+	latest   int64  // time of the last transaction
+	refused  uint64
+	now      func() int64
+	err      error // why stopped is closed
+
+	slow   sync.Mutex // held by the calls that read storage
+	window engine.Window
+
+	noted   map[record.Symbol]uint64 // see checkpoint
+	notedAt uint64
+
+	stopped  chan struct{}
+	keeping  sync.WaitGroup
+	closing  sync.Once
+	closeErr error
+}
+
+// Publish stores the entries as one transaction, under the engine's own sequence number. It copies them to mapped
+// memory and does not wait for storage. They survive a crash of the process at once, and the loss of the machine once
+// they are durable; see WaitDurable.
+//
+// Sequence numbers must rise, from 1 on. They may have gaps; each gap costs one more record.
+//
+// If the number is not above Sequence, Publish stores nothing. It reads the stored transaction back, which does wait for
+// storage, and returns nil if the entries are the same, and ErrConflict if they are not.
+func (w *Writer) Publish(sequence uint64, entries ...Entry) error {
+	return w.publish(sequence, 0, entries)
+}
+
+// PublishAt is Publish with the engine's own time for the transaction, instead of the present.
+func (w *Writer) PublishAt(sequence uint64, at time.Time, entries ...Entry) error {
+	const year1971, year2200 = 31_536_000, 7_258_118_400 // an earlier time is a mistake of units
+	if s := at.Unix(); s < year1971 || s > year2200 {
+		return fmt.Errorf("countinghouse: sequence %d: %w: time %s is not between 1971 and now", sequence, ErrInvalid, at.UTC().Format(time.RFC3339))
+	}
+	return w.publish(sequence, at.UnixNano(), entries)
+}
+
+// publish takes a time in Unix nanoseconds, 0 for the present.
+func (w *Writer) publish(sequence uint64, at int64, entries []Entry) error {
+	w.mu.Lock()
+	stamp, err := w.prepare(sequence, at, entries)
+	if err == nil && sequence <= w.sequence {
+		again := slices.Clone(w.slots[:len(entries)])
+		w.discard()
+		w.mu.Unlock()
+		return w.compare(sequence, at, again)
+	}
+	if err == nil {
+		err = w.commit(sequence, stamp, sequence != w.sequence+1 || w.opensAccount || len(entries) == 0 || w.unmarked >= markRecords)
+	}
+	w.mu.Unlock()
+	return err
+}
+
+// prepare checks and stages a transaction, and returns its time.
+func (w *Writer) prepare(sequence uint64, at int64, entries []Entry) (int64, error) {
+	if w.err != nil {
+		return 0, w.err
+	}
+	var err error
+	now := w.now()
+	switch {
+	case sequence == 0 || sequence > math.MaxInt64:
+		err = errors.New("use sequence numbers from 1 to 2^63-1")
+	case len(entries) > EntriesMax:
+		err = fmt.Errorf("%d entries: a transaction has at most %d", len(entries), EntriesMax)
+	case at > now+int64(aheadMax):
+		err = fmt.Errorf("its time is %v ahead of this machine's clock", time.Duration(at-now).Round(time.Second))
+	default:
+		w.begin(w.outbox.Upcoming(), len(entries))
+		err = w.encode(entries)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("countinghouse: sequence %d: %w: %w", sequence, ErrInvalid, err)
+	}
+	if at == 0 {
+		at = now
+	}
+	return at, nil
+}
+
+// commit numbers the staged records and publishes them, with a sequence mark if marked is set. The caller holds mu.
+func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
+	if marked {
+		w.stageMark(sequence)
+	}
+	if w.recorder.JournalFull() || !w.outbox.Reserve(len(w.staged)) {
+		if sequence > w.sequence {
+			w.refused++
+		}
+		w.discard()
+		return ErrFull
+	}
+	for i, s := range w.staged {
+		r := w.outbox.Next()
+		if staged := &w.slots[i]; staged != r {
+			staged.GlobalSeq = r.GlobalSeq
+			*r = *staged
+		}
+		s.seq++
+		r.Seq, r.Time = s.seq, at
+	}
+	w.outbox.Commit()
+	if w.sequence, w.latest, w.unmarked = sequence, at, w.unmarked+len(w.staged); marked {
+		w.unmarked = 0
+	}
+	return nil
+}
+
+// mark writes a sequence mark, so that the records before it may be trimmed. The caller holds mu.
+func (w *Writer) mark() {
+	if w.err == nil && w.unmarked > 0 {
+		w.begin(nil, 0)
+		_ = w.commit(w.sequence, w.latest, true) // without room, a later call writes it
+	}
+}
+
+// compare checks a repeated transaction against the stored one.
+func (w *Writer) compare(sequence uint64, at int64, again []record.Record) error {
+	window, err := w.windowWith(sequence)
+	if errors.Is(err, rpcerr.ErrTrimmed) {
+		err = fmt.Errorf("%w: continue after %d: %w", ErrSequence, w.Sequence(), err)
+	}
+	if err != nil {
+		return fmt.Errorf("countinghouse: sequence %d is not new, and cannot be compared: %w", sequence, err)
+	}
+	conflict := func(format string, args ...any) error {
+		return fmt.Errorf("countinghouse: sequence %d %w: %s; continue after %d", sequence, ErrConflict, fmt.Sprintf(format, args...), w.Sequence())
+	}
+	stored, used := window.Transactions[sequence]
+	switch {
+	case !used:
+		return conflict("the number was skipped")
+	case len(stored) != len(again):
+		return conflict("it has %d entries, not %d", len(stored), len(again))
+	}
+	for i, r := range stored {
+		if r.Type, r.Instrument, r.Body = again[i].Type, again[i].Instrument, again[i].Body; at != 0 {
+			r.Time = at
+		}
+		if r != stored[i] {
+			return conflict("entry %d has %s", i, strings.Join(stored[i].Diff(&r), ", "))
+		}
+	}
+	return nil
+}
+
+func (w *Writer) windowWith(sequence uint64) (_ engine.Window, err error) {
+	w.slow.Lock()
+	defer w.slow.Unlock()
+	if sequence < w.window.From || sequence > w.window.To {
+		ctx, cancel := context.WithTimeout(context.Background(), storageWait)
+		defer cancel()
+		if err = w.WaitDurable(ctx); err == nil {
+			w.window, err = engine.ReadWindow(ctx, w.recorder.Client(), sequence)
+		}
+	}
+	return w.window, err
+}
+
+// List adds instruments, and waits until that is durable. The shard map must give each to a shard, by name or by a
+// pattern. Listing an instrument again does nothing, or fails with ErrConflict if the tick differs.
+func (w *Writer) List(ctx context.Context, listings ...Listing) error {
+	w.slow.Lock()
+	defer w.slow.Unlock()
+	fresh, err := w.unlisted(listings)
+	if err != nil {
+		return err
+	}
+	symbols := make([]record.Symbol, len(fresh))
+	for i, s := range fresh {
+		if symbols[i] = s.symbol; w.recorder.Client().ShardOf(s.name) == nil {
+			return fmt.Errorf("%w: no shard owns %s: add it to the instruments or patterns of a shard in %s", ErrInvalid, s.name, w.shards)
+		}
+	}
+	if err := w.recorder.Admit(symbols); err != nil {
+		return err
+	}
+	for part := range slices.Chunk(fresh, EntriesMax) {
+		if err := w.list(part); err != nil {
+			return err
+		}
+	}
+	return w.WaitDurable(ctx)
+}
+
+// unlisted returns the streams of the listings that are new.
+func (w *Writer) unlisted(listings []Listing) (fresh []*stream, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	named := make(map[string]*stream)
+	for _, l := range listings {
+		s, err := l.stream()
+		if err != nil {
+			return nil, err
+		}
+		if known := cmp.Or(w.streams[s.name], named[s.name]); known == nil {
+			named[s.name], fresh = s, append(fresh, s)
+		} else if known.tick != s.tick && known.tick.Cmp(s.tick) != 0 {
+			return nil, fmt.Errorf("instrument %s %w: its tick is %s, and cannot change", s.name, ErrConflict, known.tick)
+		}
+	}
+	return fresh, w.err
+}
+
+func (w *Writer) list(fresh []*stream) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.err != nil {
+		return w.err
+	}
+	w.begin(nil, len(fresh))
+	w.stageListings(fresh)
+	if err := w.commit(w.sequence, w.now(), true); err != nil {
+		return err
+	}
+	for _, s := range fresh {
+		w.streams[s.name] = s
+	}
+	return nil
+}
+
+// Sequence returns the engine's number of the last published transaction, 0 for none. Right after OpenWriter, that
+// transaction and all before it are durable, and no later one will appear: the engine continues after it.
+func (w *Writer) Sequence() uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.sequence
+}
+
+// WaitDurable blocks until all transactions that were published before the call are on the disks of a quorum.
+func (w *Writer) WaitDurable(ctx context.Context) error {
+	err := w.recorder.WaitDurable(ctx)
+	if errors.Is(err, ErrFenced) {
+		w.stop(err)
+	}
+	return err
+}
+
+// Done is closed when the writer has stopped for good, because it was closed or fenced, or storage has failed.
+func (w *Writer) Done() <-chan struct{} { return w.stopped }
+
+// Err returns why Done is closed, and nil before that.
+func (w *Writer) Err() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.err
+}
+
+// Shards returns the path of the shard map, for followers, the exporter and the commands.
+func (w *Writer) Shards() string { return w.shards }
+
+// WriterStats describe a Writer at one instant. A position counts records, as in the feed and in SQL's global_seq.
+type WriterStats struct {
+	Sequence  uint64 // see Writer.Sequence
+	Published uint64 // position of the last published record
+	Durable   uint64 // position up to which all records are durable
+	Delivered uint64 // position up to which the instruments' shards have their records too
+	Refused   uint64 // calls of Publish that failed with ErrFull
+	Delay     error  // why delivery is held up, nil while it runs
+}
+
+// Stats returns the current statistics.
+func (w *Writer) Stats() WriterStats {
+	delivery := w.recorder.Delivery()
+	s := WriterStats{Delivered: delivery.Cursor, Durable: w.recorder.Durable()}
+	if delivery.State != subscriber.StateRunning {
+		s.Delay = delivery.LastError
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s.Sequence, s.Published, s.Refused = w.sequence, w.outbox.Published(), w.refused
+	return s
+}
+
+// Collector returns the Prometheus metrics of delivery and journal, which are those of the exchange.
+func (w *Writer) Collector() prometheus.Collector { return w.recorder.Collector() }

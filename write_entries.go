@@ -1,0 +1,347 @@
+//go:build linux
+
+package countinghouse
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"math/bits"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// Entry is a part of a transaction: a [Trade], [Order], [Cancel], [Amend], [AccountUpdate] or [Account], or a pointer to
+// one. Ids go up to 2^63-1, and 0 means none.
+type Entry interface{ entry() }
+
+func (Trade) entry()         {}
+func (Order) entry()         {}
+func (Cancel) entry()        {}
+func (Amend) entry()         {}
+func (AccountUpdate) entry() {}
+func (Account) entry()       {}
+
+// Account gives a new account to a participant, whose followers then see its events. Other accounts need no entry.
+type Account struct {
+	ID          uint64
+	Participant string
+}
+
+// Listing describes an instrument.
+type Listing struct {
+	Instrument string  // 1 to 16 letters, digits, '.', '-', '_' or '/'
+	Tick       Decimal // all prices are multiples of it; it never changes
+}
+
+// What the lake's columns hold exactly.
+const (
+	decimalsMax = 12
+	unitsMax    = 999_999_999_999_999_999
+)
+
+// stream is the records of an instrument, or of the accounts.
+type stream struct {
+	name   string
+	symbol record.Symbol
+	tick   Decimal
+	seq    uint64 // of the last record
+}
+
+func (l Listing) stream() (*stream, error) {
+	symbol, err := record.MakeSymbol(l.Instrument)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
+	case strings.HasPrefix(l.Instrument, "__"):
+		return nil, fmt.Errorf("%w: instrument %s: names that begin with __ are reserved", ErrInvalid, symbol)
+	case l.Tick.Units < 1 || l.Tick.Units > math.MaxUint32 || l.Tick.Scale > decimalsMax:
+		return nil, fmt.Errorf("%w: instrument %s: Tick %s: use a positive number of at most 9 digits and %d decimals", ErrInvalid, symbol, l.Tick, decimalsMax)
+	}
+	return &stream{name: l.Instrument, symbol: symbol, tick: l.Tick}, nil
+}
+
+type money struct {
+	currency [8]byte
+	decimals uint8
+}
+
+func moneyOf(currency string, minorUnit Decimal) (m money, err error) {
+	if _, err := record.MakeSymbol(currency); err != nil || copy(m.currency[:], currency) < len(currency) {
+		return m, fmt.Errorf("%w: Currency %q: use 1 to %d letters or digits", ErrInvalid, currency, len(m.currency))
+	}
+	for ; m.decimals <= decimalsMax; m.decimals++ {
+		if minorUnit.Cmp(Decimal{1, m.decimals}) == 0 {
+			return m, nil
+		}
+	}
+	return m, fmt.Errorf("%w: MinorUnit %s: use 1, 0.1, 0.01 and so on, with at most %d decimals", ErrInvalid, minorUnit, decimalsMax)
+}
+
+func (m money) String() string {
+	return Decimal{1, m.decimals}.String() + " " + strings.TrimRight(string(m.currency[:]), "\x00")
+}
+
+// encoder turns entries into records. It stages a whole transaction, so that one bad entry leaves no trace of the others.
+type encoder struct {
+	money    money
+	streams  map[string]*stream
+	accounts *stream
+	current  *stream // of the last entry with an instrument
+
+	slots        []record.Record // the staged records, without numbers and times, and then zeros
+	staged       []*stream       // of each staged record
+	opensAccount bool
+	fault        error // the first one in the transaction
+}
+
+// begin starts a transaction of n records and perhaps a mark. It stages them in the outbox's upcoming slots if they fit,
+// which saves a copy. The transaction must be committed or discarded.
+func (e *encoder) begin(upcoming []record.Record, n int) {
+	if len(upcoming) <= n {
+		upcoming = make([]record.Record, n+1)
+	}
+	e.slots, e.staged, e.opensAccount, e.fault = upcoming, e.staged[:0], false, nil
+}
+
+func (e *encoder) discard() { clear(e.slots[:len(e.staged)]) }
+
+// encode stages entries. It calls no method of them, which would move them to the heap.
+func (e *encoder) encode(entries []Entry) error {
+	for i, entry := range entries {
+		switch v := entry.(type) {
+		case Trade:
+			e.trade(&v)
+		case *Trade:
+			e.trade(v)
+		case Order:
+			e.order(&v)
+		case *Order:
+			e.order(v)
+		case Cancel:
+			e.cancel(&v)
+		case *Cancel:
+			e.cancel(v)
+		case Amend:
+			e.amend(&v)
+		case *Amend:
+			e.amend(v)
+		case AccountUpdate:
+			e.update(&v)
+		case *AccountUpdate:
+			e.update(v)
+		case Account:
+			e.account(&v)
+		case *Account:
+			e.account(v)
+		}
+		if len(e.staged) == i {
+			e.refuse("it is nil, or of an unknown type")
+		}
+		if e.fault != nil {
+			e.discard()
+			return fmt.Errorf("entry %d: %w", i, e.fault)
+		}
+	}
+	return nil
+}
+
+func (e *encoder) refuse(format string, args ...any) {
+	e.fault = cmp.Or(e.fault, fmt.Errorf(format, args...))
+}
+
+func (e *encoder) stage(s *stream, t record.Type) *record.Record {
+	r := &e.slots[len(e.staged)]
+	r.Begin(t)
+	r.Instrument = s.symbol
+	e.staged = append(e.staged, s)
+	return r
+}
+
+// find makes an instrument the current one.
+func (e *encoder) find(instrument string) bool {
+	return e.current != nil && e.current.name == instrument || e.lookUp(instrument)
+}
+
+func (e *encoder) lookUp(instrument string) bool {
+	if e.current = e.streams[instrument]; e.current == nil {
+		e.refuse("instrument %.40q is not listed: list it first", strings.Clone(instrument))
+	}
+	return e.current != nil
+}
+
+func (e *encoder) trade(t *Trade) {
+	if t == nil || !e.find(t.Instrument) {
+		return
+	}
+	b := e.stage(e.current, record.TypeTradeExecuted).TradeExecuted()
+	e.checkIDs(t.ID, t.MakerOrderID|t.TakerOrderID|t.MakerAccount|t.TakerAccount)
+	b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = t.ID, t.MakerOrderID, t.TakerOrderID, t.MakerAccount, t.TakerAccount
+	b.TakerSide, b.MakerOffset, b.TakerOffset = e.side(t.TakerSide), e.offset(t.MakerOffset), e.offset(t.TakerOffset)
+	b.Price, b.Volume = e.ticks("Price", t.Price), e.lots("Volume", t.Volume, 1)
+	if b.MakerFee, b.TakerFee = t.MakerFee.Units, t.TakerFee.Units; !e.minor(t.MakerFee) || !e.minor(t.TakerFee) {
+		b.MakerFee, b.TakerFee = e.amount("MakerFee", t.MakerFee), e.amount("TakerFee", t.TakerFee)
+	}
+	if high, low := bits.Mul64(uint64(max(b.Price, -b.Price)), uint64(b.Volume)); high > 0 || low > math.MaxInt64 {
+		e.refuse("%d ticks times %d lots exceed 2^63-1: use a larger tick or lot", b.Price, b.Volume)
+	}
+}
+
+func (e *encoder) order(o *Order) {
+	if o == nil || !e.find(o.Instrument) {
+		return
+	}
+	b := e.stage(e.current, record.TypeOrderInsert).OrderInsert()
+	e.checkIDs(o.ID, o.ClientOrderID|o.Account)
+	b.OrderID, b.ClientOrderID, b.Account = o.ID, o.ClientOrderID, o.Account
+	b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), cmp.Or(o.Kind, Limit), cmp.Or(o.TimeInForce, GTC)
+	b.Price, b.Volume = e.ticks("Price", o.Price), e.lots("Volume", o.Volume, 1)
+	if b.Kind > PostOnly || b.TimeInForce > record.GTD {
+		e.refuse("Kind %s or TimeInForce %s is unknown", b.Kind, b.TimeInForce)
+	}
+}
+
+func (e *encoder) cancel(c *Cancel) {
+	if c == nil || !e.find(c.Instrument) {
+		return
+	}
+	b := e.stage(e.current, record.TypeOrderCancel).OrderCancel()
+	e.checkIDs(c.OrderID, c.ClientOrderID|c.Account)
+	b.OrderID, b.ClientOrderID, b.Account = c.OrderID, c.ClientOrderID, c.Account
+	b.Side, b.Offset, b.Reason = e.side(c.Side), e.offset(c.Offset), cmp.Or(c.Reason, record.CancelByUser)
+	b.Price, b.Volume = e.ticks("Price", c.Price), e.lots("Volume", c.Volume, 1)
+	if b.Reason > record.CancelLimited {
+		e.refuse("Reason %s is unknown", b.Reason)
+	}
+}
+
+func (e *encoder) amend(a *Amend) {
+	if a == nil || !e.find(a.Instrument) {
+		return
+	}
+	b := e.stage(e.current, record.TypeOrderAmend).OrderAmend()
+	e.checkIDs(a.OrderID, a.ClientOrderID|a.Account)
+	b.OrderID, b.ClientOrderID, b.Account = a.OrderID, a.ClientOrderID, a.Account
+	if b.Side, b.Offset = e.side(a.Side), e.offset(a.Offset); a.KeptPriority {
+		b.KeptPriority = 1
+	}
+	b.Price, b.Volume = e.ticks("Price", a.Price), e.lots("Volume", a.Volume, 1)
+	b.OldPrice, b.OldVolume = e.ticks("OldPrice", a.OldPrice), e.lots("OldVolume", a.OldVolume, 0)
+}
+
+func (e *encoder) update(u *AccountUpdate) {
+	if u == nil || !e.find(u.Instrument) {
+		return
+	}
+	b := e.stage(e.current, record.TypeAccountUpdate).AccountUpdate()
+	e.checkIDs(u.Account, 0)
+	b.Account, b.LongToday, b.ShortToday = u.Account, e.lots("Long", u.Long, 0), e.lots("Short", u.Short, 0)
+	if e.minor(u.Balance) && e.minor(u.Frozen) && e.minor(u.Margin) && e.minor(u.Realised) && e.minor(u.Fees) {
+		b.Balance, b.Frozen, b.Margin, b.Realised, b.Fees = u.Balance.Units, u.Frozen.Units, u.Margin.Units, u.Realised.Units, u.Fees.Units
+		return
+	}
+	b.Balance, b.Frozen, b.Margin = e.amount("Balance", u.Balance), e.amount("Frozen", u.Frozen), e.amount("Margin", u.Margin)
+	b.Realised, b.Fees = e.amount("Realised", u.Realised), e.amount("Fees", u.Fees)
+}
+
+func (e *encoder) account(a *Account) {
+	if a == nil {
+		return
+	}
+	name := strings.Clone(a.Participant)
+	owner, err := record.MakeSymbol(name)
+	if err != nil {
+		e.refuse("Participant %.40q: use 1 to 16 letters, digits, '.', '-', '_' or '/'", name)
+	}
+	b := e.stage(e.accounts, record.TypeAccountOpened).AccountOpened()
+	e.checkIDs(a.ID, 0)
+	b.Account, b.Participant, b.Currency, b.Decimals = a.ID, owner, e.money.currency, e.money.decimals
+	e.opensAccount = true
+}
+
+func (e *encoder) stageMark(sequence uint64) {
+	b := e.stage(e.accounts, record.TypeAccountOpened).AccountOpened()
+	b.Foreign, b.Sequence, b.Currency, b.Decimals = 1, sequence, e.money.currency, e.money.decimals
+}
+
+// stageListings stages terms with only a tick. Margins, fees and limits are the engine's own business.
+func (e *encoder) stageListings(streams []*stream) {
+	for _, s := range streams {
+		b := e.stage(s, record.TypeInstrumentListed).InstrumentListed()
+		b.TickSize, b.Decimals = uint32(s.tick.Units), s.tick.Scale
+	}
+}
+
+// checkIDs takes the id of what an entry is about, and the bits of its optional ids.
+func (e *encoder) checkIDs(id, optional uint64) {
+	if id == 0 || id|optional > math.MaxInt64 {
+		e.refuse("the id of its trade, order or account is missing, or an id is above 2^63-1")
+	}
+}
+
+func (e *encoder) side(s Side) Side {
+	if s != Buy && s != Sell {
+		e.refuse("its side is neither buy nor sell")
+	}
+	return s
+}
+
+func (e *encoder) offset(o Offset) Offset {
+	if o == 0 {
+		return record.Net
+	}
+	if o > record.Net {
+		e.refuse("its offset is unknown")
+	}
+	return o
+}
+
+func (e *encoder) lots(field string, lots, least int64) int64 {
+	if lots < least || lots > unitsMax {
+		e.refuse("%s %d: use %d or more lots, and at most %d digits", field, lots, least, digitsMax)
+	}
+	return lots
+}
+
+func (e *encoder) ticks(field string, price Decimal) int64 {
+	if tick := e.current.tick; price.Scale == tick.Scale && uint64(price.Units) <= math.MaxUint32 { // a short division is faster
+		if ticks := int64(uint32(price.Units) / uint32(tick.Units)); ticks*tick.Units == price.Units {
+			return ticks
+		}
+	}
+	return e.anyTicks(field, price)
+}
+
+func (e *encoder) anyTicks(field string, price Decimal) int64 {
+	tick := e.current.tick
+	units, exact := rescale(price, tick.Scale)
+	if !exact || units%tick.Units != 0 {
+		e.refuse("%s %s: use a multiple of the tick %s, of at most %d digits", field, price, tick, digitsMax)
+	}
+	return units / tick.Units
+}
+
+// minor reports whether amount would return d.Units. Unlike amount, it is inlined.
+func (e *encoder) minor(d Decimal) bool {
+	return d.Scale == e.money.decimals && -unitsMax <= d.Units && d.Units <= unitsMax || d.Units == 0
+}
+
+func (e *encoder) amount(field string, amount Decimal) int64 {
+	units, exact := rescale(amount, e.money.decimals)
+	if !exact {
+		e.refuse("%s %s: use a multiple of %s, of at most %d digits", field, amount, e.money, digitsMax)
+	}
+	return units
+}
+
+// rescale returns d in units of 10^-scale, and whether that is exact and within unitsMax.
+func rescale(d Decimal, scale uint8) (int64, bool) {
+	for ; d.Scale > scale && d.Units%10 == 0; d.Scale-- {
+		d.Units /= 10
+	}
+	for ; d.Scale < scale && -unitsMax/10 <= d.Units && d.Units <= unitsMax/10; d.Scale++ {
+		d.Units *= 10
+	}
+	return d.Units, d.Scale == scale && -unitsMax <= d.Units && d.Units <= unitsMax
+}

@@ -1,0 +1,262 @@
+//go:build linux
+
+package countinghouse
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/exchange/launch"
+	"github.com/countinghouse/countinghouse/internal/connlimit"
+	"github.com/countinghouse/countinghouse/internal/engine"
+	"github.com/countinghouse/countinghouse/internal/wallclock"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+)
+
+// WriterOptions configure a Writer. Only Dir is required.
+type WriterOptions struct {
+	// Dir is a local directory for the records that are not durable yet. It is created if it is missing.
+	Dir string
+	// Shards is the file with the cluster's shard map, which may change at any time. If it is empty, one storage node
+	// runs in this process and keeps its data in Dir. Writer.Shards then names its map.
+	Shards string
+	// TLSDir has tls.crt, tls.key and ca.crt, with the role exchange, for shards that ask for a certificate.
+	TLSDir string
+	// Displace takes over from another Writer that is alive. What that one has not made durable is lost.
+	Displace bool
+
+	// Currency names the money of all fees and balances, in at most 8 characters, and MinorUnit is its smallest amount,
+	// such as 0.01. A cluster's first writer fixes both. Default: what the cluster has, or else USD and 0.01.
+	Currency  string
+	MinorUnit Decimal
+	// Instruments are passed to Writer.List.
+	Instruments []Listing
+
+	// BacklogBytes bounds the files of records in Dir. Default 1 GiB, about 7.6 million records; at least 35 MiB.
+	BacklogBytes int64
+	// JournalKeep is how long the journal keeps records that all shards have. Default 1 hour.
+	JournalKeep time.Duration
+	// JournalBytes bounds the journal, which grows while a shard is down. Default 4 GiB.
+	JournalBytes int64
+	// Log receives messages for operators. Default: nothing is logged.
+	Log *slog.Logger
+}
+
+// OpenWriter becomes the cluster's only writer. It first delivers what an earlier run has left in Dir, and needs all
+// shards for that. The engine then continues after Writer.Sequence. ctx bounds only the opening.
+func OpenWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
+	w := &Writer{shards: o.Shards, now: wallclock.Fast(), stopped: make(chan struct{})}
+	w.encoder = encoder{streams: make(map[string]*stream), accounts: &stream{symbol: engine.Accounts}}
+	if err := w.open(ctx, &o); err != nil {
+		return nil, errors.Join(fmt.Errorf("open a writer: %w", err), w.release())
+	}
+	w.keeping.Go(w.keep)
+	return w, nil
+}
+
+func (w *Writer) open(ctx context.Context, o *WriterOptions) (err error) {
+	if err := o.check(); err != nil {
+		return err
+	}
+	if w.money, err = moneyOf(cmp.Or(o.Currency, "USD"), cmp.Or(o.MinorUnit, Decimal{1, 2})); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if o.Shards == "" {
+		if w.embedded, err = engine.StartEmbedded(o.Dir); err != nil {
+			return err
+		}
+		w.shards = w.embedded.MapPath
+		defer context.AfterFunc(w.embedded.Running, cancel)()
+	}
+	config, err := o.exchangeConfig(w.shards)
+	if err != nil {
+		return err
+	}
+	if w.recorder, err = exchange.OpenRecorder(ctx, config, func(first *record.AccountOpened) error { return w.adoptMoney(o, first) }); err != nil {
+		return err
+	}
+	w.outbox = w.recorder.Outbox()
+	if err := w.resume(ctx, o); err != nil {
+		return err
+	}
+	return w.List(ctx, o.Instruments...)
+}
+
+// backlogBytesMin is four of the outbox's files.
+const backlogBytesMin = 35 << 20
+
+func (o *WriterOptions) check() error {
+	switch {
+	case o.Dir == "":
+		return fmt.Errorf("%w: Dir is empty: name a directory", ErrInvalid)
+	case o.BacklogBytes != 0 && o.BacklogBytes < backlogBytesMin:
+		return fmt.Errorf("%w: BacklogBytes %d: use at least %d", ErrInvalid, o.BacklogBytes, backlogBytesMin)
+	case o.Shards == "" && o.TLSDir != "":
+		return fmt.Errorf("%w: TLSDir needs Shards: the embedded node takes no certificates", ErrInvalid)
+	}
+	for _, l := range o.Instruments {
+		if _, err := l.stream(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *WriterOptions) exchangeConfig(shards string) (exchange.Config, error) {
+	file := &mapfile.File{Path: shards, Log: cmp.Or(o.Log, slog.New(slog.DiscardHandler))}
+	m, err := file.Read()
+	if err != nil {
+		return exchange.Config{}, fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	if file.Cluster = m.Cluster; m.ShardOf(record.AccountStream) == nil {
+		return exchange.Config{}, fmt.Errorf("%w: %s: no shard owns %s: add it to one shard's instruments", ErrInvalid, shards, record.AccountStream)
+	}
+	tls, err := launch.Certificates(o.TLSDir, m.Cluster, file.Log)
+	return exchange.Config{
+		Shards: m, OutboxDir: filepath.Join(o.Dir, "engine-outbox"), QuotaBytes: o.BacklogBytes, JournalKeep: o.JournalKeep, JournalBytes: o.JournalBytes,
+		Client: client.Options{TLS: tls, Dial: []grpc.DialOption{connlimit.Reserved()}}, Log: o.Log,
+		MayDisplace: func(uint64) bool { return o.Displace },
+		Follow: func(ctx context.Context, c *client.Client) {
+			var renewing sync.WaitGroup
+			defer renewing.Wait()
+			if tls != nil {
+				renewing.Go(func() { tls.Run(ctx) })
+			}
+			file.Follow(ctx, c)
+		},
+	}, err
+}
+
+// adoptMoney takes the cluster's currency, unless the options name another.
+func (w *Writer) adoptMoney(o *WriterOptions, first *record.AccountOpened) error {
+	stored := money{first.Currency, first.Decimals}
+	if o.Currency != "" && stored.currency != w.money.currency || o.MinorUnit != (Decimal{}) && stored.decimals != w.money.decimals {
+		return fmt.Errorf("%w: the cluster counts money in %s, which cannot change", ErrConflict, stored)
+	}
+	w.money = stored
+	return nil
+}
+
+// resume reads the instruments and the engine's sequence number back. In a new cluster it writes the first mark.
+func (w *Writer) resume(ctx context.Context, o *WriterOptions) error {
+	ctx, cancel := context.WithTimeout(ctx, storageWait)
+	defer cancel()
+	c, ends := w.recorder.Client(), w.recorder.Ends()
+	if w.latest = w.now(); ends.GlobalSeq() == 0 {
+		w.begin(nil, 0)
+		if err := w.commit(0, w.latest, true); err != nil {
+			return err
+		}
+		return w.WaitDurable(ctx)
+	}
+	firsts, err := engine.Firsts(ctx, c, ends)
+	if err != nil {
+		return err
+	}
+	for i := range firsts {
+		if first := &firsts[i]; first.Instrument != engine.Accounts {
+			terms, name := first.InstrumentListed(), first.Instrument.String()
+			w.streams[name] = &stream{name: name, symbol: first.Instrument, seq: ends[first.Instrument].Seq, tick: Decimal{int64(terms.TickSize), terms.Decimals}}
+		} else if err := w.adoptMoney(o, first.AccountOpened()); err != nil {
+			return err
+		}
+	}
+	w.accounts.seq, w.unmarked = ends[engine.Accounts].Seq, int(ends.GlobalSeq()-ends[engine.Accounts].GlobalSeq)
+	w.sequence, err = engine.LastSequence(ctx, c, ends)
+	return err
+}
+
+// keepEvery is how often a writer marks its sequence number and lets the journal be trimmed.
+const keepEvery = time.Second
+
+// keep does the writer's periodic work until it stops.
+func (w *Writer) keep() {
+	var nodeEnded <-chan struct{}
+	if w.embedded != nil {
+		nodeEnded = w.embedded.Running.Done()
+	}
+	tick := time.NewTicker(keepEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			w.checkpoint()
+		case <-w.recorder.Failed():
+			w.stop(w.recorder.Err())
+		case <-nodeEnded:
+			w.stop(fmt.Errorf("countinghouse: embedded node: %w", context.Cause(w.embedded.Running)))
+		case <-w.stopped:
+			return
+		}
+	}
+}
+
+// checkpoint marks the sequence number. It also notes where the streams end, and passes that to the recorder in a later
+// call, once it is durable.
+func (w *Writer) checkpoint() {
+	if w.noted != nil && w.recorder.Durable() >= w.notedAt {
+		w.recorder.Checkpoint(w.notedAt, w.noted)
+		w.noted = nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.mark(); w.noted != nil || w.notedAt == w.outbox.Published() {
+		return
+	}
+	w.notedAt, w.noted = w.outbox.Published(), make(map[record.Symbol]uint64, len(w.streams)+1)
+	w.noted[engine.Accounts] = w.accounts.seq
+	for _, s := range w.streams {
+		w.noted[s.symbol] = s.seq
+	}
+}
+
+// stop makes all later calls fail. The first reason counts.
+func (w *Writer) stop(reason error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.err == nil {
+		w.err = reason
+		close(w.stopped)
+	}
+}
+
+// Close waits until all that was published is durable, and stops. If storage makes no progress for 5 seconds, Close
+// returns an error, and the next writer on the same Dir delivers the rest.
+func (w *Writer) Close() error {
+	w.closing.Do(func() {
+		w.mu.Lock()
+		w.mark()
+		w.mu.Unlock()
+		w.stop(ErrClosed)
+		w.keeping.Wait()
+		w.closeErr = w.release()
+	})
+	return w.closeErr
+}
+
+func (w *Writer) release() (err error) {
+	if w.recorder != nil {
+		err = w.recorder.Close()
+	}
+	if w.embedded != nil {
+		err = errors.Join(err, w.embedded.Close())
+	}
+	return err
+}

@@ -1,0 +1,324 @@
+//go:build linux
+
+package countinghouse
+
+import (
+	"context"
+	"errors"
+	"math"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/engine"
+	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+func noError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantError(t testing.TB, err, target error, text string) {
+	t.Helper()
+	if !errors.Is(err, target) || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want %q with %q", err, target, text)
+	}
+}
+
+// startNode starts a cluster that outlives its writers.
+func startNode(t testing.TB, dir string) *engine.Embedded {
+	t.Helper()
+	node, err := engine.StartEmbedded(dir)
+	noError(t, err)
+	t.Cleanup(func() { node.Close() })
+	return node
+}
+
+func writerOptions(t testing.TB, shards string) WriterOptions {
+	return WriterOptions{Dir: t.TempDir(), Shards: shards, BacklogBytes: 35 << 20, Instruments: []Listing{{"ABC", MustDecimal("0.05")}}}
+}
+
+func openWriter(t testing.TB, o WriterOptions) *Writer {
+	t.Helper()
+	w, err := OpenWriter(t.Context(), o)
+	noError(t, err)
+	t.Cleanup(func() { w.Close() })
+	return w
+}
+
+func tradeOf(id uint64) Trade {
+	return Trade{Instrument: "ABC", ID: id, Price: Decimal{10005, 2}, Volume: 3, TakerSide: Buy, MakerAccount: 1, TakerAccount: 2, TakerFee: Decimal{125, 2}}
+}
+
+// publishTrades publishes a trade under each number, with the number as its id.
+func publishTrades(t testing.TB, w *Writer, numbers ...uint64) {
+	t.Helper()
+	for _, n := range numbers {
+		noError(t, w.Publish(n, tradeOf(n)))
+	}
+}
+
+func wantTrades(t *testing.T, w *Writer, want ...uint64) {
+	t.Helper()
+	noError(t, w.WaitDurable(t.Context()))
+	var got []uint64
+	_, err := streams.Follow(w.recorder.Client(), 0).Read(t.Context(), func(tx streams.Transactions) error {
+		for _, r := range tx.Records {
+			if r.Type == record.TypeTradeExecuted {
+				got = append(got, r.TradeExecuted().TradeID)
+			}
+		}
+		return nil
+	})
+	if err != nil || !slices.Equal(got, want) {
+		t.Fatalf("stored trades %v, %v; want %v", got, err, want)
+	}
+}
+
+// A copy of the directory, taken while storage is down, is what a killed process leaves.
+func TestWriterRecoversItsBacklogAndItsSequence(t *testing.T) {
+	t.Parallel()
+	nodeDir, nodeCopy := t.TempDir(), t.TempDir()
+	node := startNode(t, nodeDir)
+	o := writerOptions(t, node.MapPath)
+	w := openWriter(t, o)
+	publishTrades(t, w, 1, 2)
+	noError(t, w.WaitDurable(t.Context()))
+	noError(t, node.Close())
+	publishTrades(t, w, 7, 8, 9)
+	w.stop(ErrClosed) // it writes no further mark
+	crashed := writerOptions(t, "")
+	copyFiles(t, o.Dir, crashed.Dir)
+	copyFiles(t, nodeDir, nodeCopy)
+	startNode(t, nodeDir)
+	noError(t, w.Close())
+
+	crashed.Shards = startNode(t, nodeCopy).MapPath
+	for _, c := range []struct {
+		WriterOptions
+		want uint64
+	}{{crashed, 9}, {writerOptions(t, crashed.Shards), 10}} { // the second has lost its directory
+		w = openWriter(t, c.WriterOptions)
+		if got := w.Sequence(); got != c.want {
+			t.Fatalf("the sequence is %d, want %d", got, c.want)
+		}
+		wantError(t, w.Publish(8, tradeOf(80)), ErrConflict, "trade_id 8 not 80")
+		publishTrades(t, w, 1, 2, 7, 8, 9, 10)
+		wantTrades(t, w, 1, 2, 7, 8, 9, 10)
+		noError(t, w.Close())
+	}
+}
+
+func copyFiles(t *testing.T, from, to string) {
+	t.Helper()
+	entries, err := os.ReadDir(from)
+	noError(t, errors.Join(err, os.MkdirAll(to, 0o750)))
+	for _, e := range entries {
+		from, to := filepath.Join(from, e.Name()), filepath.Join(to, e.Name())
+		if e.IsDir() {
+			copyFiles(t, from, to)
+		} else if e.Type().IsRegular() && !strings.HasPrefix(e.Name(), "spare-") && !strings.Contains(e.Name(), "grant") {
+			content, err := os.ReadFile(from)
+			noError(t, errors.Join(err, os.WriteFile(to, content, 0o600)))
+		}
+	}
+}
+
+func TestWriterComparesRepeatedTransactions(t *testing.T) {
+	t.Parallel()
+	w, at := openWriter(t, writerOptions(t, "")), time.Unix(1_700_000_000, 5)
+	for range 2 {
+		publishTrades(t, w, 100, 101)
+		noError(t, w.List(t.Context(), Listing{"XYZ", MustDecimal("1")}))
+		noError(t, w.Publish(102, Account{1, "alice"}, Account{2, "bob"}, tradeOf(102)))
+		noError(t, w.Publish(103))
+		noError(t, w.PublishAt(104, at, new(tradeOf(104))))
+	}
+	wantError(t, w.Publish(99, tradeOf(99)), ErrConflict, "skipped")
+	wantError(t, w.Publish(103, tradeOf(103)), ErrConflict, "0 entries")
+	wantError(t, w.PublishAt(104, at.Add(1), tradeOf(104)), ErrConflict, "time")
+	wantError(t, w.List(t.Context(), Listing{"ABC", MustDecimal("0.01")}), ErrConflict, "0.05")
+	wantTrades(t, w, 100, 101, 102, 104)
+	for range 2 { // across marks and windows
+		for n := uint64(105); n < markRecords+200; n++ {
+			publishTrades(t, w, n)
+		}
+	}
+}
+
+func TestWriterRefusesWhatCannotBeExported(t *testing.T) {
+	t.Parallel()
+	w := openWriter(t, writerOptions(t, ""))
+	for want, change := range map[string]func(*Trade){
+		"not listed":      func(tr *Trade) { tr.Instrument = record.AccountStream },
+		"Price 100.01":    func(tr *Trade) { tr.Price = MustDecimal("100.01") },
+		"Price 100.051":   func(tr *Trade) { tr.Price = MustDecimal("100.051") },
+		"Price 9223":      func(tr *Trade) { tr.Price = Decimal{Units: math.MaxInt64} },
+		"MakerFee 0.001":  func(tr *Trade) { tr.MakerFee = MustDecimal("0.001") },
+		"TakerFee -10000": func(tr *Trade) { tr.TakerFee = Decimal{-1e18, 2} },
+		"Volume 0":        func(tr *Trade) { tr.Volume = 0 },
+		"times":           func(tr *Trade) { tr.Volume = 1e17 },
+		"side":            func(tr *Trade) { tr.TakerSide = 0 },
+		"offset":          func(tr *Trade) { tr.MakerOffset = 9 },
+		"missing":         func(tr *Trade) { tr.ID = 0 },
+		"above":           func(tr *Trade) { tr.MakerAccount = 1 << 63 },
+	} {
+		bad := tradeOf(2)
+		change(&bad)
+		wantError(t, w.Publish(1, tradeOf(1), bad), ErrInvalid, want)
+	}
+	wantError(t, w.Publish(1, nil), ErrInvalid, "nil")
+	wantError(t, w.Publish(1, (*Order)(nil)), ErrInvalid, "nil")
+	wantError(t, w.Publish(0, tradeOf(1)), ErrInvalid, "from 1")
+	wantError(t, w.PublishAt(1, time.Unix(0, 1_700_000_000_000), tradeOf(1)), ErrInvalid, "1971")
+	wantError(t, w.PublishAt(1, time.Now().Add(time.Hour), tradeOf(1)), ErrInvalid, "ahead")
+	wantError(t, w.List(t.Context(), Listing{"__JOURNAL__", Decimal{Units: 1}}), ErrInvalid, "reserved")
+	wantError(t, w.List(t.Context(), Listing{Instrument: "XYZ"}), ErrInvalid, "Tick 0")
+	publishTrades(t, w, 1)
+	wantTrades(t, w, 1)
+	noError(t, w.Close())
+	wantError(t, w.Publish(2, tradeOf(2)), ErrClosed, "")
+}
+
+// A refused transaction is staged where the next one goes. The largest one does not fit into one of the outbox's files.
+func TestWriterLeavesNoTraceOfARefusal(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	node := startNode(t, dir)
+	w := openWriter(t, writerOptions(t, node.MapPath))
+	clean := func() {
+		t.Helper()
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if next := w.outbox.Upcoming(); len(next) > 0 && next[0] != (record.Record{}) {
+			t.Errorf("left behind: %s", &next[0])
+		}
+	}
+	publishTrades(t, w, 1, 1)
+	clean()
+	wantError(t, w.Publish(2, tradeOf(2), nil), ErrInvalid, "entry 1")
+	clean()
+	noError(t, node.Close())
+	largest := slices.Repeat([]Entry{tradeOf(2)}, EntriesMax)
+	noError(t, w.Publish(2, largest...))
+	var err error
+	for err == nil {
+		err = w.Publish(w.Sequence()+1, largest...)
+	}
+	wantError(t, err, ErrFull, "")
+	clean()
+	startNode(t, dir)
+	wantTrades(t, w, append([]uint64{1}, slices.Repeat([]uint64{2}, int(w.Sequence()-1)*EntriesMax)...)...)
+}
+
+func TestTheJournalTakesNoUsedSeq(t *testing.T) {
+	t.Parallel()
+	w := openWriter(t, writerOptions(t, ""))
+	publishTrades(t, w, 1)
+	w.mu.Lock()
+	w.streams["ABC"].seq--
+	w.mu.Unlock()
+	publishTrades(t, w, 2)
+	wantError(t, w.WaitDurable(t.Context()), exchange.ErrDiverged, "ABC seq 2")
+	<-w.Done()
+}
+
+func TestOneWriterAtATime(t *testing.T) {
+	t.Parallel()
+	shards := startNode(t, t.TempDir()).MapPath
+	first, o := openWriter(t, writerOptions(t, shards)), writerOptions(t, shards)
+	_, err := OpenWriter(t.Context(), o)
+	wantError(t, err, ErrOccupied, "Displace")
+	o.Displace, o.Currency = true, "EUR"
+	_, err = OpenWriter(t.Context(), o)
+	wantError(t, err, ErrConflict, "0.01 USD")
+	publishTrades(t, first, 1)
+	wantTrades(t, first, 1)
+
+	o.Currency = ""
+	second := openWriter(t, o)
+	if err = first.Publish(2, tradeOf(20)); err == nil {
+		err = first.WaitDurable(t.Context())
+	}
+	wantError(t, err, ErrFenced, "")
+	wantError(t, first.Publish(3, tradeOf(30)), ErrFenced, "")
+	publishTrades(t, second, second.Sequence()+1)
+	wantTrades(t, second, 1, 2)
+}
+
+func TestWriterAndExchangeLeaveEachOtherAlone(t *testing.T) {
+	t.Parallel()
+	set, err := order.DefaultSet()
+	noError(t, err)
+	openExchange := func(shards string) (*exchange.Exchange, error) {
+		m, err := client.LoadMap(shards)
+		noError(t, err)
+		return exchange.Open(t.Context(), exchange.Config{Shards: m, Instruments: set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 4 << 20})
+	}
+	w := openWriter(t, writerOptions(t, ""))
+	_, err = openExchange(w.Shards())
+	wantError(t, err, ErrOtherEngine, "")
+	publishTrades(t, w, 1)
+	wantTrades(t, w, 1)
+
+	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
+	x, err := openExchange(o.Shards)
+	noError(t, err)
+	defer x.Close()
+	o.Displace = true
+	for account := range uint64(2) { // at first the account stream is empty
+		noError(t, x.WaitDrained(t.Context()))
+		_, err = OpenWriter(t.Context(), o)
+		wantError(t, err, ErrOtherEngine, "")
+		noError(t, x.Writes(t.Context()))
+		x.Router().OpenAccount(account + 1)
+	}
+}
+
+func TestEmbeddedNodeMovesIfItsPortIsTaken(t *testing.T) {
+	t.Parallel()
+	o := writerOptions(t, "")
+	w := openWriter(t, o)
+	_, err := OpenWriter(t.Context(), o)
+	wantError(t, err, outbox.ErrLocked, "")
+	publishTrades(t, w, 1)
+	noError(t, w.Close())
+	if l, err := net.Listen("tcp", w.recorder.Client().Map().Shards[0].Members[0].Address); err == nil { // or somebody else has it
+		defer l.Close()
+	}
+	w = openWriter(t, o)
+	publishTrades(t, w, 2)
+	wantTrades(t, w, 1, 2)
+}
+
+func TestWriterTrimsTheJournal(t *testing.T) {
+	t.Parallel()
+	o := writerOptions(t, "")
+	o.JournalKeep = time.Millisecond
+	w := openWriter(t, o)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	var all []uint64
+	for start, opened := uint64(0), w.Stats().Published; start <= opened; sleep.For(ctx, 50*time.Millisecond) {
+		all = append(all, w.Sequence()+1)
+		publishTrades(t, w, w.Sequence()+1)
+		state, err := w.recorder.Client().Journal(ctx)
+		noError(t, err)
+		start = state.Start
+	}
+	publishTrades(t, w, all...) // compared with the shard's records
+	wantTrades(t, w, all...)
+}
