@@ -79,6 +79,13 @@ func (c *Contents) Has(path string) bool {
 	})
 }
 
+// HasRows reports whether a table has any rows.
+func (c *Contents) HasRows(t *tables.Table) bool {
+	return slices.ContainsFunc(c.groups, func(group []file) bool {
+		return slices.ContainsFunc(group, func(f file) bool { return f.table == t })
+	})
+}
+
 // Check returns a DamagedError if a file that has records up to a global sequence number is
 // missing or has another size. It reads no file.
 func (c *Contents) Check(ctx context.Context, through uint64) error {

@@ -230,12 +230,18 @@ func (u *AccountUpdate) restore(r *record.Record) error {
 	return nil
 }
 
+// sequenceEvent is the event of a foreign engine's sequence mark. Its number is in the column reference.
+const sequenceEvent = "sequence"
+
 func (c *CashMovement) set(r *record.Record, _ Scale) {
 	c.Event = cashType.of(uint8(r.Type))
 	if r.Type == record.TypeAccountOpened {
 		b := r.AccountOpened()
 		*c = CashMovement{Head: c.Head, Event: c.Event, Account: int64(b.Account), Decimals: int32(b.Decimals)}
 		c.Currency, c.Participant = string(bytes.TrimRight(b.Currency[:], "\x00")), b.Participant.String()
+		if r.IsSequenceMark() {
+			c.Event, c.Reference = sequenceEvent, int64(b.Sequence)
+		}
 		return
 	}
 	b := r.CashMove()
@@ -245,6 +251,9 @@ func (c *CashMovement) set(r *record.Record, _ Scale) {
 }
 
 func (c *CashMovement) recordType() (record.Type, error) {
+	if c.Event == sequenceEvent {
+		return record.TypeAccountOpened, nil
+	}
 	t, err := cashType.number(c.Event)
 	return record.Type(t), err
 }
@@ -254,6 +263,9 @@ func (c *CashMovement) restore(r *record.Record) error {
 		b := r.AccountOpened()
 		b.Account, b.Decimals = uint64(c.Account), uint8(c.Decimals)
 		copy(b.Currency[:], c.Currency)
+		if c.Event == sequenceEvent {
+			b.Foreign, b.Sequence = 1, uint64(c.Reference)
+		}
 		return named(&b.Participant, c.Participant)
 	}
 	b := r.CashMove()

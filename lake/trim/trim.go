@@ -4,7 +4,8 @@
 //
 // It first reads the records back from the lake and replays them. If that succeeds, it writes
 // the state to the lake as a checkpoint, so an exchange can start without them. Each shard
-// then compares their chain hash with its own, and refuses to trim if it differs.
+// then compares their chain hash with its own, and refuses to trim if it differs. A foreign
+// engine's records are read back and compared, but not replayed.
 //
 // # Why it can be stopped at any instant
 //
@@ -147,12 +148,39 @@ func (t *Trimmer) step(ctx context.Context, contents *readback.Contents, limit r
 	if err != nil {
 		return 0, err
 	}
+	foreign, err := t.isForeign(ctx, contents, held[accountStream])
+	if err != nil {
+		return 0, err
+	}
+	if foreign {
+		return t.stepForeign(ctx, contents, limit, held)
+	}
 	b, err := t.base(ctx, held)
 	if err != nil {
 		return 0, err
 	}
 	after := b.GlobalSeq()
 	limit.GlobalSeq = min(limit.GlobalSeq, after+stepRecords)
+	if through, err = checkedCut(ctx, contents, after, limit); err != nil || through == 0 {
+		return 0, err
+	}
+	if err := t.replay(ctx, contents, b, through, held); err != nil {
+		return 0, fmt.Errorf("read back records %d to %d from lake %s: %w", after+1, through, t.Lake.Root(), err)
+	}
+	state := b.SparseSnapshot()
+	noteDelisted(held, state)
+	if err := t.save(ctx, state); err != nil {
+		return 0, err
+	}
+	if err := t.removeOthers(ctx, after, through); err != nil {
+		return 0, err
+	}
+	return t.finish(ctx, held, through)
+}
+
+// checkedCut returns the end of the last transaction up to limit, or 0 unless it is after a position. It checks that the
+// lake has all files up to there.
+func checkedCut(ctx context.Context, contents *readback.Contents, after uint64, limit readback.Point) (uint64, error) {
 	cut, err := contents.Cut(ctx, limit)
 	if errors.Is(err, readback.ErrOutside) || err == nil && cut.GlobalSeq <= after {
 		return 0, nil
@@ -160,20 +188,11 @@ func (t *Trimmer) step(ctx context.Context, contents *readback.Contents, limit r
 	if err == nil {
 		err = contents.Check(ctx, cut.GlobalSeq)
 	}
-	if err != nil {
-		return 0, err
-	}
-	if err := t.replay(ctx, contents, b, cut.GlobalSeq, held); err != nil {
-		return 0, fmt.Errorf("read back records %d to %d from lake %s: %w", after+1, cut.GlobalSeq, t.Lake.Root(), err)
-	}
-	state := b.SparseSnapshot()
-	noteDelisted(held, state)
-	if err := t.save(ctx, state); err != nil {
-		return 0, err
-	}
-	if err := t.removeOthers(ctx, after, cut.GlobalSeq); err != nil {
-		return 0, err
-	}
+	return cut.GlobalSeq, err
+}
+
+// finish waits for Grace, and then trims what was read back.
+func (t *Trimmer) finish(ctx context.Context, held map[record.Symbol]*stream, through uint64) (uint64, error) {
 	select {
 	case <-time.After(t.Grace):
 	case <-ctx.Done():
@@ -182,9 +201,9 @@ func (t *Trimmer) step(ctx context.Context, contents *readback.Contents, limit r
 	if err := t.trim(ctx, held); err != nil {
 		return 0, err
 	}
-	t.metrics.through.Set(float64(cut.GlobalSeq))
-	t.Log.Info("trimmed the shards", "through", cut.GlobalSeq, "lake", t.Lake.Root())
-	return cut.GlobalSeq, nil
+	t.metrics.through.Set(float64(through))
+	t.Log.Info("trimmed the shards", "through", through, "lake", t.Lake.Root())
+	return through, nil
 }
 
 // stream is a stream of a shard, and how far it was read back.
@@ -195,6 +214,22 @@ type stream struct {
 	last    uint64 // seq of the shard's last record
 	ended   bool   // the shard knows that the stream has ended
 	ends    bool   // it ends with the record that was read back last
+}
+
+// addAll takes records that were read back. It lowers behind to the first that the shard lacks.
+func (s *stream) addAll(rs []record.Record, behind **behindError) error {
+	for i := range rs {
+		if rs[i].Seq <= s.trimmed {
+			continue
+		}
+		if rs[i].Seq > s.last && (*behind == nil || rs[i].GlobalSeq < (*behind).globalSeq) {
+			*behind = &behindError{s.shard, rs[i].GlobalSeq}
+		}
+		if err := s.Add(&rs[i]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // released stands for a stream that has left the shards: all its records count as trimmed.
@@ -302,16 +337,8 @@ func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuil
 			s = released()
 			held[rs[0].Instrument] = s
 		}
-		for i := range rs {
-			if rs[i].Seq <= s.trimmed {
-				continue
-			}
-			if rs[i].Seq > s.last && (behind == nil || rs[i].GlobalSeq < behind.globalSeq) {
-				behind = &behindError{s.shard, rs[i].GlobalSeq}
-			}
-			if err := s.Add(&rs[i]); err != nil {
-				return err
-			}
+		if err := s.addAll(rs, &behind); err != nil {
+			return err
 		}
 		return ctx.Err()
 	})
