@@ -27,7 +27,7 @@ STAMP     := -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
 LDFLAGS   := -ldflags "$(STAMP)"
 
 .DEFAULT_GOAL := help
-.PHONY: help demo playground browser ccxt fix test test-all test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
+.PHONY: help demo playground browser ccxt fix own-engine test test-all test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -49,6 +49,10 @@ browser: build ## the page in a real browser (needs node, npm and chromium; pict
 
 ccxt: build ## trade on a playground with the library ccxt, as a bot does (needs node, npm and python3)
 	cd gateways/fapi/ccxt && npm ci --ignore-scripts --no-audit --no-fund && node --test trade.test.mjs
+
+own-engine: build lake ## a Go and a Node.js engine publish while programs are killed; each trade is once in a consumer and in SQL (needs node and npm)
+	$(GO) build -o $(BIN)/example-engine ./examples/engine
+	cd examples/node && npm ci --ignore-scripts --no-audit --no-fund && node --test kills.test.mjs
 
 fix: build $(BIN)/fix-trade gateways/fix/jspurefix/node_modules/.package-lock.json ## trade on a playground with the libraries QuickFIX/C++ and jspurefix (needs g++, libquickfix-dev, node and npm)
 	cd gateways/fix && node --test clients.test.mjs

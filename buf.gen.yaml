@@ -3,6 +3,7 @@ inputs:
   - directory: .
     paths:
       - feedpb
+      - sidecarpb
       - storagenode
       - exchange
 plugins:

@@ -5,6 +5,7 @@ modules:
       - storagenode/storagepb
       - exchange/exchangepb
       - feedpb
+      - sidecarpb
       - exchange/checkpoint/checkpointpb
 lint:
   use:

@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/subscribercmd"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/sidecar"
 	"github.com/countinghouse/countinghouse/version"
 )
 
@@ -46,6 +47,7 @@ func newRoot() *cobra.Command {
 	root.AddCommand(newTorture(s))
 	root.AddCommand(newScan(s), newGet(s), newTail(s), newStats(s), newVerify(s), newRecover(s), newCluster(s), newDemo(s), newReplay(s), newRestore(), newHandover(s), newTakeover(s), newRestartCheck(s), newYear(s), newProbe(s), subscribercmd.Command(), newPlayground(s), instruments.Command(&s.format), participants.Command(&s.format))
 	root.AddCommand(newJournal(s), newAssign(s), newMove(s), newReplaceMember(s))
+	root.AddCommand(sidecar.Command(&s.format))
 	root.AddCommand(processes.Commands()...)
 	root.AddCommand(newDesk(s)...)
 	return root

@@ -1,0 +1,41 @@
+//go:build linux
+
+// Command engine stands for your own matching engine: it stores made-up trades. Kill it at any time and start it again,
+// and each trade is stored once.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"time"
+
+	ch "github.com/countinghouse/countinghouse"
+)
+
+func main() {
+	o := ch.WriterOptions{Instruments: []ch.Listing{{Instrument: "ABC", Tick: ch.MustDecimal("0.01")}}}
+	flag.StringVar(&o.Dir, "dir", "data", "local directory")
+	flag.StringVar(&o.Shards, "shards", "", "shard map (default: an embedded node)")
+	last := flag.Uint64("through", 1000, "number of the last trade")
+	flag.Parse()
+
+	w, err := ch.OpenWriter(context.Background(), o)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("continuing after", w.Sequence())
+	for n := w.Sequence() + 1; n <= *last; n = w.Sequence() + 1 {
+		time.Sleep(time.Millisecond) // a real engine would match orders here
+		trade := ch.Trade{Instrument: "ABC", ID: n, Price: ch.Decimal{Units: 10000 + int64(n%100), Scale: 2}, Volume: 3, TakerSide: ch.Buy}
+		if err := w.Publish(n, trade); err != nil && !errors.Is(err, ch.ErrFull) {
+			log.Fatal(err)
+		}
+	}
+	if err := errors.Join(w.WaitDurable(context.Background()), w.Close()); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("durable through", w.Sequence())
+}

@@ -1,0 +1,29 @@
+// node consumer.mjs ADDRESS FILE
+//
+// Copies all trades from the feed to FILE, a line for each transaction. A line also has the position, so the trades and
+// the place to resume from are saved together. With a database, write both in one transaction.
+import fs from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
+import { connectFeed, status } from './connect.mjs'
+
+const [address, file] = process.argv.slice(2)
+const feed = connectFeed(address)
+
+const saved = fs.readFileSync(file, { encoding: 'utf8', flag: 'a+' })
+fs.truncateSync(file, saved.lastIndexOf('\n') + 1) // a kill may have torn the last line
+let after = JSON.parse(saved.split('\n').at(-2) ?? '{}').position
+
+for (;; await pause(100)) {
+  try {
+    let trades = []
+    for await (const { position, events, more } of feed.follow({ after, types: ['trade'] })) {
+      trades.push(...events.map(({ instrument, trade }) => ({ id: trade.tradeId, instrument, price: trade.price })))
+      if (more) continue
+      fs.appendFileSync(file, JSON.stringify({ position, trades }) + '\n')
+      after = position
+      trades = []
+    }
+  } catch (error) {
+    if (![status.UNAVAILABLE, status.CANCELLED].includes(error.code)) throw error
+  }
+}

@@ -1,0 +1,199 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/client/mapfile"
+)
+
+type flags struct {
+	countinghouse.WriterOptions
+	minorUnit   string
+	instruments []string
+	listen      map[string]*string // by flag
+	log         program.Log
+}
+
+// Command returns the command "sidecar".
+func Command(format *output.Format) *cobra.Command {
+	var f flags
+	cmd := &cobra.Command{
+		Use:   "sidecar [--dir DIR] [--shards FILE]",
+		Short: "Store the transactions of your own matching engine, and serve them as a feed",
+		Long: "Store the transactions of your own matching engine, and serve them as a feed.\n\n" +
+			"The engine calls the gRPC service of sidecar.proto, and consumers that of feed.proto, both at --listen.\n" +
+			"Without --shards, one storage node runs in this process, and DIR/shards.yaml names it. Without --dir, the\n" +
+			"sidecar serves only the feed, for example of an engine that writes with the Go package.",
+		Example: "  countinghouse sidecar --dir data --instrument ABC=0.01\n  countinghouse sidecar --shards shards.yaml --http-listen 127.0.0.1:7071",
+		Args:    program.FlagsOnly,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if f.Log, err = f.log.Logger(cmd.ErrOrStderr()); err != nil {
+				return err
+			}
+			if err := f.complete(); err != nil {
+				return fmt.Errorf("%w: %w", program.ErrUsage, err)
+			}
+			return f.run(cmd.Context(), output.New(*format, cmd.OutOrStdout(), cmd.ErrOrStderr()))
+		},
+	}
+	fs, sizes := cmd.Flags(), program.Sizes{FlagSet: cmd.Flags()}
+	fs.StringVar(&f.Dir, "dir", "", "local `directory` for the records that are not durable yet")
+	fs.StringVar(&f.Shards, "shards", "", "shard map `file` (YAML), which may change at any time")
+	fs.StringVar(&f.TLSDir, "tls-dir", "", "`directory` with tls.crt, tls.key and ca.crt of the role exchange; all callers then need a certificate")
+	fs.StringSliceVar(&f.instruments, "instrument", nil, "an instrument to list, as `NAME=TICK`; may be repeated")
+	fs.StringVar(&f.Currency, "currency", "", "currency of all fees and balances (default: the cluster's, or USD)")
+	fs.StringVar(&f.minorUnit, "minor-unit", "", "its smallest `amount` (default: the cluster's, or 0.01)")
+	fs.BoolVar(&f.Displace, "displace", false, "take over from another engine's writer that is alive, and lose what it has not made durable")
+	sizes.BytesVar(&f.BacklogBytes, "backlog-bytes", 1<<30, "bound of the records in --dir")
+	sizes.BytesVar(&f.JournalBytes, "journal-bytes", exchange.DefaultJournalBytes, "bound of the journal, which grows while a shard is down")
+	fs.DurationVar(&f.JournalKeep, "journal-keep", exchange.DefaultJournalKeep, "how long the journal keeps records that all shards have")
+	f.listen = map[string]*string{
+		"listen":         fs.String("listen", "127.0.0.1:7070", "host:port for gRPC; port 0 takes a free one; without --tls-dir only loopback addresses"),
+		"http-listen":    fs.String("http-listen", "", "the same for the feed as server-sent events, at /v1/feed (default: none)"),
+		"metrics-listen": fs.String("metrics-listen", "", "host:port to serve Prometheus metrics on, at /metrics, and /healthz and /readyz (default: none)"),
+	}
+	f.log.Bind(fs)
+	return cmd
+}
+
+func (f *flags) complete() (err error) {
+	switch {
+	case f.Dir == "" && (f.Shards == "" || len(f.instruments) > 0 || f.Currency+f.minorUnit != "" || f.Displace):
+		return errors.New("--dir: name a directory to store records, or give only --shards to serve their feed")
+	case *f.listen["listen"] == "":
+		return errors.New("--listen: give host:port")
+	}
+	for _, flag := range []string{"listen", "http-listen"} {
+		if address := *f.listen[flag]; address != "" && f.TLSDir == "" && !isLoopback(address) {
+			return fmt.Errorf("--%s %s can be reached from other machines: give --tls-dir, or listen on 127.0.0.1", flag, address)
+		}
+	}
+	if f.minorUnit != "" {
+		if f.MinorUnit, err = countinghouse.ParseDecimal(f.minorUnit); err != nil || f.MinorUnit.Units == 0 {
+			return fmt.Errorf("--minor-unit %s: write it like 0.01", f.minorUnit)
+		}
+	}
+	for _, given := range f.instruments {
+		name, text, _ := strings.Cut(given, "=")
+		tick, err := countinghouse.ParseDecimal(text)
+		if err != nil {
+			return fmt.Errorf("--instrument %s: give the name and the tick, like ABC=0.01", given)
+		}
+		f.Instruments = append(f.Instruments, countinghouse.Listing{Instrument: name, Tick: tick})
+	}
+	return nil
+}
+
+// run listens first, so that a sidecar that cannot serve fences nobody.
+func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
+	listeners := make(map[string]net.Listener)
+	for flag, address := range f.listen {
+		if *address == "" {
+			continue
+		}
+		if listeners[flag], err = program.Listen(flag, *address); err != nil {
+			return err
+		}
+		defer listeners[flag].Close()
+	}
+	s, registry := &server{log: f.Log}, program.Registry()
+	if f.Dir != "" {
+		if s.writer, err = f.openWriter(ctx); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, s.writer.Close()) }()
+		f.Shards = s.writer.Shards()
+		registry.MustRegister(s.writer.Collector())
+	}
+	disconnect, err := f.connect(ctx, s)
+	if err != nil {
+		return fmt.Errorf("%w: %w", program.ErrUsage, err)
+	}
+	defer disconnect()
+	if l := listeners["metrics-listen"]; l != nil {
+		defer program.Probes{Metrics: program.Handler(registry)}.Serve(l, f.Log).Close()
+	}
+	if err := f.printReady(p, s, listeners); err != nil {
+		return err
+	}
+	return s.serve(ctx, listeners["listen"], listeners["http-listen"])
+}
+
+func (f *flags) openWriter(ctx context.Context) (*countinghouse.Writer, error) {
+	f.Log.Info("asking the shards, and delivering what the last run has left", "dir", f.Dir)
+	w, err := countinghouse.OpenWriter(ctx, f.WriterOptions)
+	switch {
+	case errors.Is(err, countinghouse.ErrInvalid), errors.Is(err, countinghouse.ErrConflict):
+		err = program.Exit(program.ExitUsage, err)
+	case errors.Is(err, exchange.ErrShards):
+		err = program.Exit(program.ExitUnavailable, err)
+	}
+	return w, err
+}
+
+// connect gives the server its certificates and the feed's connection to the shards, and keeps both up to date.
+func (f *flags) connect(ctx context.Context, s *server) (disconnect func(), err error) {
+	file := &mapfile.File{Path: f.Shards, Log: f.Log}
+	m, err := file.Read()
+	if err != nil {
+		return nil, fmt.Errorf("--shards: %w", err)
+	}
+	if file.Cluster = m.Cluster; f.TLSDir != "" {
+		if s.tls, err = identity.Open(f.TLSDir, identity.Options{Logger: f.Log}); err != nil {
+			return nil, fmt.Errorf("--tls-dir: %w", err)
+		}
+	}
+	if s.storage, err = client.New(m, client.Options{TLS: s.tls}); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	following.Go(func() { file.Follow(ctx, s.storage) })
+	if s.tls != nil {
+		following.Go(func() { s.tls.Run(ctx) })
+	}
+	return func() {
+		cancel()
+		following.Wait()
+		s.storage.Close()
+	}, nil
+}
+
+// ready is what the command prints once it answers.
+type ready struct {
+	GRPC     string  `json:"grpc"`
+	HTTP     string  `json:"http,omitempty"`
+	Shards   string  `json:"shards"`
+	Sequence *uint64 `json:"sequence,omitempty,string"`
+}
+
+func (f *flags) printReady(p *output.Printer, s *server, listeners map[string]net.Listener) error {
+	r := ready{GRPC: listeners["listen"].Addr().String(), Shards: f.Shards}
+	text := fmt.Sprintf("sidecar of %s listens on %s", r.Shards, r.GRPC)
+	if l := listeners["http-listen"]; l != nil {
+		r.HTTP = l.Addr().String()
+		text += ", and for HTTP on " + r.HTTP
+	}
+	if s.writer != nil {
+		r.Sequence = new(s.writer.Sequence())
+		text += fmt.Sprintf("; the engine continues after sequence %d", *r.Sequence)
+	}
+	if p.Format == output.JSON {
+		return p.JSON(r)
+	}
+	p.Line("%s", text)
+	return nil
+}

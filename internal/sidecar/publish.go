@@ -1,0 +1,129 @@
+// Package sidecar serves a countinghouse.Writer and the feed to programs in any language.
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/countinghouse/countinghouse"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+)
+
+// publisher serves pb.SidecarServer.
+type publisher struct {
+	pb.UnimplementedSidecarServer
+	writer *countinghouse.Writer
+	mu     sync.Mutex // held from the check of a new transaction's predecessor until it is published
+}
+
+// Publish serves pb.SidecarServer.
+func (p *publisher) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.Status, error) {
+	after := req.GetAfter()
+	if req.After == nil && len(req.Transactions) > 0 {
+		after = max(req.Transactions[0].Sequence, 1) - 1
+	}
+	if last := p.writer.Sequence(); after > last {
+		return nil, errHole(after, last)
+	}
+	for _, t := range req.Transactions {
+		if ctx.Err() != nil {
+			return nil, statusOf(ctx.Err())
+		}
+		if err := p.publish(after, t); err != nil {
+			return nil, err
+		}
+		after = t.Sequence
+	}
+	if req.Durable {
+		if err := p.writer.WaitDurable(ctx); err != nil {
+			return nil, statusOf(err)
+		}
+	}
+	return p.status(), nil
+}
+
+func (p *publisher) publish(after uint64, t *pb.Transaction) error {
+	if t.Sequence <= after {
+		return status.Errorf(codes.InvalidArgument, "sequence %d after %d: the numbers must rise, from 1 on", t.Sequence, after)
+	}
+	entries, err := entriesOf(t.Events)
+	if err != nil {
+		return status.Errorf(codes.InvalidArgument, "sequence %d: %v", t.Sequence, err)
+	}
+	p.mu.Lock()
+	if last := p.writer.Sequence(); t.Sequence <= last {
+		p.mu.Unlock() // the comparison waits for storage, and new transactions must not
+	} else {
+		defer p.mu.Unlock()
+		if after != last {
+			return errHole(after, last)
+		}
+	}
+	if t.Time == 0 {
+		return statusOf(p.writer.Publish(t.Sequence, entries...))
+	}
+	return statusOf(p.writer.PublishAt(t.Sequence, time.Unix(0, t.Time), entries...))
+}
+
+func errHole(after, last uint64) error {
+	return status.Errorf(codes.FailedPrecondition,
+		"the request continues after sequence %d, but the last one is %d: publish from there; if your numbers have gaps, set the field after", after, last)
+}
+
+// List serves pb.SidecarServer.
+func (p *publisher) List(ctx context.Context, req *pb.ListRequest) (*pb.Status, error) {
+	listings := make([]countinghouse.Listing, len(req.Listings))
+	for i, l := range req.Listings {
+		tick, err := countinghouse.ParseDecimal(l.Tick)
+		if err != nil {
+			return nil, status.Errorf(codes.InvalidArgument, "listing %d: tick: %v", i, err)
+		}
+		listings[i] = countinghouse.Listing{Instrument: l.Instrument, Tick: tick}
+	}
+	if err := p.writer.List(ctx, listings...); err != nil {
+		return nil, statusOf(err)
+	}
+	return p.status(), nil
+}
+
+// GetStatus serves pb.SidecarServer.
+func (p *publisher) GetStatus(context.Context, *pb.StatusRequest) (*pb.Status, error) {
+	if err := p.writer.Err(); err != nil { // its sequence number may not count
+		return nil, statusOf(err)
+	}
+	return p.status(), nil
+}
+
+func (p *publisher) status() *pb.Status {
+	s := p.writer.Stats()
+	out := &pb.Status{Sequence: s.Sequence, Published: s.Published, Durable: s.Durable, Delivered: s.Delivered, Refused: s.Refused}
+	if s.Delay != nil {
+		out.Delay = s.Delay.Error()
+	}
+	return out
+}
+
+var errorCodes = map[error]codes.Code{
+	countinghouse.ErrInvalid:  codes.InvalidArgument,
+	countinghouse.ErrConflict: codes.AlreadyExists,
+	countinghouse.ErrSequence: codes.OutOfRange,
+	countinghouse.ErrFull:     codes.ResourceExhausted,
+	countinghouse.ErrFenced:   codes.Aborted,
+}
+
+func statusOf(err error) error {
+	if err == nil {
+		return nil
+	}
+	for target, code := range errorCodes {
+		if errors.Is(err, target) {
+			return status.Error(code, err.Error())
+		}
+	}
+	return status.Error(codes.Unavailable, err.Error())
+}

@@ -1,0 +1,158 @@
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/identity/identitytest"
+	pb "github.com/countinghouse/countinghouse/sidecarpb"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+var engine = identity.Identity{Cluster: "test", Role: identity.Exchange}
+
+// rig is a sidecar with certificates, on an embedded node.
+type rig struct {
+	t              *testing.T
+	grpcOn, httpOn net.Listener
+	certificate    func(identity.Identity) *identity.Source
+}
+
+func newRig(t *testing.T) *rig {
+	authority := identitytest.Authority(t, "test")
+	r := &rig{t, must(net.Listen("tcp", "127.0.0.1:0")), must(net.Listen("tcp", "127.0.0.1:0")), func(id identity.Identity) *identity.Source {
+		id.Cluster = "test"
+		return identitytest.Source(t, authority, id, authority)
+	}}
+	w := must(countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
+	s := &server{writer: w, storage: must(client.New(must(client.LoadMap(w.Shards())), client.Options{})), tls: r.certificate(engine), log: slog.New(slog.DiscardHandler)}
+	served := make(chan error)
+	go func() { served <- s.serve(t.Context(), r.grpcOn, r.httpOn) }()
+	t.Cleanup(func() {
+		if err := errors.Join(<-served, s.storage.Close(), w.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+	must(pb.NewSidecarClient(r.dial(engine)).List(t.Context(), &pb.ListRequest{Listings: []*pb.Listing{{Instrument: "ABC", Tick: "0.05"}}}))
+	return r
+}
+
+func (r *rig) dial(as identity.Identity) *grpc.ClientConn {
+	conn := must(grpc.NewClient(r.grpcOn.Addr().String(), grpc.WithTransportCredentials(r.certificate(as).Client(engine))))
+	context.AfterFunc(r.t.Context(), func() { conn.Close() })
+	return conn
+}
+
+func (r *rig) publish(as identity.Identity, request string, want codes.Code) *pb.PublishRequest {
+	r.t.Helper()
+	req := new(pb.PublishRequest)
+	if err := protojson.Unmarshal([]byte(request), req); err != nil {
+		r.t.Fatal(err)
+	}
+	req.Durable = true
+	if _, err := pb.NewSidecarClient(r.dial(as)).Publish(r.t.Context(), req); status.Code(err) != want {
+		r.t.Errorf("%s: %v, want %s", request, err, want)
+	}
+	return req
+}
+
+func TestPublishIsIdempotentAndLeavesNoHole(t *testing.T) {
+	r := newRig(t)
+	trade := func(fields string) string {
+		return `{"transactions": [{"sequence": 1, "events": [{"instrument": "ABC", "trade": {"tradeId": 1, "volume": 1, ` + fields + `}}]}]}`
+	}
+	for _, c := range []struct {
+		request string
+		want    codes.Code
+	}{
+		{trade(`"takerSide": 1`), codes.InvalidArgument},
+		{trade(`"takerSide": 257, "price": "10"`), codes.InvalidArgument},
+		{trade(`"takerSide": 1, "price": "10.01"`), codes.InvalidArgument},
+		{trade(`"takerSide": 1, "price": "10"`), codes.OK},
+		{trade(`"takerSide": 1, "price": "10.00"`), codes.OK},
+		{trade(`"takerSide": 1, "price": "11"`), codes.AlreadyExists},
+		{`{"transactions": [{"sequence": 2, "events": [{}]}]}`, codes.InvalidArgument},
+		{`{"transactions": [{}]}`, codes.InvalidArgument},
+		{`{"transactions": [{"sequence": 3}]}`, codes.FailedPrecondition},
+		{`{"after": 2}`, codes.FailedPrecondition},
+		{`{"after": 1, "transactions": [{"sequence": 3}]}`, codes.OK},
+		{`{"after": 1, "transactions": [{"sequence": 3}, {"sequence": 7}]}`, codes.OK},
+		{`{"after": 3, "transactions": [{"sequence": 8}]}`, codes.FailedPrecondition},
+		{`{"transactions": [{"sequence": 2}]}`, codes.AlreadyExists},
+	} {
+		r.publish(engine, c.request, c.want)
+	}
+	r.publish(identity.Identity{Role: identity.Reader}, `{"transactions": [{"sequence": 8}]}`, codes.PermissionDenied)
+}
+
+func TestTheFeedHasEveryFieldForThoseWhoMaySeeIt(t *testing.T) {
+	r := newRig(t)
+	const order = `"orderId": 1, "price": "-2.05", "volume": 3, "side": 2, "account": 4, "clientOrderId": 5, "offset": 1`
+	sent := r.publish(engine, `{"transactions": [{"sequence": 1, "time": 1700000000000000001, "events": [
+		{"accountOpened": {"account": 4, "participant": "alice"}},
+		{"instrument": "ABC", "order": {`+order+`, "kind": 3, "timeInForce": 2}},
+		{"instrument": "ABC", "amend": {`+order+`, "oldPrice": "6.00", "oldVolume": 7, "keptPriority": true}},
+		{"instrument": "ABC", "cancel": {`+order+`, "reason": 5}},
+		{"instrument": "ABC", "trade": {"tradeId": 1, "price": "2.00", "volume": 3, "takerSide": 1, "makerOrderId": 5, "makerAccount": 4,
+			"makerFee": "-0.06", "makerOffset": 2, "takerOrderId": 7, "takerAccount": 8, "takerFee": "9.99", "takerOffset": 3}},
+		{"instrument": "ABC", "accountUpdate": {"account": 4, "balance": "1.00", "frozen": "2.00", "margin": "3.00", "realised": "4.00", "fees": "5.00", "long": 6, "short": 7}}
+	]}]}`, codes.OK).Transactions[0]
+	stream := must(feedpb.NewFeedClient(r.dial(identity.Identity{Role: identity.Reader})).Follow(t.Context(), &feedpb.FollowRequest{UntilNow: true}))
+	got := must(stream.Recv())
+	for len(got.Events) != len(sent.Events) {
+		got = must(stream.Recv())
+	}
+	body := func(m protoreflect.Message) protoreflect.Message {
+		return m.Get(m.WhichOneof(m.Descriptor().Oneofs().ByName("body"))).Message()
+	}
+	for i, e := range got.Events {
+		have, want := body(e.ProtoReflect()), body(sent.Events[i].ProtoReflect())
+		for field, value := range want.Range {
+			if v := have.Get(have.Descriptor().Fields().ByName(field.Name())); !v.Equal(value) || e.Time != sent.Time {
+				t.Errorf("%s at %d: %v, want %v", field.FullName(), e.Time, v, value)
+			}
+		}
+	}
+
+	for participant, sees := range map[string]bool{"alice": true, "bob": false} {
+		config := r.certificate(identity.Identity{Role: identity.Trader, Participant: participant}).ClientConfig(engine)
+		config.NextProtos = nil
+		answer := must((&http.Client{Transport: &http.Transport{TLSClientConfig: config}}).Get("https://" + r.httpOn.Addr().String() + "/v1/feed?untilNow=true"))
+		text := string(must(io.ReadAll(answer.Body)))
+		answer.Body.Close()
+		if answer.StatusCode != http.StatusOK || strings.Contains(text, "-0.06") != sees || strings.Contains(text, "9.99") {
+			t.Errorf("%s gets %s", participant, text)
+		}
+	}
+}
+
+func TestPlaintextStaysOnLoopback(t *testing.T) {
+	for address, ok := range map[string]bool{"127.0.0.1:0": true, "[::1]:0": true, "localhost:1": true, ":7070": false, "0.0.0.0:0": false} {
+		f := flags{WriterOptions: countinghouse.WriterOptions{Dir: "d"}, listen: map[string]*string{"listen": &address, "http-listen": new("")}}
+		if err := f.complete(); (err == nil) != ok {
+			t.Errorf("%s: %v", address, err)
+		}
+	}
+}
