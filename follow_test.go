@@ -114,6 +114,25 @@ func TestFollowSelectsAndResumes(t *testing.T) {
 	}
 }
 
+func TestFollowHasTheEventsOfATradingDay(t *testing.T) {
+	v := venueOf(t, gatewaytest.Start(t, 1))
+	start, control := v.position(), pb.NewControlClient(v.Exchange)
+	_, err := pb.NewOrderEntryClient(v.Exchange).Submit(t.Context(), &pb.SubmitRequest{
+		Instrument: "IF2501", Account: 1, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_OPEN, Price: "3800", TriggerPrice: "3950.2", Volume: 1, ClientOrderText: "a rather long name",
+	})
+	succeed(t, err)
+	v.trade("IF2501", 1, 2, "3951")
+	_, err = control.Settle(t.Context(), &pb.SettleRequest{Day: 20250102, Prices: map[string]string{"IF2501": "3950.4", "IC2501": "5800", "IH2501": "2660"}})
+	succeed(t, err)
+	_, err = control.Halt(t.Context(), &pb.HaltRequest{Instrument: "IF2501", Halt: true})
+	succeed(t, err)
+	_, err = pb.NewAccountsClient(v.Exchange).Withdraw(t.Context(), &pb.CashRequest{Account: 1, Money: "0.5", Durable: true})
+	succeed(t, err)
+	expectEvents(t, v.events(following{After: start, Instruments: []string{"IF2501", "__ACCOUNT__"}, Types: []string{"trigger", "cancel", "settlement", "trading_state", "withdrawal"}}),
+		`^trigger .*"a rather long name" .* trigger=rise trigger_price=3950.2`, "^cancel .* reason=end_of_day", "^settlement day=20250102 price=3950.4 ",
+		"^trading_state halted=true phase=continuous", "^withdrawal account=1 asset=CNY amount=0.50 ")
+}
+
 func TestFollowOutlivesItsGatewayAndShards(t *testing.T) {
 	v := venueOf(t, gatewaytest.StartApart(t))
 	first, stopFirst := v.gateway(nil)

@@ -125,7 +125,12 @@ func (c *commandLine) end(where opened) {
 }
 
 func TestPlayground(t *testing.T) {
-	startLine(t, "playground", "-o", "json", "--replicas", "1", "--rate", "200").moves("IC2501", "IF2501", "IH2501")
+	c := startLine(t, "playground", "-o", "json", "--replicas", "1", "--rate", "200", "--listen", "127.0.0.1:0")
+	where := c.opened("IC2501", "IF2501", "IH2501")
+	before := volumeAt(t, where)
+	c.trades(where, func(volume int64) bool { return volume != before })
+	checkTailOfAll(t, where.GRPC)
+	c.end(where)
 }
 
 // A venue's built-in instruments can be traded at once. That includes shares and coins, which an account must hold to sell.

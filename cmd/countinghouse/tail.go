@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"strconv"
 	"strings"
 
@@ -81,20 +82,24 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 	}
 	defer c.Close()
 	ctx, started := untilFirst(cmd.Context(), t.timeout.orDefault())
+	end := uint64(math.MaxUint64)
 	if req.After == "" {
-		req.After, err = beforeEnd(ctx, c, last)
+		req.After, end, err = beforeEnd(ctx, c, last)
 	}
-	at := ""
+	at, past := "", false
 	if err == nil {
 		err = c.Follow(ctx, req, func(tx *feedpb.Transaction) error {
 			started()
+			if past = past || req.UntilNow && len(tx.Events) > 0 && tx.Events[0].GlobalSeq > end; past {
+				return nil
+			}
 			at = tx.Position
 			return printTransaction(cmd.OutOrStdout(), tx, format)
 		})
 	}
 	switch st := status.Convert(err); {
 	case errors.Is(context.Cause(ctx), errNoAnswer):
-		return reached(errNoAnswer)
+		return reached(fmt.Errorf("%w: %s", errNoAnswer, st.Message()))
 	case st.Code() == codes.InvalidArgument:
 		return program.Exit(program.ExitUsage, errors.New(st.Message()))
 	case err != nil && (req.UntilNow || !errors.Is(err, context.Canceled)):
@@ -106,20 +111,20 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 }
 
 // beforeEnd returns the position that is n records before the end, or the oldest one if that is later.
-func beforeEnd(ctx context.Context, c *feed.Client, n uint64) (string, error) {
+func beforeEnd(ctx context.Context, c *feed.Client, n uint64) (start string, end uint64, err error) {
 	now, err := c.Resolve(ctx, feed.Now)
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
-	end, err := strconv.ParseUint(now, 10, 64)
+	end, err = strconv.ParseUint(now, 10, 64)
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
-	start, err := c.Resolve(ctx, strconv.FormatUint(end-min(end, n), 10))
+	start, err = c.Resolve(ctx, strconv.FormatUint(end-min(end, n), 10))
 	if gone, is := errors.AsType[*feed.PositionError](err); is && gone.Resume != "" {
-		return gone.Resume, nil
+		return gone.Resume, end, nil
 	}
-	return start, err
+	return start, end, err
 }
 
 // printTransaction prints a line for each event, or one JSON object for all.

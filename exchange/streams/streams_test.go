@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -44,7 +45,8 @@ func startNode(t *testing.T, streams, length uint64) (*node, *client.Client, []P
 	intercept := grpc.WithStreamInterceptor(func(ctx context.Context, _ *grpc.StreamDesc, _ *grpc.ClientConn, _ string, _ grpc.Streamer, _ ...grpc.CallOption) (grpc.ClientStream, error) {
 		return &scan{node: n, ctx: ctx}, nil
 	})
-	c, err := client.New(&client.Map{Cluster: "test", Shards: []client.Shard{shard}}, client.Options{Dial: []grpc.DialOption{intercept}})
+	offline := grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed })
+	c, err := client.New(&client.Map{Cluster: "test", Shards: []client.Shard{shard}}, client.Options{Dial: []grpc.DialOption{intercept, offline}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -132,17 +133,19 @@ func (c *Client) Close() { c.close() }
 // Follow is Source.Read, but resumes after temporary failures, without gaps or duplicates.
 func (c *Client) Follow(ctx context.Context, req *feedpb.FollowRequest, yield Yield) error {
 	req = proto.CloneOf(req)
-	after := req.After
+	after, answered, logged := req.After, false, ""
 	for pause := resumePauseMin; ; pause = min(2*pause, resumePauseMax) {
 		var refused error
 		err := c.read(ctx, req, func(t *feedpb.Transaction) error {
-			after = t.Position
+			after, answered, logged = t.Position, true, ""
 			refused = yield(t)
 			return refused
 		})
 		switch {
 		case err == nil, refused != nil:
 			return refused
+		case ctx.Err() != nil && !answered:
+			return fmt.Errorf("%w before the feed began: %s", ctx.Err(), status.Convert(err).Message())
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case !temporary(err):
@@ -150,7 +153,10 @@ func (c *Client) Follow(ctx context.Context, req *feedpb.FollowRequest, yield Yi
 		case after != req.After:
 			req.After, pause = after, resumePauseMin
 		}
-		c.log.Warn("the feed is interrupted, and will resume", "after", after, "error", status.Convert(err).Message())
+		if why := status.Convert(err).Message(); why != logged {
+			c.log.Warn("the feed is interrupted, and will resume", "after", after, "error", why)
+			logged = why
+		}
 		if !sleep.For(ctx, pause) {
 			return ctx.Err()
 		}

@@ -114,7 +114,7 @@ func asStatus(ctx context.Context, err error) error {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
-		return status.FromContextError(ctx.Err()).Err()
+		return status.Error(status.FromContextError(ctx.Err()).Code(), err.Error())
 	case errors.As(err, new(*PositionError)):
 		return err
 	case errors.Is(err, record.ErrCorrupt), errors.Is(err, record.ErrVersion):

@@ -122,7 +122,7 @@ func find[T any](ctx context.Context, u *units, name record.Symbol, known func()
 	case err != nil:
 		return nil, fmt.Errorf("the decimals of %s: %w", name, err)
 	}
-	return nil, status.Errorf(codes.FailedPrecondition, "the shards have no record that states the decimals of %s: follow through a gateway of the exchange, or read the lake", name)
+	return nil, status.Errorf(codes.FailedPrecondition, "the shards have no record that states the decimals of %s: follow through a gateway of the exchange (Servers in Go, --server for tail), or read the lake", name)
 }
 
 func unlessTrimmed(err error) error {
@@ -257,7 +257,7 @@ func (u *units) learnListed(in *pb.Instrument, currency string) error {
 		}
 	}
 	if in.Quote != "" && in.Quote != currency {
-		p.Quote = *assetOf(in.Quote, decimalsOf(in.TickValueDecimal))
+		p.Quote = *assetOf(in.Quote, decimalsOf(in.TickValueDecimal)) // a quote asset has the decimals of the currency
 	} else {
 		u.currency = assetOf(currency, decimalsOf(in.TickValueDecimal))
 	}

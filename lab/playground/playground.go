@@ -138,6 +138,9 @@ func (p *playground) start(ctx context.Context) error {
 
 // listen returns the gateway's listen address.
 func (p *playground) listen() string {
+	if strings.HasSuffix(p.config.Listen, ":0") {
+		return "" // any free port
+	}
 	if p.config.Listen != "" {
 		return p.config.Listen
 	}
