@@ -33,8 +33,9 @@ func (x *Exchange) checkVacant(ctx context.Context, stored *survey, wait time.Du
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*presence.Silence+wait)
 	defer cancel()
-	stop := x.report(ctx, func() Progress { return Progress{Phase: PhaseWatch} })
-	defer stop()
+	if x.delivery == nil { // after a start without storage, Open has returned by now
+		defer x.report(ctx, func() Progress { return Progress{Phase: PhaseWatch} })()
+	}
 	switch err := presence.Check(ctx, x.client, x.seat.self, last); {
 	case errors.Is(err, ErrOccupied) && x.config.isForeign():
 		return fmt.Errorf("%w: stop it first; the option Displace (--displace) takes its place, and loses what it has not delivered", err)

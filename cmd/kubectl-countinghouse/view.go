@@ -73,13 +73,9 @@ func (s *session) certificate(ctx context.Context, shard *v1.InstrumentShard) (*
 	if name == "" {
 		return nil, nil
 	}
-	secret := new(corev1.Secret)
-	if err := s.kube.Get(ctx, kube.ObjectKey{Namespace: shard.Namespace, Name: name}, secret); err != nil {
-		return nil, fmt.Errorf("shard %s: its members want the certificate in secret %s: %w", shard.Name, name, apiError(err))
-	}
-	source, err := identity.FromPEM(secret.Data[identity.CertFile], secret.Data[identity.KeyFile], secret.Data[identity.TrustFile], identity.Options{})
+	source, err := s.certificateIn(ctx, name)
 	if err != nil {
-		return nil, fmt.Errorf("shard %s: the certificate in secret %s: %w", shard.Name, name, err)
+		return nil, fmt.Errorf("shard %s: its members want %w", shard.Name, err)
 	}
 	return source, nil
 }
