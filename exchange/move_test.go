@@ -162,3 +162,32 @@ func TestRestartAndTakeoverDuringAMove(t *testing.T) {
 	tradeDurably(t, y, 20)
 	mustRebuild(t, storage.Map(), closeDrained(t, y))
 }
+
+// The source has another timeline than the target. No exchange runs meanwhile, and the next one has a separate subscriber.
+func TestAMovedJournalStaysOpenAndIsRepaired(t *testing.T) {
+	storage := startRecoverable(t)
+	admin, config := connectTo(t, storage.Map()), testConfig(t, storage.Map())
+	loseQuorum(t, storage, storage.Of("s1")[0].ID)
+	x := open(t, config)
+	fund(t, x)
+	tradeDurably(t, x, 50)
+	closeDrained(t, x)
+	moveUntil(t, admin, move.Request{From: "s1", To: "s2", Streams: []string{record.AccountStream}}, isDone)
+	if journal, err := admin.Journal(bounded(t)); !journal.IsOpen() || journal.Timeline != 0 {
+		t.Fatalf("the journal is %v, %v", journal, err)
+	}
+	carry(t, config)
+	x = open(t, external(config))
+	moveUntil(t, admin, move.Request{From: "s2", To: "s1", Streams: []string{"IC2501"}}, func(p move.Progress) bool {
+		tradeDurably(t, x, 10)
+		return isDone(p)
+	})
+	putBack := copyShard(t, storage, "s2")
+	tradeDurably(t, x, 50)
+	drained(t, x)
+	before := x.Published()
+	putBack()()
+	tradeDurably(t, x, 50)
+	until(t, "the journal begins again", func() bool { s := journalState(t, x); return s.IsOpen() && s.Start >= before })
+	mustCount(t, admin, closeDrained(t, x).GlobalSeq)
+}

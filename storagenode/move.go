@@ -163,8 +163,9 @@ func (m *moves) Accept(ctx context.Context, req *storagepb.Move) (*storagepb.Mov
 		next := &storagepb.Move{Id: req.Id, Peer: req.Peer, Streams: req.Streams, BytesPerSecond: req.BytesPerSecond, CalledOff: req.CalledOff}
 		step := &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_ACCEPT, Move: next}
 		if old.GetId() != req.Id || old.Peer.Shard != req.Peer.Shard {
-			if state.GetArrivedAt()[req.Streams[0]] != 0 { // the move has ended since the caller asked
-				return nil, nil
+			if old == nil && state.GetLastId() == req.Id { // it has ended since the caller asked, or the source has lost its end
+				next.SwitchedAt, next.CalledOff = state.LastArrival, false
+				return step, nil
 			}
 			if why := m.server.mover.failure.Swap(nil); why != nil && !req.CalledOff {
 				return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "the last move to this shard has failed: %s", *why)

@@ -276,3 +276,26 @@ func TestEditsThatWouldLoseAStreamAreRefusedOrReported(t *testing.T) {
 	w.s2.members[0].stop()
 	adopt("a missing shard that is down", name, s1)
 }
+
+// A shard forgets the end of a move, as after a lost quorum. The other one knows better.
+func TestAForgottenHandoverIsRepeated(t *testing.T) {
+	w := newTwoShards(t, 1, "B")
+	w.deliver("s1", 5, "A", "B")
+	for name, m := range map[string]*member{"A": w.s1.members[0], "B": w.s2.members[0]} {
+		r, backup := move.Request{From: "s1", To: "s2", Streams: []string{name}}, t.TempDir()
+		eventually(t, "the move begins", func() bool { return w.step(r).Phase == move.Copying })
+		w.turn()
+		m.stop()
+		w.must(os.CopyFS(backup, os.DirFS(m.dir)))
+		m.restart()
+		w.finish(r)
+		m.stop()
+		w.must(errors.Join(os.RemoveAll(m.dir), os.Rename(backup, m.dir)))
+		m.restart()
+		w.finish(r)
+		held, err := move.Holds(t.Context(), w.operator, "s1")
+		if st, _ := w.writer.Instrument(t.Context(), record.MustSymbol(name), client.Replica{}); err != nil || slices.Contains(held, name) || st.GetLastSeq() != 5 {
+			t.Errorf("the source holds %v, %v; the target %v", held, err, st)
+		}
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -172,11 +171,11 @@ func (m *moveCommand) print(reports []moveReport) {
 		case len(r.Left) > 0 && m.callOff:
 			m.p.Line("called off: shard %s keeps %s", r.From, move.Names(r.Left))
 		case len(r.Left) > 0:
-			rest := (r.Records - r.Copied) * record.Size
-			m.p.Line("to move from %s to %s: %s; %s of %s records are copied, and the rest takes at least %v", r.From, r.To, move.Names(r.Left),
-				output.Count(r.Copied), output.Count(r.Records), time.Duration(rest/m.wanted.BytesPerSecond)*time.Second)
-			if slices.Contains(r.Left, record.AccountStream) {
-				m.p.Line("the journal moves too: durable answers wait while it is handed over")
+			rest := (r.Records-r.Copied)*record.Size + r.JournalBytes
+			m.p.Line("to move from %s to %s: %s; %s of %s records are copied, and the rest takes about %v", r.From, r.To, move.Names(r.Left),
+				output.Count(r.Copied), output.Count(r.Records), time.Duration(rest/m.wanted.BytesPerSecond+1)*time.Second)
+			if r.JournalBytes > 0 {
+				m.p.Line("the journal of %s moves too: durable answers wait while it is handed over", output.Bytes(r.JournalBytes))
 			}
 			if r.Reason != "" {
 				m.p.Line("it waits, because %s", r.Reason)

@@ -57,6 +57,8 @@ type Progress struct {
 	// Records counts the untrimmed records of Left, and Copied those that the target has.
 	Records uint64 `json:"records"`
 	Copied  uint64 `json:"copied"`
+	// JournalBytes is the size of the journal, if that is among what waits to move.
+	JournalBytes uint64 `json:"journal_bytes,omitempty"`
 }
 
 // Preview returns the progress, and changes nothing.

@@ -135,7 +135,7 @@ func (s *survey) divide(ctx context.Context, c *client.Client, from content) err
 		switch {
 		case held && arrived[name] && !slices.Contains(s.leaving.GetStreams(), name):
 			return fmt.Errorf("shards %s and %s both hold records of %s: start the one that should not without data, and restore its other streams", s.From, s.To, name)
-		case held && !arrived[name], !arrived[name] && slices.Contains(s.source.Arriving.GetStreams(), name):
+		case !arrived[name] && (held || slices.Contains(s.source.Arriving.GetStreams(), name) || slices.Contains(s.arriving.GetStreams(), name)):
 			p.Left, p.Records = append(p.Left, name), p.Records+records
 		case !arrived[name] && from.elsewhere[name] != "":
 			return fmt.Errorf("%s has moved from shard %s to %s: move it from the shard that has it now", name, s.From, from.elsewhere[name])
@@ -160,7 +160,7 @@ func (s *survey) describeRound(from content) {
 		p.Phase, p.Reason = Waiting, s.awaitTarget()
 	case s.arriving.GetCalledOff():
 		p.Phase, p.Reason = Waiting, cmp.Or(p.Reason, "a round is being called off")
-	case s.leaving.Switched() || s.arriving.Switched():
+	case s.leaving.Switched() || s.arriving.Switched() || len(p.Left) == 0:
 		p.Phase = Switching
 	}
 	if s.arriving == nil || s.arriving.Switched() || s.target.Records == 0 {
@@ -190,7 +190,9 @@ func (s *survey) obstacle(ctx context.Context, c *client.Client, from content) (
 		return "", err
 	}
 	if journal.IsOpen() {
-		from.bytes[record.AccountStream] += journal.Bytes
+		if slices.Contains(s.progress.Left, record.AccountStream) {
+			s.progress.JournalBytes = journal.Bytes
+		}
 		return s.checkRoom(ctx, c, from)
 	}
 	return "the journal is not open, and must keep new records during a move: start the exchange, and after an upgrade begin the journal", nil
@@ -202,7 +204,7 @@ func (s *survey) checkRoom(ctx context.Context, c *client.Client, from content) 
 	if err != nil {
 		return "", err
 	}
-	var bytes uint64
+	bytes := s.progress.JournalBytes
 	for _, name := range s.progress.Left {
 		bytes += from.bytes[name]
 	}

@@ -1043,7 +1043,9 @@ type MoveState struct {
 	ArrivedAt   map[string]uint64 `protobuf:"bytes,5,rep,name=arrived_at,json=arrivedAt,proto3" json:"arrived_at,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	LastArrival uint64            `protobuf:"varint,6,opt,name=last_arrival,json=lastArrival,proto3" json:"last_arrival,omitempty"`
 	// Set if the journal has arrived.
-	Journal       *JournalArrival `protobuf:"bytes,7,opt,name=journal,proto3" json:"journal,omitempty"`
+	Journal *JournalArrival `protobuf:"bytes,7,opt,name=journal,proto3" json:"journal,omitempty"`
+	// The id of the move that was taken over last.
+	LastId        uint64 `protobuf:"varint,8,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1125,6 +1127,13 @@ func (x *MoveState) GetJournal() *JournalArrival {
 		return x.Journal
 	}
 	return nil
+}
+
+func (x *MoveState) GetLastId() uint64 {
+	if x != nil {
+		return x.LastId
+	}
+	return 0
 }
 
 // JournalArrival stands in for the timeline in the journal's frame at seq, which is that of another shard.
@@ -1402,7 +1411,7 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x14\n" +
 	"\x05moved\x18\x03 \x01(\bR\x05moved\"\x10\n" +
-	"\x0eFinishResponse\"\xce\x03\n" +
+	"\x0eFinishResponse\"\xe7\x03\n" +
 	"\tMoveState\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x128\n" +
 	"\aleaving\x18\x02 \x01(\v2\x1e.countinghouse.storage.v1.MoveR\aleaving\x12:\n" +
@@ -1411,7 +1420,8 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\n" +
 	"arrived_at\x18\x05 \x03(\v22.countinghouse.storage.v1.MoveState.ArrivedAtEntryR\tarrivedAt\x12!\n" +
 	"\flast_arrival\x18\x06 \x01(\x04R\vlastArrival\x12B\n" +
-	"\ajournal\x18\a \x01(\v2(.countinghouse.storage.v1.JournalArrivalR\ajournal\x1a<\n" +
+	"\ajournal\x18\a \x01(\v2(.countinghouse.storage.v1.JournalArrivalR\ajournal\x12\x17\n" +
+	"\alast_id\x18\b \x01(\x04R\x06lastId\x1a<\n" +
 	"\x0eArrivedAtEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"R\n" +

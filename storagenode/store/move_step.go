@@ -151,7 +151,7 @@ func (s *Shard) planArriving(c *moveChange, step *storagepb.MoveStep) bool {
 	c.peer = cmp.Or(m, step.Move).GetPeer().GetShard()
 	switch action := step.Action; {
 	case action == storagepb.MoveAction_MOVE_ACTION_ACCEPT:
-		if c.state.Arriving = step.Move; m == nil {
+		if c.state.Arriving = step.Move; m == nil && !step.Move.Switched() {
 			c.added = streamsOf(step.Move.GetStreams()...)
 			c.wiped = c.added
 		}
@@ -177,7 +177,7 @@ func (s *Shard) planArriving(c *moveChange, step *storagepb.MoveStep) bool {
 func (s *Shard) planTakeOver(c *moveChange, step *storagepb.MoveStep) {
 	st, h, set := c.state, step.Handover, s.owned.Load()
 	st.Arriving.SwitchedAt, st.Arriving.CalledOff, st.LastArrival = c.index, false, c.index
-	st.Departed = without(st.Departed, st.Arriving.Streams)
+	st.Departed, st.LastId = without(st.Departed, st.Arriving.Streams), st.Arriving.Id
 	if st.ArrivedAt == nil {
 		st.ArrivedAt = make(map[string]uint64)
 	}
