@@ -60,7 +60,18 @@ func (x *Exchange) announce(incarnation uint64) {
 	ctx, quit := context.WithCancel(x.alive)
 	self := x.seat.self
 	x.seat.quit = quit
-	x.background.Go(func() { presence.Keep(ctx, x.client, self) })
+	x.background.Go(func() { presence.Keep(ctx, x.client, self, x.stopIfFenced) })
+}
+
+// stopIfFenced stops an exchange of a pair that a stranger has displaced. Its standby would go on renewing its lease, so
+// an idle one would answer one more order, and lose it.
+func (x *Exchange) stopIfFenced(ctx context.Context) {
+	if x.config.Lease == nil || x.config.MayDisplace == nil {
+		return
+	}
+	if err := x.Writes(ctx); errors.Is(err, subscriber.ErrFenced) {
+		x.deliveryStopped(err)
+	}
 }
 
 // vacate lets any exchange start at once. An exchange of a pair that has traded keeps the place for its partner.

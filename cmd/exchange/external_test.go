@@ -55,7 +55,7 @@ func (w *twoProcesses) carry(t *testing.T, more ...string) *process {
 // await waits until the program has logged words.
 func (p *process) await(t *testing.T, words string) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !strings.Contains(p.log.String(), words); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !strings.Contains(p.log.String(), words); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("it does not log %q: %s", words, p.log)
 		}

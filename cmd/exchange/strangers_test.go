@@ -47,3 +47,22 @@ func TestStrangersLeaveALiveExchangeAlone(t *testing.T) {
 	first.kill()
 	mustTakeDurableOrder(t, mustStart(t, lone()...))
 }
+
+// A displaced pair notices that without an order, and does not take its place back.
+func TestADisplacedPairGivesWay(t *testing.T) {
+	t.Parallel()
+	_, shards := storage(t)
+	pair := twoMembers(t, shards, false)
+	active := takesOrders(t, pair, nil)
+	for _, m := range pair {
+		if m != active {
+			awaitStandby(t, m)
+		}
+	}
+	told := mustStart(t, "--displace", "--shards", shards, "--outbox", filepath.Join(t.TempDir(), "outbox"), "--segment-records", "4096", "--quota", "64MiB")
+	for _, m := range pair {
+		m.p.await(t, occupied)
+	}
+	fund(t, told)
+	mustTakeDurableOrder(t, told)
+}

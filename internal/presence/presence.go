@@ -52,11 +52,14 @@ func Name(dir string) string {
 	return strings.ToValidUTF8(name[:min(len(name), nameBytesMax)], "")
 }
 
-// Keep announces a writer until ctx ends.
-func Keep(ctx context.Context, s Storage, w Writer) {
+// Keep announces a writer until ctx ends. It calls displaced each time that it hears of a later writer.
+func Keep(ctx context.Context, s Storage, w Writer, displaced func(context.Context)) {
 	for alive := true; alive; alive = sleep.Together(ctx, announceEvery) {
 		asking, cancel := context.WithTimeout(ctx, announceEvery)
-		_, _ = s.Announce(asking, &storagepb.Announcement{Incarnation: w.Incarnation, Name: w.Name}) // delivery reports an outage
+		kept, _ := s.Announce(asking, &storagepb.Announcement{Incarnation: w.Incarnation, Name: w.Name}) // delivery reports an outage
+		if kept.GetIncarnation() > w.Incarnation {
+			displaced(asking)
+		}
 		cancel()
 	}
 }
