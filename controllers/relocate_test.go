@@ -4,6 +4,7 @@ package controllers
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -11,6 +12,8 @@ import (
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/record"
+	storage "github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // crawl is a rate at which the copy of one of a venue's instruments takes minutes.
@@ -61,6 +64,37 @@ func TestMovesFollowTheSpecs(t *testing.T) {
 		t.Error("the drained shard is in the map")
 	}
 	v.expectEveryRecordOnce()
+}
+
+// The only contract of a shard expires. The shard must not seem empty before the stub is elsewhere.
+func TestExpiredContractIsReleasedAndDrained(t *testing.T) {
+	v, sym := newVenue(t, 1), record.MustSymbol("IC2501")
+	v.give("a", venueStreams[1:]...)
+	v.spec("b", func(s *v1.InstrumentShardSpec) { s.Patterns = []string{"IC*"} })
+	v.expect("IC2501")
+	_, err := v.exchange.Router().Delist(sym)
+	v.must(err)
+	v.listed = v.listed[1:]
+	c, delisted := v.exchange.Client(), v.exchange.Published()
+	var held *storagepb.InstrumentsResponse
+	v.until("the shard has all records", func() bool {
+		held, err = c.Instruments(t.Context(), "b", storage.Replica{})
+		return err == nil && held.CompleteThrough >= delisted
+	})
+	last := held.Instruments[0]
+	v.must(c.Trim(t.Context(), "b", []*storagepb.StreamTrim{{Instrument: "IC2501", ThroughSeq: last.LastSeq, Chain: last.Chain, Where: "lake", Ended: true}}))
+	v.w.certs.clock = v.w.certs.clock.Add(endedEvery)
+	v.until("the stream is released", func() bool { return len(v.shard("b").Status.Instruments) == 0 })
+	if v.settle(); !v.shard("b").Status.HoldsRecords {
+		t.Fatal("the shard with the stub could be deleted")
+	}
+
+	v.spec("b", func(s *v1.InstrumentShardSpec) { s.Patterns = nil })
+	v.settle()
+	h, err := c.Holdings(t.Context(), "a")
+	if err != nil || !slices.Contains(h.Held, "IC2501") || v.shard("b").Status.HoldsRecords || v.published().ShardOf("IC2501") != nil {
+		t.Errorf("a holds %v (%v): %s", h.GetHeld(), err, v.state())
+	}
 }
 
 func TestMoveIsCalledOff(t *testing.T) {

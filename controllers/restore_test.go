@@ -9,9 +9,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	ctrl "sigs.k8s.io/controller-runtime"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/controllers/shardmap"
 	storage "github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -132,4 +135,22 @@ func TestRestoreIsNotBegunAgainByAnOldStatus(t *testing.T) {
 			t.Fatalf("the shard takes records for %v", w.owned)
 		}
 	}
+}
+
+func TestRestoreWaitsForItsPatternsInTheMap(t *testing.T) {
+	w := newWorld(t)
+	w.createShard(1)
+	w.spec(func(s *v1.InstrumentShardSpec) {
+		s.Patterns, s.Restore = []string{"IO*"}, &v1.RestoreSpec{ClaimName: "lake", Image: "lake:test"}
+	})
+	maps := &shardmap.Reconciler{Client: w.client, Uncached: w.client}
+	for want := range 2 {
+		if w.converge(); w.lake.restored != want {
+			t.Fatalf("restored %d times, want %d", w.lake.restored, want)
+		}
+		if _, err := maps.Reconcile(t.Context(), ctrl.Request{NamespacedName: types.NamespacedName{Namespace: "trading", Name: "demo"}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.expect()
 }

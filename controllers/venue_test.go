@@ -39,6 +39,7 @@ type venue struct {
 	nodes    *localcluster.Cluster
 	exchange *exchange.Exchange
 	operator *Reconciler
+	listed   []string // the instruments that trade
 	// afterPass, if set, runs after each reconciliation.
 	afterPass func()
 	// calls counts inventories, and connections to other shards.
@@ -48,7 +49,7 @@ type venue struct {
 var venueStreams = []string{"IC2501", "IF2501", "IH2501", record.AccountStream}
 
 func newVenue(t *testing.T, replicas int) *venue {
-	v := &venue{t: t, w: newWorld(t)}
+	v := &venue{t: t, w: newWorld(t), listed: venueStreams[:3]}
 	self, err := os.Executable()
 	v.must(err)
 	shards := []localcluster.Shard{{Name: "a", Instruments: venueStreams, Replicas: replicas}, {Name: "b", Replicas: replicas}}
@@ -146,8 +147,8 @@ func (v *venue) published() *storage.Map {
 func (v *venue) trade(orders int) {
 	v.t.Helper()
 	router := v.exchange.Router()
-	for i := range 3 * orders {
-		sym := record.MustSymbol(venueStreams[i%3])
+	for i := range len(v.listed) * orders {
+		sym := record.MustSymbol(v.listed[i%len(v.listed)])
 		view, _ := router.Instrument(sym)
 		res := router.Submit(&core.NewOrder{
 			Instrument: sym, Account: 1, ClientOrderID: v.exchange.Published(), Side: record.Buy, Offset: record.Open, Price: view.Terms.LowerLimit, Volume: 1,
@@ -185,7 +186,7 @@ func (v *venue) pass(name string) {
 		return
 	}
 	if m := v.published(); m.Check() == nil { // otherwise the last map stays
-		if slices.ContainsFunc(venueStreams, func(stream string) bool { return m.ShardOf(stream) == nil }) {
+		if m.ShardOf(record.AccountStream) == nil || slices.ContainsFunc(v.listed, func(stream string) bool { return m.ShardOf(stream) == nil }) {
 			v.t.Fatalf("the shard map lacks a stream: %s", v.state())
 		}
 		v.exchange.Client().Adopt(v.t.Context(), m)
