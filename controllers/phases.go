@@ -33,15 +33,20 @@ func (p *pass) accept(ctx context.Context) error {
 	p.layout = decide.NewLayout(p.shard, all.Items)
 	share := p.layout.Share(p.raft)
 	st.Instruments, st.Patterns, st.RefusedInstruments, st.Arriving = share.Instruments, share.Patterns, share.Refused, share.Arriving
-	// The source of a move waits for this, and no records may come before the claims are kept.
-	if len(p.layout.Incoming()) > 0 && (p.before.HoldsRecords || p.claimsAreKept() && !p.isForming()) {
-		st.HoldsRecords = true
+	if len(p.layout.Incoming()) > 0 && (p.before.HoldsRecords || p.isPrepared()) {
+		st.HoldsRecords = true // the source of the move waits for this
 	}
-	if len(p.before.Patterns) == 0 && (!st.Bootstrapped || !p.claimsAreKept() || p.isForming()) && len(st.Patterns) > 0 {
-		st.Patterns = nil // with a pattern in the shard map, the exchange would assign instruments by itself
-		p.later("the shard gets no patterns before its volume claims are kept")
+	if len(st.Patterns) > 0 && len(p.before.Patterns) == 0 && !p.isPrepared() {
+		st.Patterns = nil // with a pattern in the shard map, the exchange assigns instruments by itself
+		p.later("the shard gets its patterns once it is formed, and its volume claims are kept")
 	}
 	return nil
+}
+
+// isPrepared reports whether others may offer the shard records: its claims follow the retention policy, and if it is
+// to be restored, its leader knows that.
+func (p *pass) isPrepared() bool {
+	return p.status().Bootstrapped && p.claimsAreKept() && !p.isForming() && (!decide.Restoring(p.shard) || decide.Waits(p.raft))
 }
 
 // bootstrap records the first members, once. An empty status with existing volumes means that the status was lost, and
