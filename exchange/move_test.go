@@ -191,3 +191,21 @@ func TestAMovedJournalStaysOpenAndIsRepaired(t *testing.T) {
 	until(t, "the journal begins again", func() bool { s := journalState(t, x); return s.IsOpen() && s.Start >= before })
 	mustCount(t, admin, closeDrained(t, x).GlobalSeq)
 }
+
+// A start with an older map learns of a move's target while it runs.
+func TestWithAJournalAShardMayAppearDuringAStart(t *testing.T) {
+	whole := startStorage(t, 1).Map()
+	traded(t, testConfig(t, whole), 1)
+	config := testConfig(t, &client.Map{Cluster: whole.Cluster, Shards: whole.Shards[:1:1]})
+	config.Instruments.Instruments = config.Instruments.Instruments[:1]
+	if err := config.complete(); err != nil {
+		t.Fatal(err)
+	}
+	x, err := start(t.Context(), config, connectTo(t, whole), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer x.Close()
+	tradeDurably(t, x, 50)
+	mustRebuild(t, whole, closeDrained(t, x))
+}

@@ -726,11 +726,11 @@ func TestALateFenceYields(t *testing.T) {
 	}
 }
 
-// Durability is tracked for the shards that a start was given. It must not trade an instrument of another one.
+// Without a journal, durability is tracked for the shards that a start was given. It must not trade an instrument of another one.
 func TestAShardAppearsDuringAStart(t *testing.T) {
 	whole := startStorage(t, 1).Map()
-	traded(t, testConfig(t, whole), 1)
-	config := testConfig(t, &client.Map{Cluster: whole.Cluster, Shards: whole.Shards[:1:1]})
+	traded(t, directConfig(t, whole), 1)
+	config := directConfig(t, &client.Map{Cluster: whole.Cluster, Shards: whole.Shards[:1:1]})
 	config.Instruments.Instruments = config.Instruments.Instruments[:1]
 	c, err := client.New(whole, config.Client) // as if Config.Follow had been fast
 	if err := errors.Join(err, config.complete()); err != nil {
