@@ -159,12 +159,12 @@ func (e *encoder) stage(s *stream, t record.Type) *record.Record {
 	return r
 }
 
-// find makes an instrument the current one.
-func (e *encoder) find(instrument string) bool {
-	return e.current != nil && e.current.name == instrument || e.lookUp(instrument)
+func (e *encoder) isCurrent(instrument string) bool {
+	return e.current != nil && e.current.name == instrument
 }
 
-func (e *encoder) lookUp(instrument string) bool {
+// find makes an instrument the current one.
+func (e *encoder) find(instrument string) bool {
 	if e.current = e.streams[instrument]; e.current == nil {
 		e.refuse("instrument %.40q is not listed: list it first", strings.Clone(instrument))
 	}
@@ -172,7 +172,7 @@ func (e *encoder) lookUp(instrument string) bool {
 }
 
 func (e *encoder) trade(t *Trade) {
-	if t == nil || !e.find(t.Instrument) {
+	if t == nil || !e.isCurrent(t.Instrument) && !e.find(t.Instrument) {
 		return
 	}
 	b := e.stage(e.current, record.TypeTradeExecuted).TradeExecuted()
@@ -189,7 +189,7 @@ func (e *encoder) trade(t *Trade) {
 }
 
 func (e *encoder) order(o *Order) {
-	if o == nil || !e.find(o.Instrument) {
+	if o == nil || !e.isCurrent(o.Instrument) && !e.find(o.Instrument) {
 		return
 	}
 	b := e.stage(e.current, record.TypeOrderInsert).OrderInsert()
@@ -203,7 +203,7 @@ func (e *encoder) order(o *Order) {
 }
 
 func (e *encoder) cancel(c *Cancel) {
-	if c == nil || !e.find(c.Instrument) {
+	if c == nil || !e.isCurrent(c.Instrument) && !e.find(c.Instrument) {
 		return
 	}
 	b := e.stage(e.current, record.TypeOrderCancel).OrderCancel()
@@ -217,7 +217,7 @@ func (e *encoder) cancel(c *Cancel) {
 }
 
 func (e *encoder) amend(a *Amend) {
-	if a == nil || !e.find(a.Instrument) {
+	if a == nil || !e.isCurrent(a.Instrument) && !e.find(a.Instrument) {
 		return
 	}
 	b := e.stage(e.current, record.TypeOrderAmend).OrderAmend()
@@ -231,7 +231,7 @@ func (e *encoder) amend(a *Amend) {
 }
 
 func (e *encoder) update(u *AccountUpdate) {
-	if u == nil || !e.find(u.Instrument) {
+	if u == nil || !e.isCurrent(u.Instrument) && !e.find(u.Instrument) {
 		return
 	}
 	b := e.stage(e.current, record.TypeAccountUpdate).AccountUpdate()
@@ -322,9 +322,9 @@ func (e *encoder) anyTicks(field string, price Decimal) int64 {
 	return units / tick.Units
 }
 
-// minor reports whether amount would return d.Units. Unlike amount, it is inlined.
+// minor is the inlined fast path of amount: if it is true, the result is d.Units.
 func (e *encoder) minor(d Decimal) bool {
-	return d.Scale == e.money.decimals && -unitsMax <= d.Units && d.Units <= unitsMax || d.Units == 0
+	return d.Scale == e.money.decimals && uint64(d.Units>>59+1) <= 1 || d.Units == 0 // ±2^59 is within unitsMax
 }
 
 func (e *encoder) amount(field string, amount Decimal) int64 {

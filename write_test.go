@@ -104,7 +104,7 @@ func TestWriterRecoversItsBacklogAndItsSequence(t *testing.T) {
 	copyFiles(t, o.Dir, crashed.Dir)
 	copyFiles(t, nodeDir, nodeCopy)
 	startNode(t, nodeDir)
-	noError(t, w.Close())
+	noError(t, errors.Join(w.WaitDurable(t.Context()), w.Close()))
 
 	crashed.Shards = startNode(t, nodeCopy).MapPath
 	for _, c := range []struct {
