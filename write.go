@@ -66,7 +66,8 @@ type Writer struct {
 	encoder
 	sequence uint64 // the engine's number of the last transaction
 	unmarked int    // records since the last sequence mark; see package internal/engine
-	latest   int64  // time of the last transaction
+	lastMark record.Record
+	latest   int64 // time of the last transaction
 	refused  uint64
 	now      func() int64
 	err      error // why stopped is closed
@@ -74,8 +75,9 @@ type Writer struct {
 	slow   sync.Mutex // held by the calls that read storage
 	window engine.Window
 
-	noted   map[record.Symbol]uint64 // see checkpoint
-	notedAt uint64
+	noted     *engine.State // see note
+	notedAt   uint64
+	statePath string
 
 	stopped  chan struct{}
 	keeping  sync.WaitGroup
@@ -160,8 +162,9 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 		w.discard()
 		return ErrFull
 	}
+	var r *record.Record
 	for i, s := range w.staged {
-		r := w.outbox.Next()
+		r = w.outbox.Next()
 		if staged := &w.slots[i]; staged != r {
 			staged.GlobalSeq = r.GlobalSeq
 			*r = *staged
@@ -169,10 +172,12 @@ func (w *Writer) commit(sequence uint64, at int64, marked bool) error {
 		s.seq++
 		r.Seq, r.Time = s.seq, at
 	}
-	w.outbox.Commit()
 	if w.sequence, w.latest, w.unmarked = sequence, at, w.unmarked+len(w.staged); marked {
+		r.SetLast()
 		w.unmarked = 0
+		w.lastMark = *r // once it is committed, its slot may be recycled
 	}
+	w.outbox.Commit()
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -19,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/launch"
 	"github.com/countinghouse/countinghouse/internal/connlimit"
 	"github.com/countinghouse/countinghouse/internal/engine"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -54,10 +56,11 @@ type WriterOptions struct {
 	Log *slog.Logger
 }
 
-// OpenWriter becomes the cluster's only writer. It first delivers what an earlier run has left in Dir, and needs all
-// shards for that. The engine then continues after Writer.Sequence. ctx bounds only the opening.
+// OpenWriter becomes the cluster's only writer. It first stores what an earlier run has left in Dir, and so needs
+// the journal's shard; with a new Dir it needs all shards.
+// The engine then continues after Writer.Sequence. ctx bounds only the opening.
 func OpenWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
-	w := &Writer{shards: o.Shards, now: wallclock.Fast(), stopped: make(chan struct{})}
+	w := &Writer{shards: o.Shards, statePath: filepath.Join(o.Dir, "engine-state"), now: wallclock.Fast(), stopped: make(chan struct{})}
 	w.encoder = encoder{streams: make(map[string]*stream), accounts: &stream{symbol: engine.Accounts}}
 	if err := w.open(ctx, &o); err != nil {
 		return nil, errors.Join(fmt.Errorf("open a writer: %w", err), w.release())
@@ -96,7 +99,15 @@ func (w *Writer) open(ctx context.Context, o *WriterOptions) (err error) {
 	if err := w.resume(ctx, o); err != nil {
 		return err
 	}
-	return w.List(ctx, o.Instruments...)
+	w.mark()
+	ctx, cancel = context.WithTimeout(ctx, storageWait)
+	defer cancel()
+	if err := w.List(ctx, o.Instruments...); err != nil {
+		return err
+	}
+	w.note()
+	w.checkpoint()
+	return nil
 }
 
 // backlogBytesMin is four of the outbox's files.
@@ -156,31 +167,44 @@ func (w *Writer) adoptMoney(o *WriterOptions, first *record.AccountOpened) error
 
 // resume reads the instruments and the engine's sequence number back. In a new cluster it writes the first mark.
 func (w *Writer) resume(ctx context.Context, o *WriterOptions) error {
-	ctx, cancel := context.WithTimeout(ctx, storageWait)
-	defer cancel()
-	c, ends := w.recorder.Client(), w.recorder.Ends()
-	if w.latest = w.now(); ends.GlobalSeq() == 0 {
+	end := w.outbox.Published()
+	if w.latest = w.now(); end == 0 {
 		w.begin(nil, 0)
-		if err := w.commit(0, w.latest, true); err != nil {
-			return err
-		}
-		return w.WaitDurable(ctx)
+		return w.commit(0, w.latest, true)
 	}
-	firsts, err := engine.Firsts(ctx, c, ends)
+	state, err := w.readState(ctx)
 	if err != nil {
 		return err
 	}
-	for i := range firsts {
-		if first := &firsts[i]; first.Instrument != engine.Accounts {
-			terms, name := first.InstrumentListed(), first.Instrument.String()
-			w.streams[name] = &stream{name: name, symbol: first.Instrument, seq: ends[first.Instrument].Seq, tick: Decimal{int64(terms.TickSize), terms.Decimals}}
-		} else if err := w.adoptMoney(o, first.AccountOpened()); err != nil {
-			return err
-		}
+	var read atomic.Uint64
+	if err := sleep.UnlessStuck(ctx, storageWait, read.Load, func(ctx context.Context) (err error) {
+		w.sequence, err = state.Advance(ctx, w.recorder.Client(), end, func() { read.Add(1) })
+		return err
+	}); err != nil {
+		return err
 	}
-	w.accounts.seq, w.unmarked = ends[engine.Accounts].Seq, int(ends.GlobalSeq()-ends[engine.Accounts].GlobalSeq)
-	w.sequence, err = engine.LastSequence(ctx, c, ends)
-	return err
+	for symbol, s := range state.Streams {
+		w.streams[symbol.String()] = &stream{name: symbol.String(), symbol: symbol, seq: s.Seq, tick: Decimal{int64(s.TickSize), s.Decimals}}
+	}
+	w.lastMark, w.accounts.seq, w.unmarked = state.Mark, state.Mark.Seq, int(end-state.Mark.GlobalSeq)
+	return w.adoptMoney(o, state.Mark.AccountOpened())
+}
+
+// readState takes the state from its file if that is of use, and otherwise from all shards.
+func (w *Writer) readState(ctx context.Context) (*engine.State, error) {
+	loading, cancel := context.WithTimeout(ctx, storageWait)
+	defer cancel()
+	state, unusable := engine.LoadState(loading, w.recorder.Client(), w.statePath)
+	if unusable == nil {
+		return state, nil
+	}
+	ends, err := w.recorder.Drain(ctx)
+	if err != nil {
+		return nil, errors.Join(err, unusable)
+	}
+	reading, cancel := context.WithTimeout(ctx, storageWait)
+	defer cancel()
+	return engine.ReadState(reading, w.recorder.Client(), ends)
 }
 
 // keepEvery is how often a writer marks its sequence number and lets the journal be trimmed.
@@ -198,6 +222,7 @@ func (w *Writer) keep() {
 		select {
 		case <-tick.C:
 			w.checkpoint()
+			w.note()
 		case <-w.recorder.Failed():
 			w.stop(w.recorder.Err())
 		case <-nodeEnded:
@@ -208,22 +233,25 @@ func (w *Writer) keep() {
 	}
 }
 
-// checkpoint marks the sequence number. It also notes where the streams end, and passes that to the recorder in a later
-// call, once it is durable.
-func (w *Writer) checkpoint() {
-	if w.noted != nil && w.recorder.Durable() >= w.notedAt {
-		w.recorder.Checkpoint(w.notedAt, w.noted)
-		w.noted = nil
-	}
+// note marks the sequence number, and copies the state for checkpoint, unless an earlier copy still waits.
+func (w *Writer) note() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.mark(); w.noted != nil || w.notedAt == w.outbox.Published() {
+	if w.mark(); w.noted != nil || w.unmarked > 0 || w.notedAt == w.lastMark.GlobalSeq {
 		return
 	}
-	w.notedAt, w.noted = w.outbox.Published(), make(map[record.Symbol]uint64, len(w.streams)+1)
-	w.noted[engine.Accounts] = w.accounts.seq
+	w.notedAt, w.noted = w.lastMark.GlobalSeq, &engine.State{Mark: w.lastMark, Streams: make(map[record.Symbol]engine.Stream, len(w.streams))}
 	for _, s := range w.streams {
-		w.noted[s.symbol] = s.seq
+		w.noted.Streams[s.symbol] = engine.Stream{Seq: s.seq, TickSize: uint32(s.tick.Units), Decimals: s.tick.Scale}
+	}
+}
+
+// checkpoint saves the noted state once it is durable, and lets the journal be trimmed up to there.
+func (w *Writer) checkpoint() {
+	if w.noted != nil && w.recorder.Durable() >= w.notedAt {
+		_ = w.noted.Save(w.statePath) // without the file, a start asks all shards
+		w.recorder.Checkpoint(w.notedAt, w.noted.LastSeqs())
+		w.noted = nil
 	}
 }
 
@@ -246,7 +274,10 @@ func (w *Writer) Close() error {
 		w.mu.Unlock()
 		w.stop(ErrClosed)
 		w.keeping.Wait()
+		w.noted, w.notedAt = nil, 0
+		w.note()
 		w.closeErr = w.release()
+		w.checkpoint()
 	})
 	return w.closeErr
 }

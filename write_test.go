@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/engine"
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -100,6 +101,7 @@ func TestWriterRecoversItsBacklogAndItsSequence(t *testing.T) {
 	noError(t, node.Close())
 	publishTrades(t, w, 7, 8, 9)
 	w.stop(ErrClosed) // it writes no further mark
+	w.keeping.Wait()
 	crashed := writerOptions(t, "")
 	copyFiles(t, o.Dir, crashed.Dir)
 	copyFiles(t, nodeDir, nodeCopy)
@@ -234,6 +236,37 @@ func TestTheJournalTakesNoUsedSeq(t *testing.T) {
 	publishTrades(t, w, 2)
 	wantError(t, w.WaitDurable(t.Context()), exchange.ErrDiverged, "ABC seq 2")
 	<-w.Done()
+}
+
+func TestWriterRestartsWithoutAnInstrumentsShard(t *testing.T) {
+	t.Parallel()
+	self, err := os.Executable()
+	noError(t, err)
+	v, err := localcluster.StartVenue(t.Context(), localcluster.Options{
+		Cluster: "test", Dir: t.TempDir(), Command: []string{self, "storagenode"}, Args: []string{"--heartbeat-timeout=100ms", "--segment-bytes=4MiB"},
+		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{record.AccountStream}, Replicas: 1}, {Name: "s2", Instruments: []string{"ABC"}, Replicas: 1}},
+	})
+	noError(t, err)
+	t.Cleanup(v.Close)
+	o := writerOptions(t, v.MapPath)
+	listings := o.Instruments
+	o.Instruments = nil
+	w := openWriter(t, o)
+	stale, err := os.ReadFile(w.statePath) // as after a kill: only the journal knows the rest
+	noError(t, errors.Join(err, w.List(t.Context(), listings...)))
+	publishTrades(t, w, 5, 6)
+	noError(t, errors.Join(w.Close(), os.WriteFile(w.statePath, stale, 0o600)))
+
+	v.KillShard("s2")
+	o.Instruments = listings
+	w = openWriter(t, o)
+	publishTrades(t, w, w.Sequence()+1)
+	wantTrades(t, w, 5, 6, 7)
+
+	noError(t, errors.Join(v.StartShard(t.Context(), "s2"), w.Close(), os.WriteFile(w.statePath, stale[1:], 0o600)))
+	w = openWriter(t, o)
+	publishTrades(t, w, w.Sequence()+1)
+	wantTrades(t, w, 5, 6, 7, 8)
 }
 
 func TestOneWriterAtATime(t *testing.T) {

@@ -25,12 +25,9 @@ var ErrOtherEngine = errors.New("the cluster belongs to another engine")
 
 // Recorder is an exchange without a matching engine. It fences, delivers and keeps the journal for the records of a
 // foreign engine. It does not check or number them: engines use the Writer of package countinghouse, which does.
-type Recorder struct {
-	x    *Exchange
-	ends streams.Ends
-}
+type Recorder struct{ x *Exchange }
 
-// OpenRecorder fences earlier writers, and returns once the shards have all that the outbox holds. It needs all shards.
+// OpenRecorder fences earlier writers, and returns once all that the outbox holds is durable. It needs the journal's shard.
 // Of config it uses the fields about outbox, delivery and journal. accept is required. It is called with the cluster's first sequence
 // mark, if there is one, and can refuse the start before anybody is fenced.
 func OpenRecorder(ctx context.Context, config Config, accept func(first *record.AccountOpened) error) (*Recorder, error) {
@@ -52,21 +49,19 @@ func OpenRecorder(ctx context.Context, config Config, accept func(first *record.
 	if config.Follow != nil {
 		x.background.Go(func() { config.Follow(x.alive, c) })
 	}
-	ends, err := (&recovery{Exchange: x}).runForeign(ctx)
-	if err != nil {
+	if err := (&recovery{Exchange: x}).runForeign(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("cluster %s: %w", config.Shards.Cluster, err), x.release())
 	}
-	rec := &Recorder{x: x, ends: ends}
-	rec.Checkpoint(ends.GlobalSeq(), ends.LastSeqs())
+	x.newestKnown.Store(&x.checkpointed)
 	x.gateway.Store(gateway.New(x.outbox, gateway.Options{})) // keepJournal tells it when the journal is full
 	x.background.Go(x.keepJournal)
-	return rec, nil
+	return &Recorder{x}, nil
 }
 
 // runForeign is run without a replay.
-func (r *recovery) runForeign(ctx context.Context) (_ streams.Ends, err error) {
+func (r *recovery) runForeign(ctx context.Context) (err error) {
 	if err := r.openOutbox(0); err != nil {
-		return nil, err
+		return err
 	}
 	defer func() {
 		if r.history != nil {
@@ -75,34 +70,38 @@ func (r *recovery) runForeign(ctx context.Context) (_ streams.Ends, err error) {
 	}()
 	for _, step := range []func(context.Context) error{r.askShards, r.sealIfLost, r.takeOver} {
 		if err := step(ctx); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if !r.plan.begins {
-		return nil, fmt.Errorf("%w: a foreign engine needs it: upgrade all storage nodes", ErrNotUpgraded)
+		return fmt.Errorf("%w: a foreign engine needs it: upgrade all storage nodes", ErrNotUpgraded)
 	}
 	if err := r.startDelivery(); err != nil {
-		return nil, err
+		return err
 	}
-	ends, err := r.drain(ctx)
+	if r.plan.route != byJournal { // the journal must not begin after a gap
+		_, err = r.drain(ctx)
+	} else if err = sleep.UnlessStuck(ctx, r.config.StorageWait, r.Durable, r.delivery.WaitDrained); err != nil {
+		err = errors.Join(fmt.Errorf("store the last run's records: %w", err), r.stats().LastError)
+	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r.known.NeedsShards = false
-	return ends, errors.Join(r.known.Store(), r.regrant((*subscriber.Grant).RequireJournal))
+	return errors.Join(r.known.Store(), r.regrant((*subscriber.Grant).RequireJournal))
 }
 
 // drain waits until the shards have all published records, and returns the ends of their streams.
-func (r *recovery) drain(ctx context.Context) (streams.Ends, error) {
-	progress := func() uint64 { return r.Durable() + r.stats().Cursor }
-	if err := sleep.UnlessStuck(ctx, r.config.StorageWait, progress, r.WaitDrained); err != nil {
-		return nil, errors.Join(fmt.Errorf("deliver the last run's records: %w", err), r.stats().LastError)
+func (x *Exchange) drain(ctx context.Context) (streams.Ends, error) {
+	progress := func() uint64 { return x.Durable() + x.stats().Cursor }
+	if err := sleep.UnlessStuck(ctx, x.config.StorageWait, progress, x.WaitDrained); err != nil {
+		return nil, errors.Join(fmt.Errorf("this start needs all shards: %w", err), x.stats().LastError)
 	}
-	ends, err := readEnds(ctx, r.client, r.config.StorageWait)
+	ends, err := readEnds(ctx, x.client, x.config.StorageWait)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrShards, err)
 	}
-	if published := r.Published(); ends.Records() != published {
+	if published := x.Published(); ends.Records() != published {
 		return nil, fmt.Errorf("%w: the shards hold %d of %d records: correct the shard map, or restore the shards from the lake", ErrDiverged, ends.Records(), published)
 	}
 	return ends, nil
@@ -136,8 +135,8 @@ func (r *recovery) checkEngine(ctx context.Context) error {
 
 func (c *Config) isForeign() bool { return c.acceptForeign != nil }
 
-// Ends returns where the streams ended when the recorder was opened.
-func (r *Recorder) Ends() streams.Ends { return r.ends }
+// Drain waits until all shards have all records, and returns the ends of their streams. Nobody may publish meanwhile.
+func (r *Recorder) Drain(ctx context.Context) (streams.Ends, error) { return r.x.drain(ctx) }
 
 // Outbox returns the outbox, to which one goroutine at a time may publish.
 func (r *Recorder) Outbox() *outbox.Writer { return r.x.outbox }

@@ -16,9 +16,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/record"
@@ -32,54 +29,14 @@ var Accounts = record.MustSymbol(record.AccountStream)
 // errEnough ends a read.
 var errEnough = errors.New("read far enough")
 
-// Firsts returns the first record of each stream that has one.
-func Firsts(ctx context.Context, c *client.Client, ends streams.Ends) ([]record.Record, error) {
-	var firsts []record.Record
-	var mu sync.Mutex
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(16)
-	for sym, end := range ends {
-		if end.Seq == 0 {
-			continue
-		}
-		g.Go(func() error {
-			return c.Scan(ctx, sym, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
-				mu.Lock()
-				defer mu.Unlock()
-				firsts = append(firsts, rs[0])
-				return nil
-			})
-		})
-	}
-	err := g.Wait()
-	return firsts, err
-}
-
-// LastSequence returns the engine's number of the last transaction. The shards must have all records.
-func LastSequence(ctx context.Context, c *client.Client, ends streams.Ends) (uint64, error) {
-	mark, err := markFrom(ctx, c, ends[Accounts].Seq)
-	if err != nil {
-		return 0, err
-	}
-	last := mark.Sequence
-	through, err := readAfter(ctx, c, mark, func(sequence uint64, _ []*record.Record) error {
-		last = sequence
-		return nil
-	})
-	if err == nil && through != ends.GlobalSeq() {
-		err = fmt.Errorf("the records end with %d instead of %d: another writer has taken over, or a shard has lost records", through, ends.GlobalSeq())
-	}
-	return last, err
-}
-
 // markFrom returns the first mark at or after a seq of the account stream.
-func markFrom(ctx context.Context, c *client.Client, seq uint64) (mark *record.AccountOpened, err error) {
+func markFrom(ctx context.Context, c *client.Client, seq uint64) (mark *record.Record, err error) {
 	for n, more := uint64(1), true; mark == nil && more && err == nil; seq, n = seq+n, 2*n {
 		more = false
 		err = c.Scan(ctx, Accounts, client.Range{FromSeq: seq, ToSeq: seq + n - 1}, client.Replica{}, func(rs []record.Record) error {
 			for i := 0; i < len(rs) && mark == nil; i++ {
 				if more = true; rs[i].IsSequenceMark() {
-					mark = rs[i].AccountOpened()
+					mark = &rs[i]
 				}
 			}
 			return nil
@@ -91,21 +48,12 @@ func markFrom(ctx context.Context, c *client.Client, seq uint64) (mark *record.A
 	return mark, err
 }
 
-// readAfter yields the engine's transactions after a mark, without their marks. It returns how far it has read.
-func readAfter(ctx context.Context, c *client.Client, mark *record.AccountOpened, yield func(sequence uint64, rs []*record.Record) error) (uint64, error) {
-	last, f := mark.Sequence, streams.Follow(c, mark.GlobalSeq)
-	_, err := f.Read(ctx, func(t streams.Transactions) error {
-		sequence, rs := last+1, t.Records
-		if end := rs[len(rs)-1]; end.IsSequenceMark() {
-			sequence, rs = end.AccountOpened().Sequence, rs[:len(rs)-1]
-		}
-		if sequence == last {
-			return nil
-		}
-		last = sequence
-		return yield(sequence, rs)
-	})
-	return f.Through(), err
+// numbered returns the number of the transaction that follows number last, and its records without a mark.
+func numbered(last uint64, rs []*record.Record) (uint64, []*record.Record) {
+	if end := rs[len(rs)-1]; end.IsSequenceMark() {
+		return end.AccountOpened().Sequence, rs[:len(rs)-1]
+	}
+	return last + 1, rs
 }
 
 // windowRecords is about how many records a Window holds: 2 MiB.
@@ -125,8 +73,12 @@ func ReadWindow(ctx context.Context, c *client.Client, from uint64) (Window, err
 	if err != nil {
 		return Window{}, err
 	}
-	w, records := Window{From: from, Transactions: make(map[uint64][]record.Record)}, 0
-	_, err = readAfter(ctx, c, mark, func(sequence uint64, rs []*record.Record) error {
+	w, records := Window{From: from, To: mark.AccountOpened().Sequence, Transactions: make(map[uint64][]record.Record)}, 0
+	_, err = streams.Follow(c, mark.GlobalSeq).Read(ctx, func(t streams.Transactions) error {
+		sequence, rs := numbered(w.To, t.Records)
+		if sequence == w.To { // the writer's own
+			return nil
+		}
 		if w.To = sequence; sequence < from {
 			return nil
 		}
@@ -150,7 +102,7 @@ func ReadWindow(ctx context.Context, c *client.Client, from uint64) (Window, err
 }
 
 // markBefore returns the last mark with a lower sequence number, by a binary search.
-func markBefore(ctx context.Context, c *client.Client, sequence uint64) (found *record.AccountOpened, err error) {
+func markBefore(ctx context.Context, c *client.Client, sequence uint64) (found *record.Record, err error) {
 	stream, err := c.Instrument(ctx, Accounts, client.Replica{})
 	if err != nil {
 		return nil, err
@@ -161,7 +113,7 @@ func markBefore(ctx context.Context, c *client.Client, sequence uint64) (found *
 		switch {
 		case err != nil:
 			return nil, err
-		case mark.Sequence < sequence:
+		case mark.AccountOpened().Sequence < sequence:
 			found, low = mark, mark.Seq+1
 		default:
 			high = middle - 1
