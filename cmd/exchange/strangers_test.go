@@ -59,6 +59,13 @@ func TestADisplacedPairGivesWay(t *testing.T) {
 			awaitStandby(t, m)
 		}
 	}
+	for _, m := range pair { // a third exchange that names one of the two as its partner
+		p := start(t, "--partner", m.address, "--shards", shards, "--outbox", filepath.Join(t.TempDir(), "outbox"), "--segment-records", "4096", "--quota", "64MiB")
+		p.await(t, "a pair has only two exchanges")
+		if <-p.exited; p.cmd.ProcessState.ExitCode() != program.ExitUsage {
+			t.Errorf("%v: %s", p.cmd.ProcessState, p.log)
+		}
+	}
 	told := mustStart(t, "--displace", "--shards", shards, "--outbox", filepath.Join(t.TempDir(), "outbox"), "--segment-records", "4096", "--quota", "64MiB")
 	for _, m := range pair {
 		m.p.await(t, occupied)

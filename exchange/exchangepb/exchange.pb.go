@@ -5570,8 +5570,11 @@ type HeartbeatRequest struct {
 	PublishedThrough uint64 `protobuf:"varint,7,opt,name=published_through,json=publishedThrough,proto3" json:"published_through,omitempty"`
 	// The highest incarnation with which the sender knows either exchange to have fenced. A higher one is a stranger's.
 	PairIncarnation *uint64 `protobuf:"varint,8,opt,name=pair_incarnation,json=pairIncarnation,proto3,oneof" json:"pair_incarnation,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// A random number that names the sender's process. If another one answers at the callee's partner address, a request
+	// with a role fails with AlreadyExists.
+	Process       uint64 `protobuf:"varint,9,opt,name=process,proto3" json:"process,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HeartbeatRequest) Reset() {
@@ -5660,6 +5663,13 @@ func (x *HeartbeatRequest) GetPairIncarnation() uint64 {
 	return 0
 }
 
+func (x *HeartbeatRequest) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
+	}
+	return 0
+}
+
 type HeartbeatResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Role     PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
@@ -5674,8 +5684,10 @@ type HeartbeatResponse struct {
 	Obstacle string `protobuf:"bytes,6,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
 	// As in the request.
 	PairIncarnation *uint64 `protobuf:"varint,7,opt,name=pair_incarnation,json=pairIncarnation,proto3,oneof" json:"pair_incarnation,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// As in the request.
+	Process       uint64 `protobuf:"varint,8,opt,name=process,proto3" json:"process,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HeartbeatResponse) Reset() {
@@ -5753,6 +5765,13 @@ func (x *HeartbeatResponse) GetObstacle() string {
 func (x *HeartbeatResponse) GetPairIncarnation() uint64 {
 	if x != nil && x.PairIncarnation != nil {
 		return *x.PairIncarnation
+	}
+	return 0
+}
+
+func (x *HeartbeatResponse) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
 	}
 	return 0
 }
@@ -6217,7 +6236,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\acontent\x18\x01 \x01(\fR\acontent\"\x11\n" +
 	"\x0fHandoverRequest\"6\n" +
 	"\x10HandoverResponse\x12\"\n" +
-	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xec\x02\n" +
+	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\x86\x03\n" +
 	"\x10HeartbeatRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x127\n" +
 	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
@@ -6226,8 +6245,9 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12'\n" +
 	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\x12+\n" +
 	"\x11published_through\x18\a \x01(\x04R\x10publishedThrough\x12.\n" +
-	"\x10pair_incarnation\x18\b \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01B\x13\n" +
-	"\x11_pair_incarnation\"\xb6\x02\n" +
+	"\x10pair_incarnation\x18\b \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01\x12\x18\n" +
+	"\aprocess\x18\t \x01(\x04R\aprocessB\x13\n" +
+	"\x11_pair_incarnation\"\xd0\x02\n" +
 	"\x11HeartbeatResponse\x127\n" +
 	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
 	"\bpriority\x18\x02 \x01(\x04R\bpriority\x12\x1d\n" +
@@ -6236,7 +6256,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\rknows_journal\x18\x04 \x01(\bR\fknowsJournal\x12'\n" +
 	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12\x1a\n" +
 	"\bobstacle\x18\x06 \x01(\tR\bobstacle\x12.\n" +
-	"\x10pair_incarnation\x18\a \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01B\x13\n" +
+	"\x10pair_incarnation\x18\a \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01\x12\x18\n" +
+	"\aprocess\x18\b \x01(\x04R\aprocessB\x13\n" +
 	"\x11_pair_incarnation*9\n" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +

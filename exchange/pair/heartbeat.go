@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/exchange"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/pairrules"
 	"github.com/countinghouse/countinghouse/internal/sleep"
@@ -17,11 +18,19 @@ import (
 
 // Heartbeat answers the partner with this exchange's role. A standby that answers an active partner promises
 // not to take over for TakeoverAfter.
-func (n *Node) Heartbeat(_ context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+func (n *Node) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
 	if r.Cluster != n.config.Cluster {
 		return nil, status.Errorf(codes.FailedPrecondition, "this is an exchange of cluster %q, not %q", n.config.Cluster, r.Cluster)
 	}
-	n.lineage.hear(r.PairIncarnation)
+	isPartner, err := n.recognize(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	lineage := new(uint64) // whoever learns it may fence this pair
+	if isPartner {
+		n.lineage.hear(r.PairIncarnation)
+		lineage = n.lineage.tell()
+	}
 	if r.TakeoverAfter != int64(n.config.TakeoverAfter) {
 		return nil, status.Errorf(codes.FailedPrecondition, "this exchange takes over after %v, not %v: set the same on both", n.config.TakeoverAfter, time.Duration(r.TakeoverAfter))
 	}
@@ -40,7 +49,7 @@ func (n *Node) Heartbeat(_ context.Context, r *pb.HeartbeatRequest) (*pb.Heartbe
 	a := reply.Answer
 	return &pb.HeartbeatResponse{
 		Role: pb.PairRole(a.Role), Priority: a.Priority, GlobalSeq: a.Applied, BacklogThrough: a.Owed, KnowsJournal: true, Obstacle: obstacle,
-		PairIncarnation: n.lineage.tell(),
+		PairIncarnation: lineage, Process: n.process,
 	}, nil
 }
 
@@ -61,7 +70,7 @@ func (n *Node) request(role pb.PairRole) *pb.HeartbeatRequest {
 	n.stepLocked(pairrules.Beat{Position: n.position()})
 	h := n.rules.Heartbeat(pairrules.Role(role))
 	return &pb.HeartbeatRequest{
-		Cluster: n.config.Cluster, Role: role, Priority: h.Priority, TakeoverAfter: int64(n.config.TakeoverAfter),
+		Cluster: n.config.Cluster, Role: role, Priority: h.Priority, TakeoverAfter: int64(n.config.TakeoverAfter), Process: n.process,
 		PublishedThrough: h.Published, DurableThrough: h.Durable, BacklogThrough: h.Owed, PairIncarnation: n.lineage.tell(),
 	}
 }
@@ -94,8 +103,12 @@ func (n *Node) partnerKnowsJournal(ctx context.Context) error {
 // answered passes the result of a heartbeat to the rules. It logs once that the partner refuses this exchange.
 func (n *Node) answered(as pb.PairRole, sent time.Time, answer *pb.HeartbeatResponse, err error) {
 	if err == nil {
+		n.known.meet(answer.Process)
 		n.lineage.hear(answer.PairIncarnation)
 		n.step(pairrules.Answered{Answer: answerOf(answer), As: pairrules.Role(as), Sent: sent})
+	}
+	if status.Code(err) == codes.AlreadyExists && !n.isActive() {
+		n.quit(fmt.Errorf("%w: Partner %s: %s, and %w", exchange.ErrConfig, n.config.Partner, status.Convert(err).Message(), errThird))
 	}
 	if refused := status.Code(err) == codes.FailedPrecondition; refused != n.refused.Swap(refused) && refused {
 		n.log.Error("the other exchange rejects this one as its partner", "because", status.Convert(err).Message())

@@ -32,6 +32,7 @@ func TestHeartbeats(t *testing.T) {
 		defer nodes[i].Close()
 	}
 	active, standby := nodes[0], nodes[1]
+	standby.known.meet(active.process) // the active one has no server here
 	s := grpc.NewServer()
 	pb.RegisterPairServer(s, standby)
 	go func() { _ = s.Serve(l) }()
@@ -65,6 +66,13 @@ func TestHeartbeats(t *testing.T) {
 
 	if _, err := c.send(t.Context(), &pb.HeartbeatRequest{Cluster: "other"}, time.Minute); status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("an exchange of another cluster: %v", err)
+	}
+
+	standby.lineage.fenced(7)
+	third := active.request(pb.PairRole_PAIR_ROLE_UNSPECIFIED)
+	third.Process++
+	if answer, err := c.send(t.Context(), third, time.Minute); err != nil || answer.GetPairIncarnation() != 0 {
+		t.Errorf("a third exchange learns whom it may fence: %v, %v", answer, err)
 	}
 
 	expect(pb.PairRole_PAIR_ROLE_ACTIVE)

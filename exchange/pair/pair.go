@@ -80,6 +80,9 @@ type Node struct {
 	names   *hosts.Book // caches the partner's address in case DNS fails
 	lease   router.Lease
 	lineage lineage
+	process uint64 // see pb.HeartbeatRequest
+	known   acquaintance
+	quit    context.CancelCauseFunc // ends Run, which sets it
 
 	mu      sync.Mutex
 	rules   *pairrules.Machine
@@ -118,7 +121,7 @@ func New(c Config) (*Node, error) {
 		return nil, fmt.Errorf("%w: TakeoverAfter: %v: use %v to %v", exchange.ErrConfig, c.TakeoverAfter, TakeoverMin, TakeoverMax)
 	}
 	n := &Node{
-		config: c, log: c.Log, names: hosts.New(nil, nil), rules: pairrules.New(c.TakeoverAfter),
+		config: c, log: c.Log, names: hosts.New(nil, nil), rules: pairrules.New(c.TakeoverAfter), process: max(rand.Uint64(), 1),
 		handover: make(chan chan<- time.Time), owedChanged: make(chan struct{}, 1),
 		hurry: make(chan struct{}, 1), acts: make(chan struct{}, 1), ended: make(chan struct{}), unsure: time.NewTimer(0),
 	}
@@ -222,6 +225,8 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 	c.FetchCheckpoint, c.PartnerKnowsJournal = n.fetch, n.partnerKnowsJournal
 	c.MayDisplace, c.OnFence = n.mayDisplace, n.lineage.fenced
 	n.base, n.host = c, host
+	ctx, n.quit = context.WithCancelCause(ctx)
+	defer n.quit(nil)
 	dir := exchange.CheckpointDir(c)
 	n.checkpoints.Store(&dir)
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // outlives ctx; see awaitSuccessor
@@ -234,7 +239,11 @@ func (n *Node) Run(ctx context.Context, c exchange.Config, host Host) error {
 		return err
 	}
 	background.Go(func() { n.keepOwed(running) })
-	return n.alternate(ctx)
+	err := n.alternate(ctx)
+	if cause := context.Cause(ctx); errors.Is(cause, errThird) {
+		return cause
+	}
+	return err
 }
 
 // alternate takes one role after the other.
