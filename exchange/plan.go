@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/journal"
 )
 
 // plan says how a start gets from its first state to its first order.
@@ -112,7 +114,7 @@ func (r *recovery) checkFinal() error {
 	if final <= left || r.config.AcceptLoss {
 		return nil
 	}
-	return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or give them up with --accept-loss",
+	return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or "+journal.AdviceAcceptLoss,
 		ErrDiverged, left+1, final)
 }
 

@@ -64,9 +64,9 @@ func (x *Exchange) announce(incarnation uint64) {
 }
 
 // stopIfFenced stops an exchange of a pair that a stranger has displaced. Its standby would go on renewing its lease, so
-// an idle one would answer one more order, and lose it.
+// an idle one would answer one more order, and lose it. The same holds for the writer of a foreign engine.
 func (x *Exchange) stopIfFenced(ctx context.Context) {
-	if x.config.Lease == nil || x.config.MayDisplace == nil {
+	if x.config.Lease == nil && !x.config.isForeign() || x.config.MayDisplace == nil {
 		return
 	}
 	if err := x.Writes(ctx); errors.Is(err, subscriber.ErrFenced) {

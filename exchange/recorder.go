@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/internal/presence"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
@@ -32,6 +34,9 @@ type Recorder struct{ x *Exchange }
 // mark, if there is one, and can refuse the start before anybody is fenced.
 func OpenRecorder(ctx context.Context, config Config, accept func(first *record.AccountOpened) error) (*Recorder, error) {
 	config.acceptForeign, config.Client.LookAhead = accept, true
+	if config.Log != nil {
+		config.Log = slog.New(recorderLog{config.Log.Handler(), config.OutboxDir})
+	}
 	if err := config.complete(); err != nil {
 		return nil, err
 	}
@@ -50,7 +55,7 @@ func OpenRecorder(ctx context.Context, config Config, accept func(first *record.
 		x.background.Go(func() { config.Follow(x.alive, c) })
 	}
 	if err := (&recovery{Exchange: x}).runForeign(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("cluster %s: %w", config.Shards.Cluster, err), x.release())
+		return nil, errors.Join(fmt.Errorf("cluster %s: %w", config.Shards.Cluster, journal.ForWriter(err, config.OutboxDir)), x.release())
 	}
 	x.newestKnown.Store(&x.checkpointed)
 	x.gateway.Store(gateway.New(x.outbox, gateway.Options{})) // keepJournal tells it when the journal is full
@@ -136,7 +141,12 @@ func (r *recovery) checkEngine(ctx context.Context) error {
 func (c *Config) isForeign() bool { return c.acceptForeign != nil }
 
 // Drain waits until all shards have all records, and returns the ends of their streams. Nobody may publish meanwhile.
-func (r *Recorder) Drain(ctx context.Context) (streams.Ends, error) { return r.x.drain(ctx) }
+func (r *Recorder) Drain(ctx context.Context) (streams.Ends, error) {
+	ends, err := r.x.drain(ctx)
+	return ends, r.reword(err)
+}
+
+func (r *Recorder) reword(err error) error { return journal.ForWriter(err, r.x.config.OutboxDir) }
 
 // Outbox returns the outbox, to which one goroutine at a time may publish.
 func (r *Recorder) Outbox() *outbox.Writer { return r.x.outbox }
@@ -168,10 +178,16 @@ func (r *Recorder) Client() *client.Client { return r.x.client }
 func (r *Recorder) Durable() uint64 { return r.x.Durable() }
 
 // WaitDurable blocks until all records that are published now are durable.
-func (r *Recorder) WaitDurable(ctx context.Context) error { return r.x.delivery.WaitDrained(ctx) }
+func (r *Recorder) WaitDurable(ctx context.Context) error {
+	return r.reword(r.x.delivery.WaitDrained(ctx))
+}
 
 // Delivery returns the statistics of all shard senders together.
-func (r *Recorder) Delivery() subscriber.Stats { return r.x.stats() }
+func (r *Recorder) Delivery() subscriber.Stats {
+	s := r.x.stats()
+	s.LastError = r.reword(s.LastError)
+	return s
+}
 
 // Collector is Exchange.Collector.
 func (r *Recorder) Collector() prometheus.Collector { return r.x.Collector() }
@@ -180,18 +196,21 @@ func (r *Recorder) Collector() prometheus.Collector { return r.x.Collector() }
 func (r *Recorder) Failed() <-chan struct{} { return r.x.failed }
 
 // Err is Exchange.Err.
-func (r *Recorder) Err() error { return r.x.Err() }
+func (r *Recorder) Err() error { return r.reword(r.x.Err()) }
 
 // Close waits for the delivery, as long as it advances within Config.CloseWait, and stops. If records are not durable by
 // then, the error wraps ErrUndelivered. Call it once.
 func (r *Recorder) Close() error {
 	x := r.x
 	err := sleep.UnlessStuck(x.alive, x.config.CloseWait, x.Durable, r.WaitDurable)
-	if err == nil {
+	switch {
+	case err == nil:
 		ctx, cancel := context.WithTimeout(x.alive, x.config.CloseWait)
 		defer cancel()
 		x.leaveDurable(ctx)
-	} else {
+	case errors.Is(errors.Join(err, x.Err()), subscriber.ErrFenced):
+		err = r.reword(fmt.Errorf("%w: %w: only what that writer has found counts; to write from here again, "+journal.AdviceMoveOutbox, ErrUndelivered, subscriber.ErrFenced))
+	default:
 		err = fmt.Errorf("%w: records %d to %d may be only in %s, so keep it for the next start: %w", ErrUndelivered, x.Durable()+1, x.Published(), x.config.OutboxDir, err)
 	}
 	return errors.Join(err, x.release())

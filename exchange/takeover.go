@@ -181,7 +181,7 @@ func (x *Exchange) Writes(ctx context.Context) error {
 func writes(epoch, own uint64) error {
 	switch other := subscriber.IncarnationOf(epoch); {
 	case other > own:
-		return fmt.Errorf("%w: it has incarnation %d, this exchange has %d", subscriber.ErrFenced, other, own)
+		return fmt.Errorf("%w: it has incarnation %d, this one has %d", subscriber.ErrFenced, other, own)
 	case other < own || subscriber.Restored(epoch):
 		return fmt.Errorf("%w: the shard of the accounts was restored, and this exchange has not written there since", ErrShards)
 	}
@@ -208,7 +208,7 @@ func (x *Exchange) tryFence(ctx context.Context, last uint64) (f fencing, oldest
 // behind returns the error for an outbox that another exchange has overtaken.
 func (x *Exchange) behind(stored, own uint64, although string) error {
 	return fmt.Errorf("%w: the shards hold records up to global sequence number %d, the outbox %s ends with %d%s: "+
-		"another exchange has written since; move the outbox away to continue from the shards", ErrDiverged, stored, x.config.OutboxDir, own, although)
+		journal.AnotherHasWritten+"; "+journal.AdviceMoveOutbox, ErrDiverged, stored, x.config.OutboxDir, own, although)
 }
 
 // openAll opens all streams with the first session of an incarnation, and returns their ends, which were before at the

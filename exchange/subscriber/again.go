@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -199,7 +200,7 @@ func missing(shard string, gaps []gap) error {
 		names = append(names, fmt.Sprintf("and of %d more streams", more))
 	}
 	return fmt.Errorf("%w: shard %s has lost %d records that the outbox no longer has: %s: restore the shard's data, "+
-		"or give up what followed: start once with an empty outbox and --accept-loss", ErrMissing, shard, total, strings.Join(names, ", "))
+		"or give up what followed: "+journal.AdviceStartEmpty, ErrMissing, shard, total, strings.Join(names, ", "))
 }
 
 // again rewinds the sender to the first record that the shard has lost. ends are the ends of

@@ -392,7 +392,7 @@ func (sd *sender) fenced(s *stream, err error) error {
 	case sd.superseded(r.Epoch):
 		return fmt.Errorf("%w: shard %s: stream %s was opened by another subscriber of the same outbox", ErrSuperseded, sd.shard, s.sym)
 	case other > sd.incarnation:
-		return fmt.Errorf("%w: shard %s: stream %s was opened by an exchange that started after this one (incarnation %d, this one's is %d); "+
+		return fmt.Errorf("%w: shard %s: stream %s was opened by "+journal.LaterExchange+" (incarnation %d, this one's is %d); "+
 			"only one may run at a time", ErrFenced, sd.shard, s.sym, other, sd.incarnation)
 	case other < sd.incarnation || last < sd.session:
 		return err
@@ -426,7 +426,7 @@ func (sd *sender) compare(s *stream, res client.OpenResult) error {
 	}
 	if last.GlobalSeq > max(sd.reader.Published(), sd.ahead) {
 		return fmt.Errorf("%w: shard %s holds %s seq %d with global_seq %d, but the outbox has published only %d: "+
-			"another exchange has written since", ErrDiverged, sd.shard, s.sym, last.Seq, last.GlobalSeq, sd.reader.Published())
+			journal.AnotherHasWritten, ErrDiverged, sd.shard, s.sym, last.Seq, last.GlobalSeq, sd.reader.Published())
 	}
 	own, ok := sd.reader.At(last.GlobalSeq)
 	if !ok || outbox.Void(own) || bytes.Equal(own.Bytes(), last.Bytes()) {
@@ -439,7 +439,7 @@ func (sd *sender) compare(s *stream, res client.OpenResult) error {
 // the outbox's record with the same global sequence number.
 func Differ(shard string, stored, own *record.Record) error {
 	return fmt.Errorf("%w: record %d in shard %s is not what the outbox has in its place: %s: "+
-		"they belong to different histories; move the outbox away to continue from the shards, or give the exchange its own shards",
+		"they belong to different histories; "+journal.AdviceMoveOutbox+", or "+journal.AdviceOwnShards,
 		ErrDiverged, stored.GlobalSeq, shard, strings.Join(stored.Diff(own), ", "))
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -30,7 +31,7 @@ func (sd *sender) begin(ctx context.Context) error {
 		case other < sd.incarnation || uint32(refused.Epoch) < sd.session:
 			return err
 		case lastSession(tenureOf(uint32(refused.Epoch))) == sd.last:
-			return fmt.Errorf("%w: restart the exchange", ErrSessions)
+			return fmt.Errorf("%w: "+journal.AdviceRestart, ErrSessions)
 		}
 		// This sender or an earlier process has used that tenure. Take the next.
 		sd.session = firstSession(tenureOf(uint32(refused.Epoch)) + 1)

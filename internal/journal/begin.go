@@ -64,7 +64,7 @@ func (c *Config) CheckShards(ctx context.Context, shards []string, published uin
 			return err
 		}
 		if d.newest > published {
-			return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or give them up with --accept-loss",
+			return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or "+AdviceAcceptLoss,
 				ErrDiverged, published+1, d.newest)
 		}
 	}
@@ -144,7 +144,7 @@ func (c *Config) CompareBase(ctx context.Context, state *State, acknowledged uin
 	}
 	if d.link.Close(); d.held[r.Instrument] != *r {
 		return fmt.Errorf("%w: the journal begins after record %d, but shard %s does not end with what the outbox has in its place: "+
-			"another exchange has written since; move the outbox away to continue from the shards", ErrDiverged, state.End, d.shard)
+			AnotherHasWritten+"; "+AdviceMoveOutbox, ErrDiverged, state.End, d.shard)
 	}
 	return nil
 }

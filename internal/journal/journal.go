@@ -140,7 +140,7 @@ func (c *Config) nextTenure(epoch uint64) uint64 {
 // checkEpoch returns ErrFenced for an epoch of a later exchange.
 func (c *Config) checkEpoch(epoch uint64) error {
 	if other := epoch >> incarnationShift; other > c.Incarnation {
-		return fmt.Errorf("%w: an exchange that started after this one has taken over (incarnation %d, this one's is %d); only one may run at a time",
+		return fmt.Errorf("%w: "+LaterExchange+" has taken over (incarnation %d, this one's is %d); only one may run at a time",
 			ErrFenced, other, c.Incarnation)
 	}
 	return nil

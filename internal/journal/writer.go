@@ -64,7 +64,7 @@ func (w *Writer) check(ctx context.Context) (*State, error) {
 	case state.End < w.Outbox.Durable():
 		return nil, fmt.Errorf("%w: it ends with record %d, and had acknowledged record %d", ErrShort, state.End, w.Outbox.Durable())
 	case state.End > w.Outbox.Published():
-		return nil, fmt.Errorf("%w: the journal ends with record %d, but the outbox has published only %d: another exchange has written since",
+		return nil, fmt.Errorf("%w: the journal ends with record %d, but the outbox has published only %d: "+AnotherHasWritten,
 			ErrDiverged, state.End, w.Outbox.Published())
 	}
 	return state, nil
@@ -165,8 +165,8 @@ func Compare(ctx context.Context, s Storage, after, through uint64, own func(uin
 	_, err := s.Read(ctx, client.JournalRange{After: after}, func(rs []record.Record) error {
 		for i := range rs {
 			if r, ok := own(rs[i].GlobalSeq); ok && *r != rs[i] {
-				return fmt.Errorf("%w: record %d in the journal is not what the outbox has in its place: %s: another exchange has written since, and "+
-					"they belong to different histories; move the outbox away to continue from the shards, or give the exchange its own shards",
+				return fmt.Errorf("%w: record %d in the journal is not what the outbox has in its place: %s: "+AnotherHasWritten+", and "+
+					"they belong to different histories; "+AdviceMoveOutbox+", or "+AdviceOwnShards,
 					ErrDiverged, r.GlobalSeq, strings.Join(rs[i].Diff(r), ", "))
 			}
 			if after++; after == through {
