@@ -35,8 +35,8 @@ const (
 type Trade struct {
 	Instrument   string
 	ID           uint64
-	Price        Decimal
-	Volume       int64 // lots
+	Price        Decimal // a writer takes Decimal{} for missing; write a price of zero as 0.0
+	Volume       int64   // lots
 	TakerSide    Side
 	MakerOffset  Offset // a writer stores zero as record.Net
 	TakerOffset  Offset
@@ -54,8 +54,8 @@ type Order struct {
 	ID            uint64
 	ClientOrderID uint64
 	Account       uint64
-	Price         Decimal
-	Volume        int64 // lots
+	Price         Decimal // as in Trade, but a market order needs none
+	Volume        int64   // lots
 	Side          Side
 	Offset        Offset      // a writer stores zero as record.Net
 	Kind          Kind        // a writer stores zero as Limit
@@ -81,8 +81,8 @@ type Amend struct {
 	OrderID       uint64
 	ClientOrderID uint64
 	Account       uint64
-	Price         Decimal
-	Volume        int64 // lots left after the change
+	Price         Decimal // as in Trade
+	Volume        int64   // lots left after the change
 	OldPrice      Decimal
 	OldVolume     int64
 	Side          Side

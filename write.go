@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -27,7 +28,8 @@ import (
 var (
 	// ErrInvalid means that something cannot be stored and exported exactly. The error names the field.
 	ErrInvalid = errors.New("invalid")
-	// ErrConflict means that something else is stored under the sequence number, or under the instrument's name.
+	// ErrConflict means that something else is stored under the sequence number or the instrument's name, or that
+	// the account has another owner.
 	ErrConflict = errors.New("conflicts with what is stored")
 	// ErrSequence means that a repeated transaction cannot be compared, because only the lake still has it.
 	ErrSequence = errors.New("the sequence number is too old")
@@ -69,15 +71,16 @@ type Writer struct {
 	lastMark record.Record
 	latest   int64 // time of the last transaction
 	refused  uint64
+	owners   owners
 	now      func() int64
 	err      error // why stopped is closed
 
-	slow   sync.Mutex // held by the calls that read storage
-	window engine.Window
+	slow   sync.Mutex                    // held by the calls that read storage
+	window atomic.Pointer[engine.Window] // of the last comparison
 
-	noted     *engine.State // see note
-	notedAt   uint64
-	statePath string
+	noted   *engine.State // see note
+	notedAt uint64
+	cache   engine.Cache
 
 	stopped  chan struct{}
 	keeping  sync.WaitGroup
@@ -89,10 +92,11 @@ type Writer struct {
 // memory and does not wait for storage. They survive a crash of the process at once, and the loss of the machine once
 // they are durable; see WaitDurable.
 //
-// Sequence numbers must rise, from 1 on. They may have gaps; each gap costs one more record.
+// Sequence numbers must rise, from 1 on. They may have gaps; each gap costs one more record. A transaction needs
+// at least one entry: skip the number of an input that had no effect.
 //
-// If the number is not above Sequence, Publish stores nothing. It reads the stored transaction back, which does wait for
-// storage, and returns nil if the entries are the same, and ErrConflict if they are not.
+// If the number is not above Sequence, Publish stores nothing. It returns nil if the stored transaction has the same
+// entries, and ErrConflict if not. It finds a recent transaction in Dir, and waits for storage only for an older one.
 func (w *Writer) Publish(sequence uint64, entries ...Entry) error {
 	return w.publish(sequence, 0, entries)
 }
@@ -116,8 +120,10 @@ func (w *Writer) publish(sequence uint64, at int64, entries []Entry) error {
 		w.mu.Unlock()
 		return w.compare(sequence, at, again)
 	}
-	if err == nil {
-		err = w.commit(sequence, stamp, sequence != w.sequence+1 || w.opensAccount || len(entries) == 0 || w.unmarked >= markRecords)
+	if err == nil && w.opensAccount {
+		err = w.commitOpenings(sequence, stamp)
+	} else if err == nil {
+		err = w.commit(sequence, stamp, sequence != w.sequence+1 || w.unmarked >= markRecords)
 	}
 	w.mu.Unlock()
 	return err
@@ -133,6 +139,8 @@ func (w *Writer) prepare(sequence uint64, at int64, entries []Entry) (int64, err
 	switch {
 	case sequence == 0 || sequence > math.MaxInt64:
 		err = errors.New("use sequence numbers from 1 to 2^63-1")
+	case len(entries) == 0:
+		err = errors.New("it has no entries: add one, or skip the number")
 	case len(entries) > EntriesMax:
 		err = fmt.Errorf("%d entries: a transaction has at most %d", len(entries), EntriesMax)
 	case at > now+int64(aheadMax):
@@ -219,17 +227,26 @@ func (w *Writer) compare(sequence uint64, at int64, again []record.Record) error
 	return nil
 }
 
-func (w *Writer) windowWith(sequence uint64) (_ engine.Window, err error) {
+func (w *Writer) windowWith(sequence uint64) (window *engine.Window, err error) {
+	if window = w.window.Load(); window.Has(sequence) {
+		return window, nil
+	}
+	if window = engine.RecentWindow(w.outbox, sequence); window == nil {
+		window, err = w.storedWindow(sequence)
+	}
+	w.window.Store(window)
+	return window, err
+}
+
+func (w *Writer) storedWindow(sequence uint64) (*engine.Window, error) {
 	w.slow.Lock()
 	defer w.slow.Unlock()
-	if sequence < w.window.From || sequence > w.window.To {
-		ctx, cancel := context.WithTimeout(context.Background(), storageWait)
-		defer cancel()
-		if err = w.WaitDurable(ctx); err == nil {
-			w.window, err = engine.ReadWindow(ctx, w.recorder.Client(), sequence)
-		}
+	ctx, cancel := context.WithTimeout(context.Background(), storageWait)
+	defer cancel()
+	if err := w.WaitDurable(ctx); err != nil {
+		return nil, err
 	}
-	return w.window, err
+	return engine.ReadWindow(ctx, w.recorder.Client(), sequence)
 }
 
 // List adds instruments, and waits until that is durable. The shard map must give each to a shard, by name or by a

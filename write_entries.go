@@ -23,7 +23,8 @@ func (Amend) entry()         {}
 func (AccountUpdate) entry() {}
 func (Account) entry()       {}
 
-// Account gives a new account to a participant, whose followers then see its events. Other accounts need no entry.
+// Account gives a new account to a participant, whose followers see its events from this transaction on. The owner
+// never changes: another one is refused with ErrConflict. Other accounts need no entry.
 type Account struct {
 	ID          uint64
 	Participant string
@@ -180,6 +181,7 @@ func (e *encoder) trade(t *Trade) {
 	b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = t.ID, t.MakerOrderID, t.TakerOrderID, t.MakerAccount, t.TakerAccount
 	b.TakerSide, b.MakerOffset, b.TakerOffset = e.side(t.TakerSide), e.offset(t.MakerOffset), e.offset(t.TakerOffset)
 	b.Price, b.Volume = e.ticks("Price", t.Price), e.lots("Volume", t.Volume, 1)
+	e.requirePrice(t.Price)
 	if b.MakerFee, b.TakerFee = t.MakerFee.Units, t.TakerFee.Units; !e.minor(t.MakerFee) || !e.minor(t.TakerFee) {
 		b.MakerFee, b.TakerFee = e.amount("MakerFee", t.MakerFee), e.amount("TakerFee", t.TakerFee)
 	}
@@ -197,8 +199,11 @@ func (e *encoder) order(o *Order) {
 	b.OrderID, b.ClientOrderID, b.Account = o.ID, o.ClientOrderID, o.Account
 	b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), cmp.Or(o.Kind, Limit), cmp.Or(o.TimeInForce, GTC)
 	b.Price, b.Volume = e.ticks("Price", o.Price), e.lots("Volume", o.Volume, 1)
+	if o.Kind != Market {
+		e.requirePrice(o.Price)
+	}
 	if b.Kind > PostOnly || b.TimeInForce > record.GTD {
-		e.refuse("Kind %s or TimeInForce %s is unknown", b.Kind, b.TimeInForce)
+		e.refuse("its kind %s or its time in force %s is unknown", b.Kind, b.TimeInForce)
 	}
 }
 
@@ -227,6 +232,7 @@ func (e *encoder) amend(a *Amend) {
 		b.KeptPriority = 1
 	}
 	b.Price, b.Volume = e.ticks("Price", a.Price), e.lots("Volume", a.Volume, 1)
+	e.requirePrice(a.Price)
 	b.OldPrice, b.OldVolume = e.ticks("OldPrice", a.OldPrice), e.lots("OldVolume", a.OldVolume, 0)
 }
 
@@ -277,6 +283,13 @@ func (e *encoder) stageListings(streams []*stream) {
 func (e *encoder) checkIDs(id, optional uint64) {
 	if id == 0 || id|optional > math.MaxInt64 {
 		e.refuse("the id of its trade, order or account is missing, or an id is above 2^63-1")
+	}
+}
+
+// requirePrice refuses a field that was left out. A zero that is meant has a scale.
+func (e *encoder) requirePrice(price Decimal) {
+	if price == (Decimal{}) {
+		e.refuse(`Price is missing: for a price of zero, give it a decimal place, as in MustDecimal("0.0")`)
 	}
 }
 

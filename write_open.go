@@ -60,8 +60,9 @@ type WriterOptions struct {
 // the journal's shard; with a new Dir it needs all shards.
 // The engine then continues after Writer.Sequence. ctx bounds only the opening.
 func OpenWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
-	w := &Writer{shards: o.Shards, statePath: filepath.Join(o.Dir, "engine-state"), now: wallclock.Fast(), stopped: make(chan struct{})}
+	w := &Writer{shards: o.Shards, cache: engine.Cache{Path: filepath.Join(o.Dir, "engine-state")}, now: wallclock.Fast(), stopped: make(chan struct{})}
 	w.encoder = encoder{streams: make(map[string]*stream), accounts: &stream{symbol: engine.Accounts}}
+	w.owners.of = make(map[uint64]record.Symbol)
 	if err := w.open(ctx, &o); err != nil {
 		return nil, errors.Join(fmt.Errorf("open a writer: %w", err), w.release())
 	}
@@ -186,6 +187,9 @@ func (w *Writer) resume(ctx context.Context, o *WriterOptions) error {
 	for symbol, s := range state.Streams {
 		w.streams[symbol.String()] = &stream{name: symbol.String(), symbol: symbol, seq: s.Seq, tick: Decimal{int64(s.TickSize), s.Decimals}}
 	}
+	for _, owner := range state.Owners {
+		w.owners.add(owner)
+	}
 	w.lastMark, w.accounts.seq, w.unmarked = state.Mark, state.Mark.Seq, int(end-state.Mark.GlobalSeq)
 	return w.adoptMoney(o, state.Mark.AccountOpened())
 }
@@ -194,7 +198,7 @@ func (w *Writer) resume(ctx context.Context, o *WriterOptions) error {
 func (w *Writer) readState(ctx context.Context) (*engine.State, error) {
 	loading, cancel := context.WithTimeout(ctx, storageWait)
 	defer cancel()
-	state, unusable := engine.LoadState(loading, w.recorder.Client(), w.statePath)
+	state, unusable := w.cache.Load(loading, w.recorder.Client())
 	if unusable == nil {
 		return state, nil
 	}
@@ -202,9 +206,12 @@ func (w *Writer) readState(ctx context.Context) (*engine.State, error) {
 	if err != nil {
 		return nil, errors.Join(err, unusable)
 	}
-	reading, cancel := context.WithTimeout(ctx, storageWait)
-	defer cancel()
-	return engine.ReadState(reading, w.recorder.Client(), ends)
+	var read atomic.Uint64
+	err = sleep.UnlessStuck(ctx, storageWait, read.Load, func(ctx context.Context) (err error) {
+		state, err = engine.ReadState(ctx, w.recorder.Client(), ends, func() { read.Add(1) })
+		return err
+	})
+	return state, err
 }
 
 // keepEvery is how often a writer marks its sequence number and lets the journal be trimmed.
@@ -240,7 +247,7 @@ func (w *Writer) note() {
 	if w.mark(); w.noted != nil || w.unmarked > 0 || w.notedAt == w.lastMark.GlobalSeq {
 		return
 	}
-	w.notedAt, w.noted = w.lastMark.GlobalSeq, &engine.State{Mark: w.lastMark, Streams: make(map[record.Symbol]engine.Stream, len(w.streams))}
+	w.notedAt, w.noted = w.lastMark.GlobalSeq, &engine.State{Mark: w.lastMark, Owners: w.owners.list, Streams: make(map[record.Symbol]engine.Stream, len(w.streams))}
 	for _, s := range w.streams {
 		w.noted.Streams[s.symbol] = engine.Stream{Seq: s.seq, TickSize: uint32(s.tick.Units), Decimals: s.tick.Scale}
 	}
@@ -249,7 +256,7 @@ func (w *Writer) note() {
 // checkpoint saves the noted state once it is durable, and lets the journal be trimmed up to there.
 func (w *Writer) checkpoint() {
 	if w.noted != nil && w.recorder.Durable() >= w.notedAt {
-		_ = w.noted.Save(w.statePath) // without the file, a start asks all shards
+		_ = w.cache.Save(w.noted) // without the file, a start asks all shards
 		w.recorder.Checkpoint(w.notedAt, w.noted.LastSeqs())
 		w.noted = nil
 	}

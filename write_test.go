@@ -5,11 +5,15 @@ package countinghouse
 import (
 	"context"
 	"errors"
+	"io"
 	"math"
 	"net"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/engine"
+	"github.com/countinghouse/countinghouse/internal/feed"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -146,11 +151,11 @@ func TestWriterComparesRepeatedTransactions(t *testing.T) {
 		publishTrades(t, w, 100, 101)
 		noError(t, w.List(t.Context(), Listing{"XYZ", MustDecimal("1")}))
 		noError(t, w.Publish(102, Account{1, "alice"}, Account{2, "bob"}, tradeOf(102)))
-		noError(t, w.Publish(103))
+		noError(t, w.Publish(103, Account{3, "bob"}, Account{4, "bob"}))
 		noError(t, w.PublishAt(104, at, new(tradeOf(104))))
 	}
 	wantError(t, w.Publish(99, tradeOf(99)), ErrConflict, "skipped")
-	wantError(t, w.Publish(103, tradeOf(103)), ErrConflict, "0 entries")
+	wantError(t, w.Publish(103, tradeOf(103)), ErrConflict, "2 entries")
 	wantError(t, w.PublishAt(104, at.Add(1), tradeOf(104)), ErrConflict, "time")
 	wantError(t, w.List(t.Context(), Listing{"ABC", MustDecimal("0.01")}), ErrConflict, "0.05")
 	wantTrades(t, w, 100, 101, 102, 104)
@@ -182,6 +187,7 @@ func TestWriterRefusesWhatCannotBeExported(t *testing.T) {
 		change(&bad)
 		wantError(t, w.Publish(1, tradeOf(1), bad), ErrInvalid, want)
 	}
+	wantError(t, w.Publish(1), ErrInvalid, "no entries")
 	wantError(t, w.Publish(1, nil), ErrInvalid, "nil")
 	wantError(t, w.Publish(1, (*Order)(nil)), ErrInvalid, "nil")
 	wantError(t, w.Publish(0, tradeOf(1)), ErrInvalid, "from 1")
@@ -252,10 +258,10 @@ func TestWriterRestartsWithoutAnInstrumentsShard(t *testing.T) {
 	listings := o.Instruments
 	o.Instruments = nil
 	w := openWriter(t, o)
-	stale, err := os.ReadFile(w.statePath) // as after a kill: only the journal knows the rest
+	stale, err := os.ReadFile(w.cache.Path) // as after a kill: only the journal knows the rest
 	noError(t, errors.Join(err, w.List(t.Context(), listings...)))
 	publishTrades(t, w, 5, 6)
-	noError(t, errors.Join(w.Close(), os.WriteFile(w.statePath, stale, 0o600)))
+	noError(t, errors.Join(w.Close(), os.WriteFile(w.cache.Path, stale, 0o600)))
 
 	v.KillShard("s2")
 	o.Instruments = listings
@@ -263,7 +269,7 @@ func TestWriterRestartsWithoutAnInstrumentsShard(t *testing.T) {
 	publishTrades(t, w, w.Sequence()+1)
 	wantTrades(t, w, 5, 6, 7)
 
-	noError(t, errors.Join(v.StartShard(t.Context(), "s2"), w.Close(), os.WriteFile(w.statePath, stale[1:], 0o600)))
+	noError(t, errors.Join(v.StartShard(t.Context(), "s2"), w.Close(), os.WriteFile(w.cache.Path, stale[1:], 0o600)))
 	w = openWriter(t, o)
 	publishTrades(t, w, w.Sequence()+1)
 	wantTrades(t, w, 5, 6, 7, 8)
@@ -352,6 +358,117 @@ func TestWriterTrimsTheJournal(t *testing.T) {
 		noError(t, err)
 		start = state.Start
 	}
+	noError(t, errors.Join(w.Close(), os.RemoveAll(w.outbox.Dir())))
+	w = openWriter(t, o)
 	publishTrades(t, w, all...) // compared with the shard's records
 	wantTrades(t, w, all...)
+}
+
+func TestAPriceOfZeroMustBeMeant(t *testing.T) {
+	t.Parallel()
+	w := openWriter(t, writerOptions(t, ""))
+	at := func(price Decimal) []Entry {
+		return []Entry{
+			Trade{Instrument: "ABC", ID: 1, Price: price, Volume: 1, TakerSide: Buy},
+			Order{Instrument: "ABC", ID: 1, Price: price, Volume: 1, Side: Buy},
+			Amend{Instrument: "ABC", OrderID: 1, Price: price, Volume: 1, Side: Buy},
+		}
+	}
+	for _, e := range at(Decimal{}) {
+		wantError(t, w.Publish(1, e), ErrInvalid, "Price is missing")
+	}
+	noError(t, w.Publish(1, at(MustDecimal("0.0"))...))
+	noError(t, w.Publish(2, Order{Instrument: "ABC", ID: 2, Kind: Market, Volume: 1, Side: Buy}))
+}
+
+func TestAnAccountKeepsItsOwner(t *testing.T) {
+	t.Parallel()
+	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
+	w := openWriter(t, o)
+	stale, err := os.ReadFile(w.cache.Path)
+	noError(t, err)
+	wantError(t, w.Publish(1, Account{1, "bob"}, Account{1, "alice"}), ErrConflict, "belongs to bob")
+	noError(t, w.Publish(1, Account{1, "alice"}))
+	wantError(t, w.Publish(2, Account{1, "bob"}), ErrConflict, "belongs to alice")
+	for _, meanwhile := range []func() error{
+		func() error { return nil },
+		func() error { return os.WriteFile(w.cache.Path, stale, 0o600) },
+		func() error { return os.WriteFile(w.cache.Path+"-owners", make([]byte, 1024), 0o600) },
+		func() error { return os.RemoveAll(o.Dir) },
+	} {
+		noError(t, errors.Join(w.Close(), meanwhile()))
+		w = openWriter(t, o)
+		wantError(t, w.Publish(2, Account{1, "bob"}), ErrConflict, "belongs to alice")
+	}
+	noError(t, errors.Join(w.Publish(2, Account{1, "alice"}, Account{2, "bob"}), w.Close()))
+	saved, err := w.cache.Load(t.Context(), openWriter(t, writerOptions(t, o.Shards)).recorder.Client())
+	if err != nil || !slices.Equal(saved.Owners, w.owners.list) {
+		t.Errorf("the cache has %v: %v", saved, err)
+	}
+}
+
+func TestAnOwnerDoesNotDependOnWhereTheFeedResumes(t *testing.T) {
+	t.Parallel()
+	w := openWriter(t, writerOptions(t, ""))
+	publishTrades(t, w, 1) // before the opening
+	noError(t, w.Publish(2, tradeOf(2), Account{1, "alice"}))
+	clear(w.owners.of) // the feed must not rely on the writer's check
+	noError(t, w.Publish(3, Account{1, "bob"}))
+	later := strconv.FormatUint(w.Stats().Published, 10)
+	publishTrades(t, w, 4)
+	noError(t, w.WaitDurable(t.Context()))
+	for _, c := range []struct{ participant, after, want string }{{"alice", "0", "24"}, {"alice", later, "4"}, {"bob", "0", ""}, {"bob", later, ""}} {
+		server := httptest.NewServer(feed.NewServer(feed.Source{Storage: w.recorder.Client()}, func(context.Context) (feed.Viewer, error) {
+			return feed.Viewer{Participant: c.participant}, nil
+		}))
+		t.Cleanup(server.Close)
+		answer, err := server.Client().Get(server.URL + "?untilNow=true&after=" + c.after)
+		noError(t, err)
+		text, err := io.ReadAll(answer.Body)
+		noError(t, errors.Join(err, answer.Body.Close()))
+		var got []byte
+		for _, id := range regexp.MustCompile(`"tradeId": ?"(\d)"`).FindAllSubmatch(text, -1) {
+			got = append(got, id[1]...)
+		}
+		if string(got) != c.want {
+			t.Errorf("%+v: got %s", c, text)
+		}
+	}
+}
+
+func TestARecentResendNeedsNoStorage(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	node := startNode(t, dir)
+	w := openWriter(t, writerOptions(t, node.MapPath))
+	publishTrades(t, w, 1)
+	noError(t, errors.Join(w.WaitDurable(t.Context()), node.Close()))
+	const last = 70_000 // with a mark each, more than one of the outbox's files
+	for n := uint64(2); n <= last; n += 2 {
+		publishTrades(t, w, n)
+	}
+	publishTrades(t, w, last, last/2, 1, last+1, last+1)
+	wantError(t, w.Publish(last+1, tradeOf(1)), ErrConflict, "trade_id")
+	wantError(t, w.Publish(last-1, tradeOf(1)), ErrConflict, "skipped")
+	startNode(t, dir)
+	noError(t, errors.Join(w.WaitDurable(t.Context()), w.Close()))
+}
+
+func TestADisplacedWriterGetsAdviceThatWorks(t *testing.T) {
+	t.Parallel()
+	o := writerOptions(t, startNode(t, t.TempDir()).MapPath)
+	first, other := openWriter(t, o), writerOptions(t, o.Shards)
+	other.Displace = true
+	second := openWriter(t, other)
+	_ = first.Publish(1, tradeOf(10)) // it may know already
+	<-first.Done()
+	if err := first.Close(); err != nil {
+		wantError(t, err, ErrFenced, "engine-outbox away")
+	}
+	publishTrades(t, second, 1, 2, 3)
+	noError(t, second.Close())
+	_, err := OpenWriter(t.Context(), o)
+	wantError(t, err, exchange.ErrDiverged, "another writer has written since; move "+first.outbox.Dir()+" away")
+	noError(t, os.RemoveAll(first.outbox.Dir()))
+	wantTrades(t, openWriter(t, o), 1, 2, 3)
 }

@@ -336,7 +336,7 @@ type PublishRequest struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Transactions []*Transaction         `protobuf:"bytes,1,rep,name=transactions,proto3" json:"transactions,omitempty"`
 	// Answer only when all that is published is on the disks of a quorum. Otherwise the answer comes at once, and the
-	// transactions survive the sidecar's process but not its machine. With no transactions, the call only waits.
+	// transactions survive the sidecar's process but not its machine. With no transactions, the call only waits, and needs after.
 	Durable bool `protobuf:"varint,2,opt,name=durable,proto3" json:"durable,omitempty"`
 	// The sequence number before the first transaction's, 0 for none. Default: one less. It keeps requests that overtake
 	// each other, or a sidecar that has lost its disk, from leaving a hole.
@@ -400,7 +400,7 @@ type Transaction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The engine's own number. Numbers rise, from 1 on, and may have gaps.
 	Sequence uint64 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// At most 65,536.
+	// From 1 to 65,536.
 	Events []*Event `protobuf:"bytes,2,rep,name=events,proto3" json:"events,omitempty"`
 	// Unix nanoseconds. Default: the present.
 	Time          int64 `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`
@@ -1179,6 +1179,7 @@ func (x *AccountUpdate) GetShort() int64 {
 }
 
 // AccountOpened gives a new account to a participant, whose followers then see its events. Other accounts need none.
+// The owner never changes.
 type AccountOpened struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`

@@ -31,16 +31,17 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 type SidecarClient interface {
-	// Publish stores transactions in order, each whole or not at all. After an error, those before the failed one stay.
+	// Publish stores transactions in order, each whole or not at all. It stores none if their numbers do not rise or one
+	// has no events. After another error, those before the failed one may stay.
 	// It is idempotent: a transaction that is stored already is compared, and not stored again.
 	//
 	//	UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
 	//	RESOURCE_EXHAUSTED              the backlog is full: send it again later; or the request is above 32 MiB
 	//	FAILED_PRECONDITION             it does not follow the last stored transaction: continue after Status.sequence
-	//	ALREADY_EXISTS                  something else is stored under a sequence number
+	//	ALREADY_EXISTS                  something else is stored under a sequence number, or an account has another owner
 	//	OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
 	//	INVALID_ARGUMENT                it cannot be stored and exported exactly; the message names the field
-	//	ABORTED                         another writer has taken over
+	//	ABORTED                         another writer has taken over: stop
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*Status, error)
 	// List adds instruments, and waits until that is durable. It is idempotent.
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*Status, error)
@@ -90,16 +91,17 @@ func (c *sidecarClient) GetStatus(ctx context.Context, in *StatusRequest, opts .
 // All implementations must embed UnimplementedSidecarServer
 // for forward compatibility.
 type SidecarServer interface {
-	// Publish stores transactions in order, each whole or not at all. After an error, those before the failed one stay.
+	// Publish stores transactions in order, each whole or not at all. It stores none if their numbers do not rise or one
+	// has no events. After another error, those before the failed one may stay.
 	// It is idempotent: a transaction that is stored already is compared, and not stored again.
 	//
 	//	UNAVAILABLE, DEADLINE_EXCEEDED  send the same request again
 	//	RESOURCE_EXHAUSTED              the backlog is full: send it again later; or the request is above 32 MiB
 	//	FAILED_PRECONDITION             it does not follow the last stored transaction: continue after Status.sequence
-	//	ALREADY_EXISTS                  something else is stored under a sequence number
+	//	ALREADY_EXISTS                  something else is stored under a sequence number, or an account has another owner
 	//	OUT_OF_RANGE                    a repeated transaction is only in the lake, and was not compared
 	//	INVALID_ARGUMENT                it cannot be stored and exported exactly; the message names the field
-	//	ABORTED                         another writer has taken over
+	//	ABORTED                         another writer has taken over: stop
 	Publish(context.Context, *PublishRequest) (*Status, error)
 	// List adds instruments, and waits until that is durable. It is idempotent.
 	List(context.Context, *ListRequest) (*Status, error)

@@ -15,6 +15,10 @@ async function call(method, request) {
     try {
       return await promisify(sidecar[method]).call(sidecar, request)
     } catch (error) {
+      if (error.code === status.ABORTED) {
+        console.error('stopping:', error.details) // another writer has taken over
+        process.exit(1)
+      }
       if (![status.UNAVAILABLE, status.CANCELLED, status.RESOURCE_EXHAUSTED].includes(error.code)) throw error
     }
   }

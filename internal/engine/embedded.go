@@ -34,13 +34,25 @@ type Embedded struct {
 	ports ports.Set
 }
 
+const mapFile = "shards.yaml"
+
+// HasEmbedded reports whether the cluster in dir is an embedded node. If dir has none, the error wraps fs.ErrNotExist.
+func HasEmbedded(dir string) (bool, error) {
+	m, err := client.LoadMap(filepath.Join(dir, mapFile))
+	return err == nil && isEmbedded(m), err
+}
+
+func isEmbedded(m *client.Map) bool {
+	return len(m.Shards) == 1 && m.Shards[0].Members[0].ID == embeddedName
+}
+
 // StartEmbedded starts the node in dir, and writes its shard map there. It does not wait for the node.
 func StartEmbedded(dir string) (*Embedded, error) {
 	lock, err := files.LockSigned(filepath.Join(dir, embeddedName+".lock"), outbox.ErrLocked)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	e := &Embedded{MapPath: filepath.Join(dir, "shards.yaml"), lock: lock}
+	e := &Embedded{MapPath: filepath.Join(dir, mapFile), lock: lock}
 	m, err := e.writeMap()
 	if err != nil {
 		return nil, errors.Join(err, e.release())
@@ -67,7 +79,7 @@ func (e *Embedded) writeMap() (*client.Map, error) {
 		}}}
 	case err != nil:
 		return nil, err
-	case len(m.Shards) > 1 || m.Shards[0].Members[0].ID != embeddedName:
+	case !isEmbedded(m):
 		return nil, fmt.Errorf("%s is not the map of an embedded node: name it as the shard map, or use another directory", e.MapPath)
 	case e.ports.Claim(m.Shards[0].Members[0].Address):
 		return m, nil

@@ -16,7 +16,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -64,39 +66,96 @@ const windowRecords = 1 << 14
 type Window struct {
 	From, To     uint64
 	Transactions map[uint64][]record.Record
+
+	records int
+}
+
+func windowAfter(mark *record.Record, from uint64) *Window {
+	return &Window{From: from, To: mark.AccountOpened().Sequence, Transactions: make(map[uint64][]record.Record)}
+}
+
+// Has reports whether the window covers a sequence number. A nil window covers none.
+func (w *Window) Has(sequence uint64) bool { return w != nil && w.From <= sequence && sequence <= w.To }
+
+// add takes the next transaction.
+func (w *Window) add(transaction []*record.Record) {
+	sequence, rs := numbered(w.To, transaction)
+	if sequence == w.To { // the writer's own
+		return
+	}
+	if w.To = sequence; sequence < w.From {
+		return
+	}
+	copied := make([]record.Record, len(rs))
+	for i, r := range rs {
+		copied[i] = *r
+	}
+	w.Transactions[sequence], w.records = copied, w.records+len(rs)+1
+}
+
+// recentRecords bounds the search for a mark in the outbox and in the journal, which have no index of marks.
+const recentRecords = 1 << 20
+
+// RecentWindow reads from a published sequence number on, without storage. It returns nil if that transaction is not
+// among the outbox's recent records.
+func RecentWindow(o *outbox.Writer, from uint64) *Window {
+	published := o.Published()
+	end, nextEnd := published, published // ends of transactions, which trail the search by about a window
+	for r := range o.Backward(published) {
+		if published-r.GlobalSeq > recentRecords {
+			return nil
+		}
+		if isMarkBefore(r, from) {
+			break
+		}
+		if r.IsSequenceMark() && nextEnd-r.GlobalSeq >= windowRecords {
+			end, nextEnd = nextEnd, r.GlobalSeq
+		}
+	}
+	var w *Window
+	var newestFirst, transaction []*record.Record
+	for r := range o.Backward(end) {
+		if isMarkBefore(r, from) {
+			w = windowAfter(r, from)
+			break
+		}
+		newestFirst = append(newestFirst, new(*r))
+	}
+	if w == nil {
+		return nil
+	}
+	for _, r := range slices.Backward(newestFirst) {
+		if transaction = append(transaction, r); r.Flags&record.FlagLast != 0 {
+			w.add(transaction)
+			transaction = transaction[:0]
+		}
+	}
+	return w
+}
+
+func isMarkBefore(r *record.Record, sequence uint64) bool {
+	return r.IsSequenceMark() && r.AccountOpened().Sequence < sequence
 }
 
 // ReadWindow reads from a sequence number on, up to which all is durable. The error wraps rpcerr.ErrTrimmed if only
 // the lake has that transaction.
-func ReadWindow(ctx context.Context, c *client.Client, from uint64) (Window, error) {
+func ReadWindow(ctx context.Context, c *client.Client, from uint64) (*Window, error) {
 	mark, err := markBefore(ctx, c, from)
 	if err != nil {
-		return Window{}, err
+		return nil, err
 	}
-	w, records := Window{From: from, To: mark.AccountOpened().Sequence, Transactions: make(map[uint64][]record.Record)}, 0
+	w := windowAfter(mark, from)
 	_, err = streams.Follow(c, mark.GlobalSeq).Read(ctx, func(t streams.Transactions) error {
-		sequence, rs := numbered(w.To, t.Records)
-		if sequence == w.To { // the writer's own
-			return nil
-		}
-		if w.To = sequence; sequence < from {
-			return nil
-		}
-		copied := make([]record.Record, len(rs))
-		for i, r := range rs {
-			copied[i] = *r
-		}
-		w.Transactions[sequence] = copied
-		if records += len(rs) + 1; records >= windowRecords {
+		if w.add(t.Records); w.records >= windowRecords {
 			return errEnough
 		}
 		return nil
 	})
 	switch {
 	case err != nil && !errors.Is(err, errEnough):
-		return Window{}, err
+		return nil, err
 	case w.To < from:
-		return Window{}, errors.New("the shards do not have it yet")
+		return nil, errors.New("the shards do not have it yet")
 	}
 	return w, nil
 }
@@ -120,7 +179,30 @@ func markBefore(ctx context.Context, c *client.Client, sequence uint64) (found *
 		}
 	}
 	if found == nil {
-		return nil, fmt.Errorf("%w: it is in %s", rpcerr.ErrTrimmed, stream.Where)
+		found, err = markInJournal(ctx, c, sequence)
 	}
-	return found, nil
+	if found == nil && err == nil {
+		err = fmt.Errorf("%w: it is in %s", rpcerr.ErrTrimmed, stream.Where)
+	}
+	return found, err
+}
+
+// markInJournal is markBefore for the journal's recent records, which can outlive those of the shards. It may find none.
+func markInJournal(ctx context.Context, c *client.Client, sequence uint64) (found *record.Record, err error) {
+	journal, err := c.Journal(ctx)
+	if err != nil || !journal.IsOpen() {
+		return nil, err
+	}
+	_, err = streams.Follow(c, max(journal.Start, journal.End-min(journal.End, recentRecords))).Read(ctx, func(t streams.Transactions) error {
+		if last := t.Records[len(t.Records)-1]; isMarkBefore(last, sequence) {
+			found = new(*last)
+		} else if last.IsSequenceMark() {
+			return errEnough
+		}
+		return nil
+	})
+	if errors.Is(err, errEnough) {
+		err = nil
+	}
+	return found, err
 }

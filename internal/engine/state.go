@@ -2,28 +2,41 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"os"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
-	"github.com/countinghouse/countinghouse/internal/atomicfile"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // State is what a writer needs to go on.
-//
-// A copy in a file lets it start while an instrument's shard is down. The file holds the mark, then for each stream an
-// InstrumentListed with the stream's last seq, and then the CRC32C of all that. It is only a cache of what the shards hold.
 type State struct {
 	Mark    record.Record // the last sequence mark
 	Streams map[record.Symbol]Stream
+	Owners  []Owner // in the order of their openings
+}
+
+// Owner says whose an account is.
+type Owner struct {
+	Account     uint64
+	Participant record.Symbol
+}
+
+// OwnerOf returns the owner that a record states, if it opens an account.
+func OwnerOf(r *record.Record) (Owner, bool) {
+	b := r.AccountOpened()
+	return Owner{b.Account, b.Participant}, r.Type == record.TypeAccountOpened && b.Account != 0
+}
+
+func (s *State) noteOwner(r *record.Record) {
+	if owner, opens := OwnerOf(r); opens {
+		s.Owners = append(s.Owners, owner)
+	}
 }
 
 // Stream is the state of an instrument's stream.
@@ -46,8 +59,8 @@ func (s *State) LastSeqs() map[record.Symbol]uint64 {
 	return last
 }
 
-// ReadState reads the state from the shards, which must have all records.
-func ReadState(ctx context.Context, c *client.Client, ends streams.Ends) (*State, error) {
+// ReadState reads the state from the shards, which must have all records. It calls progress for each answer.
+func ReadState(ctx context.Context, c *client.Client, ends streams.Ends, progress func()) (*State, error) {
 	mark, err := markFrom(ctx, c, ends[Accounts].Seq)
 	if err != nil {
 		return nil, err
@@ -56,12 +69,14 @@ func ReadState(ctx context.Context, c *client.Client, ends streams.Ends) (*State
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(16)
+	g.Go(func() error { return s.readOwners(ctx, c, progress) })
 	for sym, end := range ends {
 		if end.Seq == 0 || sym == Accounts {
 			continue
 		}
 		g.Go(func() error {
 			return c.Scan(ctx, sym, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
+				progress()
 				mu.Lock()
 				defer mu.Unlock()
 				s.Streams[sym] = streamOf(&rs[0], end.Seq)
@@ -72,47 +87,24 @@ func ReadState(ctx context.Context, c *client.Client, ends streams.Ends) (*State
 	return s, g.Wait()
 }
 
-// Save writes the state to a file.
-func (s *State) Save(path string) error {
-	records := []record.Record{s.Mark}
-	for sym, stream := range s.Streams {
-		r := record.Record{Header: record.Header{Version: record.Version, Type: record.TypeInstrumentListed, Seq: stream.Seq, Instrument: sym}}
-		r.InstrumentListed().TickSize, r.InstrumentListed().Decimals = stream.TickSize, stream.Decimals
-		records = append(records, r)
+// readOwners reads the account stream. Trimming takes only marks from it, so a read that it overtakes begins again.
+func (s *State) readOwners(ctx context.Context, c *client.Client, progress func()) error {
+	for {
+		stream, err := c.Instrument(ctx, Accounts, client.Replica{})
+		if err != nil {
+			return err
+		}
+		err = c.Scan(ctx, Accounts, client.Range{FromSeq: stream.TrimmedSeq + 1, ToSeq: s.Mark.Seq}, client.Replica{}, func(rs []record.Record) error {
+			progress()
+			for i := range rs {
+				s.noteOwner(&rs[i])
+			}
+			return nil
+		})
+		if !errors.Is(err, rpcerr.ErrTrimmed) {
+			return err
+		}
 	}
-	b := record.SliceBytes(records)
-	return atomicfile.WriteUnsynced(path, binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, record.Castagnoli)), 0o644)
-}
-
-// LoadState reads a file of Save. It fails unless storage has the same mark, and the journal has all records after it.
-func LoadState(ctx context.Context, c *client.Client, path string) (*State, error) {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	n := len(b) - crc32.Size
-	if n < record.Size || crc32.Checksum(b[:n], record.Castagnoli) != binary.LittleEndian.Uint32(b[n:]) {
-		return nil, fmt.Errorf("%s: %w", path, record.ErrCorrupt)
-	}
-	records, err := record.View(b[:n])
-	if err != nil {
-		return nil, err
-	}
-	s := &State{Mark: records[0], Streams: make(map[record.Symbol]Stream)}
-	for _, r := range records[1:] {
-		s.Streams[r.Instrument] = streamOf(&r, r.Seq)
-	}
-	journal, err := c.Journal(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if !journal.IsOpen() || journal.Start > s.Mark.GlobalSeq {
-		return nil, fmt.Errorf("%s is older than the journal", path)
-	}
-	if stored, err := markFrom(ctx, c, s.Mark.Seq); err != nil || *stored != s.Mark {
-		return nil, errors.Join(fmt.Errorf("the shards do not confirm %s", path), err)
-	}
-	return s, nil
 }
 
 // Advance applies the records after the mark, which must end at the durable position end. It returns the engine's number
@@ -128,7 +120,9 @@ func (s *State) Advance(ctx context.Context, c *client.Client, end uint64, progr
 				s.Mark = *r
 			case r.Type == record.TypeInstrumentListed:
 				s.Streams[r.Instrument] = streamOf(r, r.Seq)
-			case r.Instrument != Accounts:
+			case r.Instrument == Accounts:
+				s.noteOwner(r)
+			default:
 				stream.Seq = r.Seq
 				s.Streams[r.Instrument] = stream
 			}

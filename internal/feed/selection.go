@@ -24,8 +24,8 @@ var typeNames = map[record.Type]string{
 	record.TypeTradingState: "trading_state", record.TypeSettlement: "settlement",
 }
 
-// parseType takes the name of an event's type, or of its record's.
-func parseType(text string) (record.Type, error) {
+// ParseType takes the name of an event's type, or of its record's.
+func ParseType(text string) (record.Type, error) {
 	var names []string
 	for t, name := range typeNames {
 		if text == name || text == t.String() {
@@ -57,7 +57,7 @@ func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowReque
 	}
 	sel := &selection{filter[record.Symbol]{}, filter[uint64]{}, filter[record.Type]{}, newSight(s, v), newUnits(s)}
 	for _, name := range req.Types {
-		t, err := parseType(name)
+		t, err := ParseType(name)
 		if err != nil {
 			return nil, err
 		}
@@ -102,8 +102,8 @@ func (s Source) instrument(ctx context.Context, name string) (record.Symbol, err
 func (s *selection) events(ctx context.Context, rs []*record.Record) (events []*feedpb.Event, err error) {
 	for _, r := range rs {
 		s.units.learn(r)
-		s.sight.learn(r)
 	}
+	s.sight.learn(rs)
 	c := converter{units: s.units}
 	for _, r := range rs {
 		if r.Type == record.TypeOrderNamed {

@@ -3,6 +3,7 @@ package feed
 import (
 	"context"
 	"errors"
+	"math"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -42,26 +43,50 @@ type parts struct{ maker, taker bool }
 
 var nothing, everything = parts{}, parts{true, true}
 
-// sight decides what one viewer sees. An account never changes its owner.
+// never is the position from which a viewer sees an account that is not its own.
+const never = math.MaxUint64
+
+// sight decides what one viewer sees. An account belongs to the participant of its first opening, from that transaction
+// on. So the answer does not depend on where or when a consumer began to read.
 type sight struct {
 	Source
 	Viewer
-	own map[uint64]bool
+	since map[uint64]uint64 // by account, the position from which the viewer sees it
+	at    uint64            // the end of the current transaction; before the first, later than all openings
 }
 
-func newSight(s Source, v Viewer) *sight { return &sight{s, v, make(map[uint64]bool)} }
+func newSight(s Source, v Viewer) *sight { return &sight{s, v, make(map[uint64]uint64), never - 1} }
 
-func (s *sight) learn(r *record.Record) {
-	if b := r.AccountOpened(); !s.All && r.Type == record.TypeAccountOpened {
-		s.remember(b.Account, b.Participant.String() == s.Participant)
+// learn makes a transaction the current one.
+func (s *sight) learn(rs []*record.Record) {
+	if s.All || len(rs) == 0 {
+		return
+	}
+	last := rs[len(rs)-1]
+	s.at = last.GlobalSeq
+	for _, r := range rs {
+		switch {
+		case r.Type != record.TypeAccountOpened:
+		case last.IsSequenceMark(): // a foreign engine may repeat an opening, and storage knows the first
+			delete(s.since, r.AccountOpened().Account)
+		default:
+			s.remember(r.AccountOpened().Account, s.sinceOpening(r))
+		}
 	}
 }
 
-func (s *sight) remember(account uint64, own bool) {
-	if len(s.own) >= ownersMax {
-		clear(s.own)
+func (s *sight) sinceOpening(r *record.Record) uint64 {
+	if r.AccountOpened().Participant.String() != s.Participant {
+		return never
 	}
-	s.own[account] = own
+	return r.GlobalSeq
+}
+
+func (s *sight) remember(account, since uint64) {
+	if len(s.since) >= ownersMax {
+		clear(s.since)
+	}
+	s.since[account] = since
 }
 
 func (s *sight) show(ctx context.Context, r *record.Record) (p parts, err error) {
@@ -86,33 +111,36 @@ func (s *sight) account(ctx context.Context, account uint64) (own bool, err erro
 	if s.All || account == 0 {
 		return s.All, nil
 	}
-	own, known := s.own[account]
+	since, known := s.since[account]
 	if !known {
-		if own, err = s.lookUp(ctx, account); err == nil {
-			s.remember(account, own)
+		if since, err = s.lookUp(ctx, account); err != nil {
+			return false, err
 		}
+		s.remember(account, since)
 	}
-	return own, err
+	return since <= s.at, nil
 }
 
-func (s *sight) lookUp(ctx context.Context, account uint64) (own bool, err error) {
+func (s *sight) lookUp(ctx context.Context, account uint64) (since uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	opened := false
 	err = s.Storage.GetValid(ctx, accountStream, client.ByID{Account: account, Limit: 1}, client.Replica{}, func(rs []record.Record) error {
-		opened = rs[0].Type == record.TypeAccountOpened
-		own = opened && rs[0].AccountOpened().Participant.String() == s.Participant
+		opened, since = rs[0].Type == record.TypeAccountOpened, s.sinceOpening(&rs[0])
 		return nil
 	})
 	switch {
 	case opened:
-		return own, nil
+		return since, nil
 	case !errors.Is(err, rpcerr.ErrTrimmed):
-		return false, err
+		return never, err
 	case s.Exchange == nil:
-		return false, status.Error(codes.FailedPrecondition, "the owners of some accounts were trimmed from the shards: follow through a gateway of the exchange")
+		return never, status.Error(codes.FailedPrecondition, "the owners of some accounts were trimmed from the shards: follow through a gateway of the exchange")
 	}
-	return s.askExchange(ctx, account)
+	if own, err := s.askExchange(ctx, account); !own {
+		return never, err
+	}
+	return 0, nil
 }
 
 func (s *sight) askExchange(ctx context.Context, account uint64) (own bool, err error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 
@@ -124,7 +125,7 @@ func (f *flags) run(ctx context.Context, p *output.Printer) (err error) {
 	}
 	defer disconnect()
 	if l := listeners["metrics-listen"]; l != nil {
-		defer program.Probes{Metrics: program.Handler(registry)}.Serve(l, f.Log).Close()
+		defer program.Probes{Metrics: program.Handler(registry), Ready: http.HandlerFunc(s.serveReady)}.Serve(l, f.Log).Close()
 	}
 	if err := f.printReady(p, s, listeners); err != nil {
 		return err
@@ -137,9 +138,11 @@ func (f *flags) openWriter(ctx context.Context) (*countinghouse.Writer, error) {
 	w, err := countinghouse.OpenWriter(ctx, f.WriterOptions)
 	switch {
 	case errors.Is(err, countinghouse.ErrInvalid), errors.Is(err, countinghouse.ErrConflict):
-		err = program.Exit(program.ExitUsage, err)
+		err = program.Exit(program.ExitUsage, renamedError{err})
 	case errors.Is(err, exchange.ErrShards):
 		err = program.Exit(program.ExitUnavailable, err)
+	case err != nil:
+		err = renamedError{err}
 	}
 	return w, err
 }

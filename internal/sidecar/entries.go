@@ -12,6 +12,12 @@ import (
 
 // entriesOf converts events. The writer checks the result.
 func entriesOf(events []*pb.Event) ([]ch.Entry, error) {
+	switch {
+	case len(events) == 0:
+		return nil, errors.New("the field events is empty: check its name, or skip the number")
+	case len(events) > ch.EntriesMax:
+		return nil, fmt.Errorf("%d events: a transaction has at most %d", len(events), ch.EntriesMax)
+	}
 	entries := make([]ch.Entry, len(events))
 	for i, e := range events {
 		var p parser
@@ -73,7 +79,7 @@ func (p *parser) required(field, text string) ch.Decimal {
 	if err != nil {
 		p.err = cmp.Or(p.err, fmt.Errorf("%s: %w", field, err))
 	}
-	return d
+	return cmp.Or(d, ch.Decimal{Scale: 1}) // the writer takes Decimal{} for a missing price
 }
 
 func (p *parser) optional(field, text string) ch.Decimal { return p.required(field, cmp.Or(text, "0")) }

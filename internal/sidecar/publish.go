@@ -4,6 +4,7 @@ package sidecar
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -23,18 +24,25 @@ type publisher struct {
 
 // Publish serves pb.SidecarServer.
 func (p *publisher) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.Status, error) {
+	if err := p.writer.Err(); err != nil {
+		return nil, statusOf(err)
+	}
 	after := req.GetAfter()
 	if req.After == nil && len(req.Transactions) > 0 {
 		after = max(req.Transactions[0].Sequence, 1) - 1
 	}
+	entries, err := parse(req, after)
+	if err != nil {
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
 	if last := p.writer.Sequence(); after > last {
 		return nil, errHole(after, last)
 	}
-	for _, t := range req.Transactions {
+	for i, t := range req.Transactions {
 		if ctx.Err() != nil {
 			return nil, statusOf(ctx.Err())
 		}
-		if err := p.publish(after, t); err != nil {
+		if err := p.publish(after, t, entries[i]); err != nil {
 			return nil, err
 		}
 		after = t.Sequence
@@ -47,17 +55,28 @@ func (p *publisher) Publish(ctx context.Context, req *pb.PublishRequest) (*pb.St
 	return p.status(), nil
 }
 
-func (p *publisher) publish(after uint64, t *pb.Transaction) error {
-	if t.Sequence <= after {
-		return status.Errorf(codes.InvalidArgument, "sequence %d after %d: the numbers must rise, from 1 on", t.Sequence, after)
+// parse checks the order and the form of a whole request, and returns the entries of each transaction.
+func parse(req *pb.PublishRequest, after uint64) (entries [][]countinghouse.Entry, err error) {
+	if len(req.Transactions) == 0 && req.After == nil {
+		return nil, errors.New("the field transactions is empty: check its name; to only wait, set after to your last sequence number")
 	}
-	entries, err := entriesOf(t.Events)
-	if err != nil {
-		return status.Errorf(codes.InvalidArgument, "sequence %d: %v", t.Sequence, err)
+	entries = make([][]countinghouse.Entry, len(req.Transactions))
+	for i, t := range req.Transactions {
+		if t.Sequence <= after {
+			return nil, fmt.Errorf("sequence %d after %d: the numbers must rise, from 1 on", t.Sequence, after)
+		}
+		if entries[i], err = entriesOf(t.Events); err != nil {
+			return nil, fmt.Errorf("sequence %d: %w", t.Sequence, err)
+		}
+		after = t.Sequence
 	}
+	return entries, nil
+}
+
+func (p *publisher) publish(after uint64, t *pb.Transaction, entries []countinghouse.Entry) error {
 	p.mu.Lock()
 	if last := p.writer.Sequence(); t.Sequence <= last {
-		p.mu.Unlock() // the comparison waits for storage, and new transactions must not
+		p.mu.Unlock() // the comparison may wait for storage, and new transactions must not
 	} else {
 		defer p.mu.Unlock()
 		if after != last {
@@ -122,7 +141,7 @@ func statusOf(err error) error {
 	}
 	for target, code := range errorCodes {
 		if errors.Is(err, target) {
-			return status.Error(code, err.Error())
+			return status.Error(code, renamedError{err}.Error())
 		}
 	}
 	return status.Error(codes.Unavailable, err.Error())

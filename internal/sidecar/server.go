@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -54,7 +55,9 @@ type server struct {
 	log     *slog.Logger
 }
 
-// serve answers until ctx is done or the writer stops. httpOn may be nil.
+// serve answers until ctx is done or the writer fails. httpOn may be nil.
+//
+// A displaced sidecar stays. If it exited, its engine would get UNAVAILABLE, which means "send again".
 func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 	events := feed.NewServer(feed.Source{Storage: s.storage}, s.viewer)
 	limit := connlimit.New(connectionsMax, "sidecar")
@@ -77,6 +80,10 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 		g.Go(func() error { return web.Serve(httpOn) })
 	}
 	failed := sleep.Until(serving, stopped)
+	if failed && errors.Is(s.writer.Err(), countinghouse.ErrFenced) {
+		s.log.Error("another writer has taken over: the engine's calls get ABORTED until this sidecar is stopped")
+		<-serving.Done()
+	}
 	events.Stop()
 	defer time.AfterFunc(stopGrace, calls.Stop).Stop()
 	calls.GracefulStop()
@@ -88,6 +95,13 @@ func (s *server) serve(ctx context.Context, grpcOn, httpOn net.Listener) error {
 		return err
 	}
 	return nil
+}
+
+// serveReady fails once the writer has stopped.
+func (s *server) serveReady(w http.ResponseWriter, _ *http.Request) {
+	if s.writer != nil && s.writer.Err() != nil {
+		http.Error(w, s.writer.Err().Error(), http.StatusServiceUnavailable)
+	}
 }
 
 func (s *server) grpcOptions() []grpc.ServerOption {

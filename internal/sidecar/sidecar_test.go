@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -38,20 +39,23 @@ type rig struct {
 	t              *testing.T
 	grpcOn, httpOn net.Listener
 	certificate    func(identity.Identity) *identity.Source
+	writer         *countinghouse.Writer
+	ends           error // what serving is to return
 }
 
 func newRig(t *testing.T) *rig {
 	authority := identitytest.Authority(t, "test")
-	r := &rig{t, must(net.Listen("tcp", "127.0.0.1:0")), must(net.Listen("tcp", "127.0.0.1:0")), func(id identity.Identity) *identity.Source {
+	r := &rig{t: t, grpcOn: must(net.Listen("tcp", "127.0.0.1:0")), httpOn: must(net.Listen("tcp", "127.0.0.1:0")), certificate: func(id identity.Identity) *identity.Source {
 		id.Cluster = "test"
 		return identitytest.Source(t, authority, id, authority)
 	}}
 	w := must(countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20}))
 	s := &server{writer: w, storage: must(client.New(must(client.LoadMap(w.Shards())), client.Options{})), tls: r.certificate(engine), log: slog.New(slog.DiscardHandler)}
+	r.writer = w
 	served := make(chan error)
 	go func() { served <- s.serve(t.Context(), r.grpcOn, r.httpOn) }()
 	t.Cleanup(func() {
-		if err := errors.Join(<-served, s.storage.Close(), w.Close()); err != nil {
+		if err := errors.Join(<-served, s.storage.Close(), w.Close()); !errors.Is(err, r.ends) {
 			t.Error(err)
 		}
 	})
@@ -78,6 +82,43 @@ func (r *rig) publish(as identity.Identity, request string, want codes.Code) *pb
 	return req
 }
 
+// numbered returns a transaction with a trade at a price of zero.
+func numbered(sequence int) string {
+	return fmt.Sprintf(`{"sequence": %d, "events": [{"instrument": "ABC", "trade": {"tradeId": 1, "volume": 1, "takerSide": 1, "price": "0"}}]}`, sequence)
+}
+
+func TestADisplacedSidecarAnswersAborted(t *testing.T) {
+	r := newRig(t)
+	r.ends = countinghouse.ErrFenced
+	defer must(countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), Shards: r.writer.Shards(), BacklogBytes: 35 << 20, Displace: true})).Close()
+	<-r.writer.Done() // although it is idle
+	r.publish(engine, `{"transactions": [`+numbered(1)+`]}`, codes.Aborted)
+	r.publish(engine, `{"after": 5}`, codes.Aborted)
+}
+
+func TestErrorsNameFieldsAndFlags(t *testing.T) {
+	_, err := pb.NewSidecarClient(newRig(t).dial(engine)).Publish(t.Context(), &pb.PublishRequest{Transactions: []*pb.Transaction{{Sequence: 1, Events: []*pb.Event{
+		{Instrument: "ABC", Body: &pb.Event_Trade{Trade: &pb.Trade{TradeId: 1, Price: "1", Volume: 1, TakerSide: 1, MakerFee: "0.001"}}},
+	}}}})
+	if !strings.Contains(fmt.Sprint(err), "event 0: maker_fee 0.001") {
+		t.Error(err)
+	}
+	for want, o := range map[string]countinghouse.WriterOptions{
+		"--tls-dir needs --shards": {TLSDir: "d"},
+		"--backlog-bytes":          {BacklogBytes: 1},
+		"--journal-bytes":          {JournalBytes: 1},
+		"--journal-keep":           {JournalKeep: -1},
+		"--currency":               {Currency: "?"},
+		"--minor-unit":             {MinorUnit: countinghouse.Decimal{Units: 3}},
+		"Tick: tick 0":             {Instruments: []countinghouse.Listing{{Instrument: "Tick"}}},
+	} {
+		o.Dir, o.Log = t.TempDir(), slog.New(slog.DiscardHandler)
+		if _, err := (&flags{WriterOptions: o}).openWriter(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}
+
 func TestPublishIsIdempotentAndLeavesNoHole(t *testing.T) {
 	r := newRig(t)
 	trade := func(fields string) string {
@@ -95,16 +136,19 @@ func TestPublishIsIdempotentAndLeavesNoHole(t *testing.T) {
 		{trade(`"takerSide": 1, "price": "11"`), codes.AlreadyExists},
 		{`{"transactions": [{"sequence": 2, "events": [{}]}]}`, codes.InvalidArgument},
 		{`{"transactions": [{}]}`, codes.InvalidArgument},
-		{`{"transactions": [{"sequence": 3}]}`, codes.FailedPrecondition},
+		{`{"transactions": [` + numbered(3) + `]}`, codes.FailedPrecondition},
+		{`{}`, codes.InvalidArgument},
+		{`{"transactions": [{"sequence": 2}]}`, codes.InvalidArgument},
+		{`{"transactions": [` + numbered(2) + `,` + numbered(4) + `,` + numbered(3) + `]}`, codes.InvalidArgument},
 		{`{"after": 2}`, codes.FailedPrecondition},
-		{`{"after": 1, "transactions": [{"sequence": 3}]}`, codes.OK},
-		{`{"after": 1, "transactions": [{"sequence": 3}, {"sequence": 7}]}`, codes.OK},
-		{`{"after": 3, "transactions": [{"sequence": 8}]}`, codes.FailedPrecondition},
-		{`{"transactions": [{"sequence": 2}]}`, codes.AlreadyExists},
+		{`{"after": 1, "transactions": [` + numbered(3) + `]}`, codes.OK},
+		{`{"after": 1, "transactions": [` + numbered(3) + `, ` + numbered(7) + `]}`, codes.OK},
+		{`{"after": 3, "transactions": [` + numbered(8) + `]}`, codes.FailedPrecondition},
+		{`{"transactions": [` + numbered(2) + `]}`, codes.AlreadyExists},
 	} {
 		r.publish(engine, c.request, c.want)
 	}
-	r.publish(identity.Identity{Role: identity.Reader}, `{"transactions": [{"sequence": 8}]}`, codes.PermissionDenied)
+	r.publish(identity.Identity{Role: identity.Reader}, `{"transactions": [`+numbered(8)+`]}`, codes.PermissionDenied)
 }
 
 func TestTheFeedHasEveryFieldForThoseWhoMaySeeIt(t *testing.T) {

@@ -1,0 +1,30 @@
+package sidecar
+
+import (
+	"regexp"
+	"strings"
+)
+
+// The writer's errors use the names of the Go package. The patterns below include the text around a name, so that they
+// leave an instrument or a participant of the same name alone.
+var (
+	entryField = regexp.MustCompile(`: entry \d+(: [A-Z]\w+)?`)
+	wordStart  = regexp.MustCompile(`([a-z])([A-Z])`)
+	otherNames = strings.NewReplacer(
+		"countinghouse: sequence", "sequence", " entries, not ", " events, not ", ": Tick ", ": tick ",
+		"invalid: BacklogBytes ", "--backlog-bytes ", "invalid: TLSDir needs Shards", "--tls-dir needs --shards",
+		"invalid: Currency ", "--currency ", "invalid: MinorUnit ", "--minor-unit ",
+		"JournalKeep: ", "--journal-keep: ", "JournalBytes: ", "--journal-bytes: ", "the option Displace (--displace)", "--displace",
+	)
+)
+
+// renamedError is an error of the writer with the names of sidecar.proto and of the flags.
+type renamedError struct{ cause error }
+
+func (e renamedError) Error() string {
+	return entryField.ReplaceAllStringFunc(otherNames.Replace(e.cause.Error()), func(found string) string {
+		return strings.ToLower(wordStart.ReplaceAllString(strings.Replace(found, "entry", "event", 1), "${1}_$2"))
+	})
+}
+
+func (e renamedError) Unwrap() error { return e.cause }
