@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/countinghouse/countinghouse/internal/feed"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/record"
@@ -107,6 +108,9 @@ func (f *typesFlag) set() (map[record.Type]bool, error) {
 	only := make(map[record.Type]bool)
 	for _, name := range f.names {
 		t, err := record.ParseType(name)
+		if ofEvent, unknown := feed.ParseType(name); unknown == nil {
+			t, err = ofEvent, nil
+		}
 		if err != nil {
 			return nil, program.Exit(program.ExitUsage, err)
 		}
@@ -167,7 +171,7 @@ func newTail(s *settings) *cobra.Command {
 		Use:   "tail [INSTRUMENT]",
 		Short: "Print the last events of all instruments or the last records of one, and with -f every further one",
 		Long: "Without an argument, prints the feed: the final events of all instruments and accounts in order, with decimals.\n" +
-			"--from and --last then count global sequence numbers. With an instrument, prints its records as they are stored.",
+			"--from is then a global sequence number. With an instrument, prints its records as they are stored.",
 		Example: "  countinghouse tail --shards shards.yaml -f --type trade\n" +
 			"  countinghouse tail --server 127.0.0.1:8080 --after oldest --account 1000 -o json\n" +
 			"  countinghouse tail IF2501 --shards shards.yaml",
@@ -181,6 +185,9 @@ func newTail(s *settings) *cobra.Command {
 			}
 			return s.printRecords(cmd, &t, &types, args[0], func(ctx context.Context, c *client.Client, sym record.Symbol, yield client.Yield) error {
 				next, err := tailStart(ctx, c, sym, t.from(), fromSeq, last)
+				if err == nil && fromSeq == 0 && len(types.names) > 0 {
+					next, err = types.tailStart(ctx, c, sym, t.from(), last, cmd.ErrOrStderr(), yield)
+				}
 				if err != nil {
 					return err
 				}
@@ -199,7 +206,7 @@ func newTail(s *settings) *cobra.Command {
 	types.bind(cmd)
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on until interrupted")
 	cmd.Flags().Uint64Var(&fromSeq, "from", 0, "start at this sequence `number`")
-	cmd.Flags().Uint64VarP(&last, "last", "n", 10, "start `this` many records before the end")
+	cmd.Flags().Uint64VarP(&last, "last", "n", 10, "start with `this` many of the last records that pass the filters")
 	all.bind(cmd)
 	return cmd
 }
@@ -223,6 +230,30 @@ func tailStart(ctx context.Context, c *client.Client, sym record.Symbol, from cl
 		}
 	}
 	return 1, nil
+}
+
+// tailStart returns the seq at which the last records of the chosen types start. It calls answered without records.
+func (f *typesFlag) tailStart(ctx context.Context, c *client.Client, sym record.Symbol, from client.Replica, last uint64, notes io.Writer, answered client.Yield) (uint64, error) {
+	only, err := f.set()
+	if err != nil {
+		return 0, err
+	}
+	stream, err := c.Instrument(ctx, sym, from)
+	if err != nil {
+		return 0, err
+	}
+	before, err := beforeLastMatches(stream.LastSeq, last, notes, func(after uint64, match func(uint64)) (uint64, error) {
+		after = max(after, stream.TrimmedSeq)
+		return after, c.Scan(ctx, sym, client.Range{FromSeq: after + 1, ToSeq: stream.LastSeq}, from, func(rs []record.Record) error {
+			for i := range rs {
+				if only[rs[i].Type] {
+					match(rs[i].Seq)
+				}
+			}
+			return answered(nil)
+		})
+	})
+	return before + 1, err
 }
 
 func newGet(s *settings) *cobra.Command {

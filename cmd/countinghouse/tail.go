@@ -74,7 +74,7 @@ func (f *feedTail) open(cmd *cobra.Command, t *target) (*feed.Client, error) {
 	}
 }
 
-// run prints the feed. If the request has no position, it begins last records before the end.
+// run prints the feed. If the request has no position, it begins with the last events that pass its filters.
 func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest, last uint64, format output.Format) error {
 	c, err := f.open(cmd, t)
 	if err != nil {
@@ -84,7 +84,7 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 	ctx, started := untilFirst(cmd.Context(), t.timeout.orDefault())
 	end := uint64(math.MaxUint64)
 	if req.After == "" {
-		req.After, end, err = beforeEnd(ctx, c, last)
+		req.After, end, err = beforeEnd(ctx, c, req, last, cmd.ErrOrStderr(), started)
 	}
 	at, past := "", false
 	if err == nil {
@@ -110,8 +110,8 @@ func (f *feedTail) run(cmd *cobra.Command, t *target, req *feedpb.FollowRequest,
 	return nil
 }
 
-// beforeEnd returns the position that is n records before the end, or the oldest one if that is later.
-func beforeEnd(ctx context.Context, c *feed.Client, n uint64) (start string, end uint64, err error) {
+// beforeEnd returns the position before the last n events that pass the filters of req.
+func beforeEnd(ctx context.Context, c *feed.Client, req *feedpb.FollowRequest, n uint64, notes io.Writer, answered func()) (start string, end uint64, err error) {
 	now, err := c.Resolve(ctx, feed.Now)
 	if err != nil {
 		return "", 0, err
@@ -120,11 +120,25 @@ func beforeEnd(ctx context.Context, c *feed.Client, n uint64) (start string, end
 	if err != nil {
 		return "", 0, err
 	}
-	start, err = c.Resolve(ctx, strconv.FormatUint(end-min(end, n), 10))
-	if gone, is := errors.AsType[*feed.PositionError](err); is && gone.Resume != "" {
-		return gone.Resume, end, nil
-	}
-	return start, end, err
+	before, err := beforeLastMatches(end, n, notes, func(after uint64, match func(uint64)) (uint64, error) {
+		search := &feedpb.FollowRequest{After: strconv.FormatUint(after, 10), Instruments: req.Instruments, Accounts: req.Accounts, Types: req.Types, UntilNow: true}
+		take := func(tx *feedpb.Transaction) error {
+			answered()
+			for _, e := range tx.Events {
+				match(e.GlobalSeq)
+			}
+			return nil
+		}
+		err := c.Follow(ctx, search, take)
+		if gone, is := errors.AsType[*feed.PositionError](err); is && gone.Resume != "" {
+			search.After = gone.Resume
+			if after, err = strconv.ParseUint(gone.Resume, 10, 64); err == nil {
+				err = c.Follow(ctx, search, take)
+			}
+		}
+		return after, err
+	})
+	return strconv.FormatUint(before, 10), end, err
 }
 
 // printTransaction prints a line for each event, or one JSON object for all.

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"errors"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/countinghouse/countinghouse"
 )
 
 // checkTailOfAll reads the feed of a playground whose books are filled.
@@ -33,5 +36,32 @@ func checkTailOfAll(t *testing.T, server string) {
 	}
 	if out, _ := tail("-n", "3"); strings.Count(out, "\n") != 3 {
 		t.Errorf("the last three: %s", out)
+	}
+}
+
+func TestTailCountsWhatPassesItsFilters(t *testing.T) {
+	one := countinghouse.MustDecimal("1")
+	w, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{Dir: t.TempDir(), BacklogBytes: 35 << 20, Instruments: []countinghouse.Listing{{Instrument: "ABC", Tick: one}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := uint64(1); n <= 100; n++ {
+		var e countinghouse.Entry = countinghouse.Trade{Instrument: "ABC", ID: n, Price: one, Volume: 1, TakerSide: countinghouse.Buy}
+		if n <= 3 {
+			e = countinghouse.Order{Instrument: "ABC", ID: n, Price: one, Volume: 1, Side: countinghouse.Buy}
+		}
+		err = errors.Join(err, w.Publish(n, e))
+	}
+	defer w.Close()
+	if err = errors.Join(err, w.WaitDurable(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	for args, want := range map[string]int{"--type order": 3, "--type order -n 2": 2, "--type trade": 10, "--type cancel": 0, "-n 0": 0} {
+		for _, command := range []string{"tail ", "tail ABC "} {
+			out, _, err := execute(t, append(strings.Fields(command+args), "--shards", w.Shards(), "--timeout", "1m", "-o", "json")...)
+			if err != nil || strings.Count(out, "\n") != want {
+				t.Errorf("%s: %v: %s", command+args, err, out)
+			}
+		}
 	}
 }
