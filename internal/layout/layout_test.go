@@ -265,9 +265,9 @@ var allowed = map[string][]string{
 	"lake/pgserver/access":  {"identity"},
 	"lake/pgserver":         {"lake/metrics", "lake/pgserver/access", "lake/query", "lake/query/sqltext", "lake/tables"},
 	"lake/flightserver":     {"lake/metrics", "lake/pgserver/access", "lake/query"},
-	"lake/reach":            {"exchange/streams", "identity", "internal/program", "lab/localcluster", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
+	"lake/reach":            {"exchange/outbox", "exchange/streams", "identity", "internal/engine", "internal/program", "lab/localcluster", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
 	"lake/restore":          {"exchange/checkpoint", "storagenode/sstable", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
-	"lake/restore/command":  {"internal/output", "internal/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "storagenode/client"},
+	"lake/restore/command":  {"internal/output", "internal/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
 	"lake/trim": {
 		"exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/wallclock", "lake/history", "lake/metrics", "lake/readback",
 		"lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",

@@ -28,7 +28,9 @@ type Shards struct {
 	File, TLSDir string
 	// New, if set, lists streams that the cluster in --data-dir must have. Run creates the
 	// cluster, or adds the missing streams.
-	New     []string
+	New []string
+	// Foreign makes a new cluster in --data-dir the embedded node of a foreign engine's writer.
+	Foreign bool
 	dataDir string
 }
 
@@ -132,6 +134,8 @@ func (s *Shards) maps(ctx context.Context, log *slog.Logger) (nextMap, func(), e
 	switch {
 	case s.dataDir != "" && s.File != "":
 		return nil, nil, fmt.Errorf("%w: --data-dir: cannot be combined with --shards", program.ErrUsage)
+	case s.Embedded():
+		return s.startEmbedded(log)
 	case s.dataDir != "":
 		return s.startNodes(ctx)
 	case s.File == "":

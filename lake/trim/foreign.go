@@ -13,6 +13,19 @@ import (
 
 var accountStream = record.MustSymbol(record.AccountStream)
 
+var errNeedsCheckpoints = errors.New("--keep-hot: needs --checkpoint-listen: without a checkpoint no exchange starts on shards that lack old records")
+
+// CheckEngine fails if ForeignOnly is set and the shards have the records of an exchange. Shards that are empty or do
+// not answer pass, because each round checks again.
+func (t *Trimmer) CheckEngine(ctx context.Context) error {
+	if t.ForeignOnly {
+		if first, err := t.recordAt(ctx, accountStream, 1); err == nil && !first.IsSequenceMark() {
+			return errNeedsCheckpoints
+		}
+	}
+	return nil
+}
+
 // isForeign reports whether another engine than the exchange has written the records. Its account stream begins with a
 // sequence mark, or it trades without having opened any account.
 func (t *Trimmer) isForeign(ctx context.Context, contents *readback.Contents, accounts *stream) (bool, error) {

@@ -2,6 +2,11 @@ package trim
 
 import (
 	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/restore"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 func must[T any](v T, err error) T {
@@ -48,6 +54,8 @@ func TestAForeignEngineIsTrimmedAndRestored(t *testing.T) {
 	s, l := laketest.StartShards(t, 1), openLake(t)
 	x, later := trimmer(t, s, l), time.Now().Add(48*time.Hour)
 	w := openEngine(t, s, 0)
+	x.ForeignOnly = true
+	must(0, x.CheckEngine(t.Context()))
 	for round := range uint64(3) {
 		for n := 100*round + 51; n <= 100*round+100; n++ {
 			entries := []countinghouse.Entry{foreignTrade(n)}
@@ -66,6 +74,12 @@ func TestAForeignEngineIsTrimmedAndRestored(t *testing.T) {
 			t.Fatalf("trimmed again, up to %d", through)
 		}
 	}
+	must(0, w.Publish(300, foreignTrade(300))) // only the journal has it
+	if err := w.Publish(301, countinghouse.Account{ID: 7, Participant: "bob"}); !errors.Is(err, countinghouse.ErrConflict) {
+		t.Errorf("a second owner: %v", err)
+	}
+	must(0, w.Publish(100, foreignTrade(100))) // and only the journal has the mark before it
+	must(s.Client.TrimJournal(t.Context(), &storagepb.JournalTrimRequest{Through: w.Stats().Published}))
 	if err := w.Publish(51, foreignTrade(51)); !errors.Is(err, countinghouse.ErrSequence) {
 		t.Errorf("a trimmed transaction, published again: %v", err)
 	}
@@ -83,16 +97,36 @@ func TestAForeignEngineIsTrimmedAndRestored(t *testing.T) {
 	kept := t.TempDir()
 	w = openEngineIn(t, kept, s, 300)
 	must(0, errors.Join(w.Publish(301, foreignTrade(301)), w.Close())) // the lake lacks it
+	late := t.TempDir()                                                // and so does this directory
+	w = openEngineIn(t, late, s, 301)
+	must(0, errors.Join(w.Publish(302, foreignTrade(302)), w.Close()))
 
 	cut := must(must(readback.Load(t.Context(), l)).Cut(t.Context(), readback.Point{}))
-	for dir, want := range map[string]uint64{t.TempDir(): 300, kept: 301} {
+	for dir, want := range map[string]uint64{late: 300, kept: 301} {
 		s = laketest.StartShards(t, 1)
 		must(restore.Run(t.Context(), restore.Config{Client: s.Client, Lake: l, Cut: cut}))
+		if dir == late {
+			followAdvice(t, dir, s)
+		}
 		w = openEngineIn(t, dir, s, want)
 		must(0, errors.Join(w.Publish(51, foreignTrade(51)), w.Publish(302, foreignTrade(302)), w.WaitDurable(t.Context()), w.Close()))
 		openEngine(t, s, 302)
 	}
 	bring(t, s, l, nil)
+}
+
+// followAdvice starts a writer whose directory does not continue the shards, and does what its error says.
+func followAdvice(t *testing.T, dir string, s *laketest.Shards) {
+	t.Helper()
+	var log strings.Builder
+	_, err := countinghouse.OpenWriter(t.Context(), countinghouse.WriterOptions{
+		Dir: dir, Shards: must(s.WriteMap()), BacklogBytes: 35 << 20, Log: slog.New(slog.NewTextHandler(&log, nil)),
+	})
+	outbox := filepath.Join(dir, "engine-outbox")
+	if said := fmt.Sprint(err, log.String()); !strings.Contains(fmt.Sprint(err), "move "+outbox+" away") || strings.Contains(said, "accept-loss") || strings.Contains(said, "exchange ") {
+		t.Fatal(said)
+	}
+	must(0, os.RemoveAll(outbox))
 }
 
 // A writer on the packages outbox and subscriber leaves no sequence marks.
@@ -107,5 +141,16 @@ func TestTradesWithoutAccountsAreTrimmed(t *testing.T) {
 	bring(t, s, l, records)
 	if through, err := trimmer(t, s, l).Once(t.Context(), time.Now()); through != 9 {
 		t.Errorf("trimmed up to %d: %v", through, err)
+	}
+}
+
+func TestAnExchangeIsNotTrimmedWithoutCheckpoints(t *testing.T) {
+	s, l := laketest.StartShards(t, 1), openLake(t)
+	x := trimmer(t, s, l)
+	x.ForeignOnly = true
+	must(0, x.CheckEngine(t.Context())) // the shards are empty
+	bring(t, s, l, laketest.Day(t, 1, 100))
+	if _, err := x.Once(t.Context(), time.Now()); !errors.Is(err, errNeedsCheckpoints) {
+		t.Error(err)
 	}
 }

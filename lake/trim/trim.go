@@ -57,6 +57,8 @@ type Config struct {
 	// Grace is the delay between writing a checkpoint and trimming the records that it covers. An exchange that is
 	// starting from the previous checkpoint still needs them.
 	Grace time.Duration
+	// ForeignOnly says that nobody serves the checkpoints, so the records of an exchange must stay.
+	ForeignOnly bool
 	// Idle, if set, reports whether another exporter is active. That one then does the trimming.
 	Idle func() bool
 	Log  *slog.Logger
@@ -154,6 +156,9 @@ func (t *Trimmer) step(ctx context.Context, contents *readback.Contents, limit r
 	}
 	if foreign {
 		return t.stepForeign(ctx, contents, limit, held)
+	}
+	if t.ForeignOnly {
+		return 0, errNeedsCheckpoints
 	}
 	b, err := t.base(ctx, held)
 	if err != nil {

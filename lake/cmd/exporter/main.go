@@ -91,8 +91,6 @@ func (f *flags) check() error {
 		return fmt.Errorf("%w: --keep-files: %v: use at least 1m: queries need their files", program.ErrUsage, f.keep)
 	case f.keepHot != 0 && f.keepHot < time.Second:
 		return fmt.Errorf("%w: --keep-hot: %v: use at least 1s, preferably days: trimmed records can be read only from the lake", program.ErrUsage, f.keepHot)
-	case f.keepHot != 0 && f.checkpoints == "":
-		return fmt.Errorf("%w: --keep-hot: needs --checkpoint-listen: without a checkpoint no exchange starts on shards that lack old records", program.ErrUsage)
 	case f.keepHot != 0 && f.once:
 		return fmt.Errorf("%w: --keep-hot: cannot be combined with --once", program.ErrUsage)
 	case f.catalogToken != "" && f.catalogListen == "":
@@ -155,7 +153,10 @@ func (f *flags) run(cmd *cobra.Command) error {
 		defer f.metrics.Unregister(x.Collector())
 		log.Info("exporting", "lake", lake.Root())
 		if f.keepHot != 0 {
-			t := trim.New(trim.Config{Client: c, Lake: lake, KeepHot: f.keepHot, Grace: min(trimGrace, f.keepHot/10), Idle: x.IsStandby, Log: log})
+			t := trim.New(trim.Config{Client: c, Lake: lake, KeepHot: f.keepHot, Grace: min(trimGrace, f.keepHot/10), ForeignOnly: f.checkpoints == "", Idle: x.IsStandby, Log: log})
+			if err := t.CheckEngine(ctx); err != nil {
+				return fmt.Errorf("%w: %w", program.ErrUsage, err)
+			}
 			f.metrics.MustRegister(t.Collector())
 			defer f.metrics.Unregister(t.Collector())
 			var beside sync.WaitGroup

@@ -18,6 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/restore"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -100,12 +101,8 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	streams, err := contents.Streams(ctx, cut.GlobalSeq)
-	if err != nil {
+	if err := f.describeCluster(ctx, contents, cut); err != nil {
 		return err
-	}
-	for _, sym := range streams {
-		f.shards.New = append(f.shards.New, sym.String())
 	}
 	return f.shards.Run(ctx, log, func(ctx context.Context, c *client.Client) error {
 		if f.shard != "" && c.Map().Shard(f.shard) == nil {
@@ -124,6 +121,21 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 			return err
 		}
 		return f.print(p, cut, restored, time.Since(began))
+	})
+}
+
+// describeCluster tells the shards what a new cluster in --data-dir must be like.
+func (f *flags) describeCluster(ctx context.Context, contents *readback.Contents, cut readback.Cut) error {
+	streams, err := contents.Streams(ctx, cut.GlobalSeq)
+	if err != nil {
+		return err
+	}
+	for _, sym := range streams {
+		f.shards.New = append(f.shards.New, sym.String())
+	}
+	return contents.Read(ctx, 0, 1, record.Symbol{}, func(rs []record.Record) error {
+		f.shards.Foreign = rs[0].IsSequenceMark()
+		return nil
 	})
 }
 
@@ -164,7 +176,13 @@ func (f *flags) print(p *output.Printer, cut readback.Cut, streams []restore.Str
 	if f.shard == "" && held < cut.Records {
 		p.Line("%s of them are of expired contracts and stay in the lake: an exchange needs an exporter's checkpoint, see --checkpoints-from", output.Count(cut.Records-held))
 	}
-	if dir := f.shards.DataDir(); dir != "" {
+	switch dir := f.shards.DataDir(); {
+	case f.shards.Foreign && f.shards.Embedded():
+		p.Line("\nopen your engine's writer with the directory %s and no shard map, or run: countinghouse sidecar --dir %[1]s", dir)
+		p.Line("then publish from the sequence number that it reports")
+	case f.shards.Foreign && f.shard == "":
+		p.Line("\nstart your engine's writer or sidecar on these shards with a new directory, and publish from the sequence number that it reports")
+	case dir != "":
 		p.Line("\nrun the shards:      countinghouse cluster up --data-dir %s", dir)
 		p.Line("and an exchange:     exchange --shards %s --outbox NEWDIR", filepath.Join(dir, localcluster.MapFile))
 	}

@@ -1,0 +1,50 @@
+package reach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/internal/engine"
+	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+// Embedded reports whether --data-dir has the embedded node of a writer, or is to get one.
+func (s *Shards) Embedded() bool {
+	if s.dataDir == "" {
+		return false
+	}
+	has, err := engine.HasEmbedded(s.dataDir)
+	return has || s.Foreign && errors.Is(err, fs.ErrNotExist)
+}
+
+// startEmbedded runs the embedded node of --data-dir in this process.
+func (s *Shards) startEmbedded(log *slog.Logger) (nextMap, func(), error) {
+	if err := os.MkdirAll(s.dataDir, 0o750); err != nil {
+		return nil, nil, fmt.Errorf("%w: --data-dir: %w", program.ErrUsage, err)
+	}
+	node, err := engine.StartEmbedded(s.dataDir)
+	if errors.Is(err, outbox.ErrLocked) {
+		return nil, nil, fmt.Errorf("%w: --data-dir: %w: give its shards.yaml with --shards", program.ErrUsage, err)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	next := func(ctx context.Context, last *client.Map) (*client.Map, error) {
+		if last == nil {
+			return client.LoadMap(node.MapPath)
+		}
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return next, func() {
+		if err := node.Close(); err != nil {
+			log.Error("the storage node has failed", "error", err)
+		}
+	}, nil
+}
