@@ -51,6 +51,26 @@ func (s *Shards) DataDir() string { return s.dataDir }
 // Given reports whether the flags name any shards.
 func (s *Shards) Given() bool { return s.File != "" || s.dataDir != "" }
 
+// Follow calls do once, with a client that follows the shard map as the exchange's does. Errors in the flags wrap
+// program.ErrUsage.
+func (s *Shards) Follow(ctx context.Context, log *slog.Logger, do func(context.Context, *client.Client) error) error {
+	maps, stop, err := s.maps(ctx, log)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	return s.run(ctx, log, firstOnly(maps), func(ctx context.Context, c *client.Client) error {
+		var following sync.WaitGroup
+		defer following.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		if s.File != "" {
+			following.Go(func() { (&mapfile.File{Path: s.File, Log: log}).Follow(ctx, c) })
+		}
+		return do(ctx, c)
+	})
+}
+
 // Run calls do with a client of the shards. When the shard map changes, Run cancels the
 // context of do and calls do again with a new client. Otherwise Run returns the error of
 // do. Errors in the flags wrap program.ErrUsage.
@@ -60,6 +80,10 @@ func (s *Shards) Run(ctx context.Context, log *slog.Logger, do func(context.Cont
 		return err
 	}
 	defer stop()
+	return s.run(ctx, log, maps, do)
+}
+
+func (s *Shards) run(ctx context.Context, log *slog.Logger, maps nextMap, do func(context.Context, *client.Client) error) error {
 	m, err := maps(ctx, nil)
 	if err != nil {
 		return err
@@ -129,6 +153,17 @@ func (s *Shards) Certificates(log *slog.Logger) (*identity.Source, error) {
 // nextMap returns the first map that differs from last, or an error when ctx ends.
 type nextMap func(ctx context.Context, last *client.Map) (*client.Map, error)
 
+// firstOnly returns the first map of maps, and never another.
+func firstOnly(maps nextMap) nextMap {
+	return func(ctx context.Context, last *client.Map) (*client.Map, error) {
+		if last == nil {
+			return maps(ctx, nil)
+		}
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+}
+
 // maps returns a function that follows the shard map, and one that stops doing so.
 func (s *Shards) maps(ctx context.Context, log *slog.Logger) (nextMap, func(), error) {
 	switch {
@@ -182,12 +217,6 @@ func (s *Shards) startNodes(ctx context.Context) (nextMap, func(), error) {
 			return nil, nil, err
 		}
 	}
-	next := func(ctx context.Context, last *client.Map) (*client.Map, error) {
-		if last == nil {
-			return c.Map(), c.AwaitLeaders(ctx)
-		}
-		<-ctx.Done()
-		return nil, ctx.Err()
-	}
-	return next, c.Stop, nil
+	started := func(ctx context.Context, _ *client.Map) (*client.Map, error) { return c.Map(), c.AwaitLeaders(ctx) }
+	return firstOnly(started), c.Stop, nil
 }

@@ -178,7 +178,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		defer stop()
 	}
 	if f.shards.Given() {
-		return f.shards.Run(ctx, log, answer)
+		return f.shards.Follow(ctx, log, answer)
 	}
 	return answer(ctx, nil)
 }

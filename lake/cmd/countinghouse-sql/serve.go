@@ -54,7 +54,7 @@ func (s *serving) check() error {
 	return nil
 }
 
-// run serves until ctx ends, by a signal or a change of the shard map.
+// run serves until ctx ends.
 func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards, log *slog.Logger) error {
 	rules := access.Rules{Passwords: s.passwords}
 	if shards.TLSDir != "" {
@@ -65,20 +65,10 @@ func (s *serving) run(ctx context.Context, e *query.Engine, shards *reach.Shards
 		go source.Run(ctx)
 		rules.TLS = source
 	}
-	var registered []prometheus.Collector
-	register := func(c prometheus.Collector) {
-		s.metrics.MustRegister(c)
-		registered = append(registered, c)
-	}
-	defer func() { // run is called again with the next shard map
-		for _, c := range registered {
-			s.metrics.Unregister(c)
-		}
-	}()
-	register(e.Collector())
+	s.metrics.MustRegister(e.Collector())
 	failed := make(chan error, 2)
 	begin := func(flag, address string, server server) error {
-		register(server.Collector())
+		s.metrics.MustRegister(server.Collector())
 		l, err := program.Listen(flag, address)
 		if err != nil {
 			return err

@@ -55,17 +55,29 @@ func TestServe(t *testing.T) {
 	addresses := map[string]string{} // by flag
 	metrics := ""
 	lines := json.NewDecoder(read)
-	ready := func() {
-		for metrics = ""; metrics == ""; { // the last line: then the program is ready
-			var line struct{ Flag, Address, URL string }
-			if err := lines.Decode(&line); err != nil {
-				t.Fatalf("%v: the program ended with %v", err, <-ended)
-			}
-			addresses[line.Flag], metrics = line.Address, line.URL
+	for metrics == "" { // the last line: then the program is ready
+		var line struct{ Flag, Address, URL string }
+		if err := lines.Decode(&line); err != nil {
+			t.Fatalf("%v: the program ended with %v", err, <-ended)
 		}
+		addresses[line.Flag], metrics = line.Address, line.URL
 	}
-	ready()
-	// It begins again when the shard map changes.
+	followed := make(chan struct{})
+	go func() {
+		var line struct{ Msg string }
+		for err := error(nil); err == nil && !strings.Contains(line.Msg, "changed"); {
+			err = lines.Decode(&line)
+		}
+		close(followed)
+		io.Copy(io.Discard, read)
+	}()
+	conn, err := pgx.Connect(t.Context(), "postgres://somebody@"+addresses["--pg-listen"]+"/countinghouse?sslmode=disable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+
+	// The session outlives a change of the shard map.
 	changed := shards.Map()
 	changed.Shards[0].Members = append(changed.Shards[0].Members, client.Member{ID: "joining", Address: "127.0.0.1:1"})
 	content, err := json.Marshal(changed)
@@ -75,17 +87,11 @@ func TestServe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ready()
-	go io.Copy(io.Discard, io.MultiReader(lines.Buffered(), read))
+	<-followed
 	if addresses["--flight-listen"] == "" {
 		t.Errorf("it listens on %v", addresses)
 	}
 
-	conn, err := pgx.Connect(t.Context(), "postgres://somebody@"+addresses["--pg-listen"]+"/countinghouse?sslmode=disable")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close(t.Context())
 	some := false
 	if err := conn.QueryRow(t.Context(), "select count(*) > 50 from cash_movements").Scan(&some); err != nil || !some {
 		t.Errorf("more than 50 movements of cash: %t, %v", some, err)

@@ -144,7 +144,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return err
 	}
 	defer stop()
-	return f.shards.Run(ctx, log, func(ctx context.Context, c *client.Client) error {
+	return f.shards.Follow(ctx, log, func(ctx context.Context, c *client.Client) error {
 		x := export.New(export.Config{Client: c, Lake: lake, Interval: f.interval, Keep: f.keep, Log: log})
 		if f.once {
 			return f.exportOnce(ctx, cmd, x, lake)
