@@ -200,6 +200,22 @@ func TestAFrozenJournalIsCalledBack(t *testing.T) {
 	}
 }
 
+func TestASourceThatHasLostItsDataIsNotDrained(t *testing.T) {
+	w := newTwoShards(t, 1)
+	w.deliver("s1", 5, "A")
+	w.finish(move.Request{From: "s1", To: "s2", Streams: []string{"A"}})
+	lost := w.s2.members[0]
+	lost.stop()
+	w.must(os.RemoveAll(lost.dir))
+	lost.restart()
+	if p := w.step(move.Request{From: "s2", To: "s1", Streams: []string{"A"}, All: true}); p.Phase != move.Waiting || len(p.Moved) > 0 || !strings.Contains(p.Reason, "lacks the records of A") {
+		t.Errorf("%+v", p)
+	}
+	if why, err := move.Deletable(t.Context(), w.operator, "s2"); err != nil || why == "" {
+		t.Errorf("it may be deleted: %v", err)
+	}
+}
+
 func TestWhoMayTakePartInAMove(t *testing.T) {
 	w := newTwoShards(t, 1)
 	old := grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, o ...grpc.CallOption) error {

@@ -53,7 +53,18 @@ func newAssign(s *settings) *cobra.Command {
 				}
 				s.printer(cmd).Note("shard %s owns %d instruments", shard.Name, len(list))
 			}
-			return failed
+			if failed != nil {
+				return failed
+			}
+			// This check comes last, because a shard that has lost its data needs its list before it can be filled.
+			ctx, cancel := t.bounded(cmd.Context())
+			defer cancel()
+			if err := checkMap(ctx, c, wanted); errors.Is(err, errMapLacks) {
+				return fmt.Errorf("the shards have their instruments, but %w", err)
+			} else if err != nil {
+				s.printer(cmd).Note("could not check that the shard map leads to all records: %v", err)
+			}
+			return nil
 		},
 	}
 	t.bind(cmd)

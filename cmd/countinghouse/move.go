@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,8 @@ type moveReport struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 	move.Progress
-	Deletable bool `json:"deletable,omitempty"` // with --all
+	Deletable bool `json:"deletable,omitempty"`  // with --all
+	CalledOff bool `json:"called_off,omitempty"` // a round was under way
 }
 
 func newMove(s *settings) *cobra.Command {
@@ -82,7 +84,7 @@ func (m *moveCommand) check() error {
 	switch r, shards := m.wanted, m.client.Map(); {
 	case m.replica != "":
 		return errors.New("--replica: only leaders move instruments")
-	case shards.Shard(r.To) == nil:
+	case shards.Shard(r.To) == nil && (!m.callOff || r.To == ""):
 		return fmt.Errorf("--to: %s has no shard %q: start the shard, and add it without instruments", m.shards, r.To)
 	case r.From == r.To, (r.All || r.From != "") && shards.Shard(r.From) == nil:
 		return fmt.Errorf("--from: name a shard of %s other than --to", m.shards)
@@ -103,7 +105,11 @@ func (m *moveCommand) run(ctx context.Context) ([]moveReport, error) {
 	}
 	reports := make([]moveReport, len(requests))
 	for i := 0; i < len(requests) && err == nil; i++ {
-		reports[i], err = m.carryOut(ctx, requests[i])
+		if m.callOff {
+			reports[i], err = m.end(ctx, requests[i])
+		} else {
+			reports[i], err = m.carryOut(ctx, requests[i])
+		}
 	}
 	return reports, err
 }
@@ -122,12 +128,10 @@ func (m *moveCommand) carryOut(ctx context.Context, r move.Request) (moveReport,
 		case report.Phase != move.Waiting:
 			active = time.Now()
 		case time.Since(active) > m.timeout.orDefault():
-			return report, program.Exit(program.ExitFailed, fmt.Errorf("%s cannot move to %s: %s", move.Names(report.Left), r.To, report.Reason))
+			return report, program.Exit(program.ExitFailed, fmt.Errorf("%s cannot move to %s: %s", cmp.Or(move.Names(report.Left), "shard "+r.From), r.To, report.Reason))
 		}
-		if !m.callOff {
-			m.p.Progress("%s to %s: %s, %d of %d streams moved, %s of %s records copied %s", r.From, r.To, report.Phase,
-				len(report.Moved), len(report.Moved)+len(report.Left), output.Count(report.Copied), output.Count(report.Records), report.Reason)
-		}
+		m.p.Progress("%s to %s: %s, %d of %d streams moved, %s of %s records copied %s", r.From, r.To, report.Phase,
+			len(report.Moved), len(report.Moved)+len(report.Left), output.Count(report.Copied), output.Count(report.Records), report.Reason)
 		if !sleep.For(ctx, moveEvery) {
 			return report, fmt.Errorf("the shards go on with the move; run the command again to finish it, or with --call-off: %w", ctx.Err())
 		}
@@ -137,13 +141,8 @@ func (m *moveCommand) carryOut(ctx context.Context, r move.Request) (moveReport,
 func (m *moveCommand) step(ctx context.Context, r move.Request, report *moveReport) (done bool, err error) {
 	ctx, cancel := m.bounded(ctx)
 	defer cancel()
-	if m.callOff {
-		if done, err = move.CallOff(ctx, m.client, r.From, r.To); !done {
-			return false, err
-		}
-	}
 	next, before := move.Step, len(report.Moved)
-	if m.dryRun || m.callOff {
+	if m.dryRun {
 		next = move.Preview
 	}
 	if report.Progress, err = next(ctx, m.client, r); err != nil || m.dryRun {
@@ -152,8 +151,8 @@ func (m *moveCommand) step(ctx context.Context, r move.Request, report *moveRepo
 	if done = report.Phase == move.Done; done || len(report.Moved) != before {
 		err = m.settle(ctx, r, report.Moved, done)
 	}
-	if err != nil || !done || !r.All || m.callOff {
-		return done || m.callOff, err
+	if err != nil || !done || !r.All {
+		return done, err
 	}
 	whyNot, err := move.Deletable(ctx, m.client, r.From) // a pattern may have brought it another contract
 	if report.Deletable = whyNot == ""; !report.Deletable {
@@ -168,18 +167,20 @@ func (m *moveCommand) print(reports []moveReport) {
 	}
 	for _, r := range reports {
 		switch {
+		case m.callOff && !r.CalledOff:
+			m.p.Line("no move from %s to %s is under way", r.From, r.To)
 		case len(r.Left) > 0 && m.callOff:
 			m.p.Line("called off: shard %s keeps %s", r.From, move.Names(r.Left))
 		case len(r.Left) > 0:
 			rest := (r.Records-r.Copied)*record.Size + r.JournalBytes
 			m.p.Line("to move from %s to %s: %s; %s of %s records are copied, and the rest takes about %v", r.From, r.To, move.Names(r.Left),
-				output.Count(r.Copied), output.Count(r.Records), time.Duration(rest/m.wanted.BytesPerSecond+1)*time.Second)
+				output.Count(r.Copied), output.Count(r.Records), time.Duration(rest/cmp.Or(r.BytesPerSecond, m.wanted.BytesPerSecond)+1)*time.Second)
 			if r.JournalBytes > 0 {
 				m.p.Line("the journal of %s moves too: durable answers wait while it is handed over", output.Bytes(r.JournalBytes))
 			}
-			if r.Reason != "" {
-				m.p.Line("it waits, because %s", r.Reason)
-			}
+		}
+		if r.Reason != "" {
+			m.p.Line("it waits, because %s", r.Reason)
 		}
 		if len(r.Moved) > 0 && len(r.Left) == 0 && !m.dryRun {
 			m.p.Line("moved from %s to %s: %s", r.From, r.To, move.Names(r.Moved))

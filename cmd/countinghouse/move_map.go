@@ -83,16 +83,24 @@ func (m *moveCommand) holders(ctx context.Context) map[string]string {
 
 // settle gives the target the moved names in the file. Names without records, and patterns, follow only when all else is done.
 func (m *moveCommand) settle(ctx context.Context, r move.Request, moved []string, done bool) error {
+	if r.All && !done { // running programs would report a map in which the names have moved, and the patterns have not
+		return nil
+	}
 	h, err := m.client.Holdings(ctx, r.To)
 	if err != nil {
 		return err
 	}
 	empty := except(moved, slices.Concat(h.Held, h.Frozen))
-	if !done || m.callOff {
+	if !done {
 		moved = except(moved, empty)
 	} else if err := m.relist(ctx, r, empty); err != nil {
 		return err
 	}
+	return m.editMap(r, moved, r.All)
+}
+
+// editMap gives the target the moved names in the file, and the patterns of a drained source.
+func (m *moveCommand) editMap(r move.Request, moved []string, drained bool) error {
 	return mapedit.Edit(m.shards, func(file *client.Map) error {
 		from, to, rules := file.Shard(r.From), file.Shard(r.To), rulesOf(file)
 		if from == nil || to == nil {
@@ -101,12 +109,12 @@ func (m *moveCommand) settle(ctx context.Context, r move.Request, moved []string
 		named := slices.DeleteFunc(slices.Clone(moved), func(name string) bool {
 			owner, _ := rules.Owner(name)
 			_, byName := rules.Named(name)
-			return owner == "" || owner == r.To || !byName && r.All && !m.callOff && owner == r.From
+			return owner == "" || owner == r.To || !byName && drained && owner == r.From
 		})
 		for i := range file.Shards {
 			file.Shards[i].Instruments = except(file.Shards[i].Instruments, named)
 		}
-		if to.Instruments = append(to.Instruments, named...); done && r.All && !m.callOff {
+		if to.Instruments = append(to.Instruments, named...); drained {
 			from.Patterns, to.Patterns = nil, append(to.Patterns, from.Patterns...)
 		}
 		return nil

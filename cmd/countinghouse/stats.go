@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/replicas"
+	"github.com/countinghouse/countinghouse/internal/move"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -23,6 +24,7 @@ type memberStats struct {
 	Error       string                       `json:"error,omitempty"`
 	Status      *storagepb.StatusResponse    `json:"status,omitempty"`
 	Instruments []*storagepb.InstrumentStats `json:"instruments,omitempty"`
+	Moves       *storagepb.MoveStatus        `json:"moves,omitempty"` // of a leader
 }
 
 func newStats(s *settings) *cobra.Command {
@@ -60,6 +62,7 @@ func newStats(s *settings) *cobra.Command {
 				err = p.JSON(list)
 			} else {
 				printStats(p, all)
+				printMoves(p, all)
 				printRoles(p, asked)
 			}
 			if err == nil && !slices.ContainsFunc(all, func(m memberStats) bool { return m.Status != nil }) {
@@ -100,7 +103,29 @@ func statsOf(ctx context.Context, c *client.Client, shard string, m client.Membe
 		return out
 	}
 	out.Instruments = slices.DeleteFunc(held.Instruments, (*storagepb.InstrumentStats).GetReleased)
+	if st.MovesIndex != 0 && st.LeaderId == m.ID {
+		asking, cancel := context.WithTimeout(ctx, holdingsWait)
+		defer cancel()
+		out.Moves, _ = client.CallMoves(asking, c, shard, storagepb.MovesClient.Status, new(storagepb.MoveStatusRequest)) // a leader without a quorum does not answer
+	}
 	return out
+}
+
+// printMoves prints a line for each move that is under way.
+func printMoves(p *output.Printer, all []memberStats) {
+	for _, m := range all {
+		if in := m.Moves.GetArriving(); in != nil {
+			p.Line("moving from %s to %s: %s; %s of %s records are copied, at up to %s a second", in.Peer.GetShard(), m.Shard, move.Names(in.Streams),
+				output.Count(m.Moves.Records-m.Moves.Lacking), output.Count(m.Moves.Records), output.Bytes(in.BytesPerSecond))
+			if m.Moves.Problem != "" {
+				p.Line("it waits, because %s", m.Moves.Problem)
+			}
+		}
+		out := m.Moves.GetLeaving()
+		if out != nil && !slices.ContainsFunc(all, func(o memberStats) bool { return o.Moves.GetArriving().GetId() == out.Id }) {
+			p.Line("moving from %s to %s: %s; %s", m.Shard, out.Peer.GetShard(), move.Names(out.Streams), p.Bad("the target does not report it"))
+		}
+	}
 }
 
 func printStats(p *output.Printer, all []memberStats) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -21,6 +22,7 @@ func verifyLive(ctx context.Context, p *output.Printer, t *target, records bool)
 		return nil, err
 	}
 	defer c.Close()
+	file := c.Map()
 	var all []verdict
 	for _, shard := range c.Map().Shards {
 		for _, m := range shard.Members {
@@ -37,11 +39,31 @@ func verifyLive(ctx context.Context, p *output.Printer, t *target, records bool)
 			all = append(all, compareShard(ctx, p, c, shard, t.timeout.orDefault()))
 		}
 		all = append(all, findGaps(ctx, c)...)
+		if !slices.ContainsFunc(all, func(v verdict) bool { return v.Error != "" }) {
+			all = append(all, verifyMap(ctx, p, c, t, file)...)
+		}
 	}
 	if records {
 		all = append(all, compareRecords(ctx, p, c, t))
 	}
 	return all, nil
+}
+
+// verifyMap returns a verdict if checkMap fails.
+func verifyMap(ctx context.Context, p *output.Printer, c *client.Client, t *target, file *client.Map) []verdict {
+	p.Progress("counting the records of all shards")
+	ctx, cancel := t.bounded(ctx)
+	defer cancel()
+	v := verdict{Target: "shard map", Cluster: file.Cluster, Findings: []finding{}}
+	switch err := checkMap(ctx, c, file); {
+	case err == nil:
+		return nil
+	case errors.Is(err, errMapLacks):
+		v.Findings = append(v.Findings, finding{File: t.shards, What: err.Error()})
+	default:
+		v.Error = err.Error()
+	}
+	return []verdict{v}
 }
 
 // findGaps returns a verdict for each shard that the journal cannot complete. The other checks name shards that are down.

@@ -59,6 +59,8 @@ type Progress struct {
 	Copied  uint64 `json:"copied"`
 	// JournalBytes is the size of the journal, if that is among what waits to move.
 	JournalBytes uint64 `json:"journal_bytes,omitempty"`
+	// BytesPerSecond is the limit of the round that is under way.
+	BytesPerSecond uint64 `json:"bytes_per_second,omitempty"`
 }
 
 // Preview returns the progress, and changes nothing.
@@ -112,7 +114,8 @@ func peerOf(ctx context.Context, c *client.Client, shard string) (*storagepb.Pee
 }
 
 // CallOff ends the round that is under way between two shards. Repeat it until it is done. Streams that the target has
-// taken over stay there.
+// taken over stay there. The target must answer only while the source is frozen. Otherwise it drops its copies by itself
+// when it is back.
 func CallOff(ctx context.Context, c *client.Client, from, to string) (done bool, err error) {
 	source, err := statusOf(ctx, c, from)
 	if err != nil {
@@ -124,13 +127,18 @@ func CallOff(ctx context.Context, c *client.Client, from, to string) (done bool,
 			return false, err
 		}
 	}
-	if leaving == nil && c.Map().Shard(to) == nil {
-		return true, nil
+	asking, cancel := context.WithTimeout(ctx, memberWait)
+	defer cancel()
+	if leaving != nil {
+		asking = ctx
 	}
-	target, err := statusOf(ctx, c, to)
+	target, err := statusOf(asking, c, to)
+	if err != nil && leaving != nil {
+		return false, fmt.Errorf("shard %s may have taken over: it must be in the shard map and run, without data if that is lost: %w", to, err)
+	}
 	round := cmp.Or(with(target.GetArriving(), from), leaving)
-	if err != nil || round == nil {
-		return err == nil, err
+	if round == nil {
+		return true, nil
 	}
 	round.CalledOff = true
 	return false, accept(ctx, c, from, to, round)
@@ -164,10 +172,14 @@ func Deletable(ctx context.Context, c *client.Client, shard string) (whyNot stri
 	if len(rounds) > 0 {
 		return fmt.Sprintf("a move from %s to %s is under way: wait for it, or call it off", rounds[0].From, rounds[0].To), nil
 	}
-	held, err := Holds(ctx, c, shard)
-	if err != nil || len(held) == 0 {
+	has, err := contentOf(ctx, c, shard)
+	if err != nil {
 		return "", err
 	}
+	if len(has.records) == 0 {
+		return doubt(ctx, c, shard, has)
+	}
+	held := slices.Sorted(maps.Keys(has.records))
 	return fmt.Sprintf("shard %s holds the history of %s: move that to another shard first", shard, Names(held)), nil
 }
 

@@ -23,6 +23,7 @@ type survey struct {
 	leaving, arriving *storagepb.Move // the round between these two, as each knows it
 	progress          Progress
 	next              []string // the streams of a round that can begin now
+	empty             []string // the names of progress.Moved of which neither shard has records
 }
 
 func takeSurvey(ctx context.Context, c *client.Client, r Request) (s *survey, err error) {
@@ -42,8 +43,17 @@ func takeSurvey(ctx context.Context, c *client.Client, r Request) (s *survey, er
 		err = s.divide(ctx, c, from)
 	}
 	p := &s.progress
+	if err == nil && s.leaving == nil && s.arriving == nil && (r.All || len(s.empty) > 0) {
+		p.Reason, err = doubt(ctx, c, r.From, from)
+	}
 	switch {
 	case err != nil:
+	case p.Reason != "":
+		p.Phase, p.Left = Waiting, append(p.Left, s.empty...)
+		p.Moved = slices.DeleteFunc(p.Moved, func(name string) bool {
+			_, empty := slices.BinarySearch(s.empty, name)
+			return empty
+		})
 	case s.leaving != nil || s.arriving != nil:
 		s.describeRound(from)
 	case len(p.Left) == 0:
@@ -80,6 +90,7 @@ type content struct {
 	elsewhere map[string]string // see storagepb.ShardHoldings
 	bytes     map[string]uint64 // of each stream's tables
 	listed    []string
+	through   uint64 // the shard has all its records up to this global sequence number
 }
 
 func contentOf(ctx context.Context, c *client.Client, shard string) (content, error) {
@@ -92,6 +103,7 @@ func contentOf(ctx context.Context, c *client.Client, shard string) (content, er
 		return content{}, err
 	}
 	out := content{records: make(map[string]uint64), stored: make(map[string]bool), elsewhere: make(map[string]string), bytes: make(map[string]uint64)}
+	out.through = listed.CompleteThrough
 	for _, name := range slices.Concat(h.Held, h.Frozen) {
 		out.records[name], out.stored[name] = 0, true
 	}
@@ -140,10 +152,53 @@ func (s *survey) divide(ctx context.Context, c *client.Client, from content) err
 		case !arrived[name] && from.elsewhere[name] != "":
 			return fmt.Errorf("%s has moved from shard %s to %s: move it from the shard that has it now", name, s.From, from.elsewhere[name])
 		default:
-			p.Moved = append(p.Moved, name)
+			if p.Moved = append(p.Moved, name); !arrived[name] {
+				s.empty = append(s.empty, name)
+			}
 		}
 	}
 	return nil
+}
+
+// doubt returns why a shard may have had records that it does not show, or "". A shard that has lost its disks looks
+// empty, and another one could not continue its streams.
+func doubt(ctx context.Context, c *client.Client, shard string, from content) (string, error) {
+	const remedy = "if it has lost its data, restore it first; otherwise assign it its instruments, and let an exchange run"
+	journal, err := c.Journal(ctx)
+	switch {
+	case err != nil:
+		return "", err
+	case !journal.IsOpen():
+		for _, other := range c.Map().Shards {
+			if at, err := c.Position(ctx, other.Name); err != nil {
+				return "", err
+			} else if from.through < at.CompleteThrough {
+				return fmt.Sprintf("the journal is not open, and shard %s is behind %s: %s", shard, other.Name, remedy), nil
+			}
+		}
+		return "", nil
+	case from.through < journal.Start:
+		return fmt.Sprintf("shard %s is not known to have its records from %d to %d: %s", shard, from.through+1, journal.Start, remedy), nil
+	case from.through >= journal.End:
+		return "", nil
+	}
+	var lacks error
+	_, err = c.ReadJournal(ctx, client.JournalRange{After: from.through}, func(rs []record.Record) error {
+		for i := 0; i < len(rs) && lacks == nil; i++ {
+			name := rs[i].Instrument.String()
+			if _, known := from.records[name]; known || from.elsewhere[name] != "" {
+				continue
+			}
+			if owner := c.ShardOf(name); owner != nil && owner.Name == shard {
+				lacks = fmt.Errorf("shard %s lacks the records of %s: %s", shard, name, remedy)
+			}
+		}
+		return lacks
+	})
+	if lacks != nil {
+		return lacks.Error(), nil
+	}
+	return "", err
 }
 
 func (s *survey) targetBusy() bool { return s.target.Arriving != nil && s.arriving == nil }
@@ -154,7 +209,7 @@ func (s *survey) awaitTarget() string {
 
 func (s *survey) describeRound(from content) {
 	p := &s.progress
-	p.Phase, p.Reason = Copying, s.target.Problem
+	p.Phase, p.Reason, p.BytesPerSecond = Copying, s.target.Problem, s.arriving.GetBytesPerSecond()
 	switch {
 	case s.targetBusy():
 		p.Phase, p.Reason = Waiting, s.awaitTarget()
@@ -176,7 +231,7 @@ func (s *survey) describeRound(from content) {
 func (s *survey) obstacle(ctx context.Context, c *client.Client, from content) (string, error) {
 	switch {
 	case s.source.Leaving != nil:
-		return fmt.Sprintf("shard %s gives streams to %s first", s.From, s.source.Leaving.Peer.Shard), nil
+		return fmt.Sprintf("shard %s gives %s to %s first: wait for that move, or call it off", s.From, Names(s.source.Leaving.Streams), s.source.Leaving.Peer.Shard), nil
 	case s.targetBusy():
 		return s.awaitTarget(), nil
 	}
@@ -214,7 +269,7 @@ func (s *survey) checkRoom(ctx context.Context, c *client.Client, from content) 
 	return "", nil
 }
 
-// memberWait is how long a member may take to state its release.
+// memberWait is how long a member may take to answer, if the caller can do without it.
 const memberWait = 2 * time.Second
 
 // checkMembers returns why a shard can take part in no move. A member of an earlier release would stop at its log entries.

@@ -139,7 +139,17 @@ func (c *comparison) streams(shard client.Shard) []string {
 
 // settled reports whether all members are at the same place in all streams.
 func (c *comparison) settled(instruments []string) bool {
-	return !slices.ContainsFunc(instruments, func(name string) bool { return c.apart(name) != "" })
+	return !slices.ContainsFunc(instruments, func(name string) bool { return c.apart(name) != "" && !c.absent(name) })
+}
+
+// absent reports whether the members agree that a stream is not theirs.
+func (c *comparison) absent(name string) bool {
+	for _, held := range c.latest {
+		if held[name] != nil {
+			return false
+		}
+	}
+	return c.steady
 }
 
 // apart describes how the members currently differ in a stream, or returns "".
@@ -182,6 +192,10 @@ func (c *comparison) findings(shard client.Shard) []Finding {
 		all = append(all, Finding{What: d + "; find out which one is right with verify of the stopped members, and replace the other"})
 	}
 	for _, name := range c.streams(shard) {
+		if c.absent(name) {
+			all = append(all, Finding{What: name + ": no member holds it: correct the shard map if it has moved, or else assign it to the shard"})
+			continue
+		}
 		apart := c.apart(name)
 		if apart != "" && c.steady {
 			all = append(all, Finding{What: apart + ", though they have applied the same entries of the log; replace the member that is wrong"})
