@@ -71,9 +71,9 @@ type Writer struct {
 	lastMark record.Record
 	latest   int64 // time of the last transaction
 	refused  uint64
-	owners   owners
 	now      func() int64
 	err      error // why stopped is closed
+	owners   owners
 
 	slow   sync.Mutex                    // held by the calls that read storage
 	window atomic.Pointer[engine.Window] // of the last comparison

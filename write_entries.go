@@ -181,7 +181,9 @@ func (e *encoder) trade(t *Trade) {
 	b.TradeID, b.MakerOrderID, b.TakerOrderID, b.MakerAccount, b.TakerAccount = t.ID, t.MakerOrderID, t.TakerOrderID, t.MakerAccount, t.TakerAccount
 	b.TakerSide, b.MakerOffset, b.TakerOffset = e.side(t.TakerSide), e.offset(t.MakerOffset), e.offset(t.TakerOffset)
 	b.Price, b.Volume = e.ticks("Price", t.Price), e.lots("Volume", t.Volume, 1)
-	e.requirePrice(t.Price)
+	if b.Price == 0 {
+		e.requirePrice(t.Price)
+	}
 	if b.MakerFee, b.TakerFee = t.MakerFee.Units, t.TakerFee.Units; !e.minor(t.MakerFee) || !e.minor(t.TakerFee) {
 		b.MakerFee, b.TakerFee = e.amount("MakerFee", t.MakerFee), e.amount("TakerFee", t.TakerFee)
 	}
@@ -199,7 +201,7 @@ func (e *encoder) order(o *Order) {
 	b.OrderID, b.ClientOrderID, b.Account = o.ID, o.ClientOrderID, o.Account
 	b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), cmp.Or(o.Kind, Limit), cmp.Or(o.TimeInForce, GTC)
 	b.Price, b.Volume = e.ticks("Price", o.Price), e.lots("Volume", o.Volume, 1)
-	if o.Kind != Market {
+	if b.Price == 0 && o.Kind != Market {
 		e.requirePrice(o.Price)
 	}
 	if b.Kind > PostOnly || b.TimeInForce > record.GTD {
