@@ -34,6 +34,9 @@ func (r *run) leaveInLake(ctx context.Context, sym record.Symbol) (*stream, erro
 		return nil, err
 	}
 	if r.ended.lastSeqs[sym] == 0 {
+		if s := r.Client.ShardOf(sym.String()); s != nil {
+			return nil, fmt.Errorf("%s: %w, although the shard map gives it to %s: run \"countinghouse assign\" first", sym, ErrOwner, s.Name)
+		}
 		return nil, errOwner(sym)
 	}
 	return &stream{stays: true, endsAt: r.ended.lastSeqs[sym]}, nil

@@ -105,6 +105,10 @@ func TestErrorsOfARestore(t *testing.T) {
 	dir := t.TempDir()
 	lake := filepath.Join(dir, "lake")
 	fill(t, lake, 300)
+	shards, unassigned := shardsWith(t, nil)
+	if _, err := shards.Client.AssignInstruments(t.Context(), "s2", []string{"OTHER"}); err != nil {
+		t.Fatal(err)
+	}
 	for _, tt := range []struct {
 		args []string
 		code int
@@ -118,6 +122,7 @@ func TestErrorsOfARestore(t *testing.T) {
 		{[]string{"--from", lake, "--data-dir", dir, "--at", "2020-01-01T00:00:00Z"}, 2, "--at"},
 		{[]string{"--from", lake, "--shards", "none.yaml"}, 2, "none.yaml"},
 		{[]string{"--from", lake, "--data-dir", dir, "--shard", "s1"}, 2, "--shard"},
+		{[]string{"--from", lake, "--shards", unassigned}, 2, "countinghouse assign"},
 	} {
 		_, err := execute(t, append([]string{"restore"}, tt.args...)...)
 		if err == nil || program.ExitCode(err) != tt.code || !strings.Contains(err.Error(), tt.text) {
