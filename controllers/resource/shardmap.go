@@ -11,7 +11,7 @@ import (
 // AnnotationShardMap is on pods that mount a shard map, and changes with the map.
 const AnnotationShardMap = "countinghouse.io/shard-map"
 
-// AnnotationHolders, on the ConfigMap, lists the map's shards that have records, separated by commas.
+// AnnotationHolders on the ConfigMap lists the map's shards that have records, separated by commas.
 const AnnotationHolders = "countinghouse.io/with-records"
 
 // ShardMapKey is the key of the shard map in its ConfigMap, and so the name of the file.

@@ -183,7 +183,10 @@ func TestTheFeedHasEveryFieldForThoseWhoMaySeeIt(t *testing.T) {
 	for participant, sees := range map[string]bool{"alice": true, "bob": false} {
 		config := r.certificate(identity.Identity{Role: identity.Trader, Participant: participant}).ClientConfig(engine)
 		config.NextProtos = nil
-		answer := must((&http.Client{Transport: &http.Transport{TLSClientConfig: config}}).Get("https://" + r.httpOn.Addr().String() + "/v1/feed?untilNow=true"))
+		answer, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: config}}).Get("https://" + r.httpOn.Addr().String() + "/v1/feed?untilNow=true")
+		if err != nil {
+			t.Fatal(err)
+		}
 		text := string(must(io.ReadAll(answer.Body)))
 		answer.Body.Close()
 		if answer.StatusCode != http.StatusOK || strings.Contains(text, "-0.06") != sees || strings.Contains(text, "9.99") {
