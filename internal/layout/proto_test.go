@@ -18,6 +18,8 @@ func TestProtoFilesLoadAlone(t *testing.T) {
 			return err
 		case d.IsDir() && (d.Name() == "node_modules" || path != "." && d.Name()[0] == '.' || path == "bin" || path == "dist"):
 			return fs.SkipDir
+		case path == "tools/generate/googleapis": // Google's own files, which none of ours imports
+			return fs.SkipDir
 		case filepath.Ext(path) != ".proto":
 			return nil
 		}

@@ -97,7 +97,12 @@ func (r *reader) doing() string {
 	return r.name
 }
 
-func short(pkg string) string { return strings.TrimPrefix(pkg, module+"/") }
+func short(pkg string) string {
+	if pkg == module {
+		return "."
+	}
+	return strings.TrimPrefix(pkg, module+"/")
+}
 
 // tell takes a line that the go tool printed itself.
 func (r *reader) tell(line []byte) {
