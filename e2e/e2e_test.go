@@ -70,10 +70,10 @@ func TestEverything(t *testing.T) {
 		{"outage status", s.outageStatus, false},
 		{"history", s.exportHistory, false}, // with namespaced roles again
 		{"shard-added", s.addShard, true},
-		{"reshaped", s.reshape, false},
 		{"operator-stopped", s.stopOperator, false},
 		{"exchange-restarted", s.restartExchange, false},
 		{"rotated", s.endRotation, false},
+		{"reshaped", s.reshape, false}, // not during the rotation, whose end closes the trader's connection
 		{"shard-restored", s.restoreShard, false},
 		{"leader-killed", s.killLeaders, false},
 		{"without-dns", s.withoutDNS, false},
