@@ -57,7 +57,25 @@ func (x *Exchange) keepJournal() {
 			}
 		}
 		cancel()
+		if x.UsesJournal() && x.granted.Load().Known.GlobalSeq < x.journalStart() {
+			_ = k.grantKnown() // the next trim reports an error
+		}
 	}
+}
+
+// journalStart returns the position after which the journal began when it was last asked, or 0. A new shard counts as
+// complete, and can be read, only once its sender has a checkpoint from there on.
+func (x *Exchange) journalStart() uint64 {
+	if use := x.journalUse.Load(); use != nil && use.state.IsOpen() {
+		return use.state.Start
+	}
+	return 0
+}
+
+// grantKnown tells the senders where the streams end in the newest checkpoint.
+func (k *journalKeeper) grantKnown() error {
+	known := k.newestKnown.Load()
+	return k.regrant(func(g *subscriber.Grant) { g.Known = *known; g.RequireJournal() })
 }
 
 func (k *journalKeeper) due() bool {
@@ -89,8 +107,7 @@ func (k *journalKeeper) tend(ctx context.Context) {
 }
 
 func (k *journalKeeper) trim(ctx context.Context, state *storagepb.JournalState) (*storagepb.JournalState, error) {
-	known := k.newestKnown.Load()
-	if err := k.regrant(func(g *subscriber.Grant) { g.Known = *known; g.RequireJournal() }); err != nil {
+	if err := k.grantKnown(); err != nil {
 		return nil, err
 	}
 	shards := k.shardsThrough(ctx)

@@ -63,7 +63,7 @@ func (x *Exchange) keepState() {
 		}
 		published := x.outbox.Published()
 		if now := time.Now(); every < 0 || published == globalSeq || now.Before(earliest) ||
-			now.Sub(last) < every && published-globalSeq < checkpointRecords {
+			now.Sub(last) < every && published-globalSeq < checkpointRecords && globalSeq >= x.journalStart() {
 			continue
 		}
 		last = time.Now()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/move"
@@ -208,4 +209,21 @@ func TestWithAJournalAShardMayAppearDuringAStart(t *testing.T) {
 	defer x.Close()
 	tradeDurably(t, x, 50)
 	mustRebuild(t, whole, closeDrained(t, x))
+}
+
+// The new shard must not wait for the next regular checkpoint and trim, or what moves there could not be read.
+func TestAShardThatJoinsAYoungJournalBecomesComplete(t *testing.T) {
+	t.Parallel()
+	config := directConfig(t, startStorage(t, 1).Map())
+	config.CheckpointEvery = time.Hour
+	x := open(t, config)
+	fund(t, x)
+	if err := x.BeginJournal(bounded(t)); err != nil {
+		t.Fatal(err)
+	}
+	x.Client().Extend(startShards(t, []localcluster.Shard{{Name: "s3", Replicas: 1}}).Map())
+	until(t, "the new shard is complete", func() bool {
+		at, _ := x.Client().Position(bounded(t), "s3")
+		return at.GetCompleteThrough() == x.Published()
+	})
 }
