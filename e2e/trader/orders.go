@@ -68,7 +68,7 @@ type trader struct {
 	durable atomic.Bool
 	// patience is added to the timeout of requests, in steps that must tell a late answer from none.
 	patience atomic.Int64
-	client  atomic.Uint64 // the last client order id
+	client   atomic.Uint64 // the last client order id
 
 	mu       sync.Mutex
 	placed   map[uint64]placed // by client order id: accepted
