@@ -76,12 +76,14 @@ func (Side) EnumDescriptor() ([]byte, []int) {
 type Offset int32
 
 const (
-	Offset_OFFSET_UNSPECIFIED Offset = 0
-	Offset_OFFSET_OPEN        Offset = 1
-	Offset_OFFSET_CLOSE       Offset = 2
-	Offset_OFFSET_CLOSE_TODAY Offset = 3
-	Offset_OFFSET_CLOSE_ANY   Offset = 4
-	Offset_OFFSET_NET         Offset = 5
+	Offset_OFFSET_UNSPECIFIED    Offset = 0
+	Offset_OFFSET_OPEN           Offset = 1
+	Offset_OFFSET_CLOSE          Offset = 2
+	Offset_OFFSET_CLOSE_TODAY    Offset = 3
+	Offset_OFFSET_CLOSE_ANY      Offset = 4
+	Offset_OFFSET_NET            Offset = 5
+	Offset_OFFSET_REDUCE         Offset = 6
+	Offset_OFFSET_CLOSE_POSITION Offset = 7
 )
 
 // Enum value maps for Offset.
@@ -93,14 +95,18 @@ var (
 		3: "OFFSET_CLOSE_TODAY",
 		4: "OFFSET_CLOSE_ANY",
 		5: "OFFSET_NET",
+		6: "OFFSET_REDUCE",
+		7: "OFFSET_CLOSE_POSITION",
 	}
 	Offset_value = map[string]int32{
-		"OFFSET_UNSPECIFIED": 0,
-		"OFFSET_OPEN":        1,
-		"OFFSET_CLOSE":       2,
-		"OFFSET_CLOSE_TODAY": 3,
-		"OFFSET_CLOSE_ANY":   4,
-		"OFFSET_NET":         5,
+		"OFFSET_UNSPECIFIED":    0,
+		"OFFSET_OPEN":           1,
+		"OFFSET_CLOSE":          2,
+		"OFFSET_CLOSE_TODAY":    3,
+		"OFFSET_CLOSE_ANY":      4,
+		"OFFSET_NET":            5,
+		"OFFSET_REDUCE":         6,
+		"OFFSET_CLOSE_POSITION": 7,
 	}
 )
 
@@ -310,6 +316,8 @@ const (
 	CancelReason_CANCEL_REASON_CARRIED           CancelReason = 14
 	CancelReason_CANCEL_REASON_STOPPED           CancelReason = 15
 	CancelReason_CANCEL_REASON_PARTICIPANT_LIMIT CancelReason = 16
+	CancelReason_CANCEL_REASON_REDUCE_ONLY       CancelReason = 17
+	CancelReason_CANCEL_REASON_COUNTDOWN         CancelReason = 18
 )
 
 // Enum value maps for CancelReason.
@@ -332,6 +340,8 @@ var (
 		14: "CANCEL_REASON_CARRIED",
 		15: "CANCEL_REASON_STOPPED",
 		16: "CANCEL_REASON_PARTICIPANT_LIMIT",
+		17: "CANCEL_REASON_REDUCE_ONLY",
+		18: "CANCEL_REASON_COUNTDOWN",
 	}
 	CancelReason_value = map[string]int32{
 		"CANCEL_REASON_UNSPECIFIED":       0,
@@ -351,6 +361,8 @@ var (
 		"CANCEL_REASON_CARRIED":           14,
 		"CANCEL_REASON_STOPPED":           15,
 		"CANCEL_REASON_PARTICIPANT_LIMIT": 16,
+		"CANCEL_REASON_REDUCE_ONLY":       17,
+		"CANCEL_REASON_COUNTDOWN":         18,
 	}
 )
 
@@ -721,6 +733,7 @@ type Event struct {
 	//	*Event_Listing
 	//	*Event_TradingState
 	//	*Event_Settlement
+	//	*Event_Countdown
 	Body          isEvent_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -915,6 +928,15 @@ func (x *Event) GetSettlement() *Settlement {
 	return nil
 }
 
+func (x *Event) GetCountdown() *Countdown {
+	if x != nil {
+		if x, ok := x.Body.(*Event_Countdown); ok {
+			return x.Countdown
+		}
+	}
+	return nil
+}
+
 type isEvent_Body interface {
 	isEvent_Body()
 }
@@ -972,6 +994,10 @@ type Event_Settlement struct {
 	Settlement *Settlement `protobuf:"bytes,18,opt,name=settlement,proto3,oneof"`
 }
 
+type Event_Countdown struct {
+	Countdown *Countdown `protobuf:"bytes,19,opt,name=countdown,proto3,oneof"`
+}
+
 func (*Event_Trade) isEvent_Body() {}
 
 func (*Event_Order) isEvent_Body() {}
@@ -997,6 +1023,8 @@ func (*Event_Listing) isEvent_Body() {}
 func (*Event_TradingState) isEvent_Body() {}
 
 func (*Event_Settlement) isEvent_Body() {}
+
+func (*Event_Countdown) isEvent_Body() {}
 
 // For a trader, the order id, account, fee and offset of another participant's side are unset.
 type Trade struct {
@@ -2019,6 +2047,78 @@ func (x *Restriction) GetMargin() string {
 	return ""
 }
 
+// Countdown means that a dead man's switch of an account has started, changed or ended. Renewals are no events.
+type Countdown struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Account uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	// The instrument whose orders it cancels; empty for all.
+	Scope string `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	// A hash of its name.
+	Key int64 `protobuf:"varint,3,opt,name=key,proto3" json:"key,omitempty"`
+	// 0 once it was stopped or has run out.
+	TimeoutMillis uint32 `protobuf:"varint,4,opt,name=timeout_millis,json=timeoutMillis,proto3" json:"timeout_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Countdown) Reset() {
+	*x = Countdown{}
+	mi := &file_feedpb_feed_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Countdown) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Countdown) ProtoMessage() {}
+
+func (x *Countdown) ProtoReflect() protoreflect.Message {
+	mi := &file_feedpb_feed_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Countdown.ProtoReflect.Descriptor instead.
+func (*Countdown) Descriptor() ([]byte, []int) {
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Countdown) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *Countdown) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *Countdown) GetKey() int64 {
+	if x != nil {
+		return x.Key
+	}
+	return 0
+}
+
+func (x *Countdown) GetTimeoutMillis() uint32 {
+	if x != nil {
+		return x.TimeoutMillis
+	}
+	return 0
+}
+
 // Listing means that an instrument was listed, or that its terms have changed. Its tick never changes.
 type Listing struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2031,7 +2131,7 @@ type Listing struct {
 
 func (x *Listing) Reset() {
 	*x = Listing{}
-	mi := &file_feedpb_feed_proto_msgTypes[13]
+	mi := &file_feedpb_feed_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2043,7 +2143,7 @@ func (x *Listing) String() string {
 func (*Listing) ProtoMessage() {}
 
 func (x *Listing) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[13]
+	mi := &file_feedpb_feed_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2056,7 +2156,7 @@ func (x *Listing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Listing.ProtoReflect.Descriptor instead.
 func (*Listing) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{13}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Listing) GetTick() string {
@@ -2088,7 +2188,7 @@ type TradingState struct {
 
 func (x *TradingState) Reset() {
 	*x = TradingState{}
-	mi := &file_feedpb_feed_proto_msgTypes[14]
+	mi := &file_feedpb_feed_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2200,7 @@ func (x *TradingState) String() string {
 func (*TradingState) ProtoMessage() {}
 
 func (x *TradingState) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[14]
+	mi := &file_feedpb_feed_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2213,7 @@ func (x *TradingState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TradingState.ProtoReflect.Descriptor instead.
 func (*TradingState) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{14}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TradingState) GetHalted() bool {
@@ -2167,7 +2267,7 @@ type Settlement struct {
 
 func (x *Settlement) Reset() {
 	*x = Settlement{}
-	mi := &file_feedpb_feed_proto_msgTypes[15]
+	mi := &file_feedpb_feed_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2179,7 +2279,7 @@ func (x *Settlement) String() string {
 func (*Settlement) ProtoMessage() {}
 
 func (x *Settlement) ProtoReflect() protoreflect.Message {
-	mi := &file_feedpb_feed_proto_msgTypes[15]
+	mi := &file_feedpb_feed_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2192,7 +2292,7 @@ func (x *Settlement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
 func (*Settlement) Descriptor() ([]byte, []int) {
-	return file_feedpb_feed_proto_rawDescGZIP(), []int{15}
+	return file_feedpb_feed_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Settlement) GetDay() uint32 {
@@ -2248,7 +2348,7 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\rPositionError\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06resume\x18\x02 \x01(\tR\x06resume\x12\x12\n" +
-	"\x04lake\x18\x03 \x01(\tR\x04lake\"\xd0\a\n" +
+	"\x04lake\x18\x03 \x01(\tR\x04lake\"\x92\b\n" +
 	"\x05Event\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x1d\n" +
 	"\n" +
@@ -2275,7 +2375,8 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\rtrading_state\x18\x11 \x01(\v2#.countinghouse.feed.v1.TradingStateH\x00R\ftradingState\x12C\n" +
 	"\n" +
 	"settlement\x18\x12 \x01(\v2!.countinghouse.feed.v1.SettlementH\x00R\n" +
-	"settlementB\x06\n" +
+	"settlement\x12@\n" +
+	"\tcountdown\x18\x13 \x01(\v2 .countinghouse.feed.v1.CountdownH\x00R\tcountdownB\x06\n" +
 	"\x04body\"\x98\x04\n" +
 	"\x05Trade\x12\x19\n" +
 	"\btrade_id\x18\x01 \x01(\x04R\atradeId\x12\x14\n" +
@@ -2384,7 +2485,12 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"order_lots\x18\x06 \x01(\x03R\torderLots\x12\x1f\n" +
 	"\vorder_value\x18\a \x01(\tR\n" +
 	"orderValue\x12\x16\n" +
-	"\x06margin\x18\b \x01(\tR\x06margin\"R\n" +
+	"\x06margin\x18\b \x01(\tR\x06margin\"t\n" +
+	"\tCountdown\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\x03R\x03key\x12%\n" +
+	"\x0etimeout_millis\x18\x04 \x01(\rR\rtimeoutMillis\"R\n" +
 	"\aListing\x12\x12\n" +
 	"\x04tick\x18\x01 \x01(\tR\x04tick\x123\n" +
 	"\x16tick_value_minor_units\x18\x02 \x01(\x03R\x13tickValueMinorUnits\"\xbf\x01\n" +
@@ -2407,7 +2513,7 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +
-	"\tSIDE_SELL\x10\x02*\x81\x01\n" +
+	"\tSIDE_SELL\x10\x02*\xaf\x01\n" +
 	"\x06Offset\x12\x16\n" +
 	"\x12OFFSET_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vOFFSET_OPEN\x10\x01\x12\x10\n" +
@@ -2415,7 +2521,9 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x12OFFSET_CLOSE_TODAY\x10\x03\x12\x14\n" +
 	"\x10OFFSET_CLOSE_ANY\x10\x04\x12\x0e\n" +
 	"\n" +
-	"OFFSET_NET\x10\x05*Q\n" +
+	"OFFSET_NET\x10\x05\x12\x11\n" +
+	"\rOFFSET_REDUCE\x10\x06\x12\x19\n" +
+	"\x15OFFSET_CLOSE_POSITION\x10\a*Q\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -2432,7 +2540,7 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\aTrigger\x12\x17\n" +
 	"\x13TRIGGER_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fTRIGGER_RISE\x10\x01\x12\x10\n" +
-	"\fTRIGGER_FALL\x10\x02*\xe9\x03\n" +
+	"\fTRIGGER_FALL\x10\x02*\xa5\x04\n" +
 	"\fCancelReason\x12\x1d\n" +
 	"\x19CANCEL_REASON_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12CANCEL_REASON_USER\x10\x01\x12\x15\n" +
@@ -2451,7 +2559,9 @@ const file_feedpb_feed_proto_rawDesc = "" +
 	"\x15CANCEL_REASON_BACKLOG\x10\r\x12\x19\n" +
 	"\x15CANCEL_REASON_CARRIED\x10\x0e\x12\x19\n" +
 	"\x15CANCEL_REASON_STOPPED\x10\x0f\x12#\n" +
-	"\x1fCANCEL_REASON_PARTICIPANT_LIMIT\x10\x10*j\n" +
+	"\x1fCANCEL_REASON_PARTICIPANT_LIMIT\x10\x10\x12\x1d\n" +
+	"\x19CANCEL_REASON_REDUCE_ONLY\x10\x11\x12\x1b\n" +
+	"\x17CANCEL_REASON_COUNTDOWN\x10\x12*j\n" +
 	"\x05Phase\x12\x15\n" +
 	"\x11PHASE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10PHASE_CONTINUOUS\x10\x01\x12\x11\n" +
@@ -2479,7 +2589,7 @@ func file_feedpb_feed_proto_rawDescGZIP() []byte {
 }
 
 var file_feedpb_feed_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_feedpb_feed_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_feedpb_feed_proto_goTypes = []any{
 	(Side)(0),             // 0: countinghouse.feed.v1.Side
 	(Offset)(0),           // 1: countinghouse.feed.v1.Offset
@@ -2502,9 +2612,10 @@ var file_feedpb_feed_proto_goTypes = []any{
 	(*AccountOpened)(nil), // 18: countinghouse.feed.v1.AccountOpened
 	(*Transfer)(nil),      // 19: countinghouse.feed.v1.Transfer
 	(*Restriction)(nil),   // 20: countinghouse.feed.v1.Restriction
-	(*Listing)(nil),       // 21: countinghouse.feed.v1.Listing
-	(*TradingState)(nil),  // 22: countinghouse.feed.v1.TradingState
-	(*Settlement)(nil),    // 23: countinghouse.feed.v1.Settlement
+	(*Countdown)(nil),     // 21: countinghouse.feed.v1.Countdown
+	(*Listing)(nil),       // 22: countinghouse.feed.v1.Listing
+	(*TradingState)(nil),  // 23: countinghouse.feed.v1.TradingState
+	(*Settlement)(nil),    // 24: countinghouse.feed.v1.Settlement
 }
 var file_feedpb_feed_proto_depIdxs = []int32{
 	11, // 0: countinghouse.feed.v1.Transaction.events:type_name -> countinghouse.feed.v1.Event
@@ -2518,33 +2629,34 @@ var file_feedpb_feed_proto_depIdxs = []int32{
 	19, // 8: countinghouse.feed.v1.Event.deposit:type_name -> countinghouse.feed.v1.Transfer
 	19, // 9: countinghouse.feed.v1.Event.withdrawal:type_name -> countinghouse.feed.v1.Transfer
 	20, // 10: countinghouse.feed.v1.Event.restriction:type_name -> countinghouse.feed.v1.Restriction
-	21, // 11: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
-	22, // 12: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
-	23, // 13: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
-	0,  // 14: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
-	1,  // 15: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
-	1,  // 16: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 17: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 18: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
-	2,  // 19: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
-	3,  // 20: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
-	4,  // 21: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
-	0,  // 22: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 23: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
-	0,  // 24: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
-	1,  // 25: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
-	5,  // 26: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
-	17, // 27: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
-	7,  // 28: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
-	7,  // 29: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
-	6,  // 30: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
-	8,  // 31: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
-	9,  // 32: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
-	32, // [32:33] is the sub-list for method output_type
-	31, // [31:32] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	22, // 11: countinghouse.feed.v1.Event.listing:type_name -> countinghouse.feed.v1.Listing
+	23, // 12: countinghouse.feed.v1.Event.trading_state:type_name -> countinghouse.feed.v1.TradingState
+	24, // 13: countinghouse.feed.v1.Event.settlement:type_name -> countinghouse.feed.v1.Settlement
+	21, // 14: countinghouse.feed.v1.Event.countdown:type_name -> countinghouse.feed.v1.Countdown
+	0,  // 15: countinghouse.feed.v1.Trade.taker_side:type_name -> countinghouse.feed.v1.Side
+	1,  // 16: countinghouse.feed.v1.Trade.maker_offset:type_name -> countinghouse.feed.v1.Offset
+	1,  // 17: countinghouse.feed.v1.Trade.taker_offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 18: countinghouse.feed.v1.Order.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 19: countinghouse.feed.v1.Order.offset:type_name -> countinghouse.feed.v1.Offset
+	2,  // 20: countinghouse.feed.v1.Order.kind:type_name -> countinghouse.feed.v1.Kind
+	3,  // 21: countinghouse.feed.v1.Order.time_in_force:type_name -> countinghouse.feed.v1.TimeInForce
+	4,  // 22: countinghouse.feed.v1.Order.trigger:type_name -> countinghouse.feed.v1.Trigger
+	0,  // 23: countinghouse.feed.v1.Amend.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 24: countinghouse.feed.v1.Amend.offset:type_name -> countinghouse.feed.v1.Offset
+	0,  // 25: countinghouse.feed.v1.Cancel.side:type_name -> countinghouse.feed.v1.Side
+	1,  // 26: countinghouse.feed.v1.Cancel.offset:type_name -> countinghouse.feed.v1.Offset
+	5,  // 27: countinghouse.feed.v1.Cancel.reason:type_name -> countinghouse.feed.v1.CancelReason
+	17, // 28: countinghouse.feed.v1.AccountUpdate.assets:type_name -> countinghouse.feed.v1.AssetBalance
+	7,  // 29: countinghouse.feed.v1.Restriction.own:type_name -> countinghouse.feed.v1.Trading
+	7,  // 30: countinghouse.feed.v1.Restriction.operator:type_name -> countinghouse.feed.v1.Trading
+	6,  // 31: countinghouse.feed.v1.TradingState.phase:type_name -> countinghouse.feed.v1.Phase
+	8,  // 32: countinghouse.feed.v1.Feed.Follow:input_type -> countinghouse.feed.v1.FollowRequest
+	9,  // 33: countinghouse.feed.v1.Feed.Follow:output_type -> countinghouse.feed.v1.Transaction
+	33, // [33:34] is the sub-list for method output_type
+	32, // [32:33] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_feedpb_feed_proto_init() }
@@ -2566,6 +2678,7 @@ func file_feedpb_feed_proto_init() {
 		(*Event_Listing)(nil),
 		(*Event_TradingState)(nil),
 		(*Event_Settlement)(nil),
+		(*Event_Countdown)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2573,7 +2686,7 @@ func file_feedpb_feed_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_feedpb_feed_proto_rawDesc), len(file_feedpb_feed_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -30,20 +30,24 @@ const (
 	CloseToday Offset = 3
 	CloseAny   Offset = 4
 	Net        Offset = 5
+
+	// Reduce is reduce-only: each trade brings the net position, long less short lots, nearer to zero, and never past it.
+	Reduce Offset = 6
+	// ClosePosition is Reduce for a market stop order whose volume becomes the whole net position when it triggers.
+	ClosePosition Offset = 7
 )
 
 // Opens reports whether an order may open a position.
 func (o Offset) Opens() bool { return o == Open || o == Net }
 
-// Kind is the kind of an order.
-type Kind uint8
+// Reduces reports whether an order is reduce-only.
+func (o Offset) Reduces() bool { return o == Reduce || o == ClosePosition }
 
-// The kinds. A market order carries no price of its own. A post-only order is a limit order that never trades on entry.
-const (
-	Limit    Kind = 1
-	Market   Kind = 2
-	PostOnly Kind = 3
-)
+// Known reports whether o is an offset of this version.
+func (o Offset) Known() bool { return o >= Open && o <= ClosePosition }
+
+// Offsets returns all offsets, in numeric order.
+func Offsets() []Offset { return upTo(Offset(len(offsetNames) - 1)) }
 
 // TimeInForce says how long an order may rest.
 type TimeInForce uint8
@@ -59,6 +63,9 @@ const (
 
 // Rests reports whether an order may rest at all.
 func (t TimeInForce) Rests() bool { return t-IOC > FOK-IOC }
+
+// TimesInForce returns all times in force, in numeric order.
+func TimesInForce() []TimeInForce { return upTo(TimeInForce(len(tifNames) - 1)) }
 
 // Trigger is the price condition that activates a stop order.
 type Trigger uint8
@@ -96,7 +103,16 @@ const (
 
 	CancelStopped CancelReason = 15 // its account or participant was stopped
 	CancelLimited CancelReason = 16 // when triggered, it exceeded a limit of its participant
+
+	CancelReduceOnly CancelReason = 17 // it was reduce-only, and no position was left for it to reduce
+	CancelCountdown  CancelReason = 18 // a countdown of its account ran out
 )
+
+// Known reports whether c is a reason of this version.
+func (c CancelReason) Known() bool { return c != 0 && int(c) < len(reasonNames) }
+
+// CancelReasons returns all reasons, in numeric order.
+func CancelReasons() []CancelReason { return upTo(CancelReason(len(reasonNames) - 1)) }
 
 // OrderInsert is an order that passed the risk checks, as it enters matching. An order with a Trigger waits instead,
 // with no funds frozen. OrderTriggered has the same body. It marks the entry into matching of an order whose trigger
@@ -282,7 +298,7 @@ func (t Trading) Refuses(o Offset) bool {
 }
 
 // ParticipantState holds the permissions of a participant or of one account, in AccountStream. Each record replaces the
-// previous one. Only participants have limits; 0 means no limit.
+// previous one. Only participants have limits; 0 means no limit. A Countdown has the same type.
 type ParticipantState struct {
 	Header
 	Account     uint64  // 48: 0 for a participant

@@ -16,10 +16,9 @@ type Field struct {
 
 var (
 	sideNames     = []string{Buy: "buy", Sell: "sell"}
-	offsetNames   = []string{Open: "open", Close: "close", CloseToday: "close-today", CloseAny: "close-any", Net: "net"}
+	offsetNames   = []string{Open: "open", Close: "close", CloseToday: "close-today", CloseAny: "close-any", Net: "net", Reduce: "reduce", ClosePosition: "close-position"}
 	closingNames  = []string{CloseAsAsked: "as-asked", CloseTodayFirst: "today-first", CloseHistoryFirst: "history-first"}
 	optionNames   = []string{"below-zero", "limit-in-ticks", "margin-per-lot", "spot", "maker-taker", "pooled-limit"}
-	kindNames     = []string{Limit: "limit", Market: "market", PostOnly: "post-only"}
 	tifNames      = []string{GFD: "GFD", IOC: "IOC", FOK: "FOK", GTC: "GTC", GTD: "GTD"}
 	tradingNames  = []string{ClosingOnly: "closing-only", Stopped: "stopped"}
 	phaseNames    = []string{Continuous: "continuous", Auction: "auction", Match: "match", Closed: "closed"}
@@ -30,7 +29,7 @@ var (
 		CancelByUser: "user", CancelIOC: "IOC", CancelFOK: "FOK", CancelEndOfDay: "end-of-day", CancelOwn: "own-order",
 		CancelFunds: "insufficient-funds", CancelPosition: "insufficient-position", CancelPositionLimit: "position-limit", CancelSelfTrade: "self-trade",
 		CancelWouldTrade: "would-trade", CancelLimits: "outside-limits", CancelBookFull: "book-full", CancelBacklog: "backlog-full", CancelCarried: "carried-over",
-		CancelStopped: "kill-switch", CancelLimited: "participant-limit",
+		CancelStopped: "kill-switch", CancelLimited: "participant-limit", CancelReduceOnly: "reduce-only", CancelCountdown: "countdown",
 	}
 )
 
@@ -60,9 +59,6 @@ func (o Options) String() string {
 
 // String returns the offset's name, such as "close-today", or the number of an unknown offset.
 func (o Offset) String() string { return nameOf(offsetNames, uint8(o)) }
-
-// String returns the kind's name, such as "limit", or the number of an unknown kind.
-func (k Kind) String() string { return nameOf(kindNames, uint8(k)) }
 
 // String returns the usual abbreviation, such as "GFD", or the number of an unknown one.
 func (t TimeInForce) String() string { return nameOf(tifNames, uint8(t)) }
@@ -171,6 +167,12 @@ func (r *Record) Fields() []Field {
 			{"asset", b.Asset.String()}, {"asset_balance", b.AssetBalance},
 		}
 	case TypeParticipantState:
+		if c := r.Countdown(); r.IsCountdown() {
+			return []Field{
+				{"account", c.Account}, {"scope", c.Scope.String()}, {"own", c.Own.String()}, {"operator", c.Operator.String()},
+				{"countdown_millis", uint64(c.Millis)}, {"key", c.Key},
+			}
+		}
 		b := r.ParticipantState()
 		return []Field{
 			{"account", b.Account}, {"participant", b.Participant.String()}, {"own", b.Own.String()}, {"operator", b.Operator.String()},

@@ -76,12 +76,14 @@ func (Side) EnumDescriptor() ([]byte, []int) {
 type Offset int32
 
 const (
-	Offset_OFFSET_UNSPECIFIED Offset = 0
-	Offset_OFFSET_OPEN        Offset = 1
-	Offset_OFFSET_CLOSE       Offset = 2
-	Offset_OFFSET_CLOSE_TODAY Offset = 3
-	Offset_OFFSET_CLOSE_ANY   Offset = 4
-	Offset_OFFSET_NET         Offset = 5
+	Offset_OFFSET_UNSPECIFIED    Offset = 0
+	Offset_OFFSET_OPEN           Offset = 1
+	Offset_OFFSET_CLOSE          Offset = 2
+	Offset_OFFSET_CLOSE_TODAY    Offset = 3
+	Offset_OFFSET_CLOSE_ANY      Offset = 4
+	Offset_OFFSET_NET            Offset = 5
+	Offset_OFFSET_REDUCE         Offset = 6
+	Offset_OFFSET_CLOSE_POSITION Offset = 7
 )
 
 // Enum value maps for Offset.
@@ -93,14 +95,18 @@ var (
 		3: "OFFSET_CLOSE_TODAY",
 		4: "OFFSET_CLOSE_ANY",
 		5: "OFFSET_NET",
+		6: "OFFSET_REDUCE",
+		7: "OFFSET_CLOSE_POSITION",
 	}
 	Offset_value = map[string]int32{
-		"OFFSET_UNSPECIFIED": 0,
-		"OFFSET_OPEN":        1,
-		"OFFSET_CLOSE":       2,
-		"OFFSET_CLOSE_TODAY": 3,
-		"OFFSET_CLOSE_ANY":   4,
-		"OFFSET_NET":         5,
+		"OFFSET_UNSPECIFIED":    0,
+		"OFFSET_OPEN":           1,
+		"OFFSET_CLOSE":          2,
+		"OFFSET_CLOSE_TODAY":    3,
+		"OFFSET_CLOSE_ANY":      4,
+		"OFFSET_NET":            5,
+		"OFFSET_REDUCE":         6,
+		"OFFSET_CLOSE_POSITION": 7,
 	}
 )
 
@@ -261,6 +267,8 @@ const (
 	CancelReason_CANCEL_REASON_CARRIED           CancelReason = 14
 	CancelReason_CANCEL_REASON_STOPPED           CancelReason = 15
 	CancelReason_CANCEL_REASON_PARTICIPANT_LIMIT CancelReason = 16
+	CancelReason_CANCEL_REASON_REDUCE_ONLY       CancelReason = 17
+	CancelReason_CANCEL_REASON_COUNTDOWN         CancelReason = 18
 )
 
 // Enum value maps for CancelReason.
@@ -283,6 +291,8 @@ var (
 		14: "CANCEL_REASON_CARRIED",
 		15: "CANCEL_REASON_STOPPED",
 		16: "CANCEL_REASON_PARTICIPANT_LIMIT",
+		17: "CANCEL_REASON_REDUCE_ONLY",
+		18: "CANCEL_REASON_COUNTDOWN",
 	}
 	CancelReason_value = map[string]int32{
 		"CANCEL_REASON_UNSPECIFIED":       0,
@@ -302,6 +312,8 @@ var (
 		"CANCEL_REASON_CARRIED":           14,
 		"CANCEL_REASON_STOPPED":           15,
 		"CANCEL_REASON_PARTICIPANT_LIMIT": 16,
+		"CANCEL_REASON_REDUCE_ONLY":       17,
+		"CANCEL_REASON_COUNTDOWN":         18,
 	}
 )
 
@@ -1557,7 +1569,7 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +
-	"\tSIDE_SELL\x10\x02*\x81\x01\n" +
+	"\tSIDE_SELL\x10\x02*\xaf\x01\n" +
 	"\x06Offset\x12\x16\n" +
 	"\x12OFFSET_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vOFFSET_OPEN\x10\x01\x12\x10\n" +
@@ -1565,7 +1577,9 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x12OFFSET_CLOSE_TODAY\x10\x03\x12\x14\n" +
 	"\x10OFFSET_CLOSE_ANY\x10\x04\x12\x0e\n" +
 	"\n" +
-	"OFFSET_NET\x10\x05*Q\n" +
+	"OFFSET_NET\x10\x05\x12\x11\n" +
+	"\rOFFSET_REDUCE\x10\x06\x12\x19\n" +
+	"\x15OFFSET_CLOSE_POSITION\x10\a*Q\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -1578,7 +1592,7 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x11TIME_IN_FORCE_IOC\x10\x02\x12\x15\n" +
 	"\x11TIME_IN_FORCE_FOK\x10\x03\x12\x15\n" +
 	"\x11TIME_IN_FORCE_GTC\x10\x04\x12\x15\n" +
-	"\x11TIME_IN_FORCE_GTD\x10\x05*\xe9\x03\n" +
+	"\x11TIME_IN_FORCE_GTD\x10\x05*\xa5\x04\n" +
 	"\fCancelReason\x12\x1d\n" +
 	"\x19CANCEL_REASON_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12CANCEL_REASON_USER\x10\x01\x12\x15\n" +
@@ -1597,7 +1611,9 @@ const file_sidecarpb_sidecar_proto_rawDesc = "" +
 	"\x15CANCEL_REASON_BACKLOG\x10\r\x12\x19\n" +
 	"\x15CANCEL_REASON_CARRIED\x10\x0e\x12\x19\n" +
 	"\x15CANCEL_REASON_STOPPED\x10\x0f\x12#\n" +
-	"\x1fCANCEL_REASON_PARTICIPANT_LIMIT\x10\x102\x89\x02\n" +
+	"\x1fCANCEL_REASON_PARTICIPANT_LIMIT\x10\x10\x12\x1d\n" +
+	"\x19CANCEL_REASON_REDUCE_ONLY\x10\x11\x12\x1b\n" +
+	"\x17CANCEL_REASON_COUNTDOWN\x10\x122\x89\x02\n" +
 	"\aSidecar\x12U\n" +
 	"\aPublish\x12(.countinghouse.sidecar.v1.PublishRequest\x1a .countinghouse.sidecar.v1.Status\x12O\n" +
 	"\x04List\x12%.countinghouse.sidecar.v1.ListRequest\x1a .countinghouse.sidecar.v1.Status\x12V\n" +

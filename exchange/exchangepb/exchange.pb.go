@@ -88,6 +88,13 @@ const (
 	Offset_OFFSET_CLOSE_TODAY Offset = 3
 	Offset_OFFSET_CLOSE_ANY   Offset = 4
 	Offset_OFFSET_NET         Offset = 5
+	// Reduce-only: each trade brings the net position, long less short lots, nearer to zero, and never past it. The order
+	// reserves no lots. The exchange lowers its volume, or cancels it, as soon as the position does not cover it together
+	// with the account's orders ahead of it. If nothing is left for a new order, it is rejected with reduce-only.
+	Offset_OFFSET_REDUCE Offset = 6
+	// REDUCE for a market order with a trigger price, which closes the whole net position. Leave volume out: the order
+	// waits with one lot, and is amended to the position when it triggers.
+	Offset_OFFSET_CLOSE_POSITION Offset = 7
 )
 
 // Enum value maps for Offset.
@@ -99,14 +106,18 @@ var (
 		3: "OFFSET_CLOSE_TODAY",
 		4: "OFFSET_CLOSE_ANY",
 		5: "OFFSET_NET",
+		6: "OFFSET_REDUCE",
+		7: "OFFSET_CLOSE_POSITION",
 	}
 	Offset_value = map[string]int32{
-		"OFFSET_UNSPECIFIED": 0,
-		"OFFSET_OPEN":        1,
-		"OFFSET_CLOSE":       2,
-		"OFFSET_CLOSE_TODAY": 3,
-		"OFFSET_CLOSE_ANY":   4,
-		"OFFSET_NET":         5,
+		"OFFSET_UNSPECIFIED":    0,
+		"OFFSET_OPEN":           1,
+		"OFFSET_CLOSE":          2,
+		"OFFSET_CLOSE_TODAY":    3,
+		"OFFSET_CLOSE_ANY":      4,
+		"OFFSET_NET":            5,
+		"OFFSET_REDUCE":         6,
+		"OFFSET_CLOSE_POSITION": 7,
 	}
 )
 
@@ -520,6 +531,10 @@ const (
 	CancelReason_CANCEL_REASON_STOPPED CancelReason = 15
 	// It exceeded a limit of its participant when it was triggered.
 	CancelReason_CANCEL_REASON_PARTICIPANT_LIMIT CancelReason = 16
+	// It was reduce-only, and no position was left for it to reduce.
+	CancelReason_CANCEL_REASON_REDUCE_ONLY CancelReason = 17
+	// A countdown of its account ran out; see Countdowns.
+	CancelReason_CANCEL_REASON_COUNTDOWN CancelReason = 18
 )
 
 // Enum value maps for CancelReason.
@@ -542,6 +557,8 @@ var (
 		14: "CANCEL_REASON_CARRIED",
 		15: "CANCEL_REASON_STOPPED",
 		16: "CANCEL_REASON_PARTICIPANT_LIMIT",
+		17: "CANCEL_REASON_REDUCE_ONLY",
+		18: "CANCEL_REASON_COUNTDOWN",
 	}
 	CancelReason_value = map[string]int32{
 		"CANCEL_REASON_UNSPECIFIED":       0,
@@ -561,6 +578,8 @@ var (
 		"CANCEL_REASON_CARRIED":           14,
 		"CANCEL_REASON_STOPPED":           15,
 		"CANCEL_REASON_PARTICIPANT_LIMIT": 16,
+		"CANCEL_REASON_REDUCE_ONLY":       17,
+		"CANCEL_REASON_COUNTDOWN":         18,
 	}
 )
 
@@ -2056,6 +2075,132 @@ func (x *SessionResponse) GetResponse() *OrderResponse {
 	return nil
 }
 
+// Account, instrument and name together identify a countdown.
+type CancelAfterRequest struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Account uint64                 `protobuf:"varint,1,opt,name=account,proto3" json:"account,omitempty"`
+	// Empty for all instruments.
+	Instrument string `protobuf:"bytes,2,opt,name=instrument,proto3" json:"instrument,omitempty"`
+	// Up to 64 bytes, so that the clients of an account do not renew or stop each other's countdowns. It may be empty.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// 0 stops the countdown. A renewal with the same timeout writes no record.
+	TimeoutMillis uint32 `protobuf:"varint,4,opt,name=timeout_millis,json=timeoutMillis,proto3" json:"timeout_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelAfterRequest) Reset() {
+	*x = CancelAfterRequest{}
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelAfterRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelAfterRequest) ProtoMessage() {}
+
+func (x *CancelAfterRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelAfterRequest.ProtoReflect.Descriptor instead.
+func (*CancelAfterRequest) Descriptor() ([]byte, []int) {
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *CancelAfterRequest) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *CancelAfterRequest) GetInstrument() string {
+	if x != nil {
+		return x.Instrument
+	}
+	return ""
+}
+
+func (x *CancelAfterRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CancelAfterRequest) GetTimeoutMillis() uint32 {
+	if x != nil {
+		return x.TimeoutMillis
+	}
+	return 0
+}
+
+type CancelAfterResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// False if there was no such countdown, for example because it has run out.
+	WasRunning bool `protobuf:"varint,1,opt,name=was_running,json=wasRunning,proto3" json:"was_running,omitempty"`
+	// As in SetTradingResponse.
+	Durable       bool `protobuf:"varint,2,opt,name=durable,proto3" json:"durable,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelAfterResponse) Reset() {
+	*x = CancelAfterResponse{}
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelAfterResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelAfterResponse) ProtoMessage() {}
+
+func (x *CancelAfterResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelAfterResponse.ProtoReflect.Descriptor instead.
+func (*CancelAfterResponse) Descriptor() ([]byte, []int) {
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *CancelAfterResponse) GetWasRunning() bool {
+	if x != nil {
+		return x.WasRunning
+	}
+	return false
+}
+
+func (x *CancelAfterResponse) GetDurable() bool {
+	if x != nil {
+		return x.Durable
+	}
+	return false
+}
+
 type InstrumentsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in AccountRequest.
@@ -2076,7 +2221,7 @@ type InstrumentsRequest struct {
 
 func (x *InstrumentsRequest) Reset() {
 	*x = InstrumentsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[14]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2088,7 +2233,7 @@ func (x *InstrumentsRequest) String() string {
 func (*InstrumentsRequest) ProtoMessage() {}
 
 func (x *InstrumentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[14]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2101,7 +2246,7 @@ func (x *InstrumentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InstrumentsRequest.ProtoReflect.Descriptor instead.
 func (*InstrumentsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{14}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *InstrumentsRequest) GetCurrent() bool {
@@ -2184,7 +2329,7 @@ type Instrument struct {
 
 func (x *Instrument) Reset() {
 	*x = Instrument{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[15]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2196,7 +2341,7 @@ func (x *Instrument) String() string {
 func (*Instrument) ProtoMessage() {}
 
 func (x *Instrument) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[15]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2209,7 +2354,7 @@ func (x *Instrument) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Instrument.ProtoReflect.Descriptor instead.
 func (*Instrument) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{15}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Instrument) GetName() string {
@@ -2407,7 +2552,7 @@ type Costs struct {
 
 func (x *Costs) Reset() {
 	*x = Costs{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[16]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2419,7 +2564,7 @@ func (x *Costs) String() string {
 func (*Costs) ProtoMessage() {}
 
 func (x *Costs) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[16]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2432,7 +2577,7 @@ func (x *Costs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Costs.ProtoReflect.Descriptor instead.
 func (*Costs) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{16}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Costs) GetLongMargin() string {
@@ -2502,7 +2647,7 @@ type Fee struct {
 
 func (x *Fee) Reset() {
 	*x = Fee{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[17]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2514,7 +2659,7 @@ func (x *Fee) String() string {
 func (*Fee) ProtoMessage() {}
 
 func (x *Fee) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[17]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2527,7 +2672,7 @@ func (x *Fee) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fee.ProtoReflect.Descriptor instead.
 func (*Fee) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{17}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Fee) GetShare() string {
@@ -2561,7 +2706,7 @@ type InstrumentsResponse struct {
 
 func (x *InstrumentsResponse) Reset() {
 	*x = InstrumentsResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[18]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +2718,7 @@ func (x *InstrumentsResponse) String() string {
 func (*InstrumentsResponse) ProtoMessage() {}
 
 func (x *InstrumentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[18]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +2731,7 @@ func (x *InstrumentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InstrumentsResponse.ProtoReflect.Descriptor instead.
 func (*InstrumentsResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{18}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *InstrumentsResponse) GetInstruments() []*Instrument {
@@ -2637,7 +2782,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[19]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2649,7 +2794,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[19]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2662,7 +2807,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{19}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *BookRequest) GetInstrument() string {
@@ -2699,7 +2844,7 @@ type Level struct {
 
 func (x *Level) Reset() {
 	*x = Level{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[20]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2711,7 +2856,7 @@ func (x *Level) String() string {
 func (*Level) ProtoMessage() {}
 
 func (x *Level) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[20]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2724,7 +2869,7 @@ func (x *Level) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Level.ProtoReflect.Descriptor instead.
 func (*Level) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{20}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Level) GetPrice() int64 {
@@ -2771,7 +2916,7 @@ type Auction struct {
 
 func (x *Auction) Reset() {
 	*x = Auction{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[21]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2783,7 +2928,7 @@ func (x *Auction) String() string {
 func (*Auction) ProtoMessage() {}
 
 func (x *Auction) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[21]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2796,7 +2941,7 @@ func (x *Auction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Auction.ProtoReflect.Descriptor instead.
 func (*Auction) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{21}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Auction) GetPrice() int64 {
@@ -2842,7 +2987,7 @@ type BookSnapshot struct {
 
 func (x *BookSnapshot) Reset() {
 	*x = BookSnapshot{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[22]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2854,7 +2999,7 @@ func (x *BookSnapshot) String() string {
 func (*BookSnapshot) ProtoMessage() {}
 
 func (x *BookSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[22]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2867,7 +3012,7 @@ func (x *BookSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookSnapshot.ProtoReflect.Descriptor instead.
 func (*BookSnapshot) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{22}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BookSnapshot) GetInstrument() string {
@@ -2916,7 +3061,7 @@ type BookUpdate struct {
 
 func (x *BookUpdate) Reset() {
 	*x = BookUpdate{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[23]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2928,7 +3073,7 @@ func (x *BookUpdate) String() string {
 func (*BookUpdate) ProtoMessage() {}
 
 func (x *BookUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[23]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2941,7 +3086,7 @@ func (x *BookUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookUpdate.ProtoReflect.Descriptor instead.
 func (*BookUpdate) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{23}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BookUpdate) GetBook() *BookSnapshot {
@@ -2972,7 +3117,7 @@ type ExecutionsRequest struct {
 
 func (x *ExecutionsRequest) Reset() {
 	*x = ExecutionsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[24]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2984,7 +3129,7 @@ func (x *ExecutionsRequest) String() string {
 func (*ExecutionsRequest) ProtoMessage() {}
 
 func (x *ExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[24]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2997,7 +3142,7 @@ func (x *ExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{24}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ExecutionsRequest) GetInstrument() string {
@@ -3058,7 +3203,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[25]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3070,7 +3215,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[25]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3083,7 +3228,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{25}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Execution) GetInstrument() string {
@@ -3288,7 +3433,7 @@ type OrderEvent struct {
 
 func (x *OrderEvent) Reset() {
 	*x = OrderEvent{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[26]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3300,7 +3445,7 @@ func (x *OrderEvent) String() string {
 func (*OrderEvent) ProtoMessage() {}
 
 func (x *OrderEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[26]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3313,7 +3458,7 @@ func (x *OrderEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderEvent.ProtoReflect.Descriptor instead.
 func (*OrderEvent) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{26}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *OrderEvent) GetOrderId() uint64 {
@@ -3489,7 +3634,7 @@ type OpenAccountRequest struct {
 
 func (x *OpenAccountRequest) Reset() {
 	*x = OpenAccountRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[27]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3501,7 +3646,7 @@ func (x *OpenAccountRequest) String() string {
 func (*OpenAccountRequest) ProtoMessage() {}
 
 func (x *OpenAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[27]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3514,7 +3659,7 @@ func (x *OpenAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenAccountRequest.ProtoReflect.Descriptor instead.
 func (*OpenAccountRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{27}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *OpenAccountRequest) GetAccount() uint64 {
@@ -3560,7 +3705,7 @@ type CashRequest struct {
 
 func (x *CashRequest) Reset() {
 	*x = CashRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[28]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3572,7 +3717,7 @@ func (x *CashRequest) String() string {
 func (*CashRequest) ProtoMessage() {}
 
 func (x *CashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[28]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3585,7 +3730,7 @@ func (x *CashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CashRequest.ProtoReflect.Descriptor instead.
 func (*CashRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{28}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CashRequest) GetAccount() uint64 {
@@ -3668,7 +3813,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[29]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3680,7 +3825,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[29]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3693,7 +3838,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{29}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AccountRequest) GetAccount() uint64 {
@@ -3752,7 +3897,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[30]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +3909,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[30]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +3922,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{30}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Position) GetInstrument() string {
@@ -3928,7 +4073,7 @@ type AccountResponse struct {
 
 func (x *AccountResponse) Reset() {
 	*x = AccountResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[31]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3940,7 +4085,7 @@ func (x *AccountResponse) String() string {
 func (*AccountResponse) ProtoMessage() {}
 
 func (x *AccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[31]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3953,7 +4098,7 @@ func (x *AccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountResponse.ProtoReflect.Descriptor instead.
 func (*AccountResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{31}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AccountResponse) GetAccount() uint64 {
@@ -4076,7 +4221,7 @@ type AssetBalance struct {
 
 func (x *AssetBalance) Reset() {
 	*x = AssetBalance{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[32]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4088,7 +4233,7 @@ func (x *AssetBalance) String() string {
 func (*AssetBalance) ProtoMessage() {}
 
 func (x *AssetBalance) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[32]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4101,7 +4246,7 @@ func (x *AssetBalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssetBalance.ProtoReflect.Descriptor instead.
 func (*AssetBalance) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{32}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AssetBalance) GetAsset() string {
@@ -4144,7 +4289,7 @@ type SetTradingRequest struct {
 
 func (x *SetTradingRequest) Reset() {
 	*x = SetTradingRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[33]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4156,7 +4301,7 @@ func (x *SetTradingRequest) String() string {
 func (*SetTradingRequest) ProtoMessage() {}
 
 func (x *SetTradingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[33]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4169,7 +4314,7 @@ func (x *SetTradingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTradingRequest.ProtoReflect.Descriptor instead.
 func (*SetTradingRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{33}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SetTradingRequest) GetParticipant() string {
@@ -4206,7 +4351,7 @@ type SetTradingResponse struct {
 
 func (x *SetTradingResponse) Reset() {
 	*x = SetTradingResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[34]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4218,7 +4363,7 @@ func (x *SetTradingResponse) String() string {
 func (*SetTradingResponse) ProtoMessage() {}
 
 func (x *SetTradingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[34]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4231,7 +4376,7 @@ func (x *SetTradingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTradingResponse.ProtoReflect.Descriptor instead.
 func (*SetTradingResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{34}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SetTradingResponse) GetRestriction() *Restriction {
@@ -4274,7 +4419,7 @@ type SetLimitsRequest struct {
 
 func (x *SetLimitsRequest) Reset() {
 	*x = SetLimitsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[35]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4286,7 +4431,7 @@ func (x *SetLimitsRequest) String() string {
 func (*SetLimitsRequest) ProtoMessage() {}
 
 func (x *SetLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[35]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4299,7 +4444,7 @@ func (x *SetLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitsRequest.ProtoReflect.Descriptor instead.
 func (*SetLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{35}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SetLimitsRequest) GetParticipant() string {
@@ -4348,7 +4493,7 @@ type SetLimitsResponse struct {
 
 func (x *SetLimitsResponse) Reset() {
 	*x = SetLimitsResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[36]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4360,7 +4505,7 @@ func (x *SetLimitsResponse) String() string {
 func (*SetLimitsResponse) ProtoMessage() {}
 
 func (x *SetLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[36]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4373,7 +4518,7 @@ func (x *SetLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLimitsResponse.ProtoReflect.Descriptor instead.
 func (*SetLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{36}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SetLimitsResponse) GetRestriction() *Restriction {
@@ -4412,7 +4557,7 @@ type Restriction struct {
 
 func (x *Restriction) Reset() {
 	*x = Restriction{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[37]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4424,7 +4569,7 @@ func (x *Restriction) String() string {
 func (*Restriction) ProtoMessage() {}
 
 func (x *Restriction) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[37]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4437,7 +4582,7 @@ func (x *Restriction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restriction.ProtoReflect.Descriptor instead.
 func (*Restriction) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{37}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Restriction) GetParticipant() string {
@@ -4515,7 +4660,7 @@ type RestrictionsRequest struct {
 
 func (x *RestrictionsRequest) Reset() {
 	*x = RestrictionsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[38]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4527,7 +4672,7 @@ func (x *RestrictionsRequest) String() string {
 func (*RestrictionsRequest) ProtoMessage() {}
 
 func (x *RestrictionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[38]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4540,7 +4685,7 @@ func (x *RestrictionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestrictionsRequest.ProtoReflect.Descriptor instead.
 func (*RestrictionsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{38}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RestrictionsRequest) GetParticipant() string {
@@ -4569,7 +4714,7 @@ type RestrictionsResponse struct {
 
 func (x *RestrictionsResponse) Reset() {
 	*x = RestrictionsResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[39]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4581,7 +4726,7 @@ func (x *RestrictionsResponse) String() string {
 func (*RestrictionsResponse) ProtoMessage() {}
 
 func (x *RestrictionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[39]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4594,7 +4739,7 @@ func (x *RestrictionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestrictionsResponse.ProtoReflect.Descriptor instead.
 func (*RestrictionsResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{39}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RestrictionsResponse) GetRestrictions() []*Restriction {
@@ -4623,7 +4768,7 @@ type CloseOutsRequest struct {
 
 func (x *CloseOutsRequest) Reset() {
 	*x = CloseOutsRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[40]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4635,7 +4780,7 @@ func (x *CloseOutsRequest) String() string {
 func (*CloseOutsRequest) ProtoMessage() {}
 
 func (x *CloseOutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[40]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4648,7 +4793,7 @@ func (x *CloseOutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseOutsRequest.ProtoReflect.Descriptor instead.
 func (*CloseOutsRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{40}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CloseOutsRequest) GetAfterAccount() uint64 {
@@ -4677,7 +4822,7 @@ type CloseOut struct {
 
 func (x *CloseOut) Reset() {
 	*x = CloseOut{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[41]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4689,7 +4834,7 @@ func (x *CloseOut) String() string {
 func (*CloseOut) ProtoMessage() {}
 
 func (x *CloseOut) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[41]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4702,7 +4847,7 @@ func (x *CloseOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseOut.ProtoReflect.Descriptor instead.
 func (*CloseOut) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{41}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CloseOut) GetAccount() uint64 {
@@ -4737,7 +4882,7 @@ type CloseOutsResponse struct {
 
 func (x *CloseOutsResponse) Reset() {
 	*x = CloseOutsResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[42]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4749,7 +4894,7 @@ func (x *CloseOutsResponse) String() string {
 func (*CloseOutsResponse) ProtoMessage() {}
 
 func (x *CloseOutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[42]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4762,7 +4907,7 @@ func (x *CloseOutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseOutsResponse.ProtoReflect.Descriptor instead.
 func (*CloseOutsResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{42}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CloseOutsResponse) GetAccounts() []*CloseOut {
@@ -4787,7 +4932,7 @@ type RoleRequest struct {
 
 func (x *RoleRequest) Reset() {
 	*x = RoleRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[43]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4799,7 +4944,7 @@ func (x *RoleRequest) String() string {
 func (*RoleRequest) ProtoMessage() {}
 
 func (x *RoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[43]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4812,7 +4957,7 @@ func (x *RoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleRequest.ProtoReflect.Descriptor instead.
 func (*RoleRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{43}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{45}
 }
 
 type RoleResponse struct {
@@ -4843,7 +4988,7 @@ type RoleResponse struct {
 
 func (x *RoleResponse) Reset() {
 	*x = RoleResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[44]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4855,7 +5000,7 @@ func (x *RoleResponse) String() string {
 func (*RoleResponse) ProtoMessage() {}
 
 func (x *RoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[44]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4868,7 +5013,7 @@ func (x *RoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleResponse.ProtoReflect.Descriptor instead.
 func (*RoleResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{44}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RoleResponse) GetActive() bool {
@@ -4953,7 +5098,7 @@ type HaltRequest struct {
 
 func (x *HaltRequest) Reset() {
 	*x = HaltRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[45]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4965,7 +5110,7 @@ func (x *HaltRequest) String() string {
 func (*HaltRequest) ProtoMessage() {}
 
 func (x *HaltRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[45]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4978,7 +5123,7 @@ func (x *HaltRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HaltRequest.ProtoReflect.Descriptor instead.
 func (*HaltRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{45}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *HaltRequest) GetInstrument() string {
@@ -5003,7 +5148,7 @@ type HaltResponse struct {
 
 func (x *HaltResponse) Reset() {
 	*x = HaltResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[46]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5015,7 +5160,7 @@ func (x *HaltResponse) String() string {
 func (*HaltResponse) ProtoMessage() {}
 
 func (x *HaltResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[46]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5028,7 +5173,7 @@ func (x *HaltResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HaltResponse.ProtoReflect.Descriptor instead.
 func (*HaltResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{46}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{48}
 }
 
 type SettleRequest struct {
@@ -5047,7 +5192,7 @@ type SettleRequest struct {
 
 func (x *SettleRequest) Reset() {
 	*x = SettleRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[47]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5059,7 +5204,7 @@ func (x *SettleRequest) String() string {
 func (*SettleRequest) ProtoMessage() {}
 
 func (x *SettleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[47]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5072,7 +5217,7 @@ func (x *SettleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
 func (*SettleRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{47}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SettleRequest) GetDay() uint32 {
@@ -5115,7 +5260,7 @@ type SettleResponse struct {
 
 func (x *SettleResponse) Reset() {
 	*x = SettleResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[48]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5127,7 +5272,7 @@ func (x *SettleResponse) String() string {
 func (*SettleResponse) ProtoMessage() {}
 
 func (x *SettleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[48]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5140,7 +5285,7 @@ func (x *SettleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
 func (*SettleResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{48}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SettleResponse) GetCloseOut() []uint64 {
@@ -5186,7 +5331,7 @@ type StateRequest struct {
 
 func (x *StateRequest) Reset() {
 	*x = StateRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[49]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5198,7 +5343,7 @@ func (x *StateRequest) String() string {
 func (*StateRequest) ProtoMessage() {}
 
 func (x *StateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[49]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5211,7 +5356,7 @@ func (x *StateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateRequest.ProtoReflect.Descriptor instead.
 func (*StateRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{49}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{51}
 }
 
 type StateResponse struct {
@@ -5230,7 +5375,7 @@ type StateResponse struct {
 
 func (x *StateResponse) Reset() {
 	*x = StateResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[50]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5242,7 +5387,7 @@ func (x *StateResponse) String() string {
 func (*StateResponse) ProtoMessage() {}
 
 func (x *StateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[50]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5255,7 +5400,7 @@ func (x *StateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateResponse.ProtoReflect.Descriptor instead.
 func (*StateResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{50}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *StateResponse) GetHash() string {
@@ -5308,7 +5453,7 @@ type AcceptLossRequest struct {
 
 func (x *AcceptLossRequest) Reset() {
 	*x = AcceptLossRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5320,7 +5465,7 @@ func (x *AcceptLossRequest) String() string {
 func (*AcceptLossRequest) ProtoMessage() {}
 
 func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[51]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5333,7 +5478,7 @@ func (x *AcceptLossRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossRequest.ProtoReflect.Descriptor instead.
 func (*AcceptLossRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{51}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{53}
 }
 
 type AcceptLossResponse struct {
@@ -5346,7 +5491,7 @@ type AcceptLossResponse struct {
 
 func (x *AcceptLossResponse) Reset() {
 	*x = AcceptLossResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5358,7 +5503,7 @@ func (x *AcceptLossResponse) String() string {
 func (*AcceptLossResponse) ProtoMessage() {}
 
 func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[52]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5371,7 +5516,7 @@ func (x *AcceptLossResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptLossResponse.ProtoReflect.Descriptor instead.
 func (*AcceptLossResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{52}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *AcceptLossResponse) GetRecords() uint64 {
@@ -5391,7 +5536,7 @@ type CheckpointRequest struct {
 
 func (x *CheckpointRequest) Reset() {
 	*x = CheckpointRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5403,7 +5548,7 @@ func (x *CheckpointRequest) String() string {
 func (*CheckpointRequest) ProtoMessage() {}
 
 func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[53]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5416,7 +5561,7 @@ func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{53}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CheckpointRequest) GetAfter() uint64 {
@@ -5435,7 +5580,7 @@ type CheckpointPart struct {
 
 func (x *CheckpointPart) Reset() {
 	*x = CheckpointPart{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5447,7 +5592,7 @@ func (x *CheckpointPart) String() string {
 func (*CheckpointPart) ProtoMessage() {}
 
 func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[54]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5460,7 +5605,7 @@ func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointPart.ProtoReflect.Descriptor instead.
 func (*CheckpointPart) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{54}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CheckpointPart) GetContent() []byte {
@@ -5478,7 +5623,7 @@ type HandoverRequest struct {
 
 func (x *HandoverRequest) Reset() {
 	*x = HandoverRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5490,7 +5635,7 @@ func (x *HandoverRequest) String() string {
 func (*HandoverRequest) ProtoMessage() {}
 
 func (x *HandoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[55]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5503,7 +5648,7 @@ func (x *HandoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandoverRequest.ProtoReflect.Descriptor instead.
 func (*HandoverRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{55}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{57}
 }
 
 type HandoverResponse struct {
@@ -5516,7 +5661,7 @@ type HandoverResponse struct {
 
 func (x *HandoverResponse) Reset() {
 	*x = HandoverResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5528,7 +5673,7 @@ func (x *HandoverResponse) String() string {
 func (*HandoverResponse) ProtoMessage() {}
 
 func (x *HandoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[56]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5541,7 +5686,7 @@ func (x *HandoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandoverResponse.ProtoReflect.Descriptor instead.
 func (*HandoverResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{56}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *HandoverResponse) GetMilliseconds() float64 {
@@ -5579,7 +5724,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5591,7 +5736,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[57]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5604,7 +5749,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{57}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *HeartbeatRequest) GetCluster() string {
@@ -5692,7 +5837,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5704,7 +5849,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[58]
+	mi := &file_exchange_exchangepb_exchange_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5717,7 +5862,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{58}
+	return file_exchange_exchangepb_exchange_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *HeartbeatResponse) GetRole() PairRole {
@@ -5914,7 +6059,18 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0fSessionResponse\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12D\n" +
-	"\bresponse\x18\x02 \x01(\v2(.countinghouse.exchange.v1.OrderResponseR\bresponse\"\xac\x01\n" +
+	"\bresponse\x18\x02 \x01(\v2(.countinghouse.exchange.v1.OrderResponseR\bresponse\"\x89\x01\n" +
+	"\x12CancelAfterRequest\x12\x18\n" +
+	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
+	"\n" +
+	"instrument\x18\x02 \x01(\tR\n" +
+	"instrument\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12%\n" +
+	"\x0etimeout_millis\x18\x04 \x01(\rR\rtimeoutMillis\"P\n" +
+	"\x13CancelAfterResponse\x12\x1f\n" +
+	"\vwas_running\x18\x01 \x01(\bR\n" +
+	"wasRunning\x12\x18\n" +
+	"\adurable\x18\x02 \x01(\bR\adurable\"\xac\x01\n" +
 	"\x12InstrumentsRequest\x12\x18\n" +
 	"\acurrent\x18\x01 \x01(\bR\acurrent\x12)\n" +
 	"\x10after_instrument\x18\x02 \x01(\tR\x0fafterInstrument\x12\x14\n" +
@@ -6262,7 +6418,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bSIDE_BUY\x10\x01\x12\r\n" +
-	"\tSIDE_SELL\x10\x02*\x81\x01\n" +
+	"\tSIDE_SELL\x10\x02*\xaf\x01\n" +
 	"\x06Offset\x12\x16\n" +
 	"\x12OFFSET_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vOFFSET_OPEN\x10\x01\x12\x10\n" +
@@ -6270,7 +6426,9 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x12OFFSET_CLOSE_TODAY\x10\x03\x12\x14\n" +
 	"\x10OFFSET_CLOSE_ANY\x10\x04\x12\x0e\n" +
 	"\n" +
-	"OFFSET_NET\x10\x05*Q\n" +
+	"OFFSET_NET\x10\x05\x12\x11\n" +
+	"\rOFFSET_REDUCE\x10\x06\x12\x19\n" +
+	"\x15OFFSET_CLOSE_POSITION\x10\a*Q\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -6310,7 +6468,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x17EXECUTION_KIND_CANCELED\x10\x03\x12\x1a\n" +
 	"\x16EXECUTION_KIND_AMENDED\x10\x04\x12\x1a\n" +
 	"\x16EXECUTION_KIND_REFUSED\x10\x05\x12\x1c\n" +
-	"\x18EXECUTION_KIND_TRIGGERED\x10\x06*\xe9\x03\n" +
+	"\x18EXECUTION_KIND_TRIGGERED\x10\x06*\xa5\x04\n" +
 	"\fCancelReason\x12\x1d\n" +
 	"\x19CANCEL_REASON_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12CANCEL_REASON_USER\x10\x01\x12\x15\n" +
@@ -6329,7 +6487,9 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x15CANCEL_REASON_BACKLOG\x10\r\x12\x19\n" +
 	"\x15CANCEL_REASON_CARRIED\x10\x0e\x12\x19\n" +
 	"\x15CANCEL_REASON_STOPPED\x10\x0f\x12#\n" +
-	"\x1fCANCEL_REASON_PARTICIPANT_LIMIT\x10\x10*f\n" +
+	"\x1fCANCEL_REASON_PARTICIPANT_LIMIT\x10\x10\x12\x1d\n" +
+	"\x19CANCEL_REASON_REDUCE_ONLY\x10\x11\x12\x1b\n" +
+	"\x17CANCEL_REASON_COUNTDOWN\x10\x12*f\n" +
 	"\aTrading\x12\x17\n" +
 	"\x13TRADING_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fTRADING_ALLOWED\x10\x01\x12\x18\n" +
@@ -6350,7 +6510,10 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\tCancelAll\x12+.countinghouse.exchange.v1.CancelAllRequest\x1a,.countinghouse.exchange.v1.CancelAllResponse\x12i\n" +
 	"\n" +
 	"LiveOrders\x12,.countinghouse.exchange.v1.LiveOrdersRequest\x1a-.countinghouse.exchange.v1.LiveOrdersResponse\x12l\n" +
-	"\vOrderStatus\x12-.countinghouse.exchange.v1.OrderStatusRequest\x1a..countinghouse.exchange.v1.OrderStatusResponse2\x91\x03\n" +
+	"\vOrderStatus\x12-.countinghouse.exchange.v1.OrderStatusRequest\x1a..countinghouse.exchange.v1.OrderStatusResponse2z\n" +
+	"\n" +
+	"Countdowns\x12l\n" +
+	"\vCancelAfter\x12-.countinghouse.exchange.v1.CancelAfterRequest\x1a..countinghouse.exchange.v1.CancelAfterResponse2\x91\x03\n" +
 	"\n" +
 	"MarketData\x12l\n" +
 	"\vInstruments\x12-.countinghouse.exchange.v1.InstrumentsRequest\x1a..countinghouse.exchange.v1.InstrumentsResponse\x12W\n" +
@@ -6398,7 +6561,7 @@ func file_exchange_exchangepb_exchange_proto_rawDescGZIP() []byte {
 }
 
 var file_exchange_exchangepb_exchange_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_exchange_exchangepb_exchange_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_exchange_exchangepb_exchange_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(Side)(0),                    // 0: countinghouse.exchange.v1.Side
 	(Offset)(0),                  // 1: countinghouse.exchange.v1.Offset
@@ -6425,52 +6588,54 @@ var file_exchange_exchangepb_exchange_proto_goTypes = []any{
 	(*ErrorDetail)(nil),          // 22: countinghouse.exchange.v1.ErrorDetail
 	(*SessionRequest)(nil),       // 23: countinghouse.exchange.v1.SessionRequest
 	(*SessionResponse)(nil),      // 24: countinghouse.exchange.v1.SessionResponse
-	(*InstrumentsRequest)(nil),   // 25: countinghouse.exchange.v1.InstrumentsRequest
-	(*Instrument)(nil),           // 26: countinghouse.exchange.v1.Instrument
-	(*Costs)(nil),                // 27: countinghouse.exchange.v1.Costs
-	(*Fee)(nil),                  // 28: countinghouse.exchange.v1.Fee
-	(*InstrumentsResponse)(nil),  // 29: countinghouse.exchange.v1.InstrumentsResponse
-	(*BookRequest)(nil),          // 30: countinghouse.exchange.v1.BookRequest
-	(*Level)(nil),                // 31: countinghouse.exchange.v1.Level
-	(*Auction)(nil),              // 32: countinghouse.exchange.v1.Auction
-	(*BookSnapshot)(nil),         // 33: countinghouse.exchange.v1.BookSnapshot
-	(*BookUpdate)(nil),           // 34: countinghouse.exchange.v1.BookUpdate
-	(*ExecutionsRequest)(nil),    // 35: countinghouse.exchange.v1.ExecutionsRequest
-	(*Execution)(nil),            // 36: countinghouse.exchange.v1.Execution
-	(*OrderEvent)(nil),           // 37: countinghouse.exchange.v1.OrderEvent
-	(*OpenAccountRequest)(nil),   // 38: countinghouse.exchange.v1.OpenAccountRequest
-	(*CashRequest)(nil),          // 39: countinghouse.exchange.v1.CashRequest
-	(*AccountRequest)(nil),       // 40: countinghouse.exchange.v1.AccountRequest
-	(*Position)(nil),             // 41: countinghouse.exchange.v1.Position
-	(*AccountResponse)(nil),      // 42: countinghouse.exchange.v1.AccountResponse
-	(*AssetBalance)(nil),         // 43: countinghouse.exchange.v1.AssetBalance
-	(*SetTradingRequest)(nil),    // 44: countinghouse.exchange.v1.SetTradingRequest
-	(*SetTradingResponse)(nil),   // 45: countinghouse.exchange.v1.SetTradingResponse
-	(*SetLimitsRequest)(nil),     // 46: countinghouse.exchange.v1.SetLimitsRequest
-	(*SetLimitsResponse)(nil),    // 47: countinghouse.exchange.v1.SetLimitsResponse
-	(*Restriction)(nil),          // 48: countinghouse.exchange.v1.Restriction
-	(*RestrictionsRequest)(nil),  // 49: countinghouse.exchange.v1.RestrictionsRequest
-	(*RestrictionsResponse)(nil), // 50: countinghouse.exchange.v1.RestrictionsResponse
-	(*CloseOutsRequest)(nil),     // 51: countinghouse.exchange.v1.CloseOutsRequest
-	(*CloseOut)(nil),             // 52: countinghouse.exchange.v1.CloseOut
-	(*CloseOutsResponse)(nil),    // 53: countinghouse.exchange.v1.CloseOutsResponse
-	(*RoleRequest)(nil),          // 54: countinghouse.exchange.v1.RoleRequest
-	(*RoleResponse)(nil),         // 55: countinghouse.exchange.v1.RoleResponse
-	(*HaltRequest)(nil),          // 56: countinghouse.exchange.v1.HaltRequest
-	(*HaltResponse)(nil),         // 57: countinghouse.exchange.v1.HaltResponse
-	(*SettleRequest)(nil),        // 58: countinghouse.exchange.v1.SettleRequest
-	(*SettleResponse)(nil),       // 59: countinghouse.exchange.v1.SettleResponse
-	(*StateRequest)(nil),         // 60: countinghouse.exchange.v1.StateRequest
-	(*StateResponse)(nil),        // 61: countinghouse.exchange.v1.StateResponse
-	(*AcceptLossRequest)(nil),    // 62: countinghouse.exchange.v1.AcceptLossRequest
-	(*AcceptLossResponse)(nil),   // 63: countinghouse.exchange.v1.AcceptLossResponse
-	(*CheckpointRequest)(nil),    // 64: countinghouse.exchange.v1.CheckpointRequest
-	(*CheckpointPart)(nil),       // 65: countinghouse.exchange.v1.CheckpointPart
-	(*HandoverRequest)(nil),      // 66: countinghouse.exchange.v1.HandoverRequest
-	(*HandoverResponse)(nil),     // 67: countinghouse.exchange.v1.HandoverResponse
-	(*HeartbeatRequest)(nil),     // 68: countinghouse.exchange.v1.HeartbeatRequest
-	(*HeartbeatResponse)(nil),    // 69: countinghouse.exchange.v1.HeartbeatResponse
-	nil,                          // 70: countinghouse.exchange.v1.SettleRequest.PricesEntry
+	(*CancelAfterRequest)(nil),   // 25: countinghouse.exchange.v1.CancelAfterRequest
+	(*CancelAfterResponse)(nil),  // 26: countinghouse.exchange.v1.CancelAfterResponse
+	(*InstrumentsRequest)(nil),   // 27: countinghouse.exchange.v1.InstrumentsRequest
+	(*Instrument)(nil),           // 28: countinghouse.exchange.v1.Instrument
+	(*Costs)(nil),                // 29: countinghouse.exchange.v1.Costs
+	(*Fee)(nil),                  // 30: countinghouse.exchange.v1.Fee
+	(*InstrumentsResponse)(nil),  // 31: countinghouse.exchange.v1.InstrumentsResponse
+	(*BookRequest)(nil),          // 32: countinghouse.exchange.v1.BookRequest
+	(*Level)(nil),                // 33: countinghouse.exchange.v1.Level
+	(*Auction)(nil),              // 34: countinghouse.exchange.v1.Auction
+	(*BookSnapshot)(nil),         // 35: countinghouse.exchange.v1.BookSnapshot
+	(*BookUpdate)(nil),           // 36: countinghouse.exchange.v1.BookUpdate
+	(*ExecutionsRequest)(nil),    // 37: countinghouse.exchange.v1.ExecutionsRequest
+	(*Execution)(nil),            // 38: countinghouse.exchange.v1.Execution
+	(*OrderEvent)(nil),           // 39: countinghouse.exchange.v1.OrderEvent
+	(*OpenAccountRequest)(nil),   // 40: countinghouse.exchange.v1.OpenAccountRequest
+	(*CashRequest)(nil),          // 41: countinghouse.exchange.v1.CashRequest
+	(*AccountRequest)(nil),       // 42: countinghouse.exchange.v1.AccountRequest
+	(*Position)(nil),             // 43: countinghouse.exchange.v1.Position
+	(*AccountResponse)(nil),      // 44: countinghouse.exchange.v1.AccountResponse
+	(*AssetBalance)(nil),         // 45: countinghouse.exchange.v1.AssetBalance
+	(*SetTradingRequest)(nil),    // 46: countinghouse.exchange.v1.SetTradingRequest
+	(*SetTradingResponse)(nil),   // 47: countinghouse.exchange.v1.SetTradingResponse
+	(*SetLimitsRequest)(nil),     // 48: countinghouse.exchange.v1.SetLimitsRequest
+	(*SetLimitsResponse)(nil),    // 49: countinghouse.exchange.v1.SetLimitsResponse
+	(*Restriction)(nil),          // 50: countinghouse.exchange.v1.Restriction
+	(*RestrictionsRequest)(nil),  // 51: countinghouse.exchange.v1.RestrictionsRequest
+	(*RestrictionsResponse)(nil), // 52: countinghouse.exchange.v1.RestrictionsResponse
+	(*CloseOutsRequest)(nil),     // 53: countinghouse.exchange.v1.CloseOutsRequest
+	(*CloseOut)(nil),             // 54: countinghouse.exchange.v1.CloseOut
+	(*CloseOutsResponse)(nil),    // 55: countinghouse.exchange.v1.CloseOutsResponse
+	(*RoleRequest)(nil),          // 56: countinghouse.exchange.v1.RoleRequest
+	(*RoleResponse)(nil),         // 57: countinghouse.exchange.v1.RoleResponse
+	(*HaltRequest)(nil),          // 58: countinghouse.exchange.v1.HaltRequest
+	(*HaltResponse)(nil),         // 59: countinghouse.exchange.v1.HaltResponse
+	(*SettleRequest)(nil),        // 60: countinghouse.exchange.v1.SettleRequest
+	(*SettleResponse)(nil),       // 61: countinghouse.exchange.v1.SettleResponse
+	(*StateRequest)(nil),         // 62: countinghouse.exchange.v1.StateRequest
+	(*StateResponse)(nil),        // 63: countinghouse.exchange.v1.StateResponse
+	(*AcceptLossRequest)(nil),    // 64: countinghouse.exchange.v1.AcceptLossRequest
+	(*AcceptLossResponse)(nil),   // 65: countinghouse.exchange.v1.AcceptLossResponse
+	(*CheckpointRequest)(nil),    // 66: countinghouse.exchange.v1.CheckpointRequest
+	(*CheckpointPart)(nil),       // 67: countinghouse.exchange.v1.CheckpointPart
+	(*HandoverRequest)(nil),      // 68: countinghouse.exchange.v1.HandoverRequest
+	(*HandoverResponse)(nil),     // 69: countinghouse.exchange.v1.HandoverResponse
+	(*HeartbeatRequest)(nil),     // 70: countinghouse.exchange.v1.HeartbeatRequest
+	(*HeartbeatResponse)(nil),    // 71: countinghouse.exchange.v1.HeartbeatResponse
+	nil,                          // 72: countinghouse.exchange.v1.SettleRequest.PricesEntry
 }
 var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	0,  // 0: countinghouse.exchange.v1.SubmitRequest.side:type_name -> countinghouse.exchange.v1.Side
@@ -6493,20 +6658,20 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	14, // 17: countinghouse.exchange.v1.SessionResponse.response:type_name -> countinghouse.exchange.v1.OrderResponse
 	6,  // 18: countinghouse.exchange.v1.Instrument.phase:type_name -> countinghouse.exchange.v1.Phase
 	6,  // 19: countinghouse.exchange.v1.Instrument.next_phase:type_name -> countinghouse.exchange.v1.Phase
-	27, // 20: countinghouse.exchange.v1.Instrument.costs:type_name -> countinghouse.exchange.v1.Costs
-	28, // 21: countinghouse.exchange.v1.Costs.open:type_name -> countinghouse.exchange.v1.Fee
-	28, // 22: countinghouse.exchange.v1.Costs.close:type_name -> countinghouse.exchange.v1.Fee
-	28, // 23: countinghouse.exchange.v1.Costs.close_today:type_name -> countinghouse.exchange.v1.Fee
-	28, // 24: countinghouse.exchange.v1.Costs.maker:type_name -> countinghouse.exchange.v1.Fee
-	28, // 25: countinghouse.exchange.v1.Costs.taker:type_name -> countinghouse.exchange.v1.Fee
-	26, // 26: countinghouse.exchange.v1.InstrumentsResponse.instruments:type_name -> countinghouse.exchange.v1.Instrument
-	31, // 27: countinghouse.exchange.v1.BookSnapshot.bids:type_name -> countinghouse.exchange.v1.Level
-	31, // 28: countinghouse.exchange.v1.BookSnapshot.asks:type_name -> countinghouse.exchange.v1.Level
-	32, // 29: countinghouse.exchange.v1.BookSnapshot.auction:type_name -> countinghouse.exchange.v1.Auction
-	33, // 30: countinghouse.exchange.v1.BookUpdate.book:type_name -> countinghouse.exchange.v1.BookSnapshot
+	29, // 20: countinghouse.exchange.v1.Instrument.costs:type_name -> countinghouse.exchange.v1.Costs
+	30, // 21: countinghouse.exchange.v1.Costs.open:type_name -> countinghouse.exchange.v1.Fee
+	30, // 22: countinghouse.exchange.v1.Costs.close:type_name -> countinghouse.exchange.v1.Fee
+	30, // 23: countinghouse.exchange.v1.Costs.close_today:type_name -> countinghouse.exchange.v1.Fee
+	30, // 24: countinghouse.exchange.v1.Costs.maker:type_name -> countinghouse.exchange.v1.Fee
+	30, // 25: countinghouse.exchange.v1.Costs.taker:type_name -> countinghouse.exchange.v1.Fee
+	28, // 26: countinghouse.exchange.v1.InstrumentsResponse.instruments:type_name -> countinghouse.exchange.v1.Instrument
+	33, // 27: countinghouse.exchange.v1.BookSnapshot.bids:type_name -> countinghouse.exchange.v1.Level
+	33, // 28: countinghouse.exchange.v1.BookSnapshot.asks:type_name -> countinghouse.exchange.v1.Level
+	34, // 29: countinghouse.exchange.v1.BookSnapshot.auction:type_name -> countinghouse.exchange.v1.Auction
+	35, // 30: countinghouse.exchange.v1.BookUpdate.book:type_name -> countinghouse.exchange.v1.BookSnapshot
 	0,  // 31: countinghouse.exchange.v1.Execution.taker_side:type_name -> countinghouse.exchange.v1.Side
 	7,  // 32: countinghouse.exchange.v1.Execution.kind:type_name -> countinghouse.exchange.v1.ExecutionKind
-	37, // 33: countinghouse.exchange.v1.Execution.order:type_name -> countinghouse.exchange.v1.OrderEvent
+	39, // 33: countinghouse.exchange.v1.Execution.order:type_name -> countinghouse.exchange.v1.OrderEvent
 	1,  // 34: countinghouse.exchange.v1.Execution.maker_offset:type_name -> countinghouse.exchange.v1.Offset
 	1,  // 35: countinghouse.exchange.v1.Execution.taker_offset:type_name -> countinghouse.exchange.v1.Offset
 	0,  // 36: countinghouse.exchange.v1.OrderEvent.side:type_name -> countinghouse.exchange.v1.Side
@@ -6515,17 +6680,17 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	3,  // 39: countinghouse.exchange.v1.OrderEvent.time_in_force:type_name -> countinghouse.exchange.v1.TimeInForce
 	8,  // 40: countinghouse.exchange.v1.OrderEvent.cancel_reason:type_name -> countinghouse.exchange.v1.CancelReason
 	4,  // 41: countinghouse.exchange.v1.OrderEvent.trigger:type_name -> countinghouse.exchange.v1.Trigger
-	41, // 42: countinghouse.exchange.v1.AccountResponse.positions:type_name -> countinghouse.exchange.v1.Position
+	43, // 42: countinghouse.exchange.v1.AccountResponse.positions:type_name -> countinghouse.exchange.v1.Position
 	9,  // 43: countinghouse.exchange.v1.AccountResponse.trading:type_name -> countinghouse.exchange.v1.Trading
-	43, // 44: countinghouse.exchange.v1.AccountResponse.assets:type_name -> countinghouse.exchange.v1.AssetBalance
+	45, // 44: countinghouse.exchange.v1.AccountResponse.assets:type_name -> countinghouse.exchange.v1.AssetBalance
 	9,  // 45: countinghouse.exchange.v1.SetTradingRequest.trading:type_name -> countinghouse.exchange.v1.Trading
-	48, // 46: countinghouse.exchange.v1.SetTradingResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
-	48, // 47: countinghouse.exchange.v1.SetLimitsResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
+	50, // 46: countinghouse.exchange.v1.SetTradingResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
+	50, // 47: countinghouse.exchange.v1.SetLimitsResponse.restriction:type_name -> countinghouse.exchange.v1.Restriction
 	9,  // 48: countinghouse.exchange.v1.Restriction.own:type_name -> countinghouse.exchange.v1.Trading
 	9,  // 49: countinghouse.exchange.v1.Restriction.operator:type_name -> countinghouse.exchange.v1.Trading
-	48, // 50: countinghouse.exchange.v1.RestrictionsResponse.restrictions:type_name -> countinghouse.exchange.v1.Restriction
-	52, // 51: countinghouse.exchange.v1.CloseOutsResponse.accounts:type_name -> countinghouse.exchange.v1.CloseOut
-	70, // 52: countinghouse.exchange.v1.SettleRequest.prices:type_name -> countinghouse.exchange.v1.SettleRequest.PricesEntry
+	50, // 50: countinghouse.exchange.v1.RestrictionsResponse.restrictions:type_name -> countinghouse.exchange.v1.Restriction
+	54, // 51: countinghouse.exchange.v1.CloseOutsResponse.accounts:type_name -> countinghouse.exchange.v1.CloseOut
+	72, // 52: countinghouse.exchange.v1.SettleRequest.prices:type_name -> countinghouse.exchange.v1.SettleRequest.PricesEntry
 	10, // 53: countinghouse.exchange.v1.HeartbeatRequest.role:type_name -> countinghouse.exchange.v1.PairRole
 	10, // 54: countinghouse.exchange.v1.HeartbeatResponse.role:type_name -> countinghouse.exchange.v1.PairRole
 	11, // 55: countinghouse.exchange.v1.OrderEntry.Submit:input_type -> countinghouse.exchange.v1.SubmitRequest
@@ -6535,57 +6700,59 @@ var file_exchange_exchangepb_exchange_proto_depIdxs = []int32{
 	15, // 59: countinghouse.exchange.v1.OrderEntry.CancelAll:input_type -> countinghouse.exchange.v1.CancelAllRequest
 	19, // 60: countinghouse.exchange.v1.OrderEntry.LiveOrders:input_type -> countinghouse.exchange.v1.LiveOrdersRequest
 	17, // 61: countinghouse.exchange.v1.OrderEntry.OrderStatus:input_type -> countinghouse.exchange.v1.OrderStatusRequest
-	25, // 62: countinghouse.exchange.v1.MarketData.Instruments:input_type -> countinghouse.exchange.v1.InstrumentsRequest
-	30, // 63: countinghouse.exchange.v1.MarketData.Book:input_type -> countinghouse.exchange.v1.BookRequest
-	30, // 64: countinghouse.exchange.v1.MarketData.Books:input_type -> countinghouse.exchange.v1.BookRequest
-	35, // 65: countinghouse.exchange.v1.MarketData.Executions:input_type -> countinghouse.exchange.v1.ExecutionsRequest
-	38, // 66: countinghouse.exchange.v1.Accounts.OpenAccount:input_type -> countinghouse.exchange.v1.OpenAccountRequest
-	39, // 67: countinghouse.exchange.v1.Accounts.Deposit:input_type -> countinghouse.exchange.v1.CashRequest
-	39, // 68: countinghouse.exchange.v1.Accounts.Withdraw:input_type -> countinghouse.exchange.v1.CashRequest
-	40, // 69: countinghouse.exchange.v1.Accounts.Account:input_type -> countinghouse.exchange.v1.AccountRequest
-	51, // 70: countinghouse.exchange.v1.Accounts.CloseOuts:input_type -> countinghouse.exchange.v1.CloseOutsRequest
-	44, // 71: countinghouse.exchange.v1.Participants.SetTrading:input_type -> countinghouse.exchange.v1.SetTradingRequest
-	46, // 72: countinghouse.exchange.v1.Participants.SetLimits:input_type -> countinghouse.exchange.v1.SetLimitsRequest
-	49, // 73: countinghouse.exchange.v1.Participants.Restrictions:input_type -> countinghouse.exchange.v1.RestrictionsRequest
-	56, // 74: countinghouse.exchange.v1.Control.Halt:input_type -> countinghouse.exchange.v1.HaltRequest
-	58, // 75: countinghouse.exchange.v1.Control.Settle:input_type -> countinghouse.exchange.v1.SettleRequest
-	60, // 76: countinghouse.exchange.v1.Control.State:input_type -> countinghouse.exchange.v1.StateRequest
-	54, // 77: countinghouse.exchange.v1.Control.Role:input_type -> countinghouse.exchange.v1.RoleRequest
-	68, // 78: countinghouse.exchange.v1.Pair.Heartbeat:input_type -> countinghouse.exchange.v1.HeartbeatRequest
-	68, // 79: countinghouse.exchange.v1.Pair.Heartbeats:input_type -> countinghouse.exchange.v1.HeartbeatRequest
-	66, // 80: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
-	64, // 81: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
-	62, // 82: countinghouse.exchange.v1.Takeover.AcceptLoss:input_type -> countinghouse.exchange.v1.AcceptLossRequest
-	14, // 83: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
-	14, // 84: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
-	14, // 85: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
-	24, // 86: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
-	16, // 87: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
-	21, // 88: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
-	18, // 89: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
-	29, // 90: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
-	33, // 91: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
-	34, // 92: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
-	36, // 93: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
-	42, // 94: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
-	42, // 95: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
-	42, // 96: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
-	42, // 97: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
-	53, // 98: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
-	45, // 99: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
-	47, // 100: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
-	50, // 101: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
-	57, // 102: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
-	59, // 103: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
-	61, // 104: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
-	55, // 105: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
-	69, // 106: countinghouse.exchange.v1.Pair.Heartbeat:output_type -> countinghouse.exchange.v1.HeartbeatResponse
-	69, // 107: countinghouse.exchange.v1.Pair.Heartbeats:output_type -> countinghouse.exchange.v1.HeartbeatResponse
-	67, // 108: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
-	65, // 109: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
-	63, // 110: countinghouse.exchange.v1.Takeover.AcceptLoss:output_type -> countinghouse.exchange.v1.AcceptLossResponse
-	83, // [83:111] is the sub-list for method output_type
-	55, // [55:83] is the sub-list for method input_type
+	25, // 62: countinghouse.exchange.v1.Countdowns.CancelAfter:input_type -> countinghouse.exchange.v1.CancelAfterRequest
+	27, // 63: countinghouse.exchange.v1.MarketData.Instruments:input_type -> countinghouse.exchange.v1.InstrumentsRequest
+	32, // 64: countinghouse.exchange.v1.MarketData.Book:input_type -> countinghouse.exchange.v1.BookRequest
+	32, // 65: countinghouse.exchange.v1.MarketData.Books:input_type -> countinghouse.exchange.v1.BookRequest
+	37, // 66: countinghouse.exchange.v1.MarketData.Executions:input_type -> countinghouse.exchange.v1.ExecutionsRequest
+	40, // 67: countinghouse.exchange.v1.Accounts.OpenAccount:input_type -> countinghouse.exchange.v1.OpenAccountRequest
+	41, // 68: countinghouse.exchange.v1.Accounts.Deposit:input_type -> countinghouse.exchange.v1.CashRequest
+	41, // 69: countinghouse.exchange.v1.Accounts.Withdraw:input_type -> countinghouse.exchange.v1.CashRequest
+	42, // 70: countinghouse.exchange.v1.Accounts.Account:input_type -> countinghouse.exchange.v1.AccountRequest
+	53, // 71: countinghouse.exchange.v1.Accounts.CloseOuts:input_type -> countinghouse.exchange.v1.CloseOutsRequest
+	46, // 72: countinghouse.exchange.v1.Participants.SetTrading:input_type -> countinghouse.exchange.v1.SetTradingRequest
+	48, // 73: countinghouse.exchange.v1.Participants.SetLimits:input_type -> countinghouse.exchange.v1.SetLimitsRequest
+	51, // 74: countinghouse.exchange.v1.Participants.Restrictions:input_type -> countinghouse.exchange.v1.RestrictionsRequest
+	58, // 75: countinghouse.exchange.v1.Control.Halt:input_type -> countinghouse.exchange.v1.HaltRequest
+	60, // 76: countinghouse.exchange.v1.Control.Settle:input_type -> countinghouse.exchange.v1.SettleRequest
+	62, // 77: countinghouse.exchange.v1.Control.State:input_type -> countinghouse.exchange.v1.StateRequest
+	56, // 78: countinghouse.exchange.v1.Control.Role:input_type -> countinghouse.exchange.v1.RoleRequest
+	70, // 79: countinghouse.exchange.v1.Pair.Heartbeat:input_type -> countinghouse.exchange.v1.HeartbeatRequest
+	70, // 80: countinghouse.exchange.v1.Pair.Heartbeats:input_type -> countinghouse.exchange.v1.HeartbeatRequest
+	68, // 81: countinghouse.exchange.v1.Pair.Handover:input_type -> countinghouse.exchange.v1.HandoverRequest
+	66, // 82: countinghouse.exchange.v1.Pair.Checkpoint:input_type -> countinghouse.exchange.v1.CheckpointRequest
+	64, // 83: countinghouse.exchange.v1.Takeover.AcceptLoss:input_type -> countinghouse.exchange.v1.AcceptLossRequest
+	14, // 84: countinghouse.exchange.v1.OrderEntry.Submit:output_type -> countinghouse.exchange.v1.OrderResponse
+	14, // 85: countinghouse.exchange.v1.OrderEntry.Cancel:output_type -> countinghouse.exchange.v1.OrderResponse
+	14, // 86: countinghouse.exchange.v1.OrderEntry.Amend:output_type -> countinghouse.exchange.v1.OrderResponse
+	24, // 87: countinghouse.exchange.v1.OrderEntry.Session:output_type -> countinghouse.exchange.v1.SessionResponse
+	16, // 88: countinghouse.exchange.v1.OrderEntry.CancelAll:output_type -> countinghouse.exchange.v1.CancelAllResponse
+	21, // 89: countinghouse.exchange.v1.OrderEntry.LiveOrders:output_type -> countinghouse.exchange.v1.LiveOrdersResponse
+	18, // 90: countinghouse.exchange.v1.OrderEntry.OrderStatus:output_type -> countinghouse.exchange.v1.OrderStatusResponse
+	26, // 91: countinghouse.exchange.v1.Countdowns.CancelAfter:output_type -> countinghouse.exchange.v1.CancelAfterResponse
+	31, // 92: countinghouse.exchange.v1.MarketData.Instruments:output_type -> countinghouse.exchange.v1.InstrumentsResponse
+	35, // 93: countinghouse.exchange.v1.MarketData.Book:output_type -> countinghouse.exchange.v1.BookSnapshot
+	36, // 94: countinghouse.exchange.v1.MarketData.Books:output_type -> countinghouse.exchange.v1.BookUpdate
+	38, // 95: countinghouse.exchange.v1.MarketData.Executions:output_type -> countinghouse.exchange.v1.Execution
+	44, // 96: countinghouse.exchange.v1.Accounts.OpenAccount:output_type -> countinghouse.exchange.v1.AccountResponse
+	44, // 97: countinghouse.exchange.v1.Accounts.Deposit:output_type -> countinghouse.exchange.v1.AccountResponse
+	44, // 98: countinghouse.exchange.v1.Accounts.Withdraw:output_type -> countinghouse.exchange.v1.AccountResponse
+	44, // 99: countinghouse.exchange.v1.Accounts.Account:output_type -> countinghouse.exchange.v1.AccountResponse
+	55, // 100: countinghouse.exchange.v1.Accounts.CloseOuts:output_type -> countinghouse.exchange.v1.CloseOutsResponse
+	47, // 101: countinghouse.exchange.v1.Participants.SetTrading:output_type -> countinghouse.exchange.v1.SetTradingResponse
+	49, // 102: countinghouse.exchange.v1.Participants.SetLimits:output_type -> countinghouse.exchange.v1.SetLimitsResponse
+	52, // 103: countinghouse.exchange.v1.Participants.Restrictions:output_type -> countinghouse.exchange.v1.RestrictionsResponse
+	59, // 104: countinghouse.exchange.v1.Control.Halt:output_type -> countinghouse.exchange.v1.HaltResponse
+	61, // 105: countinghouse.exchange.v1.Control.Settle:output_type -> countinghouse.exchange.v1.SettleResponse
+	63, // 106: countinghouse.exchange.v1.Control.State:output_type -> countinghouse.exchange.v1.StateResponse
+	57, // 107: countinghouse.exchange.v1.Control.Role:output_type -> countinghouse.exchange.v1.RoleResponse
+	71, // 108: countinghouse.exchange.v1.Pair.Heartbeat:output_type -> countinghouse.exchange.v1.HeartbeatResponse
+	71, // 109: countinghouse.exchange.v1.Pair.Heartbeats:output_type -> countinghouse.exchange.v1.HeartbeatResponse
+	69, // 110: countinghouse.exchange.v1.Pair.Handover:output_type -> countinghouse.exchange.v1.HandoverResponse
+	67, // 111: countinghouse.exchange.v1.Pair.Checkpoint:output_type -> countinghouse.exchange.v1.CheckpointPart
+	65, // 112: countinghouse.exchange.v1.Takeover.AcceptLoss:output_type -> countinghouse.exchange.v1.AcceptLossResponse
+	84, // [84:113] is the sub-list for method output_type
+	55, // [55:84] is the sub-list for method input_type
 	55, // [55:55] is the sub-list for extension type_name
 	55, // [55:55] is the sub-list for extension extendee
 	0,  // [0:55] is the sub-list for field type_name
@@ -6601,18 +6768,18 @@ func file_exchange_exchangepb_exchange_proto_init() {
 		(*SessionRequest_Cancel)(nil),
 		(*SessionRequest_Amend)(nil),
 	}
-	file_exchange_exchangepb_exchange_proto_msgTypes[35].OneofWrappers = []any{}
-	file_exchange_exchangepb_exchange_proto_msgTypes[57].OneofWrappers = []any{}
-	file_exchange_exchangepb_exchange_proto_msgTypes[58].OneofWrappers = []any{}
+	file_exchange_exchangepb_exchange_proto_msgTypes[37].OneofWrappers = []any{}
+	file_exchange_exchangepb_exchange_proto_msgTypes[59].OneofWrappers = []any{}
+	file_exchange_exchangepb_exchange_proto_msgTypes[60].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_exchange_exchangepb_exchange_proto_rawDesc), len(file_exchange_exchangepb_exchange_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   60,
+			NumMessages:   62,
 			NumExtensions: 0,
-			NumServices:   7,
+			NumServices:   8,
 		},
 		GoTypes:           file_exchange_exchangepb_exchange_proto_goTypes,
 		DependencyIndexes: file_exchange_exchangepb_exchange_proto_depIdxs,

@@ -361,6 +361,120 @@ var OrderEntry_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	Countdowns_CancelAfter_FullMethodName = "/countinghouse.exchange.v1.Countdowns/CancelAfter"
+)
+
+// CountdownsClient is the client API for Countdowns service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Countdowns holds dead man's switches, which cancel the orders of a client that has gone silent.
+type CountdownsClient interface {
+	// CancelAfter starts, renews or stops a countdown. If it runs out, the exchange cancels all resting and stop orders of
+	// the account in the instrument, whoever sent them, and forgets the countdown. After a restart or takeover, each
+	// countdown begins again with its whole timeout. The call can be repeated, and counts against the rate limit like a
+	// cancel. It fails with FailedPrecondition until the cluster's journal has begun.
+	CancelAfter(ctx context.Context, in *CancelAfterRequest, opts ...grpc.CallOption) (*CancelAfterResponse, error)
+}
+
+type countdownsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewCountdownsClient(cc grpc.ClientConnInterface) CountdownsClient {
+	return &countdownsClient{cc}
+}
+
+func (c *countdownsClient) CancelAfter(ctx context.Context, in *CancelAfterRequest, opts ...grpc.CallOption) (*CancelAfterResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CancelAfterResponse)
+	err := c.cc.Invoke(ctx, Countdowns_CancelAfter_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// CountdownsServer is the server API for Countdowns service.
+// All implementations must embed UnimplementedCountdownsServer
+// for forward compatibility.
+//
+// Countdowns holds dead man's switches, which cancel the orders of a client that has gone silent.
+type CountdownsServer interface {
+	// CancelAfter starts, renews or stops a countdown. If it runs out, the exchange cancels all resting and stop orders of
+	// the account in the instrument, whoever sent them, and forgets the countdown. After a restart or takeover, each
+	// countdown begins again with its whole timeout. The call can be repeated, and counts against the rate limit like a
+	// cancel. It fails with FailedPrecondition until the cluster's journal has begun.
+	CancelAfter(context.Context, *CancelAfterRequest) (*CancelAfterResponse, error)
+	mustEmbedUnimplementedCountdownsServer()
+}
+
+// UnimplementedCountdownsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedCountdownsServer struct{}
+
+func (UnimplementedCountdownsServer) CancelAfter(context.Context, *CancelAfterRequest) (*CancelAfterResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelAfter not implemented")
+}
+func (UnimplementedCountdownsServer) mustEmbedUnimplementedCountdownsServer() {}
+func (UnimplementedCountdownsServer) testEmbeddedByValue()                    {}
+
+// UnsafeCountdownsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to CountdownsServer will
+// result in compilation errors.
+type UnsafeCountdownsServer interface {
+	mustEmbedUnimplementedCountdownsServer()
+}
+
+func RegisterCountdownsServer(s grpc.ServiceRegistrar, srv CountdownsServer) {
+	// If the following call panics, it indicates UnimplementedCountdownsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Countdowns_ServiceDesc, srv)
+}
+
+func _Countdowns_CancelAfter_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelAfterRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CountdownsServer).CancelAfter(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Countdowns_CancelAfter_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CountdownsServer).CancelAfter(ctx, req.(*CancelAfterRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Countdowns_ServiceDesc is the grpc.ServiceDesc for Countdowns service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Countdowns_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "countinghouse.exchange.v1.Countdowns",
+	HandlerType: (*CountdownsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "CancelAfter",
+			Handler:    _Countdowns_CancelAfter_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "exchange/exchangepb/exchange.proto",
+}
+
+const (
 	MarketData_Instruments_FullMethodName = "/countinghouse.exchange.v1.MarketData/Instruments"
 	MarketData_Book_FullMethodName        = "/countinghouse.exchange.v1.MarketData/Book"
 	MarketData_Books_FullMethodName       = "/countinghouse.exchange.v1.MarketData/Books"

@@ -119,6 +119,12 @@ const (
 	Uncertain
 	// TooOld: an earlier attempt may have been executed, and its answer forgotten. Its outcome is unknown.
 	TooOld
+	// ReduceOnly: the net position leaves nothing for a reduce-only order, or too little for one that is FOK.
+	ReduceOnly
+	// NotUpgraded: the request needs records that an earlier release cannot replay, and the journal has not begun.
+	NotUpgraded
+	// TooManyCountdowns: the account or the exchange has the maximum number of countdowns.
+	TooManyCountdowns
 
 	reasonLimit
 )
@@ -162,11 +168,14 @@ var names = [reasonLimit]struct{ name, message string }{
 	BadPrices:            {"bad-prices", "every listed instrument needs one settlement price within its daily limits"},
 	BadTerms:             {"bad-terms", "the instrument's terms cannot be traded on, or cannot replace those it has"},
 	DuplicateID:          {"duplicate-id", "an earlier request of the account had this id; to get its answer again, send the same request, an order with resend"},
-	BookFull:             {"book-full", "the instrument has reached its limit of live orders, or the account its limit of stop orders"},
+	BookFull:             {"book-full", "the instrument has reached its limit of live orders, or the account its limit of stop orders or reduce-only orders"},
 	BacklogFull:          {"backlog-full", "the outbox or the journal has no room left; storage is behind, try again later"},
 	Unavailable:          {"unavailable", "the exchange is starting or stopping, or another one is active"},
 	Uncertain:            {"uncertain", "another exchange may have taken over during the request: ask it for the outcome"},
 	TooOld:               {"too-old", "the exchange has forgotten whether it executed a request with this id, and has not executed this one: look for the outcome in the account's records"},
+	ReduceOnly:           {"reduce-only", "the order is reduce-only, and the account has no position for it to reduce, or its other orders close that first"},
+	NotUpgraded:          {"not-upgraded", "reduce-only orders and countdowns need the journal; an operator finishes the upgrade with: countinghouse journal begin"},
+	TooManyCountdowns:    {"too-many-countdowns", "the account or the exchange has reached its limit of countdowns; stop one, or use one for all instruments"},
 }
 
 // String returns the reason's name, such as "insufficient-funds"; "" for OK.
@@ -200,7 +209,7 @@ var canceled = map[Reason]record.CancelReason{
 	PositionLimit: record.CancelPositionLimit, SelfTrade: record.CancelSelfTrade, WouldTrade: record.CancelWouldTrade,
 	InsufficientFunds: record.CancelFunds, BadAmount: record.CancelFunds,
 	OrderLots: record.CancelLimited, OrderValue: record.CancelLimited, CreditLimit: record.CancelLimited,
-	BookFull: record.CancelBookFull, BacklogFull: record.CancelBacklog,
+	BookFull: record.CancelBookFull, BacklogFull: record.CancelBacklog, ReduceOnly: record.CancelReduceOnly,
 }
 
 // CancelReason returns the reason to record when a triggered order is cancelled because it fails the check r.
