@@ -11,6 +11,12 @@
   <field name='PossResend' required='N'/>
   <field name='SendingTime' required='Y'/>
   <field name='OrigSendingTime' required='N'/>
+  <field name='OnBehalfOfCompID' required='N'/>
+  <field name='OnBehalfOfSubID' required='N'/>
+  <field name='DeliverToCompID' required='N'/>
+  <field name='DeliverToSubID' required='N'/>
+  <field name='OnBehalfOfLocationID' required='N'/>
+  <field name='DeliverToLocationID' required='N'/>
  </header>
  <messages>
   <message name='Heartbeat' msgtype='0' msgcat='admin'>
@@ -43,6 +49,7 @@
    <field name='RawDataLength' required='N'/>
    <field name='RawData' required='N'/>
    <field name='ResetSeqNumFlag' required='N'/>
+   <field name='NextExpectedMsgSeqNum' required='N'/>
    <field name='Username' required='N'/>
    <field name='Password' required='N'/>
   </message>
@@ -346,9 +353,15 @@
   <field number='108' name='HeartBtInt' type='INT'/>
   <field number='111' name='MaxFloor' type='QTY'/>
   <field number='112' name='TestReqID' type='STRING'/>
+  <field number='115' name='OnBehalfOfCompID' type='STRING'/>
+  <field number='116' name='OnBehalfOfSubID' type='STRING'/>
   <field number='122' name='OrigSendingTime' type='UTCTIMESTAMP'/>
   <field number='123' name='GapFillFlag' type='BOOLEAN'/>
+  <field number='128' name='DeliverToCompID' type='STRING'/>
+  <field number='129' name='DeliverToSubID' type='STRING'/>
   <field number='141' name='ResetSeqNumFlag' type='BOOLEAN'/>
+  <field number='144' name='OnBehalfOfLocationID' type='STRING'/>
+  <field number='145' name='DeliverToLocationID' type='STRING'/>
   <field number='146' name='NoRelatedSym' type='NUMINGROUP'/>
   <field number='150' name='ExecType' type='CHAR'/>
   <field number='151' name='LeavesQty' type='QTY'/>
@@ -405,6 +418,7 @@
   <field number='748' name='TotNumTradeReports' type='INT'/>
   <field number='749' name='TradeRequestResult' type='INT'/>
   <field number='750' name='TradeRequestStatus' type='INT'/>
+  <field number='789' name='NextExpectedMsgSeqNum' type='SEQNUM'/>
   <field number='790' name='OrdStatusReqID' type='STRING'/>
   <field number='851' name='LastLiquidityInd' type='INT'/>
   <field number='893' name='LastFragment' type='BOOLEAN'/>

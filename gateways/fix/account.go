@@ -364,7 +364,9 @@ func (a *account) sendReport(r *record.Record, o *state, e *execution) {
 	defer a.sendMu.Unlock()
 	for c, own := range a.clients {
 		if own || a.allowed.Load() { // other logins may name any account
-			c.out.Send(report)
+			routed := report
+			routed.Body = c.routed(o, report.Body)
+			c.out.Send(routed)
 		}
 	}
 }

@@ -42,6 +42,7 @@ func (t *trader) Flush() {
 	burst := t.burst
 	t.burst = nil
 	for _, p := range burst {
+		p.keepRoute(p.owner.id, p.order.ClientOrderId)
 		p.noted = p.owner.expect(p.order.ClientOrderId, p.order.Instrument, p.refuseOrder)
 	}
 	// A cluster without a journal may have an exchange that does not know pb.InOrderKey.
@@ -107,6 +108,7 @@ func (p *placement) finish() (err error) {
 		p.got, err = p.sendAlone()
 	}
 	repeated := p.owner.sent.Answered(p.noted, p.got.GetSeq())
+	p.settleRoute(p.got, repeated)
 	switch {
 	case err != nil:
 		return err

@@ -146,7 +146,7 @@ func TestOrdersThatArriveTogetherAreExecutedOnceAndInOrder(t *testing.T) {
 	h.expect("torn", "")
 
 	h.Write(h.frames(slices.Concat(
-		bids("d"), []string{buy + "38=1|44=3900.01|11=off-tick|"}, bids("e d"), []string{buy + "38=x|11=malformed|"},
+		bids("d"), []string{buy + "38=1|44=3900.01|11=off-tick|"}, bids("e d"), []string{buy + "38=0.5|11=malformed|"},
 		bids("f g"), []string{"35=F|1=1|55=IF2501|54=1|41=g|11=cancel|"}, bids("h"),
 	)...))
 	h.expect("d e f g cancel h", "off-tick d malformed")

@@ -37,7 +37,7 @@ func TestARefusedChangeTellsOfItsOrder(t *testing.T) {
 		{"35=G|55=IF2501|54=1|40=2|44=3900.1|11=x|41=second|38=3|", "99", "off-tick: "},
 		{"35=G|55=IF2501|54=1|40=2|44=3900.1|11=x|41=first|38=3|", "99", "off-tick: "}, // an earlier ClOrdID
 		{"35=G|55=IF2501|54=1|40=2|44=3900.1|11=x|41=none|38=3|37=" + id + "|", "99", "off-tick: "},
-		{"35=F|55=IF2501|54=1|11=x|41=first|110=1|", "99", "tag 110: "},
+		{"35=F|55=IF2501|54=1|11=x|41=first|152=1|", "99", "tag 152: "},
 		{"35=F|55=NONE|54=1|11=x|41=first|", "99", "Symbol (55): \"NONE\" is not listed"},
 		{"35=F|55=IC2501|54=1|11=x|41=first|", "99", "Symbol (55): \"IC2501\": use IF2501 for this order"},
 		{"35=F|55=IF2501|54=2|11=x|41=second|", "99", "Side (54): \"2\": use 1 for this order"},
@@ -418,7 +418,7 @@ func TestAResentMassCancelSparesNewerOrders(t *testing.T) {
 	b.both("35=r|533=1|", "35=8|150=4|")
 }
 
-// A mass cancel that came behind a gap was dropped unread. Its repetition is the first attempt.
+// A mass cancel that came behind a gap is executed, although the client also resends it.
 func TestAMassCancelBehindAGapIsExecuted(t *testing.T) {
 	f := start(t)
 	g, _ := f.serve(ports.For(t))
@@ -431,7 +431,8 @@ func TestAMassCancelBehindAGapIsExecuted(t *testing.T) {
 	_ = c.SetDeadline(time.Now().Add(time.Minute))
 	cancel := "11=all|530=7|60=" + session.Time(time.Now()) + "|"
 	for _, m := range []string{"35=A|34=1|98=0|108=30|553=one|554=secret|", "35=q|34=3|" + cancel, "35=4|34=2|43=Y|123=Y|36=3|", "35=q|34=3|43=Y|" + cancel} {
-		m += "49=raw|56=" + CompID + "|52=" + session.Time(time.Now()) + "|"
+		now := session.Time(time.Now())
+		m = strings.Replace(m, "|", "|49=raw|56="+CompID+"|52="+now+"|122="+now+"|", 1)
 		if _, err := c.Write(wire.Frame(wire.Body(strings.ReplaceAll(m, "|", "\x01")), nil)); err != nil {
 			t.Fatal(err)
 		}

@@ -382,7 +382,9 @@ func (b *bot) send(fields string) {
 		n, _ := wire.Number(text)
 		tag, group := quickfix.Tag(n), groups[kind+text]
 		switch {
-		case tag == 35 || tag == 43 || tag == 97:
+		case tag == 43:
+			m.Header.SetString(tag, value).SetString(122, time.Now().UTC().Format("20060102-15:04:05"))
+		case tag.IsHeader():
 			m.Header.SetString(tag, value)
 		case group != 0:
 			if repeated[group] == nil {

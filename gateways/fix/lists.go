@@ -48,7 +48,7 @@ func (r *request) securityList() error {
 		for _, in := range part {
 			list(&b, in)
 		}
-		r.trader.session.Send("y", b)
+		r.send("y", b)
 		if len(all) == 0 {
 			return nil
 		}
@@ -88,5 +88,5 @@ func (r *request) refuseList(f *faults.Fault) {
 		r.refuseBusiness(f)
 		return
 	}
-	r.trader.session.Send("y", r.listHead("2"))
+	r.send("y", r.listHead("2"))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/books"
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
 	"github.com/countinghouse/countinghouse/gateways/fix/quotes"
+	"github.com/countinghouse/countinghouse/gateways/fix/session"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 	"github.com/countinghouse/countinghouse/gateways/tape"
@@ -74,7 +75,7 @@ func (r *request) marketData() error {
 
 // subscription parses a MarketDataRequest.
 func (r *request) subscription() (sub *subscription, all []*instrument, err error) {
-	sub = &subscription{Terms: quotes.Terms{ID: r.Get(tags.MDReqID), Entries: map[string]bool{}}, key: r.Get(tags.MDReqID)}
+	sub = &subscription{Terms: quotes.Terms{ID: r.Get(tags.MDReqID), Route: session.RouteBack(r.Message), Entries: map[string]bool{}}, key: r.Get(tags.MDReqID)}
 	switch kind := r.Get(tags.SubscriptionRequest); kind {
 	case "0":
 		sub.Once, sub.key = true, "snapshot "+r.trader.server.answerID() // the id is free at once
@@ -197,5 +198,5 @@ func (r *request) refuseMarketData(f *faults.Fault) {
 	}
 	b.Add(tags.MDReqRejReason, f.Market)
 	b.Add(tags.Text, f.Text)
-	r.trader.session.Report("Y", b)
+	r.report("Y", b)
 }

@@ -180,10 +180,6 @@ const staleAfter = 10 * time.Second
 
 // stale rejects a request that was first sent staleAfter ago or more.
 func (r *request) stale() error {
-	since := r.Get(tags.OrigSendingTime)
-	if _, err := time.Parse("20060102-15:04:05", since); err != nil && (since != "" || r.Get(tags.PossDupFlag) == "Y") {
-		return faults.Wrong(tags.OrigSendingTime, "OrigSendingTime", since, "the time at which you have sent this first, like 20261222-09:30:00.000")
-	}
 	age := terms.Age(r.Message, r.waited)
 	if age < staleAfter {
 		return nil
@@ -267,7 +263,7 @@ func (r *request) reportStatus(a *account, id, number uint64) (handled bool, err
 	sendStatus := func(o *state) {
 		b := o.Report(&execution{Kind: reports.Asked, ID: "0"})
 		b.Add(tags.OrdStatusReqID, r.Get(tags.OrdStatusReqID))
-		r.trader.session.Report("8", b)
+		r.report("8", b)
 	}
 	o := a.find(id, 0)
 	if o == nil {
@@ -579,9 +575,11 @@ func (r *request) keeps(o *state) error {
 
 // ask sends a cancel or replace to the exchange. Its reports come from its records.
 func (r *request) ask(c *change, do func() (*pb.OrderResponse, error)) error {
+	r.keepRoute(c.account.id, c.number)
 	noted := c.account.expect(c.number, c.instrument, r.refuseChange)
 	got, err := whileUnsure.Order(r, &r.sent, func(context.Context) (*pb.OrderResponse, error) { return do() })
 	repeated := c.account.sent.Answered(noted, got.GetSeq())
+	r.settleRoute(got, repeated)
 	switch {
 	case err != nil:
 		return err
@@ -658,14 +656,14 @@ func (r *request) massStatus() error {
 		b.Add(tags.MassStatusReqID, id)
 		b.Int(tags.TotNumReports, int64(n))
 		b.Add(tags.LastRptRequested, map[bool]string{true: "Y", false: "N"}[i == n-1])
-		r.trader.session.Report("8", b)
+		r.report("8", b)
 	})
 	if err == nil && !found {
 		b := r.noOrder(reports.Asked, &faults.Fault{Reason: "unknown-order", Text: "no order rests or waits"})
 		b.Add(tags.MassStatusReqID, id)
 		b.Int(tags.TotNumReports, 0)
 		b.Add(tags.LastRptRequested, "Y")
-		r.trader.session.Report("8", b)
+		r.report("8", b)
 	}
 	return err
 }
@@ -723,7 +721,7 @@ func (r *request) massCancel() error {
 		if !a.awaitCanceled(r, only, resting) {
 			return unsure("the exchange has cancelled the orders, but that is not stored yet: wait for their reports, or send a new request")
 		}
-		r.trader.session.Report("r", b)
+		r.report("r", b)
 		return nil
 	})
 	return nil
@@ -774,7 +772,7 @@ func (r *request) refuseMassCancel(f *faults.Fault) {
 		b.Add(tags.MassCancelReject, "1")
 	}
 	b.Add(tags.Text, f.Text)
-	r.trader.session.Report("r", b)
+	r.report("r", b)
 }
 
 // answerID returns an id for an answer that has no record.
@@ -839,9 +837,9 @@ func (r *request) refuseOrder(f *faults.Fault) {
 	case asks:
 		b := r.noOrder(reports.Asked, f)
 		b.Add(tags.OrdStatusReqID, r.Get(tags.OrdStatusReqID))
-		r.trader.session.Report("8", b)
+		r.report("8", b)
 	default:
-		r.trader.session.Report("8", r.noOrder(reports.Rejected, f))
+		r.report("8", r.noOrder(reports.Rejected, f))
 	}
 }
 
@@ -961,5 +959,5 @@ func (r *request) rejectChange(f *faults.Fault, o *state) {
 	b.Add(tags.CxlRejResponseTo, map[string]string{"F": "1", "G": "2"}[r.Get(tags.MsgType)])
 	b.Int(tags.CxlRejReason, f.CxlRejReason())
 	b.Add(tags.Text, f.Text)
-	r.trader.session.Report("9", b)
+	r.report("9", b)
 }

@@ -108,7 +108,7 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 			t.out.End(hold)
 			tell := func(_, _ int, o *state) {
 				if a != first || o.Announced.Before(joined) { // otherwise the client has just heard of it
-					t.session.Report("8", o.Report(&execution{Kind: reports.Asked, ID: "0"}))
+					t.session.Report("8", t.routed(o, o.Report(&execution{Kind: reports.Asked, ID: "0"})))
 				}
 			}
 			for again := true; again; { // any other error means that there are too many orders
@@ -230,6 +230,7 @@ type request struct {
 	began  time.Time
 	waited time.Duration // how long it was queued behind the client's earlier requests
 	sent   bool          // it was sent to the exchange, and may have been executed; never set for queries
+	route  string        // the name under which keepRoute has stored its route
 	first  bool          // it is certainly not a duplicate
 }
 
@@ -428,5 +429,5 @@ func (r *request) refuseBusiness(f *faults.Fault) {
 	}
 	b.Int(tags.BusinessReject, int64(f.Business))
 	b.Add(tags.Text, f.Text)
-	r.trader.session.Report("j", b)
+	r.report("j", b)
 }

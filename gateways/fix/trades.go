@@ -57,13 +57,13 @@ func (r *request) trades() error {
 	if trimmed != nil {
 		b.Add(tags.Text, "trades may be missing: "+trimmedText(trimmed))
 	}
-	r.trader.session.Send("AQ", b)
+	r.send("AQ", b)
 	for i, body := range found {
 		var head wire.Body
 		head.Add(tags.TradeRequestID, id)
 		head.Int(tags.TotNumTradeReports, int64(len(found)))
 		head.Add(tags.LastRptRequested, map[bool]string{true: "Y", false: "N"}[i == len(found)-1])
-		r.trader.session.Send("AE", append(head, body...))
+		r.send("AE", append(head, body...))
 	}
 	return nil
 }
@@ -118,5 +118,5 @@ func (r *request) refuseTrades(f *faults.Fault) {
 	b.Int(tags.TradeRequestStatus, 2)
 	b.Add(tags.Symbol, r.Get(tags.Symbol))
 	b.Add(tags.Text, f.Text)
-	r.trader.session.Send("AQ", b)
+	r.send("AQ", b)
 }

@@ -173,7 +173,7 @@ var allowed = map[string][]string{
 	"gateways/fapi/prices":    {"exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/listed", "record"},
 	"gateways/fapi":           {"internal/resend", "gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fix/wire":       {},
-	"gateways/fix/session":    {"gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},
+	"gateways/fix/session":    {"gateways/fix/internal/standard", "gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},
 	"gateways/fix/tags":       {},
 	"gateways/fix/sent":       {},
 	"gateways/fix/journal":    {"record", "internal/kernel", "gateways/fix/wire", "internal/atomicfile"},
@@ -185,6 +185,9 @@ var allowed = map[string][]string{
 	"gateways/fix/terms":      {"exchange/exchangepb", "gateways/fix/faults", "gateways/fix/tags", "gateways/fix/wire", "record"},
 	"gateways/fix/received":   {"internal/wallclock", "gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire", "record"},
 	"gateways/fix/reports":    {"gateways/internal/orders", "exchange/exchangepb", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/wire", "gateways/listed", "gateways/names", "record"},
+	"gateways/fix/internal/standard": {
+		"gateways/fix/tags", "gateways/fix/wire",
+	},
 	"gateways/fix/quotes": {
 		"exchange/exchangepb", "gateways/fix/books", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/wire", "gateways/listed", "gateways/tape", "internal/sleep", "record",
 	},

@@ -55,6 +55,25 @@ func (m *Message) Advance(cursors map[string]uint64) map[string]uint64 {
 	return cursors
 }
 
+// Route has the header fields by which a hub passes on the reports of a request or an order.
+type Route struct {
+	Of     string    // the application's name for the request or order
+	Fields wire.Body `json:",omitempty"` // empty to remove the route
+	At     int64     `json:",omitempty"` // Unix milliseconds
+	Done   bool      `json:",omitempty"` // the order has ended
+}
+
+// Apply sets or removes the route, and returns the routes. It allocates the map if needed.
+func (r *Route) Apply(routes map[string]Route) map[string]Route {
+	if routes == nil {
+		routes = map[string]Route{}
+	}
+	if routes[r.Of] = *r; len(r.Fields) == 0 {
+		delete(routes, r.Of)
+	}
+	return routes
+}
+
 // State is the last saved state of a session.
 type State struct {
 	Begun     time.Time
@@ -63,6 +82,7 @@ type State struct {
 	Forgotten int64             `json:",omitempty"` // highest number of a message that can not be sent again
 	Notes     []string          `json:",omitempty"` // stored for the application
 	Cursors   map[string]uint64 `json:",omitempty"` // by Stream: Seq of the last message, even if that can not be sent again, or of the last Cursor
+	Routes    map[string]Route  `json:",omitempty"` // by Of
 	Sent      []Message         `json:"-"`          // the messages that can be resent, ascending
 }
 
@@ -78,6 +98,7 @@ type line struct {
 	In      int64    `json:",omitempty"`
 	Out     int64    `json:",omitempty"`
 	Note    string   `json:",omitempty"`
+	Route   *Route   `json:",omitempty"`
 	Cursor  *cursor  `json:",omitempty"`
 }
 
@@ -313,6 +334,8 @@ func (f *File) Load() *State {
 			s.Cursors = l.Sent.Advance(s.Cursors)
 		case l.Cursor != nil:
 			s.Cursors = (&Message{Stream: l.Cursor.Stream, Seq: l.Cursor.Seq}).Advance(s.Cursors)
+		case l.Route != nil:
+			s.Routes = l.Route.Apply(s.Routes)
 		case l.Note != "":
 			s.Notes = append(s.Notes, l.Note)
 		default:
@@ -364,6 +387,9 @@ func (f *File) Sent(m *Message) { f.add(line{Sent: m}) }
 
 // Cursor moves a stream's cursor without a message.
 func (f *File) Cursor(stream string, seq uint64) { f.add(line{Cursor: &cursor{stream, seq}}) }
+
+// Route sets or removes a route.
+func (f *File) Route(r Route) { f.add(line{Route: &r}) }
 
 // In notes the number of the next message from the client.
 func (f *File) In(number int64) { f.add(line{In: number}) }

@@ -4,6 +4,7 @@ package quotes
 import (
 	"context"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -31,6 +32,7 @@ type Terms struct {
 	Once    bool   // only a snapshot is wanted
 	Whole   bool   // snapshots are wanted, not changes
 	Depth   int
+	Route   wire.Body       // begins each message
 	Entries map[string]bool // values of MDEntryType
 }
 
@@ -97,7 +99,7 @@ func (v *View) reject() {
 	b.Add(tags.MDReqID, v.ID)
 	b.Add(tags.MDReqRejReason, "0") // unknown symbol
 	b.Add(tags.Text, "Symbol (55): "+v.In.Name+" is not listed any more; other symbols of the request go on")
-	v.Session.Report("Y", b)
+	v.Session.Report("Y", slices.Concat(v.Route, b))
 }
 
 // tradesMax bounds the trades in one message.
@@ -143,7 +145,7 @@ func (v *View) sendUpdate(now *pb.BookSnapshot, trades []record.TradeExecuted) {
 	for i := range all {
 		v.write(&b, &all[i], whole)
 	}
-	v.Session.Send(map[bool]string{true: "W", false: "X"}[whole], b)
+	v.Session.Send(map[bool]string{true: "W", false: "X"}[whole], slices.Concat(v.Route, b))
 }
 
 // levels adds the price levels of one side: all of them, or those that differ from published.

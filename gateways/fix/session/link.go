@@ -3,6 +3,7 @@ package session
 import (
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,6 +24,7 @@ type link struct {
 	heartbeat time.Duration
 	wake      chan struct{} // signals write that the queue has messages
 	done      chan struct{} // closed when reading has ended
+	messages  atomic.Uint64 // how many were read
 
 	mu       sync.Mutex
 	queue    []byte    // guarded by mu, like what follows
@@ -75,6 +77,34 @@ func (l *link) end() {
 	defer l.mu.Unlock()
 	l.ending = true
 	_ = l.SetReadDeadline(time.Now().Add(lingerMax)) // fails only if the connection is gone
+}
+
+// abandon ends a dead connection at once.
+func (l *link) abandon() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ending = true
+	_ = l.SetDeadline(time.Now()) // with TLS, Close would wait to write
+}
+
+// endsWithin waits for the connection's end, and reports whether it came in time.
+func (l *link) endsWithin(d time.Duration) bool {
+	select {
+	case <-l.done:
+		return true
+	case <-time.After(d):
+		return false
+	}
+}
+
+// heard returns how many messages were read, and for how long the reader has waited for the next.
+func (l *link) heard() (messages uint64, quiet time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.busy {
+		quiet = time.Since(l.received)
+	}
+	return l.messages.Load(), quiet
 }
 
 // over reports whether the connection is closing.

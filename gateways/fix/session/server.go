@@ -247,7 +247,9 @@ func (s *Server) serve(c net.Conn) {
 	}
 	if err != nil {
 		s.refuse("logon", "a FIX client was not let in", "address", c.RemoteAddr(), "client", first.Get(tags.SenderCompID), "error", err)
-		s.rejectLogon(c, one, first, err.Error())
+		if !errors.Is(err, errConnected) && (first == nil || first.Get(tags.MsgType) == "A") { // the standard wants no answer to those
+			s.rejectLogon(c, one, first, err.Error())
+		}
 		return
 	}
 	defer one.leave(l)
@@ -267,7 +269,9 @@ func (s *Server) refuse(reason, what string, about ...any) {
 func (s *Server) rejectLogon(c net.Conn, one *Session, first wire.Message, why string) {
 	number := int64(1)
 	if one != nil {
-		number = one.pass()
+		if number = one.pass(); number == 0 {
+			return
+		}
 	} else if n, ok := wire.Number(first.Get(tags.MsgSeqNum)); ok && n > 1 {
 		return
 	}
@@ -297,8 +301,8 @@ func (s *Server) header(kind, client string, number int64, at time.Time) wire.Bo
 // Time writes a time as FIX does.
 func Time(t time.Time) string { return t.UTC().Format("20060102-15:04:05.000") }
 
-// logon finds a client's session and answers its Logon. If only the sequence number is wrong, it returns the session
-// with the error.
+// logon finds a client's session and answers its Logon. Once the client is identified, it returns the session
+// with any error.
 func (s *Server) logon(l *link, state *tls.ConnectionState, m wire.Message) (*Session, error) {
 	client, seconds := m.Get(tags.SenderCompID), m.Get(tags.HeartBtInt)
 	every, ok := wire.Number(seconds)

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/countinghouse/countinghouse/gateways/fix/internal/standard"
 	"github.com/countinghouse/countinghouse/gateways/fix/journal"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
@@ -62,6 +63,7 @@ type Session struct {
 	noted     int64 // the value of in that the file has; it excludes the messages being handled
 	file      *journal.File
 	notes     []string
+	routes    map[string]journal.Route
 	cursors   map[string]uint64 // by stream; see Execution
 	resets    int               // how often this process has cleared the cursors
 	before    *Before           // until the first logon
@@ -86,13 +88,6 @@ func (a *answers) add(m message) {
 		m.Body = slices.Clone(m.Body)
 		a.sent = append(a.sent, m)
 	}
-}
-
-// gap is a gap in a client's sequence numbers.
-type gap struct {
-	to   int64     // the resend request covers at least this number; 0 if there is no gap
-	seen int64     // highest number that came too early
-	at   time.Time // when the resend was requested
 }
 
 // Client returns the client's SenderCompID.
@@ -245,18 +240,8 @@ func (s *Session) skip(from, to int64) {
 	s.again(&message{Kind: "4", Number: from, At: time.Now(), Body: b})
 }
 
-// resend answers a ResendRequest. No other message is interleaved.
-func (s *Session) resend(m wire.Message) error {
-	from, err := numberOf(m, tags.BeginSeqNo, "BeginSeqNo", 1)
-	if err != nil {
-		return err
-	}
-	to, err := numberOf(m, tags.EndSeqNo, "EndSeqNo", 0)
-	if err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// resend sends the messages from one number to another again, or to the last if to is 0. REQUIRES: mu held.
+func (s *Session) resend(from, to int64) error {
 	if to == 0 || to >= s.out {
 		to = s.out - 1
 	}
@@ -280,10 +265,14 @@ func (s *Session) resend(m wire.Message) error {
 	return nil
 }
 
-// pass uses up the next outgoing number, for a message that is sent outside the session.
+// pass uses up the next outgoing number, for a message that is sent outside the session. It returns 0 if the
+// session has a connection, which would see a gap.
 func (s *Session) pass() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.link != nil {
+		return 0
+	}
 	if s.out == 0 {
 		return 1
 	}
@@ -345,9 +334,9 @@ func (s *Session) logout(why string) {
 // Reject refuses a message that the client should not have sent. reason is a SessionRejectReason, tag the field, 0 for
 // none.
 func (s *Session) Reject(m wire.Message, reason, tag int, why string) {
-	var b wire.Body
+	b := RouteBack(m)
 	b.Add(tags.RefSeqNum, m.Get(tags.MsgSeqNum))
-	if tag != 0 {
+	if tag != 0 || reason == standard.InvalidTag {
 		b.Int(tags.RefTagID, int64(tag))
 	}
 	b.Add(tags.RefMsgType, m.Get(tags.MsgType))
@@ -356,25 +345,34 @@ func (s *Session) Reject(m wire.Message, reason, tag int, why string) {
 	s.Report("3", b)
 }
 
-// logon answers a Logon, and replaces the previous connection.
-func (s *Session) logon(l *link, login *Login, m wire.Message) error {
-	s.taking.Lock()
+// greeting is what a Logon says about sequence numbers.
+type greeting struct {
+	number  int64
+	reset   bool  // the client asks for a reset
+	expects int64 // NextExpectedMsgSeqNum, or 0
+}
+
+// logon answers a Logon, unless the session has a live connection.
+func (s *Session) logon(l *link, login *Login, m wire.Message) (err error) {
+	if !s.taking.TryLock() {
+		return errConnected
+	}
 	defer s.taking.Unlock()
-	number, err := numberOf(m, tags.MsgSeqNum, "MsgSeqNum", 1)
-	if err != nil {
+	came := time.Now()
+	g := greeting{reset: m.Get(tags.ResetSeqNumFlag) == "Y"}
+	g.expects, _ = wire.Number(m.Get(tags.NextExpectedSeqNum))
+	if g.number, err = numberOf(m, tags.MsgSeqNum, "MsgSeqNum", 1); err != nil {
 		return err
 	}
-	asked := m.Get(tags.ResetSeqNumFlag) == "Y"
-	s.mu.Lock()
-	err = s.fits(number, asked)
-	s.mu.Unlock()
-	if err != nil {
-		return err // the previous connection stays
+	if v := cmp.Or(standard.CheckLogon(m), checkTimes(m)); v != nil {
+		return errors.New(v.Text)
 	}
-	s.displace()
+	if err := s.vacate(g); err != nil {
+		return err
+	}
 	s.clock = clock{} // this may be another client, or its clock may have been set
-	s.clock.read(m, time.Now())
-	start, err := s.admit(l, login, number, asked)
+	s.clock.read(m, came)
+	start, err := s.admit(l, login, g)
 	if err != nil {
 		return err
 	}
@@ -400,25 +398,28 @@ func (s *Session) arrived() {
 }
 
 // fits checks that the session can continue with a Logon's sequence number. REQUIRES: mu held.
-func (s *Session) fits(number int64, asked bool) error {
-	if asked && number != 1 {
+func (s *Session) fits(g greeting) error {
+	switch {
+	case g.reset && g.number != 1:
 		return errors.New("MsgSeqNum (34): 1 is needed with ResetSeqNumFlag (141)")
-	}
-	if !asked && s.in != 0 && !s.lost && number < s.in {
+	case g.reset || s.in == 0 || s.lost:
+	case g.number < s.in:
 		s.server.config.Refused("sequence")
-		return tooLow(s.in, number)
+		return tooLow(s.in, g.number)
+	case g.expects > s.out+1: // QuickFIX/Go counts the answer to its Logon already
+		return fmt.Errorf("NextExpectedMsgSeqNum (789): %d, but the next message is %d: log on with ResetSeqNumFlag (141) Y", g.expects, s.out)
 	}
 	return nil
 }
 
-// admit sets the session's sequence numbers for a logon, and decides whether to reset them. asked means that the client
-// requested a reset.
-func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start Start, err error) {
+// admit sets the session's sequence numbers for a logon, and decides whether to reset them.
+func (s *Session) admit(l *link, login *Login, g greeting) (start Start, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.fits(number, asked); err != nil { // the previous connection may have delivered more messages
+	if err := s.fits(g); err != nil {
 		return start, err
 	}
+	number, asked := g.number, g.reset
 	s.login, s.link, s.left, s.checked, s.gap = login, l, time.Time{}, time.Now(), gap{}
 	s.answers, s.dropped = answers{until: time.Now().Add(gapMax)}, [2]int64{}
 	if s.lost {
@@ -443,7 +444,13 @@ func (s *Session) admit(l *link, login *Login, number int64, asked bool) (start 
 		s.in++
 	}
 	s.welcome(l, reset)
+	if !start.SeqReset && g.expects > 0 && g.expects < s.out-1 { // such a client sends no ResendRequest
+		if err := s.resend(g.expects, 0); err != nil {
+			s.logout(err.Error())
+		}
+	}
 	if !reset && number >= s.in {
+		s.gap.hold(number, nil)
 		s.ask(number)
 	}
 	s.noteIn(s.in)
@@ -463,7 +470,7 @@ func (s *Session) restart() {
 
 // state returns the session's persistent state. REQUIRES: mu held.
 func (s *Session) state() *journal.State {
-	return &journal.State{Begun: s.begun, In: s.noted, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Cursors: s.cursors, Sent: s.kept}
+	return &journal.State{Begun: s.begun, In: s.noted, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Cursors: s.cursors, Routes: s.routes, Sent: s.kept}
 }
 
 // resume restores the session from its file.
@@ -478,7 +485,7 @@ func (s *Session) resume() {
 		s.out = max(s.out, s.kept[i].Number+1) // a report is stored before its number is reserved
 	}
 	s.evict()
-	s.noted, s.cursors = was.In, maps.Clone(was.Cursors)
+	s.noted, s.cursors, s.routes = was.In, maps.Clone(was.Cursors), was.Routes
 	s.before = &Before{Since: s.begun, Notes: s.notes, Cursors: was.Cursors}
 	s.file.Replace(s.state())
 }
@@ -510,15 +517,11 @@ func (s *Session) welcome(l *link, reset bool) {
 	s.put("A", b)
 }
 
-// displace ends the session's current connection, and waits until its reader has stopped.
-func (s *Session) displace() {
-	s.mu.Lock()
-	before := s.link
-	s.logout("another connection has logged on with this SenderCompID")
-	s.mu.Unlock()
-	if before != nil {
-		<-before.done
-	}
+// testRequest asks the client for a Heartbeat. REQUIRES: mu held.
+func (s *Session) testRequest() {
+	var b wire.Body
+	b.Add(tags.TestReqID, "alive")
+	s.put("1", b)
 }
 
 // leave notes that a connection has ended.
@@ -542,9 +545,7 @@ func (s *Session) tick(l *link) {
 	case heartbeatDue:
 		s.put("0", nil)
 	case testRequestDue:
-		var b wire.Body
-		b.Add(tags.TestReqID, "alive")
-		s.put("1", b)
+		s.testRequest()
 	case dead:
 		s.logout("no heartbeat came")
 	}

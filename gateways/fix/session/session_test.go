@@ -121,10 +121,14 @@ func (e *end) connect() *peer {
 func (p *peer) say(messages ...string) {
 	p.t.Helper()
 	for _, m := range messages {
+		header, now := "|49="+p.client+"|56=US|", Time(time.Now())
 		if !strings.Contains(m, "|52=") {
-			m += "52=" + Time(time.Now()) + "|"
+			header += "52=" + now + "|"
 		}
-		if _, err := p.Write(wire.Frame(wire.Body(strings.ReplaceAll(m+"49="+p.client+"|56=US|", "|", "\x01")), nil)); err != nil {
+		if strings.Contains(m, "|43=Y|") {
+			header += "122=" + now + "|"
+		}
+		if _, err := p.Write(wire.Frame(wire.Body(strings.ReplaceAll(strings.Replace(m, "|", header, 1), "|", "\x01")), nil)); err != nil {
 			p.t.Fatal(err)
 		}
 	}
@@ -165,11 +169,11 @@ func TestReportsAreSentAgain(t *testing.T) {
 	p.say("35=2|34=5|7=1|16=0|", "35=2|34=6|7=2|16=2|", "35=1|34=7|112=last|")
 	p.hear("35=4|34=1|43=Y|123=Y|36=2|", "35=8|34=2|43=Y|58=one|", "35=4|34=3|43=Y|36=4|", "35=8|34=4|43=Y|58=two|", "35=8|34=2|43=Y|58=one|", "35=0|34=5|112=last|")
 
-	// Reports are queued meanwhile. A new connection replaces the previous one.
+	// Reports are queued meanwhile.
+	e.leave(p)
 	next := e.connect()
 	next.say("35=A|34=8|108=30|")
-	next.hear("35=A|34=7|")
-	p.hear("35=5|34=6|58=another connection|", "")
+	next.hear("35=A|34=6|")
 	next.Close()
 	one := e.all()[0]
 	for one.Connected() {
@@ -179,10 +183,10 @@ func TestReportsAreSentAgain(t *testing.T) {
 	b.Add(tags.Text, "three")
 	one.Report("8", b)
 	last := e.connect()
-	last.say("35=A|34=9|108=30|", "35=2|34=10|7=8|16=0|")
-	last.hear("35=A|34=9|", "35=8|34=8|43=Y|58=three|", "35=4|34=9|43=Y|36=10|")
+	last.say("35=A|34=9|108=30|", "35=2|34=10|7=7|16=0|")
+	last.hear("35=A|34=8|", "35=8|34=7|43=Y|58=three|", "35=4|34=8|43=Y|36=9|")
 	last.say("35=5|34=11|")
-	last.hear("35=5|34=10|")
+	last.hear("35=5|34=9|")
 }
 
 // A client may send requests after its Logon, before it asks for what it has missed. It cannot use the answers until that gap is
@@ -194,6 +198,8 @@ func TestAnswersThatOvertakeAResendAreSentAgain(t *testing.T) {
 	p.hear("35=A|34=1|", "35=8|34=2|")
 	one := e.all()[0]
 	one.Send("W", wire.Body("58=stale\x01"))
+	one.Logout("")
+	e.leave(p)
 	next := e.connect()
 	next.say("35=A|34=3|108=30|")
 	next.hear("35=A|34=5|")
@@ -219,7 +225,7 @@ func TestGapsAreFilled(t *testing.T) {
 	p.hear("35=A|34=1|", "35=2|34=2|7=2|16=0|")
 	// While the client resends the missing messages, a newer one overtakes them.
 	p.say("35=B|34=2|43=Y|58=a|", "35=B|34=6|58=e|", "35=4|34=3|43=Y|123=Y|36=4|", "35=B|34=4|43=Y|58=c|")
-	p.hear("35=8|34=3|58=a|", "35=2|34=4|7=5|16=0|", "35=8|34=5|58=c|")
+	p.hear("35=8|34=3|58=a|", "35=8|34=4|58=c|", "35=2|34=5|7=5|16=0|")
 	p.say("35=B|34=5|43=Y|58=d|", "35=B|34=6|43=Y|58=e|", "35=B|34=6|43=Y|58=e|", "35=B|34=7|58=f|")
 	p.hear("35=8|58=d|", "35=8|58=e|", "35=8|58=f|")
 	for _, want := range []string{"a", "c", "d", "e", "f"} {
@@ -250,7 +256,7 @@ func TestAnUnknownSessionBeginsAgain(t *testing.T) {
 
 func TestWhoIsTurnedAway(t *testing.T) {
 	for _, c := range []struct{ what, first, says, reason string }{
-		{"no logon", "35=B|34=1|", "MsgType (35)", "logon"},
+		{"an old clock", logon + "52=20200101-00:00:00|", "SendingTime (52)", "logon"},
 		{"a password", logon + "554=x|", "Password (554): no", "logon"},
 		{"no heartbeat", "35=A|34=1|", "HeartBtInt (108)", "logon"},
 		{"a reset with another number", "35=A|34=2|108=30|141=Y|", "MsgSeqNum (34): 1 is needed", "logon"},
@@ -268,14 +274,14 @@ func TestWhoIsTurnedAway(t *testing.T) {
 		{"a low number", "35=B|34=1|", "MsgSeqNum too low, expecting 2 but received 1", "sequence"},
 		{"an old clock", "35=B|34=2|52=20200101-00:00:00|", "SendingTime (52)", ""}, // preceded by a Reject
 		{"a second logon", "35=A|34=2|", "MsgType (35): A", ""},
-		{"a field that is none", "", "\"hello", "malformed"},
+		{"another version", "", "BeginString (8)", "malformed"},
 	} {
 		e := start(t)
 		p := e.connect()
 		p.say(logon)
 		p.hear("35=A|")
 		if c.then == "" {
-			p.Write(wire.Frame(wire.Body("35=0\x01hello\x01"), nil))
+			p.Write([]byte("8=FIX.4.2\x01"))
 		} else {
 			p.say(c.then)
 		}
@@ -298,7 +304,7 @@ func TestARefusedLogonLosesNoReport(t *testing.T) {
 	p := e.connect()
 	p.say(logon, "35=B|34=2|58=one|")
 	p.hear("35=A|34=1|", "35=8|34=2|58=one|")
-	e.leave(p) // a connection that is displaced gets a Logout, which would take a number too
+	e.leave(p)
 	for _, refused := range []struct{ logon, answer string }{
 		{"35=A|34=3|108=30|554=x|", ""}, // the session can not be identified
 		{"35=A|34=2|108=30|", "35=5|34=3|58=MsgSeqNum too low|"},
@@ -519,7 +525,7 @@ func FuzzTake(f *testing.F) {
 	f.Add("35=A|34=1|141=Y|")
 	server := New(Config{CompID: "US", Log: slog.New(slog.DiscardHandler), Refused: func(string) {}})
 	f.Fuzz(func(t *testing.T, text string) {
-		m, err := wire.NewReader(strings.NewReader(string(wire.Frame(wire.Body(strings.ReplaceAll(text+"52="+Time(time.Now())+"|49=THEM|56=US|", "|", "\x01")), nil))), 1<<16).Read()
+		m, err := wire.NewReader(strings.NewReader(string(wire.Frame(wire.Body(strings.ReplaceAll(strings.Replace(text, "|", "|52="+Time(time.Now())+"|49=THEM|56=US|", 1), "|", "\x01")), nil))), 1<<16).Read()
 		if err != nil {
 			return
 		}
@@ -614,23 +620,6 @@ func TestALogoutRightAfterTheLogonEndsTheConnection(t *testing.T) {
 	}
 }
 
-// A Logon that is refused for its sequence number does not close the client's existing connection.
-func TestARefusedLogonDisplacesNobody(t *testing.T) {
-	e := start(t)
-	p := e.connect()
-	p.say(logon, "35=1|34=2|112=one|")
-	p.hear("35=A|", "35=0|112=one|")
-	for _, c := range []struct{ logon, why string }{
-		{logon, "35=5|58=MsgSeqNum too low"}, {"35=A|34=7|108=30|141=Y|", "35=5|58=MsgSeqNum (34): 1 is needed"},
-	} {
-		again := e.connect()
-		again.say(c.logon)
-		again.hear(c.why)
-	}
-	p.say("35=1|34=3|112=two|")
-	p.hear("35=0|112=two|")
-}
-
 // A message's time in the queue is measured correctly, however wrong the client's clock is.
 func TestWhoHasWaited(t *testing.T) {
 	t.Parallel()
@@ -641,7 +630,7 @@ func TestWhoHasWaited(t *testing.T) {
 		p.client = "THEM" + off.String()
 		at := func() string { return "52=" + Time(time.Now().Add(off)) + "|" }
 		together := at()
-		p.say(logon+together, "35=B|34=2|58=slow "+slow.String()+"|"+together, "35=B|34=3|58=how long|"+together)
+		p.say(logon+together, "35=B|34=2|"+together+"58=slow "+slow.String()+"|", "35=B|34=3|"+together+"58=how long|")
 		<-e.taken
 		waited, _ := time.ParseDuration(<-e.taken)
 		if waited < slow*9/10 || waited > slow+10*time.Second {
@@ -649,7 +638,7 @@ func TestWhoHasWaited(t *testing.T) {
 		}
 		p.hear("35=A|", "35=8|")
 		began := time.Now()
-		p.say("35=B|34=4|58=how long|" + at())
+		p.say("35=B|34=4|" + at() + "58=how long|")
 		// It has waited no longer than its round trip took. SendingTime is cut to milliseconds.
 		if waited, _ := time.ParseDuration(<-e.taken); waited > time.Since(began)+2*time.Millisecond {
 			t.Errorf("with a clock that is off by %v, a message that was waited for has waited %v", off, waited)
@@ -763,6 +752,7 @@ func TestPassMovesCursorsForward(t *testing.T) {
 	if got := cursors(); len(got) != 1 || got["a"] != 8 {
 		t.Errorf("at the bound, the file has the cursors %v", got)
 	}
+	e.leave(p)
 	p = e.connect()
 	p.say(logon + "141=Y|")
 	p.hear("35=A|34=1|141=Y|")

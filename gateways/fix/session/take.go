@@ -1,11 +1,12 @@
 package session
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
+	"github.com/countinghouse/countinghouse/gateways/fix/internal/standard"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
 )
@@ -30,10 +31,11 @@ func (s *Session) read(l *link, from *wire.Reader) {
 			return
 		}
 		s.server.received.Add(1)
-		if m.Get(tags.MsgType) != "D" {
-			s.flush(l)
-		}
+		l.messages.Add(1)
 		l.read(true)
+		if m.Get(tags.MsgType) != "D" {
+			s.executeGathered()
+		}
 		if err := s.take(m); err != nil {
 			s.flush(l)
 			s.Logout(err.Error())
@@ -66,9 +68,16 @@ func (i *input) Read(p []byte) (int, error) {
 func (s *Session) flush(l *link) {
 	if g, is := s.app.(gatherer); is && g.Gathered() {
 		l.read(true)
+		s.executeGathered()
+		l.read(false)
+	}
+}
+
+// executeGathered is flush while a message is being handled.
+func (s *Session) executeGathered() {
+	if g, is := s.app.(gatherer); is && g.Gathered() {
 		g.Flush()
 		s.handledAll()
-		l.read(false)
 	}
 }
 
@@ -133,129 +142,112 @@ func (l *link) drain() {
 // hog a processor.
 const resendRest = 3
 
-// take deals with a message. An error ends the connection.
+// take deals with a message, and then with the held ones that it makes due. An error ends the connection.
 func (s *Session) take(m wire.Message) error {
-	number, err := numberOf(m, tags.MsgSeqNum, "MsgSeqNum", 1)
-	if err == nil {
-		err = s.addressed(m)
+	err := s.receive(m)
+	for err == nil {
+		number, held, found := s.due()
+		if !found {
+			break
+		}
+		s.handledAll()
+		s.inSequence(number, held)
 	}
+	return err
+}
+
+// receive deals with a message as its sequence number demands.
+func (s *Session) receive(m wire.Message) error {
+	number, err := numberOf(m, tags.MsgSeqNum, "MsgSeqNum", 0)
 	if err != nil {
 		return err
 	}
-	kind, again := m.Get(tags.MsgType), m.Get(tags.PossDupFlag) == "Y"
+	kind, again, expected := m.Get(tags.MsgType), m.Get(tags.PossDupFlag) == "Y", s.expected()
+	if v := cmp.Or(s.checkCompIDs(m), checkTimes(m)); v != nil {
+		if s.refuse(m, v); number == expected {
+			s.advance(number + 1)
+		}
+		return errors.New(v.Text)
+	}
 	switch {
-	case kind == "4" && m.Get(tags.GapFillFlag) != "Y": // its own number does not count
-		return s.reset(m)
+	case kind == "4" && cmp.Or(m.Get(tags.GapFillFlag), "N") == "N": // its own number does not count
+		if !s.refuse(m, check(m)) {
+			s.reset(m)
+		}
+		return nil
+	case number < expected && again:
+		s.refuse(m, checkResent(m))
+		return nil
 	case kind == "A":
 		return s.logonAgain(m, number)
-	}
-	s.mu.Lock()
-	expected := s.in
-	s.mu.Unlock()
-	if kind == "2" && number >= expected { // even if this end has a gap too, or both ends would wait
-		began := time.Now()
-		if err := s.resend(m); err != nil {
+	case kind == "2": // whatever its number, or both ends could wait for each other
+		if err := s.answerResendRequest(m); err != nil || number < expected {
 			return err
 		}
-		time.Sleep(resendRest * time.Since(began))
+		m = nil
 	}
 	switch {
-	case number < expected && again:
-		return nil
 	case number < expected:
 		s.server.config.Refused("sequence")
 		return tooLow(expected, number)
 	case number > expected && kind == "5": // the gap is filled after the next logon
 		s.Logout("")
-		return nil
 	case number > expected:
-		s.early(number, again)
-		return nil
+		s.early(number, m, again)
+	default:
+		s.inSequence(number, m)
 	}
-	s.advance(number + 1)
-	return s.handle(kind, m)
-}
-
-// addressed checks a message's CompIDs and SendingTime.
-func (s *Session) addressed(m wire.Message) error {
-	if from, to := m.Get(tags.SenderCompID), m.Get(tags.TargetCompID); from != s.client || to != s.server.config.CompID {
-		s.Reject(m, 9, 0, "SenderCompID (49), TargetCompID (56): they changed after the logon")
-		return errors.New("SenderCompID (49), TargetCompID (56): they changed after the logon")
-	}
-	at, err := time.Parse("20060102-15:04:05", m.Get(tags.SendingTime)) // fractions are read too
-	if off := time.Since(at); err != nil || off > skewMax || off < -skewMax {
-		why := fmt.Sprintf("SendingTime (52): %.30q is not the time, %s: set the clock", m.Get(tags.SendingTime), Time(time.Now()))
-		s.Reject(m, 10, tags.SendingTime, why)
-		return errors.New(why)
-	}
-	s.clock.read(m, time.Now())
 	return nil
 }
 
-// advance sets the next expected number. If messages that were dropped as too early are still missing, it requests
-// them.
+// inSequence counts the next message, and handles or rejects it. m is nil if it was answered when it came.
+func (s *Session) inSequence(number int64, m wire.Message) {
+	kind := m.Get(tags.MsgType)
+	if kind != "D" {
+		s.executeGathered()
+	}
+	valid := m != nil && !s.refuse(m, check(m))
+	if s.advance(number + 1); valid {
+		s.clock.read(m, time.Now())
+		s.handle(kind, m)
+	}
+}
+
+func (s *Session) expected() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.in
+}
+
+// advance sets the next expected number.
 func (s *Session) advance(next int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.in = next
-	switch {
-	case s.gap.to == 0 || next <= s.gap.to:
-	case s.gap.seen >= next:
-		s.ask(s.gap.seen)
-	default:
-		s.gap = gap{}
-	}
 }
 
-// early drops a message that is ahead of sequence, and requests a resend that includes it.
-func (s *Session) early(number int64, again bool) {
+func (s *Session) answerResendRequest(m wire.Message) error {
+	from, _ := wire.Number(m.Get(tags.BeginSeqNo))
+	to, _ := wire.Number(m.Get(tags.EndSeqNo))
+	if s.refuse(m, cmp.Or(check(m), checkRange(from, to))) {
+		return nil
+	}
+	began := time.Now()
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !again {
-		if number != s.dropped[1]+1 { // a message in between may repeat one that was handled
-			s.dropped[0] = number
-		}
-		s.dropped[1] = number
-	}
-	s.gap.seen = max(s.gap.seen, number)
-	if s.gap.to == 0 {
-		s.ask(number)
-	}
-}
-
-// Dropped reports whether the message being handled is marked as resent only because its original came too early on this
-// connection. The application has then not seen it before.
-func (s *Session) Dropped(m wire.Message) bool {
-	number, _ := wire.Number(m.Get(tags.MsgSeqNum))
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return m.Get(tags.PossResend) != "Y" && s.dropped[0] <= number && number <= s.dropped[1]
-}
-
-// ask sends a ResendRequest for everything from the expected number on. The gap extends to number. REQUIRES: mu held.
-func (s *Session) ask(number int64) {
-	s.gap = gap{to: number, seen: number, at: time.Now()}
-	var b wire.Body
-	b.Int(tags.BeginSeqNo, s.in)
-	b.Int(tags.EndSeqNo, 0)
-	s.put("2", b)
+	err := s.resend(from, to)
+	s.mu.Unlock()
+	time.Sleep(resendRest * time.Since(began))
+	return err
 }
 
 // reset obeys a SequenceReset.
-func (s *Session) reset(m wire.Message) error {
-	next, err := numberOf(m, tags.NewSeqNo, "NewSeqNo", 1)
+func (s *Session) reset(m wire.Message) {
+	next, err := numberOf(m, tags.NewSeqNo, "NewSeqNo", s.expected())
 	if err != nil {
-		return err
-	}
-	s.mu.Lock()
-	expected := s.in
-	s.mu.Unlock()
-	if next < expected {
-		s.Reject(m, 5, tags.NewSeqNo, fmt.Sprintf("NewSeqNo (36): %d is below the next number, %d", next, expected))
-		return nil
+		s.Reject(m, standard.WrongValue, tags.NewSeqNo, err.Error())
+		return
 	}
 	s.advance(next)
-	return nil
 }
 
 // logonAgain handles a Logon within a session, which resets the sequence numbers.
@@ -278,9 +270,9 @@ func (s *Session) logonAgain(m wire.Message, number int64) error {
 }
 
 // handle handles a message that is in sequence.
-func (s *Session) handle(kind string, m wire.Message) error {
+func (s *Session) handle(kind string, m wire.Message) {
 	switch kind {
-	case "0", "2": // a ResendRequest was answered when it came
+	case "0":
 	case "3":
 		s.server.config.Log.Warn("a FIX client refuses a message", "client", s.client, "number", m.Get(tags.RefSeqNum), "tag", m.Get(tags.RefTagID), "reason", m.Get(tags.Text))
 	case "1":
@@ -290,11 +282,10 @@ func (s *Session) handle(kind string, m wire.Message) error {
 		defer s.mu.Unlock()
 		s.put("0", b)
 	case "4":
-		return s.reset(m)
+		s.reset(m)
 	case "5":
 		s.Logout("")
 	default:
 		s.app.Take(m, s.clock.waited)
 	}
-	return nil
 }

@@ -38,6 +38,8 @@ const (
 	TransactTime        = 60
 	TradeDate           = 75
 	PositionEffect      = 77
+	Signature           = 89
+	SignatureLength     = 93
 	RawData             = 96
 	PossResend          = 97
 	EncryptMethod       = 98
@@ -47,9 +49,15 @@ const (
 	HeartBtInt          = 108
 	MaxFloor            = 111
 	TestReqID           = 112
+	OnBehalfOfCompID    = 115
+	OnBehalfOfSubID     = 116
 	OrigSendingTime     = 122
 	GapFillFlag         = 123
+	DeliverToCompID     = 128
+	DeliverToSubID      = 129
 	ResetSeqNumFlag     = 141
+	OnBehalfOfLocation  = 144
+	DeliverToLocation   = 145
 	NoRelatedSym        = 146
 	ExecType            = 150
 	LeavesQty           = 151
@@ -106,6 +114,7 @@ const (
 	TotNumTradeReports  = 748
 	TradeRequestResult  = 749
 	TradeRequestStatus  = 750
+	NextExpectedSeqNum  = 789
 	OrdStatusReqID      = 790
 	LastLiquidityInd    = 851
 	LastFragment        = 893
@@ -114,7 +123,7 @@ const (
 )
 
 // Header has the tags of headers and trailers that the session understands, or that change nothing.
-var Header = []int{34, 35, 43, 49, 50, 52, 56, 57, 89, 93, 97, 115, 116, 122, 128, 129, 142, 143, 144, 145, 347, 369}
+var Header = []int{34, 35, 43, 49, 50, 52, 56, 57, 89, 93, 97, 115, 116, 122, 128, 129, 142, 143, 144, 145, 347, 369, 627, 628, 629, 630}
 
 // Ignored has the tags that are accepted but have no effect: they are redundant here, or matter only to the sender.
 var Ignored = []int{

@@ -104,8 +104,12 @@ func (r *Reader) Read() (Message, error) {
 	if want := fmt.Sprintf("%03d", sum); check != want {
 		return nil, &Malformed{fmt.Sprintf("CheckSum (10): %.10q, but the bytes add up to %s", check, want), true}
 	}
+	m, err := parse(string(body))
+	if err != nil {
+		return nil, &Malformed{err.Error(), r.speaks}
+	}
 	r.speaks = true
-	return parse(string(body))
+	return m, nil
 }
 
 // stray returns a framing error. The reader resynchronizes if the client has sent a valid message before, unless final
@@ -159,12 +163,12 @@ func parse(body string) (Message, error) {
 	m := make(Message, 0, strings.Count(body, string(soh)))
 	for rest := body; rest != ""; {
 		text, after, _ := strings.Cut(rest, "=")
-		tag, ok := Number(text)
-		if !ok || tag == 0 || tag > 1<<20 {
+		tag, err := strconv.ParseInt(text, 10, 32) // the session rejects a number that is no tag
+		if err != nil || text[0] == '+' {
 			return nil, malformed("%.20q: write each field as tag=value", rest)
 		}
 		end := strings.IndexByte(after, soh)
-		if n := len(m); n > 0 && lengthOf[int(tag)] == m[n-1].Tag {
+		if n := len(m); n > 0 && m[n-1].Tag != 0 && lengthOf[int(tag)] == m[n-1].Tag {
 			length, ok := Number(m[n-1].Value)
 			if !ok || length >= int64(len(after)) || after[length] != soh {
 				return nil, malformed("tag %d: %.20q is not the length of tag %d", m[n-1].Tag, m[n-1].Value, tag)
