@@ -16,7 +16,7 @@ type (
 	CancelReason = record.CancelReason
 )
 
-// The sides, kinds and times in force.
+// The sides, kinds, reduce-only offsets and times in force.
 const (
 	Buy  = record.Buy
 	Sell = record.Sell
@@ -24,6 +24,9 @@ const (
 	Limit    = record.Limit
 	Market   = record.Market
 	PostOnly = record.PostOnly
+
+	Reduce        = record.Reduce        // never enlarges or reverses the net position
+	ClosePosition = record.ClosePosition // a market stop order for the whole net position
 
 	GFD = record.GFD // good for the day
 	IOC = record.IOC // immediate or cancel

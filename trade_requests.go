@@ -17,7 +17,7 @@ type SubmitRequest struct {
 	Side        Side
 	Price       Decimal     // zero for a market order
 	Volume      int64       // lots
-	Offset      Offset      // zero for record.Net
+	Offset      Offset      // zero for record.Net; Reduce makes the order reduce-only
 	Kind        Kind        // zero for Limit
 	TimeInForce TimeInForce // zero for GFD, or IOC for a market order
 
@@ -84,7 +84,7 @@ func optionalPrice(d *Decimal) string {
 // Submit places an order. The error may be a *RejectedError, or wrap ErrUnknownOutcome.
 func (t *Trader) Submit(ctx context.Context, r SubmitRequest) (OrderResponse, error) {
 	price := r.Price.String()
-	if r.Kind == Market && r.Price.Units == 0 {
+	if !cmp.Or(r.Kind, Limit).Priced() && r.Price.Units == 0 {
 		price = ""
 	}
 	first := attempt{id: r.ClientOrderID, resend: r.Resend, durable: r.Durable}

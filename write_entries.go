@@ -201,10 +201,10 @@ func (e *encoder) order(o *Order) {
 	b.OrderID, b.ClientOrderID, b.Account = o.ID, o.ClientOrderID, o.Account
 	b.Side, b.Offset, b.Kind, b.TimeInForce = e.side(o.Side), e.offset(o.Offset), cmp.Or(o.Kind, Limit), cmp.Or(o.TimeInForce, GTC)
 	b.Price, b.Volume = e.ticks("Price", o.Price), e.lots("Volume", o.Volume, 1)
-	if b.Price == 0 && o.Kind != Market {
+	if b.Price == 0 && b.Kind.Priced() {
 		e.requirePrice(o.Price)
 	}
-	if b.Kind > PostOnly || b.TimeInForce > record.GTD {
+	if !b.Kind.Known() || b.TimeInForce > record.GTD {
 		e.refuse("its kind %s or its time in force %s is unknown", b.Kind, b.TimeInForce)
 	}
 }
@@ -218,7 +218,7 @@ func (e *encoder) cancel(c *Cancel) {
 	b.OrderID, b.ClientOrderID, b.Account = c.OrderID, c.ClientOrderID, c.Account
 	b.Side, b.Offset, b.Reason = e.side(c.Side), e.offset(c.Offset), cmp.Or(c.Reason, record.CancelByUser)
 	b.Price, b.Volume = e.ticks("Price", c.Price), e.lots("Volume", c.Volume, 1)
-	if b.Reason > record.CancelLimited {
+	if !b.Reason.Known() {
 		e.refuse("Reason %s is unknown", b.Reason)
 	}
 }
@@ -306,7 +306,7 @@ func (e *encoder) offset(o Offset) Offset {
 	if o == 0 {
 		return record.Net
 	}
-	if o > record.Net {
+	if !o.Known() {
 		e.refuse("its offset is unknown")
 	}
 	return o

@@ -91,6 +91,19 @@ func (x *Exchange) wantsJournal(ctx context.Context, stored *survey) bool {
 	return stored.hadJournal() || stored.isNew() && !x.config.DeferJournal && x.checkMembers(ctx, false) == nil
 }
 
+// pastRollback returns a function that reports whether records may be written that release f7594b1 cannot replay. After
+// a start without the shards it goes by the previous grant, until they answer. Without one, only a new cluster may.
+func (x *Exchange) pastRollback() func() bool {
+	if x.granted.Load() != nil {
+		return x.UsesJournal
+	}
+	before := x.config.Init && !x.config.DeferJournal
+	if g, err := subscriber.ReadGrant(x.config.OutboxDir); err == nil {
+		before = g.Journal
+	}
+	return func() bool { return before && x.granted.Load() == nil || x.UsesJournal() }
+}
+
 // awaitShards returns once every shard has its records up to a durable position. It also returns if giveUp says so.
 func (x *Exchange) awaitShards(ctx context.Context, through uint64, giveUp func(*storagepb.JournalState) bool) error {
 	if !x.UsesJournal() {

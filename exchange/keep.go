@@ -90,13 +90,13 @@ func (c *copyCost) pauseAfter(took time.Duration) time.Duration {
 }
 
 // activateEvery is the interval of Router.ActivateElected. It activates triggered and carried-over orders that had to
-// wait for outbox space, or for the exchange to accept requests.
+// wait for outbox space, or for the exchange to accept requests. Countdowns are checked as often.
 const activateEvery = 100 * time.Millisecond
 
 func (x *Exchange) keepActivating() {
 	for last := uint64(0); sleep.For(x.alive, activateEvery); {
 		unfinished, published := x.router.ActivateElected(), x.outbox.Published()
-		if !unfinished && published == last {
+		if counting := x.router.ExpireCountdowns(); !counting && !unfinished && published == last {
 			select {
 			case <-x.outbox.Grown(published):
 			case <-x.alive.Done():

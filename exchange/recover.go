@@ -537,6 +537,7 @@ func (r *recovery) enter(b *rebuild.Rebuilder) error {
 		return err
 	}
 	ex.SetLiveOrdersMax(r.config.LiveOrdersMax)
+	ex.AwaitUpgrade(r.pastRollback())
 	if r.known.IDs > 0 { // a start without the shards stays in the previous id range: the outbox has every id issued from it
 		ex.BeginIDs(r.known.IDs)
 	}

@@ -33,6 +33,8 @@ var Methods = identity.Access{
 	pb.OrderEntry_LiveOrders_FullMethodName:  {identity.Trader, identity.Operator, identity.Exchange},
 	pb.OrderEntry_OrderStatus_FullMethodName: {identity.Trader, identity.Operator, identity.Exchange},
 
+	pb.Countdowns_CancelAfter_FullMethodName: traders,
+
 	pb.MarketData_Instruments_FullMethodName: anyone,
 	pb.MarketData_Book_FullMethodName:        anyone,
 	pb.MarketData_Books_FullMethodName:       anyone,

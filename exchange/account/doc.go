@@ -16,7 +16,8 @@
 // trade at: its limit, or the best price on the other side. So a fill never ties up more than it frees, and fills of
 // opening orders never lower the available funds. A closing order freezes its fee and the position that it will close.
 // It needs no available funds, so that an account that must be closed out can trade. A net order freezes as much as an
-// opening order and reserves no lots: each fill closes the lots that are free, and opens the rest.
+// opening order and reserves no lots: each fill closes the lots that are free, and opens the rest. A reduce-only
+// order freezes only its fee, and closes free lots too.
 //
 // # Positions
 //

@@ -151,6 +151,12 @@ func (p *Position) Holding(side record.Side, offset record.Offset) *Holding {
 	return [2]*Holding{&p.Long, &p.Short}[side&record.Buy] // no branch: the side is unpredictable
 }
 
+// Net returns how many lots an order of the given side must trade to bring long less short lots to zero. It is negative
+// if such an order would enlarge that net position.
+func (p *Position) Net(side record.Side) int64 {
+	return p.Holding(side, record.Close).Volume() - p.Holding(side, record.Open).Volume()
+}
+
 // Floating returns the unrealised profit if one lot is worth lot. Both are in minor units.
 func (p *Position) Floating(lot int64) int64 {
 	return lot*p.Long.Volume() - p.Long.Cost() + p.Short.Cost() - lot*p.Short.Volume()

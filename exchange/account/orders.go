@@ -57,6 +57,7 @@ func (l *Ledger) reserve(instrument int, o *order.Order, lots, margin, fee int64
 		h.Opening += lots
 		a.Worth += lots * b.lotWorth
 		l.pool(b, i, side, lots)
+	case o.Offset.Reduces(): // it reserves no lots
 	case b.terms.Closing != record.CloseAsAsked || o.Offset == record.CloseAny:
 		h.Closing += lots
 	default:
@@ -106,6 +107,8 @@ func (b *book) closes(p *Position, o *order.Order, volume int64) (lots int64, of
 	switch o.Offset {
 	case record.Open:
 		return 0, o.Offset, nil
+	case record.Reduce, record.ClosePosition:
+		return volume, record.CloseAny, p.Holding(o.Side, record.CloseAny)
 	case record.Net:
 		h = p.Holding(o.Side, record.CloseAny)
 		return min(volume, h.Free(b.terms.Closing, record.CloseAny)), record.CloseAny, h

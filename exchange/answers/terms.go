@@ -12,7 +12,7 @@ import (
 // its display size (zero for all). Checkpoints and state hashes include the result, so it must not change.
 func (a *List) TermsOf(instrument *record.Symbol, o *order.Order, trigger record.Trigger, triggerPrice int64, until uint32, display int64) uint32 {
 	price := o.Price
-	if o.Kind == record.Market {
+	if !o.Kind.Priced() {
 		price = 0 // it follows from the daily limits
 	}
 	// The bytes are instrument, four enums, price and volume. They are stored in the same words that the checksum

@@ -37,17 +37,22 @@ func (e *Exchange) CancelAll(now int64, account uint64, instrument record.Symbol
 	if !ok {
 		return 0, risk.UnknownAccount
 	}
+	if canceled, ok = e.cancelAccount(now, m, i, record.CancelByUser); !ok {
+		return canceled, risk.BacklogFull
+	}
+	return canceled, risk.OK
+}
+
+// cancelAccount is cancelAll for the live orders of account i.
+func (e *Exchange) cancelAccount(now int64, m *market.Market, i uint32, why record.CancelReason) (canceled int, ok bool) {
 	if !e.finish(now) {
-		return 0, risk.BacklogFull
+		return 0, false
 	}
 	own := m.Own(i, e.ledger.Resting(m.Index, i))
 	for _, s := range m.Stops.Of(i) {
 		own = append(own, &s.Order)
 	}
-	if canceled, ok = e.cancelAll(now, m, own, risk.Because(record.CancelByUser)); !ok {
-		return canceled, risk.BacklogFull
-	}
-	return canceled, risk.OK
+	return e.cancelAll(now, m, own, risk.Because(why))
 }
 
 // cancelAsked cancels a live order at its owner's request.
@@ -217,8 +222,8 @@ func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fa
 		return nil, r
 	}
 	stop, price := m.Stops.Get(o.ID) != nil, d.Price
-	if stop && o.Kind == record.Market {
-		if price != o.Price {
+	if stop && !o.Kind.Priced() {
+		if price != o.Price || o.Offset == record.ClosePosition {
 			return nil, risk.Malformed
 		}
 		price = m.Terms.Protection(o.Side) // its stored price may be from an earlier day
@@ -241,6 +246,9 @@ func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fa
 	if r := m.CheckLots(e.ledger, p, d, d.Remaining-o.Remaining); r != risk.OK {
 		return nil, r
 	}
+	if d.Offset.Reduces() && m.Covered(p, d, nil) < d.Remaining {
+		return nil, risk.ReduceOnly
+	}
 	if _, r := m.CheckMakers(p, d, false); r != risk.OK {
 		return nil, r
 	}
@@ -259,14 +267,19 @@ func (e *Exchange) admitAmend(now int64, m *market.Market, o, d *order.Order, fa
 
 // shrink lowers a resting order's volume. The order keeps its place in the queue.
 func (e *Exchange) shrink(now int64, m *market.Market, o *order.Order, remaining int64) Result {
-	old := o.Remaining
-	e.ledger.Release(m.Index, o, old-remaining)
-	m.Book.Amend(o, o.Price, remaining)
-	e.gw.Amended(&m.Stream, now, o, o.Price, old, true)
+	e.lower(now, m, o, remaining)
 	res := Result{OrderID: o.ID, ClientOrderID: o.ClientOrderID, Status: Resting, Remaining: remaining}
 	res.Seq, res.GlobalSeq = m.Stream.Seq, e.gw.End()
 	m.Announce(e.gw.Fanout())
 	return res
+}
+
+// lower is shrink within a transaction that goes on.
+func (e *Exchange) lower(now int64, m *market.Market, o *order.Order, remaining int64) {
+	old := o.Remaining
+	e.ledger.Release(m.Index, o, old-remaining)
+	m.Book.Amend(o, o.Price, remaining)
+	e.gw.Amended(&m.Stream, now, o, o.Price, old, true)
 }
 
 // requeue takes o off the book, gives it the values of d, and matches it like a new

@@ -26,6 +26,9 @@
 // states the account after the transaction. The amounts that an order freezes and frees
 // without trading are in the order's own records.
 //
+// Before the AccountUpdates, an OrderAmend or OrderCancel cuts each reduce-only order of the taker's account that its
+// position no longer covers.
+//
 // The transaction of a stop order has only its OrderInsert. When a trade reaches the trigger price, the order is
 // activated or cancelled in a separate transaction that follows.
 //
@@ -39,6 +42,8 @@
 // cancel live orders, up to settleChunk at a time. Settle then writes one transaction with a Settlement for every
 // instrument, which determines everything else. Its last transactions restate every marked position in AccountUpdates,
 // up to settleChunk at a time.
+//
+// A countdown is a ParticipantState when it starts, changes and ends. If it runs out, its cancels come before the end.
 //
 // A rejected request has no effect: it writes no record, takes no number and changes no state. There is one exception:
 // when the outbox fills up, the cancels that CancelAll, Settle and Restrict have already made stand. The next request

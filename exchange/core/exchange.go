@@ -5,6 +5,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/answers"
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
+	"github.com/countinghouse/countinghouse/exchange/internal/countdown"
 	"github.com/countinghouse/countinghouse/exchange/internal/firstrelease"
 	"github.com/countinghouse/countinghouse/exchange/market"
 	"github.com/countinghouse/countinghouse/exchange/matching"
@@ -58,6 +59,10 @@ type Exchange struct {
 	// lateUpdates lists the positions that the last settlement changed and whose AccountUpdate is not written yet.
 	lateUpdates []holding
 	matched     *market.Market // the market whose auction is being uncrossed, or nil; see finish
+
+	countdowns   countdown.List
+	countdownsAt uint64      // no record of a countdown has a higher global sequence number
+	upgraded     func() bool // see AwaitUpgrade
 }
 
 var accountSymbol = record.MustSymbol(record.AccountStream)
@@ -82,6 +87,7 @@ func empty() *Exchange {
 		accounts: gateway.Stream{Symbol: accountSymbol}, calendars: calendar.None{},
 
 		liveOrdersMax: DefaultLiveOrdersMax,
+		upgraded:      func() bool { return true },
 	}
 }
 
@@ -165,6 +171,10 @@ func (e *Exchange) pool(m *market.Market) {
 
 // Follow sets the calendars for listings and settlements. Without calendars, a new instrument trades at once.
 func (e *Exchange) Follow(c calendar.Source) { e.calendars = c }
+
+// AwaitUpgrade makes the exchange refuse reduce-only orders and countdowns while upgraded returns false. Release f7594b1
+// could not replay their records.
+func (e *Exchange) AwaitUpgrade(upgraded func() bool) { e.upgraded = upgraded }
 
 // Halt stops trading in an instrument. Orders and amends are refused, cancels are
 // accepted. Halting a halted instrument changes nothing.

@@ -112,7 +112,7 @@ func (p *Replayer) Finish(gw *gateway.Gateway) (*Exchange, error) {
 	if at := gw.Published(); at != p.globalSeq {
 		return nil, fmt.Errorf("%w: the outbox continues after record %d, the replay ends with %d", ErrReplay, at, p.globalSeq)
 	}
-	p.e.gw = gw
+	p.e.gw, p.e.countdownsAt = gw, p.globalSeq
 	if err := p.upgrade(); err != nil {
 		return nil, err
 	}
@@ -199,7 +199,7 @@ func (p *Replayer) applyAccount(r *record.Record) error {
 	case record.TypeDeposit, record.TypeWithdraw:
 		return p.applyCash(r.Type, r.CashMove())
 	case record.TypeParticipantState:
-		return p.e.restrict(r.ParticipantState())
+		return p.e.restoreState(r)
 	}
 	return fmt.Errorf("a record of type %s does not belong in the account stream", r.Type)
 }

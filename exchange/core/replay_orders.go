@@ -200,12 +200,14 @@ func (p *Replayer) applyCancel(m *market.Market, b *record.OrderCancel) error {
 }
 
 func (p *Replayer) applyAmend(m *market.Market, b *record.OrderAmend) error {
-	if p.incoming != nil {
-		return fmt.Errorf("an amend comes within the transaction of order %d", p.incoming.ID)
-	}
 	o, err := p.live(m, b.OrderID, b.Account)
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case o.Offset.Reduces() && b.KeptPriority != 0 && b.Volume > 0 && b.ClientOrderID == o.ClientOrderID && m.Stops.Get(o.ID) == nil:
+		return p.applyLowered(m, o, b)
+	case p.incoming != nil:
+		return fmt.Errorf("an amend comes within the transaction of order %d", p.incoming.ID)
 	}
 	if p.firstRelease {
 		o.Volume = o.Remaining
@@ -254,6 +256,9 @@ func (p *Replayer) shrink(m *market.Market, o, d *order.Order) error {
 
 func (p *Replayer) applyTrade(m *market.Market, b *record.TradeExecuted) error {
 	taker, maker, err := p.parties(m, b)
+	if err == nil {
+		err = p.checkReduces(m, b, maker, taker)
+	}
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
@@ -76,6 +77,8 @@ type script struct {
 	seen int
 	now  int64
 	name string // text of the current line's client id
+
+	elapsed time.Duration // the clock of countdowns
 }
 
 // narrowSink is a sink in memory with limited room. room is the maximum number of
@@ -156,6 +159,10 @@ func (s *script) run(f []string) string {
 	case "cancel-all":
 		n, why := s.e.CancelAll(s.now, num[uint64](s.t, f[2]), symbol(s.t, f[1]))
 		answer = fmt.Sprintf("%d cancelled %s", n, why)
+	case "countdown":
+		answer = s.countdown(f)
+	case "pass":
+		answer = s.pass(f)
 	case "halt":
 		answer = receipt(s.e.Halt(s.now, symbol(s.t, f[1])))
 	case "resume":
@@ -322,7 +329,7 @@ func (s *script) newOrder(f []string, own uint64, resend bool) *NewOrder {
 	n := &NewOrder{
 		ClientOrderID: own, Name: s.name, Resend: resend,
 		Side: record.Buy, Instrument: symbol(s.t, f[1]), Account: num[uint64](s.t, f[2]),
-		Offset: map[string]record.Offset{"open": record.Open, "close": record.Close, "close-today": record.CloseToday, "close-any": record.CloseAny, "net": record.Net}[f[3]],
+		Offset: named(record.Offsets(), f[3]),
 	}
 	volume, display, iceberg := strings.Cut(f[4], "/")
 	if n.Volume = num[int64](s.t, volume); iceberg {
@@ -331,9 +338,7 @@ func (s *script) newOrder(f []string, own uint64, resend bool) *NewOrder {
 	if f[0] == "sell" {
 		n.Side = record.Sell
 	}
-	if f[5] == "market" {
-		n.Kind = record.Market
-	} else {
+	if n.Kind = named(record.Kinds(), f[5]); n.Kind == 0 {
 		n.Price = num[int64](s.t, strings.TrimPrefix(f[5], "@"))
 	}
 	if day, is := strings.CutPrefix(f[len(f)-1], "gtd="); is {
@@ -355,6 +360,16 @@ func (s *script) newOrder(f []string, own uint64, resend bool) *NewOrder {
 		n.TimeInForce = map[string]record.TimeInForce{"gfd": record.GFD, "ioc": record.IOC, "fok": record.FOK, "gtc": record.GTC}[f[6]]
 	}
 	return n
+}
+
+// named returns the value with a name, or zero.
+func named[T fmt.Stringer](values []T, name string) (none T) {
+	for _, v := range values {
+		if v.String() == name {
+			return v
+		}
+	}
+	return none
 }
 
 // amend reads: amend X 1 7 [volume] [@price].

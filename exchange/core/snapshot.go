@@ -46,7 +46,8 @@ func (e *Exchange) snapshot(globalSeq uint64) *Snapshot {
 // copyListed begins a snapshot with the parts that no order changes.
 func (e *Exchange) copyListed() *Snapshot {
 	s := &Snapshot{
-		AccountSeq: e.accounts.Seq, Day: e.day, Money: e.money, Participants: e.participants.All(), States: e.participants.States(),
+		AccountSeq: e.accounts.Seq, Day: e.day, Money: e.money, Participants: e.participants.All(),
+		States:  append(e.participants.States(), e.countdowns.Records()...),
 		Markets: make([]Market, len(e.markets)), Former: maps.Clone(e.former),
 	}
 	for _, h := range e.lateUpdates {
@@ -93,7 +94,7 @@ func Restore(s *Snapshot) (*Replayer, error) {
 		e.ledger.Account(uint32(i)).Balance = s.Accounts[i].Balance
 	}
 	for i := range s.States {
-		if err := e.restrict(s.States[i].ParticipantState()); err != nil {
+		if err := e.restoreState(&s.States[i]); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
 		}
 	}

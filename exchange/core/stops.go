@@ -102,12 +102,12 @@ const awaitedRecordsMax = 4096
 // activate matches a triggered order, or cancels it if the exchange would reject it as a new order. It returns false if
 // the outbox has no room.
 func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
-	if s.CancelOwn && !e.fit(now, m, s) {
+	if !e.fit(now, m, s) {
 		return false
 	}
 	d := *s
 	d.Order = s.Active()
-	if d.Kind == record.Market {
+	if !d.Kind.Priced() {
 		d.Price = m.Terms.Protection(d.Side)
 	}
 	if d.Offset == record.Net && e.mustClose(m, d.Order) {
@@ -135,11 +135,22 @@ func (e *Exchange) activate(now int64, m *market.Market, s *order.Stop) bool {
 	return true
 }
 
-// fit reduces a closing stop order to the lots that are left to close. It returns false if the outbox has no room.
-func (e *Exchange) fit(now int64, m *market.Market, s *order.Stop) bool {
+// fitting returns the volume that a triggered order should have, or 0 or less if nothing is left to close.
+func (e *Exchange) fitting(m *market.Market, s *order.Stop) int64 {
+	switch {
+	case s.Offset == record.ClosePosition:
+		return e.ledger.Peek(m.Index, s.AccountIndex).Net(s.Side)
+	case !s.CancelOwn || s.Offset.Opens() || s.Offset.Reduces() || m.Terms.Paired():
+		return s.Remaining
+	}
 	_, free := e.ledger.ToClose(m.Index, &s.Order, s.Remaining)
-	most := free + order.Open(m.Closers(&s.Order, e.ledger.Resting(m.Index, s.AccountIndex)))
-	if s.Offset.Opens() || m.Terms.Paired() || most <= 0 || most >= s.Remaining {
+	return min(s.Remaining, free+order.Open(m.Closers(&s.Order, e.ledger.Resting(m.Index, s.AccountIndex))))
+}
+
+// fit amends a closing stop order to the lots that are left to close. It returns false if the outbox has no room.
+func (e *Exchange) fit(now int64, m *market.Market, s *order.Stop) bool {
+	most := e.fitting(m, s)
+	if most <= 0 || most == s.Remaining {
 		return true
 	}
 	if !e.gw.Begin(1, gateway.Urgent) {

@@ -26,6 +26,9 @@ func (e *Exchange) Submit(now int64, n *NewOrder) (res Result) {
 		if n.ValidUntil != 0 && n.ValidUntil <= e.passed(m, e.day) {
 			return e.Refuse(now, n, risk.BadDay)
 		}
+		if draft.Offset.Reduces() && !e.upgraded() {
+			return e.Refuse(now, n, risk.NotUpgraded)
+		}
 		// A stop order decides when it triggers, unless its account may place only closing orders.
 		if draft.Offset == record.Net && (n.Trigger == 0 || e.participants.Refuses(draft.AccountIndex, record.Net)) && e.mustClose(m, draft) {
 			draft.Offset = m.Terms.Closes(record.CloseAny)
@@ -122,7 +125,7 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	if r := m.Closed(now, d.TimeInForce); r != risk.OK {
 		return nil, r
 	}
-	if r := risk.Priced(&m.Terms, d.Remaining, d.Price, n.PriceFault); r != risk.OK {
+	if r := risk.Priced(&m.Terms, d.Sized(), d.Price, n.PriceFault); r != risk.OK {
 		return nil, r
 	}
 	p := e.ledger.Peek(m.Index, d.AccountIndex)
@@ -134,8 +137,14 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 			return nil, r
 		}
 	}
-	if d.Offset == record.Net {
+	sent := d.Remaining
+	switch {
+	case d.Offset == record.Net:
 		own = m.Overtaken(p, d)
+	case d.Offset.Reduces(): // the further checks see only the lots that can trade
+		if d.Remaining, own, reason = m.CheckReducer(e.ledger, d, n.CancelOwn); reason != risk.OK {
+			return nil, reason
+		}
 	}
 	worst, fills := d.Price, 0
 	if m.Book.Touches(d) {
@@ -157,7 +166,11 @@ func (e *Exchange) admit(now int64, m *market.Market, d *order.Order, n *NewOrde
 	if m.Book.Len() >= e.liveOrdersMax && d.TimeInForce.Rests() {
 		return nil, risk.BookFull
 	}
-	return own, e.begin(m, d, own, fills, class)
+	if reason = e.begin(m, d, own, fills, class); reason == risk.OK && d.Remaining != sent {
+		d.Remaining = sent
+		frozen.At(d, &m.Terms, worst)
+	}
+	return own, reason
 }
 
 // explain adds the amounts needed and available to the rejection of d. old is the order that d replaces, or nil. volume
@@ -188,7 +201,7 @@ func (e *Exchange) begin(m *market.Market, o *order.Order, own []*order.Order, f
 	if e.sweeping { // reject orders until the stopped accounts' orders are cancelled
 		return risk.BacklogFull
 	}
-	if e.gw.TryBegin(len(own)+request.RecordsMax(fills), class) {
+	if e.gw.TryBegin(len(own)+m.Reducers(o)+request.RecordsMax(fills), class) {
 		return risk.OK
 	}
 	if !e.gw.Begin(m.RecordsMax(o, own), class) {
@@ -215,12 +228,19 @@ func (e *Exchange) run(now int64, m *market.Market, o *order.Order, res *Result)
 	res.OrderID, res.ClientOrderID = o.ID, o.ClientOrderID
 	open := o.Remaining
 	if e.fills = e.fills[:0]; m.Book.Touches(o) {
+		excess := e.excess(m, o)
+		o.Remaining -= excess
 		e.fills = m.Book.Match(o, e.fills)
+		o.Remaining += excess
 		res.Turnover, res.Fees = e.book(now, m, o, open)
 	}
 	res.Remaining, res.Filled = o.Remaining, open-o.Remaining
 	taker := o.AccountIndex
-	res.Status = e.place(now, m, o, res.Filled)
+	if o.Offset.Reduces() || m.Reducers(o) > 0 {
+		e.placeAndCut(now, m, o, res)
+	} else {
+		res.Status = e.place(now, m, o, res.Filled)
+	}
 	if len(e.fills) > 0 {
 		e.restate(now, m, taker)
 	}
@@ -280,10 +300,7 @@ func (e *Exchange) place(now int64, m *market.Market, o *order.Order, filled int
 		if o.TimeInForce == record.FOK {
 			why = record.CancelFOK
 		}
-		e.gw.Canceled(&m.Stream, now, o, why)
-		e.ledger.Release(m.Index, o, o.Remaining)
-		m.Release(o)
-		return Canceled
+		return e.drop(now, m, o, why)
 	}
 	e.rest(m, o)
 	if filled > 0 {
@@ -292,9 +309,20 @@ func (e *Exchange) place(now int64, m *market.Market, o *order.Order, filled int
 	return Resting
 }
 
+// drop cancels the remainder of an order that is not in the book.
+func (e *Exchange) drop(now int64, m *market.Market, o *order.Order, why record.CancelReason) Status {
+	e.gw.Canceled(&m.Stream, now, o, why)
+	e.ledger.Release(m.Index, o, o.Remaining)
+	m.Release(o)
+	return Canceled
+}
+
 func (e *Exchange) rest(m *market.Market, o *order.Order) {
 	m.Book.Rest(o)
 	e.ledger.Position(m.Index, o.AccountIndex).Quotes(o.Side).Add(o.Side, o.Price)
+	if o.Offset.Reduces() {
+		m.AddReducer(o)
+	}
 }
 
 // forget unlists and releases an order that has left the book.
@@ -306,6 +334,9 @@ func (e *Exchange) forget(m *market.Market, o *order.Order) {
 // unlist removes an order from its account's quotes.
 func (e *Exchange) unlist(m *market.Market, o *order.Order) {
 	e.ledger.Position(m.Index, o.AccountIndex).Quotes(o.Side).Remove()
+	if o.Offset.Reduces() {
+		m.RemoveReducer(o)
+	}
 }
 
 // restate writes an AccountUpdate for each account that the fills touched: the makers first, then the taker.

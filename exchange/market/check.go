@@ -17,6 +17,8 @@ func (m *Market) CheckLots(l *account.Ledger, p *account.Position, d *order.Orde
 		if needed, free := l.ToClose(m.Index, d, volume); d.Side == record.Sell && needed > free {
 			return risk.InsufficientPosition
 		}
+	case d.Offset.Reduces(): // see CheckReducer
+		return risk.OK
 	case !d.Offset.Opens():
 		return risk.Holdings(t, p, d.Side, d.Offset, volume)
 	case t.PositionLimit > 0:
@@ -59,7 +61,7 @@ func (m *Market) CheckMakers(p *account.Position, d *order.Order, cancelOwn bool
 			return nil, risk.SelfTrade // it would cancel them and then be killed itself
 		}
 	}
-	if d.Kind == record.PostOnly && m.Book.Crosses(d) {
+	if !d.Kind.Takes() && m.Book.Crosses(d) {
 		return nil, risk.WouldTrade
 	}
 	return own, risk.OK
@@ -123,7 +125,7 @@ func (m *Market) Overtaken(p *account.Position, d *order.Order) (closers []*orde
 			counted, left = true, left-d.Remaining
 		}
 		switch {
-		case o.Offset == record.Open || o.ID == d.ID:
+		case o.Offset == record.Open || o.ID == d.ID || o.Offset.Reduces() && counted:
 		case o.Offset != record.Net && o.Remaining > left && counted:
 			closers = append(closers, o)
 		default:

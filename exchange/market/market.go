@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/countinghouse/countinghouse/exchange/account"
 	"github.com/countinghouse/countinghouse/exchange/calendar"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/matching"
@@ -22,9 +23,10 @@ type Market struct {
 	Terms      order.Instrument
 	Index      int // in the order of listing
 	Book       *matching.Book
-	Stops      trigger.List      // stop orders, and orders carried over a settlement
-	Until      map[uint64]uint32 // the last days of GTD orders in the book, by order id
-	Names      map[uint64]string // of orders in the book, by order id; see order.Stop
+	Stops      trigger.List                      // stop orders, and orders carried over a settlement
+	Until      map[uint64]uint32                 // the last days of GTD orders in the book, by order id
+	Names      map[uint64]string                 // of orders in the book, by order id; see order.Stop
+	reducers   map[account.Holder][]*order.Order // the reduce-only orders in the book; see reduce.go
 	Stream     gateway.Stream
 	Seen       Seen
 	Phase      calendar.Phase
@@ -184,14 +186,14 @@ func (m *Market) Closers(d *order.Order, resting int) []*order.Order {
 		return nil
 	}
 	own := slices.DeleteFunc(m.Own(d.AccountIndex, resting), func(o *order.Order) bool {
-		return o.Side != d.Side || o.Offset.Opens() || o.Offset != d.Offset && d.Offset != record.CloseAny
+		return o.Side != d.Side || o.Offset.Opens() || o.Offset.Reduces() || o.Offset != d.Offset && d.Offset != record.CloseAny
 	})
 	slices.SortFunc(own, func(a, b *order.Order) int { return cmp.Compare(b.ID, a.ID) })
 	return own
 }
 
 // RecordsMax returns the maximum number of records for cancelling the orders in own and then matching o. Once they are
-// gone, o can reach the orders behind them.
+// gone, o can reach the orders behind them. Each reducer of its account may be cut.
 func (m *Market) RecordsMax(o *order.Order, own []*order.Order) int {
 	reach := *o
 	for _, gone := range own {
@@ -199,7 +201,7 @@ func (m *Market) RecordsMax(o *order.Order, own []*order.Order) int {
 			reach.Remaining += gone.Remaining
 		}
 	}
-	return len(own) + request.RecordsMax(m.Book.FillsExact(&reach))
+	return len(own) + m.Reducers(o) + request.RecordsMax(m.Book.FillsExact(&reach))
 }
 
 // Own returns an account's resting orders, given their number.

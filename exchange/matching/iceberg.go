@@ -179,12 +179,20 @@ func (b *Book) takeRounds(lv *level, o *order.Order, fills []Fill) []Fill {
 		left -= next
 		first++
 	}
+	// A reduce-only order counts on its place in the queue, so it must not be booked after the orders behind it.
+	for i := range first {
+		if p := &queue[i]; p.Offset.Reduces() && p.visible == p.Remaining {
+			fills = b.takeFrom(p.node, o, p.Remaining, fills)
+		}
+	}
 	fills = b.takeFrom(queue[first].node, o, queue[first].traded(rounds)+left, fills)
 	for i := first + 1; i < len(queue); i++ {
 		fills = b.takeFrom(queue[i].node, o, queue[i].traded(rounds), fills)
 	}
 	for i := range first {
-		fills = b.takeFrom(queue[i].node, o, queue[i].traded(rounds+1), fills)
+		if queue[i].Remaining > 0 {
+			fills = b.takeFrom(queue[i].node, o, queue[i].traded(rounds+1), fills)
+		}
 	}
 	return fills
 }

@@ -267,7 +267,7 @@ func (t *Instrument) LotFee(offset record.Offset, price int64) int64 {
 	if offset == record.Net { // it may open or close
 		return max(t.lotFee(t.FeeOpen, price), t.lotFee(t.FeeClose, price), t.lotFee(t.FeeCloseToday, price))
 	}
-	if t.Closing != record.CloseAsAsked || offset == record.CloseAny { // it may close lots of either leg
+	if t.Closing != record.CloseAsAsked || offset == record.CloseAny || offset.Reduces() { // it may close lots of either leg
 		return max(t.lotFee(t.FeeClose, price), t.lotFee(t.FeeCloseToday, price))
 	}
 	return t.lotFee(t.fee(offset), price)

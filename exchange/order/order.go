@@ -35,6 +35,15 @@ func (o *Order) Become(d *Order) {
 	o.FrozenMargin, o.FrozenFee = d.FrozenMargin, d.FrozenFee
 }
 
+// Sized returns the lots that count for the instrument's limit per order. An order that closes a whole position may
+// exceed that limit.
+func (o *Order) Sized() int64 {
+	if o.Offset == record.ClosePosition {
+		return min(o.Remaining, 1)
+	}
+	return o.Remaining
+}
+
 // Open returns how many lots of the orders are open.
 func Open(orders []*Order) (lots int64) {
 	for _, o := range orders {
@@ -72,7 +81,7 @@ func (s *Stop) Active() Order {
 
 // ActiveForce returns the time in force that an order has once it is active.
 func ActiveForce(k record.Kind, tif record.TimeInForce, t record.Trigger) record.TimeInForce {
-	if t != 0 && k == record.Market && tif.Rests() {
+	if t != 0 && !k.Rests() && tif.Rests() {
 		return record.IOC
 	}
 	return tif

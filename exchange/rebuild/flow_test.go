@@ -212,7 +212,7 @@ func (f *flow) step() {
 func (f *flow) submit() {
 	n := core.NewOrder{
 		Instrument: f.symbol(), Account: f.account(), ClientOrderID: f.ownID(),
-		Side: record.Side(1 + f.rng.IntN(2)), Offset: record.Offset(1 + f.rng.IntN(5)),
+		Side: record.Side(1 + f.rng.IntN(2)), Offset: record.Offset(1 + f.rng.IntN(int(record.Reduce))),
 		Kind: record.Limit, TimeInForce: record.TimeInForce(f.rng.IntN(6)), Volume: int64(1 + f.rng.IntN(12)), CancelOwn: f.rng.IntN(4) == 0,
 	}
 	n.Name = nameOf(n.ClientOrderID)

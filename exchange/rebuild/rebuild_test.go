@@ -127,7 +127,8 @@ func (c *coverage) check(t *testing.T) {
 	for _, why := range risk.Reasons() {
 		switch why {
 		case risk.Overloaded, risk.TooManyRequests, risk.Malformed, risk.UnknownInstrument, risk.UnknownParticipant, risk.OffTick, risk.AccountExists, risk.BadAccount, risk.BadDay,
-			risk.BadPrices, risk.BadTerms, risk.Unavailable, risk.Uncertain, risk.TooOld, risk.NotYourOrder, risk.NotYourAccount:
+			risk.BadPrices, risk.BadTerms, risk.Unavailable, risk.Uncertain, risk.TooOld, risk.NotYourOrder, risk.NotYourAccount,
+			risk.NotUpgraded, risk.TooManyCountdowns:
 			continue // this flow does not cause them
 		}
 		if c.refused[why] == 0 {

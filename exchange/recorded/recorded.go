@@ -108,7 +108,7 @@ func Resting(o *order.Stop, settled uint32) error {
 
 // Entry reports why an order's terms or frozen funds are impossible.
 func Entry(t *order.Instrument, d *order.Order) error {
-	if r := risk.Terms(t, d.Remaining, d.Price); r != risk.OK {
+	if r := risk.Terms(t, d.Sized(), d.Price); r != risk.OK {
 		return fmt.Errorf("order %d: %s", d.ID, r.Message())
 	}
 	if d.FrozenMargin < 0 || d.FrozenFee < 0 || d.FrozenMargin%d.Remaining != 0 || d.FrozenFee%d.Remaining != 0 {
@@ -122,7 +122,7 @@ func Triggered(b *record.OrderInsert, s *order.Stop) error {
 	switch {
 	case s == nil || !s.Elected:
 		return fmt.Errorf("order %d becomes active, but does not wait, or its trigger price was not reached", b.OrderID)
-	case b.Account != s.Account || b.Volume != s.Remaining || b.Price != s.Price && s.Kind != record.Market:
+	case b.Account != s.Account || b.Volume != s.Remaining || b.Price != s.Price && s.Kind.Priced():
 		return fmt.Errorf("order %d of account %d is %d lots at %d by the records before it, but becomes active with %d at %d", s.ID, s.Account, s.Remaining, s.Price, b.Volume, b.Price)
 	}
 	return nil

@@ -11,7 +11,13 @@ import (
 func (n *NewOrder) Order(terms *order.Instrument, d *order.Order) bool {
 	kind, tif := n.defaults()
 	offset := n.Offset
+	if offset == record.ClosePosition && (n.Trigger == 0 || kind.Rests() || n.Volume != 1) {
+		return false
+	}
 	if terms != nil && terms.Spot() {
+		if !n.FitsSpot() {
+			return false
+		}
 		offset = spotOffset(n.Side)
 	}
 	active := order.ActiveForce(kind, tif, n.Trigger)
@@ -27,13 +33,18 @@ func (n *NewOrder) Order(terms *order.Instrument, d *order.Order) bool {
 	if terms == nil {
 		return true
 	}
-	if kind == record.Market {
+	if !kind.Priced() {
 		d.Price = terms.Protection(n.Side)
 	}
-	if !offset.Opens() {
+	if !offset.Opens() && !offset.Reduces() {
 		d.Offset = terms.Closes(offset)
 	}
 	return true
+}
+
+// FitsSpot reports whether a spot order can keep the promise of its offset. Every sale only reduces, and no buy does.
+func (n *NewOrder) FitsSpot() bool {
+	return !n.Offset.Reduces() || n.Offset == record.Reduce && n.Side == record.Sell
 }
 
 // spotOffset returns the offset of a spot order, whatever its sender gave.
@@ -51,7 +62,7 @@ func (n *NewOrder) defaults() (record.Kind, record.TimeInForce) {
 	}
 	if tif == 0 {
 		tif = record.GFD
-		if kind == record.Market {
+		if !kind.Rests() {
 			tif = record.IOC
 		}
 	}

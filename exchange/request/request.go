@@ -22,7 +22,7 @@ type NewOrder struct {
 	Kind        record.Kind        // 0 for Limit
 	TimeInForce record.TimeInForce // 0 for GFD (limit) or IOC (market)
 	Price       int64              // ticks; ignored for a market order, which may trade up or down to the daily limit
-	Volume      int64              // lots
+	Volume      int64              // lots; 1 with record.ClosePosition
 	// CancelOwn cancels the account's own orders on the other side whose prices this one reaches. Without
 	// it, an order that would trade with one of them is refused.
 	CancelOwn bool

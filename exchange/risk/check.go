@@ -12,11 +12,9 @@ import (
 func Form(side record.Side, offset record.Offset, kind record.Kind, tif record.TimeInForce) Reason {
 	switch {
 	case side < record.Buy || side > record.Sell,
-		offset < record.Open || offset > record.Net,
-		kind < record.Limit || kind > record.PostOnly,
+		!offset.Known(),
 		tif < record.GFD || tif > record.GTD,
-		kind == record.Market && tif.Rests(),
-		kind == record.PostOnly && !tif.Rests():
+		!kind.Allows(tif):
 		return Malformed
 	}
 	return OK

@@ -48,7 +48,7 @@ func TestForm(t *testing.T) {
 		{0, record.Open, record.Limit, record.GFD, Malformed},
 		{3, record.Open, record.Limit, record.GFD, Malformed},
 		{record.Buy, 0, record.Limit, record.GFD, Malformed},
-		{record.Buy, record.Net + 1, record.Limit, record.GFD, Malformed},
+		{record.Buy, record.ClosePosition + 1, record.Limit, record.GFD, Malformed},
 		{record.Buy, record.Open, 0, record.GFD, Malformed},
 		{record.Buy, record.Open, record.PostOnly, record.GFD, OK},
 		{record.Buy, record.Open, record.PostOnly, record.IOC, Malformed},

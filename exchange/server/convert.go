@@ -136,9 +136,9 @@ func (s *Server) newOrder(r *pb.SubmitRequest) (*core.NewOrder, *reject) {
 		return n, bad
 	}
 	switch priced := r.Price != "" || r.PriceTicks != 0; {
-	case n.Kind == record.Market && priced:
-		return n, malformed("price: a market order has none; leave price and price_ticks unset")
-	case n.Kind != record.Market && !priced:
+	case !n.Kind.Priced() && priced:
+		return n, malformed("price: a %s order has none; leave price and price_ticks unset", n.Kind)
+	case n.Kind.Priced() && !priced:
 		return n, malformed("price: missing; a limit order needs price or price_ticks")
 	case unknown != nil:
 		return n, unknown
@@ -174,6 +174,7 @@ func trigger(r *pb.SubmitRequest) (record.Trigger, *reject) {
 // numbers as package record, but may leave out the kind of a limit order, and the offset in a spot
 // instrument.
 func form(n *core.NewOrder, r *pb.SubmitRequest, spot bool) *reject {
+	n.Kind = cmp.Or(record.Kind(r.Kind), record.Limit)
 	offsetMin := pb.Offset_OFFSET_OPEN
 	if spot {
 		offsetMin = 0
@@ -181,33 +182,60 @@ func form(n *core.NewOrder, r *pb.SubmitRequest, spot bool) *reject {
 	switch {
 	case r.Side != pb.Side_SIDE_BUY && r.Side != pb.Side_SIDE_SELL:
 		return malformed("side: %s; use SIDE_BUY or SIDE_SELL", r.Side)
-	case r.Offset < offsetMin || r.Offset > pb.Offset_OFFSET_NET:
-		return malformed("offset: %s; use OFFSET_OPEN, OFFSET_CLOSE, OFFSET_CLOSE_TODAY, OFFSET_CLOSE_ANY or OFFSET_NET", r.Offset)
-	case r.Kind < 0 || r.Kind > pb.Kind_KIND_POST_ONLY:
-		return malformed("kind: %s; use KIND_LIMIT, KIND_MARKET or KIND_POST_ONLY", r.Kind)
+	case r.Offset < offsetMin || pb.Offset_name[int32(r.Offset)] == "":
+		return malformed("offset: %s; use %s", r.Offset, choices(pb.Offset_name))
+	case pb.Kind_name[int32(r.Kind)] == "":
+		return malformed("kind: %s; use %s", r.Kind, choices(pb.Kind_name))
 	case r.TimeInForce < 0 || r.TimeInForce > pb.TimeInForce_TIME_IN_FORCE_GTD:
 		return malformed("time_in_force: %s; use TIME_IN_FORCE_GFD, TIME_IN_FORCE_IOC, TIME_IN_FORCE_FOK, TIME_IN_FORCE_GTC or TIME_IN_FORCE_GTD", r.TimeInForce)
-	case r.Kind == pb.Kind_KIND_POST_ONLY && r.TimeInForce != 0 && !record.TimeInForce(r.TimeInForce).Rests():
-		return malformed("time_in_force: a post-only order only rests; use TIME_IN_FORCE_GFD or leave it out")
-	case r.Kind == pb.Kind_KIND_MARKET && r.TimeInForce != 0 && record.TimeInForce(r.TimeInForce).Rests() && r.TriggerPrice == "" && r.TriggerPriceTicks == 0:
-		return malformed("time_in_force: a market order cannot rest; use TIME_IN_FORCE_IOC or TIME_IN_FORCE_FOK")
+	case !n.Kind.Takes() && r.TimeInForce != 0 && !record.TimeInForce(r.TimeInForce).Rests():
+		return malformed("time_in_force: a %s order only rests; use TIME_IN_FORCE_GFD or leave it out", n.Kind)
+	case !n.Kind.Rests() && r.TimeInForce != 0 && record.TimeInForce(r.TimeInForce).Rests() && r.TriggerPrice == "" && r.TriggerPriceTicks == 0:
+		return malformed("time_in_force: a %s order cannot rest; use TIME_IN_FORCE_IOC or TIME_IN_FORCE_FOK", n.Kind)
 	case !order.LastDayFits(record.TimeInForce(r.TimeInForce), r.ValidUntil, 0):
 		return malformed("valid_until: %d; an order with TIME_IN_FORCE_GTD needs its last trading day as yyyymmdd, others have none", r.ValidUntil)
 	}
 	n.Side, n.Offset, n.TimeInForce = record.Side(r.Side), record.Offset(r.Offset), record.TimeInForce(r.TimeInForce)
-	n.Kind = cmp.Or(record.Kind(r.Kind), record.Limit)
 	var bad *reject
 	n.Trigger, bad = trigger(r)
+	if bad == nil && n.Offset.Reduces() {
+		bad = reducer(n, spot)
+	}
 	if bad == nil && r.Display != 0 {
-		return iceberg(r)
+		return iceberg(r, n.Kind)
 	}
 	return bad
 }
 
-// iceberg validates an order's display size.
-func iceberg(r *pb.SubmitRequest) *reject {
+// choices lists the values of an enumeration from 1 on, as "A, B or C".
+func choices(names map[int32]string) string {
+	var all []string
+	for v := int32(1); names[v] != ""; v++ {
+		all = append(all, names[v])
+	}
+	return strings.Join(all[:len(all)-1], ", ") + " or " + all[len(all)-1]
+}
+
+// reducer validates a reduce-only order. One that closes a whole position gets the lot with which it waits.
+func reducer(n *core.NewOrder, spot bool) *reject {
 	switch {
-	case r.Kind == pb.Kind_KIND_MARKET || !record.TimeInForce(r.TimeInForce).Rests():
+	case spot && !n.FitsSpot():
+		return malformed("offset: in a spot instrument, only a sale of a given volume can be reduce-only")
+	case n.Offset != record.ClosePosition:
+	case n.Trigger == 0 || n.Kind.Rests():
+		return malformed("offset: OFFSET_CLOSE_POSITION needs KIND_MARKET and a trigger price; use OFFSET_REDUCE for other orders")
+	case n.Volume != 0:
+		return malformed("volume: %d; an order with OFFSET_CLOSE_POSITION takes the whole position; leave it out", n.Volume)
+	default:
+		n.Volume = 1
+	}
+	return nil
+}
+
+// iceberg validates an order's display size.
+func iceberg(r *pb.SubmitRequest, kind record.Kind) *reject {
+	switch {
+	case !kind.Rests() || !record.TimeInForce(r.TimeInForce).Rests():
 		return malformed("display: %d; only a limit order that can rest shows a part of its lots at a time; leave it out", r.Display)
 	case !order.DisplayFits(record.GFD, r.Display, r.Volume):
 		return malformed("display: %d; use 1 to %d, or leave it out to show all lots", r.Display, min(r.Volume, record.DisplayMax))

@@ -29,6 +29,8 @@ var grpcCodes = map[risk.Reason]codes.Code{
 	risk.BacklogFull:          codes.ResourceExhausted,
 	risk.TooManyRequests:      codes.ResourceExhausted,
 	risk.Overloaded:           codes.ResourceExhausted,
+	risk.TooManyCountdowns:    codes.ResourceExhausted,
+	risk.NotUpgraded:          codes.FailedPrecondition,
 	risk.Unavailable:          codes.Unavailable,
 	risk.Uncertain:            codes.Unknown,
 	risk.TooOld:               codes.Unknown,

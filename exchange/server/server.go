@@ -156,6 +156,7 @@ type Server struct {
 var services = []string{
 	"", pb.OrderEntry_ServiceDesc.ServiceName, pb.MarketData_ServiceDesc.ServiceName,
 	pb.Accounts_ServiceDesc.ServiceName, pb.Participants_ServiceDesc.ServiceName, pb.Control_ServiceDesc.ServiceName, pb.Upgrade_ServiceDesc.ServiceName,
+	pb.Countdowns_ServiceDesc.ServiceName,
 }
 
 // New returns a server that has no exchange yet.
@@ -196,6 +197,7 @@ func (s *Server) serving(age time.Duration) *grpc.Server {
 		grpc.ChainStreamInterceptor(s.sizeStream, s.admitStream),
 	)...)
 	pb.RegisterOrderEntryServer(g, &orderEntry{Server: s})
+	pb.RegisterCountdownsServer(g, &countdowns{Server: s})
 	pb.RegisterUpgradeServer(g, &upgrade{Server: s})
 	pb.RegisterMarketDataServer(g, &marketData{Server: s})
 	pb.RegisterAccountsServer(g, &accounts{Server: s})

@@ -28,7 +28,7 @@ type Snapshot struct {
 	Assets   []account.Asset   // their balances; what is locked follows from the orders
 	// Participants has each account's owner; see Participant. It is shared with the exchange and must not be modified.
 	Participants []record.Symbol
-	States       []record.Record // restrictions, as participant.List.States returns them
+	States       []record.Record // restrictions, as participant.List.States returns them, and then countdowns
 	Markets      []Market        // in the order of listing
 	Former       map[record.Symbol]Former
 	// Answers has the remembered answers, oldest first. It is shared with the exchange and must not be modified.

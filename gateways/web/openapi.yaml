@@ -74,6 +74,41 @@ paths:
                         application/json:
                             schema:
                                 $ref: '#/components/schemas/Status'
+    /v1/accounts/{account}/countdown:
+        post:
+            tags:
+                - Countdowns
+            description: |-
+                CancelAfter starts, renews or stops a countdown. If it runs out, the exchange cancels all resting and stop orders of
+                 the account in the instrument, whoever sent them, and forgets the countdown. After a restart or takeover, each
+                 countdown begins again with its whole timeout. The call can be repeated, and counts against the rate limit like a
+                 cancel. It fails with FailedPrecondition until the cluster's journal has begun.
+            operationId: Countdowns_CancelAfter
+            parameters:
+                - name: account
+                  in: path
+                  required: true
+                  schema:
+                    type: string
+            requestBody:
+                content:
+                    application/json:
+                        schema:
+                            $ref: '#/components/schemas/CancelAfterRequest'
+                required: true
+            responses:
+                "200":
+                    description: OK
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/CancelAfterResponse'
+                default:
+                    description: Default error response
+                    content:
+                        application/json:
+                            schema:
+                                $ref: '#/components/schemas/Status'
     /v1/accounts/{account}/deposits:
         post:
             tags:
@@ -923,6 +958,31 @@ components:
                     description: The levels after the change, best first, or the first snapshot.
                 missed:
                     type: string
+        CancelAfterRequest:
+            type: object
+            properties:
+                account:
+                    type: string
+                instrument:
+                    type: string
+                    description: Empty for all instruments.
+                name:
+                    type: string
+                    description: Up to 64 bytes, so that the clients of an account do not renew or stop each other's countdowns. It may be empty.
+                timeoutMillis:
+                    type: integer
+                    description: 0 stops the countdown. A renewal with the same timeout writes no record.
+                    format: uint32
+            description: Account, instrument and name together identify a countdown.
+        CancelAfterResponse:
+            type: object
+            properties:
+                wasRunning:
+                    type: boolean
+                    description: False if there was no such countdown, for example because it has run out.
+                durable:
+                    type: boolean
+                    description: As in SetTradingResponse.
         CancelAllResponse:
             type: object
             properties:
@@ -1072,6 +1132,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 takerOffset:
@@ -1082,6 +1144,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 makerClientOrderId:
@@ -1170,6 +1234,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 price:
@@ -1222,6 +1288,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 price:
@@ -1248,12 +1316,30 @@ components:
                         - CANCEL_REASON_CARRIED
                         - CANCEL_REASON_STOPPED
                         - CANCEL_REASON_PARTICIPANT_LIMIT
+                        - CANCEL_REASON_REDUCE_ONLY
+                        - CANCEL_REASON_COUNTDOWN
                     type: string
                     format: enum
                 releasedMargin:
                     type: string
                 releasedFee:
                     type: string
+        FeedCountdown:
+            type: object
+            properties:
+                account:
+                    type: string
+                scope:
+                    type: string
+                    description: The instrument whose orders it cancels; empty for all.
+                key:
+                    type: string
+                    description: A hash of its name.
+                timeoutMillis:
+                    type: integer
+                    description: 0 once it was stopped or has run out.
+                    format: uint32
+            description: Countdown means that a dead man's switch of an account has started, changed or ended. Renewals are no events.
         FeedEvent:
             type: object
             properties:
@@ -1298,6 +1384,8 @@ components:
                     $ref: '#/components/schemas/FeedTradingState'
                 settlement:
                     $ref: '#/components/schemas/FeedSettlement'
+                countdown:
+                    $ref: '#/components/schemas/FeedCountdown'
         FeedListing:
             type: object
             properties:
@@ -1334,6 +1422,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 price:
@@ -1459,6 +1549,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 takerOrderId:
@@ -1475,6 +1567,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 currency:
@@ -1703,6 +1797,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 kind:
@@ -1799,6 +1895,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 kind:
@@ -1852,6 +1950,8 @@ components:
                         - CANCEL_REASON_CARRIED
                         - CANCEL_REASON_STOPPED
                         - CANCEL_REASON_PARTICIPANT_LIMIT
+                        - CANCEL_REASON_REDUCE_ONLY
+                        - CANCEL_REASON_COUNTDOWN
                     type: string
                     format: enum
                 rejectReason:
@@ -2237,6 +2337,8 @@ components:
                         - OFFSET_CLOSE_TODAY
                         - OFFSET_CLOSE_ANY
                         - OFFSET_NET
+                        - OFFSET_REDUCE
+                        - OFFSET_CLOSE_POSITION
                     type: string
                     format: enum
                 kind:
@@ -2324,6 +2426,8 @@ tags:
       description: Accounts opens accounts, moves money and reports holdings.
     - name: Control
       description: Control runs the trading day.
+    - name: Countdowns
+      description: Countdowns holds dead man's switches, which cancel the orders of a client that has gone silent.
     - name: Feed
     - name: MarketData
       description: MarketData publishes order books and the drop copy.

@@ -88,7 +88,7 @@ type Server struct {
 
 // services are the exchange's services that a gateway offers. Pair is left out: only exchanges call it.
 var services = []string{
-	pb.OrderEntry_ServiceDesc.ServiceName, pb.MarketData_ServiceDesc.ServiceName,
+	pb.OrderEntry_ServiceDesc.ServiceName, pb.MarketData_ServiceDesc.ServiceName, pb.Countdowns_ServiceDesc.ServiceName,
 	pb.Accounts_ServiceDesc.ServiceName, pb.Participants_ServiceDesc.ServiceName, pb.Control_ServiceDesc.ServiceName,
 }
 

@@ -26,7 +26,7 @@ func (d *Desk) submit(name string, side pb.Side, account *uint64) *cobra.Command
 	var offset string
 	cmd := &cobra.Command{Use: name + " LOTS INSTRUMENT", Short: "Send a limit order to " + name + ", good for the day", Args: cobra.ExactArgs(2)}
 	cmd.Flags().StringVar(&r.Price, "price", "", "the limit, a `decimal` such as 3921.4 (required)")
-	cmd.Flags().StringVar(&offset, "offset", "net", "open, close, close-today, close-any, or net, which closes what it can and opens the rest")
+	cmd.Flags().StringVar(&offset, "offset", "net", "open, close, close-today, close-any, reduce (reduce-only), or net, which closes what it can and opens the rest")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		lots, err := number("LOTS", args[0], 63)
 		r.Account, r.Volume, r.Instrument = *account, int64(lots), args[1]
@@ -37,7 +37,7 @@ func (d *Desk) submit(name string, side pb.Side, account *uint64) *cobra.Command
 		case r.Price == "":
 			return usage("--price: is required")
 		case r.Offset == pb.Offset_OFFSET_UNSPECIFIED:
-			return usage("--offset: %q: use open, close, close-today, close-any or net", offset)
+			return usage("--offset: %q: use open, close, close-today, close-any, reduce or net", offset)
 		}
 		return d.send(cmd, *account, func(ctx context.Context, c pb.OrderEntryClient) (*pb.OrderResponse, error) { return c.Submit(ctx, r) })
 	}

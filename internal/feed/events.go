@@ -70,7 +70,7 @@ func (c *converter) event(ctx context.Context, r *record.Record, shown parts) (*
 	if err := c.findUnits(ctx, r); err != nil {
 		return nil, err
 	}
-	e := &feedpb.Event{Type: typeNames[r.Type], GlobalSeq: r.GlobalSeq, Time: r.Time, Seq: r.Seq}
+	e := &feedpb.Event{Type: typeOf(r), GlobalSeq: r.GlobalSeq, Time: r.Time, Seq: r.Seq}
 	if r.Instrument != accountStream {
 		e.Instrument = r.Instrument.String()
 	}
@@ -95,7 +95,11 @@ func (c *converter) event(ctx context.Context, r *record.Record, shown parts) (*
 	case record.TypeWithdraw:
 		e.Body = &feedpb.Event_Withdrawal{Withdrawal: c.transfer(r.CashMove())}
 	case record.TypeParticipantState:
-		e.Body = &feedpb.Event_Restriction{Restriction: c.restriction(r.ParticipantState())}
+		if b := r.Countdown(); r.IsCountdown() {
+			e.Body = &feedpb.Event_Countdown{Countdown: &feedpb.Countdown{Account: b.Account, Scope: b.Scope.String(), Key: b.Key, TimeoutMillis: b.Millis}}
+		} else {
+			e.Body = &feedpb.Event_Restriction{Restriction: c.restriction(r.ParticipantState())}
+		}
 	case record.TypeInstrumentListed:
 		b := r.InstrumentListed()
 		e.Body = &feedpb.Event_Listing{Listing: &feedpb.Listing{Tick: decimal(int64(b.TickSize), b.Decimals), TickValueMinorUnits: b.TickValue}}

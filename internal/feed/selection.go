@@ -24,9 +24,23 @@ var typeNames = map[record.Type]string{
 	record.TypeTradingState: "trading_state", record.TypeSettlement: "settlement",
 }
 
+// countdownName is the type of events whose record is a ParticipantState, but no restriction.
+const countdownName = "countdown"
+
+// typeOf returns the type of a record's event, empty if it has none.
+func typeOf(r *record.Record) string {
+	if r.IsCountdown() {
+		return countdownName
+	}
+	return typeNames[r.Type]
+}
+
 // ParseType takes the name of an event's type, or of its record's.
 func ParseType(text string) (record.Type, error) {
-	var names []string
+	if text == countdownName {
+		return record.TypeParticipantState, nil
+	}
+	names := []string{countdownName}
 	for t, name := range typeNames {
 		if text == name || text == t.String() {
 			return t, nil
@@ -46,7 +60,7 @@ func (f filter[T]) passes(v T) bool { return len(f) == 0 || f[v] }
 type selection struct {
 	instruments filter[record.Symbol]
 	accounts    filter[uint64]
-	types       filter[record.Type]
+	types       filter[string]
 	sight       *sight
 	units       *units
 }
@@ -55,13 +69,16 @@ func (s Source) selection(ctx context.Context, v Viewer, req *feedpb.FollowReque
 	if n := max(len(req.Instruments), len(req.Accounts), len(req.Types)); n > filterValuesMax {
 		return nil, status.Errorf(codes.InvalidArgument, "a filter has %d values: give at most %d", n, filterValuesMax)
 	}
-	sel := &selection{filter[record.Symbol]{}, filter[uint64]{}, filter[record.Type]{}, newSight(s, v), newUnits(s)}
+	sel := &selection{filter[record.Symbol]{}, filter[uint64]{}, filter[string]{}, newSight(s, v), newUnits(s)}
 	for _, name := range req.Types {
 		t, err := ParseType(name)
 		if err != nil {
 			return nil, err
 		}
-		sel.types[t] = true
+		if name != countdownName {
+			name = typeNames[t]
+		}
+		sel.types[name] = true
 	}
 	for _, name := range req.Instruments {
 		sym, err := s.instrument(ctx, name)
@@ -130,7 +147,7 @@ func (s *selection) events(ctx context.Context, rs []*record.Record) (events []*
 
 func (s *selection) wants(r *record.Record) bool {
 	statesCurrency := r.Type == record.TypeAccountOpened && r.AccountOpened().Account == 0
-	if typeNames[r.Type] == "" || statesCurrency || !s.types.passes(r.Type) || !s.instruments.passes(r.Instrument) {
+	if typeNames[r.Type] == "" || statesCurrency || !s.types.passes(typeOf(r)) || !s.instruments.passes(r.Instrument) {
 		return false
 	}
 	if r.Type == record.TypeTradeExecuted {

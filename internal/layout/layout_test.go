@@ -82,6 +82,7 @@ var allowed = map[string][]string{
 	"internal/move":                  {"record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/sim":                   {"internal/journal", "internal/journal/frame", "internal/pairrules", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/sim/simulate":          {"internal/sim"},
+	"exchange/internal/countdown":    {"record"},
 	"exchange/internal/whole":        {"record"},
 	"internal/samples":               {},
 	"internal/sweep":                 {},
@@ -114,7 +115,7 @@ var allowed = map[string][]string{
 	"exchange/market":          {"record", "exchange/account", "exchange/calendar", "exchange/gateway", "exchange/matching", "exchange/order", "exchange/request", "exchange/risk", "exchange/snapshot", "exchange/trigger"},
 	"exchange/core": {
 		"record", "exchange/answers", "exchange/order", "exchange/account", "exchange/risk", "exchange/matching", "exchange/gateway", "exchange/snapshot",
-		"exchange/calendar", "exchange/frozen", "exchange/market", "exchange/participant", "exchange/recorded", "exchange/request", "exchange/trigger", "exchange/internal/firstrelease",
+		"exchange/calendar", "exchange/frozen", "exchange/market", "exchange/participant", "exchange/recorded", "exchange/request", "exchange/trigger", "exchange/internal/firstrelease", "exchange/internal/countdown",
 	},
 	"exchange/phases":                  {"record", "exchange/calendar", "exchange/core", "exchange/order", "exchange/risk", "exchange/router"},
 	"exchange/router":                  {"internal/wallclock", "record", "exchange/account", "exchange/answers", "exchange/calendar", "exchange/core", "exchange/gateway", "exchange/order", "exchange/risk"},

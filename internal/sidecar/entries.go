@@ -41,7 +41,7 @@ func (p *parser) entry(e *pb.Event) ch.Entry {
 	}
 	if o := e.GetOrder(); o != nil {
 		price := p.required
-		if o.Kind == pb.Kind_KIND_MARKET {
+		if !cmp.Or(enum[ch.Kind](o.Kind), ch.Limit).Priced() {
 			price = p.optional
 		}
 		return ch.Order{

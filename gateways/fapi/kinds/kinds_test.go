@@ -1,9 +1,11 @@
 package kinds
 
 import (
+	"slices"
 	"testing"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 func TestConditional(t *testing.T) {
@@ -50,5 +52,26 @@ func TestForce(t *testing.T) {
 		if got := Force(pb.Kind_KIND_LIMIT, force); got != want {
 			t.Errorf("%s is told as %s", force, got)
 		}
+	}
+}
+
+// An order that is sent as another was reported has the same kind.
+func TestEveryKindIsMapped(t *testing.T) {
+	for _, k := range record.Kinds() {
+		name := Type(pb.Kind(k), pb.Side_SIDE_BUY, 0)
+		if back, _, _ := Parse(name, Force(pb.Kind(k), pb.TimeInForce_TIME_IN_FORCE_GTC)); back != pb.Kind(k) || !slices.Contains(Types(), name) {
+			t.Errorf("%s comes back as %s: give it a spelling of its own in kinds.go", k, back)
+		}
+		if then, _, _ := Conditional(Type(pb.Kind(k), pb.Side_SIDE_BUY, pb.Trigger_TRIGGER_RISE), pb.Side_SIDE_BUY); then != name {
+			t.Errorf("%s has no conditional type in kinds.go", k)
+		}
+	}
+	for _, f := range record.TimesInForce() {
+		if Force(pb.Kind_KIND_LIMIT, pb.TimeInForce(f)) == "" {
+			t.Errorf("%s has no name", f)
+		}
+	}
+	if got := Type(200, pb.Side_SIDE_BUY, 0); got != "UNKNOWN" {
+		t.Errorf("an unknown kind is reported as %s", got)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 )
 
-// Read sets an order's kind, trigger and time in force. Side and price must be set already. Errors are of type
-// *faults.Fault.
+// Read sets an order's kind, trigger and time in force, and its offset if it is reduce-only. Side and price must be set
+// already. Errors are of type *faults.Fault.
 func Read(m wire.Message, o *pb.SubmitRequest) error {
 	if err := ordType(m, o); err != nil {
 		return err
@@ -23,55 +23,12 @@ func Read(m wire.Message, o *pb.SubmitRequest) error {
 	if err := timeInForce(m, o); err != nil {
 		return err
 	}
-	switch m.Get(tags.ExecInst) {
-	case "":
-	case onlyRest:
-		if o.Kind != pb.Kind_KIND_LIMIT {
-			return faults.Malformed(tags.ExecInst, "ExecInst (18): a market order can not only rest")
-		}
-		o.Kind = pb.Kind_KIND_POST_ONLY
-	default:
-		return faults.Wrong(tags.ExecInst, "ExecInst", m.Get(tags.ExecInst), "6 (only rest), or leave it out")
-	}
-	return nil
-}
-
-// ordType reads an order's kind and trigger. The price is set already.
-func ordType(m wire.Message, o *pb.SubmitRequest) error {
-	o.Kind, o.TriggerPrice = pb.Kind_KIND_MARKET, m.Get(tags.StopPx)
-	waits := true
-	switch kind := m.Get(tags.OrdType); kind {
-	case "1":
-		waits = false
-	case "2":
-		o.Kind, waits = pb.Kind_KIND_LIMIT, false
-	case "3":
-	case "4":
-		o.Kind = pb.Kind_KIND_LIMIT
-	case "J": // the opposite of a stop order
-		o.Trigger = pb.Trigger_TRIGGER_FALL
-		if o.Side == pb.Side_SIDE_SELL {
-			o.Trigger = pb.Trigger_TRIGGER_RISE
-		}
-	default:
-		return faults.Wrong(tags.OrdType, "OrdType", kind, "1 (market), 2 (limit), 3 (stop), 4 (stop limit) or J (market if touched)")
-	}
-	switch {
-	case o.Kind == pb.Kind_KIND_MARKET && o.Price != "":
-		return faults.Malformed(tags.Price, "Price (44): a market order has none")
-	case o.Kind == pb.Kind_KIND_LIMIT && o.Price == "":
-		return faults.Missing(tags.Price, "Price")
-	case waits && o.TriggerPrice == "":
-		return faults.Missing(tags.StopPx, "StopPx")
-	case !waits && o.TriggerPrice != "":
-		return faults.Malformed(tags.StopPx, "StopPx (99): leave it out, or use OrdType (40) 3 (stop), 4 (stop limit) or J (market if touched)")
-	}
-	return nil
+	return execInst(m, o)
 }
 
 // timeInForce reads an order's time in force. Its kind is set already.
 func timeInForce(m wire.Message, o *pb.SubmitRequest) error {
-	waits, rests := o.TriggerPrice != "", o.TriggerPrice != "" || o.Kind != pb.Kind_KIND_MARKET
+	waits, rests := o.TriggerPrice != "", o.TriggerPrice != "" || record.Kind(o.Kind).Rests()
 	force, until := m.Get(tags.TimeInForce), m.Get(tags.ExpireDate)
 	switch {
 	case force == "" || force == "0":
@@ -108,48 +65,17 @@ func timeInForce(m wire.Message, o *pb.SubmitRequest) error {
 	return nil
 }
 
-// OrdType returns the OrdType of an order. trigger is 0 unless the order is conditional. FIX 4.4 has no
-// limit-if-touched order, so that is reported as a limit order.
-func OrdType(k record.Kind, side record.Side, trigger record.Trigger) string {
-	stop := record.Fall // the direction that is worse for the order
-	if side == record.Buy {
-		stop = record.Rise
-	}
-	switch market := k == record.Market; {
-	case trigger == 0 && market:
-		return "1"
-	case trigger == stop && market:
-		return "3"
-	case trigger == stop:
-		return "4"
-	case market:
-		return "J"
-	}
-	return "2"
-}
-
 var forces = map[record.TimeInForce]string{record.GFD: "0", record.GTC: "1", record.IOC: "3", record.FOK: "4", record.GTD: "6"}
 
 // TimeInForce returns the TimeInForce of an order.
 func TimeInForce(f record.TimeInForce) string { return forces[f] }
-
-// onlyRest is the ExecInst of a post-only order: participate, do not initiate.
-const onlyRest = "6"
-
-// ExecInst returns the ExecInst of an order, empty for none.
-func ExecInst(k record.Kind) string {
-	if k == record.PostOnly {
-		return onlyRest
-	}
-	return ""
-}
 
 // PositionEffect returns the PositionEffect of an order, empty if its offset is not known.
 func PositionEffect(o record.Offset) string {
 	switch o {
 	case record.Open:
 		return "O"
-	case record.Close, record.CloseToday, record.CloseAny:
+	case record.Close, record.CloseToday, record.CloseAny, record.Reduce, record.ClosePosition:
 		return "C"
 	}
 	return ""

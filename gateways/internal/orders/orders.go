@@ -16,7 +16,7 @@ const (
 	PartlyFilled = "1"
 	Filled       = "2"
 	Canceled     = "4"
-	Expired      = "C" // by its time in force, or because the trading day has ended
+	Expired      = "C" // by its time in force, at the end of the trading day, or with no position left to reduce
 )
 
 // Order is what the records say of an order.
@@ -92,7 +92,7 @@ func (o *Order) cancel(b *record.OrderCancel, name names.Name) {
 	switch b.Reason {
 	case record.CancelCarried:
 		return // it comes back after the settlement
-	case record.CancelIOC, record.CancelFOK, record.CancelEndOfDay:
+	case record.CancelIOC, record.CancelFOK, record.CancelEndOfDay, record.CancelReduceOnly:
 		o.Status = Expired
 	default:
 		o.Status = Canceled

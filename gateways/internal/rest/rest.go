@@ -22,6 +22,7 @@ var routes = map[string]string{
 	"OrderEntry.CancelAll":      "DELETE /v1/accounts/{account}/orders",
 	"OrderEntry.LiveOrders":     "GET /v1/accounts/{account}/orders",
 	"OrderEntry.OrderStatus":    "GET /v1/accounts/{account}/orders/{client_order_id}",
+	"Countdowns.CancelAfter":    "POST /v1/accounts/{account}/countdown",
 	"MarketData.Instruments":    "GET /v1/instruments",
 	"MarketData.Book":           "GET /v1/instruments/{instrument}/book",
 	"MarketData.Books":          "GET /v1/instruments/{instrument}/book/updates",
