@@ -267,3 +267,21 @@ func TestTradersFollowOnlyTheirOwnAccounts(t *testing.T) {
 		}
 	}
 }
+
+func TestFollowShowsReduceOnlyAndCountdowns(t *testing.T) {
+	v := venueOf(t, gatewaytest.Start(t, 1))
+	gateway, _ := v.gateway(nil)
+	v.trade("IF2501", 1, 2, "3921.4")
+	start := v.position()
+	answer, err := http.Post("http://"+gateway+"/v1/accounts/2/countdown", "application/json", strings.NewReader(`{"instrument": "IF2501", "timeoutMillis": 3600000}`))
+	succeed(t, err)
+	succeed(t, answer.Body.Close())
+	_, err = pb.NewOrderEntryClient(v.Exchange).Submit(t.Context(), &pb.SubmitRequest{
+		Instrument: "IF2501", Account: 2, Side: pb.Side_SIDE_SELL, Offset: pb.Offset_OFFSET_REDUCE, Price: "3940", Volume: 3, Durable: true,
+	})
+	succeed(t, err)
+	const countdown = "^countdown account=2 scope=IF2501 .* timeout_millis=3600000"
+	expectEvents(t, v.events(following{After: start}), countdown, "^order .* offset=reduce .* volume=3", "^amend .* offset=reduce .* volume=1")
+	expectEvents(t, v.events(following{Types: []string{"countdown"}}), countdown)
+	expectEvents(t, v.events(following{Types: []string{"restriction"}}))
+}

@@ -76,9 +76,19 @@ func (m *Market) Reducible(l *account.Ledger, o *order.Order) int64 {
 	return m.coverOf(l.Peek(m.Index, o.AccountIndex), o.Side).lots()
 }
 
+// spare returns the cover that is left after all resting orders with the account and side of o. If that is enough, their
+// priority does not matter, and nobody needs to walk the book.
+func (m *Market) spare(p *account.Position, o *order.Order) int64 {
+	opposite := p.Holding(o.Side, record.Open)
+	return m.coverOf(p, o.Side).free - opposite.Volume() - opposite.Opening - order.Open(m.reducers[holderOf(o)])
+}
+
 // Covered returns how many lots of the reducer d are covered at the end of its price's queue, once the closing orders
 // in gone are cancelled. d may be the amended form of a resting order.
 func (m *Market) Covered(p *account.Position, d *order.Order, gone []*order.Order) int64 {
+	if m.spare(p, d) >= d.Remaining {
+		return d.Remaining
+	}
 	c := m.coverOf(p, d.Side)
 	c.free += order.Open(gone)
 	for _, o := range m.ownThrough(p, d) {
@@ -129,13 +139,11 @@ type Cut struct {
 
 // Uncovered returns the cuts that restore the invariant for the account and side of entered.
 func (m *Market) Uncovered(p *account.Position, entered *order.Order) (cuts []Cut) {
-	reducers, side := m.reducers[holderOf(entered)], entered.Side
-	// Spare the walk if the position covers all orders of the side together.
-	c, opposite := m.coverOf(p, side), p.Holding(side, record.Open)
-	if len(reducers) == 0 || order.Open(reducers)+opposite.Opening+opposite.Volume() <= c.free {
+	reducers := m.reducers[holderOf(entered)]
+	if len(reducers) == 0 || m.spare(p, entered) >= 0 {
 		return nil
 	}
-	last := reducers[0]
+	c, last := m.coverOf(p, entered.Side), reducers[0]
 	for _, o := range reducers {
 		if matching.Reaches(last, o.Price) {
 			last = o

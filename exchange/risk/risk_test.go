@@ -52,7 +52,7 @@ func TestForm(t *testing.T) {
 		{record.Buy, record.Open, 0, record.GFD, Malformed},
 		{record.Buy, record.Open, record.PostOnly, record.GFD, OK},
 		{record.Buy, record.Open, record.PostOnly, record.IOC, Malformed},
-		{record.Buy, record.Open, 4, record.GFD, Malformed},
+		{record.Buy, record.Open, record.Kind(len(record.Kinds()) + 1), record.GFD, Malformed},
 		{record.Buy, record.Open, record.Limit, 0, Malformed},
 		{record.Buy, record.Open, record.Limit, record.GTC, OK},
 		{record.Buy, record.Open, record.PostOnly, record.GTD, OK},
