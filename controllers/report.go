@@ -178,7 +178,7 @@ func (p *pass) conditions() {
 		p.condition(v1.ConditionQuorumLost, false, "Quorum", "enough members have their volume")
 	}
 	if n := len(st.RefusedInstruments); n > 0 {
-		p.condition(v1.ConditionAccepted, false, "OwnedByOthers", fmt.Sprintf("%d instruments belong to other shards, such as %s to %s: to move one, remove it there",
+		p.condition(v1.ConditionAccepted, false, "OwnedByOthers", fmt.Sprintf("%d instruments belong to other shards, such as %s to %s: remove one there to move it, or here to leave it",
 			n, st.RefusedInstruments[0].Name, st.RefusedInstruments[0].Owner))
 	} else if n := len(st.Arriving); n > 0 {
 		p.condition(v1.ConditionAccepted, true, "Arriving", fmt.Sprintf("%d instruments have yet to move here", n))

@@ -93,6 +93,11 @@ func printExchanges(p *output.Printer, all []exchangeReport) {
 	for _, x := range all {
 		if x.Error != "" {
 			printWrapped(p, x.Pod, "does not answer: "+x.Error)
+		} else if !slices.ContainsFunc(all, func(y exchangeReport) bool { return y.Role.GetActive() && y.pair() == x.pair() }) {
+			printWrapped(p, x.Pod, "has no active partner; if that lasts, its log says why")
 		}
 	}
 }
+
+// pair returns the pod's name without its ordinal.
+func (x exchangeReport) pair() string { return strings.TrimRight(x.Pod, "0123456789") }

@@ -20,6 +20,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -110,6 +111,12 @@ func newWorld(t *testing.T) *world {
 		},
 		Apply: func(ctx context.Context, c kube.WithWatch, o runtime.ApplyConfiguration, opts ...kube.ApplyOption) error {
 			return w.dryRun(ctx, c, o, opts)
+		},
+		Patch: func(ctx context.Context, c kube.WithWatch, o kube.Object, patch kube.Patch, opts ...kube.PatchOption) error {
+			if u, ok := o.(*unstructured.Unstructured); ok && len(new(kube.PatchOptions).ApplyOptions(opts).DryRun) > 0 {
+				return w.dryRun(ctx, c, kube.ApplyConfigurationFromUnstructured(u), []kube.ApplyOption{kube.DryRunAll})
+			}
+			return c.Patch(ctx, o, patch, opts...)
 		},
 	})
 	w.create(w.healthy())

@@ -30,7 +30,7 @@ func newPlan(s *settings) *cobra.Command {
 		Use:   "plan -f FILE",
 		Short: "Say what applying a file would do to its shards, in steps, without doing it",
 		Long: "Say what applying a file would do to its InstrumentShards, in steps, without doing it. The API server checks\n" +
-			"the file and fills in defaults, as with kubectl apply --server-side --dry-run=server; a field that the file\n" +
+			"the file and fills in defaults, as with kubectl apply --dry-run=server; a field that the file\n" +
 			"leaves out and something else has set stays as it is. The steps come from the code that the operator runs.\n\n" +
 			"Exits with 2 if the API server refuses the file.",
 		Example: "  kubectl countinghouse plan -f futures.yaml",
@@ -99,9 +99,6 @@ type shardPlan struct {
 	decide.Plan
 }
 
-// fieldOwner is the field manager of kubectl apply --server-side.
-const fieldOwner = "kubectl"
-
 // plans plans each shard as if the whole file were applied, because a move takes the edits of two shards.
 func (s *session) plans(ctx context.Context, objects []*unstructured.Unstructured) ([]shardPlan, error) {
 	file := make([]*decide.Situation, len(objects))
@@ -135,7 +132,7 @@ func (s *session) dryRun(ctx context.Context, u *unstructured.Unstructured) (*de
 	case err != nil:
 		return nil, apiError(err)
 	}
-	if err := s.kube.Apply(ctx, kube.ApplyConfigurationFromUnstructured(u), kube.DryRunAll, kube.FieldOwner(fieldOwner), kube.ForceOwnership); err != nil {
+	if err := s.tryApply(ctx, u, in.Live); err != nil {
 		return nil, apiError(err)
 	}
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, in.Wanted); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/resource"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 // request is a change of a shard that the operator carries out.
@@ -58,14 +59,18 @@ func newHibernate(s *settings) *cobra.Command {
 		Use:   "hibernate SHARD",
 		Short: "Delete the pods of a shard and keep its volumes; --off wakes it up",
 		Long: "Delete the pods of a shard and keep its volumes; --off wakes it up. Meanwhile the shard takes no records: an exchange\n" +
-			"keeps them in its outbox, until that is full. The field is spec.hibernated.",
+			"keeps them in its journal, until that is full. Without the shard of __ACCOUNT__, which has the journal, durable\n" +
+			"answers and reports wait. The field is spec.hibernated.",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.request(cmd, args[0], func(*session, *v1.InstrumentShard) (*request, error) {
+			return s.request(cmd, args[0], func(_ *session, now *v1.InstrumentShard) (*request, error) {
 				r.change = func(shard *v1.InstrumentShard) { shard.Spec.Hibernated = !off }
 				r.todo, r.done = outdated, "the shard is awake"
 				if !off {
 					r.todo, r.done = hasPods, "the shard is hibernated"
+					if slices.Contains(now.Status.Instruments, record.AccountStream) {
+						s.printer(cmd).Note("%s has the journal: all durable answers and reports wait until you wake it with --off", now.Name)
+					}
 				}
 				return &r, nil
 			})

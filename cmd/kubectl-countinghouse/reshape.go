@@ -223,6 +223,7 @@ func (r *reshaping) await(ctx context.Context, sess *session, p *output.Printer,
 			return fmt.Errorf("not done after %s, and the operator goes on: %s", r.wait, text)
 		}
 	}
+	p.Note("the operator goes on: see kubectl countinghouse status, or move --call-off")
 	return ctx.Err()
 }
 

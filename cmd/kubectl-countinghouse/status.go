@@ -193,7 +193,7 @@ func next(shard *v1.InstrumentShard) string {
 	case progress == nil:
 		return "the operator has not looked at the shard yet: is it running?"
 	case st.ObservedGeneration < shard.Generation:
-		return "the operator has not seen the latest change yet: is it running?"
+		return "the operator has not seen the latest change yet"
 	case recovery != nil && recovery.Reason == "Refused":
 		return "no recovery: " + recovery.Message
 	case meta.IsStatusConditionTrue(st.Conditions, v1.ConditionQuorumLost) && (recovery == nil || recovery.Status != metav1.ConditionTrue):
@@ -296,6 +296,11 @@ func printReport(p *output.Printer, r *report) {
 	}
 	for _, refused := range r.Refused {
 		printWrapped(p, "refused", fmt.Sprintf("%s belongs to shard %s", refused.Name, refused.Owner))
+	}
+	for _, c := range r.Conditions {
+		if c.Type == v1.ConditionStalled && c.Status == string(metav1.ConditionTrue) && c.Message != r.Next {
+			printWrapped(p, "stalled", c.Message)
+		}
 	}
 	printWrapped(p, "next", r.Next)
 	p.Line("")

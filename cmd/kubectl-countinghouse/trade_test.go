@@ -22,10 +22,16 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/web"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
+	"github.com/countinghouse/countinghouse/internal/apiserver"
 	"github.com/countinghouse/countinghouse/internal/program"
 )
 
-func TestMain(m *testing.M) { gatewaytest.Main(m) }
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
+		gatewaytest.Main(m)
+	}
+	os.Exit(apiserver.Main(m))
+}
 
 func loopback(t *testing.T) net.Listener {
 	t.Helper()

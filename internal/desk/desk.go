@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
@@ -44,6 +45,9 @@ func (s *session) Invoke(ctx context.Context, method string, in, out any, option
 	case codes.InvalidArgument:
 		return usage("%s", answer.Message())
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Unknown:
+		if method == pb.Accounts_Account_FullMethodName {
+			return program.Exit(program.ExitUnavailable, errors.New(answer.Message()))
+		}
 		return uncertain(answer.Message())
 	default:
 		return program.Exit(program.ExitFailed, errors.New(answer.Message()))

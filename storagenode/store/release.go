@@ -23,7 +23,7 @@ func (s *Shard) stubOf(in *instrument, index uint64) (*sharddir.Manifest, error)
 	// A stream that is ahead of the entry shows that this is a replay, and that the entry was refused the first time.
 	if !v.ended() || v.index > index {
 		e := rpcerr.New(storagepb.Code_CODE_INVALID, "instrument %s holds %d records and can not be taken off the shard's list; "+
-			"keep it on the list until it is delisted and an exporter with --keep-hot has trimmed past the delisting, which needs a later record", in.sym, v.lastSeq)
+			"move it to another shard, or keep it on the list until it is delisted and an exporter with --keep-hot has trimmed past the delisting, which needs a later record", in.sym, v.lastSeq)
 		e.Instrument, e.LastSeq = in.sym.String(), v.lastSeq
 		return nil, e
 	}
