@@ -103,7 +103,7 @@ func TestNotesAgreeWithTheSamples(t *testing.T) {
 	want := []string{"kubectl apply --namespace trading", "\n  ---\n", "\n  END\n", "helm install records CHART --namespace trading", "exchange.cluster=countinghouse"}
 	for _, o := range kustomize(t, "../config/samples") {
 		if s, ok := o.typed.(*v1.InstrumentShard); ok {
-			want = append(want, fmt.Sprintf("{name: %s}\n  spec: {cluster: %s, instruments: [%s]", s.Name, s.Spec.Cluster, strings.Join(s.Spec.Instruments, ", ")))
+			want = append(want, fmt.Sprintf("{name: %s}\n  spec: {cluster: %q, instruments: [%s]", s.Name, s.Spec.Cluster, strings.Join(s.Spec.Instruments, ", ")))
 		}
 	}
 	for _, text := range want {

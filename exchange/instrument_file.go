@@ -102,7 +102,7 @@ func (c *Config) fits(set *order.Set, owned func(stream string) bool) error {
 	}
 	for i := range set.Instruments {
 		if sym := set.Instruments[i].Symbol; !owned(sym.String()) {
-			return fmt.Errorf(unowned, sym)
+			return c.Shards.Explain(sym.String(), fmt.Errorf(unowned, sym))
 		}
 	}
 	return nil

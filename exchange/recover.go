@@ -124,7 +124,8 @@ func (r *recovery) checkShards(b *rebuild.Rebuilder) error {
 		switch s := r.client.ShardOf(sym.String()); {
 		case seq == 0 || r.plan.route == byOutbox || s == nil && b.Delisted(sym):
 		case s == nil:
-			return diverged(fmt.Errorf("no shard has %s, which had %d records before: %w: the shard map lacks a shard, or this instrument: add it", sym, seq, rebuild.ErrGap))
+			err := fmt.Errorf("no shard has %s, which had %d records before: %w: the shard map lacks a shard, or this instrument: add it", sym, seq, rebuild.ErrGap)
+			return diverged(r.client.Map().Explain(sym.String(), err))
 		case r.config.Shards.Shard(s.Name) == nil && r.plan.route != byJournal:
 			return fmt.Errorf("shard %s has entered the shard map during the start: start again", s.Name) // not ErrShards, which is retried with the same map
 		}

@@ -3,12 +3,12 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: x-operator
-  namespace: system
+  name: "x-operator"
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -21,7 +21,7 @@ metadata:
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -147,24 +147,24 @@ metadata:
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: system-x-operator}
 subjects:
-  - {kind: ServiceAccount, name: x-operator, namespace: system}
+  - {kind: ServiceAccount, name: "x-operator", namespace: "system"}
 ---
 # Source: countinghouse/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: x-operator-leases
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -187,28 +187,28 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: x-operator-leases
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: x-operator-leases}
 subjects:
-  - {kind: ServiceAccount, name: x-operator, namespace: system}
+  - {kind: ServiceAccount, name: "x-operator", namespace: "system"}
 ---
 # Source: countinghouse/templates/operator.yaml
 apiVersion: v1
 kind: Service
 metadata:
   name: x-operator-metrics
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -216,7 +216,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
   ports:
     - {name: metrics, port: 8080, targetPort: metrics, protocol: TCP}
 ---
@@ -225,11 +225,11 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: x-operator
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -239,7 +239,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: operator
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   template:
     metadata:
       labels:
@@ -250,7 +250,7 @@ spec:
         app.kubernetes.io/version: 0.1.0
         helm.sh/chart: countinghouse-0.1.0
     spec:
-      serviceAccountName: x-operator
+      serviceAccountName: "x-operator"
       enableServiceLinks: false
       terminationGracePeriodSeconds: 20
       securityContext:
@@ -309,7 +309,7 @@ metadata:
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -348,7 +348,7 @@ metadata:
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -417,7 +417,7 @@ metadata:
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -443,7 +443,7 @@ metadata:
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -477,11 +477,11 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: x-test
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: test
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"

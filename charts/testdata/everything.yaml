@@ -4,11 +4,11 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: x-operator
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -18,7 +18,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: operator
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   policyTypes: [Ingress, Egress]
   ingress:
     - ports:
@@ -53,11 +53,11 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: x-exchange
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -68,7 +68,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: exchange
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
     matchExpressions:
       - {key: countinghouse.io/unsafe-to-stop, operator: DoesNotExist}
 ---
@@ -79,11 +79,11 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: x-exchange-unsafe-to-stop
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -94,7 +94,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: exchange
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
     matchExpressions:
       - {key: countinghouse.io/unsafe-to-stop, operator: Exists}
 ---
@@ -103,11 +103,11 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: x-gateway
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -118,18 +118,18 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: gateway
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
 ---
 # Source: countinghouse/templates/operator.yaml
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: x-operator
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -140,18 +140,18 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: operator
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
 ---
 # Source: countinghouse/templates/exchange.yaml
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: x-exchange
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -162,11 +162,11 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: x-history
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -176,12 +176,12 @@ metadata:
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: x-operator
-  namespace: system
+  name: "x-operator"
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -193,11 +193,11 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: x-exchange-instruments
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -213,11 +213,11 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: x-dashboard
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -1561,11 +1561,11 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: system-x-operator
-  namespace: trading
+  namespace: "trading"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -1689,11 +1689,11 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: system-x-operator
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -1817,11 +1817,11 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: x-operator-leases
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -1845,65 +1845,65 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: system-x-operator
-  namespace: trading
+  namespace: "trading"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: system-x-operator}
 subjects:
-  - {kind: ServiceAccount, name: x-operator, namespace: system}
+  - {kind: ServiceAccount, name: "x-operator", namespace: "system"}
 ---
 # Source: countinghouse/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: system-x-operator
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: system-x-operator}
 subjects:
-  - {kind: ServiceAccount, name: x-operator, namespace: system}
+  - {kind: ServiceAccount, name: "x-operator", namespace: "system"}
 ---
 # Source: countinghouse/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: x-operator-leases
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
     team: records
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: x-operator-leases}
 subjects:
-  - {kind: ServiceAccount, name: x-operator, namespace: system}
+  - {kind: ServiceAccount, name: "x-operator", namespace: "system"}
 ---
 # Source: countinghouse/templates/exchange.yaml
 apiVersion: v1
 kind: Service
 metadata:
   name: x-exchange
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -1914,7 +1914,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
   ports:
     - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
     - {name: metrics, port: 7071, targetPort: metrics, protocol: TCP}
@@ -1926,11 +1926,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-exchange-readers
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -1940,7 +1940,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     countinghouse.io/reads: "true"
   ports:
     - {name: grpc, port: 7070, targetPort: readers, protocol: TCP}
@@ -1952,11 +1952,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-exchange-0
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -1967,7 +1967,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     statefulset.kubernetes.io/pod-name: x-exchange-0
   ports:
     - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
@@ -1979,11 +1979,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-exchange-1
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -1994,7 +1994,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     statefulset.kubernetes.io/pod-name: x-exchange-1
   ports:
     - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
@@ -2005,11 +2005,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-exchange-pods
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2021,7 +2021,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
   ports:
     - {name: grpc, port: 7070, targetPort: grpc, protocol: TCP}
 ---
@@ -2030,11 +2030,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-gateway
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2045,7 +2045,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
   ports:
     - {name: https, port: 443, targetPort: https, protocol: TCP}
 ---
@@ -2055,11 +2055,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-gateway-fix-0
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2069,7 +2069,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     statefulset.kubernetes.io/pod-name: x-gateway-0
   ports:
     - {name: fix, port: 9878, targetPort: fix, protocol: TCP}
@@ -2080,11 +2080,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-gateway-fix-1
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2094,7 +2094,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     statefulset.kubernetes.io/pod-name: x-gateway-1
   ports:
     - {name: fix, port: 9878, targetPort: fix, protocol: TCP}
@@ -2104,11 +2104,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-history
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2118,7 +2118,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
   ports:
     - {name: postgresql, port: 5432, targetPort: postgresql, protocol: TCP}
     - {name: flight-sql, port: 5433, targetPort: flight-sql, protocol: TCP}
@@ -2128,11 +2128,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-history-checkpoints
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2141,7 +2141,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
   ports:
     - {name: checkpoints, port: 7300, targetPort: checkpoints, protocol: TCP}
 ---
@@ -2150,11 +2150,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-history-catalog
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2163,7 +2163,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
   ports:
     - {name: catalog, port: 8181, targetPort: catalog, protocol: TCP}
 ---
@@ -2172,11 +2172,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: x-operator-metrics
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2185,7 +2185,7 @@ spec:
   selector:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
   ports:
     - {name: metrics, port: 8080, targetPort: metrics, protocol: TCP}
 ---
@@ -2195,11 +2195,11 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: x-history
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2210,7 +2210,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: history
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   template:
     metadata:
       labels:
@@ -2258,7 +2258,7 @@ spec:
               valueFrom:
                 resourceFieldRef: {resource: limits.memory}
           envFrom:
-            - secretRef: {name: history-s3}
+            - secretRef: {name: "history-s3"}
           ports:
             - {name: metrics, containerPort: 7200, protocol: TCP}
             - {name: catalog, containerPort: 8181, protocol: TCP}
@@ -2308,7 +2308,7 @@ spec:
             - {name: AWS_REGION, value: "eu-1"}
             - {name: AWS_ENDPOINT_URL, value: "https://s3.example"}
           envFrom:
-            - secretRef: {name: history-s3}
+            - secretRef: {name: "history-s3"}
           ports:
             - {name: postgresql, containerPort: 5432, protocol: TCP}
             - {name: flight-sql, containerPort: 5433, protocol: TCP}
@@ -2347,14 +2347,14 @@ spec:
           configMap: {name: demo-shards}
         - name: tls
           secret:
-            secretName: demo-exporter-tls
+            secretName: "demo-exporter-tls"
         - name: authorities
           secret:
-            secretName: s3-ca
+            secretName: "s3-ca"
             items: [{key: ca.crt, path: ca.crt}]
         - name: catalog
           secret:
-            secretName: history-catalog
+            secretName: "history-catalog"
         # Records that are read back from the lake, 2 GiB at most, and copies of its files.
         - name: exporter-tmp
           emptyDir: {}
@@ -2363,18 +2363,18 @@ spec:
           emptyDir: {}
         - name: passwords
           secret:
-            secretName: history-passwords
+            secretName: "history-passwords"
 ---
 # Source: countinghouse/templates/operator.yaml
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: x-operator
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2385,7 +2385,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: operator
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   template:
     metadata:
       labels:
@@ -2397,7 +2397,7 @@ spec:
         helm.sh/chart: countinghouse-0.1.0
         team: records
     spec:
-      serviceAccountName: x-operator
+      serviceAccountName: "x-operator"
       enableServiceLinks: false
       terminationGracePeriodSeconds: 20
       imagePullSecrets:
@@ -2451,7 +2451,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-      priorityClassName: system-cluster-critical
+      priorityClassName: "system-cluster-critical"
       nodeSelector:
         disk: ssd
 ---
@@ -2462,11 +2462,11 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: x-exchange
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2479,7 +2479,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: exchange
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   template:
     metadata:
       labels:
@@ -2615,7 +2615,7 @@ spec:
             name: x-exchange-instruments
         - name: tls
           secret:
-            secretName: demo-exchange-tls
+            secretName: "demo-exchange-tls"
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -2626,7 +2626,7 @@ spec:
                   matchLabels:
                     app.kubernetes.io/name: countinghouse
                     app.kubernetes.io/component: exchange
-                    app.kubernetes.io/instance: x
+                    app.kubernetes.io/instance: "x"
   # What an outbox holds may be stored nowhere else yet: the claims stay when the chart is
   # uninstalled.
   volumeClaimTemplates:
@@ -2639,7 +2639,7 @@ spec:
           team: records
       spec:
         accessModes: [ReadWriteOnce]
-        storageClassName: fast
+        storageClassName: "fast"
         resources:
           requests: {storage: 10Gi}
 ---
@@ -2648,11 +2648,11 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: x-gateway
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2677,7 +2677,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: gateway
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   template:
     metadata:
       labels:
@@ -2777,14 +2777,14 @@ spec:
                   matchLabels:
                     app.kubernetes.io/name: countinghouse
                     app.kubernetes.io/component: gateway
-                    app.kubernetes.io/instance: x
+                    app.kubernetes.io/instance: "x"
 ---
 # Source: countinghouse/templates/shards.yaml
 apiVersion: countinghouse.io/v1
 kind: InstrumentShard
 metadata:
-  name: futures
-  namespace: system
+  name: "futures"
+  namespace: "system"
   labels:
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
@@ -2806,11 +2806,11 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: x-storage-nodes
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2833,11 +2833,11 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: x-exchange
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: exchange
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2847,7 +2847,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: exchange
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   podMetricsEndpoints:
     - {port: metrics, path: /metrics, interval: 15s}
     - {port: sub-metrics, path: /metrics, interval: 15s}
@@ -2857,11 +2857,11 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: x-gateway
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2871,7 +2871,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: gateway
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   podMetricsEndpoints:
     - {port: metrics, path: /metrics, interval: 15s}
 ---
@@ -2880,11 +2880,11 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: x-history
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: history
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -2894,7 +2894,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: history
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   podMetricsEndpoints:
     - {port: metrics, path: /metrics, interval: 15s}
     - {port: sql-metrics, path: /metrics, interval: 15s}
@@ -2903,12 +2903,12 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: x
-  namespace: system
+  name: "x"
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -3173,11 +3173,11 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: x-operator
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: operator
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"
@@ -3188,7 +3188,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: countinghouse
       app.kubernetes.io/component: operator
-      app.kubernetes.io/instance: x
+      app.kubernetes.io/instance: "x"
   endpoints:
     # Keep the metrics' namespace label: it is the shard's namespace, not the operator's.
     - {port: metrics, path: /metrics, honorLabels: true, interval: 30s}
@@ -3198,11 +3198,11 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: x-test
-  namespace: system
+  namespace: "system"
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: test
-    app.kubernetes.io/instance: x
+    app.kubernetes.io/instance: "x"
     helm.sh/chart: countinghouse-0.1.0
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.1.0"

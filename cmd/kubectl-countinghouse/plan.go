@@ -22,6 +22,7 @@ import (
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/yamlfile"
 )
 
 func newPlan(s *settings) *cobra.Command {
@@ -83,6 +84,10 @@ func readFile(in io.Reader, name string) ([]*unstructured.Unstructured, error) {
 			return nil, fmt.Errorf("-f %s: %w", name, err)
 		}
 		if u.GetKind() == "InstrumentShard" && strings.HasPrefix(u.GetAPIVersion(), v1.GroupVersion.Group+"/") {
+			// A plan for the names as they were typed would not be what kubectl applies.
+			if err := yamlfile.CheckQuotes[v1.InstrumentShard](doc); err != nil {
+				return nil, fmt.Errorf("-f %s: InstrumentShard number %d: %w", name, len(out)+1, err)
+			}
 			out = append(out, u)
 		}
 	}

@@ -2,7 +2,6 @@ package order
 
 import (
 	_ "embed" // the default set
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -73,25 +72,20 @@ func ReadFile(path string) ([]byte, error) {
 	return text, nil
 }
 
-// text accepts only a YAML string: an unquoted 0.1 would pass through a float64 first.
-type text struct{ raw json.RawMessage }
+// text is a scalar as it was typed, so that a decimal never passes through a float64. raw is nil if the field is missing.
+type text struct{ raw []byte }
 
-// UnmarshalJSON keeps the value as written. read checks it, because read knows the
-// field's name.
-func (x *text) UnmarshalJSON(b []byte) error {
-	x.raw = append(x.raw[:0], b...)
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (x *text) UnmarshalText(b []byte) error {
+	x.raw = append([]byte{}, b...)
 	return nil
 }
 
 func (x text) read(field string) (string, error) {
-	var s string
-	switch {
-	case x.raw == nil:
+	if x.raw == nil {
 		return "", fmt.Errorf("%s: missing", field)
-	case json.Unmarshal(x.raw, &s) != nil:
-		return "", fmt.Errorf("%s: %s is not text; write decimals in quotes, like \"0.2\"", field, x.raw)
 	}
-	return s, nil
+	return string(x.raw), nil
 }
 
 func (x text) decimal(field string) (decimal, error) {
@@ -228,7 +222,7 @@ func (f *fileSet) set() (Set, error) {
 		}
 		name, err := f.Instruments[i].Calendar.read("calendar")
 		if err != nil || calendars[name] == nil {
-			return Set{}, fmt.Errorf("instruments[%d]: %s: calendar: %s is not the name of one of calendars", i, added[0].Symbol, f.Instruments[i].Calendar.raw)
+			return Set{}, fmt.Errorf("instruments[%d]: %s: calendar: %q is not the name of one of calendars", i, added[0].Symbol, f.Instruments[i].Calendar.raw)
 		}
 		for k := range added {
 			set.Calendars[added[k].Symbol] = calendars[name]

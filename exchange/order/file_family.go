@@ -1,7 +1,6 @@
 package order
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,10 +19,7 @@ func given[T any](field *T) (value T) {
 	return value
 }
 
-func textOf(s string) text {
-	raw, _ := json.Marshal(s) // a string cannot fail
-	return text{raw}
-}
+func textOf(s string) text { return text{[]byte(s)} }
 
 func (f *fileSet) checkFamilies() error {
 	for _, name := range slices.Sorted(maps.Keys(f.Families)) {
@@ -42,7 +38,7 @@ func (f *fileSet) inherit(entry *fileInstrument) error {
 	name, err := entry.Family.read("family")
 	family, known := f.Families[name]
 	if err != nil || !known {
-		return fmt.Errorf("family: %s is not the name of one of families", entry.Family.raw)
+		return fmt.Errorf("family: %q is not the name of one of families", entry.Family.raw)
 	}
 	to, from := reflect.ValueOf(entry).Elem(), reflect.ValueOf(family)
 	for i := range to.NumField() {

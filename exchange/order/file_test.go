@@ -114,7 +114,6 @@ func TestFileErrors(t *testing.T) {
 	for _, c := range []struct{ old, becomes, says string }{
 		{`close_today: "0.00023"}`, `close_today: "0.00023", per_lot: {open: "0.001", close: "0", close_today: "0"}}`, "fees.per_lot.open: must be a whole number of 1/100"},
 		{`{per: turnover, open: "0.000023", close: "0.000023", close_today: "0.00023"}`, `{per: lot, open: "1", close: "1", close_today: "1", per_lot: {open: "1"}}`, "fees.per_lot: fees.per says"},
-		{`tick: "0.2"`, `tick: 0.2`, "tick: 0.2 is not text; write decimals in quotes"},
 		{`tick: "0.2"`, `tick: "0,2"`, "tick: \"0,2\": not a decimal number"},
 		{`tick: "0.2"`, `tick: "0"`, "tick: must be above zero"},
 		{`tick: "0.2"`, ``, "tick: missing"},
@@ -206,4 +205,18 @@ func FuzzParseSet(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestQuotesAreOptional(t *testing.T) {
+	quoted := strings.NewReplacer("IF2501", `"000001"`, "IC2501", `"ON"`).Replace(string(defaultFile))
+	want, err := ParseSet([]byte(quoted))
+	got, bare := ParseSet([]byte(strings.ReplaceAll(quoted, `"`, "")))
+	if err != nil || bare != nil {
+		t.Fatal(err, bare)
+	}
+	for i := range want.Instruments {
+		if got.Instruments[i] != want.Instruments[i] {
+			t.Errorf("%+v, want %+v", got.Instruments[i], want.Instruments[i])
+		}
+	}
 }

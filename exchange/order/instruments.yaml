@@ -1,5 +1,5 @@
 # The instruments of one exchange. Account balances, and prices of instruments without a quote asset, are in one
-# currency, counted in whole minor units. Write decimals in quotes.
+# currency, counted in whole minor units.
 #
 # name              1 to 16 letters, digits, '.', '-', '_', '/'
 # contracts         instead of name, for many instruments with the same terms: their names, each with an optional

@@ -65,7 +65,7 @@ func TestPairErrors(t *testing.T) {
 		{"base: ETH", "", "ETHBTC: base: missing"},
 		{"base: ETH", "base: USDT", "ETHBTC: base: is the exchange's currency"},
 		{"base: ETH", "base: BTC", "base and quote assets must differ"},
-		{"base: ETH", "base: 7", "base: 7 is not text"},
+		{"base: ETH", "base: [7]", "base: expected text"},
 		{"base: ETH", "base: ETH 2", `base: instrument "ETH 2"`},
 		{"base: ETH", "base: ETH\n    closing: next-day", "closing: a base asset can be sold at once"},
 		{"base: ETH", "base: ETH\n    long_margin: \"1\"", "spot: buyers pay in full"},

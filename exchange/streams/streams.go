@@ -109,8 +109,8 @@ func (e Ends) add(c *client.Client, shard string, from client.Replica, answer *s
 			if st.LastSeq == 0 || st.Released {
 				continue
 			}
-			return fmt.Errorf("shard %s holds %d records of %s, which the shard map does not give it: correct the shard map",
-				shard, st.LastSeq, st.Instrument)
+			return c.Map().Explain(st.Instrument, fmt.Errorf("shard %s holds %d records of %s, which the shard map does not give it: correct the shard map",
+				shard, st.LastSeq, st.Instrument))
 		}
 		e[sym] = End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
 			CompleteThrough: answer.CompleteThrough, DeliveryEpoch: answer.DeliveryEpoch,

@@ -291,8 +291,8 @@ var allowed = map[string][]string{
 	"lab/takeover":           {"internal/resend", "internal/atomicfile", "lab/localcluster", "record", "exchange", "exchange/exchangepb", "exchange/order", "exchange/risk", "exchange/server", "storagenode/client"},
 	"lab/playground":         {"internal/resend", "lab/", "internal/output", "record", "exchange/", "gateways/web"},
 	"lab/orderflow":          {"record"},
-	"lab/orderflow/":         {"record", "lab/orderflow"},
-	"lab/orderflow/recorded": {"record", "lab/orderflow", "lab/orderflow/l3", "lab/orderflow/lobster", "exchange/order", "exchange/risk", "exchange/core"},
+	"lab/orderflow/":         {"record", "lab/orderflow", "lab/orderflow/internal/table"},
+	"lab/orderflow/recorded": {"record", "exchange/matching", "lab/orderflow", "lab/orderflow/internal/", "lab/orderflow/l3", "lab/orderflow/lobster", "exchange/order", "exchange/risk", "exchange/core"},
 	"lab/orderflow/player":   {"record", "lab/orderflow", "lab/orderflow/synthetic", "exchange/order", "exchange/risk", "exchange/gateway", "exchange/core"},
 
 	"cmd/storagenode":   {"storagenode/node", "version"},
@@ -301,7 +301,7 @@ var allowed = map[string][]string{
 	"cmd/operator":      {"internal/program", "api/v1", "config/crd", "controllers", "controllers/departure", "controllers/hold", "controllers/readers", "controllers/reclaim", "controllers/resource", "controllers/shardmap", "controllers/shardmetrics", "version"},
 	"cmd/countinghouse": {"internal/sidecar", "internal/placement", "internal/move", "feedpb", "internal/feed", "internal/desk", "internal/mapedit", "internal/connlimit", "cmd/countinghouse/", "internal/output", "internal/program", "identity", "record", "exchange", "exchange/", "lab/", "storagenode/", "version"},
 	"cmd/kubectl-countinghouse": {
-		"internal/desk", "internal/connlimit", "internal/sleep", "record", "internal/output", "internal/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
+		"internal/yamlfile", "internal/desk", "internal/connlimit", "internal/sleep", "record", "internal/output", "internal/program", "cmd/countinghouse/replicas", "cmd/countinghouse/roles", "exchange/exchangepb", "api/v1", "controllers/decide", "controllers/podstate", "controllers/resource",
 		"identity", "storagenode/client", "storagenode/storagepb", "version",
 	},
 	"cmd/countinghouse/instruments":   {"exchange/order", "exchange/venues", "internal/output", "internal/program"},

@@ -4,58 +4,59 @@ package yamlfile
 import (
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
-	yamlv2 "go.yaml.in/yaml/v2"
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v3"
 )
 
-// Decode reads one YAML document into a pointer to a struct with JSON tags. Unknown or repeated fields and further
-// documents are errors. An error names the field, as in "shards[0].members", and says what belongs there.
+// Decode reads one YAML document into a pointer to a struct with JSON tags. The type of a field decides what its scalar
+// means: a string or an encoding.TextUnmarshaler gets 000001, ON or 0.10 as it was typed. Unknown or repeated fields and
+// further documents are errors. An error names the field, as in "shards[0].members", and says what belongs there.
 func Decode(b []byte, into any) error {
-	if err := yaml.UnmarshalStrict(b, into); err != nil {
-		// The library's error names Go types, and no position in a list.
-		var document any
-		exact := func(d *json.Decoder) *json.Decoder { d.UseNumber(); return d }
-		if syntax := yaml.UnmarshalStrict(b, &document, exact); syntax != nil {
-			why := strings.NewReplacer("error converting YAML to JSON:", "", "yaml:", "", "json:", "").Replace(syntax.Error())
-			if strings.Contains(why, "UTF-8") && !utf8.Valid(b) {
-				line := 1 + slices.IndexFunc(bytes.Split(b, []byte("\n")), func(line []byte) bool { return !utf8.Valid(line) })
-				why = fmt.Sprintf("line %d is in another encoding: save the file as UTF-8", line)
-			}
-			return fmt.Errorf("invalid YAML: %s", strings.Join(strings.Fields(why), " "))
-		}
-		if plain := mismatch("", document, reflect.TypeOf(into)); plain != nil {
-			return plain
-		}
+	root, err := parse(b)
+	if err != nil {
 		return err
 	}
-	if oneDocument(b) {
-		return nil
-	}
-	d := yamlv2.NewDecoder(bytes.NewReader(b))
-	if d.Decode(new(any)) == nil && !errors.Is(d.Decode(new(any)), io.EOF) {
-		return errors.New(`more than one YAML document: take out the line "---" and what follows it`)
-	}
-	return nil
+	return newDecoder(b).value("", root, reflect.ValueOf(into).Elem())
 }
 
-// firstField matches a text that begins, after comments, with a field in the first column.
-var firstField = regexp.MustCompile(`\A(?:(?:#[ -~]*)?\n)*\w+:\s`)
+// parse returns the content of the only document, which is null in an empty file.
+func parse(b []byte) (*yaml.Node, error) {
+	var document yaml.Node
+	d := yaml.NewDecoder(bytes.NewReader(b))
+	switch err := d.Decode(&document); {
+	case errors.Is(err, io.EOF):
+		return &document, nil
+	case err != nil:
+		return nil, fmt.Errorf("invalid YAML: %s", cause(b, strings.TrimPrefix(err.Error(), "yaml: ")))
+	case !errors.Is(d.Decode(new(yaml.Node)), io.EOF):
+		return nil, errors.New(`more than one YAML document: take out the line "---" and what follows it`)
+	}
+	return document.Content[0], nil
+}
 
-// oneDocument reports whether a text cannot have a second document, which spares a large file a second parse. Fields in
-// the first column go on until a document marker or a directive.
-func oneDocument(b []byte) bool {
-	return firstField.Match(b) && !slices.ContainsFunc([]string{"---", "...", "%"}, func(end string) bool { return bytes.Contains(b, []byte(end)) })
+// cause explains a syntax error that comes from the way in which a file was saved or copied.
+func cause(b []byte, syntax string) string {
+	lineWith := func(fault func(string) bool) int { return 1 + slices.IndexFunc(strings.Split(string(b), "\n"), fault) }
+	if line := lineWith(func(s string) bool { return !utf8.ValidString(s) }); line > 0 && (strings.Contains(syntax, "UTF-8") || strings.Contains(syntax, "Unicode")) {
+		return fmt.Sprintf("line %d is in another encoding: save the file as UTF-8", line)
+	}
+	if line := lineWith(func(s string) bool { return strings.HasPrefix(s, "```") }); line > 0 {
+		return fmt.Sprintf("line %d is a Markdown code fence: take it out", line)
+	}
+	if line := lineWith(func(s string) bool { return strings.Contains(s, "\u00a0") }); line > 0 {
+		return fmt.Sprintf("%s; line %d has a no-break space: type a plain one", syntax, line)
+	}
+	if line := lineWith(func(s string) bool { return strings.HasPrefix(strings.TrimLeft(s, " "), "\t") }); line > 0 && !strings.Contains(syntax, "tab") {
+		return fmt.Sprintf("%s; line %d is indented with a tab: use spaces", syntax, line)
+	}
+	return syntax
 }
 
 // inflatedBytesMax bounds the text of a compressed file.
@@ -75,79 +76,4 @@ func Inflate(b []byte) ([]byte, error) {
 		return nil, fmt.Errorf("more than %d bytes once it is decompressed", inflatedBytesMax)
 	}
 	return text, err
-}
-
-// mismatch describes the first part of the value at path that does not fit into a t. It returns nil if all parts fit.
-func mismatch(path string, value any, t reflect.Type) error {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	text, _ := json.Marshal(value) // it came from JSON, which is also YAML
-	if yaml.UnmarshalStrict(text, reflect.New(t).Interface()) == nil {
-		return nil
-	}
-	switch parts := value.(type) {
-	case []any:
-		for i := 0; t.Kind() == reflect.Slice && i < len(parts); i++ {
-			if err := mismatch(fmt.Sprintf("%s[%d]", path, i), parts[i], t.Elem()); err != nil {
-				return err
-			}
-		}
-	case map[string]any:
-		if t.Kind() == reflect.Struct || t.Kind() == reflect.Map {
-			return fieldMismatch(path, parts, t)
-		}
-	}
-	return errorAt(path, "expected %s, not %.60s", expected(t), text)
-}
-
-// fieldMismatch is mismatch for a struct or a map.
-func fieldMismatch(path string, values map[string]any, t reflect.Type) error {
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		var field reflect.Type
-		if t.Kind() == reflect.Map {
-			field = t.Elem()
-		} else if field = fields(t)[strings.ToLower(name)]; field == nil {
-			return errorAt(path, "unknown field %q: expected %s", name, expected(t))
-		}
-		if err := mismatch(strings.TrimPrefix(path+"."+name, "."), values[name], field); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func errorAt(path, format string, args ...any) error {
-	if path == "" {
-		return fmt.Errorf(format, args...)
-	}
-	return fmt.Errorf("%s: %s", path, fmt.Sprintf(format, args...))
-}
-
-// fields returns the types of a struct's fields by their names in the file.
-func fields(t reflect.Type) map[string]reflect.Type {
-	types := map[string]reflect.Type{}
-	for _, f := range reflect.VisibleFields(t) {
-		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
-			types[name] = f.Type
-		}
-	}
-	return types
-}
-
-func expected(t reflect.Type) string {
-	switch t.Kind() {
-	case reflect.Struct:
-		return "the fields " + strings.Join(slices.Sorted(maps.Keys(fields(t))), ", ")
-	case reflect.Map:
-		return `lines of "name: value"`
-	case reflect.Slice:
-		return "a list"
-	case reflect.String:
-		return "text"
-	case reflect.Bool:
-		return "true or false"
-	default:
-		return "a whole number of up to 18 digits"
-	}
 }

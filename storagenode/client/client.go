@@ -188,7 +188,7 @@ func (c *Client) shardOf(sym record.Symbol) (*shard, error) {
 	if def := c.ShardOf(sym.String()); def != nil {
 		return c.shardByName(def.Name)
 	}
-	return nil, fmt.Errorf("no shard of cluster %s owns instrument %s: add it to the shard map", c.Map().Cluster, sym)
+	return nil, c.Map().Explain(sym.String(), fmt.Errorf("no shard of cluster %s owns instrument %s: add it to the shard map", c.Map().Cluster, sym))
 }
 
 // onLeader calls the shard's leader. While the error is temporary and ctx is not done, it

@@ -157,6 +157,23 @@ func (m *Map) ShardOf(instrument string) *Shard {
 	return s
 }
 
+// Explain adds the likely cause to err, which says that the map lacks an instrument, if the map has a name that earlier
+// releases misread as this instrument. They read 000001 without quotes as 1, so a cluster may have records of 1.
+func (m *Map) Explain(instrument string, err error) error {
+	if yamlfile.Guess(instrument) == "" {
+		return err
+	}
+	for i := range m.Shards {
+		for _, name := range m.Shards[i].Instruments {
+			if name != instrument && yamlfile.Guess(name) == instrument {
+				return fmt.Errorf("%w; shard %s lists %s, which earlier releases read as %s: if it was traded under that name, write %[4]q there",
+					err, m.Shards[i].Name, name, instrument)
+			}
+		}
+	}
+	return err
+}
+
 // Shard returns the shard of that name, or nil.
 func (m *Map) Shard(name string) *Shard {
 	for i := range m.Shards {

@@ -22,25 +22,25 @@
 {{- define "countinghouse.operatorSelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: operator
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "countinghouse.exchangeSelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: exchange
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "countinghouse.historySelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: history
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "countinghouse.gatewaySelector" -}}
 app.kubernetes.io/name: countinghouse
 app.kubernetes.io/component: gateway
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{/* Labels of every object. */}}

@@ -12,7 +12,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
   {{- with $x.serviceAccount.annotations }}
@@ -28,7 +28,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-instruments
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
 data:
@@ -39,7 +39,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
     countinghouse.io/cluster: {{ quote $x.cluster }}
@@ -61,7 +61,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-readers
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
     countinghouse.io/cluster: {{ quote $x.cluster }}
@@ -79,7 +79,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-{{ . }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" $ | nindent 4 }}
     countinghouse.io/cluster: {{ quote $x.cluster }}
@@ -97,7 +97,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-pods
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
     countinghouse.io/cluster: {{ quote $x.cluster }}
@@ -115,7 +115,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
 spec:
@@ -264,10 +264,10 @@ spec:
         {{- if $x.tls.enabled }}
         - name: tls
           secret:
-            secretName: {{ default (printf "%s-exchange-tls" $x.cluster) $x.tls.secretName }}
+            secretName: {{ default (printf "%s-exchange-tls" $x.cluster) $x.tls.secretName | quote }}
         {{- end }}
       {{- with $x.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ . | quote }}
       {{- end }}
       {{- with $x.nodeSelector }}
       nodeSelector:
@@ -301,7 +301,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $x.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests: {storage: {{ $x.storage.size }}}
@@ -312,7 +312,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
 spec:
@@ -329,7 +329,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}-unsafe-to-stop
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
 spec:

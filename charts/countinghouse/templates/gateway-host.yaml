@@ -15,7 +15,7 @@ kind: Secret
 type: kubernetes.io/tls
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
   annotations:

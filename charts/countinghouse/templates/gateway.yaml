@@ -20,7 +20,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
   {{- with $g.service.annotations }}
@@ -42,7 +42,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-fix-{{ $i }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.gatewayLabels" $ | nindent 4 }}
   {{- with $g.fix.service.annotations }}
@@ -63,7 +63,7 @@ apiVersion: apps/v1
 kind: {{ if $g.fix.enabled }}StatefulSet{{ else }}Deployment{{ end }}
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
 spec:
@@ -223,7 +223,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
 spec:

@@ -13,7 +13,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
   {{- with $h.serviceAccount.annotations }}
@@ -27,7 +27,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ $name }}-lake
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
   annotations:
@@ -35,7 +35,7 @@ metadata:
 spec:
   accessModes: [ReadWriteOnce]
   {{- with $h.storage.className }}
-  storageClassName: {{ . }}
+  storageClassName: {{ . | quote }}
   {{- end }}
   resources:
     requests: {storage: {{ $h.storage.size }}}
@@ -46,7 +46,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
   {{- with $h.sql.service.annotations }}
@@ -69,7 +69,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-checkpoints
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
 spec:
@@ -84,7 +84,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-catalog
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
 spec:
@@ -99,7 +99,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
 spec:
@@ -156,7 +156,7 @@ spec:
             {{- include "countinghouse.goMemoryLimit" . | nindent 12 }}
           {{- with $h.s3.secretName }}
           envFrom:
-            - secretRef: {name: {{ . }}}
+            - secretRef: {name: {{ . | quote }}}
           {{- end }}
           ports:
             - {name: metrics, containerPort: 7200, protocol: TCP}
@@ -217,7 +217,7 @@ spec:
             {{- include "countinghouse.historyEnv" . | nindent 12 }}
           {{- with $h.s3.secretName }}
           envFrom:
-            - secretRef: {name: {{ . }}}
+            - secretRef: {name: {{ . | quote }}}
           {{- end }}
           ports:
             - {name: postgresql, containerPort: 5432, protocol: TCP}
@@ -258,23 +258,23 @@ spec:
         {{- if not $h.lake }}
         - name: lake
           persistentVolumeClaim:
-            claimName: {{ default (printf "%s-lake" $name) $h.storage.existingClaim }}
+            claimName: {{ default (printf "%s-lake" $name) $h.storage.existingClaim | quote }}
         {{- end }}
         {{- if $h.tls.enabled }}
         - name: tls
           secret:
-            secretName: {{ $tls }}
+            secretName: {{ $tls | quote }}
         {{- end }}
         {{- with $h.s3.authoritiesSecretName }}
         - name: authorities
           secret:
-            secretName: {{ . }}
+            secretName: {{ . | quote }}
             items: [{key: ca.crt, path: ca.crt}]
         {{- end }}
         {{- if $h.catalog.enabled }}
         - name: catalog
           secret:
-            secretName: {{ $h.catalog.tokenSecretName }}
+            secretName: {{ $h.catalog.tokenSecretName | quote }}
         {{- end }}
         {{- if $h.keepHot }}
         # Records that are read back from the lake, 2 GiB at most, and copies of its files.
@@ -288,11 +288,11 @@ spec:
         {{- with $h.sql.passwordSecretName }}
         - name: passwords
           secret:
-            secretName: {{ . }}
+            secretName: {{ . | quote }}
         {{- end }}
         {{- end }}
       {{- with $h.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ . | quote }}
       {{- end }}
       {{- with $h.nodeSelector }}
       nodeSelector:

@@ -4,7 +4,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "countinghouse.operator" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
     {{- with .Values.metrics.serviceMonitor.labels }}
@@ -24,7 +24,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "countinghouse.fullname" . }}-storage-nodes
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
     {{- with .Values.metrics.podMonitor.labels }}
@@ -51,7 +51,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "countinghouse.exchange" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.exchangeLabels" . | nindent 4 }}
     {{- with .Values.metrics.podMonitor.labels }}
@@ -74,7 +74,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "countinghouse.gateway" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.gatewayLabels" . | nindent 4 }}
     {{- with .Values.metrics.podMonitor.labels }}
@@ -93,7 +93,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "countinghouse.history" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.historyLabels" . | nindent 4 }}
     {{- with .Values.metrics.podMonitor.labels }}
@@ -114,8 +114,8 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ include "countinghouse.fullname" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "countinghouse.fullname" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
     {{- with .Values.metrics.prometheusRule.labels }}
@@ -130,7 +130,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "countinghouse.fullname" . }}-dashboard
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
     {{- with .Values.metrics.dashboard.labels }}

@@ -3,8 +3,8 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "countinghouse.serviceAccount" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "countinghouse.serviceAccount" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}
@@ -17,7 +17,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ include "countinghouse.operator" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
 spec:
@@ -30,7 +30,7 @@ spec:
       {{- $own := include "countinghouse.operatorLabels" . }}
       {{- include "countinghouse.podMetadata" (list . .Values.operator $own) | nindent 6 }}
     spec:
-      serviceAccountName: {{ include "countinghouse.serviceAccount" . }}
+      serviceAccountName: {{ include "countinghouse.serviceAccount" . | quote }}
       enableServiceLinks: false
       terminationGracePeriodSeconds: 20
       {{- with .Values.imagePullSecrets }}
@@ -78,7 +78,7 @@ spec:
           securityContext:
             {{- include "countinghouse.containerSecurity" . | nindent 12 }}
       {{- with .Values.operator.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ . | quote }}
       {{- end }}
       {{- with .Values.operator.nodeSelector }}
       nodeSelector:
@@ -102,7 +102,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "countinghouse.operator" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
 spec:
@@ -117,7 +117,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "countinghouse.operator" . }}-metrics
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
   {{- with .Values.metrics.service.annotations }}
@@ -136,7 +136,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "countinghouse.operator" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
 spec:

@@ -21,7 +21,7 @@ metadata:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ .Release.Namespace }}-{{ $name }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $account }}, namespace: {{ .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ $account | quote }}, namespace: {{ .Release.Namespace | quote }}}
 ---
 {{- end }}
 {{- range .Values.watchNamespaces }}
@@ -29,7 +29,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $.Release.Namespace }}-{{ $name }}
-  namespace: {{ . }}
+  namespace: {{ . | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" $ | nindent 4 }}
 rules:
@@ -39,19 +39,19 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $.Release.Namespace }}-{{ $name }}
-  namespace: {{ . }}
+  namespace: {{ . | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" $ | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $.Release.Namespace }}-{{ $name }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $account }}, namespace: {{ $.Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ $account | quote }}, namespace: {{ $.Release.Namespace | quote }}}
 ---
 {{- end }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}-leases
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
 rules:
@@ -64,11 +64,11 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}-leases
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.operatorLabels" . | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-leases}
 subjects:
-  - {kind: ServiceAccount, name: {{ $account }}, namespace: {{ .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ $account | quote }}, namespace: {{ .Release.Namespace | quote }}}
 {{- end }}
 {{- end }}

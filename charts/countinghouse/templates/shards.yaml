@@ -1,10 +1,15 @@
-{{- range .Values.shards }}
+{{- $schema := dict }}
+{{- if .Values.shards }}
+{{- $schema = (first (.Files.Get "crds/instrumentshards.yaml" | fromYaml).spec.versions).schema.openAPIV3Schema.properties.spec }}
+{{- end }}
+{{- range $i, $_ := .Values.shards }}
+{{- include "countinghouse.checkText" (dict "path" (printf "shards[%d].spec" $i) "value" .spec "schema" $schema) }}
 ---
 apiVersion: countinghouse.io/v1
 kind: InstrumentShard
 metadata:
-  name: {{ .name }}
-  namespace: {{ $.Release.Namespace }}
+  name: {{ .name | quote }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "countinghouse.labels" $ | nindent 4 }}
   annotations:

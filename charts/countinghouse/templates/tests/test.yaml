@@ -3,11 +3,11 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "countinghouse.fullname" . }}-test
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     app.kubernetes.io/name: countinghouse
     app.kubernetes.io/component: test
-    app.kubernetes.io/instance: {{ .Release.Name }}
+    app.kubernetes.io/instance: {{ .Release.Name | quote }}
     {{- include "countinghouse.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: test

@@ -1,0 +1,38 @@
+package charts
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestNamesThatHelmHasMisreadAreRefused(t *testing.T) {
+	for spec, says := range map[string]string{
+		"instruments: [A, 000001]":           "shards[0].spec.instruments[1]: Helm has read this as 1,",
+		"instruments: [NULL]":                "shards[0].spec.instruments[0]: Helm has read this as null,",
+		"instruments: [A], tls: {mode: Off}": "shards[0].spec.tls.mode: Helm has read this as false,",
+	} {
+		if _, stderr, err := template(t, "shards: [{name: a, spec: {"+spec+"}}]"); err == nil || !strings.Contains(stderr, says) {
+			t.Errorf("%s: %v: %s", spec, err, stderr)
+		}
+	}
+}
+
+func TestNamesInQuotesStayText(t *testing.T) {
+	text, stderr, err := template(t, `
+shards: [{name: "on", spec: {cluster: "007", instruments: ["007"]}}]
+watchNamespaces: ["007", `+namespace+`]
+serviceAccount: {name: "007"}
+exchange: {enabled: true, cluster: "007", priorityClassName: "007", storage: {className: "007"}, tls: {secretName: "007"}}
+`)
+	if err != nil {
+		t.Fatal(err, stderr)
+	}
+	if !strings.Contains(text, `name: "on"`) {
+		t.Error("the shard's name has no quotes")
+	}
+	for line := range strings.Lines(text) {
+		if strings.Contains(strings.NewReplacer(",", "\n", "}", "\n").Replace(line), " 007\n") {
+			t.Errorf("no quotes: %s", line)
+		}
+	}
+}
