@@ -27,9 +27,9 @@ func newPlayground(s *settings) *cobra.Command {
 		Long: "Starts 2 shards of storage nodes, two exchanges and a gateway as processes on loopback, and traders that keep\n" +
 			"the market moving. It prints where the page and the APIs are. Kill any of the processes and watch what the\n" +
 			"others do: it is started again after 5 seconds. Ctrl-C ends all.\n\n" +
-			"With --format, the traders send the recorded orders of each FILE, and begin again at its end. Formats:\n" + recordingFormats,
+			"With FILEs, the traders send the recorded orders of each, and begin again at its end. Formats:\n" + recordingFormats,
 		Example: "  countinghouse playground\n" +
-			"  countinghouse playground --format l3 orders.csv.gz --names BTCUSD --speed 10",
+			"  countinghouse playground orders.csv.gz --names BTCUSD --speed 10",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := recording.checkOptional(cmd.Flags(), args); err != nil {
 				return program.Exit(program.ExitUsage, err)
@@ -77,6 +77,9 @@ func (s *settings) readRecording(cmd *cobra.Command, c *playground.Config, f *re
 	f.ReadableLots = true
 	if c.Recording, err = recorded.Read(f.Options, files, func(file string) { p.Progress("reading %s", file) }); err != nil {
 		return err
+	}
+	for _, note := range c.Recording.Notes {
+		p.Note("%s", note)
 	}
 	for _, in := range c.Recording.Instruments {
 		p.Note("%s: a lot is %s", in.Terms.Symbol, in.Lot())

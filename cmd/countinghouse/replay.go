@@ -33,10 +33,15 @@ type replayReport struct {
 	Made       int               `json:"made_trades"`
 	Reproduced int               `json:"reproduced_trades"`
 	Unknown    int               `json:"unknown_orders"` // rows that refer to orders never placed in the files
-	Gone       uint64            `json:"gone_orders"`    // events for orders filled here, but not in the recording
+	Gone       uint64            `json:"gone_orders"`    // events for orders filled or refused here, but not in the recording
 	Skipped    int               `json:"skipped_rows"`
 	Refused    map[string]uint64 `json:"refused"`
 	Missing    []string          `json:"not_reproduced"`
+	Late       int               `json:"late_rows"`
+
+	ComparedBooks   int    `json:"compared_books"`
+	EqualBooks      int    `json:"equal_books"`
+	FirstDifference string `json:"first_different_book,omitempty"`
 }
 
 func newReplay(s *settings) *cobra.Command {
@@ -49,7 +54,7 @@ func newReplay(s *settings) *cobra.Command {
 			"The clock of the exchange is that of the recording. Recorded flow does not say whose an order is: buyers and\n" +
 			"sellers are spread over accounts with ample money.\n" +
 			"At the end it reports how many of the recorded trades the exchange made, with the same price and volume.",
-		Example: "  countinghouse replay --format l3 orders.csv.gz --trades trades.jsonl.gz",
+		Example: "  countinghouse replay orders.csv.gz --trades trades.csv\n  countinghouse replay mbo.csv.gz --book mbp.csv.gz",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(args); err != nil {
@@ -65,9 +70,6 @@ func newReplay(s *settings) *cobra.Command {
 	cmd.Flags().DurationVar(&f.window, "window", 2*time.Second, "how far apart a recorded trade and the exchange's may be")
 	cmd.Flags().StringVar(&f.keep, "data-dir", "", "keep all data in this `directory`, which must be empty (default: a temporary one that is removed)")
 	cmd.Flags().BoolVar(&f.noKill, "no-kill", false, "leave the storage leader alone")
-	if err := cmd.MarkFlagRequired("format"); err != nil {
-		cobra.CheckErr(err)
-	}
 	return cmd
 }
 
@@ -90,6 +92,9 @@ func (s *settings) replay(cmd *cobra.Command, f replayFlags, files []string) err
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
+	for _, note := range recording.Notes {
+		p.Note("%s", note)
+	}
 	flow, err := recording.Play(accountsPerSide)
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
@@ -108,6 +113,7 @@ func (s *settings) replay(cmd *cobra.Command, f replayFlags, files []string) err
 		return err
 	}
 	r.Gone = flow.Gone
+	r.ComparedBooks, r.EqualBooks, r.FirstDifference = flow.Books.Compared, flow.Books.Equal, flow.Books.FirstDifference
 	for reason, n := range flow.Refused {
 		r.Refused[reason.String()] = n
 	}
@@ -142,6 +148,7 @@ func (r *replayReport) compare(ctx context.Context, c *client.Client, recording 
 		r.Reproduced += result.Reproduced
 		r.Skipped += in.Skipped
 		r.Unknown += in.Unknown
+		r.Late += in.Late
 		for _, m := range result.Missing {
 			r.Missing = append(r.Missing, fmt.Sprintf("%s %s %v", in.Terms.Symbol, time.Unix(0, m.Trade.Time).UTC().Format("15:04:05.000"), m))
 		}
@@ -157,6 +164,15 @@ func printReproduced(p *output.Printer, r *replayReport) {
 		output.Count(r.Expected), output.Count(r.Reproduced), output.Count(r.Made))
 	p.Line("rows about orders that the files do not enter: %s; events about orders that are gone already: %s; rows skipped for their type: %s",
 		output.Count(r.Unknown), output.Count(r.Gone), output.Count(r.Skipped))
+	if r.Late > 0 {
+		p.Line("rows that got the later time of a row above them: %s", output.Count(r.Late))
+	}
+	if r.ComparedBooks > 0 {
+		p.Line("recorded books: %s; the exchange's book was equal to %s", output.Count(r.ComparedBooks), output.Count(r.EqualBooks))
+	}
+	if r.FirstDifference != "" {
+		p.Line("  first difference: %s", r.FirstDifference)
+	}
 	for reason, n := range r.Refused {
 		p.Line("refused for %s: %s", reason, output.Count(n))
 	}

@@ -26,8 +26,9 @@ func (e replayEntry) Order(instrument record.Symbol, _, id uint64) (order.Stop, 
 	return e.Entry.Order(instrument, id)
 }
 
-// Prepare opens the accounts and deposits half of order.MaxAmount in each.
+// Prepare opens the accounts and deposits half of order.MaxAmount in each. It also lets the flow see the books.
 func (f replayFlow) Prepare(e *trial.Entry) error {
+	f.Books.Of = e.Book
 	for id := uint64(1); id <= 2*accountsPerSide; id++ {
 		if r := e.OpenAccount(id); r.Reason != risk.OK {
 			return fmt.Errorf("open account %d: %s", id, r.Reason)

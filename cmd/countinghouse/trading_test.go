@@ -101,7 +101,7 @@ func TestBadTradingInput(t *testing.T) {
 		"--trades":        {"replay", "--format", "lobster", bad, "--trades", bad},
 		"--names":         {"replay", "--format", "l3", bad, "--names", "A,B"},
 		"--speed: goes":   {"playground", "--speed", "2"},
-		"say with":        {"playground", bad},
+		"say with":        {"playground", "../../lab/orderflow/l3/testdata/small.events"},
 		"name the FILE":   {"playground", "--format", "l3"},
 		"--rate: the":     {"playground", "--format", "l3", bad, "--rate", "5"},
 		"bad.csv: line 2": {"playground", "--format", "l3", bad},

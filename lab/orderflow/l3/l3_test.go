@@ -12,6 +12,8 @@ import (
 	"github.com/countinghouse/countinghouse/lab/orderflow"
 )
 
+const header = "id,timestamp,exchange.timestamp,price,volume,action,direction"
+
 func read(t *testing.T, name string) []byte {
 	t.Helper()
 	b, err := os.ReadFile("testdata/" + name)
@@ -83,13 +85,13 @@ func TestBadRowsAreNamed(t *testing.T) {
 		"bad id":            {header + "\nx,1000,1000,236.47,5,created,bid\n", "line 2, column id:"},
 		"bad time":          {header + "\n1,-1,1000,236.47,5,created,bid\n", "line 2, column timestamp:"},
 		"time too large":    {header + "\n1,9300000000000,1000,236.47,5,created,bid\n", "line 2, column timestamp:"},
-		"time goes back":    {header + "\n" + good + "2,999,1000,236.47,5,created,bid\n", "line 3, column timestamp:"},
+		"time goes back":    {header + "\n" + good + "2,999,1000,236.47,5,created,bid\n3,998,1000,236.47,5,created,bid\n", "line 4, column timestamp:"},
 		"bad exchange time": {header + "\n1,1000,,236.47,5,created,bid\n", "line 2, column exchange.timestamp:"},
 		"off tick":          {header + "\n1,1000,1000,236.471,5,created,bid\n", "line 2, column price:"},
 		"bad volume":        {header + "\n1,1000,1000,236.47,5.5,created,bid\n", "line 2, column volume:"},
 		"no volume":         {header + "\n1,1000,1000,236.47,0,created,bid\n", "line 2, column volume:"},
 		"bad action":        {header + "\n1,1000,1000,236.47,5,made,bid\n", "line 2, column action:"},
-		"bad direction":     {header + "\n1,1000,1000,236.47,5,created,buy\n", "line 2, column direction:"},
+		"bad direction":     {header + "\n1,1000,1000,236.47,5,created,long\n", "line 2, column direction:"},
 		"created twice":     {header + "\n" + good + good, "line 3, column id:"},
 		"endless line":      {header + "\n" + strings.Repeat("1", 1<<17), "not an L3 capture: line 2:"},
 		"damaged gzip":      {"\x1f\x8b\x00", "not an L3 capture"},
@@ -149,6 +151,37 @@ func TestReadTrades(t *testing.T) {
 		if !errors.Is(err, ErrFormat) || !strings.HasPrefix(err.Error(), "line 5: ") || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", line, err)
 		}
+	}
+}
+
+func TestOrderTypesThatACaptureImplies(t *testing.T) {
+	got, stats, err := events([]byte(header + `
+1,5,1,10,9,created,ask
+2,4,2,10,3,created,bid
+2,5,2,10,3,deleted,bid
+3,6,3,999999999.0,2,created,bid
+3,6,3,10,0,deleted,bid
+4,7,4,999999999.0,0,created,bid
+5,8,5,12,8,created,bid
+5,8,5,10,1,changed,bid
+6,9,6,0,1,created,ask
+`))
+	want := []string{
+		"5000000 submit #1 sell 9@1000 limit GFD open",
+		"5000000 submit #2 buy 3@1000 post-only GFD open", "5000000 cancel #2",
+		"6000000 submit #3 buy 2@0 market IOC open", "6000000 observe #3 0",
+		"8000000 submit #5 buy 8@1200 limit GFD open", "8000000 observe #5 1",
+		"9000000 submit #6 sell 1@0 market IOC open",
+	}
+	if err != nil || !slices.Equal(got, want) || stats.Late != 1 || stats.Unsized != 1 {
+		t.Errorf("%v, %+v\n%s", err, stats, strings.Join(got, "\n"))
+	}
+}
+
+func TestTradesInATable(t *testing.T) {
+	got, err := ReadTrades(strings.NewReader("trade_id,timestamp,price,amount,side\n7,1700000000001,50.0,6.4e-05,buy\n"), TradeOptions{PriceDecimals: 2, VolumeDecimals: 8})
+	if err != nil || !slices.Equal(got, []orderflow.Trade{{Time: 1700000000001e6, Price: 5000, Volume: 6400, ID: 7}}) {
+		t.Errorf("%v, %v", got, err)
 	}
 }
 

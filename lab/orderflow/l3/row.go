@@ -1,13 +1,31 @@
 package l3
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
+	"io"
 
-	"github.com/countinghouse/countinghouse/lab/orderflow"
+	"github.com/countinghouse/countinghouse/lab/orderflow/internal/table"
 	"github.com/countinghouse/countinghouse/record"
 )
+
+const (
+	idColumn = iota
+	timeColumn
+	priceColumn
+	volumeColumn
+	actionColumn
+	sideColumn
+	exchangeTimeColumn
+)
+
+// The names of the columns that orders and trades share.
+const (
+	timeNames   = "timestamp|local timestamp|time|datetime"
+	volumeNames = "volume|amount|size|quantity|qty"
+)
+
+var ordersFormat = table.Format{Err: ErrFormat, Optional: 1, Columns: []string{
+	"order id|id", timeNames, "price", volumeNames, "action", "direction|side", "exchange.timestamp|exchange time",
+}}
 
 type action uint8
 
@@ -17,81 +35,50 @@ const (
 	removed
 )
 
+// marketBid is the price that a capture shows for a market order to buy. For one to sell it shows 0.
+var marketBid, _ = table.Parse("999999999")
+
 type row struct {
 	id       uint64
-	received int64 // Unix ms
-	price    int64 // ticks
+	received int64 // Unix ns
+	matched  int64 // the exchange's time; 0 if the file lacks it
+	price    int64 // ticks; 0 if market
 	volume   int64 // open lots
 	action   action
 	side     record.Side
+	market   bool
 }
 
-// receivedMax is the largest time of receipt, in ms, whose nanoseconds fit into an int64.
-const receivedMax = 1<<63/1_000_000 - 1
-
-func (s *Source) parse(line []byte) (row, error) {
-	var f [columns][]byte
-	if line = bytes.TrimSuffix(line, []byte("\r")); !orderflow.Fields(line, f[:]) {
-		return row{}, fmt.Errorf("line %d: %w: %d columns, not %d", s.lines.Number(), ErrFormat, bytes.Count(line, []byte(","))+1, columns)
+// read returns the next row. It returns false at the end, and after an error.
+func (s *Source) read() (r row, ok bool) {
+	t := s.table
+	if !t.Next() {
+		return r, false
 	}
-	return s.parseFields(&f)
+	r.id, r.received = t.ID(idColumn), s.clock.Read(t, timeColumn)
+	if t.Has(exchangeTimeColumn) {
+		r.matched = t.Time(exchangeTimeColumn)
+	}
+	r.volume = t.Fixed(volumeColumn, s.opts.VolumeDecimals)
+	r.action = action(t.Word(actionColumn, "created", "changed", "deleted"))
+	r.side = [...]record.Side{record.Buy, record.Sell}[t.Word(sideColumn, "bid", "ask", "buy", "sell")%2]
+	if r.market = r.side == record.Buy && t.Amount(priceColumn) == marketBid; !r.market {
+		r.price = t.Fixed(priceColumn, s.opts.PriceDecimals)
+		r.market = r.side == record.Sell && r.price == 0
+	}
+	return r, t.Err() == nil
 }
 
-func (s *Source) parseFields(f *[columns][]byte) (r row, err error) {
-	id, err := orderflow.ParseUint(f[0])
+// Measure reads a capture, and returns the fewest decimals with which all its prices and volumes are exact.
+func Measure(r io.Reader) (o Options, err error) {
+	t, err := table.Open(r, ordersFormat)
 	if err != nil {
-		return r, s.columnError(0, err)
+		return o, err
 	}
-	r.id = uint64(id)
-	if r.received, err = orderflow.ParseUint(f[1]); err != nil {
-		return r, s.columnError(1, err)
+	for t.Next() {
+		t.ID(idColumn) // a row of totals or units is best named by its first cell
+		o.PriceDecimals = max(o.PriceDecimals, t.Amount(priceColumn).Decimals())
+		o.VolumeDecimals = max(o.VolumeDecimals, t.Amount(volumeColumn).Decimals())
 	}
-	if r.received < s.last || r.received > receivedMax {
-		return r, s.columnError(1, fmt.Errorf("%d comes after %d; rows must be in the order they were received", r.received, s.last))
-	}
-	s.last = r.received
-	if _, err = orderflow.ParseUint(f[2]); err != nil {
-		return r, s.columnError(2, err)
-	}
-	if r.price, err = orderflow.ParseFixed(f[3], s.opts.PriceDecimals, true); err != nil {
-		return r, s.columnError(3, err)
-	}
-	if r.volume, err = orderflow.ParseUint(f[4]); err != nil {
-		return r, s.columnError(4, err)
-	}
-	if r.action, err = parseAction(f[5]); err != nil {
-		return r, s.columnError(5, err)
-	}
-	if r.side, err = parseDirection(f[6]); err != nil {
-		return r, s.columnError(6, err)
-	}
-	return r, nil
-}
-
-func parseAction(b []byte) (action, error) {
-	switch string(b) {
-	case "created":
-		return created, nil
-	case "changed":
-		return changed, nil
-	case "deleted":
-		return removed, nil
-	}
-	return 0, errors.New(quoted(b) + " is none of created, changed, deleted")
-}
-
-func parseDirection(b []byte) (record.Side, error) {
-	switch string(b) {
-	case "bid":
-		return record.Buy, nil
-	case "ask":
-		return record.Sell, nil
-	}
-	return 0, errors.New(quoted(b) + " is neither bid nor ask")
-}
-
-func quoted(b []byte) string { return fmt.Sprintf("%.40q", b) }
-
-func (s *Source) columnError(column int, err error) error {
-	return fmt.Errorf("line %d, column %s: %w: %w", s.lines.Number(), columnNames[column], ErrFormat, err)
+	return o, t.Err()
 }

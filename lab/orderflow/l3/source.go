@@ -1,12 +1,13 @@
 package l3
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/countinghouse/countinghouse/lab/orderflow"
+	"github.com/countinghouse/countinghouse/lab/orderflow/internal/table"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -15,12 +16,10 @@ import (
 var ErrFormat = errors.New("not an L3 capture")
 
 const (
-	header    = "id,timestamp,exchange.timestamp,price,volume,action,direction"
-	columns   = 7
 	ordersMax = 1 << 26 // orders tracked in one capture
+	// atOnce is the longest time between the receipt of two rows that the exchange sent together.
+	atOnce = 100 * time.Millisecond
 )
-
-var columnNames = bytes.Split([]byte(header), []byte(","))
 
 // Options say how to interpret a capture's numbers.
 type Options struct {
@@ -29,6 +28,9 @@ type Options struct {
 	PriceDecimals int
 	// Instrument is copied to the Instrument field of all events.
 	Instrument int32
+	// VolumeDecimals is the number of decimals of a volume: 8 makes "0.5" 50,000,000 lots.
+	// With 0, volumes count lots.
+	VolumeDecimals int
 }
 
 // Stats counts what a source has read.
@@ -41,14 +43,18 @@ type Stats struct {
 	UnknownOrders int // rows about an order that was not created before
 	Reordered     int // orders whose deletion was received before their creation
 	Repeated      int // rows about an order that was already deleted
+	Unsized       int // skipped: market orders for an amount of money, whose volume is 0
+	Late          int // rows that were earlier than a row above them, and got its time
 }
 
 // Source reads a capture row by row. It implements orderflow.Source.
 type Source struct {
-	lines *orderflow.Lines
-	opts  Options
-	stats Stats
-	last  int64 // time of receipt of the last row, ms
+	table  *table.Reader
+	opts   Options
+	stats  Stats
+	clock  table.Clock
+	ahead  row // valid if peeked
+	peeked bool
 
 	orders map[uint64]state
 	queue  [2]orderflow.Event // events that Next has not returned yet
@@ -57,8 +63,9 @@ type Source struct {
 
 // state is the state of an order after the rows so far.
 type state struct {
-	price int64
-	phase phase
+	price  int64
+	volume int64
+	phase  phase
 }
 
 type phase uint8
@@ -73,35 +80,25 @@ const (
 // NewSource reads a capture from r, gzipped or plain, and checks its header. If r is not
 // a capture, the error wraps ErrFormat.
 func NewSource(r io.Reader, opts Options) (*Source, error) {
-	lines, err := orderflow.NewLines(r)
+	t, err := table.Open(r, ordersFormat)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
+		return nil, err
 	}
-	first, ok := lines.Next()
-	switch got := bytes.TrimPrefix(first, []byte("\xef\xbb\xbf")); {
-	case lines.Err() != nil:
-		return nil, fmt.Errorf("%w: %w", ErrFormat, lines.Err())
-	case !ok:
-		return nil, fmt.Errorf("%w: the file is empty", ErrFormat)
-	case string(got) != header:
-		return nil, fmt.Errorf("line %d: %w: the header is %.100q, not %q", lines.Number(), ErrFormat, got, header)
-	}
-	return &Source{lines: lines, opts: opts, orders: map[uint64]state{}}, nil
+	return &Source{table: t, opts: opts, orders: map[uint64]state{}}, nil
 }
 
 // Stats returns the counts so far.
-func (s *Source) Stats() Stats { return s.stats }
+func (s *Source) Stats() Stats {
+	s.stats.Late = s.clock.Late
+	return s.stats
+}
 
 // Next implements orderflow.Source. Errors wrap ErrFormat.
 func (s *Source) Next(e *orderflow.Event) (bool, error) {
 	for s.queued == 0 {
-		line, ok := s.lines.Next()
-		if !ok {
-			return false, s.end()
-		}
-		row, err := s.parse(line)
-		if err != nil {
-			return false, err
+		row, ok := s.peek()
+		if s.peeked = false; !ok {
+			return false, s.table.Err()
 		}
 		if err := s.apply(row); err != nil {
 			return false, err
@@ -113,11 +110,20 @@ func (s *Source) Next(e *orderflow.Event) (bool, error) {
 	return true, nil
 }
 
-func (s *Source) end() error {
-	if err := s.lines.Err(); err != nil {
-		return fmt.Errorf("%w: %w", ErrFormat, err)
+// peek returns the first row that is not applied yet.
+func (s *Source) peek() (row, bool) {
+	if !s.peeked {
+		s.ahead, s.peeked = s.read()
 	}
-	return nil
+	return s.ahead, s.peeked
+}
+
+// bounced reports whether the exchange deleted a new order at once and unfilled, as it does with a post-only order that
+// crosses.
+func (s *Source) bounced(r row) bool {
+	next, ok := s.peek()
+	return ok && next.id == r.id && next.action == removed && next.volume == r.volume &&
+		next.matched == r.matched && time.Duration(next.received-r.received) <= atOnce
 }
 
 func (s *Source) push(e orderflow.Event) {
@@ -129,7 +135,7 @@ func (s *Source) push(e orderflow.Event) {
 func (s *Source) apply(row row) error {
 	s.stats.Rows++
 	st := s.orders[row.id]
-	event := orderflow.Event{Time: row.received * 1e6, Order: row.id, Instrument: s.opts.Instrument}
+	event := orderflow.Event{Time: row.received, Order: row.id, Instrument: s.opts.Instrument}
 	switch {
 	case row.action == created:
 		return s.create(row, st, event)
@@ -148,18 +154,29 @@ func (s *Source) apply(row row) error {
 }
 
 func (s *Source) create(row row, st state, event orderflow.Event) error {
-	if st.phase == open || st.phase == deleted {
-		return s.columnError(0, fmt.Errorf("order %d is created a second time", row.id))
-	}
-	if row.volume == 0 {
-		return s.columnError(4, errors.New("an order is created with volume 0"))
+	switch {
+	case st.phase == open || st.phase == deleted:
+		s.table.Fail(idColumn, "order %d is created a second time: rows are repeated, or a spreadsheet has cut the ids to 15 digits", row.id)
+		return s.table.Err()
+	case row.volume == 0 && row.market:
+		s.stats.Unsized++
+		s.orders[row.id] = state{phase: deleted}
+		return s.bounded()
+	case row.volume == 0:
+		s.table.Fail(volumeColumn, "an order is created with volume 0")
+		return s.table.Err()
 	}
 	s.stats.Created++
 	submit := event
 	submit.Kind, submit.Side, submit.Price, submit.Volume = orderflow.Submit, row.side, row.price, row.volume
 	submit.Offset, submit.OrderKind, submit.TimeInForce = record.Open, record.Limit, record.GFD
+	if row.market {
+		submit.OrderKind, submit.TimeInForce = record.Market, record.IOC
+	} else if s.bounced(row) {
+		submit.OrderKind = record.PostOnly
+	}
 	s.push(submit)
-	next := state{price: row.price, phase: open}
+	next := state{price: row.price, volume: row.volume, phase: open}
 	if st.phase == deletedUncreated {
 		s.stats.Reordered++
 		next.phase = deleted
@@ -179,6 +196,9 @@ func (s *Source) change(row row, st state, event orderflow.Event) {
 		s.orders[row.id] = state{phase: deleted}
 		return
 	}
+	if st.price == 0 || row.market || row.volume < st.volume && (row.price < st.price) == (row.side == record.Buy) {
+		row.price = st.price // the row shows the price of a fill within the order's limit
+	}
 	observe, amend := event, event
 	observe.Kind, observe.Volume = orderflow.Observe, row.volume
 	amend.Kind, amend.Price = orderflow.Amend, row.price
@@ -196,7 +216,7 @@ func (s *Source) change(row row, st state, event orderflow.Event) {
 		s.push(observe)
 		s.push(amend)
 	}
-	st.price = row.price
+	st.price, st.volume = row.price, row.volume
 	if row.action == removed {
 		st.phase = deleted
 	}
@@ -205,7 +225,7 @@ func (s *Source) change(row row, st state, event orderflow.Event) {
 
 func (s *Source) bounded() error {
 	if len(s.orders) > ordersMax {
-		return fmt.Errorf("line %d: more than %d orders in one capture; split the file", s.lines.Number(), ordersMax)
+		return fmt.Errorf("line %d: more than %d orders in one capture; split the file", s.table.Line(), ordersMax)
 	}
 	return nil
 }

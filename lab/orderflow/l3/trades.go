@@ -2,13 +2,14 @@ package l3
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
+	"slices"
 
 	"github.com/countinghouse/countinghouse/lab/orderflow"
+	"github.com/countinghouse/countinghouse/lab/orderflow/internal/table"
 )
 
 const tradesMax = 1 << 24
@@ -19,21 +20,21 @@ type TradeOptions struct {
 	VolumeDecimals int // decimals of an amount, which define the lot; at most 12
 }
 
-// ReadTrades reads the trades that the exchange reported, gzipped or plain. Each line has
-// the time of receipt in Unix milliseconds, the word "trade", and a JSON object with
-// price, amount and id. The numbers are printed binary fractions, so ReadTrades rounds
-// them to ticks and lots. Errors wrap ErrFormat and contain the line and the field.
+// ReadTrades reads the trades that the exchange reported, gzipped or plain. The file is a table with the columns
+// timestamp, price and amount, or a log. Each line of a log has the Unix time of receipt, the word "trade", and a JSON
+// object with price, amount and id. The numbers are printed binary fractions, so ReadTrades rounds them to ticks and lots.
+// Errors wrap ErrFormat and contain the line and the field.
 func ReadTrades(r io.Reader, opts TradeOptions) ([]orderflow.Trade, error) {
 	lines, err := orderflow.NewLines(r)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
 	}
+	line, ok := lines.Next()
+	if ok && !bytes.Contains(line, []byte(" {")) {
+		return readTradeTable(lines, line, opts)
+	}
 	var trades []orderflow.Trade
-	for {
-		line, ok := lines.Next()
-		if !ok {
-			break
-		}
+	for ; ok; line, ok = lines.Next() {
 		t, err := parseTrade(line, opts)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w: %w", lines.Number(), ErrFormat, err)
@@ -49,6 +50,36 @@ func ReadTrades(r io.Reader, opts TradeOptions) ([]orderflow.Trade, error) {
 	return trades, nil
 }
 
+func readTradeTable(lines *orderflow.Lines, first []byte, opts TradeOptions) (trades []orderflow.Trade, err error) {
+	const received, price, amount, id = 0, 1, 2, 3
+	t, err := table.OpenLines(lines, first, table.Format{Err: ErrFormat, Optional: 1, Columns: []string{timeNames, "price", "amount|" + volumeNames, "trade_id|id"}})
+	if err != nil {
+		return nil, err
+	}
+	rounded := func(column, decimals int) int64 {
+		v, ok := t.Number(column).Round(decimals)
+		if !ok || v == 0 {
+			t.Fail(column, "%.40q: %w with %d decimals", t.Text(column), orderflow.ErrNumber, decimals)
+		}
+		return v
+	}
+	for t.Next() {
+		if len(trades) == tradesMax {
+			return nil, fmt.Errorf("line %d: more than %d trades in one file; split it", t.Line(), tradesMax)
+		}
+		trade := orderflow.Trade{Time: t.Time(received), Price: rounded(price, opts.PriceDecimals), Volume: rounded(amount, opts.VolumeDecimals)}
+		if t.Has(id) {
+			trade.ID = t.ID(id)
+		}
+		trades = append(trades, trade)
+	}
+	if t.Err() != nil {
+		return nil, t.Err()
+	}
+	slices.SortStableFunc(trades, func(a, b orderflow.Trade) int { return cmp.Compare(a.Time, b.Time) })
+	return trades, nil
+}
+
 type jsonTrade struct {
 	Price  json.Number `json:"price"`
 	Amount json.Number `json:"amount"`
@@ -57,13 +88,14 @@ type jsonTrade struct {
 
 func parseTrade(line []byte, opts TradeOptions) (t orderflow.Trade, err error) {
 	received, rest, _ := bytes.Cut(line, []byte(" "))
-	ms, err := orderflow.ParseUint(received)
-	if err != nil || ms > receivedMax {
-		return t, fmt.Errorf("receive time: %w: %s", orderflow.ErrNumber, quoted(received))
+	number, isNumber := table.Parse(string(received))
+	at, isTime := number.UnixNano()
+	if !isNumber || !isTime {
+		return t, fmt.Errorf("receive time: %w: %.40q", orderflow.ErrNumber, received)
 	}
 	word, object, _ := bytes.Cut(rest, []byte(" "))
 	if string(word) != "trade" {
-		return t, fmt.Errorf("second field is %s, not \"trade\"", quoted(word))
+		return t, fmt.Errorf("second field is %.40q, not \"trade\"", word)
 	}
 	var j jsonTrade
 	if err := json.Unmarshal(object, &j); err != nil {
@@ -78,29 +110,14 @@ func parseTrade(line []byte, opts TradeOptions) (t orderflow.Trade, err error) {
 	if t.Volume == 0 {
 		return t, fmt.Errorf("amount %w: %s is less than a lot", orderflow.ErrNumber, j.Amount)
 	}
-	t.Time, t.ID = ms*1e6, j.ID
+	t.Time, t.ID = at, j.ID
 	return t, nil
 }
 
-// exponentMax bounds the exponent of a JSON number. Small amounts have exponents.
-const exponentMax = 30
-
-// parseNumber parses a JSON number with or without an exponent.
-func parseNumber(n json.Number, decimals int) (int64, error) {
-	mantissa, exponent, found := strings.Cut(strings.ToLower(n.String()), "e")
-	if !found {
-		return orderflow.ParseFixed(mantissa, decimals, false)
+func parseNumber(text json.Number, decimals int) (int64, error) {
+	n, isNumber := table.Parse(text.String())
+	if v, fits := n.Round(decimals); isNumber && fits {
+		return v, nil
 	}
-	e, err := strconv.Atoi(exponent)
-	if err != nil || e < -exponentMax || e > exponentMax {
-		return 0, fmt.Errorf("%q: %w", n, orderflow.ErrNumber)
-	}
-	whole, fraction, _ := strings.Cut(mantissa, ".")
-	if e < 0 {
-		whole = strings.Repeat("0", -e) + whole
-		at := len(whole) + e
-		return orderflow.ParseFixed(whole[:at]+"."+whole[at:]+fraction, decimals, false)
-	}
-	fraction += strings.Repeat("0", e)
-	return orderflow.ParseFixed(whole+fraction[:e]+"."+fraction[e:]+"0", decimals, false)
+	return 0, fmt.Errorf("%.40q: %w", text, orderflow.ErrNumber)
 }

@@ -1,13 +1,12 @@
 package lobster
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 
-	"github.com/countinghouse/countinghouse/lab/orderflow"
+	"github.com/countinghouse/countinghouse/lab/orderflow/internal/table"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -15,7 +14,7 @@ import (
 const levelsMax = 1000
 
 // noPrice marks an empty level, positive for asks and negative for bids.
-const noPrice = "9999999999"
+var noPrice, _ = table.Parse("9999999999")
 
 // open queues the orders of the opening book. first is the first message.
 func (s *Source) open(first row) error {
@@ -39,53 +38,36 @@ func (s *Source) open(first row) error {
 // readBook reads the first row of a book file: ask price, ask size, bid price and bid
 // size for each level, best first.
 func (s *Source) readBook(r io.Reader) ([]row, error) {
-	lines, err := orderflow.NewLines(r)
+	t, err := table.Open(r, table.Format{Err: ErrFormat, Bare: true})
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
+		return nil, err
 	}
-	line, ok := lines.Next()
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
+	if !t.Next() {
+		return nil, t.Err()
 	}
-	if !ok {
-		return nil, fmt.Errorf("%w: the file is empty", ErrFormat)
-	}
-	f := bytes.Split(bytes.TrimSuffix(line, []byte("\r")), []byte(","))
-	if len(f)%4 != 0 || len(f) > 4*levelsMax {
-		return nil, fmt.Errorf("line %d: %w: %d fields, not 4 for each of at most %d levels", lines.Number(), ErrFormat, len(f), levelsMax)
+	first := t.Width() % 4 // 1 after a row number
+	if first > 1 || first == 1 && t.Number(0).Magnitude() > 1 || t.Width()/4 > levelsMax {
+		t.FailRow("%d fields, not 4 for each of at most %d levels", t.Width(), levelsMax)
 	}
 	var levels []row
-	for i := 0; i < len(f); i += 2 {
-		side := record.Sell
-		if i%4 == 2 {
-			side = record.Buy
-		}
-		if levels, err = s.appendLevel(levels, side, f[i], f[i+1]); err != nil {
-			return nil, fmt.Errorf("line %d, level %d: %w", lines.Number(), i/4+1, err)
-		}
+	for column := first; column < t.Width() && t.Err() == nil; column += 4 {
+		levels = s.appendLevel(levels, record.Sell, t, column)
+		levels = s.appendLevel(levels, record.Buy, t, column+2)
 	}
-	return levels, uncrossed(levels)
+	return levels, cmp.Or(t.Err(), uncrossed(levels))
 }
 
-// appendLevel appends a level unless it is empty.
-func (s *Source) appendLevel(levels []row, side record.Side, price, size []byte) ([]row, error) {
-	if string(bytes.TrimPrefix(price, []byte("-"))) == noPrice {
-		return levels, nil
+// appendLevel appends the level whose price is in a column, unless it is empty.
+func (s *Source) appendLevel(levels []row, side record.Side, t *table.Reader, column int) []row {
+	price := t.Number(column)
+	if price.Negative = false; price == noPrice {
+		return levels
 	}
-	p, err := s.ticks(price)
-	if err != nil {
-		return nil, fmt.Errorf("%v price: %w: %w", side, ErrFormat, err)
+	p := s.ticks(t, column)
+	if slices.ContainsFunc(levels, func(l row) bool { return l.side == side && (l.price == p || l.price > p == (side == record.Sell)) }) {
+		t.Fail(column, "levels are not in order of price")
 	}
-	n, err := orderflow.ParseUint(size)
-	if err != nil || n == 0 || n > sizeMax {
-		return nil, fmt.Errorf("%v size: %w: %.40q is not 1 to %s", side, ErrFormat, size, strconv.FormatInt(sizeMax, 10))
-	}
-	for i := len(levels) - 1; i >= 0; i-- {
-		if l := levels[i]; l.side == side && (l.price == p || l.price > p == (side == record.Sell)) {
-			return nil, fmt.Errorf("%v price: %w: levels are not in order of price", side, ErrFormat)
-		}
-	}
-	return append(levels, row{side: side, price: p, size: n}), nil
+	return append(levels, row{side: side, price: p, size: size(t, column+1)})
 }
 
 func uncrossed(levels []row) error {

@@ -4,7 +4,7 @@
 // # Messages
 //
 // The columns are time (seconds after midnight), type, order id, size, price (in 1/10,000
-// of the currency) and direction (1 buy, -1 sell) of the order. There is no header. A row
+// of the currency) and direction (1 buy, -1 sell) of the order. A header is optional. A row
 // becomes:
 //
 //	1 submission             Submit, a limit order

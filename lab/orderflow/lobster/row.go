@@ -1,11 +1,11 @@
 package lobster
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
+	"io"
 
 	"github.com/countinghouse/countinghouse/lab/orderflow"
+	"github.com/countinghouse/countinghouse/lab/orderflow/internal/table"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -28,10 +28,27 @@ const (
 	timeDecimals = 9
 	dayMax       = 48 * 3600 * 1e9 // ns after midnight
 	sizeMax      = 1 << 40         // lots in one row
-	fields       = 6
+	priceUnits   = 10_000          // in a unit of the currency
 )
 
-var fieldNames = [fields]string{"time", "type", "order id", "size", "price", "direction"}
+const (
+	timeColumn = iota
+	typeColumn
+	orderColumn
+	sizeColumn
+	priceColumn
+	directionColumn
+)
+
+var messageFormat = table.Format{Err: ErrFormat, Bare: true, Columns: []string{
+	"time|time (sec)|timestamp|seconds", "type|event type|event|message type", "order id|id|order", "size|volume|quantity|shares", "price",
+	"direction|trade direction|side",
+}}
+
+var (
+	buy, _  = table.Parse("1")
+	sell, _ = table.Parse("-1")
+)
 
 type row struct {
 	time  int64 // ns after midnight
@@ -42,64 +59,76 @@ type row struct {
 	side  record.Side
 }
 
-func (s *Source) parse(line []byte) (r row, err error) {
-	var f [fields][]byte
-	if line = bytes.TrimSuffix(line, []byte("\r")); !orderflow.Fields(line, f[:]) {
-		return r, fmt.Errorf("line %d: %w: %d fields, not %d", s.lines.Number(), ErrFormat, bytes.Count(line, []byte(","))+1, fields)
+func (s *Source) parse() (r row, err error) {
+	t := s.table
+	if !s.started && t.Number(timeColumn).Decimals() == 0 && t.Number(typeColumn).Magnitude() > 1 {
+		t.SkipFirstCell() // a row number, and then the time
 	}
-	if r.time, err = orderflow.ParseFixed(f[0], timeDecimals, false); err != nil {
-		return r, s.fieldError(0, err)
-	}
-	if r.time < s.last || r.time > dayMax {
-		return r, s.fieldError(0, fmt.Errorf("%s does not follow the row before", f[0]))
+	var ok bool
+	if r.time, ok = t.Number(timeColumn).Round(timeDecimals); !ok || r.time > dayMax {
+		t.Fail(timeColumn, "%.40s is not a number of seconds after midnight", t.Text(timeColumn))
+	} else if r.time < s.last {
+		t.Fail(timeColumn, "%.40s does not follow the row before", t.Text(timeColumn))
 	}
 	s.last = r.time
-	if r.kind, err = orderflow.ParseUint(f[1]); err != nil {
-		return r, s.fieldError(1, err)
-	}
-	if r.kind < submission || r.kind > tradingHalt {
-		return r, s.fieldError(1, fmt.Errorf("%d is none of 1 to 7", r.kind))
+	if r.kind = t.Fixed(typeColumn, 0); r.kind < submission || r.kind > tradingHalt {
+		t.Fail(typeColumn, "%d is none of 1 to 7", r.kind)
 	}
 	if r.kind >= hiddenExecution {
-		return r, nil // halts have no order, price or size to check
+		return r, t.Err() // halts have no order, price or size to check
 	}
-	return r, s.parseOrder(&r, &f)
-}
-
-func (s *Source) parseOrder(r *row, f *[fields][]byte) error {
-	id, err := orderflow.ParseUint(f[2])
-	if err != nil {
-		return s.fieldError(2, err)
-	}
-	r.order = uint64(id)
-	if r.size, err = orderflow.ParseUint(f[3]); err != nil || r.size == 0 || r.size > sizeMax {
-		return s.fieldError(3, fmt.Errorf("%.40q is not 1 to %d", f[3], int64(sizeMax)))
-	}
-	if r.price, err = s.ticks(f[4]); err != nil {
-		return s.fieldError(4, err)
-	}
-	switch string(f[5]) {
-	case "1":
+	r.order, r.size, r.price = uint64(t.Fixed(orderColumn, 0)), size(t, sizeColumn), s.ticks(t, priceColumn)
+	switch t.Number(directionColumn) {
+	case buy:
 		r.side = record.Buy
-	case "-1":
+	case sell:
 		r.side = record.Sell
 	default:
-		return s.fieldError(5, fmt.Errorf("%.40q is neither 1 nor -1", f[5]))
+		t.Fail(directionColumn, "%.40q is neither 1 nor -1", t.Text(directionColumn))
 	}
-	return nil
+	return r, t.Err()
 }
 
-func (s *Source) ticks(b []byte) (int64, error) {
-	price, err := orderflow.ParseUint(b)
+func size(t *table.Reader, column int) int64 {
+	n := t.Fixed(column, 0)
+	if n == 0 || n > sizeMax {
+		t.Fail(column, "the size %d is not 1 to %d", n, int64(sizeMax))
+	}
+	return n
+}
+
+func (s *Source) ticks(t *table.Reader, column int) int64 {
+	if t.Amount(column).Decimals() > 0 {
+		t.Fail(column, "%.40s has decimals, but prices count 1/10,000 of the currency: multiply them by 10,000", t.Text(column))
+	}
+	price := t.Fixed(column, 0)
+	if price%s.opts.TickUnits != 0 {
+		t.Fail(column, "%d is not a multiple of the tick, %d", price, s.opts.TickUnits)
+	}
+	for price%s.coarsest != 0 {
+		s.coarsest /= 10
+	}
+	return price / s.opts.TickUnits
+}
+
+// PriceDecimals reads a message file, and a book file unless that is nil. It returns the fewest decimals with which the
+// prices of all orders are exact, at most 4.
+func PriceDecimals(messages, book io.Reader) (decimals int, err error) {
+	s, err := NewSource(messages, Options{TickUnits: 1, Book: book})
+	var e orderflow.Event
+	for more := true; more && err == nil; {
+		more, err = s.Next(&e)
+	}
 	if err != nil {
 		return 0, err
 	}
-	if price%s.opts.TickUnits != 0 {
-		return 0, fmt.Errorf("%d is not a multiple of the tick, %d", price, s.opts.TickUnits)
+	for tick := s.coarsest; tick < priceUnits; tick *= 10 {
+		decimals++
 	}
-	return price / s.opts.TickUnits, nil
+	return decimals, nil
 }
 
-func (s *Source) fieldError(field int, err error) error {
-	return fmt.Errorf("line %d, field %s: %w: %w", s.lines.Number(), fieldNames[field], ErrFormat, err)
+func (s *Source) fieldError(column int, err error) error {
+	s.table.Fail(column, "%w", err)
+	return s.table.Err()
 }

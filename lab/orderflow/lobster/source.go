@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/countinghouse/countinghouse/lab/orderflow"
+	"github.com/countinghouse/countinghouse/lab/orderflow/internal/table"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -55,10 +56,12 @@ func (s Stats) Skipped() int { return s.Hidden + s.Crosses + s.Halts }
 
 // Source reads a message file row by row. It implements orderflow.Source.
 type Source struct {
-	lines *orderflow.Lines
+	table *table.Reader
 	opts  Options
 	stats Stats
 	last  int64 // time of the last row
+	// coarsest is the largest power of ten that divides all prices so far.
+	coarsest int64
 
 	// orders holds the open lots of the orders in the file, by ID.
 	orders  map[uint64]int64
@@ -91,11 +94,11 @@ func NewSource(r io.Reader, opts Options) (*Source, error) {
 	if opts.TickUnits < 0 {
 		return nil, fmt.Errorf("tick of %d units: a tick is at least 1", opts.TickUnits)
 	}
-	lines, err := orderflow.NewLines(r)
+	t, err := table.Open(r, messageFormat)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrFormat, err)
+		return nil, err
 	}
-	return &Source{lines: lines, opts: opts, orders: map[uint64]int64{}, opening: map[place]*openingOrder{}}, nil
+	return &Source{table: t, coarsest: priceUnits, opts: opts, orders: map[uint64]int64{}, opening: map[place]*openingOrder{}}, nil
 }
 
 // Stats returns the counts so far.
@@ -118,16 +121,12 @@ func (s *Source) Next(e *orderflow.Event) (bool, error) {
 }
 
 func (s *Source) step() error {
-	line, ok := s.lines.Next()
-	if !ok {
+	if !s.table.Next() {
 		s.ended = true
 		s.flush()
-		if err := s.lines.Err(); err != nil {
-			return fmt.Errorf("%w: %w", ErrFormat, err)
-		}
-		return nil
+		return s.table.Err()
 	}
-	row, err := s.parse(line)
+	row, err := s.parse()
 	if err != nil {
 		return err
 	}
@@ -167,10 +166,10 @@ func (s *Source) event(r row, kind orderflow.Kind) orderflow.Event {
 
 func (s *Source) submit(r row) error {
 	if _, open := s.orders[r.order]; open {
-		return s.fieldError(2, fmt.Errorf("order %d is submitted while it is open", r.order))
+		return s.fieldError(orderColumn, fmt.Errorf("order %d is submitted while it is open", r.order))
 	}
 	if len(s.orders) == ordersMax {
-		return fmt.Errorf("line %d: more than %d open orders; split the file", s.lines.Number(), ordersMax)
+		return fmt.Errorf("line %d: more than %d open orders; split the file", s.table.Line(), ordersMax)
 	}
 	s.stats.Submissions++
 	s.orders[r.order] = r.size
@@ -244,7 +243,7 @@ func (s *Source) execute(r row) error {
 		*in = e
 		in.Order = incomingIDs | uint64(s.stats.Incoming)
 	case in.Volume > incomingMax-r.size:
-		return s.fieldError(3, fmt.Errorf("the executions of one incoming order add up to more than %d", int64(incomingMax)))
+		return s.fieldError(sizeColumn, fmt.Errorf("the executions of one incoming order add up to more than %d", int64(incomingMax)))
 	default:
 		in.Volume += r.size
 		in.Price = worse(in.Side, in.Price, r.price)

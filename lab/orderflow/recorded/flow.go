@@ -8,6 +8,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/lab/orderflow"
+	"github.com/countinghouse/countinghouse/lab/orderflow/internal/databento"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -32,9 +33,11 @@ type Flow struct {
 	// Gone counts events for orders that are no longer live. Refused counts the exchange's rejections, by reason.
 	Gone    uint64
 	Refused map[risk.Reason]uint64
+	Books   Books
 
 	accounts uint64
-	orders   uint64 // submitted so far; the client order id, because a recording's ids are unique only within its file
+	turns    [record.Sell + 1]uint64 // orders by side
+	orders   uint64                  // submitted so far; the client order id, because a recording's ids are unique only within its file
 	streams  []*stream
 	first    int64
 	clock    atomic.Int64 // time of the event that is being replayed
@@ -60,7 +63,7 @@ func (s *stream) advance() (err error) {
 func (r *Recording) Play(accounts int) (*Flow, error) {
 	f := &Flow{Refused: map[risk.Reason]uint64{}, accounts: uint64(accounts)}
 	for _, in := range r.Instruments {
-		source, done, err := r.open(in, nil)
+		source, done, err := r.open(in, nil, func(d *databento.Depth) { f.Books.compare(in, d) })
 		if err != nil {
 			f.Close()
 			return nil, err
@@ -129,7 +132,9 @@ func (f *Flow) Step(to Exchange) (bool, error) {
 
 func (f *Flow) submit(to Exchange, s *stream) {
 	ev := &s.next
-	account := 1 + ev.Order%f.accounts
+	// Accounts take turns. Recorded ids would not spread evenly: nearly half of Bitstamp's are multiples of 64.
+	account := 1 + f.turns[ev.Side]%f.accounts
+	f.turns[ev.Side]++
 	if ev.Side == record.Sell {
 		account += f.accounts
 	}

@@ -1,0 +1,19 @@
+package main
+
+import (
+	"encoding/json"
+	"testing"
+)
+
+// The book in line 8 of mbp.csv is wrong on purpose.
+func TestReplayComparesDatabentosBooks(t *testing.T) {
+	const dir = "../../lab/orderflow/recorded/testdata/"
+	out, progress, err := execute(t, "replay", dir+"mbo.csv", "--book", dir+"mbp.csv", "--no-kill", "-o", "json")
+	var r replayReport
+	if err != nil || json.Unmarshal([]byte(out), &r) != nil {
+		t.Fatalf("%v\n%s%s", err, progress, out)
+	}
+	if r.Expected != 3 || r.Made != 3 || r.Reproduced != 3 || r.ComparedBooks != 8 || r.EqualBooks != 7 || r.FirstDifference != dir+"mbp.csv, line 8" {
+		t.Error(out)
+	}
+}

@@ -1,0 +1,201 @@
+package table
+
+import (
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/lab/orderflow"
+)
+
+const (
+	// DecimalsMax is the most decimals that a price or a volume can have.
+	DecimalsMax = 12
+	amountMax   = 1 << 60
+	exponentMax = 30
+	// floatDigits is how many digits survive a float64, and shownDigits how many a spreadsheet shows of a long number.
+	floatDigits = 15
+	shownDigits = 6
+)
+
+// Number is an exact decimal: digits × 10^exponent.
+type Number struct {
+	Negative bool
+	digits   string // without zeros at either end
+	exponent int
+}
+
+// Parse reads a number with a decimal point, such as 236.47 or 7.3e-05.
+func Parse(s string) (Number, bool) { return parse(s, '.') }
+
+// grouped matches digits with marks between the thousands.
+var grouped = regexp.MustCompile(`^[1-9]\d{0,2}([.,'’ \x{a0}\x{202f}]\d{3})+$`)
+
+func allDigits(s string) bool {
+	return !strings.ContainsFunc(s, func(r rune) bool { return r < '0' || r > '9' })
+}
+
+// parse reads a number whose decimal mark is mark.
+func parse(s string, mark byte) (n Number, ok bool) {
+	if s, n.Negative = strings.CutPrefix(s, "-"); !n.Negative {
+		s = strings.TrimPrefix(s, "+")
+	}
+	if e := max(strings.IndexByte(s, 'e'), strings.IndexByte(s, 'E')); e >= 0 {
+		exponent, err := strconv.Atoi(s[e+1:])
+		if err != nil || exponent < -exponentMax || exponent > exponentMax {
+			return Number{}, false
+		}
+		s, n.exponent = s[:e], exponent
+	}
+	whole, fraction := s, ""
+	if i := strings.IndexByte(s, mark); mark != 0 && i >= 0 {
+		whole, fraction = s[:i], s[i+1:]
+	}
+	if !allDigits(whole) && grouped.MatchString(whole) {
+		whole = key(whole)
+	}
+	n.digits, n.exponent = whole+fraction, n.exponent-len(fraction)
+	if n.digits == "" || !allDigits(n.digits) {
+		return Number{}, false
+	}
+	return n.trimmed(), true
+}
+
+func (n Number) trimmed() Number {
+	kept := strings.TrimRight(n.digits, "0")
+	if kept == "" {
+		return Number{}
+	}
+	return Number{n.Negative, strings.TrimLeft(kept, "0"), n.exponent + len(n.digits) - len(kept)}
+}
+
+// markOf returns the decimal mark that a number implies. It returns 0 for 1234, and also for 1,234 and 1.234.
+func markOf(s string) byte {
+	last := max(strings.LastIndexByte(s, '.'), strings.LastIndexByte(s, ','))
+	switch {
+	case last < 0:
+		return 0
+	case strings.IndexByte(s, s[last]) < last: // it separates thousands
+		return '.' + ',' - s[last]
+	case len(s)-last == 4 && last > 0 && last <= 3 && s[0] != '0' && allDigits(s[last+1:]):
+		return 0
+	}
+	return s[last]
+}
+
+// findMark looks for the decimal mark in the first rows.
+func (t *Reader) findMark() {
+	for _, l := range t.feed.ahead {
+		cells := l.cells(t.separator)
+		for _, i := range t.at {
+			if i < 0 || i >= len(cells) {
+				continue
+			}
+			cell := strings.TrimSpace(cells[i])
+			if _, ok := parse(cell, markOf(cell)); ok && markOf(cell) != 0 {
+				t.mark = markOf(cell)
+				return
+			}
+		}
+	}
+}
+
+// Shifted returns n × 10^places.
+func (n Number) Shifted(places int) Number {
+	n.exponent += places
+	return n.trimmed()
+}
+
+// Decimals returns the number of digits after the point, without zeros at the end.
+func (n Number) Decimals() int { return max(-n.exponent, 0) }
+
+// Magnitude returns the number of digits before the point.
+func (n Number) Magnitude() int { return max(len(n.digits)+n.exponent, 0) }
+
+// scaled returns |n| × 10^decimals, rounded half up, and whether that is at most limit.
+func (n Number) scaled(decimals int, limit uint64) (v uint64, ok bool) {
+	length := len(n.digits) + n.exponent + decimals
+	for i := range length {
+		var digit uint64
+		if i < len(n.digits) {
+			digit = uint64(n.digits[i] - '0')
+		}
+		if v > (limit-digit)/10 {
+			return 0, false
+		}
+		v = v*10 + digit
+	}
+	if length >= 0 && length < len(n.digits) && n.digits[length] >= '5' {
+		return v + 1, v < limit
+	}
+	return v, true
+}
+
+// Round returns n as a multiple of 10^-decimals, and whether that is 0 to 2^60.
+func (n Number) Round(decimals int) (int64, bool) {
+	v, ok := n.scaled(decimals, amountMax)
+	return int64(v), ok && !n.Negative
+}
+
+// Number reads a cell exactly.
+func (t *Reader) Number(column int) Number {
+	s := t.Text(column)
+	own := markOf(s)
+	if t.mark == 0 {
+		t.mark = own
+	}
+	if t.mark == 0 && t.separator != ';' && strings.Contains(s, ".") {
+		t.mark = '.' // files with a point between thousands have semicolons
+	}
+	n, ok := parse(s, t.mark)
+	switch {
+	case s == "":
+		t.Fail(column, "the cell is empty")
+	case own != 0 && own != t.mark:
+		t.Fail(column, "%.40q: %w: the decimal mark of this file is %q", s, orderflow.ErrNumber, t.mark)
+	case !ok:
+		t.Fail(column, "%.40q: %w: write it like 1234.5", s, orderflow.ErrNumber)
+	case t.mark == 0 && strings.ContainsAny(s, ".,"):
+		t.Fail(column, "%q may have decimals or thousands: save the file with commas between columns, decimal points, and no marks between thousands", s)
+	case n.exponent > 0 && n.Magnitude() >= 12 && strings.Contains(s, "E+") && (len(n.digits) <= shownDigits || n.Magnitude() > floatDigits):
+		t.Fail(column, "a spreadsheet has rounded %.40q: use the original file, or import this column as text", s)
+	}
+	return n
+}
+
+// Amount reads a price or a volume. It drops the noise of a printed binary fraction, as in 236.61000000000001.
+func (t *Reader) Amount(column int) Number {
+	n := t.Number(column)
+	if noise := len(n.digits) - floatDigits; noise > 0 && n.Decimals() > 9 {
+		v, _ := n.scaled(-n.exponent-noise, math.MaxUint64) // it has floatDigits digits
+		n = Number{n.Negative, strconv.FormatUint(v, 10), n.exponent + noise}.trimmed()
+	}
+	if n.Decimals() > DecimalsMax {
+		t.Fail(column, "%.40q has more than %d decimals: round the column", t.Text(column), DecimalsMax)
+	}
+	return n
+}
+
+// Fixed reads an Amount as a multiple of 10^-decimals, from 0 to 2^60.
+func (t *Reader) Fixed(column, decimals int) int64 {
+	n := t.Amount(column)
+	v, ok := n.Round(decimals)
+	switch {
+	case !ok:
+		t.Fail(column, "%.40q: %w: it is negative, or too large for %d decimals", t.Text(column), orderflow.ErrNumber, max(decimals, 0))
+	case n.digits != "" && n.exponent+decimals < 0:
+		t.Fail(column, "%.40q: %w: more than %d decimals", t.Text(column), orderflow.ErrNumber, decimals)
+	}
+	return v
+}
+
+// ID reads a whole number of 64 bits.
+func (t *Reader) ID(column int) uint64 {
+	n := t.Number(column)
+	v, ok := n.scaled(0, math.MaxUint64)
+	if !ok || n.Negative || n.Decimals() > 0 {
+		t.Fail(column, "%.40q: %w: expected a whole number", t.Text(column), orderflow.ErrNumber)
+	}
+	return v
+}

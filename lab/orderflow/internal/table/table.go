@@ -1,0 +1,218 @@
+// Package table reads the tables of recorded order flow as vendors, spreadsheets, R and pandas write them. It finds the
+// separator and the header, and reads numbers and times exactly. What can be read in two ways is an error.
+package table
+
+import (
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/lab/orderflow"
+)
+
+const (
+	// headLinesMax is how many lines are searched for the header and the decimal mark.
+	headLinesMax = 32
+	// rowBytesMax bounds a row, which may have line breaks in quotes.
+	rowBytesMax = 64 << 10
+)
+
+// Format describes a kind of table. The methods of Reader name a column by its index in Columns.
+type Format struct {
+	// Err is wrapped by all errors.
+	Err error
+	// Columns has the names of each column, separated by "|", the preferred one first. Only letters and digits count, in
+	// any case. A file may lack the last Optional columns.
+	Columns  []string
+	Optional int
+	// Bare allows a table of numbers without a header, with the columns in order. If there are no Columns, it may have any.
+	Bare bool
+}
+
+// Reader reads a table row by row. It keeps the first error, so a caller reads all cells of a row, and then asks Err.
+type Reader struct {
+	format Format
+	layout
+	feed feed
+	csv  *csv.Reader
+	row  []string
+	mark byte // the file's decimal mark; 0 until a number shows it
+	err  error
+}
+
+// Open reads the beginning of a table, gzipped or plain.
+func Open(r io.Reader, f Format) (*Reader, error) {
+	lines, err := orderflow.NewLines(r)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", f.Err, err)
+	}
+	return OpenLines(lines, nil, f)
+}
+
+// OpenLines is Open for a caller that has taken the line first from lines already.
+func OpenLines(lines *orderflow.Lines, first []byte, f Format) (*Reader, error) {
+	var head []line
+	for text, ok := first, true; ok; text, ok = lines.Next() {
+		if len(text) > 0 {
+			head = append(head, line{string(text), lines.Number()})
+		}
+		if len(head) == headLinesMax {
+			break
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return nil, fmt.Errorf("%w: %w", f.Err, err)
+	}
+	t := &Reader{format: f, feed: feed{lines: lines}}
+	var err error
+	if t.layout, t.feed.ahead, err = f.find(head); err != nil {
+		return nil, err
+	}
+	t.csv = newCSV(&t.feed, t.separator)
+	t.findMark()
+	return t, nil
+}
+
+func newCSV(r io.Reader, separator rune) *csv.Reader {
+	c := csv.NewReader(r)
+	c.Comma, c.FieldsPerRecord, c.ReuseRecord = separator, -1, true
+	c.TrimLeadingSpace = separator != '\t' // it would swallow empty cells
+	return c
+}
+
+// Next goes to the next row that is not blank. It returns false at the end, and after an error.
+func (t *Reader) Next() bool {
+	for t.err == nil {
+		t.feed.rowBytes = 0
+		row, err := t.csv.Read()
+		var syntax *csv.ParseError
+		switch {
+		case errors.Is(err, io.EOF):
+			return false
+		case errors.As(err, &syntax):
+			t.FailRow("%w", syntax.Err)
+		case err != nil:
+			t.err = fmt.Errorf("%w: %w", t.format.Err, err)
+		case filled(row) == 0:
+		case len(row) < t.least || filled(row) > t.most:
+			t.FailRow("%d columns, not %d, in the row that begins with %.40q", len(row), t.most, row[0])
+		default:
+			t.row = row
+			return true
+		}
+	}
+	return false
+}
+
+// filled returns the number of cells up to the last one that is not blank.
+func filled(row []string) int {
+	for i, cell := range slices.Backward(row) {
+		if strings.TrimSpace(cell) != "" {
+			return i + 1
+		}
+	}
+	return 0
+}
+
+// Line returns the number of the line on which the row begins.
+func (t *Reader) Line() int { return t.feed.rowLine }
+
+// Width returns the number of columns.
+func (t *Reader) Width() int { return len(t.at) }
+
+// Has reports whether the file has an optional column.
+func (t *Reader) Has(column int) bool { return t.at[column] >= 0 }
+
+// Text returns a cell without the spaces around it, or "" if the file lacks the column.
+func (t *Reader) Text(column int) string {
+	if !t.Has(column) {
+		return ""
+	}
+	return strings.TrimSpace(t.row[t.at[column]])
+}
+
+// Word returns the index of the word that a cell holds, in any case.
+func (t *Reader) Word(column int, words ...string) int {
+	text := t.Text(column)
+	i := slices.IndexFunc(words, func(word string) bool { return strings.EqualFold(word, text) })
+	if i < 0 {
+		t.Fail(column, "%.40q is none of %s", text, strings.Join(words, ", "))
+	}
+	return max(i, 0)
+}
+
+// Fail records an error in a cell of the row, unless there is an error already.
+func (t *Reader) Fail(column int, format string, args ...any) {
+	if t.err == nil {
+		t.err = fmt.Errorf("line %d, column %s: %w: %w", t.Line(), t.name(column), t.format.Err, fmt.Errorf(format, args...))
+	}
+}
+
+// name returns a column's name as the file spells it.
+func (t *Reader) name(column int) string {
+	if t.header == nil || !t.Has(column) {
+		return t.format.name(column)
+	}
+	return strings.TrimSpace(t.header[t.at[column]])
+}
+
+// FailRow is Fail for the whole row.
+func (t *Reader) FailRow(format string, args ...any) {
+	if t.err == nil {
+		t.err = fmt.Errorf("line %d: %w: %w", t.Line(), t.format.Err, fmt.Errorf(format, args...))
+	}
+}
+
+// Err returns the first error.
+func (t *Reader) Err() error { return t.err }
+
+type line struct {
+	text   string
+	number int
+}
+
+// feed gives the CSV parser at most one line per call. So the parser never reads beyond its row, and feed knows where the
+// row begins and how long it is.
+type feed struct {
+	ahead    []line // taken from lines already
+	lines    *orderflow.Lines
+	rest     string
+	rowLine  int
+	rowBytes int
+}
+
+func (f *feed) Read(p []byte) (int, error) {
+	if f.rest == "" {
+		next, err := f.next()
+		if err != nil {
+			return 0, err
+		}
+		if f.rowBytes == 0 {
+			f.rowLine = next.number
+		}
+		if f.rowBytes += len(next.text); f.rowBytes > rowBytesMax {
+			return 0, fmt.Errorf("line %d: a quote is not closed within %d bytes", f.rowLine, rowBytesMax)
+		}
+		f.rest = strings.TrimRight(next.text, " ") + "\n"
+	}
+	n := copy(p, f.rest)
+	f.rest = f.rest[n:]
+	return n, nil
+}
+
+func (f *feed) next() (next line, err error) {
+	if len(f.ahead) > 0 {
+		next, f.ahead = f.ahead[0], f.ahead[1:]
+		return next, nil
+	}
+	if text, ok := f.lines.Next(); ok {
+		return line{string(text), f.lines.Number()}, nil
+	}
+	if err := f.lines.Err(); err != nil {
+		return next, err
+	}
+	return next, io.EOF
+}
