@@ -47,8 +47,9 @@ test-all: ## what test leaves out: full sweeps, race detector, real API server w
 browser: build ## the page in a real browser (needs node, npm and chromium; pictures in bin/page)
 	cd gateways/web/browser && npm ci --no-audit --no-fund && node --test page.test.mjs
 
-ccxt: build ## trade on a playground with the library ccxt, as a bot does (needs node, npm and python3)
-	cd gateways/fapi/ccxt && npm ci --ignore-scripts --no-audit --no-fund && node --test trade.test.mjs
+ccxt: build ## trade on a playground with the libraries ccxt, binance and go-binance, as bots do (needs node, npm and python3)
+	cd gateways/fapi/gobinance && $(GO) test -c -o $(abspath $(BIN))/gobinance.test
+	cd gateways/fapi/ccxt && npm ci --ignore-scripts --omit=optional --no-audit --no-fund && node --test --test-concurrency=1 trade.test.mjs others.test.mjs
 
 own-engine: build lake ## a Go and a Node.js engine publish while programs are killed; each trade is once in a consumer and in SQL (needs node and npm)
 	$(GO) build -o $(BIN)/example-engine ./examples/engine

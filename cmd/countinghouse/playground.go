@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,6 +22,7 @@ func newPlayground(s *settings) *cobra.Command {
 	var recording recordingFlags
 	var replicas int
 	var keep string
+	var perpetuals bool
 	cmd := &cobra.Command{
 		Use:   "playground [FILE…]",
 		Short: "Run an exchange with a market that moves, a page to watch it and an HTTP API, until Ctrl-C",
@@ -37,6 +39,8 @@ func newPlayground(s *settings) *cobra.Command {
 			switch {
 			case !(c.Rate > 0) || c.Rate > 10_000:
 				return program.Exit(program.ExitUsage, fmt.Errorf("--rate %g: use more than 0 and at most 10000", c.Rate))
+			case perpetuals && (c.File != "" || recording.Format != ""):
+				return program.Exit(program.ExitUsage, errors.New("--perpetuals: it has its own instruments: leave out --instruments and --format"))
 			case replicas != 1 && replicas != 3 && replicas != 5:
 				return program.Exit(program.ExitUsage, fmt.Errorf("--replicas %d: use 1, 3 or 5", replicas))
 			}
@@ -46,6 +50,10 @@ func newPlayground(s *settings) *cobra.Command {
 			}
 			defer remove()
 			c.Dir = dir
+			if perpetuals {
+				c.File = filepath.Join(dir, "instruments.yaml")
+				err = os.WriteFile(c.File, []byte(playground.Perpetuals), 0o644)
+			}
 			if recording.Format != "" {
 				err = s.readRecording(cmd, &c, &recording, args)
 			}
@@ -65,6 +73,7 @@ func newPlayground(s *settings) *cobra.Command {
 	cmd.Flags().StringVar(&c.Listen, "listen", "", "`host:port` of page and APIs, on loopback (default: 127.0.0.1:8080, or another port if that is in use)")
 	cmd.Flags().Float64Var(&c.Rate, "rate", playgroundRate, "requests a second of the traders, on average")
 	cmd.Flags().StringVar(&c.File, "instruments", "", "`file` with the terms of what is traded, such as 'countinghouse instruments VENUE' prints (default: IF2501, IC2501 and IH2501)")
+	cmd.Flags().BoolVar(&perpetuals, "perpetuals", false, "trade SOLUSDT and LINKUSDT with a contract size of 1, which many trading bots assume")
 	cmd.Flags().IntVar(&replicas, "replicas", 3, "storage nodes in each shard: 1, 3 or 5")
 	recording.add(cmd.Flags(), 1)
 	cmd.Flags().StringVar(&keep, "data-dir", "", "keep all data in this `directory`, which must be empty (default: a temporary one that is removed)")

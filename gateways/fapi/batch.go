@@ -1,6 +1,7 @@
 package fapi
 
 import (
+	"strconv"
 	"strings"
 
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
@@ -19,7 +20,7 @@ func (r *request) batch(all []params.Values, do func(*request) (any, error)) (an
 	out := make([]any, len(all))
 	for i := range all {
 		one := *r
-		one.Values = all[i]
+		one.Values, one.signed = all[i], r.signed+"#"+strconv.Itoa(i)
 		answer, err := do(&one)
 		r.late = one.late
 		if out[i] = answer; err != nil {
@@ -29,16 +30,20 @@ func (r *request) batch(all []params.Values, do func(*request) (any, error)) (an
 	return out, nil
 }
 
-func (s *Server) submitBatch(r *request) (any, error) {
+func (s *Server) submitBatch(r *request) (any, error) { return r.eachOrder(submitKnown, s.submit) }
+func (s *Server) amendBatch(r *request) (any, error)  { return r.eachOrder(amendKnown, s.amend) }
+
+// eachOrder calls do with each element of batchOrders. known lists their parameters.
+func (r *request) eachOrder(known string, do func(*request) (any, error)) (any, error) {
 	all, err := r.Objects("batchOrders")
 	if err != nil {
 		return nil, err
 	}
 	return r.batch(all, func(one *request) (any, error) {
-		if err := one.only(strings.Fields(submitKnown)); err != nil {
+		if err := one.only(strings.Fields(known)); err != nil {
 			return nil, err
 		}
-		return s.submit(one)
+		return do(one)
 	})
 }
 

@@ -119,7 +119,7 @@ func (s *Server) followTop(ctx context.Context, in *instrument, kind string, pub
 		b, at := u.Book, time.Now().UnixMilli()
 		out := object{"e": "depthUpdate", "E": at, "T": at, "s": in.Name, "U": before + 1, "u": b.Seq, "pu": before}
 		if kind == "bookTicker" {
-			out["e"] = kind
+			out = object{"e": kind, "E": at, "T": at, "s": in.Name, "u": b.Seq}
 			prices.Best(in, out, b, "b", "B", "a", "A")
 		} else {
 			out["b"], out["a"] = prices.Levels(in, b.Bids, depthMax), prices.Levels(in, b.Asks, depthMax)

@@ -1,12 +1,19 @@
 package fapi
 
 import (
+	"errors"
 	"math"
 	"slices"
+	"strconv"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
+	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // To clients, a stop order is a conditional order with its own id, which creates a second order when it triggers. Here
@@ -25,9 +32,6 @@ func conditional(answer func(*Server, *request) (any, error)) func(*Server, *req
 func (r *request) trigger(o *pb.SubmitRequest) (then string, err error) {
 	if r.Values["algoType"] != "CONDITIONAL" {
 		return "", errcode.Fail(errcode.Invalid, "algoType: %.20q: use CONDITIONAL", r.Values["algoType"])
-	}
-	if of := r.Values["workingType"]; of != "" && of != "CONTRACT_PRICE" {
-		return "", errcode.Fail(errcode.Invalid, "workingType: %.20q: use CONTRACT_PRICE: only the last price triggers orders", of)
 	}
 	then, o.Trigger, _ = kinds.Conditional(r.Values["type"], o.Side)
 	if then == "" {
@@ -53,19 +57,79 @@ func (o *state) phase() string {
 
 // writeConditional is write for a conditional order.
 func (o *state) writeConditional() object {
-	out := object{
+	return object{
 		"algoId": o.ID, "clientAlgoId": o.Name.String(), "algoType": "CONDITIONAL", "orderType": kinds.Type(o.kind(), o.side(), o.trigger), "symbol": o.In.Name,
-		"side": kinds.Side(o.side()), "positionSide": "BOTH", "timeInForce": kinds.Force(o.kind(), o.force()), "quantity": decimalInt(o.Volume), "algoStatus": o.phase(),
-		"triggerPrice": o.In.Ticks.FormatPrice(o.triggerPrice), "price": o.limit(), "workingType": "CONTRACT_PRICE", "closePosition": false, "triggerTime": o.triggered / 1e6,
-		"reduceOnly": o.reduceOnly(),
+		"side": kinds.Side(o.side()), "positionSide": "BOTH", "timeInForce": kinds.Force(o.kind(), o.force()), "quantity": o.conditionalLots(), "algoStatus": o.phase(),
+		"triggerPrice": o.In.Ticks.FormatPrice(o.triggerPrice), "price": o.limit(), "workingType": "CONTRACT_PRICE", "closePosition": o.closesPosition(), "triggerTime": o.triggered / 1e6,
+		"reduceOnly": o.reduceOnly(), "priceProtect": false, "priceMatch": "NONE", "selfTradePreventionMode": o.selfTradeMode(), "icebergQuantity": nil, "goodTillDate": o.goodTill(),
+		"actualOrderId": o.actualID(), "actualPrice": o.average(), "createTime": o.created / 1e6, "updateTime": o.Last / 1e6,
 	}
-	if !o.waits() {
-		out["actualOrderId"] = o.ID
+}
+
+// actualID returns the id of the order that a conditional order has become, "" until it triggers.
+func (o *state) actualID() string {
+	if o.waits() {
+		return ""
 	}
-	if o.created != 0 {
-		out["createTime"], out["updateTime"] = o.created/1e6, o.Last/1e6
+	return strconv.FormatUint(o.ID, 10)
+}
+
+// conditionalLots returns the quantity as it was sent: none if the order closes the whole position.
+func (o *state) conditionalLots() string {
+	if o.closesPosition() {
+		return "0"
 	}
-	return out
+	return decimalInt(o.Volume)
+}
+
+// searchedMax bounds the instruments whose shards are searched for a call without a symbol.
+const searchedMax = 200
+
+var errWhichSymbol = errcode.Fail(errcode.Missing, "symbol: is required here, because more than %d instruments would have to be searched", searchedMax)
+
+// symbolOf returns the instrument of an order, by its id or by its client order id if that is not 0.
+func (s *Server) symbolOf(r *request, id, client uint64) (string, error) {
+	t, err := s.trader(r, r.holder.Account)
+	if err != nil {
+		return "", err
+	}
+	if o, _ := t.find(id, client); o != nil {
+		return o.In.Name, nil
+	}
+	if client != 0 {
+		got, err := s.entry.OrderStatus(r, &pb.OrderStatusRequest{Account: t.account, ClientOrderId: client})
+		if status.Code(err) != codes.NotFound {
+			return got.GetInstrument(), err
+		}
+		if id = t.idOf(client); id == 0 {
+			return "", errcode.Fail(errcode.NoOrder, "Order does not exist.")
+		}
+	}
+	live, err := s.entry.LiveOrders(r, &pb.LiveOrdersRequest{Account: t.account, AfterOrderId: id - 1, Limit: 1, Current: true})
+	if err != nil {
+		return "", err
+	}
+	if len(live.Orders) > 0 && live.Orders[0].OrderId == id { // its event is on the way
+		return live.Orders[0].Instrument, nil
+	}
+	return s.storedSymbol(r, id)
+}
+
+// storedSymbol searches the shards for the instrument of a finished order.
+func (s *Server) storedSymbol(r *request, id uint64) (string, error) {
+	all, err := s.listed.Known(r, listed.UnknownAgeMax)
+	if err != nil {
+		return "", err
+	}
+	if len(all.All) > searchedMax {
+		return "", errWhichSymbol
+	}
+	for _, in := range all.All {
+		if o, err := s.stored(r, r.holder.Account, in, id, math.MaxUint64); o != nil || err != nil && !errors.Is(err, rpcerr.ErrTrimmed) {
+			return in.Name, err
+		}
+	}
+	return "", errcode.Fail(errcode.NoOrder, "Order does not exist.")
 }
 
 func (s *Server) conditionalOrder(r *request) (any, error) {

@@ -1,12 +1,14 @@
 package fapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,8 +30,10 @@ func encode(v any) []byte {
 // connect serves a WebSocket connection until either side ends it.
 func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 	names, listenKey := streamsOf(r)
-	t, err := s.listener(r, listenKey)
-	if err == nil && t == nil {
+	var err error
+	if listenKey != "" {
+		_, err = s.listener(r.Context(), listenKey)
+	} else {
 		err = s.options.Access.Market(r)
 	}
 	if err != nil {
@@ -38,21 +42,29 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	k := socket.New(socket.Options{
-		Combined: strings.HasSuffix(r.URL.Path, "/stream"), ReadMax: s.options.ReadMax, JoinMax: s.options.CallMax, Join: s.topics.join, Error: socketError,
+		Combined: strings.HasSuffix(r.URL.Path, "/stream"), ReadMax: s.options.ReadMax, JoinMax: s.options.CallMax, Join: s.join, Error: socketError,
 	})
 	s.sockets.Add(1)
 	defer s.sockets.Add(-1)
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
 	defer context.AfterFunc(s.running, func() { k.End("the gateway stops: connect again") })()
-	if t != nil {
-		if !t.join(k, listenKey) {
-			k.End("the exchange's events have a gap: connect again")
-		}
-		defer t.leave(k)
-		go s.whileValid(ctx, k, listenKey)
+	k.Serve(r.Context(), w, r, names)
+}
+
+// join subscribes a connection to a stream. The name of an account's stream is its listen key.
+func (s *Server) join(ctx context.Context, stream string, k *socket.Socket) (leave func(), err error) {
+	if !listenkey.Is(stream) {
+		return s.topics.join(ctx, stream, k)
 	}
-	k.Serve(ctx, w, r, names)
+	t, err := s.listener(ctx, stream)
+	if err != nil {
+		return nil, err
+	}
+	if !t.join(k, stream) {
+		k.End("the exchange's events have a gap: connect again")
+	}
+	joined, cancel := context.WithCancel(s.running)
+	go s.whileValid(joined, k, stream)
+	return func() { cancel(); t.leave(k) }, nil
 }
 
 // socketError converts an error for a WebSocket message.
@@ -61,23 +73,24 @@ func socketError(err error) any {
 	if _, fromExchange := status.FromError(err); !fromExchange && !errors.As(err, &f) {
 		return errcode.Fail(errcode.Invalid, "%v", err)
 	}
+	if f != nil { // err may say more, such as which streams it concerns
+		return errcode.Fail(f.Code, "%s", strings.Replace(err.Error(), f.Error(), f.Msg, 1))
+	}
 	return errcode.Of(err)
 }
 
 // streamsOf returns which streams a connection's URL names, and its listen key.
 func streamsOf(r *http.Request) (names []string, listenKey string) {
-	name := r.PathValue("name")
-	if all := r.URL.Query().Get("streams"); all != "" {
-		names = strings.Split(all, "/")
-	}
-	switch listenKey = r.URL.Query().Get("listenKey"); {
-	case listenKey != "":
-	case listenkey.Is(name):
-		listenKey = name
-	case strings.ContainsRune(name, '@'):
+	query := r.URL.Query()
+	names = strings.FieldsFunc(query.Get("listenKey")+"/"+query.Get("streams"), func(c rune) bool { return c == '/' })
+	name := cmp.Or(r.PathValue("name"), path.Base(r.URL.Path)) // KeyOf is called before routing
+	if listenkey.Is(name) || strings.ContainsAny(name, "@!") { // any other name only labels the connection
 		names = append(names, name)
 	}
-	return names, listenKey // any other name only labels the connection
+	if i := slices.IndexFunc(names, listenkey.Is); i >= 0 {
+		listenKey = names[i]
+	}
+	return names, cmp.Or(query.Get("listenKey"), listenKey)
 }
 
 // KeyOf returns a request's API key, from its header or its listen key, or "".
@@ -85,24 +98,18 @@ func KeyOf(r *http.Request) string {
 	if key := r.Header.Get(keyHeader); key != "" {
 		return key
 	}
-	listenKey := r.URL.Query().Get("listenKey")
-	if last := path.Base(r.URL.Path); listenKey == "" && listenkey.Is(last) {
-		listenKey = last
-	}
+	_, listenKey := streamsOf(r)
 	key, _, _ := strings.Cut(listenKey, ".")
 	return key
 }
 
-// listener returns the trader of a listen key, nil if there is no key.
-func (s *Server) listener(r *http.Request, listenKey string) (*trader, error) {
-	if listenKey == "" {
-		return nil, nil
-	}
+// listener returns the trader of a listen key.
+func (s *Server) listener(ctx context.Context, listenKey string) (*trader, error) {
 	h, err := s.listens(listenKey)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), s.options.CallMax)
+	ctx, cancel := context.WithTimeout(ctx, s.options.CallMax)
 	defer cancel()
 	return s.trader(ctx, h.Account)
 }
@@ -127,4 +134,25 @@ func (s *Server) whileValid(ctx context.Context, k *socket.Socket, listenKey str
 			return
 		}
 	}
+}
+
+func (s *Server) listenKey(r *request) (any, error) {
+	return object{"listenKey": listenkey.Of(r.apiKey, r.holder.Secret)}, nil
+}
+
+// closeListenKey ends the key's streams at this gateway. The key itself is good as long as its API key.
+func (s *Server) closeListenKey(r *request) (any, error) {
+	t, err := s.trader(r, r.holder.Account)
+	if err != nil {
+		return nil, err
+	}
+	closed := listenkey.Of(r.apiKey, r.holder.Secret)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for k, listenKey := range t.sockets {
+		if listenKey == closed {
+			k.End("the listen key was closed")
+		}
+	}
+	return object{}, nil
 }

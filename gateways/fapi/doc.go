@@ -1,5 +1,5 @@
 // Package fapi serves an exchange through the API that clients of USD-margined futures use: signed REST calls under
-// /fapi, and streams over WebSocket. It implements the calls that the library ccxt makes for a trading bot.
+// /fapi, and streams over WebSocket. It implements the calls that trading bots make.
 //
 // Three things differ between such clients and the exchange, and this package translates:
 //
@@ -10,6 +10,6 @@
 //
 // Answers and events wait until their records are in the journal; docs/answers.md has the exceptions.
 //
-// The package has no persistent state. Features that the exchange lacks are rejected or left out of the response. No
-// value is made up.
+// The package has no persistent state. A request for a feature that the exchange lacks is rejected. In answers, such a
+// feature has a neutral value; docs/futures.md lists them.
 package fapi

@@ -57,24 +57,25 @@ func (s *Server) told(r *request, o *state) (*state, error) {
 
 var errLost = errors.New("an event was never stored")
 
-// confirm waits until the record of an event is final.
-func (s *Server) confirm(ctx context.Context, e *pb.Execution) error {
+// confirm waits until the record of an event is final, and returns its global sequence number: 0 without storage.
+func (s *Server) confirm(ctx context.Context, e *pb.Execution) (uint64, error) {
 	symbol, err := record.MakeSymbol(e.Instrument)
 	if err != nil || s.options.Storage == nil {
-		return err
+		return 0, err
 	}
 	if e.Seq == 0 { // dropped from a full outbox
-		return errLost
+		return 0, errLost
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.finalWait)
 	defer cancel()
 	switch r, err := s.feed().Await(ctx, symbol, e.Seq); {
 	case err != nil:
-		return fmt.Errorf("an event is not stored after %v", s.finalWait)
+		return 0, fmt.Errorf("an event is not stored after %v", s.finalWait)
 	case r.Time != e.Time: // the next exchange has used the number again
-		return errLost
+		return 0, errLost
+	default:
+		return r.GlobalSeq, nil
 	}
-	return nil
 }
 
 // durably sends a request to the exchange, and returns a rejection or a durable answer. Once a part of a batch was not

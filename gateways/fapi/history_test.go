@@ -225,7 +225,7 @@ func TestAllOrders(t *testing.T) {
 		"batchOrders": `[{"symbol":"IF2501","side":"BUY","type":"LIMIT","quantity":"1","price":"3900"},{"symbol":"IF2501","side":"BUY","type":"LIMIT","quantity":0,"price":"3900"}]`,
 	}}
 	out, err := s.submitBatch(r)
-	if got := string(encode(out)); err != nil || strings.Count(got, `"status":"NEW"`) != 1 || !strings.Contains(got, `"code":-1130`) {
+	if got := string(encode(out)); err != nil || strings.Count(got, `"status":"NEW"`) != 1 || !strings.Contains(got, `"code":-4003`) {
 		t.Fatalf("a good and a bad order: %s, %v", got, err)
 	}
 	got := get(t, s, (*Server).allOrders, "symbol=IF2501")
@@ -283,7 +283,7 @@ func TestLostAnswers(t *testing.T) {
 	s := f.server()
 	submit := func(lost int, window time.Duration) string {
 		s.entry = &forgetful{f.entry, lost}
-		r := &request{Context: t.Context(), holder: everybody{}.Holder("1"), until: time.Now().Add(window), Values: map[string]string{
+		r := &request{Context: t.Context(), holder: everybody{}.Holder("1"), signed: fmt.Sprint("timestamp=", lost), until: time.Now().Add(window), Values: map[string]string{
 			"symbol": "IF2501", "side": "BUY", "type": "LIMIT", "quantity": "1", "price": "3900",
 		}}
 		out, err := s.submit(r)
@@ -424,18 +424,28 @@ func TestARetryOverTheRateIsNoRejection(t *testing.T) {
 	}
 }
 
-// noAccounts is an exchange that refuses to show accounts.
-type noAccounts struct{ pb.AccountsClient }
+// upgrading is an exchange that takes no reduce-only orders yet.
+type upgrading struct{ pb.OrderEntryClient }
 
-func (noAccounts) Account(context.Context, *pb.AccountRequest, ...grpc.CallOption) (*pb.AccountResponse, error) {
-	return nil, status.Error(codes.ResourceExhausted, "too many queries")
+func (u upgrading) Submit(ctx context.Context, r *pb.SubmitRequest, o ...grpc.CallOption) (*pb.OrderResponse, error) {
+	if r.Offset == pb.Offset_OFFSET_REDUCE {
+		return &pb.OrderResponse{RejectReason: "not-upgraded"}, nil
+	}
+	return u.OrderEntryClient.Submit(ctx, r, o...)
 }
 
-func TestReduceOnlyWithoutThePosition(t *testing.T) {
-	s := start(t).server()
-	s.accounts = noAccounts{}
-	if _, err := s.submit(limitOrder(t, map[string]string{"reduceOnly": "true"})); status.Code(err) != codes.ResourceExhausted {
-		t.Error(err)
+func TestABotCanCloseDuringAnUpgrade(t *testing.T) {
+	f := start(t)
+	f.submit(2, pb.Side_SIDE_BUY, "3900", 1, "a")
+	f.submit(1, pb.Side_SIDE_SELL, "3900", 1, "b")
+	f.submit(2, pb.Side_SIDE_SELL, "3900", 2, "c")
+	s := f.server()
+	s.entry = upgrading{s.entry}
+	for _, c := range [][2]string{{"GTC", "-1020"}, {"IOC", statusFilled}, {"FOK", "-2022"}} {
+		got := fmt.Sprint(s.submit(limitOrder(t, map[string]string{"reduceOnly": "true", "timeInForce": c[0], "newClientOrderId": c[0]})))
+		if !strings.Contains(got, c[1]) {
+			t.Errorf("%s: %s, want %s", c[0], got, c[1])
+		}
 	}
 }
 

@@ -37,3 +37,15 @@ func (s *Server) now(ctx context.Context, name string) (*instrument, error) {
 	}
 	return in, nil
 }
+
+// optionalSymbol returns the name of the instrument that a call names, or "" if it names none.
+func (s *Server) optionalSymbol(r *request) (string, error) {
+	if r.Values["symbol"] == "" {
+		return "", nil
+	}
+	in, err := s.instrument(r, r.Values["symbol"])
+	if err != nil {
+		return "", err
+	}
+	return in.Name, nil
+}

@@ -23,8 +23,8 @@ func (s *Server) exchangeInfo(r *request) (any, error) {
 		symbols = append(symbols, prices.Terms(in))
 	}
 	return object{
-		"timezone": "UTC", "serverTime": time.Now().UnixMilli(), "rateLimits": []object{}, "exchangeFilters": []object{},
-		"assets": []object{{"asset": all.Currency, "marginAvailable": true}}, "symbols": symbols,
+		"timezone": "UTC", "futuresType": "U_MARGINED", "serverTime": time.Now().UnixMilli(), "rateLimits": []object{}, "exchangeFilters": []object{},
+		"assets": []object{{"asset": all.Currency, "marginAvailable": true, "autoAssetExchange": "0"}}, "symbols": symbols,
 	}, nil
 }
 
@@ -94,6 +94,7 @@ func (s *Server) klines(r *request) (any, error) {
 		price := in.Ticks.FormatPrice
 		out = append(out, []any{
 			b.Time / 1e6, price(b.Open), price(b.High), price(b.Low), price(b.Close), decimalInt(b.Volume), (b.Time+int64(length))/1e6 - 1, in.Worth(in.Tick, b.Cost), b.Trades,
+			decimalInt(b.BuyVolume), in.Worth(in.Tick, b.BuyCost), "0",
 		})
 	}
 	return out, nil
@@ -120,21 +121,9 @@ func (s *Server) each(r *request, write func(*instrument) object) (any, error) {
 	return out, nil
 }
 
-func (s *Server) ticker(r *request) (any, error) {
-	return s.each(r, func(in *instrument) object {
-		out := object{"symbol": in.Name, "volume": decimalInt(in.Volume), "closeTime": time.Now().UnixMilli()}
-		prices.Day(in, out, "lastPrice", "prevClosePrice", "priceChange", "priceChangePercent", "quoteVolume", "weightedAvgPrice")
-		return out
-	})
-}
-
 func (s *Server) price(r *request) (any, error) {
 	return s.each(r, func(in *instrument) object {
-		out := object{"symbol": in.Name, "time": time.Now().UnixMilli()}
-		if in.LastPrice != "" {
-			out["price"] = in.LastPrice
-		}
-		return out
+		return object{"symbol": in.Name, "price": cmp.Or(in.LastPrice, "0"), "time": time.Now().UnixMilli()}
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -17,74 +16,9 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
-	"github.com/countinghouse/countinghouse/gateways/fapi/oneway"
 	"github.com/countinghouse/countinghouse/internal/resend"
 	"github.com/countinghouse/countinghouse/record"
 )
-
-func (r *request) side() (pb.Side, error) {
-	switch r.Values["side"] {
-	case "BUY":
-		return pb.Side_SIDE_BUY, nil
-	case "SELL":
-		return pb.Side_SIDE_SELL, nil
-	}
-	return 0, errcode.Fail(errcode.Side, "Invalid side: %.20q: use BUY or SELL", r.Values["side"])
-}
-
-// clientID returns the numeric client order id of a new order. If the client gave none, it is random, because only an
-// order with an id can be resent safely.
-func (r *request) clientID() (uint64, error) {
-	text := r.Values["newClientOrderId"]
-	if text == "" {
-		return clientid.Random(), nil
-	}
-	if len(text) > record.OrderNameMax || !utf8.ValidString(text) {
-		return 0, errcode.Fail(errcode.Invalid, "newClientOrderId: use at most %d bytes in UTF-8", record.OrderNameMax)
-	}
-	number, _ := clientid.Of(text)
-	return number, nil
-}
-
-// newOrder parses an order, except for its offset.
-func (r *request) newOrder(in *instrument) (o *pb.SubmitRequest, err error) {
-	o = &pb.SubmitRequest{Instrument: in.Name, Account: r.holder.Account, Price: r.Values["price"]}
-	if o.Side, err = r.side(); err != nil {
-		return nil, err
-	}
-	if o.Volume, err = r.Lots("quantity"); err != nil {
-		return nil, err
-	}
-	kind := r.Values["type"]
-	if r.conditional {
-		if kind, err = r.trigger(o); err != nil {
-			return nil, err
-		}
-	}
-	switch kind {
-	case "LIMIT":
-		var known bool
-		if o.Kind, o.TimeInForce, known = kinds.Limit(r.Values["timeInForce"]); !known {
-			return nil, errcode.Fail(errcode.TimeInForce, "Invalid timeInForce: %.20q: use GTC, IOC, FOK or GTX", r.Values["timeInForce"])
-		}
-		if _, err := r.Text("price"); err != nil {
-			return nil, err
-		}
-	case "MARKET":
-		if o.Price != "" || r.Values["timeInForce"] != "" {
-			return nil, errcode.Fail(errcode.NotNeeded, "price, timeInForce: a market order has none")
-		}
-		o.Kind, o.TimeInForce = pb.Kind_KIND_MARKET, pb.TimeInForce_TIME_IN_FORCE_IOC
-		if r.conditional {
-			o.TimeInForce = pb.TimeInForce_TIME_IN_FORCE_GTC // applies while the order waits for its trigger
-		}
-	default:
-		return nil, errcode.Fail(errcode.OrderType, "Invalid orderType: %.30q: use LIMIT or MARKET", r.Values["type"])
-	}
-	o.ClientOrderId, err = r.clientID()
-	o.ClientOrderText = r.Values["newClientOrderId"]
-	return o, err
-}
 
 func (s *Server) submit(r *request) (any, error) {
 	in, err := s.instrument(r, r.Values["symbol"])
@@ -99,25 +33,34 @@ func (s *Server) submit(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = oneway.Offset(o, r.Values, func() (oneway.Held, error) {
-		var a *pb.AccountResponse
-		err := r.retry(func() (err error) {
-			a, err = s.accounts.Account(r, &pb.AccountRequest{Account: r.holder.Account, Current: true})
-			return err
-		})
-		return oneway.Of(a, o.Instrument), err
-	})
-	if err != nil {
-		return nil, err
-	}
 	got, err := s.send(r, o)
+	if err == nil && closesInstead(o, got) {
+		o.Offset = pb.Offset_OFFSET_CLOSE_ANY
+		got, err = s.send(r, o)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if got.RejectReason != "" {
-		return nil, errcode.Refused(got.RejectReason, got.Message)
+		return nil, whichLimit(errcode.Refused(got.RejectReason, got.Message), in, cmp.Or(o.Price, o.TriggerPrice))
 	}
 	return submitted(r, t, in, o, got)
+}
+
+// closesInstead reports whether a reduce-only order must be sent again as a closing order. The exchange takes no
+// reduce-only orders until an upgrade is complete, and a bot must still be able to leave its position. Only an order
+// that never rests qualifies: a resting one would reserve lots, and the account's other orders would open new ones.
+func closesInstead(o *pb.SubmitRequest, got *pb.OrderResponse) bool {
+	rests := record.Kind(o.Kind).Rests() && record.TimeInForce(o.TimeInForce).Rests()
+	return o.Offset == pb.Offset_OFFSET_REDUCE && !rests && (got.RejectReason == "not-upgraded" || got.RejectReason == "malformed")
+}
+
+// whichLimit gives a price below the daily limits its own error code.
+func whichLimit(f *errcode.Failure, in *instrument, price string) error {
+	if ticks, err := in.Ticks.ParsePrice(price); f.Code == errcode.OutsideLimits && err == nil && ticks < in.LowerLimit {
+		f.Code = errcode.BelowLimit
+	}
+	return f
 }
 
 // send submits an order. If the response is lost, as when an exchange dies, it resends the order, and the exchange
@@ -152,7 +95,10 @@ func (r *request) retry(do func() error) error {
 // submitted builds the response to an accepted order. No error here may make the client send the order again.
 func submitted(r *request, t *trader, in *instrument, o *pb.SubmitRequest, got *pb.OrderResponse) (any, error) {
 	rests := got.State == pb.OrderState_ORDER_STATE_RESTING || got.State == pb.OrderState_ORDER_STATE_PARTLY_FILLED || got.State == pb.OrderState_ORDER_STATE_WAITING
-	st := t.await(r, in, got.OrderId, func(o *state) bool { return o.Filled >= got.Filled && (rests || o.Done()) })
+	st := t.await(r, in, got.OrderId, func(o *state) bool {
+		uncut := o.Offset == record.Reduce && !o.waits() && o.changed == 0 && o.Volume-o.Filled > got.Remaining // its amend is on the way
+		return o.Filled >= got.Filled && (rests && !uncut || o.Done())
+	})
 	if st == nil || t.reach(r, in.Name, st.Seq) != nil {
 		return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Unknown, "the order was taken, and has the orderId %d: ask for it", got.OrderId)
 	}
@@ -168,10 +114,6 @@ func submitted(r *request, t *trader, in *instrument, o *pb.SubmitRequest, got *
 
 // named returns the order that a request names, and its instrument.
 func (s *Server) named(r *request) (*state, *instrument, error) {
-	in, err := s.instrument(r, r.Values["symbol"])
-	if err != nil {
-		return nil, nil, err
-	}
 	id, err := r.Integer("orderId", 1, math.MaxInt64, 0)
 	if err != nil {
 		return nil, nil, err
@@ -182,6 +124,16 @@ func (s *Server) named(r *request) (*state, *instrument, error) {
 	}
 	if id == 0 && client == 0 {
 		return nil, nil, errcode.Fail(errcode.Missing, "orderId, origClientOrderId: one of them is required")
+	}
+	symbol := r.Values["symbol"]
+	if symbol == "" && r.conditional {
+		if symbol, err = s.symbolOf(r, uint64(id), client); err != nil {
+			return nil, nil, err
+		}
+	}
+	in, err := s.instrument(r, symbol)
+	if err != nil {
+		return nil, nil, err
 	}
 	o, err := s.find(r, r.holder.Account, in, uint64(id), client)
 	if err == nil && (o == nil || o.In.Name != in.Name) {
@@ -310,16 +262,19 @@ func (s *Server) changed(r *request, o *state, in *instrument, holds func(*state
 }
 
 // changeRefused returns why an order was not cancelled or amended.
-func changeRefused(got *pb.OrderResponse) error {
+func changeRefused(got *pb.OrderResponse) *errcode.Failure {
 	f := errcode.Refused(got.RejectReason, got.Message)
 	switch got.RejectReason {
 	case "unknown-order", "order-done", "not-your-order":
-		f.Code = errcode.CancelRefused
+		f.Code, f.Msg = errcode.CancelRefused, "Unknown order sent. "+f.Msg // bots look for these words
 	}
 	return f
 }
 
 func (s *Server) amend(r *request) (any, error) {
+	if err := r.options(); err != nil {
+		return nil, err
+	}
 	o, in, err := s.named(r)
 	if err != nil {
 		return nil, err
@@ -346,7 +301,7 @@ func (s *Server) amend(r *request) (any, error) {
 		return nil, err
 	}
 	if got.RejectReason != "" {
-		return nil, changeRefused(got)
+		return nil, whichLimit(changeRefused(got), in, price)
 	}
 	before := o.Seq
 	return s.changed(r, o, in, func(o *state) bool {
@@ -393,13 +348,9 @@ func (s *Server) liveOrders(ctx context.Context, account uint64, instrument stri
 }
 
 func (s *Server) openOrders(r *request) (any, error) {
-	name := ""
-	if r.Values["symbol"] != "" {
-		in, err := s.instrument(r, r.Values["symbol"])
-		if err != nil {
-			return nil, err
-		}
-		name = in.Name
+	name, err := s.optionalSymbol(r)
+	if err != nil {
+		return nil, err
 	}
 	live, err := s.liveOrders(r, r.holder.Account, name)
 	if err != nil {
@@ -419,7 +370,7 @@ func (s *Server) openOrders(r *request) (any, error) {
 	defer cancel()
 	out := make([]object, 0, len(live))
 	for _, o := range live {
-		if o.waits() != r.conditional {
+		if id := r.Values["algoId"]; o.waits() != r.conditional || id != "" && id != strconv.FormatUint(o.ID, 10) {
 			continue
 		}
 		if known, _ := t.find(o.ID, 0); known != nil { // it has the times and the fill prices

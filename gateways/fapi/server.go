@@ -112,7 +112,8 @@ type call struct {
 
 const (
 	orderKnown  = "symbol orderId origClientOrderId"
-	submitKnown = "symbol side positionSide type timeInForce quantity price reduceOnly newClientOrderId newOrderRespType"
+	submitKnown = "symbol side positionSide type timeInForce quantity price reduceOnly newClientOrderId newOrderRespType closePosition workingType priceProtect priceMatch selfTradePreventionMode"
+	amendKnown  = orderKnown + " side quantity price priceMatch"
 
 	conditionalKnown = "symbol algoId clientAlgoId"
 )
@@ -130,33 +131,43 @@ var calls = []call{
 	{"GET", "/fapi/v2/ticker/price", anybody, "", "symbol", (*Server).price},
 	{"GET", "/fapi/v1/ticker/bookTicker", anybody, "", "symbol", (*Server).bookTicker},
 	{"GET", "/fapi/v1/openInterest", anybody, "", "symbol", (*Server).openInterest},
+	{"GET", "/fapi/v1/historicalTrades", anybody, "", "symbol fromId limit", (*Server).trades},
+	{"GET", "/fapi/v1/premiumIndex", anybody, "", "symbol", (*Server).premiumIndex},
+	{"GET", "/fapi/v1/markPriceKlines", anybody, "", "symbol interval startTime endTime limit", (*Server).klines},
+	{"GET", "/fapi/v1/fundingRate", anybody, "", "symbol startTime endTime limit", (*Server).none},
+	{"GET", "/fapi/v1/fundingInfo", anybody, "", "", (*Server).none},
 
 	{"POST", "/fapi/v1/order", signed, pb.OrderEntry_Submit_FullMethodName, submitKnown, (*Server).submit},
 	{"GET", "/fapi/v1/order", signed, pb.OrderEntry_LiveOrders_FullMethodName, orderKnown, (*Server).order},
-	{"PUT", "/fapi/v1/order", signed, pb.OrderEntry_Amend_FullMethodName, orderKnown + " side quantity price", (*Server).amend},
+	{"PUT", "/fapi/v1/order", signed, pb.OrderEntry_Amend_FullMethodName, amendKnown, (*Server).amend},
 	{"DELETE", "/fapi/v1/order", signed, pb.OrderEntry_Cancel_FullMethodName, orderKnown, (*Server).cancel},
 	{"GET", "/fapi/v1/openOrder", signed, pb.OrderEntry_LiveOrders_FullMethodName, orderKnown, (*Server).openOrder},
 	{"GET", "/fapi/v1/openOrders", signed, pb.OrderEntry_LiveOrders_FullMethodName, "symbol", (*Server).openOrders},
 	{"DELETE", "/fapi/v1/allOpenOrders", signed, pb.OrderEntry_CancelAll_FullMethodName, "symbol", (*Server).cancelAll},
 	{"POST", "/fapi/v1/batchOrders", signed, pb.OrderEntry_Submit_FullMethodName, "batchOrders", (*Server).submitBatch},
+	{"PUT", "/fapi/v1/batchOrders", signed, pb.OrderEntry_Amend_FullMethodName, "batchOrders", (*Server).amendBatch},
 	{"DELETE", "/fapi/v1/batchOrders", signed, pb.OrderEntry_Cancel_FullMethodName, "symbol orderIdList orderidlist origClientOrderIdList origclientorderidlist", (*Server).cancelBatch},
 	{"GET", "/fapi/v1/allOrders", signed, pb.OrderEntry_LiveOrders_FullMethodName, "symbol orderId startTime endTime limit", (*Server).allOrders},
+	{"POST", "/fapi/v1/countdownCancelAll", signed, pb.Countdowns_CancelAfter_FullMethodName, "symbol countdownTime", (*Server).countdown},
 
-	{"POST", "/fapi/v1/algoOrder", signed, pb.OrderEntry_Submit_FullMethodName, strings.Replace(submitKnown, "newClientOrderId", "clientAlgoId algoType triggerPrice workingType", 1), conditional((*Server).submit)},
+	{"POST", "/fapi/v1/algoOrder", signed, pb.OrderEntry_Submit_FullMethodName, strings.Replace(submitKnown, "newClientOrderId", "clientAlgoId algoType triggerPrice", 1), conditional((*Server).submit)},
 	{"GET", "/fapi/v1/algoOrder", signed, pb.OrderEntry_LiveOrders_FullMethodName, conditionalKnown, conditional((*Server).conditionalOrder)},
 	{"DELETE", "/fapi/v1/algoOrder", signed, pb.OrderEntry_Cancel_FullMethodName, conditionalKnown, conditional((*Server).cancelConditional)},
-	{"GET", "/fapi/v1/openAlgoOrders", signed, pb.OrderEntry_LiveOrders_FullMethodName, "symbol algoType", conditional((*Server).openOrders)},
+	{"GET", "/fapi/v1/openAlgoOrders", signed, pb.OrderEntry_LiveOrders_FullMethodName, "symbol algoType algoId", conditional((*Server).openOrders)},
 	{"GET", "/fapi/v1/allAlgoOrders", signed, pb.OrderEntry_LiveOrders_FullMethodName, "symbol algoId startTime endTime limit", conditional((*Server).allOrders)},
 	{"DELETE", "/fapi/v1/algoOpenOrders", signed, pb.OrderEntry_CancelAll_FullMethodName, "symbol", conditional((*Server).cancelAll)},
 
 	{"GET", "/fapi/v1/userTrades", signed, pb.Accounts_Account_FullMethodName, "symbol orderId fromId startTime endTime limit", (*Server).userTrades},
+	{"GET", "/fapi/v1/income", signed, pb.Accounts_Account_FullMethodName, "symbol incomeType startTime endTime page limit", (*Server).income},
 
-	{"GET", "/fapi/v2/account", signed, pb.Accounts_Account_FullMethodName, "", (*Server).account},
+	{"GET", "/fapi/v2/account", signed, pb.Accounts_Account_FullMethodName, "", v2((*Server).account)},
 	{"GET", "/fapi/v3/account", signed, pb.Accounts_Account_FullMethodName, "", (*Server).account},
 	{"GET", "/fapi/v2/balance", signed, pb.Accounts_Account_FullMethodName, "", (*Server).balance},
 	{"GET", "/fapi/v3/balance", signed, pb.Accounts_Account_FullMethodName, "", (*Server).balance},
-	{"GET", "/fapi/v2/positionRisk", signed, pb.Accounts_Account_FullMethodName, "symbol", (*Server).positionRisk},
+	{"GET", "/fapi/v2/positionRisk", signed, pb.Accounts_Account_FullMethodName, "symbol", v2((*Server).positionRisk)},
 	{"GET", "/fapi/v3/positionRisk", signed, pb.Accounts_Account_FullMethodName, "symbol", (*Server).positionRisk},
+	{"GET", "/fapi/v1/symbolConfig", signed, pb.Accounts_Account_FullMethodName, "symbol", (*Server).symbolConfig},
+	{"GET", "/fapi/v1/accountConfig", signed, pb.Accounts_Account_FullMethodName, "", (*Server).accountConfig},
 	{"GET", "/fapi/v1/leverageBracket", signed, pb.Accounts_Account_FullMethodName, "symbol", (*Server).leverageBracket},
 	{"GET", "/fapi/v1/commissionRate", signed, pb.Accounts_Account_FullMethodName, "symbol", (*Server).commissionRate},
 	{"GET", "/fapi/v1/positionSide/dual", signed, pb.Accounts_Account_FullMethodName, "", (*Server).positionMode},
@@ -171,8 +182,8 @@ var calls = []call{
 	{"DELETE", "/fapi/v1/listenKey", keyed, pb.MarketData_Executions_FullMethodName, "listenKey", (*Server).closeListenKey},
 
 	// When ccxt loads markets, it asks for spot coins and margin pairs. There are none.
-	{"GET", "/sapi/v1/capital/config/getall", signed, pb.Accounts_Account_FullMethodName, "", (*Server).noCoins},
-	{"GET", "/sapi/v1/margin/allPairs", signed, pb.Accounts_Account_FullMethodName, "", (*Server).noCoins},
+	{"GET", "/sapi/v1/capital/config/getall", signed, pb.Accounts_Account_FullMethodName, "", (*Server).none},
+	{"GET", "/sapi/v1/margin/allPairs", signed, pb.Accounts_Account_FullMethodName, "", (*Server).none},
 	{"GET", "/sapi/v1/system/status", anybody, "", "", (*Server).status},
 }
 
@@ -183,7 +194,7 @@ func (s *Server) Calls(add func(pattern string, h http.Handler)) {
 		add(c.verb+" "+c.path, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serve(c, w, r) }))
 	}
 	add("/fapi/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer(w, http.StatusNotFound, errcode.Fail(errcode.Path, "Path %s, Method %s is invalid: docs/web.md lists what is supported", r.URL.Path, r.Method))
+		answer(w, http.StatusNotFound, errcode.Fail(errcode.Path, "Path %s, Method %s is invalid: docs/futures.md lists what is supported", r.URL.Path, r.Method))
 	}))
 }
 
@@ -213,7 +224,7 @@ func (s *Server) execute(c *call, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := &request{Context: ctx, Values: values}
+	in := &request{Context: ctx, Values: values, signed: text}
 	if c.who == anybody {
 		err = s.options.Access.Market(r)
 	} else {
@@ -253,7 +264,7 @@ func (s *Server) status(r *request) (any, error) {
 	return object{"status": 0, "msg": "normal"}, err
 }
 
-func (s *Server) noCoins(*request) (any, error) { return []object{}, nil }
+func (s *Server) none(*request) (any, error) { return []object{}, nil }
 
 func answer(w http.ResponseWriter, httpStatus int, content any) {
 	w.Header().Set("Content-Type", "application/json")

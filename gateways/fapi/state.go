@@ -5,6 +5,8 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
+	"github.com/countinghouse/countinghouse/gateways/fapi/oneway"
+	"github.com/countinghouse/countinghouse/gateways/fapi/prices"
 	"github.com/countinghouse/countinghouse/gateways/internal/orders"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/record"
@@ -54,10 +56,35 @@ func (o *state) side() pb.Side         { return pb.Side(o.Side) }
 func (o *state) kind() pb.Kind         { return pb.Kind(o.Kind) }
 func (o *state) force() pb.TimeInForce { return pb.TimeInForce(o.Force) }
 
-// reduceOnly reports whether the order can only close lots.
-func (o *state) reduceOnly() bool {
-	offset := pb.Offset(o.Offset)
-	return offset == pb.Offset_OFFSET_CLOSE || offset == pb.Offset_OFFSET_CLOSE_TODAY || offset == pb.Offset_OFFSET_CLOSE_ANY
+func (o *state) reduceOnly() bool     { return o.Offset.Reduces() }
+func (o *state) closesPosition() bool { return o.Offset == record.ClosePosition }
+
+// selfTradeMode names what happens when an order would trade with another one of its account.
+func selfTradeMode(cancelOwn bool) string {
+	if cancelOwn {
+		return "EXPIRE_MAKER"
+	}
+	return "EXPIRE_TAKER"
+}
+
+func (o *state) selfTradeMode() string {
+	return selfTradeMode(oneway.Urgent(pb.Offset(o.Offset), o.force(), o.trigger != 0))
+}
+
+// goodTill returns the last day of a GTD order in Unix milliseconds, and 0 for other orders.
+func (o *state) goodTill() int64 {
+	if o.Until == 0 {
+		return 0
+	}
+	return prices.Date(o.Until)
+}
+
+// stop returns the trigger price, "0" if there is none.
+func (o *state) stop() string {
+	if o.trigger == 0 {
+		return "0"
+	}
+	return o.In.Ticks.FormatPrice(o.triggerPrice)
 }
 
 // blank returns the state of an order before its first record.
@@ -101,7 +128,7 @@ func (o *state) apply(r *record.Record, name names.Name) {
 		o.changed = r.Seq
 	case record.TypeOrderCancel:
 		why := r.OrderCancel().Reason
-		o.rejected = o.waits() && why > record.CancelOwn && why != record.CancelStopped
+		o.rejected = o.waits() && why > record.CancelOwn && why != record.CancelStopped && why != record.CancelCountdown && why != record.CancelReduceOnly
 	}
 }
 
@@ -114,6 +141,7 @@ func recordOf(e *pb.Execution) *record.Record {
 			r.Type = record.TypeOrderTriggered
 		}
 		b := r.OrderInsert()
+		b.ValidUntil = o.ValidUntil
 		b.OrderID, b.Account, b.Side, b.Offset, b.Price, b.Volume = o.OrderId, o.Account, record.Side(o.Side), record.Offset(o.Offset), o.Price, o.Volume
 		b.Kind, b.TimeInForce, b.Trigger, b.TriggerPrice = max(record.Kind(o.Kind), record.Limit), record.TimeInForce(o.TimeInForce), record.Trigger(o.Trigger), o.TriggerPrice
 	case pb.ExecutionKind_EXECUTION_KIND_AMENDED:
@@ -126,20 +154,25 @@ func recordOf(e *pb.Execution) *record.Record {
 	return r
 }
 
-// average returns the average fill price: "0" if there are no fills, and "" if it is not known.
+// cost returns the ticks × lots of the fills, 0 unless all their prices are known.
+func (o *state) cost() int64 {
+	if o.Priced != o.Filled {
+		return 0
+	}
+	return o.Cost
+}
+
+// average returns the average fill price: "0" if there are no fills, or if it is not known.
 func (o *state) average() string {
-	switch {
-	case o.Filled == 0:
+	if o.cost() == 0 {
 		return "0"
-	case o.Priced != o.Filled:
-		return ""
 	}
 	return o.In.Ticks.FormatAverage(o.Cost, o.Filled)
 }
 
 // limit returns the limit price, "0" for a market order.
 func (o *state) limit() string {
-	if o.kind() == pb.Kind_KIND_MARKET {
+	if !o.Kind.Priced() {
 		return "0"
 	}
 	return o.In.Ticks.FormatPrice(o.Price)
@@ -147,20 +180,11 @@ func (o *state) limit() string {
 
 // write formats the order for a response.
 func (o *state) write(in *instrument) object {
-	out := object{
+	return object{
 		"orderId": o.ID, "clientOrderId": o.Name.String(), "symbol": o.In.Name, "status": o.status(), "side": kinds.Side(o.side()), "positionSide": "BOTH",
-		"type": kinds.Type(o.kind(), o.side(), 0), "origType": kinds.Type(o.kind(), o.side(), 0), "timeInForce": kinds.Force(o.kind(), o.force()), "price": o.limit(),
-		"origQty": decimalInt(o.Volume), "executedQty": decimalInt(o.Filled), "reduceOnly": o.reduceOnly(), "closePosition": false,
+		"type": kinds.Type(o.kind(), o.side(), 0), "origType": kinds.Type(o.kind(), o.side(), o.trigger), "timeInForce": kinds.Force(o.kind(), o.force()), "price": o.limit(),
+		"origQty": decimalInt(o.Volume), "executedQty": decimalInt(o.Filled), "reduceOnly": o.reduceOnly(), "closePosition": o.closesPosition(),
+		"cumQty": decimalInt(o.Filled), "avgPrice": o.average(), "cumQuote": in.Worth(in.Tick, o.cost()), "time": o.created / 1e6, "updateTime": o.Last / 1e6, "pair": o.In.Name,
+		"stopPrice": o.stop(), "workingType": "CONTRACT_PRICE", "priceProtect": false, "priceMatch": "NONE", "selfTradePreventionMode": o.selfTradeMode(), "goodTillDate": o.goodTill(),
 	}
-	if average := o.average(); average != "" {
-		out["avgPrice"] = average
-		out["cumQuote"] = in.Worth(o.In.Ticks.FormatPrice(1), o.Cost)
-	}
-	if o.created != 0 {
-		out["time"] = o.created / 1e6
-	}
-	if o.Last != 0 {
-		out["updateTime"] = o.Last / 1e6
-	}
-	return out
 }

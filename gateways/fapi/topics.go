@@ -8,14 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/prices"
 	"github.com/countinghouse/countinghouse/gateways/fapi/socket"
 	"github.com/countinghouse/countinghouse/gateways/fapi/span"
-	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
@@ -121,6 +117,9 @@ func (s *Server) source(ctx context.Context, stream string) (name string, from s
 	if event := tickerEvents[strings.TrimSuffix(strings.TrimPrefix(stream, "!"), "@arr")]; event != "" {
 		return stream, func(ctx context.Context, t *topic) error { return s.tickers(ctx, event, t.publish) }, nil, nil
 	}
+	if strings.HasPrefix(stream, "!markPrice@arr") {
+		return "!markPrice@arr", s.marks(""), nil, nil
+	}
 	parts := strings.Split(stream, "@")
 	if len(parts) < 2 {
 		return "", nil, nil, errcode.Fail(errcode.Invalid, "stream %.60q: use a name like if2501@depth", stream)
@@ -137,6 +136,8 @@ func (s *Server) source(ctx context.Context, stream string) (name string, from s
 		return name, func(ctx context.Context, t *topic) error { return s.followBook(ctx, b, t.publish) }, b, nil
 	case kind == "depth5" || kind == "depth10" || kind == "depth20" || kind == "bookTicker":
 		return name, func(ctx context.Context, t *topic) error { return s.followTop(ctx, in, kind, t.publish) }, nil, nil
+	case kind == "markPrice":
+		return name, s.marks(in.Name), nil, nil
 	case tickerEvents[kind] != "":
 		return name, func(ctx context.Context, t *topic) error {
 			return s.followTicker(ctx, in.Name, tickerEvents[kind], t.publish)
@@ -156,11 +157,11 @@ func (s *Server) source(ctx context.Context, stream string) (name string, from s
 			err = s.needsTapes()
 		}
 		return name, s.tapeSource(in, func(ctx context.Context, from *tape.Tape, t *topic) error {
-			followBars(ctx, in, interval, length, from, t.publish)
+			s.followBars(ctx, in, interval, length, from, t.publish)
 			return ctx.Err()
 		}), nil, err
 	}
-	return "", nil, nil, errcode.Fail(errcode.NotSupported, "stream %.60q: use depth, depth5, depth10, depth20, bookTicker, trade, aggTrade, kline_<interval>, ticker or miniTicker", stream)
+	return "", nil, nil, errcode.Fail(errcode.NotSupported, "stream %.60q: use depth, depth5, depth10, depth20, bookTicker, trade, aggTrade, kline_<interval>, markPrice, ticker or miniTicker", stream)
 }
 
 func (s *Server) needsTapes() error {
@@ -196,6 +197,9 @@ func followTrades(ctx context.Context, in *instrument, kind string, from *tape.T
 		for i := range next {
 			message := prices.With(prices.Trade(in, &next[i]), "e", kind)
 			message["s"], message["E"], message["t"] = in.Name, time.Now().UnixMilli(), next[i].TradeID
+			if kind == "trade" {
+				message["X"] = "MARKET"
+			}
 			publish(message)
 			seq = next[i].Seq
 		}
@@ -210,98 +214,46 @@ func followTrades(ctx context.Context, in *instrument, kind string, from *tape.T
 // barPause is the minimum time between two messages of a bar.
 const barPause = 250 * time.Millisecond
 
-// followBars publishes the current bar as it changes, and a last time when the next one begins.
-func followBars(ctx context.Context, in *instrument, interval string, length time.Duration, from *tape.Tape, publish func(any)) {
+// followBars publishes the current bar as it changes, and a last time when its time is over.
+func (s *Server) followBars(ctx context.Context, in *instrument, interval string, length time.Duration, from *tape.Tape, publish func(any)) {
 	publishBar := func(b *tape.Bar, closed bool) {
 		price := in.Ticks.FormatPrice
 		publish(object{"e": "kline", "E": time.Now().UnixMilli(), "s": in.Name, "k": object{
 			"t": b.Time / 1e6, "T": (b.Time+int64(length))/1e6 - 1, "s": in.Name, "i": interval, "o": price(b.Open), "h": price(b.High), "l": price(b.Low), "c": price(b.Close),
 			"v": decimalInt(b.Volume), "q": in.Worth(in.Tick, b.Cost), "n": b.Trades, "x": closed,
+			"f": b.FirstID, "L": b.LastID, "V": decimalInt(b.BuyVolume), "Q": in.Worth(in.Tick, b.BuyCost), "B": "0",
 		}})
 	}
-	var last int64
-	for {
-		_, changed := from.After(0, 0)
-		bars := from.Bars(int64(length), last)
-		for i := range bars {
-			if last != 0 || i == len(bars)-1 {
-				publishBar(&bars[i], i < len(bars)-1)
+	var open tape.Bar // as it was published last; zero once it is closed
+	var next int64    // earlier bars are closed
+	if bars := from.Bars(int64(length), 0); len(bars) > 0 {
+		next = bars[len(bars)-1].Time
+	}
+	for more := true; more; more = sleep.For(ctx, barPause) {
+		over := open.Trades > 0 && s.hasAllBefore(ctx, in, from, open.Time+int64(length))
+		bars := from.Bars(int64(length), next)
+		for i, b := range bars {
+			if i < len(bars)-1 || over && b.Time == open.Time {
+				publishBar(&b, true)
+				open, next = tape.Bar{}, b.Time+int64(length)
+			} else if b != open {
+				publishBar(&b, false)
+				open = b
 			}
 		}
-		if len(bars) > 0 {
-			last = bars[len(bars)-1].Time
-		}
-		if !sleep.For(ctx, barPause) {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 
-// tickerEvery is how often prices are polled.
-const tickerEvery = time.Second
+// clockSkewMax is how far the exchange's clock may be behind the gateway's.
+const clockSkewMax = time.Second
 
-// tickerEvents maps ticker streams to their event names.
-var tickerEvents = map[string]string{"ticker": "24hrTicker", "miniTicker": "24hrMiniTicker"}
-
-// tickerOf formats an instrument's daily statistics for a stream.
-func tickerOf(in *instrument, event string) object {
-	out := object{"e": event, "E": time.Now().UnixMilli(), "s": in.Name, "v": decimalInt(in.Volume)}
-	prices.Day(in, out, "c", "x", "p", "P", "q", "w")
-	return out
-}
-
-// figures are what changes a ticker: a trade, or a settlement.
-type figures struct {
-	volume        int64
-	last, settled string
-}
-
-func figuresOf(in *instrument) figures { return figures{in.Volume, in.LastPrice, in.SettlementPrice} }
-
-// tickers publishes the instruments whose figures have changed.
-func (s *Server) tickers(ctx context.Context, event string, publish func(any)) error {
-	before := map[string]figures{}
-	for {
-		all, err := s.listed.Known(ctx, listed.Fresh)
-		if status.Code(err) == codes.Unavailable && sleep.For(ctx, tickerEvery) {
-			continue // a standby may be taking over
-		}
-		if err != nil {
-			return err
-		}
-		var changed []object
-		for _, in := range all.All {
-			if v, has := before[in.Name]; !has || v != figuresOf(in) {
-				changed = append(changed, tickerOf(in, event))
-				before[in.Name] = figuresOf(in)
-			}
-		}
-		if len(changed) > 0 {
-			publish(changed)
-		}
-		if !sleep.For(ctx, tickerEvery) {
-			return ctx.Err()
-		}
+// hasAllBefore reports whether a time has passed, and the tape has all trades from before it.
+func (s *Server) hasAllBefore(ctx context.Context, in *instrument, t *tape.Tape, end int64) bool {
+	if time.Since(time.Unix(0, end)) < clockSkewMax {
+		return false
 	}
-}
-
-func (s *Server) followTicker(ctx context.Context, name, event string, publish func(any)) error {
-	for before := (figures{volume: -1}); ; {
-		in, err := s.now(ctx, name)
-		if err != nil && status.Code(err) != codes.Unavailable {
-			return err
-		}
-		if err == nil && figuresOf(in) != before {
-			publish(tickerOf(in, event))
-			before = figuresOf(in)
-		}
-		if !sleep.For(ctx, tickerEvery) {
-			return ctx.Err()
-		}
-	}
+	ctx, cancel := context.WithTimeout(ctx, lagMax)
+	defer cancel()
+	now, err := s.now(ctx, in.Name)
+	return err == nil && t.Reach(ctx, now.LastSeq)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -79,4 +80,31 @@ func TestStreamOfAllTickersSurvivesAFailover(t *testing.T) {
 			t.Errorf("the stream sent %v and ended with %v, want the ticker of IF2501", got, err)
 		}
 	})
+}
+
+// Bots act on closed bars only, and in a quiet market no next trade ends one.
+func TestABarClosesWithoutAnotherTrade(t *testing.T) {
+	f := start(t)
+	f.submit(2, pb.Side_SIDE_SELL, "3900", 1, "a")
+	f.submit(1, pb.Side_SIDE_BUY, "3900", 1, "b")
+	s := f.server()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	in, err := s.now(ctx, "IF2501")
+	if err != nil {
+		t.Fatal(err)
+	}
+	from, done, err := s.tape(ctx, in.Instrument)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer done()
+	s.followBars(ctx, in, "1ms", time.Millisecond, from, func(message any) {
+		if strings.Contains(string(encode(message)), `"x":true`) {
+			cancel()
+		}
+	})
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		t.Error("the bar stays open")
+	}
 }

@@ -15,7 +15,6 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
-	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
 	"github.com/countinghouse/countinghouse/gateways/fapi/socket"
 	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/internal/sleep"
@@ -45,8 +44,9 @@ type traders struct {
 // final.
 type trader struct {
 	*Server
-	account uint64
-	traded  chan struct{} // has one element when balance and positions have changed
+	account   uint64
+	noticed   chan struct{} // has one element when there are notices
+	statement *statement    // nil without Storage; only follow and take use it
 
 	mu       sync.Mutex
 	used     time.Time                 // guarded by mu, like what follows
@@ -58,7 +58,8 @@ type trader struct {
 	refused  error                     // the exchange's permanent error for this account, if any
 	sockets  map[*socket.Socket]string // subscribers, with their listen keys
 	entered  map[string]bool           // instruments in which the account has had orders
-	touched  map[string]bool           // instruments that were traded since the last ACCOUNT_UPDATE
+	open     offers                    // of the orders in orders
+	notices  []notice                  // not sent yet
 }
 
 // finished identifies an order that is done.
@@ -96,8 +97,8 @@ func (a *traders) get(account uint64) (*trader, error) {
 			return nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "%d accounts trade here already: use another gateway", tradersMax)
 		}
 		t = &trader{
-			Server: a.server, account: account, traded: make(chan struct{}, 1), orders: map[uint64]*state{}, byClient: map[uint64]uint64{},
-			fresh: make(chan struct{}), changed: make(chan struct{}), sockets: map[*socket.Socket]string{}, touched: map[string]bool{}, entered: map[string]bool{},
+			Server: a.server, account: account, noticed: make(chan struct{}, 1), orders: map[uint64]*state{}, byClient: map[uint64]uint64{},
+			fresh: make(chan struct{}), changed: make(chan struct{}), sockets: map[*socket.Socket]string{}, entered: map[string]bool{},
 		}
 		if a.known == nil {
 			a.known = map[uint64]*trader{}
@@ -159,6 +160,9 @@ func (t *trader) follow(ctx context.Context) error {
 		_, err := events.Recv()
 		return err
 	}
+	if t.statement, err = t.openStatement(ctx, cancel); err != nil {
+		return err
+	}
 	if err := t.load(ctx); err != nil {
 		return err
 	}
@@ -185,7 +189,9 @@ func (t *trader) load(ctx context.Context) error {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.open = offers{}
 	for _, o := range live {
+		t.open.add(o, 1)
 		t.keep(o)
 	}
 	t.refused = nil
@@ -318,21 +324,28 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 		return nil
 	}
 	in, err := t.instrument(ctx, e.Instrument)
-	if err == nil {
-		err = t.confirm(ctx, e)
-	}
 	if err != nil {
 		return err
+	}
+	globalSeq, err := t.confirm(ctx, e)
+	if err != nil {
+		return err
+	}
+	var profit int64
+	if e.Kind == pb.ExecutionKind_EXECUTION_KIND_TRADE && t.statement != nil {
+		if profit, err = t.statement.profit(ctx, globalSeq); err != nil {
+			return err
+		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	defer t.change()
 	if e.Kind == pb.ExecutionKind_EXECUTION_KIND_TRADE {
 		if e.MakerAccount == t.account {
-			t.fill(in, e, e.MakerOrderId, e.MakerFeeDecimal, true)
+			t.fill(in, e, e.MakerOrderId, e.MakerFeeDecimal, profit, true)
 		}
 		if e.TakerAccount == t.account {
-			t.fill(in, e, e.TakerOrderId, e.TakerFeeDecimal, false)
+			t.fill(in, e, e.TakerOrderId, e.TakerFeeDecimal, profit, false)
 		}
 		return nil
 	}
@@ -346,7 +359,7 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 	if o.Name.Number != o.first { // each amend may bring a new id
 		t.unname(o.ID, o.Name.Number)
 	}
-	o.apply(r, name)
+	t.apply(o, r, name)
 	t.keep(o)
 	what := "NEW"
 	switch r.Type {
@@ -360,18 +373,16 @@ func (t *trader) take(ctx context.Context, e *pb.Execution) error {
 }
 
 // fill applies a trade to one of the account's orders. REQUIRES: mu held.
-func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, maker bool) {
-	t.touched[e.Instrument] = true
-	select {
-	case t.traded <- struct{}{}:
-	default:
-	}
+func (t *trader) fill(in *instrument, e *pb.Execution, id uint64, fee string, profit int64, maker bool) {
+	t.notify("ORDER", e.Instrument, nil)
 	o := t.orders[id]
 	if o == nil || e.Seq <= o.Seq {
 		return
 	}
-	o.apply(recordOf(e), names.Name{})
-	t.publishOrder(in, e, o, "TRADE", &fillUpdate{Price: e.PriceDecimal, Worth: in.Worth(e.PriceDecimal, e.Volume), Trade: e.TradeId, Maker: maker, Fee: fee, FeeAsset: in.Currency})
+	t.apply(o, recordOf(e), names.Name{})
+	t.publishOrder(in, e, o, "TRADE", &fillUpdate{
+		LastFilled: e.Volume, Price: e.PriceDecimal, Worth: in.Worth(e.PriceDecimal, e.Volume), Trade: e.TradeId, Maker: maker, Fee: fee, FeeAsset: in.Currency, Profit: in.Money.FormatMoney(profit),
+	})
 }
 
 // publishOrder publishes an order update. REQUIRES: mu held.
@@ -387,25 +398,21 @@ func (t *trader) publishOrder(in *instrument, e *pb.Execution, o *state, what st
 	if len(t.sockets) == 0 {
 		return
 	}
-	if o.waits() {
-		t.send(object{"e": "ALGO_UPDATE", "E": time.Now().UnixMilli(), "T": e.Time / 1e6, "o": object{
-			"caid": o.Name.String(), "aid": o.ID, "at": "CONDITIONAL", "o": kinds.Type(o.kind(), o.side(), o.trigger), "s": o.In.Name, "S": kinds.Side(o.side()), "ps": "BOTH",
-			"f": kinds.Force(o.kind(), o.force()), "q": decimalInt(o.Volume), "X": o.phase(), "tp": o.In.Ticks.FormatPrice(o.triggerPrice), "p": o.limit(), "wt": "CONTRACT_PRICE", "R": o.reduceOnly(),
-		}})
-		return
+	// Clients keep one entry for both events, because the ids are equal. The event with the fills must come last.
+	resized := o.closesPosition() && what == "AMENDMENT" // it is about to trigger
+	if o.trigger != 0 && !resized && (o.waits() || o.Done() || e.Kind == pb.ExecutionKind_EXECUTION_KIND_TRIGGERED) {
+		t.send(o.conditionalEvent())
 	}
-	kind := kinds.Type(o.kind(), o.side(), 0)
-	body := orderUpdate{
-		Symbol: o.In.Name, Client: o.Name.String(), Side: kinds.Side(o.side()), Type: kind, OriginalType: kind, Force: kinds.Force(o.kind(), o.force()), Volume: o.Volume,
-		Limit: o.limit(), What: what, Status: o.status(), ID: o.ID, Filled: o.Filled, Time: e.Time / 1e6, PositionSide: "BOTH", ReduceOnly: o.reduceOnly(), fillUpdate: fill,
+	if !o.waits() {
+		t.send(o.event(in, what, fill, t.open[in.Name]))
 	}
-	if body.Average = o.average(); body.Average != "" {
-		body.Turnover = in.Worth(in.Tick, o.Cost)
-	}
-	if fill != nil {
-		body.LastFilled = e.Volume
-	}
-	t.send(&orderEvent{Kind: "ORDER_TRADE_UPDATE", Sent: time.Now().UnixMilli(), Time: body.Time, Order: body})
+}
+
+// apply applies a record to an order, and keeps the value of the open orders up to date. REQUIRES: mu held.
+func (t *trader) apply(o *state, r *record.Record, name names.Name) {
+	t.open.add(o, -1)
+	o.apply(r, name)
+	t.open.add(o, 1)
 }
 
 // send sends a message to the account's streams. REQUIRES: mu held.
@@ -413,34 +420,6 @@ func (t *trader) send(message any) {
 	text := encode(message)
 	for k, listenKey := range t.sockets {
 		k.Send(listenKey, text)
-	}
-}
-
-// publishAccount sends balance and positions after trades.
-func (t *trader) publishAccount(ctx context.Context) {
-	for {
-		select {
-		case <-t.traded:
-		case <-ctx.Done():
-			return
-		}
-		t.mu.Lock()
-		touched, listeners := t.touched, len(t.sockets)
-		t.touched = map[string]bool{}
-		t.mu.Unlock()
-		if listeners == 0 {
-			continue
-		}
-		update, err := t.accountUpdate(ctx, t.account, touched)
-		t.mu.Lock()
-		if err != nil {
-			for k := range t.sockets {
-				k.End("the exchange does not report the account's positions: ask for them")
-			}
-		} else {
-			t.send(update)
-		}
-		t.mu.Unlock()
 	}
 }
 

@@ -129,9 +129,13 @@ func (s *Server) userTrades(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := []object{}
+	out, profits := []object{}, s.profits(r, in, p.Cut())
 	for _, e := range p.Cut() {
-		out = append(out, s.ownTrade(in, &e, p.Account))
+		trade := s.ownTrade(in, &e, p.Account)
+		if profit, known := profits[e.TradeID]; known {
+			trade["realizedPnl"] = in.Money.FormatMoney(profit)
+		}
+		out = append(out, trade)
 	}
 	return out, nil
 }
@@ -172,6 +176,6 @@ func (s *Server) ownTrade(in *instrument, e *record.TradeExecuted, account uint6
 	price := in.Ticks.FormatPrice(e.Price)
 	return object{
 		"symbol": in.Name, "id": e.TradeID, "orderId": order, "side": map[bool]string{true: "BUY", false: "SELL"}[side == record.Buy], "buyer": side == record.Buy, "maker": maker,
-		"price": price, "qty": decimalInt(e.Volume), "quoteQty": in.Worth(price, e.Volume), "commission": in.Money.FormatMoney(fee), "commissionAsset": in.Currency, "positionSide": "BOTH", "time": e.Time / 1e6,
+		"price": price, "qty": decimalInt(e.Volume), "quoteQty": in.Worth(price, e.Volume), "commission": in.Money.FormatMoney(fee), "commissionAsset": in.Currency, "marginAsset": in.Currency, "positionSide": "BOTH", "time": e.Time / 1e6,
 	}
 }

@@ -40,6 +40,8 @@ type Bar struct {
 	Volume                 int64 // lots
 	Cost                   int64 // ticks × lots
 	Trades                 int64
+	BuyVolume, BuyCost     int64  // the part in which the taker bought
+	FirstID, LastID        uint64 // of its trades
 }
 
 // Tape has an instrument's last trades. It is safe for concurrent use.
@@ -53,6 +55,7 @@ type Tape struct {
 	mu      sync.Mutex
 	trades  []record.TradeExecuted // guarded by mu, like what follows
 	bars    []Bar
+	day     Bar           // see Day
 	read    uint64        // seq of the last record read
 	forgot  uint64        // seq of the last trade that was dropped for room
 	changed chan struct{} // closed by the next trade
@@ -106,6 +109,7 @@ func (t *Tape) reload(ctx context.Context, feed *final.Feed, symbol record.Symbo
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.day = whole.day
 	t.trades, t.bars, t.read, t.forgot, t.tradesFrom, t.barsFrom = whole.trades, whole.bars, whole.read, whole.forgot, whole.tradesFrom, whole.barsFrom
 	close(t.changed)
 	t.changed = make(chan struct{})
@@ -202,6 +206,9 @@ func (t *Tape) take(rs []record.Record) {
 			e := rs[i].TradeExecuted()
 			t.trades = append(t.trades, *e)
 			t.draw(e)
+			t.day.add(barOf(e, e.Time))
+		} else if rs[i].Type == record.TypeSettlement {
+			t.day = Bar{}
 		}
 	}
 	if len(t.trades) == before {
@@ -253,6 +260,13 @@ func (t *Tape) void(ctx context.Context, symbol record.Symbol, first uint64) err
 	} else {
 		t.bars = append(slices.DeleteFunc(t.bars, func(b Bar) bool { return b.Time >= began }), valid.bars...)
 	}
+	was := t.day
+	t.day = Bar{}
+	for i := range t.bars {
+		if was.Trades > 0 && t.bars[i].LastID >= was.FirstID {
+			t.day.add(&t.bars[i])
+		}
+	}
 	close(t.changed)
 	t.changed = make(chan struct{})
 	return nil
@@ -262,12 +276,26 @@ func (t *Tape) void(ctx context.Context, symbol record.Symbol, first uint64) err
 func (t *Tape) draw(e *record.TradeExecuted) {
 	began := e.Time / BarNanos * BarNanos
 	if n := len(t.bars); n == 0 || t.bars[n-1].Time < began {
-		t.bars = append(t.bars, Bar{Time: began, Open: e.Price, High: e.Price, Low: e.Price})
+		t.bars = append(t.bars, Bar{})
 	}
-	t.bars[len(t.bars)-1].add(&Bar{High: e.Price, Low: e.Price, Close: e.Price, Volume: e.Volume, Cost: e.Price * e.Volume, Trades: 1})
+	t.bars[len(t.bars)-1].add(barOf(e, began))
+}
+
+// barOf returns the bar of one trade.
+func barOf(e *record.TradeExecuted, began int64) *Bar {
+	b := &Bar{Time: began, Open: e.Price, High: e.Price, Low: e.Price, Close: e.Price, Volume: e.Volume, Cost: e.Price * e.Volume, Trades: 1, FirstID: e.TradeID, LastID: e.TradeID}
+	if e.TakerSide == record.Buy {
+		b.BuyVolume, b.BuyCost = b.Volume, b.Cost
+	}
+	return b
 }
 
 func (b *Bar) add(next *Bar) {
+	if b.Trades == 0 {
+		*b = *next
+		return
+	}
+	b.BuyVolume, b.BuyCost, b.LastID = b.BuyVolume+next.BuyVolume, b.BuyCost+next.BuyCost, next.LastID
 	b.High, b.Low, b.Close = max(b.High, next.High), min(b.Low, next.Low), next.Close
 	b.Volume += next.Volume
 	b.Cost += next.Cost
@@ -335,4 +363,11 @@ func (t *Tape) Bars(length, from int64) []Bar {
 		out = append(out, b)
 	}
 	return out
+}
+
+// Day returns one bar of the trades that the tape has read since the last settlement. It begins with the first of them.
+func (t *Tape) Day() Bar {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.day
 }

@@ -29,8 +29,8 @@ func TestBarsAreDrawnFromAllTrades(t *testing.T) {
 	whole.take(traded(1, 10*minute, 90)) // the stream's first record is among them
 	bars := whole.Bars(minute, 0)
 	want := []Bar{
-		{Time: 10 * minute, Open: 1, High: 60, Low: 1, Close: 60, Volume: 120, Cost: 60 * 61, Trades: 60},
-		{Time: 11 * minute, Open: 61, High: 90, Low: 61, Close: 90, Volume: 60, Cost: 2 * (61 + 90) * 15, Trades: 30},
+		{Time: 10 * minute, Open: 1, High: 60, Low: 1, Close: 60, Volume: 120, Cost: 60 * 61, Trades: 60, FirstID: 1, LastID: 60},
+		{Time: 11 * minute, Open: 61, High: 90, Low: 61, Close: 90, Volume: 60, Cost: 2 * (61 + 90) * 15, Trades: 30, FirstID: 61, LastID: 90},
 	}
 	if len(bars) != 2 || bars[0] != want[0] || bars[1] != want[1] {
 		t.Errorf("%+v, want %+v", bars, want)
@@ -72,5 +72,16 @@ func TestATapeIsBounded(t *testing.T) {
 	}
 	if bars := full.Bars(BarNanos, 0); len(bars) != barsMax || bars[0].Trades != 10 {
 		t.Errorf("%d bars, the first %+v", len(bars), bars[0])
+	}
+}
+
+func TestTheDayBeginsAtTheSettlement(t *testing.T) {
+	rs := traded(1, minute, 5)
+	rs[2].Type, rs[4].TradeExecuted().TakerSide = record.TypeSettlement, record.Buy
+	whole := newTape()
+	whole.take(rs)
+	want := Bar{Time: rs[3].Time, Open: 4, High: 5, Low: 4, Close: 5, Volume: 4, Cost: 18, Trades: 2, BuyVolume: 2, BuyCost: 10, FirstID: 4, LastID: 5}
+	if got := whole.Day(); got != want {
+		t.Errorf("%+v, want %+v", got, want)
 	}
 }

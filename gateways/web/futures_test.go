@@ -32,6 +32,11 @@ type futuresBot struct {
 
 func startFutures(t *testing.T) (*futuresBot, pb.OrderEntryClient) {
 	t.Helper()
+	return startFuturesWith(t, Options{Exchange: gatewaytest.Start(t, 1).Exchange})
+}
+
+func startFuturesWith(t *testing.T, o Options) (*futuresBot, pb.OrderEntryClient) {
+	t.Helper()
 	key, secret, line, err := NewSigningKey("bot", "trader", 1)
 	if err != nil {
 		t.Fatal(err)
@@ -42,8 +47,9 @@ func startFutures(t *testing.T) (*futuresBot, pb.OrderEntryClient) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := gatewaytest.Start(t, 1).Exchange
-	return &futuresBot{gateway: startWith(t, Options{Exchange: conn, Access: Access{Keys: keys}}), key: key, secret: secret}, pb.NewOrderEntryClient(conn)
+	conn := o.Exchange
+	o.Access = Access{Keys: keys}
+	return &futuresBot{gateway: startWith(t, o), key: key, secret: secret}, pb.NewOrderEntryClient(conn)
 }
 
 // sign adds a timestamp and a signature to parameters such as "symbol=IF2501".
@@ -104,7 +110,7 @@ func TestFuturesOrders(t *testing.T) {
 	if o["status"] != "NEW" || o["clientOrderId"] != "my-first" || o["price"] != "3900.2" {
 		t.Fatalf("a limit order: %v", o)
 	}
-	if again := b.order("side=BUY&type=LIMIT&timeInForce=GTC&quantity=2&price=3900.2&newClientOrderId=my-first"); again["code"] != -2010.0 || strings.Contains(fmt.Sprint(again["msg"]), "resend") {
+	if again := b.order("side=BUY&type=LIMIT&timeInForce=GTC&quantity=2&price=3900.2&newClientOrderId=my-first"); again["code"] != -4116.0 || strings.Contains(fmt.Sprint(again["msg"]), "resend") {
 		t.Errorf("the same id again: %v", again)
 	}
 	for _, by := range []string{"orderId=" + id, "origClientOrderId=my-first"} {
@@ -178,12 +184,12 @@ func TestFuturesConditionalOrders(t *testing.T) {
 		_, text := b.ask(verb, "/fapi/v1/"+path, "symbol=IF2501&"+params)
 		return text
 	}
-	rests(t, entry, pb.Side_SIDE_SELL, 3)
-	b.order("side=BUY&type=MARKET&quantity=2")
+	rests(t, entry, pb.Side_SIDE_SELL, 4)
+	b.order("side=BUY&type=MARKET&quantity=3")
 	for _, c := range []struct{ params, want string }{
 		{"type=STOP_MARKET&triggerPrice=3900&clientAlgoId=loss", `"algoStatus":"NEW"`},
 		{"type=TAKE_PROFIT&triggerPrice=3930&price=3929.8&clientAlgoId=profit", `"triggerPrice":"3930.0"`},
-		{"type=STOP_MARKET&triggerPrice=3921.4", "-4142"},
+		{"type=STOP_MARKET&triggerPrice=3921.4", "-2021"},
 		{"type=STOP_MARKET", "-1102"},
 		{"type=LIMIT&triggerPrice=3900&price=3900", "-1116"},
 		{"type=STOP_MARKET&triggerPrice=3900&workingType=MARK_PRICE", "-1130"},
@@ -206,7 +212,7 @@ func TestFuturesConditionalOrders(t *testing.T) {
 	if got := ask("GET", "algoOrder", "clientAlgoId=profit"); !strings.Contains(got, `"algoStatus":"CANCELED"`) {
 		t.Errorf("after the cancel: %s", got)
 	}
-	// A trade at 3900 triggers the other order. It sells both lots, even though a take-profit order rests for them.
+	// A trade at 3900 triggers the other order. It sells the two lots that are left, even though a take-profit order rests for them.
 	if o := b.order("side=SELL&type=LIMIT&quantity=2&price=3950&reduceOnly=true&newClientOrderId=rests"); o["status"] != "NEW" {
 		t.Errorf("the order that takes a profit: %v", o)
 	}
@@ -217,12 +223,12 @@ func TestFuturesConditionalOrders(t *testing.T) {
 	if got, err := entry.Submit(t.Context(), bid); err != nil || got.State != pb.OrderState_ORDER_STATE_RESTING {
 		t.Fatal(got, err)
 	}
-	b.order("side=SELL&type=LIMIT&quantity=1&price=3900&positionSide=SHORT")
-	for want, path := range map[string]string{`"algoStatus":"FINISHED"`: "algoOrder?clientAlgoId=loss", `"status":"FILLED"`: "order?origClientOrderId=loss", `"status":"CANCELED"`: "order?origClientOrderId=rests"} {
+	b.order("side=SELL&type=LIMIT&quantity=1&price=3900")
+	for want, path := range map[string]string{`"algoStatus":"FINISHED"`: "algoOrder?clientAlgoId=loss", `"status":"FILLED"`: "order?origClientOrderId=loss", `"status":"EXPIRED"`: "order?origClientOrderId=rests"} {
 		call, params, _ := strings.Cut(path, "?")
 		eventually(t.Context(), t, want, func() bool { return strings.Contains(ask("GET", call, params), want) })
 	}
-	if got := b.position(); got != "-1 at 3900.0" {
+	if got := b.position(); got != "none" {
 		t.Errorf("the position is %s", got)
 	}
 }
@@ -254,14 +260,14 @@ func TestFuturesPositions(t *testing.T) {
 			t.Errorf("after %s the position is %s, want %s", step.params, got, step.want)
 		}
 	}
-	if o := b.order("side=BUY&type=MARKET&quantity=1&reduceOnly=true"); o["code"] != -2010.0 {
+	if o := b.order("side=BUY&type=MARKET&quantity=1&reduceOnly=true"); o["code"] != -2022.0 {
 		t.Errorf("reduced nothing: %v", o)
 	}
 	money, text := b.ask("GET", "/fapi/v3/account", "")
 	if assets, _ := money["assets"].([]any); len(assets) != 1 || !strings.Contains(text, `"asset":"CNY"`) || money["totalInitialMargin"] != "0" {
 		t.Errorf("account: %s", text)
 	}
-	if _, text := b.ask("POST", "/fapi/v1/leverage", "symbol=IF2501&leverage=20"); !strings.Contains(text, `"leverage":8,`) {
+	if _, text := b.ask("POST", "/fapi/v1/leverage", "symbol=IF2501&leverage=2"); !strings.Contains(text, `"leverage":8,`) {
 		t.Errorf("leverage: %s", text)
 	}
 	for path, want := range map[string]string{
@@ -285,16 +291,25 @@ func TestFuturesRefuse(t *testing.T) {
 		{"POST", "order", limit + "stopPrice=3", -1103, "stopPrice"},
 		{"POST", "order", limit + "quantity=2", -1101, "quantity"},
 		{"POST", "order", limit + "timeInForce=GTD", -1115, "GTX"},
-		{"POST", "order", limit + "positionSide=UP", -1130, "LONG"},
+		{"POST", "order", limit + "positionSide=UP", -4060, "LONG"},
 		{"POST", "order", limit + "reduceOnly=yes", -1130, "true or false"},
-		{"POST", "order", limit + "newClientOrderId=" + strings.Repeat("x", 57), -1130, "56"},
+		{"POST", "order", limit + "newClientOrderId=" + strings.Repeat("x", 57), -4015, "56"},
 		{"POST", "order", "symbol=IF2501&side=BUY&type=LIMIT&quantity=1&price=3900.1", -4014, "off-tick"},
 		{"POST", "order", "symbol=IF2501&side=BUY&type=LIMIT&quantity=1&price=9999", -4016, "limits"},
 		{"POST", "order", "symbol=IF2501&side=BUY&type=LIMIT&quantity=1", -1102, "price"},
-		{"POST", "order", "symbol=IF2501&side=BUY&type=LIMIT&quantity=0.5&price=3900", -4005, "whole lots"},
-		{"POST", "order", "symbol=IF2501&side=BUY&type=LIMIT&quantity=-1&price=3900", -1130, "quantity"},
+		{"POST", "order", "symbol=IF2501&side=BUY&type=LIMIT&quantity=0.5&price=3900", -1111, "whole lots"},
+		{"POST", "order", "symbol=IF2501&side=BUY&type=LIMIT&quantity=-1&price=3900", -4003, "quantity"},
 		{"POST", "order", "symbol=IF2501&side=UP&type=LIMIT&quantity=1&price=3900", -1117, "BUY or SELL"},
-		{"POST", "order", "symbol=IF2501&side=BUY&type=STOP_MARKET&quantity=1", -1116, "MARKET"},
+		{"POST", "order", "symbol=IF2501&side=BUY&type=STOP_MARKET&quantity=1", -4120, "algoOrder"},
+		{"POST", "order", "symbol=IF2501&side=BUY&type=BEST&quantity=1", -1116, "MARKET"},
+		{"POST", "order", "symbol=IF2501&side=BUY&type=LIMIT&quantity=1&price=1", -4024, "limits"},
+		{"POST", "order", limit + "closePosition=true", -4136, "STOP_MARKET"},
+		{"POST", "order", limit + "priceMatch=QUEUE", -1130, "NONE"},
+		{"POST", "order", limit + "selfTradePreventionMode=EXPIRE_BOTH", -1130, "EXPIRE_TAKER"},
+		{"POST", "algoOrder", "symbol=IF2501&algoType=CONDITIONAL&side=SELL&type=STOP_MARKET&triggerPrice=3800&closePosition=true&quantity=1", -4137, "zero"},
+		{"DELETE", "algoOrder", "algoId=77", -2011, "Unknown"},
+		{"POST", "leverage", "symbol=IF2501&leverage=9", -4028, "at 8"},
+		{"POST", "countdownCancelAll", "symbol=IF2501", -1102, "countdownTime"},
 		{"POST", "order", "symbol=NONE&side=BUY&type=MARKET&quantity=1", -1121, "NONE"},
 		{"GET", "order", "symbol=IF2501&orderId=77", -2013, "not exist"},
 		{"GET", "order", "symbol=IF2501&origClientOrderId=never", -2013, "not exist"},
@@ -305,7 +320,7 @@ func TestFuturesRefuse(t *testing.T) {
 		{"POST", "positionSide/dual", "dualSidePosition=true", -1020, "reported net"},
 		{"GET", "userTrades", "symbol=IF2501", -1020, "--shards"},
 		{"GET", "allOrders", "symbol=IF2501", -1020, "--shards"},
-		{"GET", "income", "", -5000, "docs/web.md"},
+		{"GET", "positionMargin", "", -5000, "docs/futures.md"},
 		{"GET", "order", "symbol=%zz", -1130, "encoded"},
 	} {
 		if got, text := b.ask(c.verb, "/fapi/v1/"+c.path, c.params); got["code"] != c.code || !strings.Contains(text, c.says) {
@@ -350,7 +365,7 @@ func TestFuturesSignature(t *testing.T) {
 	if got, text := b.ask("GET", "/fapi/v3/account", "recvWindow=10000"); got["assets"] == nil {
 		t.Errorf("old, with a longer window: %s", text)
 	}
-	if got, text := b.ask("GET", "/fapi/v3/account", "recvWindow=100000"); got["code"] != -1130.0 {
+	if got, text := b.ask("GET", "/fapi/v3/account", "recvWindow=100000"); got["code"] != -1131.0 {
 		t.Errorf("a window that is too long: %s", text)
 	}
 	b.late = 0

@@ -147,6 +147,7 @@ var allowed = map[string][]string{
 	"exchange/server/metrics": {"identity", "exchange", "exchange/exchangepb"},
 
 	"gateways/internal/rest":         {},
+	"gateways/internal/earned":       {"exchange/order", "record"},
 	"gateways/internal/rest/openapi": {"gateways/internal/rest"},
 	"internal/resend":                {"exchange/exchangepb"},
 
@@ -171,7 +172,7 @@ var allowed = map[string][]string{
 	"gateways/fapi/params":    {"gateways/fapi/errcode"},
 	"gateways/fapi/signature": {"gateways/fapi/errcode"},
 	"gateways/fapi/span":      {"gateways/fapi/errcode", "gateways/fapi/params", "record"},
-	"gateways/fapi/prices":    {"exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/listed", "record"},
+	"gateways/fapi/prices":    {"exchange/exchangepb", "exchange/order", "exchange/trigger", "gateways/fapi/decimal", "gateways/fapi/kinds", "gateways/listed", "record"},
 	"gateways/fapi":           {"internal/resend", "gateways/internal/", "exchange/exchangepb", "exchange/order", "gateways/fapi/decimal", "gateways/fapi/errcode", "exchange/clientid", "gateways/fapi/listenkey", "gateways/fapi/kinds", "gateways/fapi/oneway", "gateways/fapi/params", "gateways/fapi/prices", "gateways/fapi/signature", "gateways/fapi/socket", "gateways/fapi/span", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fix/wire":       {},
 	"gateways/fix/session":    {"gateways/fix/internal/standard", "gateways/fix/journal", "gateways/fix/tags", "gateways/fix/wire"},

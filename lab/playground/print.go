@@ -28,7 +28,7 @@ func (p *playground) print() error {
 		{"gRPC", at},
 		{"FIX 4.4", p.fix + ", see docs/fix.md"},
 		{"your account", fmt.Sprint(Guest)},
-		{"for ccxt", "http://" + at + "/fapi and ws://" + at + "/ws, see docs/web.md"},
+		{"for ccxt", "http://" + at + "/fapi and ws://" + at + "/ws, see docs/futures.md"},
 		{"its API key", p.bot.Key},
 		{"its secret", p.bot.Secret},
 	})

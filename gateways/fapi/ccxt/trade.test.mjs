@@ -1,50 +1,28 @@
 // Trades on a playground with ccxt, a library of many trading bots. `make ccxt` runs it.
 import assert from 'node:assert/strict'
-import { execFileSync, spawn } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import ccxt from 'ccxt'
+import { Playground, client, until } from './playground.mjs'
 
 const s = 'IF2501/CNY:CNY'
-let playground, where, x, notes = ''
+let playground, where, x
 
 before(async () => {
-  playground = spawn('../../../bin/countinghouse', ['playground', '-o', 'json', '--rate', '100', '--replicas', '1'], { stdio: ['ignore', 'pipe', 'pipe'] })
-  playground.stderr.on('data', d => { notes += d })
-  where = JSON.parse(await new Promise((found, failed) => {
-    let text = ''
-    playground.stdout.on('data', d => { text += d; if (text.includes('\n')) found(text) })
-    playground.on('exit', code => failed(new Error(`the playground ended with ${code}: ${notes}`)))
-  }))
-  x = client()
+  playground = new Playground()
+  where = await playground.ready
+  x = client(where)
   await x.loadHttpProxyAgent() // ccxt wants it for addresses that begin with ws://
   await x.loadMarkets()
 }, { timeout: 120_000 })
 
 after(async () => {
   await x?.close()
-  playground?.kill('SIGINT')
-  if (playground?.exitCode === null) await new Promise(ended => playground.on('exit', ended))
+  await playground?.stop()
   setTimeout(() => process.exit(), 1000).unref() // ccxt's timers
 }, { timeout: 60_000 })
-
-// client returns one with changed URLs, and nothing else.
-function client() {
-  const x = new ccxt.pro.binanceusdm({ apiKey: where.futures.key, secret: where.futures.secret })
-  const here = url => url.startsWith('ws') ? where.http.replace('http', 'ws') + '/ws' : where.http + new URL(url).pathname
-  const move = urls => { for (const k in urls) typeof urls[k] === 'string' ? urls[k] = here(urls[k]) : move(urls[k]) }
-  move(x.urls.api)
-  return x
-}
-
-// until repeats what fails for a while.
-async function until(what, holds, seconds = 60) {
-  for (let last, end = Date.now() + seconds * 1000; ; await pause(100)) {
-    try { const got = await holds(); if (got) return got } catch (e) { last = e }
-    if (Date.now() > end) throw new Error(`never: ${what}`, { cause: last })
-  }
-}
 
 const soon = (promise, what) => Promise.race([promise, pause(20_000, null, { ref: false }).then(() => { throw new Error(`nothing in 20 s: ${what}`) })])
 
@@ -117,7 +95,7 @@ test('a position is opened and closed', async () => {
   assert.ok(Math.abs(p.entryPrice - o.average) < 0.001)
   const during = await x.fetchBalance()
   assert.ok(during.CNY.used > 0 && during.CNY.free < before.CNY.free)
-  await assert.rejects(x.createOrder(s, 'market', 'sell', 4, undefined, { reduceOnly: true }), ccxt.InvalidOrder)
+  await assert.rejects(x.createOrder(s, 'market', 'buy', 1, undefined, { reduceOnly: true }), ccxt.InvalidOrder)
   for (const reduceOnly of [true, false]) {
     const { id } = await x.createOrder(s, 'limit', 'sell', 1, 4100, { reduceOnly })
     assert.equal((await x.fetchOpenOrders(s)).find(open => open.id === id).reduceOnly, reduceOnly)
@@ -154,8 +132,9 @@ test('orders that do not rest, and orders that are refused', async () => {
   assert.equal((await x.createOrder(s, 'limit', 'buy', 1, 3800, { timeInForce: 'FOK' })).status, 'expired')
   await assert.rejects(x.createOrder(s, 'limit', 'buy', 1, 4100, { postOnly: true }), ccxt.InvalidOrder)
   await assert.rejects(x.createOrder(s, 'limit', 'buy', 1, 9999), ccxt.BadRequest)
-  assert.equal(Number((await x.setLeverage(10, s)).leverage), 8) // that of the terms
-  const stranger = client()
+  await assert.rejects(x.setLeverage(10, s), ccxt.BadRequest)
+  assert.equal(Number((await x.setLeverage(2, s)).leverage), 8) // that of the terms
+  const stranger = client(where)
   stranger.secret = 'guessed'
   await assert.rejects(stranger.fetchBalance(), ccxt.AuthenticationError)
 })
@@ -195,7 +174,7 @@ test('a gateway and an exchange die', { timeout: 120_000 }, async () => {
   const rests = await x.createOrder(s, 'limit', 'buy', 2, 3800, { clientOrderId: 'before' })
   const filled = await x.createOrder(s, 'market', 'buy', 1, undefined, { clientOrderId: 'done before' })
   process.kill(where.processes.find(p => p.name === 'gateway').pid, 'SIGKILL')
-  await until('the gateway runs again', () => notes.includes('gateway runs again') && x.fetchTime())
+  await until('the gateway runs again', () => playground.notes.includes('gateway runs again') && x.fetchTime())
   assert.equal((await x.fetchOrder(undefined, s, { clientOrderId: 'before' })).id, rests.id)
   assert.equal((await x.fetchOrder(undefined, s, { clientOrderId: 'done before' })).status, 'closed')
   assert.equal((await x.fetchOrder(filled.id, s)).average, filled.average)
@@ -203,7 +182,7 @@ test('a gateway and an exchange die', { timeout: 120_000 }, async () => {
     process.kill(p.pid, 'SIGKILL')
     const o = await x.createOrder(s, 'limit', 'buy', 1, 3800) // the bot notices nothing
     assert.equal((await x.fetchOrder(o.id, s)).status, 'open')
-    await until(`${p.name} runs again`, () => notes.includes(`${p.name} runs again`))
+    await until(`${p.name} runs again`, () => playground.notes.includes(`${p.name} runs again`))
     await pause(3000) // until it can take over
   }
   const sold = (async () => {

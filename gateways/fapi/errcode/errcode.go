@@ -35,4 +35,20 @@ const (
 	Path          = -5000
 	WouldTrade    = -5022
 	WouldTrigger  = -4142
+
+	Precision      = -1111
+	Window         = -1131
+	Margin         = -2019
+	TriggersAtOnce = -2021
+	ReduceOnly     = -2022
+	PositionLimit  = -2027
+	NoVolume       = -4003
+	ClientID       = -4015
+	BelowLimit     = -4024
+	Leverage       = -4028
+	PositionSide   = -4060
+	DuplicateID    = -4116
+	UseAlgoOrder   = -4120
+	ClosePosition  = -4136
+	VolumeNotZero  = -4137
 )

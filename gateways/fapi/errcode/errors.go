@@ -1,6 +1,7 @@
 package errcode
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -37,12 +38,18 @@ func FailWith(httpStatus, code int, format string, args ...any) *Failure {
 var reasons = map[string]int{
 	"malformed": Invalid, "unknown-instrument": Symbol, "unknown-account": NoKey, "not-your-account": NoKey,
 	"trading-halted": Closed, "wrong-phase": Closed, "expired": Closed, "bad-volume": Volume, "off-tick": OffTick, "outside-limits": OutsideLimits,
-	"insufficient-funds": Funds, "would-trade": WouldTrade, "would-trigger": WouldTrigger,
+	"insufficient-funds": Margin, "would-trade": WouldTrade, "would-trigger": TriggersAtOnce, "position-limit": PositionLimit, "duplicate-id": DuplicateID,
+	"reduce-only": ReduceOnly, "insufficient-position": ReduceOnly, "order-lots": Volume, "too-many-requests": TooMany, "not-upgraded": NotSupported,
 	"overloaded": Busy, "backlog-full": Busy, "book-full": Busy, "unavailable": Busy, "uncertain": Unknown, "too-old": Unknown,
 }
 
-// marketClosed is the exact text by which ccxt recognizes a closed market.
-const marketClosed = "Market is closed."
+// texts are the messages by which ccxt recognizes some errors. It knows these codes only if they come from the host
+// names of the imitated exchange.
+var texts = map[int]string{
+	Closed:         "Market is closed.",
+	Margin:         "Account has insufficient balance for requested action.",
+	TriggersAtOnce: "Order would trigger immediately.",
+}
 
 // Refused returns the failure for one of the exchange's reject reasons.
 func Refused(reason, message string) *Failure {
@@ -51,15 +58,18 @@ func Refused(reason, message string) *Failure {
 		code = OrderRefused
 	}
 	if reason == "duplicate-id" { // the exchange names a remedy that clients of this API do not have
-		message = "an earlier order of the account had this id: use another one, or query that order by this id"
+		message = "an earlier order of the account had this id, or had no id and the same signature: use another id, or query that order"
 	}
 	f := Fail(code, "%s: %s", reason, message)
 	switch code {
 	case Busy, Unknown:
 		f.Status = http.StatusServiceUnavailable
-	case Closed:
-		f.Msg = marketClosed
+	case TooMany:
+		f.Status = http.StatusTooManyRequests
+	case ReduceOnly: // the filter's name makes it an InvalidOrder to ccxt
+		f.Msg = "ReduceOnly Order is rejected. Too few lots (of LOT_SIZE) are left to close: " + message
 	}
+	f.Msg = cmp.Or(texts[code], f.Msg)
 	return f
 }
 
@@ -79,6 +89,8 @@ func Of(err error) *Failure {
 		return Fail(Invalid, "%s", st.Message())
 	case codes.PermissionDenied, codes.Unauthenticated:
 		return FailWith(http.StatusUnauthorized, NoKey, "%s", st.Message())
+	case codes.Unimplemented:
+		return Fail(NotSupported, "the exchange is of an earlier release: upgrade it")
 	case codes.ResourceExhausted:
 		return FailWith(http.StatusTooManyRequests, TooMany, "%s", st.Message())
 	case codes.Unavailable:

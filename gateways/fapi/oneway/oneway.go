@@ -6,6 +6,7 @@
 package oneway
 
 import (
+	"cmp"
 	"math/big"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -80,44 +81,40 @@ func (h Held) Reducible(side pb.Side, free int64) int64 {
 	return max(0, min(net, free))
 }
 
-// Offset sets whether the order opens or closes. It calls held only if the account's position matters. An urgent closing order,
-// such as a stop loss, takes its lots from the account's resting closing orders.
-func Offset(o *pb.SubmitRequest, v params.Values, held func() (Held, error)) error {
+// SetOffset sets whether the order opens or closes, from reduceOnly, closePosition and positionSide.
+func SetOffset(o *pb.SubmitRequest, v params.Values) error {
 	reduceOnly, err := v.Bool("reduceOnly")
 	if err != nil {
 		return err
 	}
-	waits, side := o.TriggerPrice != "", v["positionSide"]
-	now := o.TimeInForce == pb.TimeInForce_TIME_IN_FORCE_IOC || o.TimeInForce == pb.TimeInForce_TIME_IN_FORCE_FOK
-	switch side {
-	case "", "BOTH":
-		if o.Offset = pb.Offset_OFFSET_NET; !reduceOnly && !waits {
-			return nil
-		}
-		h, err := held()
-		if err != nil {
-			return err
-		}
-		free := h.Free(o.Side)
-		takes := waits || now
-		if takes {
-			free = h.Closable(o.Side)
-		}
-		if most := h.Reducible(o.Side, free); reduceOnly && o.Volume > most {
-			return errcode.Fail(errcode.OrderRefused, "ReduceOnly Order is rejected: it can reduce the position by %d lots at most", most)
-		}
-		if free >= o.Volume {
-			o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, takes
-		}
-		return nil
-	case "LONG", "SHORT": // clients in hedge mode name the side themselves
-		if reduceOnly {
-			return errcode.Fail(errcode.NotNeeded, "reduceOnly: positionSide %s and side say already whether the order opens", side)
-		}
-		if o.Offset = pb.Offset_OFFSET_OPEN; (o.Side == pb.Side_SIDE_BUY) != (side == "LONG") {
-			o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, waits || now
-		}
-		return nil
+	whole, err := v.Bool("closePosition")
+	if err != nil {
+		return err
 	}
-	return errcode.Fail(errcode.Invalid, "positionSide: %.20q: use BOTH, LONG or SHORT", side)
+	side := cmp.Or(v["positionSide"], "BOTH")
+	switch both := side == "BOTH"; {
+	case both && whole:
+		o.Offset = pb.Offset_OFFSET_CLOSE_POSITION
+	case both && reduceOnly:
+		o.Offset = pb.Offset_OFFSET_REDUCE
+	case both:
+		o.Offset = pb.Offset_OFFSET_NET
+	case side != "LONG" && side != "SHORT":
+		return errcode.Fail(errcode.PositionSide, "positionSide: %.20q: use BOTH, LONG or SHORT", side)
+	case reduceOnly || whole:
+		return errcode.Fail(errcode.NotNeeded, "reduceOnly, closePosition: they concern the net position: leave out positionSide %s", side)
+	case (o.Side == pb.Side_SIDE_BUY) == (side == "LONG"):
+		o.Offset = pb.Offset_OFFSET_OPEN
+	default:
+		o.Offset = pb.Offset_OFFSET_CLOSE_ANY
+	}
+	o.CancelOwn = Urgent(o.Offset, o.TimeInForce, o.TriggerPrice != "")
+	return nil
+}
+
+// Urgent reports whether an order cancels the account's own orders that are in its way. A closing order does if it is
+// a stop or cannot rest.
+func Urgent(offset pb.Offset, force pb.TimeInForce, stop bool) bool {
+	closes := offset != pb.Offset_OFFSET_OPEN && offset != pb.Offset_OFFSET_NET
+	return closes && (stop || force == pb.TimeInForce_TIME_IN_FORCE_IOC || force == pb.TimeInForce_TIME_IN_FORCE_FOK)
 }

@@ -45,7 +45,10 @@ func (v Values) Lots(name string) (int64, error) {
 	}
 	whole, fraction, _ := strings.Cut(text, ".")
 	if whole == "" || strings.Trim(fraction, "0") != "" {
-		return 0, errcode.Fail(errcode.Volume, "%s: %.40q: use whole lots", name, text)
+		return 0, errcode.Fail(errcode.Precision, "%s: %.40q: use whole lots", name, text)
+	}
+	if n, err := strconv.ParseInt(whole, 10, 64); err == nil && n <= 0 {
+		return 0, errcode.Fail(errcode.NoVolume, "%s: %q: use 1 or more", name, text)
 	}
 	return Values{name: whole}.Integer(name, 1, math.MaxInt64, 0)
 }

@@ -10,7 +10,9 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/exchange/trigger"
 	"github.com/countinghouse/countinghouse/gateways/fapi/decimal"
+	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -27,21 +29,77 @@ func Terms(in *listed.Instrument) object {
 	} else if in.Halted || in.Phase > pb.Phase_PHASE_AUCTION {
 		state = "PENDING_TRADING"
 	}
+	up, down, reach := band(in)
+	margin := decimal.Write(new(big.Rat).Mul(MarginRate(in), big.NewRat(100, 1)))
 	lots := object{"minQty": "1", "maxQty": integer(in.MaxOrderVolume), "stepSize": "1"}
 	out := object{
 		"symbol": in.Name, "pair": in.Name, "status": state, "baseAsset": cmp.Or(in.Base, strings.TrimSuffix(in.Name, in.Currency), in.Name), "quoteAsset": in.Currency, "marginAsset": in.Currency, "contractType": "PERPETUAL",
 		"contractSize": decimal.Write(in.Size), "pricePrecision": in.Ticks.Decimals, "quantityPrecision": 0, "baseAssetPrecision": 0, "quotePrecision": in.Money.Decimals,
-		"orderTypes": []string{"LIMIT", "MARKET", "STOP", "STOP_MARKET", "TAKE_PROFIT", "TAKE_PROFIT_MARKET"}, "timeInForce": []string{"GTC", "IOC", "FOK", "GTX"},
+		"orderTypes": kinds.Types(), "timeInForce": []string{"GTC", "IOC", "FOK", "GTX"},
 		"filters": []object{
 			{"filterType": "PRICE_FILTER", "minPrice": in.LowerLimitPrice, "maxPrice": in.UpperLimitPrice, "tickSize": in.Tick},
 			With(lots, "filterType", "LOT_SIZE"), With(lots, "filterType", "MARKET_LOT_SIZE"),
+			{"filterType": "MAX_NUM_ORDERS", "limit": ordersMax}, {"filterType": "MAX_NUM_ALGO_ORDERS", "limit": trigger.AccountOrdersMax}, {"filterType": "MIN_NOTIONAL", "notional": "0"},
+			{"filterType": "PERCENT_PRICE", "multiplierUp": up.FloatString(4), "multiplierDown": down.FloatString(4), "multiplierDecimal": "4"},
 		},
+		"deliveryDate": int64(neverMillis), "onboardDate": 0, "maintMarginPercent": margin, "requiredMarginPercent": margin, "underlyingType": "COIN", "underlyingSubType": []string{},
+		"settlePlan": 0, "triggerProtect": "0", "liquidationFee": "0", "marketTakeBound": reach.FloatString(4),
 	}
-	if in.LastTradingDay != 0 {
-		last := time.Date(int(in.LastTradingDay/10000), time.Month(in.LastTradingDay/100%100), int(in.LastTradingDay%100), 0, 0, 0, 0, time.UTC)
-		out["contractType"], out["deliveryDate"] = "", last.UnixMilli()
+	if in.LastTradingDay != 0 { // clients skip a contract whose type they do not know
+		out["contractType"], out["deliveryDate"] = "CURRENT_QUARTER", Date(in.LastTradingDay)
 	}
 	return out
+}
+
+const (
+	// neverMillis is the delivery date by which clients recognize a perpetual contract.
+	neverMillis = 4133404800000
+	// ordersMax is how many live orders an instrument can have by default. An account has no limit of its own.
+	ordersMax = 1 << 20
+)
+
+// Date returns the beginning of a day, given as yyyymmdd, in Unix milliseconds.
+func Date(day uint32) int64 {
+	return time.Date(int(day/10000), time.Month(day/100%100), int(day%100), 0, 0, 0, 0, time.UTC).UnixMilli()
+}
+
+// Mark returns the price at which the exchange values positions: the last price. Before the first trade it is the
+// middle of the daily limits.
+func Mark(in *listed.Instrument) string {
+	return cmp.Or(in.LastPrice, in.SettlementPrice, in.Ticks.FormatPrice((in.LowerLimit+in.UpperLimit)/2))
+}
+
+// PerNotional converts an amount per lot to a fraction of a lot's value at the mark price; 0 if that is not positive.
+func PerNotional(in *listed.Instrument, lot *big.Rat) *big.Rat {
+	worth := new(big.Rat).Mul(decimal.Read(Mark(in)), in.Size)
+	if worth.Sign() <= 0 {
+		return worth.SetInt64(0)
+	}
+	return worth.Quo(lot, worth)
+}
+
+// MarginRate returns the larger of the long and short margins, as a fraction of a position's value.
+func MarginRate(in *listed.Instrument) *big.Rat {
+	margin := larger(decimal.Read(in.Costs.GetLongMargin()), decimal.Read(in.Costs.GetShortMargin()))
+	if in.Costs.GetMarginPerLot() {
+		return PerNotional(in, margin)
+	}
+	return margin
+}
+
+func larger(a, b *big.Rat) *big.Rat {
+	if a.Cmp(b) < 0 {
+		return b
+	}
+	return a
+}
+
+// band returns the daily limits as multiples of the mark price, and the distance of the farther one as a fraction of it.
+func band(in *listed.Instrument) (up, down, reach *big.Rat) {
+	up = PerNotional(in, new(big.Rat).Mul(decimal.Read(in.UpperLimitPrice), in.Size))
+	down = PerNotional(in, new(big.Rat).Mul(decimal.Read(in.LowerLimitPrice), in.Size))
+	one := big.NewRat(1, 1)
+	return up, down, larger(new(big.Rat).Sub(up, one), new(big.Rat).Sub(one, down))
 }
 
 // With returns a copy of an object with one more field.
@@ -87,8 +145,9 @@ func Day(in *listed.Instrument, out object, last, settled, change, percent, turn
 	}
 }
 
-// Best adds the best prices of a book. An empty side has none.
+// Best adds the best prices of a book. An empty side has zeros.
 func Best(in *listed.Instrument, out object, b *pb.BookSnapshot, bid, bidVolume, ask, askVolume string) {
+	out[bid], out[bidVolume], out[ask], out[askVolume] = "0", "0", "0", "0"
 	if len(b.Bids) > 0 {
 		out[bid], out[bidVolume] = in.Ticks.FormatPrice(b.Bids[0].Price), integer(b.Bids[0].Volume)
 	}

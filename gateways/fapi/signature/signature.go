@@ -71,7 +71,7 @@ func Verify(values map[string]string, text, secret string, now time.Time) (until
 	if text := values["recvWindow"]; text != "" {
 		ms, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || ms <= 0 || ms > windowMax.Milliseconds() {
-			return until, errcode.Fail(errcode.Invalid, "recvWindow: %q: use 1 to %d milliseconds", text, windowMax.Milliseconds())
+			return until, errcode.Fail(errcode.Window, "recvWindow: %q: use 1 to %d milliseconds", text, windowMax.Milliseconds())
 		}
 		window = time.Duration(ms) * time.Millisecond
 	}

@@ -3,6 +3,7 @@
 package socket
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -243,15 +244,20 @@ func (s *Socket) subscribe(ctx context.Context, names []string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.options.JoinMax)
 	defer cancel()
+	var failed []string
+	var first error
 	for _, name := range names {
 		if s.streams[name] != nil {
 			continue
 		}
-		leave, err := s.options.Join(ctx, name, s)
-		if err != nil {
-			return err
+		if leave, err := s.options.Join(ctx, name, s); err != nil {
+			failed, first = append(failed, name), cmp.Or(first, err)
+		} else {
+			s.streams[name] = leave
 		}
-		s.streams[name] = leave
 	}
-	return nil
+	if first != nil && len(names) > 1 {
+		return fmt.Errorf("%w; these streams were left out: %s", first, strings.Join(failed, ", "))
+	}
+	return first
 }

@@ -42,8 +42,9 @@ type Feed struct {
 	start   uint64 // global sequence number after which it is followed
 	through uint64 // and up to which it has been read
 	streams map[record.Symbol]*stream
-	order   []*stream // the stream of each kept record, oldest first
-	marks   []mark    // the last marksMax, oldest first
+	order   []*stream           // the stream of each kept record, oldest first
+	marks   []mark              // the last marksMax, oldest first
+	watches map[uint64][]*Watch // by account
 }
 
 // stream is what a feed has of one instrument.
@@ -137,6 +138,7 @@ func (f *Feed) add(t streams.Transactions) error {
 	defer f.mu.Unlock()
 	for _, r := range t.Records {
 		f.mark(r)
+		f.show(r)
 		s := f.stream(r.Instrument)
 		s.recent, f.order = append(s.recent, *r), append(f.order, s)
 		s.first, s.reached = s.recent[0].Seq, max(s.reached, r.Seq)

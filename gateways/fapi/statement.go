@@ -1,0 +1,137 @@
+package fapi
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/countinghouse/countinghouse/gateways/internal/earned"
+	"github.com/countinghouse/countinghouse/gateways/internal/final"
+	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// statement reads from the journal what the exchange's events lack: an account's deposits, withdrawals and settlements,
+// and the profit of each trade.
+type statement struct {
+	trader *trader
+	watch  *final.Watch
+	began  *listed.Known // a feed that has just opened repeats older records
+
+	mu      sync.Mutex              // taken before trader.mu
+	cashSeq uint64                  // the last record of the accounts' stream that is accounted for; guarded by mu, like what follows
+	books   map[string]*earned.Book // by instrument
+	trades  []earned.Entry          // whose events have not come yet, oldest first; at most accountRecordsMax
+}
+
+// openStatement follows the account's records until ctx ends, and calls failed if it misses some. It returns nil
+// without storage.
+func (t *trader) openStatement(ctx context.Context, failed func()) (*statement, error) {
+	if t.options.Storage == nil {
+		return nil, nil
+	}
+	watch := t.feed().Watch(t.account)
+	context.AfterFunc(ctx, watch.Close)
+	all, err := t.listed.Current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a, err := t.holdings(ctx, t.account)
+	if err != nil {
+		return nil, err
+	}
+	s := &statement{trader: t, watch: watch, began: all, cashSeq: a.Seq, books: map[string]*earned.Book{}}
+	for _, p := range a.Positions {
+		s.books[p.Instrument] = &earned.Book{Account: t.account, Before: &earned.Totals{
+			Long: p.LongToday + p.LongHistory, Short: p.ShortToday + p.ShortHistory, Realised: p.Realised, Fees: p.Fees,
+		}}
+	}
+	go func() {
+		defer failed()
+		for s.read(ctx) == nil {
+			select {
+			case <-watch.Changed():
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return s, nil
+}
+
+// read takes the records that have come.
+func (s *statement) read(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rs, whole := s.watch.Take()
+	if !whole {
+		return errMissed
+	}
+	for i := range rs {
+		if err := s.take(ctx, &rs[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var cashReasons = map[record.Type]string{record.TypeDeposit: "DEPOSIT", record.TypeWithdraw: "WITHDRAW"}
+
+// take reads one record. REQUIRES: mu held.
+func (s *statement) take(ctx context.Context, r *record.Record) error {
+	name := r.Instrument.String()
+	if was := s.began.Find(name); was != nil && r.Seq <= was.LastSeq || name == record.AccountStream && r.Seq <= s.cashSeq {
+		return nil
+	}
+	if reason := cashReasons[r.Type]; reason != "" {
+		s.notify(reason, name, r)
+	}
+	if name == record.AccountStream {
+		s.cashSeq = r.Seq
+		return nil
+	}
+	in, err := s.trader.listed.Find(ctx, name)
+	if in == nil {
+		return err
+	}
+	if s.books[name] == nil {
+		s.books[name] = bookOf(in, s.trader.account)
+	}
+	s.books[name].TickValue = in.TickValue
+	for _, e := range s.books[name].Take(r) {
+		if e.Trade == 0 {
+			s.notify("ADJUSTMENT", name, nil)
+		} else {
+			s.trades = append(s.trades[max(0, len(s.trades)+1-accountRecordsMax):], e)
+		}
+	}
+	return nil
+}
+
+func (s *statement) notify(reason, instrument string, cash *record.Record) {
+	s.trader.mu.Lock()
+	defer s.trader.mu.Unlock()
+	s.trader.notify(reason, instrument, cash)
+}
+
+// profit returns what the final trade with a global sequence number has realised, in minor units; 0 if it is unknown.
+// Trades must be asked for in order.
+func (s *statement) profit(ctx context.Context, globalSeq uint64) (int64, error) {
+	for feed, late := s.trader.feed(), time.Now().Add(s.trader.finalWait); feed.Live() && feed.Through() < globalSeq; { // the trade's shard was faster
+		if time.Now().After(late) || !sleep.For(ctx, time.Millisecond) {
+			return 0, errNotFinal
+		}
+	}
+	if err := s.read(ctx); err != nil {
+		return 0, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for ; len(s.trades) > 0 && s.trades[0].GlobalSeq <= globalSeq; s.trades = s.trades[1:] {
+		if s.trades[0].GlobalSeq == globalSeq {
+			return s.trades[0].Profit, nil
+		}
+	}
+	return 0, nil
+}
