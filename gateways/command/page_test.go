@@ -15,7 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/ports"
 )
 
-// One gateway serves traders, and shows the page to readers only. It says what a key of the wrong kind is for.
+// One gateway serves traders, and shows the page to readers and to those traders. It says what a key of the wrong kind is for.
 func TestATradersGatewayHasThePage(t *testing.T) {
 	ca := identitytest.Authority(t, "test")
 	trader, reader := identity.Identity{Cluster: "test", Role: identity.Trader}, identity.Identity{Cluster: "test", Role: identity.Reader}
@@ -43,7 +43,7 @@ func TestATradersGatewayHasThePage(t *testing.T) {
 		id   identity.Identity
 		key  string
 		code int
-	}{{reader, "", http.StatusOK}, {trader, "", http.StatusForbidden}, {trader, key, http.StatusUnauthorized}} {
+	}{{reader, "", http.StatusOK}, {trader, "", http.StatusOK}, {trader, key, http.StatusUnauthorized}} {
 		config := identitytest.Source(t, ca, c.id).ClientConfig(trader)
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, regexp.MustCompile(`https://\S+/`).FindString(line)+"watch", nil)
 		if err != nil {

@@ -193,7 +193,8 @@ func (s *Server) paths() (*http.ServeMux, error) {
 	if s.options.Watch != nil {
 		mux.Handle("/", page.Handler())
 		s.lasts(mux, watchPattern, s.watchers(s.news))
-		mux.Handle("GET /watch/orders/{instrument}/{order}", s.watchers(s.life))
+		mux.Handle("GET /watch/orders/{instrument}/{order}", s.lookUp(s.life))
+		mux.Handle("GET /watch/orders/{instrument}", s.lookUp(s.byClientID))
 	}
 	return mux, nil
 }

@@ -3,9 +3,7 @@ package web
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
-	"strconv"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -13,17 +11,20 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/internal/httpapi"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
-// watchers restricts the page's updates to roles that may read all records.
+// seesAll reports whether the caller may read all records, and the state of the cluster.
+func (s *Server) seesAll(ctx context.Context) bool {
+	id := callerOf(ctx)
+	return s.options.Access.TLS == nil || id != nil && (id.Role == identity.Reader || id.Role == identity.Operator)
+}
+
+// watchers restricts the page to those who see all, and to the trader whose identity the gateway has.
 func (s *Server) watchers(next http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.options.Access.TLS != nil {
-			if id := callerOf(r.Context()); id == nil || id.Role != identity.Reader && id.Role != identity.Operator {
-				httpapi.Refuse(w, status.Error(codes.PermissionDenied, "the page is for the roles reader and operator"))
-				return
-			}
+		if id := callerOf(r.Context()); !s.seesAll(r.Context()) && (id == nil || id.Role != identity.Trader || *id != s.options.Access.TLS.Self()) {
+			httpapi.Refuse(w, status.Error(codes.PermissionDenied, "the page is for readers and operators, and for traders at their own gateway"))
+			return
 		}
 		next(w, r)
 	})
@@ -36,10 +37,11 @@ type hello struct {
 }
 
 func (s *Server) greeting(r *http.Request) hello {
-	h := hello{May: map[string]bool{}}
+	h := hello{May: map[string]bool{"cluster": s.seesAll(r.Context())}}
 	for name, method := range map[string]string{
 		"halt": pb.Control_Halt_FullMethodName, "cancel": pb.OrderEntry_CancelAll_FullMethodName, "orders": pb.OrderEntry_LiveOrders_FullMethodName,
 		"account": pb.Accounts_Account_FullMethodName, "stop": pb.Participants_SetTrading_FullMethodName,
+		"trade": pb.OrderEntry_Submit_FullMethodName, "cancelOne": pb.OrderEntry_Cancel_FullMethodName,
 	} {
 		h.May[name] = s.options.Access.Check(callerOf(r.Context()), method) == nil
 	}
@@ -64,34 +66,11 @@ func (s *Server) news(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = e.Send("hello", text)
 	}
+	follow := s.options.Watch.FollowMarket
+	if s.seesAll(ctx) {
+		follow = s.options.Watch.Follow
+	}
 	if err == nil {
-		_ = s.options.Watch.Follow(ctx, instrument, e.Send) // ends when the page closes or the server stops
-	}
-}
-
-// life answers with an order's history.
-func (s *Server) life(w http.ResponseWriter, r *http.Request) {
-	id, err := strconv.ParseUint(r.PathValue("order"), 10, 64)
-	if err != nil {
-		httpapi.Refuse(w, status.Errorf(codes.InvalidArgument, "order: %q is no order's number", r.PathValue("order")))
-		return
-	}
-	if !s.options.Watch.Knows(r.PathValue("instrument")) {
-		httpapi.Refuse(w, status.Errorf(codes.NotFound, "instrument: %q is not listed", r.PathValue("instrument")))
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), s.options.Limits.CallMax)
-	defer cancel()
-	steps, err := s.options.Watch.Life(ctx, r.PathValue("instrument"), id)
-	switch {
-	case errors.Is(err, rpcerr.ErrTrimmed):
-		httpapi.Refuse(w, status.Errorf(codes.NotFound, "order %d: %v", id, err))
-	case err != nil:
-		httpapi.Refuse(w, status.Errorf(codes.Unavailable, "the shard does not answer: %v", err))
-	case steps == nil:
-		httpapi.Refuse(w, status.Errorf(codes.NotFound, "order: nothing is stored of %d in %s", id, r.PathValue("instrument")))
-	default:
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(steps) // fails only if the page has closed
+		_ = follow(ctx, instrument, e.Send) // ends when the page closes or the server stops
 	}
 }

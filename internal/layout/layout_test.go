@@ -205,7 +205,7 @@ var allowed = map[string][]string{
 	},
 	"gateways/gatewaytest": {"exchange", "exchange/exchangepb", "exchange/order", "exchange/server", "gateways/tape", "internal/ports", "lab/localcluster", "record", "storagenode/client", "storagenode/node"},
 	"gateways/web": {
-		"feedpb", "internal/feed", "internal/httpapi", "gateways/internal/rest", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/atomicfile", "internal/program", "storagenode/client", "storagenode/rpcerr",
+		"feedpb", "internal/feed", "internal/httpapi", "gateways/internal/rest", "record", "exchange/clientid", "exchange/exchangepb", "gateways/fapi", "gateways/fix", "gateways/tape", "gateways/web/page", "gateways/web/watch", "identity", "internal/atomicfile", "internal/program", "storagenode/client", "storagenode/rpcerr",
 	},
 	"gateways/command": {
 		"exchange/access", "exchange/connect", "gateways/fix", "gateways/tape", "gateways/web", "gateways/web/watch", "identity", "internal/program", "internal/wallclock", "storagenode/client", "storagenode/client/mapfile", "version",

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { after, before, test } from 'node:test'
 import { chromium } from 'playwright-core'
 
@@ -60,6 +61,13 @@ test('it fits a laptop and a phone, in light and dark', async () => {
     assert.ok(wide <= room, `${name}: the page is ${wide} wide, the screen ${room}`)
     const cut = await page.$$eval('td, th, h2, li b', all => all.filter(e => e.scrollWidth > e.clientWidth + 1 && e.clientWidth > 0).map(e => e.textContent))
     assert.deepEqual(cut, [], `${name}: texts do not fit`)
+    await page.waitForFunction(() => /\d/.test(document.querySelector('#instruments td.wide').textContent))
+    const clipped = await page.evaluate(() => {
+      const id = '687194767360001' // of the ten thousandth instrument
+      document.querySelector('#tape td button').textContent = document.querySelector('#life input').value = id
+      return [...document.querySelectorAll('section, input')].filter(e => e.scrollWidth > e.clientWidth).map(e => e.id || e.name)
+    })
+    assert.deepEqual(clipped, [], `${name}: an order's number is clipped`)
     await page.screenshot({ path: `${pictures}/${name}.png`, fullPage: true })
     await page.close()
   }
@@ -111,6 +119,66 @@ test('an order lives, and an account cancels', async () => {
   await page.click('#stopaccount')
   await page.click('#ask [value=yes]')
   await page.waitForFunction(() => document.querySelector('#stopaccount').textContent.startsWith('Stop account'))
+  await page.close()
+})
+
+const shows = (page, selector, hasText) => page.locator(selector, { hasText }).waitFor()
+const liveOrders = async () => (await (await fetch(`${where.http}/v1/accounts/${where.account}/orders`)).json()).orders
+
+async function trade(page, side, fields) {
+  for (const [name, value] of Object.entries({ account: String(where.account), ...fields })) {
+    await page[['kind', 'effect'].includes(name) ? 'selectOption' : 'fill'](`#ticket [name=${name}]`, value)
+  }
+  await page.click(`#ticket .${side}`)
+  await page.click('#ask [value=yes]')
+}
+
+test('the ticket trades, and an order is found by its client order id', async () => {
+  const page = await open({ viewport: { width: 1280, height: 800 } })
+  await trade(page, 'buy', { kind: 'KIND_MARKET' })
+  await shows(page, '#ticket .answer', '1 filled at')
+  await shows(page, '#mine .positions', 'IF25011 at')
+  await trade(page, 'buy', { kind: 'KIND_LIMIT', price: '3600.1' })
+  await shows(page, '#ticket .answer.bad', 'Rejected')
+  await trade(page, 'buy', { lots: '2', price: '3600', client: '<b>a/b</b> & c' })
+  await shows(page, '#mine .orders', '2 of 23,600.0')
+  await page.fill('#life [name=order]', '<b>a/b</b> & c')
+  await page.keyboard.press('Enter')
+  await shows(page, '#life ol', 'came in: 2 at 3600.0')
+  await page.evaluate(() => scrollTo(0, 0))
+  await page.screenshot({ path: `${pictures}/ticket.png`, fullPage: true })
+  await page.locator('#mine').getByRole('button', { name: 'Cancel' }).click()
+  await shows(page, '#mine .answer', 'was cancelled')
+  await trade(page, 'sell', { kind: 'KIND_MARKET', lots: '5', effect: 'OFFSET_REDUCE' })
+  await shows(page, '#ticket .answer', /1 filled at [\d,.]+, 4 cancelled/)
+  await page.waitForSelector('#mine .positions', { state: 'hidden' })
+  await page.fill('#life [name=order]', '0')
+  await page.keyboard.press('Enter')
+  await shows(page, '#life .answer', 'nothing is stored')
+  await page.close()
+})
+
+test('an order whose answer is lost counts once, and other sites send none', async t => {
+  const page = await open({ viewport: { width: 1280, height: 800 } })
+  let body
+  await page.route('**/v1/orders', async route => {
+    body = route.request().postData()
+    await route.fetch()
+    await route.abort()
+  }, { times: 1 })
+  await trade(page, 'buy', { price: '3600' })
+  await shows(page, '#ticket .answer', 'may have been executed')
+  assert.ok(await page.isDisabled('#ticket .buy'))
+  await page.click('#again')
+  await shows(page, '#ticket .answer', '1 open')
+
+  const site = createServer((_, answer) => answer.end('another site'))
+  t.after(() => site.close())
+  await new Promise(listens => site.listen(0, '127.0.0.1', listens))
+  await page.goto(`http://127.0.0.1:${site.address().port}/`)
+  await page.evaluate(([url, body]) => Promise.allSettled(['cors', 'no-cors'].map(mode =>
+    fetch(url, { method: 'POST', mode, body, headers: { 'Content-Type': 'application/json' } }))), [`${where.http}/v1/orders`, body.replace('page-', 'site-')])
+  assert.equal((await liveOrders()).length, 1)
   await page.close()
 })
 

@@ -61,7 +61,9 @@ type Hub struct {
 	config   Config
 	watchers atomic.Int64
 
-	exchanges, shards, instruments, journal topic
+	exchanges, shards, instruments, opens, journal topic
+
+	openings map[string]opening // by instrument; for lookAtOpenings
 
 	listed *listed.List
 	board  atomic.Pointer[board] // nil until the exchange has answered
@@ -91,7 +93,7 @@ func (h *Hub) Run(ctx context.Context) {
 	for _, look := range []struct {
 		at    func(context.Context)
 		every time.Duration // while somebody watches
-	}{{h.lookAtExchanges, newsEvery}, {h.lookAtShards, newsEvery}, {h.lookAtInstruments, instrumentsEvery}} {
+	}{{h.lookAtExchanges, newsEvery}, {h.lookAtShards, newsEvery}, {h.lookAtInstruments, instrumentsEvery}, {h.lookAtOpenings, instrumentsEvery}} {
 		all.Go(func() {
 			for ctx.Err() == nil {
 				began := time.Now()
@@ -165,11 +167,20 @@ type Send func(kind string, text []byte) error
 
 // Follow sends a page all updates, including one instrument's market data, until ctx ends or send fails.
 func (h *Hub) Follow(ctx context.Context, instrument string, send Send) error {
+	return h.follow(ctx, instrument, view{send: send, all: true})
+}
+
+// FollowMarket is Follow for a trader. It leaves out the cluster's state, and the order ids of trades.
+func (h *Hub) FollowMarket(ctx context.Context, instrument string, send Send) error {
+	return h.follow(ctx, instrument, view{send: send})
+}
+
+func (h *Hub) follow(ctx context.Context, instrument string, v view) error {
 	h.watchers.Add(1)
 	defer h.watchers.Add(-1)
 	f := h.open(instrument)
 	defer h.leave(f)
-	v := view{hub: h, feed: f, send: send, seen: map[string]uint64{}}
+	v.hub, v.feed, v.seen = h, f, map[string]uint64{}
 	tick := time.NewTicker(newsEvery)
 	defer tick.Stop()
 	for {
@@ -189,6 +200,7 @@ type view struct {
 	hub   *Hub
 	feed  *feed
 	send  Send
+	all   bool              // it may see more than the market
 	seen  map[string]uint64 // versions by kind
 	trade uint64            // seq of the last trade
 	bar   int64             // time of the last bar
@@ -200,13 +212,15 @@ type view struct {
 func (v *view) sendUpdates() error {
 	h, f := v.hub, v.feed
 	for _, of := range []struct {
-		kind string
-		from *topic
+		kind  string
+		from  *topic
+		shown bool
 	}{
-		{"listed", &h.instruments}, {"exchanges", &h.exchanges}, {"shards", &h.shards}, {"journal", &h.journal}, {"book", &f.book}, {"delay", &f.delay},
+		{"listed", &h.instruments, true}, {"opens", &h.opens, true}, {"book", &f.book, true},
+		{"exchanges", &h.exchanges, v.all}, {"shards", &h.shards, v.all}, {"journal", &h.journal, v.all}, {"delay", &f.delay, v.all},
 	} {
 		text, version := of.from.after(v.seen[of.kind])
-		if text == nil {
+		if text == nil || !of.shown {
 			continue
 		}
 		if err := v.send(of.kind, text); err != nil {
@@ -235,6 +249,11 @@ func (v *view) sendUpdates() error {
 // market sends new trades and bars. A bar that grows is sent again.
 func (v *view) market() error {
 	trades, bars := v.feed.after(v.trade, v.bar)
+	if !v.all {
+		for i := range trades {
+			trades[i].Maker, trades[i].Taker = 0, 0
+		}
+	}
 	if len(trades) > 0 {
 		if err := v.json("trades", trades); err != nil {
 			return err

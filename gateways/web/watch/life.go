@@ -19,6 +19,19 @@ type Step struct {
 	Price  string `json:"price"`
 	Volume int64  `json:"volume"`
 	More   string `json:"more"`
+
+	account, trade uint64 // the order's account; the trade's id, if it is one
+}
+
+// ForOwner returns the account of an order, and its life without the orders that it traded with.
+func ForOwner(life []Step) (account uint64, own []Step) {
+	for _, s := range life {
+		if s.trade != 0 {
+			s.More = fmt.Sprintf("trade %d", s.trade)
+		}
+		account, own = s.account, append(own, s)
+	}
+	return account, own
 }
 
 // stepsMax bounds the records that Life returns.
@@ -44,6 +57,9 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 	if t == nil {
 		return nil, fmt.Errorf("instrument: %q is not listed", instrument)
 	}
+	if id == 0 { // a shard takes it for a query without an id
+		return nil, nil
+	}
 	voids, err := h.config.Storage.Voids(ctx, symbol, client.Replica{})
 	if err != nil {
 		return nil, err
@@ -67,7 +83,7 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 }
 
 func step(r *record.Record, id uint64, t *terms) (Step, bool) {
-	s := Step{Time: r.Time, Seq: r.Seq}
+	s := Step{Time: r.Time, Seq: r.Seq, account: requestOf(r).account}
 	switch r.Type {
 	case record.TypeOrderInsert:
 		o := r.OrderInsert()
@@ -96,8 +112,8 @@ func step(r *record.Record, id uint64, t *terms) (Step, bool) {
 		e := r.TradeExecuted()
 		s.What, s.Price, s.Volume = "traded", t.price(e.Price), e.Volume
 		other := e.MakerOrderID
-		if other == id {
-			other = e.TakerOrderID
+		if s.account, s.trade = e.TakerAccount, e.TradeID; other == id {
+			other, s.account = e.TakerOrderID, e.MakerAccount
 		}
 		s.More = fmt.Sprintf("with order %d, trade %d", other, e.TradeID)
 	default:

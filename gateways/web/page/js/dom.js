@@ -33,11 +33,18 @@ export const clock = ms => new Date(ms).toLocaleTimeString('en-GB')
 // grouped puts commas into the whole part of a decimal, which may be longer than a number holds.
 export const grouped = decimal => decimal.replace('-', '−').replace(/\d+/, whole => whole.replace(/\B(?=(\d{3})+$)/g, ','))
 
-// call calls the gateway. It fails with the gateway's error message.
+// answer writes a section's status line.
+export function answer(section, text, bad = false) {
+  const p = $(`${section} .answer`)
+  set(p, text)
+  p.classList.toggle('bad', bad)
+}
+
+// call calls the gateway. It fails with the gateway's error message, and the status if there was an answer.
 export async function call(path, options) {
-  const answer = await fetch(path, options).catch(() => { throw new Error('The gateway does not answer.') })
-  const body = await answer.json().catch(() => ({}))
-  if (!answer.ok) throw new Error(body.message || `The gateway answered ${answer.status}.`)
+  const response = await fetch(path, options).catch(() => { throw new Error('The gateway does not answer.') })
+  const body = await response.json().catch(() => ({}))
+  if (!response.ok) throw Object.assign(new Error(body.message || `The gateway answered ${response.status}.`), { status: response.status })
   return body
 }
 

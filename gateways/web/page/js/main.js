@@ -1,10 +1,11 @@
 import { $, call, clock, count, list, make, row, set } from './dom.js'
 import { candles, depth, merge } from './draw.js'
 import { Link } from './link.js'
-import { account, controls, life, participants } from './panels.js'
+import { account, controls, life, lookUp, participants } from './panels.js'
+import { ticket } from './ticket.js'
 
 // What the gateway has told.
-const now = { instruments: [], listed: 0, halted: 0, exchanges: [], members: 0, book: null, trades: [], bars: [], may: {}, chosen: '' }
+const now = { instruments: [], listed: 0, halted: 0, exchanges: [], members: 0, book: null, trades: [], bars: [], opens: {}, may: {}, chosen: '' }
 const drawn = new Set() // what must be drawn anew with the next picture
 let pointer = null, span = 10_000, rate = null
 
@@ -66,16 +67,18 @@ function showInstruments() {
     tr.children[2].className = 'wide'
     return tr
   }, (tr, i) => {
-    const [name, last, change, lots] = tr.children, moved = i.last && i.settlement ? +i.last - +i.settlement : 0
+    const [name, last, change, lots] = tr.children, from = i.settlement || now.opens[i.name], moved = i.last && from ? +i.last - +from : 0
     tr.className = [i.name === now.chosen && 'chosen', i.expired ? 'expired' : i.halted ? 'halted' : i.phase].filter(Boolean).join(' ')
     set(name.firstChild, i.name)
     name.firstChild.setAttribute('aria-pressed', i.name === now.chosen)
     set(last, i.last || '–')
-    set(change, i.settlement && i.last ? (moved > 0 ? '▲ ' : moved < 0 ? '▼ ' : '') + Math.abs(moved).toFixed((i.tick.split('.')[1] ?? '').length) : '')
+    set(change, from && i.last ? (moved > 0 ? '▲ ' : moved < 0 ? '▼ ' : '') + Math.abs(moved).toFixed((i.tick.split('.')[1] ?? '').length) : '–')
+    change.title = from ? `since the ${i.settlement ? 'settlement' : 'first trade'} at ${from}` : ''
     change.className = 'wide ' + (moved > 0 ? 'up' : moved < 0 ? 'down' : '')
     set(lots, count(i.volume))
   })
   controls(now)
+  ticket(now)
 }
 
 const levels = 10
@@ -169,7 +172,14 @@ setInterval(stand, 5000)
 
 let ages = {}
 const link = new Link({
-  hello(h) { now.may = h.may; controls(now); stand() },
+  hello(h) {
+    now.may = h.may
+    document.body.classList.toggle('trader', !h.may.cluster)
+    controls(now)
+    ticket(now)
+    stand()
+  },
+  opens(prices) { now.opens = prices; showInstruments() },
   listed(counts) { Object.assign(now, counts); if (now.instruments.length) showInstruments() },
   instruments(all) {
     now.instruments = all
@@ -195,7 +205,7 @@ const link = new Link({
     if (ages.exchanges < 0) old.push('The exchange has not answered yet.')
     else if (ages.exchanges > 3000 + now.listed / 10) old.push(`The exchange has not answered for ${seconds(ages.exchanges)}: books and prices are old.`)
     else if (ages.book > 3000) old.push(`The book is ${seconds(ages.book)} old.`)
-    if (ages.shards > 3000 + 10 * now.members) old.push(`The shards have not been asked for ${seconds(ages.shards)}.`)
+    if (now.may.cluster && ages.shards > 3000 + 10 * now.members) old.push(`The shards have not been asked for ${seconds(ages.shards)}.`)
   }
   set($('#old'), old.join(' '))
   $('#old').hidden = !old.length
@@ -225,10 +235,10 @@ $('#theme').addEventListener('click', () => {
 })
 
 document.addEventListener('keydown', e => {
-  if (e.target.matches('input') || e.ctrlKey || e.metaKey || e.altKey || $('#ask').open) return
+  if (e.target.matches('input, select') || e.ctrlKey || e.metaKey || e.altKey || $('#ask').open) return
   if (e.key === '/') { e.preventDefault(); $('#life input').focus() }
   const chosen = now.instruments[+e.key - 1]
   if (chosen) choose(chosen.name)
 })
-$('#life form').addEventListener('submit', e => { e.preventDefault(); life(now.chosen, e.target.order.value) })
+$('#life form').addEventListener('submit', e => { e.preventDefault(); lookUp(now.chosen, e.target.order.value, e.target.account.value) })
 $('#account form').addEventListener('submit', e => { e.preventDefault(); account(now, e.target.account.value) })

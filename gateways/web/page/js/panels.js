@@ -1,15 +1,26 @@
 // What the page asks for, and what it can do: an order's life, accounts, halts.
-import { $, call, count, grouped, list, make, row, set, sure } from './dom.js'
-
-function answer(section, text, bad = false) {
-  const p = $(`${section} .answer`)
-  set(p, text)
-  p.classList.toggle('bad', bad)
-}
+import { $, answer, call, count, grouped, list, make, row, set, sure } from './dom.js'
 
 // life shows every record of an order.
 export async function life(instrument, order) {
-  $('#life input').value = order
+  $('#life [name=order]').value = order
+  $('#life [name=account]').value = ''
+  await showLife(instrument, order)
+}
+
+// lookUp shows the life of an order by its number or, with an account, by a client order id.
+export async function lookUp(instrument, text, account) {
+  if (!account && /^\d+$/.test(text)) return showLife(instrument, text)
+  account ||= $('#ticket [name=account]').value
+  $('#life ol').replaceChildren()
+  if (!account) return answer('#life', 'A client order id needs its account.', true)
+  try {
+    const found = await call(`watch/orders/${encodeURIComponent(instrument)}?${new URLSearchParams({ account, clientOrderId: text })}`)
+    await showLife(found.instrument, found.orderId)
+  } catch (e) { answer('#life', e.message, true) }
+}
+
+async function showLife(instrument, order) {
   $('#life ol').replaceChildren()
   answer('#life', `Reading order ${order} of ${instrument} …`)
   try {
