@@ -52,6 +52,7 @@
    <field name='NextExpectedMsgSeqNum' required='N'/>
    <field name='Username' required='N'/>
    <field name='Password' required='N'/>
+   <field name='CancelOrdersOnDisconnect' required='N'/>
   </message>
   <message name='BusinessMessageReject' msgtype='j' msgcat='app'>
    <field name='RefSeqNum' required='N'/>
@@ -424,5 +425,6 @@
   <field number='893' name='LastFragment' type='BOOLEAN'/>
   <field number='911' name='TotNumReports' type='INT'/>
   <field number='912' name='LastRptRequested' type='BOOLEAN'/>
+  <field number='8013' name='CancelOrdersOnDisconnect' type='BOOLEAN'/>
  </fields>
 </fix>

@@ -31,7 +31,9 @@ type hasty struct {
 	sent int
 }
 
-func logOnHastily(t *testing.T, address string) *hasty {
+func logOnHastily(t *testing.T, address string) *hasty { return logOnWith(t, address, "553=several|") }
+
+func logOnWith(t *testing.T, address, fields string) *hasty {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
@@ -39,7 +41,7 @@ func logOnHastily(t *testing.T, address string) *hasty {
 	t.Cleanup(func() { conn.Close() })
 	conn.SetDeadline(time.Now().Add(time.Minute))
 	h := &hasty{Conn: conn, t: t, in: wire.NewReader(conn, 1<<16)}
-	h.Write(h.frames("35=A|98=0|108=60|141=Y|553=several|554=secret|"))
+	h.Write(h.frames("35=A|98=0|108=60|141=Y|554=secret|" + fields))
 	h.next()
 	return h
 }

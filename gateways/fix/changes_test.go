@@ -283,19 +283,19 @@ func (a *away) Invoke(ctx context.Context, method string, in, out any, options .
 	return a.ClientConnInterface.Invoke(ctx, method, in, out, options...)
 }
 
-// For some orders the gateway must query the account first. It sends them as soon as the exchange answers that query again.
+// For some requests the gateway must ask for a ClOrdID first. It sends them as soon as the exchange answers that query again.
 func TestAnOrderWaitsForAnExchange(t *testing.T) {
 	f := start(t)
-	x := &away{ClientConnInterface: f.options.Exchange, method: pb.Accounts_Account_FullMethodName}
+	x := &away{ClientConnInterface: f.options.Exchange, method: pb.OrderEntry_OrderStatus_FullMethodName}
 	f.options.Exchange = x
 	g, _ := f.serve(ports.For(t))
 	b := f.connect("one", g.Addr().String())
 	x.calls.Store(5)
 	const stop = "35=D|55=IF2501|54=1|40=3|99=3950|38=1|"
-	b.send(stop + "11=waits|")
+	b.send(stop + "97=Y|11=waits|")
 	b.next("35=8|150=0|11=waits|77=|")
 	x.calls.Store(1_000_000)
-	b.send(stop + "11=late|")
+	b.send("35=F|55=IF2501|54=1|11=late|41=unknown|")
 	if got := b.next("35=j|379=late|380=4|"); !strings.Contains(got, "|58=the exchange does not answer, and this had no effect: ") {
 		t.Errorf("another reason in %s", got)
 	}

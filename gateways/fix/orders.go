@@ -17,7 +17,6 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/clientid"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
-	"github.com/countinghouse/countinghouse/gateways/fapi/oneway"
 	"github.com/countinghouse/countinghouse/gateways/fix/faults"
 	"github.com/countinghouse/countinghouse/gateways/fix/past"
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
@@ -116,31 +115,24 @@ func (r *request) newOrder() (*pb.SubmitRequest, error) {
 	return o, terms.Read(r.Message, o)
 }
 
-// offset sets whether an order opens or closes.
-func (r *request) offset(o *pb.SubmitRequest) (err error) {
-	switch effect := r.Get(tags.PositionEffect); effect {
-	case "O":
+// offset sets whether an order opens or closes. terms.Read has set the offset of a reduce-only order.
+func (r *request) offset(o *pb.SubmitRequest) error {
+	reduces, waits := o.Offset == pb.Offset_OFFSET_REDUCE, o.TriggerPrice != ""
+	switch effect := r.Get(tags.PositionEffect); {
+	case reduces && (effect == "" || effect == "C"): // a resting take-profit must not prevent an exit
+		o.CancelOwn = waits || o.TimeInForce == pb.TimeInForce_TIME_IN_FORCE_IOC || o.TimeInForce == pb.TimeInForce_TIME_IN_FORCE_FOK
+	case reduces:
+		return faults.Wrong(tags.PositionEffect, "PositionEffect", effect, "C (close) with ExecInst (18) E, or leave it out")
+	case effect == "O":
 		o.Offset = pb.Offset_OFFSET_OPEN
-		return nil
-	case "C":
-		o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, o.TriggerPrice != ""
-		return nil
-	case "":
-		if o.Offset = pb.Offset_OFFSET_NET; o.TriggerPrice == "" {
-			return nil
-		}
+	case effect == "C":
+		o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, waits
+	case effect == "":
+		o.Offset = pb.Offset_OFFSET_NET
 	default:
 		return faults.Wrong(tags.PositionEffect, "PositionEffect", effect, "O (open) or C (close), or leave it out")
 	}
-	var a *pb.AccountResponse
-	err = r.retry(func() (err error) {
-		a, err = r.trader.server.accounts.Account(r, &pb.AccountRequest{Account: o.Account, Current: true})
-		return err
-	})
-	if err == nil && oneway.Of(a, o.Instrument).Closable(o.Side) >= o.Volume { // it takes its lots from resting closing orders
-		o.Offset, o.CancelOwn = pb.Offset_OFFSET_CLOSE_ANY, true
-	}
-	return err
+	return nil
 }
 
 // submit checks an order, and leaves it to Flush. Its reports come from its records.
@@ -154,7 +146,7 @@ func (r *request) submit() error {
 		return err
 	}
 	o.Account = a.id
-	if r.isResend() || o.TriggerPrice != "" { // the checks below ask the exchange what earlier orders have done
+	if r.isResend() { // the checks below ask the exchange what earlier orders have done
 		r.trader.Flush()
 	}
 	if handled, err := r.taken(a, o.ClientOrderId); handled || err != nil {
@@ -167,6 +159,9 @@ func (r *request) submit() error {
 		return err
 	}
 	if err := r.offset(o); err != nil {
+		return err
+	}
+	if err := r.guarded(a.id); err != nil {
 		return err
 	}
 	o.Resend, o.SentAfterGlobalSeq = r.isResend(), r.sentAfter()
@@ -530,6 +525,9 @@ func (r *request) replace() error {
 	if err := r.keeps(c.now); err != nil {
 		return err
 	}
+	if err := r.guarded(c.account.id); err != nil {
+		return err
+	}
 	after := r.sentAfter()
 	return r.ask(c, func() (*pb.OrderResponse, error) {
 		return r.trader.server.entry.Amend(r, &pb.AmendRequest{
@@ -547,6 +545,7 @@ func (r *request) keeps(o *state) error {
 	stop, err := o.In.Ticks.ParsePrice(r.Get(tags.StopPx))
 	display, errDisplay := terms.Lots(r.Message, tags.MaxFloor, "MaxFloor")
 	total, _ := terms.Lots(r.Message, tags.OrderQty, "OrderQty") // the caller has validated it
+	instructions := terms.Instructions(o.Kind, o.Offset)
 	shown := min(o.Display, cmp.Or(total, o.Volume))
 	for _, f := range []struct {
 		tag       int
@@ -558,7 +557,7 @@ func (r *request) keeps(o *state) error {
 		{tags.StopPx, "StopPx", o.In.Ticks.FormatPrice(o.Stop), err == nil && stop == o.Stop},
 		{tags.TimeInForce, "TimeInForce", terms.TimeInForce(o.Force), false},
 		{tags.ExpireDate, "ExpireDate", strconv.Itoa(int(o.Until)), false},
-		{tags.ExecInst, "ExecInst", terms.ExecInst(o.Kind), false},
+		{tags.ExecInst, "ExecInst", instructions, sameWords(r.Get(tags.ExecInst), instructions)},
 		{tags.PositionEffect, "PositionEffect", terms.PositionEffect(o.Offset), false},
 		{tags.MaxFloor, "MaxFloor", strconv.FormatInt(o.Display, 10), errDisplay == nil && (display == o.Display || display == shown)},
 	} {
@@ -571,6 +570,10 @@ func (r *request) keeps(o *state) error {
 		}
 	}
 	return nil
+}
+
+func sameWords(a, b string) bool {
+	return slices.Equal(slices.Sorted(strings.FieldsSeq(a)), slices.Sorted(strings.FieldsSeq(b)))
 }
 
 // ask sends a cancel or replace to the exchange. Its reports come from its records.

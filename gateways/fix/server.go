@@ -147,6 +147,7 @@ func (s *Server) Stop(grace time.Duration) {
 type login struct {
 	*Holder
 	received received.Reports // the reports that the client already has
+	cancels  bool             // its orders end with the connection
 }
 
 // login checks the sender of a Logon.
@@ -166,7 +167,11 @@ func (s *Server) login(state *tls.ConnectionState, m wire.Message) (*session.Log
 	if err != nil {
 		return nil, err
 	}
-	return &session.Login{Name: fmt.Sprintf("%s, account %d", h.Name, h.Account), Holder: &login{h, has}, Valid: func() error {
+	cancels, err := wantsCancels(m, h)
+	if err != nil {
+		return nil, err
+	}
+	return &session.Login{Name: fmt.Sprintf("%s, account %d", h.Name, h.Account), Holder: &login{h, has, cancels}, Valid: func() error {
 		now, err := s.options.Access.Login(state, username, password)
 		if err == nil && (now.Name != h.Name || now.Account != h.Account) {
 			err = errors.New("the login stands for somebody else now: log on again")

@@ -48,6 +48,7 @@ type trader struct {
 	asked   chan struct{} // semaphore for the client's pending queries
 	search  chan struct{} // held while the shards are searched for the client
 	burst   []*placement  // used only by the goroutine that reads the client's messages
+	guard   *guard        // likewise; nil without cancel on disconnect
 
 	mu       sync.Mutex
 	holder   *Holder                  // guarded by mu, like what follows
@@ -72,6 +73,9 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 	t.holder = h
 	t.mu.Unlock()
 	t.unsubscribeAll() // a new connection subscribes again
+	if in.cancels {
+		defer t.beginGuard(l.Name, h.Account) // last, so that the client gets the reports of what it cancels
+	}
 	if h.May(pb.MarketData_Executions_FullMethodName) != nil {
 		return
 	}

@@ -118,7 +118,7 @@ func TestALossIsStoppedBesideAProfit(t *testing.T) {
 	const sell = "35=D|55=IF2501|54=2|38=3|"
 	b.send(sell + "11=profit|40=2|44=3921.4|77=C|")
 	b.next("35=8|150=0|11=profit|77=C|")
-	b.send(sell + "11=loss|40=3|99=3900|")
+	b.send(sell + "11=loss|77=C|40=3|99=3900|")
 	b.next("35=8|150=0|11=loss|77=C|636=N|")
 	f.trade(pb.Side_SIDE_BUY, 1)
 	b.next("35=8|150=F|39=1|11=profit|14=1|")

@@ -197,7 +197,7 @@ var allowed = map[string][]string{
 		"exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/sleep", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"gateways/fix": {
-		"internal/resend", "exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fapi/oneway", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
+		"internal/resend", "exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
 		"storagenode/rpcerr",
 	},
 	"gateways/internal/orders": {

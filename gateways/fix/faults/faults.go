@@ -64,7 +64,7 @@ func Of(err error) *Fault {
 // orderReasons has values of OrdRejReason for the exchange's reasons. All others are 99.
 var orderReasons = map[string]int64{
 	"stopped-by-operator": 0, "stopped-by-participant": 0, "unknown-instrument": 1, "trading-halted": 2, "wrong-phase": 2, "expired": 2, "insufficient-funds": 3, "insufficient-today": 3, "insufficient-history": 3, "insufficient-position": 3,
-	"position-limit": 3, "unknown-order": 5, "duplicate-id": 6, "stale": 8, "malformed": 11, "bad-volume": 13, "unknown-account": 15, "not-your-account": 15,
+	"position-limit": 3, "reduce-only": 3, "unknown-order": 5, "duplicate-id": 6, "stale": 8, "malformed": 11, "bad-volume": 13, "unknown-account": 15, "not-your-account": 15,
 }
 
 // changeReasons has values of CxlRejReason for the exchange's reasons. All others are 99.

@@ -114,6 +114,10 @@ func (o *Order) Apply(r *record.Record, name names.Name) *Execution {
 			e.Restated, e.Text = byExchange, "it stood in the way of an order of the same account"
 		case record.CancelStopped:
 			e.Restated, e.Text = byExchange, "the account or its participant was stopped"
+		case record.CancelReduceOnly:
+			e.Restated, e.Text = byExchange, "reduce-only: no position is left for it to reduce"
+		case record.CancelCountdown:
+			e.Restated, e.Text = byExchange, "countdown: a client of the account has disconnected, or has not renewed its countdown"
 		default:
 			e.Restated, e.Text = byExchange, b.Reason.String()+": it was refused when "+o.entry()
 		}
@@ -214,7 +218,7 @@ func (o *Order) Report(e *Execution) wire.Body {
 	if o.Kind != 0 { // otherwise it was trimmed, like the price
 		b.Add(tags.OrdType, terms.OrdType(o.Kind, o.Side, o.Trigger))
 	}
-	if o.Kind != 0 && o.Kind != record.Market {
+	if o.Kind.Priced() {
 		b.Add(tags.Price, o.In.Ticks.FormatPrice(o.Price))
 	}
 	if o.Trigger != 0 {
@@ -232,7 +236,10 @@ func (o *Order) Report(e *Execution) wire.Body {
 		b.Add(tags.WorkingIndicator, "Y")
 	}
 	b.Add(tags.RestatementReason, e.Restated)
-	b.Add(tags.ExecInst, terms.ExecInst(o.Kind))
+	// With the standard dictionary, QuickFIX/Go rejects a message with two instructions. That must not cost it a fill.
+	if all := terms.Instructions(o.Kind, o.Offset); len(all) == 1 || e.Kind == New || e.Kind == Replaced || e.Kind == Asked {
+		b.Add(tags.ExecInst, all)
+	}
 	left := o.Volume - o.Filled
 	if o.Done() {
 		left = 0

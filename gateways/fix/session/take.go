@@ -27,7 +27,8 @@ func (s *Session) read(l *link, from *wire.Reader) {
 			break
 		}
 		if err != nil {
-			s.flush(l)
+			l.end()
+			s.disconnected(l)
 			return
 		}
 		s.server.received.Add(1)
@@ -43,8 +44,16 @@ func (s *Session) read(l *link, from *wire.Reader) {
 		s.handledAll()
 		l.read(false)
 	}
-	s.flush(l)
+	s.disconnected(l)
 	l.drain()
+}
+
+// disconnected tells the application that a connection's last message is handled. The next logon waits for it.
+func (s *Session) disconnected(l *link) {
+	s.flush(l)
+	if app, is := s.app.(interface{ Disconnected() }); is {
+		app.Disconnected()
+	}
 }
 
 // gatherer is an Application whose Take may put off a NewOrderSingle, to execute several at once. The session calls Flush

@@ -120,6 +120,7 @@ const (
 	LastFragment        = 893
 	TotNumReports       = 911
 	LastRptRequested    = 912
+	CancelOnDisconnect  = 8013 // user-defined
 )
 
 // Header has the tags of headers and trailers that the session understands, or that change nothing.
