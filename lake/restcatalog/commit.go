@@ -1,6 +1,7 @@
 package restcatalog
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
 
@@ -52,6 +54,9 @@ func (h *Handler) commit(w http.ResponseWriter, r *http.Request) error {
 		}
 		return h.checkRows(r.Context(), before, after)
 	})
+	if errors.Is(err, table.ErrCommitFailed) || errors.Is(err, warehouse.ErrInvalidCommit) {
+		err = cmp.Or(h.checkNotRepeated(r.Context(), t, request.Updates), err)
+	}
 	if err != nil {
 		return commitFailure(t.Name, err)
 	}
@@ -60,6 +65,34 @@ func (h *Handler) commit(w http.ResponseWriter, r *http.Request) error {
 		return commitFailure(t.Name, err)
 	}
 	reply(w, http.StatusOK, loadResult{Location: location, Metadata: text})
+	return nil
+}
+
+// checkNotRepeated fails if the table has, or may have, a snapshot of a rejected commit. A client or proxy that repeats a
+// commit after a lost answer conflicts with its own first attempt.
+func (h *Handler) checkNotRepeated(ctx context.Context, t *tables.Table, updates table.Updates) error {
+	var added []struct {
+		Snapshot *table.Snapshot `json:"snapshot"`
+	}
+	text, err := json.Marshal(updates) // the library does not export the types of updates
+	if err == nil {
+		err = json.Unmarshal(text, &added)
+	}
+	if err != nil {
+		return err
+	}
+	now, err := h.lake.LoadTable(ctx, warehouse.ID(t))
+	if err != nil {
+		return err
+	}
+	for _, u := range added {
+		if u.Snapshot == nil {
+			continue
+		}
+		if s := now.SnapshotByID(u.Snapshot.SnapshotID); s != nil && s.ManifestList == u.Snapshot.ManifestList {
+			return fmt.Errorf("an earlier request has committed snapshot %d: load the table again", s.SnapshotID)
+		}
+	}
 	return nil
 }
 

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/apache/iceberg-go"
@@ -24,7 +26,10 @@ const hintName = "version-hint.text"
 
 // ownCatalog finds and commits tables by their files alone. It is safe for concurrent
 // use, also by several processes.
-type ownCatalog struct{ files }
+type ownCatalog struct {
+	files
+	probed atomic.Bool // checkStorage has passed
+}
 
 var versionName = regexp.MustCompile(`^v(\d+)\.metadata\.json$`)
 
@@ -41,7 +46,7 @@ func (c *ownCatalog) hintPath(id table.Identifier) string {
 }
 
 // newest returns the highest version of the table's metadata, 0 if there is none.
-func (c *ownCatalog) newest(ctx context.Context, io fullIO, id table.Identifier) (int, error) {
+func (c *ownCatalog) newest(io fullIO, id table.Identifier) (int, error) {
 	version := 0
 	if hint, err := io.ReadFile(c.hintPath(id)); err == nil {
 		version, _ = strconv.Atoi(strings.TrimSpace(string(hint)))
@@ -51,7 +56,7 @@ func (c *ownCatalog) newest(ctx context.Context, io fullIO, id table.Identifier)
 		return 0, err
 	}
 	if !there { // no hint, or an outdated one
-		if version, err = c.listed(ctx, io, id); err != nil || version == 0 {
+		if version, err = c.listed(io, id); err != nil || version == 0 {
 			return 0, err
 		}
 	}
@@ -71,16 +76,16 @@ func exists(io fullIO, name string) (bool, error) {
 }
 
 // listed returns the highest version that a listing shows.
-func (c *ownCatalog) listed(ctx context.Context, io fullIO, id table.Identifier) (highest int, err error) {
-	versions, err := c.versions(ctx, io, id)
+func (c *ownCatalog) listed(io fullIO, id table.Identifier) (highest int, err error) {
+	versions, err := c.versions(io, id)
 	for _, v := range versions {
 		highest = max(highest, v)
 	}
 	return highest, err
 }
 
-func (c *ownCatalog) versions(ctx context.Context, io fullIO, id table.Identifier) (versions []int, err error) {
-	names, err := list(ctx, io, c.tableRoot(id)+"/metadata", "v")
+func (c *ownCatalog) versions(io fullIO, id table.Identifier) (versions []int, err error) {
+	names, err := io.list(c.tableRoot(id)+"/metadata", "v")
 	for _, name := range names {
 		if m := versionName.FindStringSubmatch(name); m != nil {
 			v, _ := strconv.Atoi(m[1])
@@ -98,11 +103,8 @@ func (c *ownCatalog) LoadTable(ctx context.Context, id table.Identifier) (*table
 }
 
 func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Table, int, error) {
-	io, err := c.open(ctx)
-	if err != nil {
-		return nil, 0, err
-	}
-	version, err := c.newest(ctx, io, id)
+	io := c.open(ctx)
+	version, err := c.newest(io, id)
 	if err != nil {
 		return nil, 0, fmt.Errorf("table %s: %w", c.tableRoot(id), err)
 	}
@@ -161,9 +163,6 @@ func (c *ownCatalog) CreateTable(ctx context.Context, id table.Identifier, schem
 	if err != nil {
 		return nil, err
 	}
-	if err := c.checkStorage(ctx); err != nil {
-		return nil, err
-	}
 	location, err := c.write(ctx, id, metadata, 1)
 	if errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("table %s: %w", c.tableRoot(id), catalog.ErrTableAlreadyExists)
@@ -176,16 +175,16 @@ func (c *ownCatalog) CreateTable(ctx context.Context, id table.Identifier, schem
 
 // checkStorage returns an error if the storage ignores If-None-Match and overwrites an
 // existing file. Two writers could both commit there. The test file stays for later
-// checks.
-func (c *ownCatalog) checkStorage(ctx context.Context) error {
-	io, err := c.open(ctx)
-	if err != nil {
-		return err
+// checks. Each process checks before its first commit, because the storage may have changed since the lake was made.
+func (c *ownCatalog) checkStorage(io fullIO) error {
+	if c.probed.Load() {
+		return nil
 	}
 	name := c.root + "/conditional-write-check"
 	for range 2 {
-		err := create(ctx, io, name, []byte(uuid.NewString()))
+		err := io.createNew(name, []byte(uuid.NewString()))
 		if errors.Is(err, fs.ErrExist) {
+			c.probed.Store(true)
 			return nil
 		}
 		if err != nil {
@@ -255,48 +254,57 @@ func keepsThrough(before, after *table.Table) error {
 
 // write writes a version of the table's metadata if that version does not exist.
 func (c *ownCatalog) write(ctx context.Context, id table.Identifier, metadata table.Metadata, version int) (location string, err error) {
-	io, err := c.open(ctx)
-	if err != nil {
-		return "", err
-	}
-	text, err := json.Marshal(metadata)
-	if err != nil {
-		return "", err
-	}
+	io := c.open(ctx)
 	location = c.versionPath(id, version)
-	if err := create(ctx, io, location, text); err != nil {
+	if err := c.createVersion(io, location, metadata); err != nil {
 		return location, err
 	}
 	if version > 1 {
-		before, err := exists(io, c.versionPath(id, version-1))
-		if err != nil {
+		if err := c.checkFollows(io, id, version); err != nil {
 			return location, err
-		}
-		if !before {
-			_ = io.Remove(location)
-			return location, fmt.Errorf("%w: %s was made and removed long ago", table.ErrCommitFailed, location)
 		}
 	}
 	_ = io.WriteFile(c.hintPath(id), []byte(strconv.Itoa(version))) // an older hint, or none, does no harm
 	if version%versionsKept == 0 {
-		c.trim(ctx, io, id, version-versionsKept)
+		c.trim(io, id, version-versionsKept)
 	}
 	return location, nil
 }
 
+func (c *ownCatalog) createVersion(io fullIO, location string, metadata table.Metadata) error {
+	text, err := json.Marshal(metadata)
+	if err != nil {
+		return err
+	}
+	if err := c.checkStorage(io); err != nil {
+		return err
+	}
+	return io.createNew(location, text)
+}
+
+// checkFollows fails if the version before a new one is gone. The writer may have been paused before it created the
+// version, or afterwards, so nobody knows whether the commit counts. The version is removed only if a listing proves it
+// obsolete in both cases.
+func (c *ownCatalog) checkFollows(io fullIO, id table.Identifier, version int) error {
+	if before, err := exists(io, c.versionPath(id, version-1)); before || err != nil {
+		return err
+	}
+	if highest, err := c.listed(io, id); err == nil && highest >= version-1+versionsKept {
+		_ = io.Remove(c.versionPath(id, version)) // or else the next trim removes it
+	}
+	return fmt.Errorf("it is unknown whether %s was committed: the version before it is gone", c.versionPath(id, version))
+}
+
 // trim removes the versions up to upTo, in ascending order. The next call removes what
 // this one leaves after an error.
-func (c *ownCatalog) trim(ctx context.Context, io fullIO, id table.Identifier, upTo int) {
-	versions, err := c.versions(ctx, io, id)
+func (c *ownCatalog) trim(io fullIO, id table.Identifier, upTo int) {
+	versions, err := c.versions(io, id)
 	if err != nil {
 		return
 	}
-	lowest := upTo + 1
+	slices.Sort(versions)
 	for _, v := range versions {
-		lowest = min(lowest, v)
-	}
-	for ; lowest <= upTo; lowest++ {
-		if io.Remove(c.versionPath(id, lowest)) != nil {
+		if v > upTo || io.Remove(c.versionPath(id, v)) != nil {
 			return
 		}
 	}

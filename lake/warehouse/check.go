@@ -4,13 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"net/url"
 	"strings"
-
-	"github.com/apache/iceberg-go/io/gocloud/blobfs"
-	"gocloud.dev/blob"
 
 	"github.com/countinghouse/countinghouse/lake/tables"
 
@@ -52,53 +47,55 @@ func (l *Lake) Damaged(ctx context.Context, t *tables.Table) ([]Damage, error) {
 	if err != nil || len(files) == 0 {
 		return nil, err
 	}
-	from, err := l.open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	dir := loaded.Location() + "/"
-	sizes, err := listSizes(ctx, from, dir)
+	present, err := takeInventory(l.open(ctx), loaded.Location())
 	if err != nil {
 		return nil, err
 	}
 	var damaged []Damage
 	for _, f := range files {
-		found, there := sizes[f.Path]
-		if !there && (sizes == nil || !strings.HasPrefix(f.Path, dir)) {
-			info, err := from.Stat(f.Path)
-			if there = err == nil; there {
-				found = info.Size()
-			} else if !errors.Is(err, fs.ErrNotExist) {
-				return damaged, err
-			}
-		}
-		if !there || found != f.Bytes {
-			damaged = append(damaged, Damage{Path: f.Path, Bytes: f.Bytes, Missing: !there, Found: found})
+		err := present.check(f.Path, f.Bytes)
+		if d, is := errors.AsType[Damage](err); is {
+			damaged = append(damaged, d)
+		} else if err != nil {
+			return damaged, err
 		}
 	}
 	return damaged, nil
 }
 
-// listSizes returns the sizes of all objects under a URL of a bucket, nil for a directory.
-func listSizes(ctx context.Context, from fullIO, dir string) (map[string]int64, error) {
-	remote, ok := from.(*blobfs.FileIO)
+// inventory knows the sizes of a table's files.
+type inventory struct {
+	from  fullIO
+	dir   string
+	sizes map[string]int64 // of all objects under dir; nil for a local directory
+}
+
+func takeInventory(from fullIO, location string) (inventory, error) {
+	v := inventory{from: from, dir: location + "/"}
+	remote, ok := from.(bucketFS)
 	if !ok {
-		return nil, nil
+		return v, nil
 	}
-	u, err := url.Parse(dir)
-	if err != nil {
-		return nil, err
-	}
-	prefix, sizes := strings.TrimPrefix(u.Path, "/"), make(map[string]int64)
-	objects := remote.List(&blob.ListOptions{Prefix: prefix})
-	for {
-		o, err := objects.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return sizes, nil
+	v.sizes = make(map[string]int64)
+	return v, remote.each(v.dir, nil, func(o objectInfo) error {
+		v.sizes[o.url] = o.bytes
+		return nil
+	})
+}
+
+// check returns a Damage if a file is missing or has another size.
+func (v inventory) check(path string, bytes int64) error {
+	found, there := v.sizes[path]
+	if v.sizes == nil || !strings.HasPrefix(path, v.dir) {
+		info, err := v.from.Stat(path)
+		if there = err == nil; there {
+			found = info.Size()
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return err
 		}
-		if err != nil {
-			return nil, err
-		}
-		sizes[dir+strings.TrimPrefix(o.Key, prefix)] = o.Size
 	}
+	if !there || found != bytes {
+		return Damage{Path: path, Bytes: bytes, Missing: !there, Found: found}
+	}
+	return nil
 }

@@ -22,11 +22,8 @@ func (l *Lake) CheckpointPath(globalSeq uint64) string {
 // Checkpoints returns the global sequence numbers of the lake's checkpoints, the newest
 // first.
 func (l *Lake) Checkpoints(ctx context.Context) ([]uint64, error) {
-	from, err := l.open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	names, err := list(ctx, from, l.root+"/checkpoints", "")
+	from := l.open(ctx)
+	names, err := from.list(l.root+"/checkpoints", "")
 	if err != nil {
 		return nil, fmt.Errorf("list the checkpoints of lake %s: %w", l.root, err)
 	}
@@ -43,11 +40,8 @@ func (l *Lake) Checkpoints(ctx context.Context) ([]uint64, error) {
 
 // PutCheckpoint writes a checkpoint atomically. It never overwrites one.
 func (l *Lake) PutCheckpoint(ctx context.Context, globalSeq uint64, content []byte) error {
-	to, err := l.open(ctx)
-	if err != nil {
-		return err
-	}
-	if err := create(ctx, to, l.CheckpointPath(globalSeq), content); !errors.Is(err, fs.ErrExist) {
+	to := l.open(ctx)
+	if err := to.createNew(l.CheckpointPath(globalSeq), content); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return nil

@@ -79,11 +79,8 @@ func (l *Lake) Write(ctx context.Context, t *table.Table, name string, content [
 	if err != nil {
 		return File{}, fmt.Errorf("%s: %w", name, err)
 	}
-	io, err := l.open(ctx)
-	if err != nil {
-		return File{}, err
-	}
-	return fileOf(t.Schema(), data), create(ctx, io, name, content)
+	io := l.open(ctx)
+	return fileOf(t.Schema(), data), io.createNew(name, content)
 }
 
 // Append commits files and marks the table as complete up to s.Through. The files must hold all rows up to there that
@@ -179,10 +176,7 @@ func Orphans(ctx context.Context, t *table.Table, older time.Duration) ([]string
 
 // Remove removes a file if it exists.
 func (l *Lake) Remove(ctx context.Context, name string) error {
-	io, err := l.open(ctx)
-	if err != nil {
-		return err
-	}
+	io := l.open(ctx)
 	if err := io.Remove(name); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -2,10 +2,12 @@ package warehouse
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 
 	iceio "github.com/apache/iceberg-go/io"
 
@@ -53,9 +55,13 @@ func makeDir(dir string) error {
 	return atomicfile.SyncDir(parent)
 }
 
-// createLinked gives a file its name only when all of its content is on disk.
-func createLinked(path string, content []byte) error {
-	dir := filepath.Dir(path)
+// createNew gives a file its name only when all of its content is on disk.
+func (syncedFS) createNew(name string, content []byte) error {
+	u, err := url.Parse(name)
+	if err != nil {
+		return err
+	}
+	dir := filepath.Dir(u.Path)
 	if err := makeDir(dir); err != nil {
 		return err
 	}
@@ -68,8 +74,45 @@ func createLinked(path string, content []byte) error {
 	if err = errors.Join(err, tmp.Chmod(0o644), tmp.Sync(), tmp.Close()); err != nil {
 		return err
 	}
-	if err := os.Link(tmp.Name(), path); err != nil {
+	if err := os.Link(tmp.Name(), u.Path); err != nil {
 		return err // wraps fs.ErrExist
 	}
 	return atomicfile.SyncDir(dir)
+}
+
+// WriteFile makes a new file instead of changing the old one, which may be a hard link that a copy of the lake shares.
+func (s syncedFS) WriteFile(name string, content []byte) error {
+	if err := s.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return s.LocalFS.WriteFile(name, content)
+}
+
+func (s syncedFS) stream(name string) (io.ReadCloser, error) { return s.Open(name) }
+
+func (s syncedFS) list(dir, prefix string) (names []string, err error) {
+	entries, err := s.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), prefix) {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// WalkDir leaves out what is removed during the walk, such as the manifests of a rejected commit.
+func (s syncedFS) WalkDir(root string, visit fs.WalkDirFunc) error {
+	return s.LocalFS.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+		var info fs.FileInfo
+		if err == nil {
+			info, err = d.Info()
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		return visit(path, fs.FileInfoToDirEntry(info), err)
+	})
 }

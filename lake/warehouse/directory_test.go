@@ -1,6 +1,7 @@
 package warehouse
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,11 +33,8 @@ func TestManifestsAreSynced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, err := l.open(t.Context())
-	if err == nil {
-		err = os.Symlink(os.DevNull, filepath.Join(dir, "null.avro"))
-	}
-	if err != nil {
+	files := l.open(t.Context())
+	if err := os.Symlink(os.DevNull, filepath.Join(dir, "null.avro")); err != nil {
 		t.Fatal(err)
 	}
 	for name, fails := range map[string]bool{"null.avro": true, "new/folder/manifest.avro": false} {
@@ -53,17 +51,14 @@ func TestManifestsAreSynced(t *testing.T) {
 // A power failure can empty the hint, and undo the removal of some old versions only.
 func TestAnEmptyHintIsNotVersionOne(t *testing.T) {
 	l := open(t, t.TempDir())
-	io, err := l.open(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, id := &ownCatalog{l.files}, table.Identifier{Namespace, "odd"}
+	io := l.open(t.Context())
+	c, id := &ownCatalog{files: l.files}, table.Identifier{Namespace, "odd"}
 	for _, name := range []string{c.hintPath(id), c.versionPath(id, 1), c.versionPath(id, 400)} {
 		if err := io.WriteFile(name, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if version, err := c.newest(t.Context(), io, id); version != 400 {
+	if version, err := c.newest(io, id); version != 400 {
 		t.Errorf("version %d, %v", version, err)
 	}
 }
@@ -81,5 +76,25 @@ func TestAnotherCatalogsManifestsAreSynced(t *testing.T) {
 	}
 	if files, err := own.FS(t.Context()); files != (syncedFS{}) {
 		t.Errorf("%T, %v", files, err)
+	}
+}
+
+func TestAWalkOutlivesRemovals(t *testing.T) {
+	dir, files := t.TempDir(), syncedFS{}
+	for _, name := range []string{"a", "b", "c/d", "e"} {
+		must(t, files.WriteFile(filepath.Join(dir, name), nil))
+	}
+	var seen []string
+	must(t, files.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		must(t, os.Remove(path), os.RemoveAll(dir+"/b"), os.RemoveAll(dir+"/c"))
+		seen = append(seen, d.Name())
+		_, err = d.Info()
+		return err
+	}))
+	if !slices.Equal(seen, []string{"a", "e"}) {
+		t.Error(seen)
 	}
 }

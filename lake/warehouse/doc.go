@@ -9,10 +9,10 @@
 // # Why two writers cannot both commit
 //
 // Version N+1 is created only if no file of that name exists: by a hard link in a
-// directory, by a conditional write in a bucket. Creating a table fails on storage that
+// directory, by a conditional write in a bucket. Commits fail on storage that
 // ignores the condition. The writer that loses loads the table again.
 //
 // Old versions are removed in ascending order. So a writer that was paused for hours, and
 // then creates a version that was removed long ago, finds that the version before it is
-// missing too, and removes its own again.
+// missing too, and does not report success.
 package warehouse

@@ -69,7 +69,7 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 	}
 	l := &Lake{files: f}
 	if o.CatalogURL == "" {
-		l.Catalog, l.own = &ownCatalog{l.files}, true
+		l.Catalog, l.own = &ownCatalog{files: l.files}, true
 		return l, nil
 	}
 	var options []rest.Option
@@ -128,11 +128,8 @@ func (l *Lake) Exists(ctx context.Context, t *tables.Table) (bool, error) {
 	if !ok {
 		return false, errForeignCatalog
 	}
-	io, err := c.open(ctx)
-	if err != nil {
-		return false, err
-	}
-	version, err := c.newest(ctx, io, ID(t))
+	io := c.open(ctx)
+	version, err := c.newest(io, ID(t))
 	return version > 0, err
 }
 
@@ -159,12 +156,12 @@ func (l *Lake) StorageProperties() map[string]string {
 		props[iceio.S3Region], props[iceio.S3ClientRegion] = region, region
 	}
 	if endpoint := l.props[iceio.S3EndpointURL]; endpoint != "" {
-		props[iceio.S3EndpointURL], props["s3.path-style-access"] = endpoint, "true"
+		props[iceio.S3EndpointURL], props["s3.path-style-access"] = endpoint, strconv.FormatBool(l.pathStyle())
 	}
 	return props
 }
 
-func (f *files) fsOf(ctx context.Context) (iceio.IO, error) { return f.open(ctx) }
+func (f *files) fsOf(ctx context.Context) (iceio.IO, error) { return f.open(ctx), nil }
 
 // ID returns the identifier of a table.
 func ID(t *tables.Table) table.Identifier { return table.Identifier{Namespace, t.Name} }
@@ -245,9 +242,6 @@ func Money(t *table.Table) (int, error) {
 
 // Get reads a file.
 func (l *Lake) Get(ctx context.Context, path string) ([]byte, error) {
-	io, err := l.open(ctx)
-	if err != nil {
-		return nil, err
-	}
+	io := l.open(ctx)
 	return io.ReadFile(path)
 }

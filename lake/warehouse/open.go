@@ -10,7 +10,6 @@ import (
 	"os"
 	"regexp"
 	"strconv"
-	"strings"
 
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -31,20 +30,18 @@ type Opened struct {
 // OpenFile reads a data file completely, verifies its size and checksum, and returns it open. A file from a bucket is
 // copied to a temporary file, which disappears on Close. If the file is missing or damaged, the error is a Damage.
 func (l *Lake) OpenFile(ctx context.Context, f File) (*Opened, error) {
-	from, err := l.open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	in, err := from.Open(f.Path)
+	from := l.open(ctx)
+	in, err := from.stream(f.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, Damage{Path: f.Path, Bytes: f.Bytes, Missing: true}
 	}
 	if err != nil {
 		return nil, err
 	}
-	out := &Opened{ReaderAt: in, Closer: in, Bytes: f.Bytes}
+	local, isLocal := in.(*os.File)
+	out := &Opened{ReaderAt: local, Closer: in, Bytes: f.Bytes}
 	to := io.Discard
-	if strings.HasPrefix(l.root, "s3:") {
+	if !isLocal {
 		defer in.Close()
 		temporary, err := os.CreateTemp("", "countinghouse-*.parquet")
 		if err != nil {

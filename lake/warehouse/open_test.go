@@ -47,10 +47,7 @@ func TestOpenFile(t *testing.T) {
 		if _, err := l.OpenFile(t.Context(), other); !errors.As(err, &d) || !d.Missing {
 			t.Errorf("%s: a file that is missing: %v", name, err)
 		}
-		to, err := l.open(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		to := l.open(t.Context())
 		changed := []byte(string(rows))
 		changed[len(changed)/2]++
 		for content, want := range map[string]func() bool{

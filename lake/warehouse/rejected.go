@@ -49,8 +49,8 @@ func commitFiles(ctx context.Context, t *table.Table, stage func(*table.Transact
 }
 
 // lacks reloads a table and reports whether it will never have a snapshot whose commit was rejected. A rejection alone
-// does not prove that. A proxy may have repeated a commit that succeeded or is still running, and a writer that was paused
-// may mistake its own version for one that was removed long ago. So another snapshot must have the sequence number. An
+// does not prove that. A proxy may have repeated a commit that succeeded or is still running.
+// So another snapshot must have the sequence number. An
 // unused number is enough unless the rejection was a conflict: a catalog gives the other answers to every repetition.
 func lacks(ctx context.Context, t table.Table, own *table.Snapshot, rejection error) bool {
 	if t.Refresh(ctx) != nil {
@@ -78,3 +78,12 @@ func removeManifests(ctx context.Context, t *table.Table, s *table.Snapshot) {
 	}
 	_ = io.Remove(s.ManifestList)
 }
+
+// shortened is an error with another text.
+type shortened struct {
+	error
+	text string
+}
+
+func (s shortened) Error() string { return s.text }
+func (s shortened) Unwrap() error { return s.error }

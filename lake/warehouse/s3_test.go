@@ -181,20 +181,13 @@ func TestRequestIDsDoNotMatter(t *testing.T) {
 			}
 		}))
 		t.Cleanup(server.Close)
-		for name, value := range map[string]string{
-			"AWS_ENDPOINT_URL_S3": server.URL, "AWS_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b",
-		} {
-			t.Setenv(name, value)
-		}
+		s3test.Use(t, server.URL)
 		f, err := newFiles(t.Context(), "s3://lake")
 		if err != nil {
 			t.Fatal(err)
 		}
-		io, err := f.open(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := create(t.Context(), io, "s3://lake/file", []byte("ours")); !errors.Is(err, fs.ErrExist) {
+		io := f.open(t.Context())
+		if err := io.createNew("s3://lake/file", []byte("ours")); !errors.Is(err, fs.ErrExist) {
 			t.Errorf("ID %s: file that exists: %v", id, err)
 		}
 		if there, err := exists(io, "s3://lake/file"); err == nil {

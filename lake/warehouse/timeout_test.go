@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"github.com/countinghouse/countinghouse/lake/warehouse/s3test"
 )
 
 func TestARequestThatS3NeverAnswersEnds(t *testing.T) {
@@ -28,11 +30,8 @@ func stalls(t *testing.T, begin func(http.ResponseWriter)) {
 		}
 	}))
 	defer silent.Close()
-	for name, value := range map[string]string{
-		"AWS_ENDPOINT_URL_S3": silent.URL, "AWS_REGION": "test", "AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "AWS_MAX_ATTEMPTS": "1",
-	} {
-		t.Setenv(name, value)
-	}
+	s3test.Use(t, silent.URL)
+	t.Setenv("AWS_MAX_ATTEMPTS", "1")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	l, err := Open(ctx, "s3://bucket/lake", Options{})

@@ -1,0 +1,230 @@
+package warehouse
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	iceio "github.com/apache/iceberg-go/io"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go"
+
+	"github.com/countinghouse/countinghouse/internal/sleep"
+)
+
+const (
+	// A conditional write that collides with another is repeated up to conflictsMax times. The pause doubles each time.
+	conflictsMax  = 6
+	conflictPause = 20 * time.Millisecond
+)
+
+// bucketFS is a bucket of S3. It replaces Iceberg's own file system, which takes any error with "301" in its text for a
+// missing file. Here a file is missing only if the storage has answered 404.
+type bucketFS struct {
+	ctx    context.Context // Iceberg's interfaces take none
+	client *s3.Client
+	name   string
+}
+
+func statusOf(err error) int {
+	var answer interface{ HTTPStatusCode() int }
+	if errors.As(err, &answer) {
+		return answer.HTTPStatusCode()
+	}
+	return 0
+}
+
+// readError translates the error of a GET or HEAD.
+func readError(name string, err error) error {
+	answer, ok := errors.AsType[smithy.APIError](err)
+	switch {
+	case ok && answer.ErrorCode() == "NoSuchBucket":
+	case statusOf(err) == http.StatusNotFound:
+		err = fs.ErrNotExist
+	case statusOf(err) == http.StatusForbidden:
+		err = fmt.Errorf("%w: check the key, and that it has s3:GetObject and s3:ListBucket", err)
+	}
+	return &fs.PathError{Op: "read", Path: name, Err: err}
+}
+
+// key returns the key of a URL. Other engines may spell the scheme s3a or s3n.
+func (b bucketFS) key(name string) (string, error) {
+	_, rest, _ := strings.Cut(name, "://")
+	key, ok := strings.CutPrefix(rest, b.name+"/")
+	if !ok {
+		return "", fmt.Errorf("%s is not in bucket %s", name, b.name)
+	}
+	return key, nil
+}
+
+func (b bucketFS) Stat(name string) (fs.FileInfo, error) {
+	key, err := b.key(name)
+	if err != nil {
+		return nil, err
+	}
+	out, err := b.client.HeadObject(b.ctx, &s3.HeadObjectInput{Bucket: &b.name, Key: &key})
+	if err != nil {
+		return nil, readError(name, err)
+	}
+	return objectInfo{name, aws.ToInt64(out.ContentLength), aws.ToTime(out.LastModified)}, nil
+}
+
+// stream returns the content of an object as it arrives.
+func (b bucketFS) stream(name string) (io.ReadCloser, error) {
+	key, err := b.key(name)
+	if err != nil {
+		return nil, err
+	}
+	out, err := b.client.GetObject(b.ctx, &s3.GetObjectInput{Bucket: &b.name, Key: &key})
+	if err != nil {
+		return nil, readError(name, err)
+	}
+	return out.Body, nil
+}
+
+func (b bucketFS) ReadFile(name string) ([]byte, error) {
+	in, err := b.stream(name)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	content, err := io.ReadAll(in)
+	if err != nil {
+		return nil, &fs.PathError{Op: "read", Path: name, Err: err}
+	}
+	return content, nil
+}
+
+// Open reads the whole object into memory. Iceberg calls it for manifests, which are small.
+func (b bucketFS) Open(name string) (iceio.File, error) {
+	content, err := b.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return download{bytes.NewReader(content), name}, nil
+}
+
+func (b bucketFS) Create(name string) (iceio.FileWriter, error) {
+	return &upload{to: b, name: name}, nil
+}
+
+func (b bucketFS) WriteFile(name string, content []byte) error { return b.put(name, content, nil) }
+
+func (b bucketFS) put(name string, content []byte, ifNoneMatch *string) error {
+	key, err := b.key(name)
+	if err != nil {
+		return err
+	}
+	_, err = b.client.PutObject(b.ctx, &s3.PutObjectInput{Bucket: &b.name, Key: &key, Body: bytes.NewReader(content), IfNoneMatch: ifNoneMatch})
+	if err != nil {
+		return &fs.PathError{Op: "write", Path: name, Err: err}
+	}
+	return nil
+}
+
+func (b bucketFS) createNew(name string, content []byte) error {
+	err := b.put(name, content, new("*"))
+	for n := 0; statusOf(err) == http.StatusConflict && n < conflictsMax && sleep.For(b.ctx, conflictPause<<n); n++ {
+		err = b.put(name, content, new("*"))
+	}
+	if statusOf(err) != http.StatusPreconditionFailed {
+		return err
+	}
+	// If an answer is lost, the S3 client repeats the write and then finds its own object.
+	there, err := b.ReadFile(name)
+	if err == nil && !bytes.Equal(there, content) {
+		err = fmt.Errorf("%s: %w", name, fs.ErrExist)
+	}
+	return err
+}
+
+// Remove succeeds for a missing object too.
+func (b bucketFS) Remove(name string) error {
+	key, err := b.key(name)
+	if err != nil {
+		return err
+	}
+	_, err = b.client.DeleteObject(b.ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: &key})
+	if err != nil && statusOf(err) != http.StatusNotFound {
+		return &fs.PathError{Op: "remove", Path: name, Err: err}
+	}
+	return nil
+}
+
+// WalkDir visits all objects under root, and no directories.
+func (b bucketFS) WalkDir(root string, visit fs.WalkDirFunc) error {
+	return b.each(strings.TrimSuffix(root, "/")+"/", nil, func(o objectInfo) error {
+		return visit(o.url, fs.FileInfoToDirEntry(o), nil)
+	})
+}
+
+func (b bucketFS) list(dir, prefix string) (names []string, err error) {
+	err = b.each(dir+"/"+prefix, new("/"), func(o objectInfo) error {
+		names = append(names, o.Name())
+		return nil
+	})
+	return names, err
+}
+
+// each visits the objects whose URL begins with prefix.
+func (b bucketFS) each(prefix string, delimiter *string, visit func(objectInfo) error) error {
+	key, err := b.key(prefix)
+	if err != nil {
+		return err
+	}
+	pages := s3.NewListObjectsV2Paginator(b.client, &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &key, Delimiter: delimiter})
+	for pages.HasMorePages() {
+		page, err := pages.NextPage(b.ctx)
+		if err != nil {
+			return &fs.PathError{Op: "list", Path: prefix, Err: err}
+		}
+		for _, o := range page.Contents {
+			url := prefix + strings.TrimPrefix(aws.ToString(o.Key), key)
+			if strings.HasSuffix(url, "/") { // some tools mark directories with empty objects
+				continue
+			}
+			if err := visit(objectInfo{url, aws.ToInt64(o.Size), aws.ToTime(o.LastModified)}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+type objectInfo struct {
+	url      string
+	bytes    int64
+	modified time.Time
+}
+
+func (o objectInfo) Name() string       { return path.Base(o.url) }
+func (o objectInfo) Size() int64        { return o.bytes }
+func (o objectInfo) ModTime() time.Time { return o.modified }
+func (objectInfo) Mode() fs.FileMode    { return 0 }
+func (objectInfo) IsDir() bool          { return false }
+func (objectInfo) Sys() any             { return nil }
+
+type download struct {
+	*bytes.Reader
+	url string
+}
+
+func (d download) Stat() (fs.FileInfo, error) { return objectInfo{url: d.url, bytes: d.Size()}, nil }
+func (download) Close() error                 { return nil }
+
+// upload is an object that Close writes.
+type upload struct {
+	bytes.Buffer
+	to   bucketFS
+	name string
+}
+
+func (u *upload) Close() error { return u.to.WriteFile(u.name, u.Bytes()) }
