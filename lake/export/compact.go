@@ -55,6 +55,9 @@ func (x *Exporter) keepCompact(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
+		if errors.Is(x.Lake.CheckLive(ctx), warehouse.ErrMoved) { // the export reports it
+			continue
+		}
 		sweep := time.Since(swept) >= x.Keep/4
 		for _, t := range tables.All {
 			err := x.tidy(ctx, t)

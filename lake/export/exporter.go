@@ -54,6 +54,8 @@ const (
 // errOvertaken ends an export of Run during which another exporter has advanced the lake.
 var errOvertaken = errors.New("another exporter has advanced the lake")
 
+var errAdopted = errors.New("the lake was adopted, which drops the rows of an unfinished export: the export begins again")
+
 // Config says what is exported and to which lake.
 type Config struct {
 	Client *client.Client
@@ -77,6 +79,7 @@ type Exporter struct {
 	looked   bool        // whether mine is valid; never in Once, which gives way to nobody
 	standby  atomic.Bool // another exporter is active
 	madeAll  bool        // every table exists, with or without rows
+	adoption string      // of the lake when place checked it
 	orphans  orphans
 	noted    map[*tables.Table]time.Time // see expire
 	// committing is held from loading a table to the end of the commit. Otherwise the rare compactions would always
@@ -181,23 +184,29 @@ func (x *Exporter) place(ctx context.Context) (uint64, error) {
 		}
 		x.Log.Warn("the lake was emptied or replaced by an old copy; what it lacks is exported again", "through", through, "before", x.follower.Through())
 	}
+	if err := x.Lake.CheckLive(ctx); err != nil {
+		return 0, err
+	}
 	state, err := x.Lake.State(ctx)
 	if err != nil {
 		return 0, err
 	}
 	follower, err := history.Continue(ctx, x.Client, state.Through, state.Last, x.terms)
+	if errors.Is(err, rpcerr.ErrTrimmed) {
+		return 0, fmt.Errorf("lake %s ends with record %d, which is too old for these shards: use the lake that has their trimmed records, or a newer copy: %w", x.Lake.Root(), state.Through, err)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("lake %s: %w", x.Lake.Root(), err)
 	}
 	// A restore from this lake ends at state.Through, and the exchange then gives the next numbers to other records.
 	for _, name := range slices.Compact(state.Ahead) {
 		if err := follower.Check(ctx, name); err != nil {
-			return 0, fmt.Errorf("lake %s has rows of an unfinished export after record %d: %w", x.Lake.Root(), state.Through, err)
+			return 0, fmt.Errorf("lake %s has rows of an unfinished export after record %d, which \"countinghouse lake adopt\" drops: %w", x.Lake.Root(), state.Through, err)
 		}
 	}
 	x.metrics.through.Set(float64(state.Through))
 	clear(x.tables)
-	x.madeAll = false
+	x.madeAll, x.adoption = false, state.Adoption
 	x.follower = follower
 	return state.Through, nil
 }
@@ -351,7 +360,7 @@ func (x *Exporter) repeat(ctx context.Context, t *tables.Table, change func(cont
 			return nil
 		}
 		delete(x.tables, t) // load it again: the commit may have succeeded in spite of the error
-		if attempt == attemptsMax || ctx.Err() != nil || errors.Is(err, errOvertaken) {
+		if attempt == attemptsMax || ctx.Err() != nil || errors.Is(err, errOvertaken) || errors.Is(err, errAdopted) {
 			return err
 		}
 		x.metrics.retries.Inc()
@@ -371,6 +380,9 @@ func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, err
 	}
 	var through uint64
 	if t == tables.All[len(tables.All)-1] { // this table holds the lake's completeness mark
+		if warehouse.Adoption(loaded) != x.adoption {
+			return nil, errAdopted
+		}
 		through, err = warehouse.Through(loaded)
 	} else {
 		through, err = x.Lake.Complete(ctx) // after make, so that a later rollback fails the commit

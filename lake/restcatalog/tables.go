@@ -226,6 +226,9 @@ func (h *Handler) loadTable(ctx context.Context, t *tables.Table) (loaded *table
 	if errors.Is(err, catalog.ErrNoSuchTable) {
 		return nil, 0, noTable(t.Name)
 	}
+	if err == nil {
+		err = warehouse.CheckLive(ctx, loaded) // the manifests of a copy would lead the client to the original
+	}
 	return loaded, complete, err
 }
 

@@ -110,6 +110,9 @@ func (t *Trimmer) round(ctx context.Context) {
 // Once trims up to stepRecords records that are older than KeepHot. It returns the global sequence number of the last
 // one, or 0 if none was due. More may be due.
 func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err error) {
+	if err := t.Lake.CheckLive(ctx); err != nil {
+		return 0, err
+	}
 	contents, err := readback.Load(ctx, t.Lake)
 	if errors.Is(err, readback.ErrEmpty) || err == nil && contents.Through == 1 {
 		return 0, nil

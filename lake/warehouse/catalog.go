@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -28,13 +30,15 @@ const hintName = "version-hint.text"
 // use, also by several processes.
 type ownCatalog struct {
 	files
-	probed atomic.Bool // checkStorage has passed
+	probed atomic.Bool            // checkStorage has passed
+	recent atomic.Pointer[Survey] // see surveyed
+	log    *slog.Logger           // may be nil
 }
 
 var versionName = regexp.MustCompile(`^v(\d+)\.metadata\.json$`)
 
-func (c *ownCatalog) tableRoot(id table.Identifier) string {
-	return c.root + "/" + strings.Join(id, "/")
+func (f *files) tableRoot(id table.Identifier) string {
+	return f.root + "/" + strings.Join(id, "/")
 }
 
 func (c *ownCatalog) versionPath(id table.Identifier, version int) string {
@@ -95,11 +99,21 @@ func (c *ownCatalog) versions(io fullIO, id table.Identifier) (versions []int, e
 	return versions, err
 }
 
-// LoadTable returns the newest version of the table. If the table does not exist, the
+// LoadTable returns the newest version of the table, or in a copy the surveyed one. If the table does not exist, the
 // error wraps catalog.ErrNoSuchTable.
 func (c *ownCatalog) LoadTable(ctx context.Context, id table.Identifier) (*table.Table, error) {
 	t, _, err := c.load(ctx, id)
-	return t, err
+	if !errors.Is(err, ErrMoved) && !errors.Is(err, errUnreadable) {
+		return t, err
+	}
+	s, surveyErr := c.surveyed(ctx)
+	if surveyErr != nil {
+		return nil, surveyErr
+	}
+	if !s.IsCopy { // a live lake never falls back to an older version
+		return nil, err
+	}
+	return surveyCatalog{s}.LoadTable(ctx, id)
 }
 
 func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Table, int, error) {
@@ -109,24 +123,55 @@ func (c *ownCatalog) load(ctx context.Context, id table.Identifier) (*table.Tabl
 		return nil, 0, fmt.Errorf("table %s: %w", c.tableRoot(id), err)
 	}
 	if version == 0 {
-		return nil, 0, fmt.Errorf("table %s: %w", c.tableRoot(id), catalog.ErrNoSuchTable)
+		return nil, 0, fmt.Errorf("table %s: %w", c.tableRoot(id), c.whyAbsent(io, id))
 	}
 	location := c.versionPath(id, version)
-	text, err := io.ReadFile(location)
+	metadata, err := readMetadata(io, location)
 	if err != nil {
 		return nil, 0, err
+	}
+	t := c.made(id, metadata, location)
+	if err := c.checkOwn(t); err != nil {
+		return nil, 0, err
+	}
+	return t, version, nil
+}
+
+// whyAbsent returns the error for a table without a version. If a REST catalog has written metadata there, a new table must not
+// take its place: a sweep would remove its files.
+func (c *ownCatalog) whyAbsent(io fullIO, id table.Identifier) error {
+	names, err := io.list(c.tableRoot(id)+"/metadata", "")
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return anyVersionName.MatchString(name) && !versionName.MatchString(name) }) {
+		return ErrMoved
+	}
+	return catalog.ErrNoSuchTable
+}
+
+// checkOwn returns ErrMoved unless this catalog may continue a version of a table.
+func (c *ownCatalog) checkOwn(t *table.Table) error {
+	here := c.tableRoot(t.Identifier())
+	if t.Location() != here || t.Properties()[adoptingProperty] != "" || !versionName.MatchString(path.Base(t.MetadataLocation())) {
+		return fmt.Errorf("table %s: %w", here, ErrMoved)
+	}
+	return nil
+}
+
+func readMetadata(io fullIO, location string) (table.Metadata, error) {
+	text, err := io.ReadFile(location)
+	if err != nil {
+		return nil, err
 	}
 	metadata, err := table.ParseMetadataBytes(text)
 	if err == nil && time.Until(time.UnixMilli(metadata.LastUpdatedMillis())) > aheadMax {
 		metadata, err = table.ParseMetadataBytes(notAfter(text, time.Now()))
 	}
 	if err != nil {
-		return nil, 0, fmt.Errorf("%s: %w", location, err)
+		return nil, unreadable(location, err)
 	}
-	if metadata.Location() != c.tableRoot(id) {
-		return nil, 0, fmt.Errorf("%w: table %s was made at %s", ErrMoved, c.tableRoot(id), metadata.Location())
-	}
-	return c.made(id, metadata, location), version, nil
+	return metadata, nil
 }
 
 // aheadMax is how far a table's last change may lie in the future. Beyond that, Iceberg rejects every commit.
@@ -143,10 +188,6 @@ func notAfter(metadata []byte, now time.Time) []byte {
 		return fmt.Appendf(nil, "%s:%d", key, min(ms, now.UnixMilli()))
 	})
 }
-
-// ErrMoved means that the lake is not where it was created. Iceberg tables refer to their
-// files by absolute paths, so writing to a copy would change the original.
-var ErrMoved = errors.New("the lake was moved or copied, which Iceberg tables do not survive: use it where it was made, or export to a new one")
 
 func (c *ownCatalog) made(id table.Identifier, metadata table.Metadata, location string) *table.Table {
 	return table.New(id, metadata, location, c.fsOf, c)

@@ -66,6 +66,9 @@ func fileOf(fields *iceberg.Schema, d iceberg.DataFile) File {
 // Write writes a data file of a table. Its path is name, which must be unique, followed by the content's CRC32C and
 // ".parquet". The file is durable when Write returns nil. It belongs to the table once it is committed.
 func (l *Lake) Write(ctx context.Context, t *table.Table, name string, content []byte) (File, error) {
+	if err := CheckLive(ctx, t); err != nil {
+		return File{}, err
+	}
 	name = withSum(name, crc32.Checksum(content, record.Castagnoli))
 	reader, err := file.NewParquetReader(bytes.NewReader(content))
 	if err != nil {
@@ -147,7 +150,11 @@ func FilesOf(ctx context.Context, t *table.Table) ([]File, error) {
 	for i, task := range tasks {
 		files[i] = fileOf(t.Schema(), task.File)
 	}
-	return files, nil
+	from, err := t.FS(ctx)
+	if c, is := from.(copyFS); is {
+		return c.locate(files)
+	}
+	return files, err
 }
 
 // Expire removes the snapshots that are older than keep. Their files stay; see Orphans.
@@ -164,6 +171,9 @@ func Expire(ctx context.Context, t *table.Table, keep time.Duration) (*table.Tab
 // when the exporter that wrote it was killed or lost a race. Metadata versions are excluded, because they must be
 // removed in ascending order; see the package documentation.
 func Orphans(ctx context.Context, t *table.Table, older time.Duration) ([]string, error) {
+	if err := CheckLive(ctx, t); err != nil {
+		return nil, err
+	}
 	result, err := t.DeleteOrphanFiles(ctx, table.WithFilesOlderThan(older), table.WithDryRun(true))
 	if err != nil {
 		return nil, err

@@ -15,4 +15,16 @@
 // Old versions are removed in ascending order. So a writer that was paused for hours, and
 // then creates a version that was removed long ago, finds that the version before it is
 // missing too, and does not report success.
+//
+// # Why a copy never touches its original
+//
+// Iceberg names files by absolute URLs. A table whose metadata names another location is
+// loaded through a Survey, with a file system that maps every URL into the copy and cannot
+// write. An adopted table has new metadata, which names no file of the original.
+//
+// # Why an adoption can be stopped at any instant
+//
+// It first marks the table that is committed last, and replaces that table last. In between
+// the lake counts as a copy, and both the old and the new version of each table have all
+// rows up to the marked number. An adoption removes no data file.
 package warehouse

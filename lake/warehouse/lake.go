@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"strings"
 
@@ -48,6 +49,8 @@ type Options struct {
 	CatalogURL string
 	// Token authenticates to that catalog, if it requires one.
 	Token string
+	// Log, if set, is warned when a torn copy is read.
+	Log *slog.Logger
 }
 
 // ErrCatalog means that the catalog at Options.CatalogURL does not answer as it should.
@@ -69,7 +72,7 @@ func Open(ctx context.Context, location string, o Options) (*Lake, error) {
 	}
 	l := &Lake{files: f}
 	if o.CatalogURL == "" {
-		l.Catalog, l.own = &ownCatalog{files: l.files}, true
+		l.Catalog, l.own = &ownCatalog{files: l.files, log: o.Log}, true
 		return l, nil
 	}
 	var options []rest.Option
@@ -171,6 +174,11 @@ func (l *Lake) Table(ctx context.Context, t *tables.Table) (*table.Table, error)
 	loaded, err := l.LoadTable(ctx, ID(t))
 	if errors.Is(err, catalog.ErrNoSuchTable) {
 		return nil, nil
+	}
+	if err == nil && !l.own {
+		if err := l.checkNotCopied(ctx, loaded); err != nil {
+			return nil, err
+		}
 	}
 	return loaded, err
 }

@@ -25,6 +25,9 @@ func notCommitted(err error) error { return shortened{errors.Join(ErrNotCommitte
 // commitFiles commits what stage adds to a transaction, unless the table has a new snapshot by then. If the commit fails
 // for certain, the error wraps ErrNotCommitted. If the catalog has rejected it, its manifests are removed too.
 func commitFiles(ctx context.Context, t *table.Table, stage func(*table.Transaction) error) (*table.Table, error) {
+	if err := CheckLive(ctx, t); err != nil {
+		return nil, notCommitted(err)
+	}
 	tx := t.NewTransaction()
 	if err := tx.AssertRefSnapshotID(""); err != nil {
 		return nil, notCommitted(err)

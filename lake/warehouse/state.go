@@ -24,6 +24,8 @@ type State struct {
 	// Ahead identifies the last record of each table that is ahead of Through. That happens while an exporter has committed
 	// only some tables of a batch. Only Contents and State set it.
 	Ahead []string
+	// Adoption identifies the last adoption of the lake. Only Contents and State set it.
+	Adoption string
 }
 
 const (
@@ -34,7 +36,7 @@ const (
 )
 
 // ErrIncomplete means that a table of the lake has lost rows.
-var ErrIncomplete = errors.New("the lake is damaged: a table lacks rows that it had; restore it, or, unless the shards were trimmed, export to a new lake")
+var ErrIncomplete = errors.New("the lake is damaged: a table lacks rows that it had; restore it, run \"countinghouse lake adopt\" if it is a copy, or, unless the shards were trimmed, export to a new lake")
 
 // State returns how far the lake is complete. If a table has lost rows since then, the
 // error wraps ErrIncomplete.
@@ -50,7 +52,7 @@ func (l *Lake) State(ctx context.Context) (State, error) {
 // Contents is like State, but also returns all tables, with nil for missing ones. last is the
 // table that is committed last. It is loaded first, so the others may have newer rows.
 func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []*table.Table, err error) {
-	s.Last = last.Properties()[lastProperty]
+	s.Last, s.Adoption = last.Properties()[lastProperty], Adoption(last)
 	if s.Through, err = Through(last); err != nil {
 		return State{}, nil, err
 	}

@@ -148,6 +148,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 	config := query.Config{MemoryBytes: f.memory, CopyBytes: f.copies, Threads: f.threads, Progress: p.Progress}
 	ctx := cmd.Context()
 	if f.lake != "" {
+		f.catalog.Log = log
 		if config.Lake, err = reach.OpenLake(ctx, f.lake, f.catalog); err != nil {
 			return err
 		}

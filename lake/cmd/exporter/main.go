@@ -15,6 +15,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/lake/export"
+	"github.com/countinghouse/countinghouse/lake/internal/backup"
 	"github.com/countinghouse/countinghouse/lake/reach"
 	restorecommand "github.com/countinghouse/countinghouse/lake/restore/command"
 	"github.com/countinghouse/countinghouse/lake/tables"
@@ -64,7 +65,7 @@ func newCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
 	cmd.CompletionOptions.HiddenDefaultCmd = true
-	cmd.AddCommand(restorecommand.New())
+	cmd.AddCommand(restorecommand.New(), backup.Command())
 	f.shards.Bind(cmd)
 	f.log.Bind(cmd.Flags())
 	f.metrics.Bind(cmd)
@@ -124,8 +125,8 @@ func (f *flags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := lake.MakeRoot(); err != nil {
-		return fmt.Errorf("%w: --lake: %w: name a directory where this user may create files", program.ErrUsage, err)
+	if err := checkWritable(ctx, lake); err != nil {
+		return err
 	}
 	catalog, err := f.serveCatalog(lake, log)
 	if err != nil {
@@ -166,6 +167,19 @@ func (f *flags) run(cmd *cobra.Command) error {
 		x.Run(ctx)
 		return nil
 	})
+}
+
+// checkWritable refuses a copy, and a directory without rights. Storage that is away passes, because the export checks again.
+func checkWritable(ctx context.Context, lake *warehouse.Lake) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := lake.CheckLive(ctx); errors.Is(err, warehouse.ErrMoved) {
+		return fmt.Errorf("%w: --lake: %w", program.ErrUsage, err)
+	}
+	if err := lake.MakeRoot(); err != nil {
+		return fmt.Errorf("%w: --lake: %w: name a directory where this user may create files", program.ErrUsage, err)
+	}
+	return nil
 }
 
 // result is what --once prints.

@@ -33,6 +33,8 @@ var (
 // sampleLake is in a bucket, because its tables name their files by absolute paths.
 const sampleLake = "s3://sample/history"
 
+const sampleCopy = "s3://sample/copy/history"
+
 func check(t *testing.T, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
@@ -84,7 +86,7 @@ func recordLake(t *testing.T) {
 	samples.Pack(t, filepath.Join("testdata", *recordAs+".zip"), files)
 }
 
-// The lake of each release is restored to the state of its records, and takes further trades.
+// The lake of each release is restored to the state of its records, and takes further trades. So do its copies.
 func TestSamples(t *testing.T) {
 	if *recordAs != "" {
 		recordLake(t)
@@ -102,11 +104,23 @@ func TestSamples(t *testing.T) {
 			for _, f := range files.File {
 				if !f.FileInfo().IsDir() {
 					b, err := fs.ReadFile(files, f.Name)
-					check(t, err, bucket.WriteAll(t.Context(), f.Name, b, nil))
+					check(t, err, bucket.WriteAll(t.Context(), f.Name, b, nil), bucket.WriteAll(t.Context(), "copy/"+f.Name, b, nil))
 				}
 			}
-			shards, file := restored(t, laketest.Rebuild(t, sampleRecords(t, dir)).State())
+			state, local := laketest.Rebuild(t, sampleRecords(t, dir)).State(), t.TempDir()
+			shards, file := restored(t, sampleCopy, state)
+			check(t, os.CopyFS(local, files))
+			copies := []string{sampleCopy, filepath.Join(local, "history")}
+			for _, lake := range copies {
+				_, err := execute(t, "lake", "adopt", "--lake", lake, "--shards", file)
+				check(t, err)
+			}
 			tradeAndExport(t, dir, shards, file)
+			for _, lake := range copies {
+				_, exportErr := execute(t, "--lake", lake, "--shards", file, "--once")
+				_, err := execute(t, "lake", "verify", "--lake", lake, "--shards", file)
+				check(t, exportErr, err)
+			}
 		})
 	}
 }
@@ -120,9 +134,9 @@ func TestLakeOfTheFirstReleasesRecords(t *testing.T) {
 }
 
 // restored returns new shards with the lake's records, which must lead to want.
-func restored(t *testing.T, want core.State) (shards *laketest.Shards, mapFile string) {
+func restored(t *testing.T, lake string, want core.State) (shards *laketest.Shards, mapFile string) {
 	shards, mapFile = shardsWith(t, nil)
-	_, err := execute(t, "restore", "--from", sampleLake, "--shards", mapFile)
+	_, err := execute(t, "restore", "--from", lake, "--shards", mapFile)
 	check(t, err)
 	got, err := exchange.Rebuild(t.Context(), shards.Client, exchange.RebuildOptions{})
 	check(t, err)
@@ -150,5 +164,5 @@ func tradeAndExport(t *testing.T, dir string, shards *laketest.Shards, mapFile s
 	if exported.Through != state.GlobalSeq {
 		t.Errorf("exported through %d of %d", exported.Through, state.GlobalSeq)
 	}
-	restored(t, state)
+	restored(t, sampleLake, state)
 }

@@ -79,6 +79,7 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 		return err
 	}
 	ctx := cmd.Context()
+	f.catalog.Log = log
 	lake, err := warehouse.Open(ctx, f.lake, f.catalog)
 	if err != nil {
 		return fmt.Errorf("%w: --from: %w", program.ErrUsage, err)

@@ -1,0 +1,135 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/countinghouse/countinghouse/internal/output"
+	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/lake/reach"
+	"github.com/countinghouse/countinghouse/lake/readback"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+var errTorn = errors.New("the lake is torn")
+
+type flags struct {
+	shards    reach.Shards
+	log       program.Log
+	lake      string
+	allowTorn bool
+	format    output.Format
+	adopt     bool
+}
+
+// Command returns the command "lake".
+func Command() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "lake", Short: "Verify a lake or its copy, or make a copy the live lake",
+		Args: program.FlagsOnly, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand((&flags{}).bind(&cobra.Command{
+		Use:   "verify --lake DIR|URL [--shards FILE]",
+		Short: "Read every record of a lake, and check it",
+		Long: "Checks the checksum of every file, that no record is missing or doubled, and prints each stream's chain hash.\n" +
+			"With --shards or --data-dir it compares those with the shards', also for trimmed records. It changes nothing in the lake.",
+		Example: "  countinghouse lake verify --lake /backup/lake --shards shards.yaml",
+	}), (&flags{adopt: true}).bind(&cobra.Command{
+		Use:   "adopt --lake DIR|URL [--shards FILE]",
+		Short: "Make a copy of a lake the live lake",
+		Long: "Verifies a copy, and rewrites its metadata so that an exporter can continue it where it is now. The original is not\n" +
+			"touched. Stop whatever writes to the copy first. If the shards still exist, name them: a copy that lacks records\n" +
+			"which they have trimmed is then refused. After an interruption, run it again.",
+		Example: "  countinghouse lake adopt --lake s3://second-site/exchange",
+	}))
+	return cmd
+}
+
+func (f *flags) bind(cmd *cobra.Command) *cobra.Command {
+	cmd.Args, cmd.RunE = program.FlagsOnly, func(cmd *cobra.Command, _ []string) error { return f.run(cmd) }
+	f.format = output.Human
+	f.shards.Bind(cmd)
+	fs := cmd.Flags()
+	f.log.Bind(fs)
+	fs.StringVar(&f.lake, "lake", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake or copy")
+	fs.BoolVar(&f.allowTorn, "allow-torn", false, "accept a copy whose newest commits are incomplete, as far as it is whole")
+	fs.VarP(&f.format, "output", "o", `"table" for people, "json" for machines`)
+	return cmd
+}
+
+func (f *flags) run(cmd *cobra.Command) error {
+	log, err := f.log.Logger(cmd.ErrOrStderr())
+	if err != nil {
+		return err
+	}
+	lake, err := reach.OpenLake(cmd.Context(), f.lake, warehouse.Options{})
+	if err != nil {
+		return err
+	}
+	p := output.New(f.format, cmd.OutOrStdout(), cmd.ErrOrStderr())
+	defer p.Done()
+	if !f.shards.Given() {
+		return f.examine(cmd.Context(), p, lake, nil)
+	}
+	return f.shards.Follow(cmd.Context(), log, func(ctx context.Context, c *client.Client) error { return f.examine(ctx, p, lake, c) })
+}
+
+func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.Lake, c *client.Client) error {
+	p.Progress("looking for the files of the tables")
+	s, err := lake.Survey(ctx)
+	if err != nil {
+		return err
+	}
+	if s.Torn != nil && !f.allowTorn {
+		return fmt.Errorf("%w: %w: it has all files up to record %d of %d: copy it again, or accept that with --allow-torn", errTorn, s.Torn, s.Through, s.Claimed)
+	}
+	r, err := verify(ctx, s.Lake(), c, func(done, all uint64) {
+		p.Progress("%s of %s records are verified", output.Count(done), output.Count(all))
+	})
+	if errors.Is(err, readback.ErrEmpty) {
+		return fmt.Errorf("%w: --lake: %w", program.ErrUsage, err)
+	}
+	if err != nil {
+		return err
+	}
+	if r.Copy = s.IsCopy && !f.adopt; s.Torn != nil {
+		r.Torn = fmt.Sprintf("%d later records are left out: %v", s.Claimed-s.Through, s.Torn)
+	}
+	if f.adopt {
+		if r.Adopted, err = s.Adopt(ctx, func(table string) { p.Progress("adopting table %s", table) }); err != nil {
+			return err
+		}
+	}
+	return f.print(p, r)
+}
+
+func (f *flags) print(p *output.Printer, r *report) error {
+	if f.format == output.JSON {
+		return p.JSON(r)
+	}
+	var rows [][]string
+	for _, s := range r.Streams {
+		rows = append(rows, []string{s.Instrument, output.Count(s.Records), s.Chain, output.Count(s.Compared)})
+	}
+	p.Table([]string{"stream", "records", "chain hash", "compared with shards"}, rows)
+	p.Line("\nverified: %s records, up to number %d of %s", output.Count(r.Records), r.GlobalSeq, r.Time.Format("2006-01-02 15:04:05.000 UTC"))
+	if r.Checkpoints > 0 {
+		p.Line("checkpoints: %d, of cluster %q", r.Checkpoints, r.Cluster)
+	}
+	if r.Torn != "" {
+		p.Line("%s", r.Torn)
+	}
+	switch {
+	case r.Adopted:
+		p.Line("%s is now a live lake: copy nothing into it any more", r.Lake)
+	case r.Copy:
+		p.Line("%s is a copy: it can be queried, restored and adopted", r.Lake)
+	case f.adopt:
+		p.Line("%s is a live lake already", r.Lake)
+	}
+	return nil
+}

@@ -1,0 +1,111 @@
+// Package backup verifies a lake or its copy, and has the commands "lake verify" and "lake adopt".
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/countinghouse/countinghouse/exchange/checkpoint"
+	"github.com/countinghouse/countinghouse/lake/history"
+	"github.com/countinghouse/countinghouse/lake/readback"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+)
+
+// report is the result of a verification.
+type report struct {
+	Lake        string         `json:"lake"`
+	GlobalSeq   uint64         `json:"global_seq"`
+	Time        time.Time      `json:"time"`
+	Records     uint64         `json:"records"`
+	Checkpoints int            `json:"checkpoints"`
+	Cluster     string         `json:"cluster,omitempty"` // as the checkpoints name it
+	Streams     []streamReport `json:"streams"`
+	Copy        bool           `json:"copy"`
+	Torn        string         `json:"torn,omitempty"`
+	Adopted     bool           `json:"adopted"`
+}
+
+type streamReport struct {
+	Instrument string `json:"instrument"`
+	Records    uint64 `json:"records"`
+	Chain      string `json:"chain"`
+	Compared   uint64 `json:"compared"` // the records that a shard's chain hash confirms
+}
+
+// verify reads every record and checkpoint of a lake. If c is not nil, it compares the chain hashes with those of the shards.
+func verify(ctx context.Context, l *warehouse.Lake, c *client.Client, progress func(done, all uint64)) (*report, error) {
+	contents, err := readback.Load(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	if err := contents.Check(ctx, contents.Through); err != nil {
+		return nil, err
+	}
+	cut, err := contents.Cut(ctx, readback.Point{})
+	if err != nil {
+		return nil, err
+	}
+	all := make(streams)
+	if c != nil {
+		if err := all.ask(ctx, c, contents); err != nil {
+			return nil, err
+		}
+	}
+	r := &report{Lake: l.Root(), GlobalSeq: cut.GlobalSeq, Time: time.Unix(0, cut.Time).UTC()}
+	last := ""
+	if err := contents.Read(ctx, 0, contents.Through, record.Symbol{}, func(rs []record.Record) error {
+		if end := &rs[len(rs)-1]; end.GlobalSeq == contents.Through {
+			last = history.NameOf(end)
+		}
+		r.Records += uint64(len(rs))
+		progress(r.Records, cut.Records)
+		return all.of(rs[0].Instrument).add(rs)
+	}); err != nil {
+		return nil, err
+	}
+	if r.Records != cut.Records || last != contents.Last {
+		return nil, fmt.Errorf("%w: it should have %d that end with %q, and has %d that end with %q", readback.ErrMissingRecords, cut.Records, contents.Last, r.Records, last)
+	}
+	for _, sym := range slices.SortedFunc(maps.Keys(all), record.Symbol.Compare) {
+		s := all[sym]
+		if s.Seq > 0 {
+			r.Streams = append(r.Streams, streamReport{sym.String(), s.Seq, fmt.Sprintf("%08x", s.Chain), min(s.Seq, s.held.GetLastSeq())})
+		}
+		if err := s.finish(ctx, c, sym, contents.Through); err != nil {
+			return nil, err
+		}
+	}
+	return r, r.readCheckpoints(ctx, l)
+}
+
+func (r *report) readCheckpoints(ctx context.Context, l *warehouse.Lake) error {
+	globalSeqs, err := l.Checkpoints(ctx)
+	if err != nil {
+		return err
+	}
+	for _, globalSeq := range globalSeqs {
+		if globalSeq > r.GlobalSeq {
+			continue
+		}
+		content, err := l.Get(ctx, l.CheckpointPath(globalSeq))
+		if errors.Is(err, fs.ErrNotExist) { // an exporter has replaced it
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if r.Cluster, _, err = checkpoint.ReadSparse(bytes.NewReader(content)); err != nil {
+			return fmt.Errorf("%s: %w: copy it again, or remove it, and the next trimming writes a new one", l.CheckpointPath(globalSeq), err)
+		}
+		r.Checkpoints++
+	}
+	return nil
+}

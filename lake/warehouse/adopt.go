@@ -1,0 +1,195 @@
+package warehouse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/url"
+	"path/filepath"
+	"strconv"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+	"github.com/google/uuid"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
+)
+
+const (
+	// adoptingProperty marks the last table while an adoption is under way.
+	adoptingProperty = "countinghouse.adopting"
+	// adoptionProperty identifies the adoption that has made a table.
+	adoptionProperty = "countinghouse.adoption"
+)
+
+// Adoption identifies the last adoption of a table; "" if there was none.
+func Adoption(t *table.Table) string { return t.Properties()[adoptionProperty] }
+
+// Adopt makes the surveyed state the live lake, and drops the rows and checkpoints after it. It calls progress before each
+// table. changed is false if the lake was live and had no such rows. After an error, survey and adopt again.
+func (s *Survey) Adopt(ctx context.Context, progress func(table string)) (changed bool, err error) {
+	state, err := s.Lake().State(ctx)
+	if err != nil {
+		return false, err
+	}
+	if state.Through == 0 {
+		return false, fmt.Errorf("lake %s holds no records", s.catalog.root)
+	}
+	if err := s.checkNotLinked(); err != nil {
+		return false, err
+	}
+	for _, v := range s.versions { // a copied hint may name a version before a gap, and so hide all later ones
+		if err := s.catalog.open(ctx).WriteFile(s.catalog.hintPath(v.id()), []byte(strconv.Itoa(v.files[0].number))); err != nil {
+			return false, err
+		}
+	}
+	if !s.IsCopy && s.Torn == nil && len(state.Ahead) == 0 {
+		return false, nil
+	}
+	defer s.catalog.recent.Store(nil)
+	adoption := uuid.NewString()
+	if err := s.mark(ctx, adoption); err != nil {
+		return false, err
+	}
+	if err := s.removeLaterCheckpoints(ctx); err != nil {
+		return false, err
+	}
+	for _, t := range tables.All {
+		if s.chosen[t.Name] == nil {
+			continue
+		}
+		progress(t.Name)
+		if err := s.adoptTable(ctx, t, adoption); err != nil {
+			return false, fmt.Errorf("table %s: %w", t.Name, err)
+		}
+	}
+	return true, nil
+}
+
+// checkNotLinked fails if symbolic links lead from the supposed copy to the original.
+func (s *Survey) checkNotLinked() error {
+	for _, v := range s.versions {
+		u, err := url.Parse(v.location())
+		if err != nil || u.Scheme != "file" || samePlace(v.location(), v.newest.Location()) {
+			continue
+		}
+		if u.Path, err = filepath.EvalSymlinks(u.Path); err != nil {
+			return err
+		}
+		if samePlace(u.String(), v.newest.Location()) {
+			return fmt.Errorf("%s is a link to %s, and no copy: use the lake under its own path, or copy its files", v.location(), u.Path)
+		}
+	}
+	return nil
+}
+
+// mark makes the chosen version of the last table its newest one. That locks out exporters, and a later survey finds the
+// same state.
+func (s *Survey) mark(ctx context.Context, adoption string) error {
+	last := s.chosen[tables.TermsTable.Name]
+	properties := maps.Clone(last.Properties())
+	properties[adoptingProperty] = adoption
+	metadata, err := edited(last.Metadata(), map[string]any{"properties": properties})
+	if err != nil {
+		return err
+	}
+	return s.publish(ctx, tables.TermsTable, metadata)
+}
+
+func (s *Survey) removeLaterCheckpoints(ctx context.Context) error {
+	l := s.Lake()
+	globalSeqs, err := l.Checkpoints(ctx)
+	for _, globalSeq := range globalSeqs {
+		if globalSeq > s.Through {
+			err = errors.Join(err, l.Remove(ctx, l.CheckpointPath(globalSeq)))
+		}
+	}
+	return err
+}
+
+// adoptTable gives a table a version with one snapshot, which names its data files where they are now.
+func (s *Survey) adoptTable(ctx context.Context, t *tables.Table, adoption string) error {
+	empty, err := s.emptied(t, adoption)
+	if err != nil {
+		return err
+	}
+	l := s.Lake()
+	files, err := l.Files(ctx, t)
+	if err != nil {
+		return err
+	}
+	for i, f := range files {
+		if f.Last > s.Through {
+			files[i], err = l.shorten(ctx, t, empty, f, s.Through)
+		} else {
+			files[i].data, err = renamed(empty.Spec(), f.data, f.Path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	tx := empty.NewTransaction()
+	if len(files) > 0 {
+		note := iceberg.Properties{throughProperty: empty.Properties()[throughProperty]}
+		if err := tx.AddDataFiles(ctx, dataOf(files), note, table.WithoutDuplicateCheck()); err != nil {
+			return err
+		}
+	}
+	staged, err := tx.StagedTable()
+	if err != nil {
+		return err
+	}
+	return s.publish(ctx, t, staged.Metadata())
+}
+
+// emptied returns a table in the lake's present place, without anything that names a file. Its new UUID fails every commit that
+// was prepared before.
+func (s *Survey) emptied(t *tables.Table, adoption string) (*table.Table, error) {
+	old, err := lowered(s.chosen[t.Name], s.chosen[tables.TermsTable.Name])
+	if err != nil {
+		return nil, err
+	}
+	properties := maps.Clone(old.Properties())
+	properties[adoptionProperty] = adoption
+	for _, key := range []string{adoptingProperty, table.WriteDataPathKey, table.WriteMetadataPathKey} {
+		delete(properties, key)
+	}
+	metadata, err := edited(old.Metadata(), map[string]any{
+		"location": s.catalog.tableRoot(ID(t)), "table-uuid": uuid.NewString(), "properties": properties,
+		"current-snapshot-id": nil, "snapshots": nil, "refs": nil, "snapshot-log": nil, "metadata-log": nil,
+		"statistics": nil, "partition-statistics": nil,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.catalog.made(ID(t), metadata, ""), nil
+}
+
+// renamed returns the entry of a data file with another path.
+func renamed(spec iceberg.PartitionSpec, d iceberg.DataFile, path string) (iceberg.DataFile, error) {
+	b, err := iceberg.NewDataFileBuilder(spec, d.ContentType(), path, d.FileFormat(), d.Partition(), nil, nil, d.Count(), d.FileSizeBytes())
+	if err != nil {
+		return nil, err
+	}
+	return b.ColumnSizes(d.ColumnSizes()).ValueCounts(d.ValueCounts()).NullValueCounts(d.NullValueCounts()).NaNValueCounts(d.NaNValueCounts()).
+		LowerBoundValues(d.LowerBoundValues()).UpperBoundValues(d.UpperBoundValues()).SplitOffsets(d.SplitOffsets()).Build(), nil
+}
+
+// publish creates the version after the newest one that the survey knows.
+func (s *Survey) publish(ctx context.Context, t *tables.Table, metadata table.Metadata) error {
+	v := s.versions[t.Name]
+	next := versionFile{number: v.files[0].number + 1}
+	next.path = s.catalog.versionPath(ID(t), next.number)
+	io := s.catalog.open(ctx)
+	highest, err := s.catalog.listed(io, ID(t)) // after a long verification, that version may have come and gone
+	if err == nil && highest < next.number {
+		err = s.catalog.createVersion(io, next.path, metadata)
+	}
+	if highest >= next.number || errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s has changed meanwhile: stop the exporter and whatever copies to this lake, and adopt it again", v.location())
+	}
+	v.files = []versionFile{next}
+	return err
+}

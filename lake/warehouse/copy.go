@@ -1,0 +1,134 @@
+package warehouse
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/apache/iceberg-go/catalog"
+	iceio "github.com/apache/iceberg-go/io"
+	"github.com/apache/iceberg-go/table"
+
+	"github.com/countinghouse/countinghouse/lake/tables"
+)
+
+// ErrMoved means that the lake is a copy, or that its adoption has not finished. It can be read, but not changed.
+var ErrMoved = errors.New(`the lake is a copy, which can only be read: make it the live lake with "countinghouse lake adopt"`)
+
+// surveyFor is how long readers use one survey of a copy. The copy may be brought up to date meanwhile.
+const surveyFor = 30 * time.Second
+
+// copyFS reads the files of one table in a copy. It has no way to reach the original, or to write.
+type copyFS struct {
+	from    fullIO
+	root    string // of the copy
+	table   string
+	through uint64 // the copy is read up to this global sequence number
+}
+
+// rebase returns where the copy has a file that the metadata names by the original's URL. It goes by the table's
+// directory, because engines spell the part before it in different ways.
+func (c copyFS) rebase(name string) (string, error) {
+	dir := "/" + Namespace + "/" + c.table + "/"
+	if i := strings.LastIndex(name, dir); i >= 0 {
+		if inside, err := url.PathUnescape(name[i+len(dir):]); err == nil && fs.ValidPath(inside) {
+			return c.root + name[i:], nil
+		}
+	}
+	return "", fmt.Errorf("%s is outside the directory of table %s, so a copy does not have it", name, c.table)
+}
+
+func (c copyFS) Open(name string) (iceio.File, error) {
+	name, err := c.rebase(name)
+	if err != nil {
+		return nil, err
+	}
+	return c.from.Open(name)
+}
+
+func (copyFS) Remove(string) error { return ErrMoved }
+
+// locate rebases data files, and leaves out those that begin after the copy's end.
+func (c copyFS) locate(files []File) (located []File, err error) {
+	for _, f := range files {
+		if f.First > c.through {
+			continue
+		}
+		if f.Path, err = c.rebase(f.Path); err != nil {
+			return nil, err
+		}
+		located = append(located, f)
+	}
+	return located, nil
+}
+
+// surveyed returns a recent survey, through which a copy is read.
+func (c *ownCatalog) surveyed(ctx context.Context) (*Survey, error) {
+	if s := c.recent.Load(); s != nil && time.Since(s.made) < surveyFor {
+		return s, nil
+	}
+	s, err := c.survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	before := c.recent.Swap(s)
+	if s.IsCopy && s.Torn != nil && c.log != nil && (before == nil || before.Through != s.Through) {
+		c.log.Warn("the copy is torn, and is read only as far as it is whole; copy again for the rest",
+			"lake", c.root, "through", s.Through, "of", s.Claimed, "reason", s.Torn)
+	}
+	return s, nil
+}
+
+// CheckLive returns an error that wraps ErrMoved if the lake is a copy. Call it before changing the lake, and before telling
+// the shards what the lake has.
+func (l *Lake) CheckLive(ctx context.Context) error {
+	c, own := l.Catalog.(*ownCatalog)
+	if !own {
+		_, err := l.Table(ctx, tables.TermsTable) // see checkNotCopied
+		return err
+	}
+	for _, t := range slices.Backward(tables.All) { // the last table decides, unless a copy has not got that far
+		if _, _, err := c.load(ctx, ID(t)); !errors.Is(err, catalog.ErrNoSuchTable) {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckLive returns an error that wraps ErrMoved if a table was loaded from a copy.
+func CheckLive(ctx context.Context, t *table.Table) error {
+	from, err := t.FS(ctx)
+	if c, is := from.(copyFS); is {
+		return fmt.Errorf("%s: %w", c.root, ErrMoved)
+	}
+	return err
+}
+
+// checkNotCopied fails if a REST catalog has a table in another place, although the lake has files of that table. The catalog
+// then leads to the original.
+func (f *files) checkNotCopied(ctx context.Context, t *table.Table) error {
+	here := f.tableRoot(t.Identifier())
+	if samePlace(here, t.Location()) {
+		return nil
+	}
+	names, err := f.open(ctx).list(here+"/metadata", "")
+	if len(names) > 0 {
+		return fmt.Errorf("the catalog has its table at %s, so open %s without --catalog-url: %w", t.Location(), f.root, ErrMoved)
+	}
+	if statusOf(err) != 0 { // the catalog may be the only one with rights to the storage
+		return nil
+	}
+	return err
+}
+
+// samePlace compares two URLs, however they are spelled.
+func samePlace(a, b string) bool {
+	u, errA := url.Parse(a)
+	v, errB := url.Parse(b)
+	return a == b || errA == nil && errB == nil && u.Host == v.Host && strings.TrimRight(u.Path, "/") == strings.TrimRight(v.Path, "/")
+}

@@ -1,0 +1,164 @@
+package warehouse
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/apache/iceberg-go"
+	"github.com/apache/iceberg-go/table"
+)
+
+// anyVersionName matches the lake's own names for metadata, and those of REST catalogs.
+var anyVersionName = regexp.MustCompile(`^v?(\d+)(-[0-9a-f-]{36})?\.metadata\.json$`)
+
+// errUnreadable means that the storage has delivered a metadata file or a manifest that cannot be parsed.
+var errUnreadable = errors.New("is cut off or damaged")
+
+func unreadable(name string, cause error) error {
+	return fmt.Errorf("%s %w: %w", name, errUnreadable, cause)
+}
+
+// isTear reports whether an error proves a file missing or incomplete. A failure of the storage proves nothing.
+func isTear(err error) bool {
+	return errors.As(err, new(Damage)) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errUnreadable)
+}
+
+type versionFile struct {
+	number int
+	path   string
+}
+
+// tableVersions searches the versions of a table for one whose files are all present.
+type tableVersions struct {
+	copyFS
+	files     []versionFile // the newest first
+	newest    *table.Table  // the newest readable version
+	present   inventory
+	manifests map[string]error // what checkManifest has found; most versions share most manifests
+	tear      error            // the first reason for which a version was passed over
+}
+
+// listVersions returns nil if the table has no version.
+func listVersions(from copyFS) (*tableVersions, error) {
+	v := &tableVersions{copyFS: from, manifests: make(map[string]error)}
+	names, err := v.from.list(v.location()+"/metadata", "")
+	for _, name := range names {
+		if m := anyVersionName.FindStringSubmatch(name); m != nil {
+			number, _ := strconv.Atoi(m[1])
+			v.files = append(v.files, versionFile{number, v.location() + "/metadata/" + name})
+		}
+	}
+	if err != nil || len(v.files) == 0 {
+		return nil, err
+	}
+	slices.SortStableFunc(v.files, func(a, b versionFile) int { return cmp.Compare(b.number, a.number) })
+	v.files = v.files[:min(len(v.files), 2*versionsKept)]
+	for _, f := range v.files {
+		if v.newest, err = v.read(f); !isTear(err) {
+			break
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	v.present, err = takeInventory(v.from, v.location()) // after the versions, so a live lake lacks none of their files
+	return v, err
+}
+
+func (v *tableVersions) id() table.Identifier { return table.Identifier{Namespace, v.table} }
+
+func (v *tableVersions) location() string { return v.root + "/" + Namespace + "/" + v.table }
+
+// read returns a table that has only its metadata.
+func (v *tableVersions) read(f versionFile) (*table.Table, error) {
+	metadata, err := readMetadata(v.from, f.path)
+	if err != nil {
+		return nil, err
+	}
+	return table.New(v.id(), metadata, f.path, nil, nil), nil
+}
+
+// whole returns the newest version that suits and has all its files, or nil. It does not search beyond a version from before
+// since that lacks files, or beyond an adoption, before which the same numbers may have meant other records.
+func (v *tableVersions) whole(since time.Time, suits func(*table.Table) bool) (*table.Table, error) {
+	for _, f := range v.files {
+		t, err := v.read(f)
+		if err == nil {
+			if t.Metadata().TableUUID() != v.newest.Metadata().TableUUID() {
+				break
+			}
+			if !suits(t) {
+				continue
+			}
+			err = v.checkSnapshot(t.CurrentSnapshot())
+		}
+		if !isTear(err) {
+			return t, err
+		}
+		v.tear = cmp.Or(v.tear, err)
+		if t != nil && t.Metadata().LastUpdatedMillis() < since.UnixMilli() {
+			break
+		}
+	}
+	return nil, nil
+}
+
+func (v *tableVersions) checkSnapshot(s *table.Snapshot) error {
+	if s == nil {
+		return nil
+	}
+	name, content, err := v.fetch(s.ManifestList)
+	if err != nil {
+		return err
+	}
+	manifests, err := iceberg.ReadManifestList(content)
+	if err != nil {
+		return unreadable(name, err)
+	}
+	for _, m := range manifests {
+		if _, known := v.manifests[m.FilePath()]; !known {
+			v.manifests[m.FilePath()] = v.checkManifest(m)
+		}
+		if err := v.manifests[m.FilePath()]; err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *tableVersions) checkManifest(m iceberg.ManifestFile) error {
+	name, content, err := v.fetch(m.FilePath())
+	if err != nil {
+		return err
+	}
+	entries, err := iceberg.ReadManifest(m, content, true)
+	if err != nil {
+		return unreadable(name, err)
+	}
+	for _, e := range entries {
+		path, err := v.rebase(e.DataFile().FilePath())
+		if err == nil {
+			err = v.present.check(path, e.DataFile().FileSizeBytes())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fetch reads a whole file, so that a failure of the storage is never taken for a file that cannot be parsed.
+func (v *tableVersions) fetch(original string) (name string, content *bytes.Reader, err error) {
+	if name, err = v.rebase(original); err != nil {
+		return "", nil, err
+	}
+	b, err := v.from.ReadFile(name)
+	return name, bytes.NewReader(b), err
+}
