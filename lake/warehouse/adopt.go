@@ -41,7 +41,7 @@ func (s *Survey) Adopt(ctx context.Context, progress func(table string)) (change
 		return false, err
 	}
 	for _, v := range s.versions { // a copied hint may name a version before a gap, and so hide all later ones
-		if err := s.catalog.open(ctx).WriteFile(s.catalog.hintPath(v.id()), []byte(strconv.Itoa(v.files[0].number))); err != nil {
+		if err := s.renewHint(ctx, v); err != nil {
 			return false, err
 		}
 	}
@@ -190,6 +190,18 @@ func (s *Survey) publish(ctx context.Context, t *tables.Table, metadata table.Me
 	if highest >= next.number || errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s has changed meanwhile: stop the exporter and whatever copies to this lake, and adopt it again", v.location())
 	}
+	if err != nil {
+		return err
+	}
 	v.files = []versionFile{next}
-	return err
+	return s.renewHint(ctx, v)
+}
+
+// renewHint makes the hint name the newest version. It removes the old hint first, which may be a hard link to the original's.
+func (s *Survey) renewHint(ctx context.Context, v *tableVersions) error {
+	hint := s.catalog.hintPath(v.id())
+	if err := s.Lake().Remove(ctx, hint); err != nil {
+		return err
+	}
+	return s.catalog.open(ctx).WriteFile(hint, []byte(strconv.Itoa(v.files[0].number)))
 }

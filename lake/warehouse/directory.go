@@ -80,14 +80,6 @@ func (syncedFS) createNew(name string, content []byte) error {
 	return atomicfile.SyncDir(dir)
 }
 
-// WriteFile makes a new file instead of changing the old one, which may be a hard link that a copy of the lake shares.
-func (s syncedFS) WriteFile(name string, content []byte) error {
-	if err := s.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return s.LocalFS.WriteFile(name, content)
-}
-
 func (s syncedFS) stream(name string) (io.ReadCloser, error) { return s.Open(name) }
 
 func (s syncedFS) list(dir, prefix string) (names []string, err error) {
