@@ -42,8 +42,8 @@ func rowsThrough(content []byte, through uint64) (*parquet.File, error) {
 	}
 	globalSeq, _ := in.Schema().Lookup("global_seq")
 	var b bytes.Buffer
-	out := parquet.NewWriter(&b, in.Schema(), parquet.Compression(&parquet.Zstd))
-	rows := parquet.NewReader(in)
+	out := parquet.NewGenericWriter[any](&b, in.Schema(), parquet.Compression(&parquet.Zstd))
+	rows := parquet.MultiRowGroup(in.RowGroups()...).Rows()
 	defer rows.Close()
 	_, err = parquet.CopyRows(parquet.RowWriterFunc(func(some []parquet.Row) (int, error) {
 		for i, row := range some {

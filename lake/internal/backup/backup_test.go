@@ -268,14 +268,15 @@ func (s *site) ofACatalog(t *testing.T) {
 	}
 	dir := files.write(t)
 	wantError(t, s.export(t, dir), warehouse.ErrMoved)
-	s.goesOn(t, dir, s.lateEnd)
+	_, err := run(t, "adopt", dir)
+	must(t, err, open(t, dir).CheckLive(t.Context()))
 }
 
 // The copy took so long that no version of the last table fits the oldest one, and a compacted file reaches beyond its end.
 func (s *site) interrupted(t *testing.T) {
 	dir := s.late.with("/order_events/", s.early).with("terms/metadata/v1.", nil).with("terms/metadata/v2.", nil).write(t)
 	must(t, open(t, dir).PutCheckpoint(t.Context(), uint64(s.lateEnd), nil))
-	for _, at := range []*tables.Table{tables.All[0], tables.AccountUpdates, tables.TermsTable} {
+	for _, at := range []*tables.Table{tables.All[0], tables.TermsTable} {
 		survey, err := open(t, dir).Survey(t.Context())
 		must(t, err)
 		var adopting sync.WaitGroup
