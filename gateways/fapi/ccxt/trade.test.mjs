@@ -118,7 +118,7 @@ test('a loss is stopped', async () => {
   assert.deepEqual(await x.fetchOpenOrders(s, undefined, undefined, { trigger: true }), [])
   // The market moves, and one of these prices comes.
   const both = []
-  for (const triggerPrice of [last + 2, last - 2]) {
+  for (const triggerPrice of [last + 1, last - 1]) {
     const side = triggerPrice > last ? 'buy' : 'sell'
     try { both.push(await x.createOrder(s, 'market', side, 1, undefined, { triggerPrice })) } catch (e) { assert.ok(e instanceof ccxt.InvalidOrder) } // it has come already
   }
