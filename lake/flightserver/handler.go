@@ -132,7 +132,7 @@ func (h *handler) fail(err error) error {
 		code, err = codes.DeadlineExceeded, errTimeout
 	case errors.Is(err, context.Canceled):
 		code = codes.Canceled
-	case errors.Is(err, query.ErrMemory), errors.Is(err, query.ErrSpill):
+	case errors.Is(err, query.ErrMemory), errors.Is(err, query.ErrSpill), errors.Is(err, query.ErrTooLarge):
 		code = codes.ResourceExhausted
 	}
 	h.config.Log.Debug("a statement failed", "error", err)

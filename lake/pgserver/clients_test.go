@@ -42,13 +42,13 @@ func codeOf(err error) string {
 func testPsql(t *testing.T, e *query.Engine) {
 	_, address := serve(t, e, Config{})
 	for command, want := range map[string]string{
-		`\d`: "public | trades", `\dt`: "public | trading_states     | table", `\dv`: "Did not find any relations", `\d trades`: "price                 | numeric(38,1)",
+		`\d`: "public | trades", `\dt`: "public | trading_states     | table", `\dv`: "orders", `\d trades`: "price                 | numeric(38,1)",
 		`\d+ trades`: "timestamp with time zone", `\l`: databaseName, `\dn`: "public", `\df`: "bars", `\du`: databaseName, `\dx`: "0 rows", `\dp`: "trades",
 		`\d nothing`: `Did not find any relation named "nothing"`, `\conninfo`: "reader", `\encoding`: "UTF8",
 		`SELECT count(*) FROM public.trades`: "(1 row)", `SELECT 1; SELECT 2`: "2", `BEGIN; SELECT 1; COMMIT`: "COMMIT",
 		`SELECT * FROM trades_`: "HINT", `DELETE FROM trades`: "the exchange's history is only read",
 		`\copy (SELECT 1) TO STDOUT CSV`: `\g FILE`,
-		`SET timezone = 'Asia/Shanghai'`: "timezone stays UTC", `SELECT * FROM bars('1 hour') ORDER BY volume LIMIT 1`: "vwap",
+		`SET datestyle = 'German'`:       "datestyle stays ISO", `SELECT * FROM bars('1 hour') ORDER BY volume LIMIT 1`: "vwap",
 	} {
 		out, _ := psql(t, t.Context(), url(address), command).CombinedOutput() // some commands must fail
 		if !strings.Contains(string(out), want) {

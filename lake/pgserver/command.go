@@ -83,7 +83,7 @@ func (c *session) commandOf(tokens []sqltext.Token) (*command, error) {
 }
 
 func (c *session) transaction(tag string, state byte) *command {
-	return &command{tag: tag, ends: tag == "ROLLBACK", run: func() error { c.state = state; return nil }}
+	return &command{tag: tag, ends: tag == "ROLLBACK", run: func() error { c.enter(state, false); return nil }}
 }
 
 // commit ends a transaction. One that has failed is rolled back.
@@ -93,7 +93,7 @@ func (c *session) commit() *command {
 		if k.tag = "COMMIT"; c.state == failed {
 			k.tag = "ROLLBACK"
 		}
-		c.state = idle
+		c.enter(idle, c.state != failed)
 		return nil
 	}
 	return k
@@ -101,7 +101,8 @@ func (c *session) commit() *command {
 
 // set parses the tokens after SET: SESSION or LOCAL, a name, TO or =, and a value.
 func (c *session) set(tokens []sqltext.Token) (*command, error) {
-	if len(tokens) > 0 && (tokens[0].Is("session") || tokens[0].Is("local")) {
+	local := len(tokens) > 0 && tokens[0].Is("local")
+	if local || len(tokens) > 0 && tokens[0].Is("session") {
 		tokens = tokens[1:]
 	}
 	nothing := &command{tag: "SET"}
@@ -119,6 +120,9 @@ func (c *session) set(tokens []sqltext.Token) (*command, error) {
 	}
 	if len(value) > 0 && (value[0].Is("=") || value[0].Is("to")) {
 		value = value[1:]
+	}
+	if strings.EqualFold(name, "timezone") {
+		return &command{tag: "SET", run: func() error { return c.settings.setFor(local, name, zoneText(value)) }}, nil
 	}
 	var parts []string
 	for _, t := range value {

@@ -95,11 +95,7 @@ func textEncoder(t *query.Type) encoder {
 		return func(b []byte, v *query.Vector, row int) []byte { return strconv.AppendInt(b, read(v, row), 10) }
 	}
 	if read := micros(t.ID); read != nil {
-		layout := "2006-01-02 15:04:05.999999"
-		if t.ID == bindings.TypeTimestampTZ {
-			layout += "-07"
-		}
-		return func(b []byte, v *query.Vector, row int) []byte { return appendTime(b, read(v, row), layout) }
+		return func(b []byte, v *query.Vector, row int) []byte { return appendTime(b, read(v, row), t) }
 	}
 	switch t.ID {
 	case bindings.TypeBoolean:
@@ -150,14 +146,24 @@ func textEncoder(t *query.Type) encoder {
 
 const secondsPerDay = 24 * 60 * 60
 
-func appendTime(b []byte, micros int64, layout string) []byte {
+func appendTime(b []byte, micros int64, t *query.Type) []byte {
 	switch micros {
 	case math.MaxInt64:
 		return append(b, "infinity"...)
 	case -math.MaxInt64:
 		return append(b, "-infinity"...)
 	}
-	return time.UnixMicro(micros).UTC().AppendFormat(b, layout)
+	const layout = "2006-01-02 15:04:05.999999"
+	local := time.UnixMicro(micros).In(t.Zone())
+	switch _, offset := local.Zone(); {
+	case t.ID != bindings.TypeTimestampTZ:
+		return local.AppendFormat(b, layout)
+	case offset%3600 == 0:
+		return local.AppendFormat(b, layout+"-07")
+	case offset%60 == 0:
+		return local.AppendFormat(b, layout+"-07:00")
+	}
+	return local.AppendFormat(b, layout+"-07:00:00")
 }
 
 func appendFloat(b []byte, f float64, bits int) []byte {

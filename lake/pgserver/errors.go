@@ -98,6 +98,8 @@ func failureOf(err error) *failure {
 		return &failure{code: outOfMemory, message: query.ErrMemory.Error()}
 	case errors.Is(err, query.ErrSpill):
 		return &failure{code: diskFull, message: query.ErrSpill.Error()}
+	case errors.Is(err, query.ErrTooLarge):
+		return &failure{code: diskFull, message: err.Error()}
 	case !errors.As(err, &database):
 		return &failure{code: internalError, message: err.Error()}
 	}

@@ -106,12 +106,14 @@ func (c *session) login(m *pgproto3.StartupMessage) error {
 	if name := m.Parameters["database"]; name != databaseName && name != c.user && name != "" {
 		return &failure{code: invalidCatalogName, message: "there is no database " + quoteName(name), hint: "The only one is " + databaseName + "."}
 	}
-	c.settings = newSettings(c.server.config)
+	c.settings = newSettings(c.server.config, c.server.engine.Zone)
 	for name, value := range startupSettings(m.Parameters) {
 		if err := c.settings.set(name, value); err != nil {
 			return err
 		}
 	}
+	z := &c.settings.zones
+	z.login, z.reported = z.now, z.now
 	if !c.server.add(c) {
 		return &failure{code: tooManyConnections, message: "there are too many connections", hint: "Close some, or raise the limit of the server."}
 	}

@@ -159,6 +159,9 @@ func (p *portal) start() (err error) {
 	if p.conn, err = p.session.engine(); err != nil {
 		return err
 	}
+	if err := p.conn.SetZone(p.ctx, p.session.settings.zones.now); err != nil {
+		return err
+	}
 	if p.result, err = p.conn.Run(p.ctx, p.of.query, p.values); err != nil {
 		return err
 	}

@@ -114,6 +114,7 @@ func TestServer(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *query.Engine){
 		"sessions": testSessions, "recordings": testRecordings, "psql": testPsql, "types": testTypes, "parameters": testParameters, "errors": testErrors,
 		"bounds": testBounds, "idle": testIdle, "cursors": testCursors, "cursors of SQL": testCursorsOfSQL, "access": testAccess, "prepared statements": testPreparedStatements,
+		"zones": testZones, "values of Go": testValuesOfGo,
 		"panic": testPanic, "hostile texts": testHostileTexts, "no descriptors": testNoDescriptors, "silent strangers": testSilentStrangers, "long login": testLongLogin, "answers without sync": testAnswersWithoutSync,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, e) })

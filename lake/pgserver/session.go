@@ -138,6 +138,7 @@ func (c *session) fatal(err error) {
 
 func (c *session) ready() error {
 	_ = c.conn.SetWriteDeadline(time.Time{}) // a canceled statement may have left a deadline
+	c.reportZone()
 	c.backend.Send(&pgproto3.ReadyForQuery{TxStatus: c.state})
 	return c.backend.Flush()
 }

@@ -22,12 +22,13 @@ var reportedSettings = []string{
 	"is_superuser", "server_encoding", "server_version", "session_authorization", "standard_conforming_strings", "TimeZone",
 }
 
-// settings are what SHOW shows and SET changes. Only statement_timeout has an effect. The
+// settings are what SHOW shows and SET changes. Only statement_timeout and timezone have an effect. The
 // others exist because clients expect them.
 type settings struct {
 	config  Config
 	values  map[string]string // by their names in lower case
 	timeout time.Duration
+	zones   zones
 }
 
 var defaultSettings = map[string]string{
@@ -42,12 +43,14 @@ var defaultSettings = map[string]string{
 // fixedSettings cannot be changed, because values are always sent in these formats.
 var fixedSettings = map[string]string{
 	"client_encoding": "Clients must use UTF8.", "datestyle": "Dates are written as ISO 8601.",
-	"intervalstyle": "", "server_version": "", "server_version_num": "", "timezone": "Times are shown in UTC: use AT TIME ZONE.",
+	"intervalstyle": "", "server_version": "", "server_version_num": "",
 	"standard_conforming_strings": "", "transaction_read_only": "", "default_transaction_read_only": "",
 }
 
-func newSettings(c Config) *settings {
-	s := &settings{config: c, values: maps.Clone(defaultSettings)}
+func newSettings(c Config, zone func(name string) (*time.Location, error)) *settings {
+	s := &settings{config: c, values: maps.Clone(defaultSettings), zones: zones{named: zone}}
+	s.zones.login, _ = zone("") // the default never fails
+	s.setZone(s.zones.login)
 	s.setTimeout(c.StatementTimeout)
 	return s
 }
@@ -65,7 +68,7 @@ func (s *settings) get(name string) string { return s.values[strings.ToLower(nam
 func (s *settings) names() []string { return slices.Sorted(maps.Keys(s.values)) }
 
 // set changes a setting. Fixed settings keep their value without an error, because nearly
-// every client sets its time zone and date style when it connects, and then reads them
+// every client sets its date style when it connects, and then reads it
 // back.
 func (s *settings) set(name, value string) error {
 	name = strings.ToLower(name)
@@ -75,6 +78,14 @@ func (s *settings) set(name, value string) error {
 			return &failure{code: invalidValue, message: "statement_timeout can not be " + quoteName(value), hint: "Give milliseconds, or a text such as '30s' or '5min'."}
 		}
 		s.setTimeout(d)
+		return nil
+	}
+	if name == "timezone" {
+		z, err := s.zones.parse(value)
+		if err != nil {
+			return &failure{code: invalidValue, message: err.Error()}
+		}
+		s.setZone(z)
 		return nil
 	}
 	if name == "client_encoding" {
@@ -95,6 +106,9 @@ func (s *settings) reset(name string) {
 	case name == "all":
 		s.values = maps.Clone(defaultSettings)
 		s.setTimeout(s.config.StatementTimeout)
+		s.setZone(s.zones.login)
+	case name == "timezone", name == "time": // RESET TIME ZONE
+		s.setZone(s.zones.login)
 	case name == "statement_timeout":
 		s.setTimeout(s.config.StatementTimeout)
 	case ok:

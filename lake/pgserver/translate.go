@@ -1,6 +1,7 @@
 package pgserver
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 
@@ -174,7 +175,10 @@ func (t *translator) function(name string) bool {
 		}
 		return true
 	case name == "set_config" && argument.Kind == sqltext.String && t.peek(4).Kind == sqltext.String:
-		_ = t.settings.set(plain(argument), plain(t.peek(4))) // settings that can not be changed keep their value
+		if err := t.settings.setFor(t.peek(6).Is("true"), plain(argument), plain(t.peek(4))); err != nil {
+			t.put(t.call(), "error("+literal(err.Error())+")")
+			return true
+		}
 		t.put(t.call(), literal(t.settings.get(plain(argument))))
 		return true
 	case name == "pg_backend_pid":
@@ -252,11 +256,37 @@ func (t *translator) array() bool {
 	if before := len(t.out) - 2; before < 0 || !t.out[before].Is("any") && !t.out[before].Is("all") {
 		return false
 	}
+	if t.membership() {
+		return true
+	}
 	list, err := listText(t.types, pgtype.TextArrayOID, pgtype.TextFormatCode, []byte(plain(t.peek(0))))
 	if err == nil {
 		t.put(1, literal(*list)+"::VARCHAR[]")
 	}
 	return err == nil
+}
+
+// membership turns "= ANY('{1,2}')" into "IN ('1', '2')", and "<> ALL" into "NOT IN". There the elements take the type
+// of the left side.
+func (t *translator) membership() bool {
+	at := len(t.out) - 3
+	if at < 0 || !t.peek(1).Is(")") {
+		return false
+	}
+	in := map[string]string{"=any": "IN", "<>all": "NOT IN", "!=all": "NOT IN"}[t.out[at].Text+t.out[at+1].Name()]
+	elements, err := elementTexts(t.types, pgtype.TextArrayOID, pgtype.TextFormatCode, []byte(plain(t.peek(0))))
+	if in == "" || err != nil {
+		return false
+	}
+	each := make([]string, len(elements))
+	for i, e := range elements {
+		if each[i] = "NULL"; e != nil {
+			each[i] = literal(*e)
+		}
+	}
+	t.out[at].Space, t.out[at].Text, t.out[at+1] = " ", in, sqltext.Token{}
+	t.put(1, cmp.Or(strings.Join(each, ", "), "SELECT NULL WHERE false"))
+	return true
 }
 
 // cast translates casts to types such as regclass, which convert between the names and

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -14,7 +15,7 @@ import (
 
 // translating returns a session that can only translate statements.
 func translating() *session {
-	return &session{user: "o'hara", settings: newSettings(Config{}.withDefaults()), types: pgtype.NewMap(), server: &Server{catalog: &catalog{
+	return &session{user: "o'hara", settings: newSettings(Config{}.withDefaults(), time.LoadLocation), types: pgtype.NewMap(), server: &Server{catalog: &catalog{
 		names: map[string]string{
 			"pg_class": "postgres.pg_class", "relations": "postgres.relations", "regclass_of": "postgres.regclass_of", "regclass_name": "postgres.regclass_name",
 			"format_type": "postgres.format_type", "information_tables": "postgres.information_tables",
@@ -42,7 +43,7 @@ func TestTranslate(t *testing.T) {
 		"SELECT x COLLATE nocase":                                             "SELECT x COLLATE nocase",
 		"SELECT 'a.b'::regclass, (c.oid)::pg_catalog.regclass::text":          "SELECT postgres.regclass_of('a.b'), postgres.regclass_name((c.oid))::text",
 		"SELECT f(a, (b))::regclass, x::pg_catalog.int4":                      "SELECT postgres.regclass_name(f(a, (b))), x::int4",
-		"SELECT x = ANY ('{a,b}')":                                            `SELECT x = ANY ('["a", "b"]'::VARCHAR[])`,
+		"SELECT x = ANY ('{a,b}')":                                            `SELECT x IN ('a', 'b')`,
 		"SELECT '{a,\"b c\"}'::text[]":                                        `SELECT '["a", "b c"]'::text[]`,
 		"SELECT current_user, session_user AS user, t.user":                   "SELECT 'o''hara', 'o''hara' AS user, t.user",
 		"SELECT current_setting('server_version_num')::int":                   "SELECT '140000'::int",

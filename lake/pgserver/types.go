@@ -169,8 +169,8 @@ func blobText(b []byte) string {
 
 // listText returns an array in the syntax of DuckDB's lists.
 func listText(types *pgtype.Map, oid uint32, format int16, b []byte) (*string, error) {
-	var elements []*string
-	if err := types.Scan(oid, format, b, &elements); err != nil {
+	elements, err := elementTexts(types, oid, format, b)
+	if err != nil {
 		return nil, err
 	}
 	quoted := make([]string, len(elements))
@@ -181,6 +181,26 @@ func listText(types *pgtype.Map, oid uint32, format int16, b []byte) (*string, e
 	}
 	text := "[" + strings.Join(quoted, ", ") + "]"
 	return &text, nil
+}
+
+// elementTexts returns the elements of an array as parameterText does.
+func elementTexts(types *pgtype.Map, oid uint32, format int16, b []byte) (texts []*string, err error) {
+	if format == pgtype.TextFormatCode {
+		err = types.Scan(oid, format, b, &texts)
+		return texts, err
+	}
+	var elements [][]byte // in binary, all arrays have the same frame
+	if err := types.Scan(pgtype.ByteaArrayOID, format, b, &elements); err != nil {
+		return nil, err
+	}
+	array, _ := types.TypeForOID(oid)
+	texts = make([]*string, len(elements))
+	for i, e := range elements {
+		if texts[i], err = parameterText(types, array.Codec.(*pgtype.ArrayCodec).ElementType.OID, format, e); err != nil {
+			return nil, err
+		}
+	}
+	return texts, nil
 }
 
 // appendRows appends rows of a result as DataRow messages. There is one encoder for each

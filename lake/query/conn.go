@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -54,7 +55,7 @@ func (e *Engine) Connect() (*Conn, error) {
 	if bindings.Connect(e.native, &c.conn) == bindings.StateError {
 		return nil, errors.New("DuckDB opens no more connections")
 	}
-	c.window = window{engine: e, exec: c.execute}
+	c.window = window{engine: e, key: rand.Text(), zone: e.zone, exec: c.execute, text: c.queryText}
 	return c, nil
 }
 
@@ -73,6 +74,35 @@ func (c *Conn) execute(ctx context.Context, statement string) error {
 		}
 		return nil
 	})
+}
+
+// stream starts one of the engine's own queries, without checking it.
+func (c *Conn) stream(ctx context.Context, query string, args ...*string) (*Result, error) {
+	r := &Result{conn: c, ctx: ctx}
+	return r.started(c.interruptible(ctx, func() error {
+		var p bindings.PreparedStatement
+		defer bindings.DestroyPrepare(&p)
+		if bindings.Prepare(c.conn, query, &p) == bindings.StateError {
+			return newError(bindings.PrepareError(p))
+		}
+		return r.start(p, args)
+	}))
+}
+
+// queryText is window.text.
+func (c *Conn) queryText(ctx context.Context, query, argument string) (text string, err error) {
+	r, err := c.stream(ctx, query, &argument)
+	if err != nil {
+		return "", err
+	}
+	defer r.Close()
+	for { // to the end, or Close would interrupt the transaction
+		vectors, rows, err := r.Next()
+		if err != nil || rows == 0 {
+			return text, err
+		}
+		text = string(vectors[0].Bytes(0))
+	}
 }
 
 // interruptible calls DuckDB and interrupts the call when ctx ends.

@@ -2,16 +2,15 @@ package query
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/parquet-go/parquet-go"
@@ -40,11 +39,12 @@ const (
 type cut struct {
 	complete uint64 // rows up to this number come from the lake, later ones from the shards
 	through  uint64
-	loaded   time.Time                  // when the list of the lake's files was loaded
-	lake     map[*tables.Table][]string // paths
+	loaded   time.Time // when the list of the lake's files was loaded
+	lake     map[*tables.Table][]warehouse.File
 	live     []*ownFile
-	copies   []*ownFile
-	decimals int // the most decimals that any instrument's prices have
+	money    map[*tables.Table]int // decimals of the stored sums of money
+	facts    *facts
+	days     settledDays
 	users    int // connections, sessions and the engine itself; guarded by the engine's mutex
 }
 
@@ -54,8 +54,11 @@ type lakeState struct {
 	loaded   time.Time
 	checked  time.Time // when metadata was last confirmed as the newest
 	complete uint64
-	last     string // identifies the last record up to which the lake is complete
-	files    map[*tables.Table][]string
+	last     string                             // identifies the last record up to which the lake is complete
+	files    map[*tables.Table][]warehouse.File // oldest first
+	money    map[*tables.Table]int              // of the tables that have files
+	facts    *facts
+	read     map[string]*facts // of the files that learn had to read, by URL
 }
 
 // live holds what was read from the shards.
@@ -65,10 +68,12 @@ type live struct {
 	batch    tables.Batch
 	files    []*ownFile
 	made     int
+	money    int
+	facts    *facts // of all that the follower has yielded
 }
 
-// ownFile is a file that the engine has written: rows of one table from the shards, or a
-// copy of one of the lake's files. The engine's mutex guards users and old.
+// ownFile is a file that the engine has written, with rows of one table from the shards.
+// The engine's mutex guards users and old.
 type ownFile struct {
 	table *tables.Table
 	path  string
@@ -100,7 +105,7 @@ func (e *Engine) take(ctx context.Context) (*cut, error) {
 		return nil, err
 	}
 	next := &cut{complete: e.lake.complete, through: e.lake.complete, loaded: e.lake.loaded, lake: e.lake.files,
-		live: slices.Clone(e.live.files), copies: slices.Collect(maps.Values(e.copies))}
+		live: slices.Clone(e.live.files)}
 	if e.live.follower != nil {
 		next.through = e.live.follower.Through()
 	}
@@ -112,16 +117,10 @@ func (e *Engine) take(ctx context.Context) (*cut, error) {
 		return now, nil
 	}
 	e.mu.Unlock()
-	var err error
-	if next.decimals, err = e.priceDecimals(ctx, next); err != nil {
-		if ctx.Err() != nil {
-			return nil, err
-		}
-		next.decimals = tables.PriceDecimals // the table of terms is damaged; queries of that table report it
-	}
+	e.describe(next)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, f := range next.own() {
+	for _, f := range next.live {
 		f.users++
 	}
 	if now != nil {
@@ -130,6 +129,21 @@ func (e *Engine) take(ctx context.Context) (*cut, error) {
 	next.users = 2 // the engine and the caller
 	e.now = next
 	return next, nil
+}
+
+// describe gives a new cut what is known of the lake and of the records after it.
+func (e *Engine) describe(c *cut) {
+	c.facts, c.money = newFacts(), make(map[*tables.Table]int)
+	c.facts.add(e.lake.facts)
+	c.facts.add(e.live.facts)
+	c.days = c.facts.settledThrough(c.through)
+	for _, t := range tables.All {
+		money, stored := e.lake.money[t]
+		if !stored {
+			money = e.live.money
+		}
+		c.money[t] = money
+	}
 }
 
 func (e *Engine) release(c *cut) {
@@ -143,14 +157,11 @@ func (e *Engine) drop(c *cut) {
 	if c.users--; c.users > 0 {
 		return
 	}
-	for _, f := range c.own() {
+	for _, f := range c.live {
 		f.users--
 		e.removeUnused(f)
 	}
 }
-
-// own returns the files of the cut that the engine has written.
-func (c *cut) own() []*ownFile { return slices.Concat(c.live, c.copies) }
 
 // removeUnused removes a file if no cut needs it and none will. The caller holds mu.
 func (e *Engine) removeUnused(f *ownFile) {
@@ -186,7 +197,7 @@ func (e *Engine) refreshLake(ctx context.Context) error {
 	if e.Lake == nil {
 		return nil
 	}
-	if _, local := localPath(e.Lake.Root()); !local && e.Client != nil && time.Since(e.lake.checked) < remoteFor {
+	if e.remote && e.Client != nil && time.Since(e.lake.checked) < remoteFor {
 		return nil
 	}
 	began := time.Now()
@@ -203,7 +214,8 @@ func (e *Engine) refreshLake(ctx context.Context) error {
 		e.lake.checked = began
 		return nil
 	}
-	state := lakeState{metadata: t.MetadataLocation(), loaded: time.Now(), checked: began, files: make(map[*tables.Table][]string)}
+	state := lakeState{metadata: t.MetadataLocation(), loaded: time.Now(), checked: began}
+	state.files, state.money = make(map[*tables.Table][]warehouse.File), make(map[*tables.Table]int)
 	now, loaded, err := e.Lake.Contents(ctx, t)
 	if err != nil {
 		return err
@@ -222,26 +234,23 @@ func (e *Engine) refreshLake(ctx context.Context) error {
 	if err := listing.Wait(); err != nil {
 		return err
 	}
-	remote := make(map[string]warehouse.File) // by the path of the local copy
 	for i, table := range tables.All {
-		for _, f := range files[i] {
-			path, local := localPath(f.Path)
-			if !local {
-				path = e.copyPath(&f)
-				remote[path] = f
-			}
-			state.files[table] = append(state.files[table], path)
+		if len(files[i]) == 0 {
+			continue
+		}
+		slices.SortStableFunc(files[i], func(a, b warehouse.File) int { return cmp.Compare(a.First, b.First) })
+		state.files[table] = files[i]
+		if state.money[table], err = warehouse.Money(loaded[i]); err != nil {
+			return err
 		}
 	}
-	if err := e.fetch(ctx, remote); err != nil {
+	if err := e.learn(ctx, &state); err != nil {
 		return err
 	}
 	e.lake = state
+	e.dropCopies()
 	return nil
 }
-
-// ErrTooLarge means that the files of a remote lake take more than Config.CopyBytes.
-var ErrTooLarge = errors.New("the lake is too large to be queried from here")
 
 // localPath returns the path of a file URL. It returns false for other URLs.
 func localPath(location string) (string, bool) {
@@ -252,61 +261,11 @@ func localPath(location string) (string, bool) {
 	return u.Path, true
 }
 
-// copyPath returns the path of the local copy of one of the lake's files.
-func (e *Engine) copyPath(f *warehouse.File) string {
-	return filepath.Join(e.dir, strings.ReplaceAll(strings.TrimPrefix(f.Path, e.Lake.Root()+"/"), "/", "+"))
-}
-
-// fetch copies the files of a remote lake to this machine, unless the copy exists, and
-// retires all other copies. The keys of files are the paths of the copies.
-func (e *Engine) fetch(ctx context.Context, files map[string]warehouse.File) error {
-	var total, missing, fetched int64
-	for path, f := range files {
-		total += f.Bytes
-		if e.copies[path] == nil {
-			missing += f.Bytes
-		}
-	}
-	if total > e.CopyBytes {
-		return fmt.Errorf("%w: its files have %.2f GB, and copies of them may take %.2f GB: allow more with --copies, or use an engine that reads S3 directly", ErrTooLarge, float64(total)/1e9, float64(e.CopyBytes)/1e9)
-	}
-	e.mu.Lock()
-	for path, f := range e.copies {
-		if _, needed := files[path]; !needed {
-			f.old = true
-			e.removeUnused(f)
-			delete(e.copies, path)
-		}
-	}
-	e.mu.Unlock()
-	for path, f := range files {
-		if e.copies[path] != nil {
-			continue
-		}
-		e.Progress("fetching the lake's files: %.1f of %.1f MB", float64(fetched)/1e6, float64(missing)/1e6)
-		b, err := e.Lake.ReadFile(ctx, f)
-		if err != nil {
-			return err
-		}
-		if err := os.WriteFile(path, b, 0o600); err != nil {
-			return err
-		}
-		e.copies[path] = &ownFile{path: path, bytes: f.Bytes}
-		e.files.Add(float64(f.Bytes))
-		fetched += f.Bytes
-	}
-	return nil
-}
-
 // terms is the lake's history.Terms.
-func (e *Engine) terms(_ context.Context, yield func(*record.Record) error) error {
-	for _, path := range e.lake.files[tables.TermsTable] {
-		content, err := os.ReadFile(path)
-		if err != nil {
+func (e *Engine) terms(ctx context.Context, yield func(*record.Record) error) error {
+	for _, f := range e.lake.files[tables.TermsTable] {
+		if err := e.readRecords(ctx, tables.TermsTable, &f, yield); err != nil {
 			return err
-		}
-		if err := tables.TermsTable.Read(bytes.NewReader(content), int64(len(content)), yield); err != nil {
-			return fmt.Errorf("%s: %w", path, err)
 		}
 	}
 	return nil
@@ -325,7 +284,7 @@ func (e *Engine) refreshLive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		l.follower = follower
+		l.follower, l.facts = follower, newFacts()
 		e.retire(func(*ownFile) bool { return true })
 	}
 	e.retire(func(f *ownFile) bool { return f.last <= e.lake.complete })
@@ -335,6 +294,9 @@ func (e *Engine) refreshLive(ctx context.Context) error {
 	var writing error
 	_, err := l.follower.Read(ctx, func(t streams.Transactions) error {
 		l.batch.Add(t.Records, t.Voids)
+		for _, r := range t.Records[t.Voids:] {
+			l.facts.addRecord(r)
+		}
 		if l.batch.Records < liveBatchRecords {
 			return nil
 		}
@@ -444,6 +406,7 @@ func (e *Engine) writeLive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	l.money = money
 	for _, t := range tables.All {
 		if !l.batch.Has(t) {
 			continue

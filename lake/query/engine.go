@@ -4,12 +4,15 @@
 //
 // Every statement sees all tables at the same global sequence number, the newest when the
 // statement begins. The lake's files never change. The engine writes newer records from
-// the shards to files of the same format. DuckDB reads both.
+// the shards to files of the same format. DuckDB reads both. Of a lake in a bucket, a statement
+// fetches only the files that its conditions leave; see window.begin and scanFunction.
 package query
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"database/sql/driver"
 	"errors"
@@ -19,12 +22,15 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
 	"github.com/duckdb/duckdb-go/v2"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/countinghouse/countinghouse/lake/metrics"
+	"github.com/countinghouse/countinghouse/lake/query/internal/filecache"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -43,8 +49,10 @@ type Config struct {
 	// SpillBytes bounds what queries spill to Dir; default 10 GiB.
 	SpillBytes int64
 	// CopyBytes bounds the local copies of a remote lake's files in Dir; default 10 GiB.
-	// A larger lake cannot be queried.
+	// The lake may be larger.
 	CopyBytes int64
+	// TimeZone is the IANA name of the time zone with which connections begin; default UTC.
+	TimeZone string
 	// Threads is the number of threads for queries; default: the number of processors.
 	Threads int
 	// Progress, if set, is called during long work that precedes a query.
@@ -62,11 +70,18 @@ type Engine struct {
 	native  bindings.Database
 	bounded bool // boundMemory has succeeded
 
-	refreshing chan struct{}         // holds a token while a goroutine looks for new records; guards live, lake, copies
+	zone      *time.Location // of Config.TimeZone
+	zoneNames func() map[string]string
+	readings  sync.Map // the *reading of each window, by its key
+
+	remote   bool // the lake is in a bucket
+	copies   *filecache.Cache
+	fetching *semaphore.Weighted // of fetchBytesMax
+
+	refreshing chan struct{}         // holds a token while a goroutine looks for new records; guards live and lake
 	failure    atomic.Pointer[error] // of the last refresh that failed; see take
 	live       live
 	lake       lakeState
-	copies     map[string]*ownFile // local copies of a remote lake's files, by path
 	metrics    *metrics.Set
 	files      prometheus.Gauge
 
@@ -95,9 +110,15 @@ func Open(c Config) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("temporary files: %w: set TMPDIR to a directory where this user may create files", err)
 	}
-	e := &Engine{Config: c, dir: dir, lock: lock, refreshing: make(chan struct{}, 1), copies: make(map[string]*ownFile)}
+	e := &Engine{Config: c, dir: dir, lock: lock, refreshing: make(chan struct{}, 1), fetching: semaphore.NewWeighted(fetchBytesMax)}
+	e.zoneNames = sync.OnceValue(e.listZones)
+	if c.Lake != nil {
+		_, local := localPath(c.Lake.Root())
+		e.remote = !local
+	}
 	e.metrics = metrics.New("sql")
 	e.files = e.metrics.Gauge("files_bytes", "Bytes of copies of the lake's files, and of rows that came from the shards.")
+	e.copies = filecache.New(filecache.Config{BytesMax: c.CopyBytes, Patience: roomWait, Grown: e.files.Add})
 	if err := e.start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -130,6 +151,12 @@ func (e *Engine) start() error {
 	if err := e.boundDatabase(); err != nil {
 		return err
 	}
+	if e.zone, err = e.Zone(cmp.Or(e.TimeZone, "UTC")); err != nil {
+		return err
+	}
+	if err := e.defineFunctions(); err != nil {
+		return err
+	}
 	spill := filepath.Join(e.dir, "spill")
 	// Statements can reach only the data directories. They cannot write there, because
 	// sessions reject every statement that is not a query.
@@ -140,7 +167,8 @@ func (e *Engine) start() error {
 		}
 	}
 	settings := []string{
-		"SET autoinstall_known_extensions = false", "SET autoload_known_extensions = false", "SET TimeZone = 'UTC'",
+		"SET autoinstall_known_extensions = false", "SET autoload_known_extensions = false",
+		"SET GLOBAL TimeZone = " + quote(e.zone.String()), "SET allowed_configs = ['TimeZone', '" + freshTypes + "']", // users cannot run SET
 		"SET enable_progress_bar = true", "SET enable_progress_bar_print = false", // for Conn.Progress
 		fmt.Sprintf("SET memory_limit = '%dB'", int64(poolShare*float64(e.MemoryBytes))),
 		"SET temp_directory = " + quote(spill), fmt.Sprintf("SET max_temp_directory_size = '%dB'", e.SpillBytes),
@@ -194,7 +222,11 @@ func (e *Engine) Session(ctx context.Context) (*Session, error) {
 		_, err := conn.ExecContext(ctx, statement)
 		return err
 	}
-	return &Session{window: window{engine: e, exec: exec}, conn: conn}, nil
+	text := func(ctx context.Context, query, argument string) (s string, err error) {
+		err = conn.QueryRowContext(ctx, query, argument).Scan(&s)
+		return s, err
+	}
+	return &Session{window: window{engine: e, key: rand.Text(), zone: e.zone, exec: exec, text: text}, conn: conn}, nil
 }
 
 // Close ends the session.

@@ -5,6 +5,7 @@ import "C"
 
 import (
 	"errors"
+	"fmt"
 	"runtime/debug"
 	"strings"
 
@@ -65,10 +66,13 @@ func translated(err error) error {
 	if !errors.As(err, &database) {
 		return err
 	}
+	if _, why, found := strings.Cut(database.Msg, ErrTooLarge.Error()); found { // DuckDB keeps only the text of a scan's error
+		return fmt.Errorf("%w%s", ErrTooLarge, why)
+	}
 	switch m := database.Msg; {
 	case strings.Contains(m, "max_temp_directory_size"):
 		return ErrSpill
-	case strings.HasPrefix(m, "Out of Memory Error"), strings.Contains(m, "std::bad_alloc"):
+	case strings.HasPrefix(m, "Out of Memory Error"), strings.Contains(m, "std::bad_alloc"), strings.Contains(m, ErrMemory.Error()):
 		return ErrMemory
 	}
 	return err

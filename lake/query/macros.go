@@ -19,6 +19,7 @@ const constantPrefix = "constant_"
 type macro struct {
 	name       string
 	parameters []string
+	required   int             // the other parameters have defaults
 	begin      []sqltext.Token // up to its WITH
 	body       []sqltext.Token
 }
@@ -32,16 +33,35 @@ func parseMacro(statement string) *macro {
 		return nil
 	}
 	m := &macro{name: tokens[open-1].Name(), begin: tokens[:with], body: ownTables(tokens[with+1:])}
-	for _, t := range tokens[open+1 : with] {
-		if t.Is(")") {
-			break
-		}
-		if t.Kind == sqltext.Word {
-			m.parameters = append(m.parameters, t.Name())
+	for _, p := range arguments(tokens[open+1:]) {
+		m.parameters = append(m.parameters, p[0].Name())
+		if len(p) == 1 {
+			m.required++
 		}
 	}
 	return m
 }
+
+// arguments splits the tokens after an opening bracket at its commas. It returns nil if the bracket is not closed.
+func arguments(tokens []sqltext.Token) (each [][]sqltext.Token) {
+	begin, depth := 0, 0
+	for i, t := range tokens {
+		switch {
+		case t.Is("("):
+			depth++
+		case t.Is(")") && depth == 0:
+			return append(each, tokens[begin:i])
+		case t.Is(")"):
+			depth--
+		case t.Is(",") && depth == 0:
+			each, begin = append(each, tokens[begin:i]), i+1
+		}
+	}
+	return nil
+}
+
+// assigns reports whether a token stands between the name of an argument and its value.
+func assigns(t sqltext.Token) bool { return t.Is(":=") || t.Is("=>") }
 
 // ownTables qualifies the table names in a view, so that a query's own tables of the same names do not shadow them.
 func ownTables(body []sqltext.Token) []sqltext.Token {
@@ -80,16 +100,16 @@ func (m *macro) constant() string {
 	return sqltext.Join(begin) + " WITH" + sqltext.Join(m.body)
 }
 
-// definitions returns the statements that define the views of a script, and how many parameters each view has.
-func definitions(script []string) (statements []string, views map[string]int) {
-	views = make(map[string]int)
+// definitions returns the statements that define the views of a script, and the views with parameters by name.
+func definitions(script []string) (statements []string, views map[string]*macro) {
+	views = make(map[string]*macro)
 	for _, statement := range script {
 		m := parseMacro(statement)
 		if m == nil {
 			statements = append(statements, statement)
 			continue
 		}
-		views[m.name] = len(m.parameters)
+		views[m.name] = m
 		statements = append(statements, m.scoped(), m.constant())
 	}
 	return statements, views
@@ -98,11 +118,22 @@ func definitions(script []string) (statements []string, views map[string]int) {
 // chooseViews rewrites calls of views whose arguments are all constant to use the constant variant.
 func chooseViews(tokens []sqltext.Token) {
 	for i, t := range tokens {
-		n, known := viewParameters[t.Name()]
-		if known && i+1 < len(tokens) && tokens[i+1].Is("(") && (i == 0 || !tokens[i-1].Is(".")) && constants(tokens[i+2:]) == n {
+		m := viewAt(tokens, i)
+		if m == nil {
+			continue
+		}
+		if n := constants(tokens[i+2:]); m.required <= n && n <= len(m.parameters) {
 			tokens[i].Text = constantPrefix + t.Name()
 		}
 	}
+}
+
+// viewAt returns the view whose call begins at token i, or nil.
+func viewAt(tokens []sqltext.Token, i int) *macro {
+	if i+1 < len(tokens) && tokens[i+1].Is("(") && (i == 0 || !tokens[i-1].Is(".")) {
+		return viewMacros[tokens[i].Name()]
+	}
+	return nil
 }
 
 // constants returns the number of arguments before the closing bracket, or -1 if one may refer to a column.
@@ -129,9 +160,9 @@ func constants(tokens []sqltext.Token) int {
 }
 
 // constantWord reports whether the word at i is certainly not a column: it is a function, a type name next to its
-// value, or a unit as in interval 1 day.
+// value, the name of an argument, or a unit as in interval 1 day.
 func constantWord(tokens []sqltext.Token, i int) bool {
-	if i+1 < len(tokens) && (tokens[i+1].Is("(") || literal(tokens[i+1])) || tokens[i].Is("as") || tokens[i].Is("null") {
+	if i+1 < len(tokens) && (tokens[i+1].Is("(") || literal(tokens[i+1]) || assigns(tokens[i+1])) || slices.ContainsFunc([]string{"as", "null", "true", "false"}, tokens[i].Is) {
 		return true
 	}
 	return i > 0 && (literal(tokens[i-1]) || tokens[i-1].Is("as") || tokens[i-1].Is("::"))

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/countinghouse/countinghouse/lake/query/sqltext"
 )
 
 // WriteParquet writes the result of a query to a Parquet file and returns its number of
@@ -21,9 +23,19 @@ func (e *Engine) WriteParquet(ctx context.Context, query, path string) (rows int
 	if err := s.refresh(ctx); err != nil {
 		return 0, err
 	}
+	if len(query) <= TextBytesMax {
+		tokens := sqltext.Tokens(query)
+		chooseViews(tokens)
+		query = sqltext.Join(tokens)
+	}
 	if err := s.check(query); err != nil {
 		return 0, err
 	}
+	end, err := s.begin(ctx, query)
+	if err != nil {
+		return 0, err
+	}
+	defer end()
 	// DuckDB may write only to the engine's directory.
 	made := filepath.Join(e.dir, "answer.parquet")
 	defer os.Remove(made) //nolint:errcheck // it is gone if all went well

@@ -36,6 +36,11 @@ func (s *Session) Query(ctx context.Context, query string, args ...any) (*sql.Ro
 	if err := s.check(query); err != nil {
 		return nil, err
 	}
+	end, err := s.begin(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer end() // duckdb-go collects all rows at once
 	rows, err := s.conn.QueryContext(ctx, query, args...)
 	return rows, translated(err)
 }

@@ -303,7 +303,7 @@ func TestStatementsSpareABucket(t *testing.T) {
 			t.Fatal(err)
 		}
 		proxy.Plan("lake", s3test.Plan{})
-		got := one[int64](t, q, "select max(global_seq) from (select global_seq from order_events union all select global_seq from account_updates union all select global_seq from settlements)")
+		got := one[int64](t, q, "select max(global_seq) from (select global_seq from order_events union all select global_seq from account_updates union all select global_seq from settlements union all select global_seq from terms)")
 		if requests := proxy.Release("lake"); (requests > 0) != (i == 0) {
 			t.Errorf("query %d: %d requests to the bucket", i, requests)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/big"
 	"strings"
+	"time"
 	"unsafe"
 
 	bindings "github.com/duckdb/duckdb-go-bindings"
@@ -20,6 +21,16 @@ type Type struct {
 	Children []*Type
 
 	stored bindings.Type // storage type of a decimal or an enumeration
+	zone   *time.Location
+}
+
+func (t *Type) setZone(zone *time.Location) {
+	if t.ID == bindings.TypeTimestampTZ {
+		t.zone = zone
+	}
+	for _, child := range t.Children {
+		child.setZone(zone)
+	}
 }
 
 // String returns the type in SQL syntax.
@@ -99,6 +110,8 @@ type Result struct {
 	pending bindings.PendingResult
 	result  bindings.Result
 	chunk   bindings.DataChunk
+	cancel  func() // ends what the statement fetches; may be nil
+	end     func() // of window.begin; may be nil
 
 	rows        int   // in chunk
 	rowBytesMax int64 // estimated size of the longest row
@@ -113,6 +126,7 @@ func (r *Result) describe() error {
 		if err != nil {
 			return fmt.Errorf("column %s: %w", name, err)
 		}
+		t.setZone(r.conn.zone)
 		r.Columns = append(r.Columns, Column{Name: name, Type: t})
 	}
 	return nil
@@ -122,15 +136,7 @@ func (r *Result) describe() error {
 // until the next call. After the last row, rows is 0.
 func (r *Result) Next() (vectors []Vector, rows int, err error) {
 	r.release()
-	bindings.DestroyDataChunk(&r.chunk)
-	err = r.conn.interruptible(r.ctx, func() error {
-		r.chunk = bindings.FetchChunk(r.result)
-		if message := bindings.ResultError(&r.result); r.chunk.Ptr == nil && message != "" {
-			return newError(message)
-		}
-		return nil
-	})
-	if err != nil || r.chunk.Ptr == nil {
+	if err := r.fetch(); err != nil || r.chunk.Ptr == nil {
 		return nil, 0, err
 	}
 	vectors = make([]Vector, len(r.Columns))
@@ -141,8 +147,23 @@ func (r *Result) Next() (vectors []Vector, rows int, err error) {
 	return vectors, rows, r.reserve(vectors, rows)
 }
 
+// fetch replaces the chunk by the next one, which is nil after the last row.
+func (r *Result) fetch() error {
+	bindings.DestroyDataChunk(&r.chunk)
+	return r.conn.interruptible(r.ctx, func() error {
+		r.chunk = bindings.FetchChunk(r.result)
+		if message := bindings.ResultError(&r.result); r.chunk.Ptr == nil && message != "" {
+			return newError(message)
+		}
+		return nil
+	})
+}
+
 // Close ends the statement.
 func (r *Result) Close() {
+	if r.cancel != nil {
+		r.cancel()
+	}
 	// DestroyResult waits for the tasks that DuckDB's threads have begun, and a task may be a whole scan. The next
 	// statement clears the interrupt.
 	if r.pending.Ptr != nil {
@@ -152,6 +173,10 @@ func (r *Result) Close() {
 	bindings.DestroyDataChunk(&r.chunk)
 	bindings.DestroyResult(&r.result)
 	bindings.DestroyPending(&r.pending)
+	if r.end != nil {
+		r.end()
+		r.end = nil
+	}
 }
 
 // Vector holds values of one column.

@@ -50,7 +50,6 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 		}
 	}
 	tokens := sqltext.Tokens(text)
-	chooseViews(tokens)
 	count := numberParameters(tokens)
 	types = append(make([]string, 0, count), types...)
 	for len(types) < count {
@@ -59,12 +58,9 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 	if len(types) > count {
 		types = types[:count]
 	}
-	lists := listParameters(tokens)
-	for i := range types {
-		if types[i] == "" && lists["$"+strconv.Itoa(i+1)] {
-			types[i] = "VARCHAR[]" // DuckDB does not infer lists; lists of numbers need a cast
-		}
-	}
+	announced := typeArguments(tokens, types)
+	chooseViews(tokens)
+	c.typeLists(ctx, tokens, types)
 	var unknown []int
 	err := c.prepared(ctx, castParameters(tokens, types), func(p bindings.PreparedStatement) (err error) {
 		for i := range types {
@@ -91,6 +87,11 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 		s := &Statement{text: castParameters(tokens, types)}
 		err := c.prepared(ctx, s.text, s.describe)
 		if err == nil {
+			for i, id := range announced {
+				if i < len(s.Parameters) {
+					s.Parameters[i] = &Type{ID: id}
+				}
+			}
 			return s, nil
 		}
 		if first == nil {
@@ -125,26 +126,13 @@ func numberParameters(tokens []sqltext.Token) (highest int) {
 	return highest
 }
 
-// listParameters returns the parameters that are lists, as in "= ANY($1)".
-func listParameters(tokens []sqltext.Token) map[string]bool {
-	lists := map[string]bool{}
-	for i := 2; i+1 < len(tokens); i++ {
-		if tokens[i].Kind == sqltext.Parameter && tokens[i+1].Is(")") && tokens[i-1].Is("(") && (tokens[i-2].Is("any") || tokens[i-2].Is("all")) {
-			lists[tokens[i].Text] = true
-		}
-	}
-	return lists
-}
-
 // castParameters adds casts to the parameters of a statement. All values are bound as
 // text. Without casts DuckDB would compare them as text.
 func castParameters(tokens []sqltext.Token, types []string) string {
 	out := make([]sqltext.Token, len(tokens))
 	for i, t := range tokens {
-		if t.Kind == sqltext.Parameter {
-			if n, err := strconv.Atoi(t.Text[1:]); err == nil && n > 0 && n <= len(types) && types[n-1] != "" {
-				t.Text = fmt.Sprintf("CAST(%s AS %s)", t.Text, types[n-1])
-			}
+		if n := parameterIndex(t, len(types)); n >= 0 && types[n] != "" {
+			t.Text = fmt.Sprintf("CAST(%s AS %s)", t.Text, types[n])
 		}
 		out[i] = t
 	}
@@ -286,22 +274,33 @@ func (c *Conn) Run(ctx context.Context, s *Statement, args []*string) (*Result, 
 	if err := c.refresh(ctx); err != nil {
 		return nil, err
 	}
-	r := &Result{conn: c, ctx: ctx}
-	err := c.prepared(ctx, s.text, func(p bindings.PreparedStatement) error {
-		for i, a := range args {
-			if state := bind(p, bindings.IdxT(i+1), a); state == bindings.StateError {
-				return newError(bindings.PrepareError(p))
-			}
+	fetching, cancel := context.WithCancel(ctx)
+	end, err := c.begin(fetching, s.text, args...)
+	r := &Result{conn: c, ctx: ctx, cancel: cancel, end: end}
+	if err == nil {
+		err = c.prepared(ctx, s.text, func(p bindings.PreparedStatement) error { return r.start(p, args) })
+	}
+	return r.started(err)
+}
+
+func (r *Result) start(p bindings.PreparedStatement, args []*string) error {
+	for i, a := range args {
+		if state := bind(p, bindings.IdxT(i+1), a); state == bindings.StateError {
+			return newError(bindings.PrepareError(p))
 		}
-		//nolint:staticcheck // There is no other way to a result that is not collected in memory.
-		if bindings.PendingPreparedStreaming(p, &r.pending) == bindings.StateError {
-			return newError(bindings.PendingError(r.pending))
-		}
-		if bindings.ExecutePending(r.pending, &r.result) == bindings.StateError {
-			return newError(bindings.ResultError(&r.result))
-		}
-		return nil
-	})
+	}
+	//nolint:staticcheck // There is no other way to a result that is not collected in memory.
+	if bindings.PendingPreparedStreaming(p, &r.pending) == bindings.StateError {
+		return newError(bindings.PendingError(r.pending))
+	}
+	if bindings.ExecutePending(r.pending, &r.result) == bindings.StateError {
+		return newError(bindings.ResultError(&r.result))
+	}
+	return nil
+}
+
+// started returns the result with its columns, or closes it if its start has failed.
+func (r *Result) started(err error) (*Result, error) {
 	if err == nil {
 		err = r.describe()
 	}

@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 )
@@ -18,13 +18,16 @@ import (
 var viewsSQL string
 
 // Each statement of views.sql ends with a semicolon at the end of a line.
-var viewStatements, viewParameters = definitions(strings.Split(viewsSQL, ";\n"))
+var viewStatements, viewMacros = definitions(strings.Split(viewsSQL, ";\n"))
 
 // window holds the cut that a connection sees, and defines the connection's tables over it.
 type window struct {
 	engine *Engine
-	exec   func(ctx context.Context, statement string) error // runs a statement on the connection
+	exec   func(ctx context.Context, statement string) error                 // runs a statement on the connection
+	text   func(ctx context.Context, query, argument string) (string, error) // runs a query whose result is one text
 	seen   *cut
+	key    string // in Engine.readings; other connections cannot guess it
+	zone   *time.Location
 }
 
 // refresh makes the connection see the newest cut.
@@ -33,6 +36,7 @@ func (w *window) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	w.engine.readings.Store(w.key, &reading{ctx: ctx, cut: c})
 	if c == w.seen {
 		w.engine.release(c)
 		return nil
@@ -41,12 +45,15 @@ func (w *window) refresh(ctx context.Context) error {
 		w.engine.release(c)
 		return err
 	}
-	w.close()
+	if w.seen != nil {
+		w.engine.release(w.seen)
+	}
 	w.seen = c
 	return nil
 }
 
 func (w *window) close() {
+	w.engine.readings.Delete(w.key)
 	if w.seen != nil {
 		w.engine.release(w.seen)
 	}
@@ -54,16 +61,16 @@ func (w *window) close() {
 
 // show defines the connection's tables and views over a cut.
 func (w *window) show(ctx context.Context, c *cut) error {
-	shown := fmt.Sprintf("CREATE OR REPLACE TEMP MACRO shown(price) AS CAST(price AS DECIMAL(38, %d))", c.decimals)
+	shown := fmt.Sprintf("CREATE OR REPLACE TEMP MACRO shown(price) AS CAST(price AS DECIMAL(38, %d))", c.facts.priceDecimals())
 	if err := w.exec(ctx, shown); err != nil {
 		return err
 	}
 	for _, t := range tables.All {
-		err := w.exec(ctx, "CREATE OR REPLACE TEMP VIEW "+t.Name+" AS "+w.engine.rowsOf(t, c))
+		err := w.exec(ctx, "CREATE OR REPLACE TEMP VIEW "+t.Name+" AS "+w.rowsOf(t, c))
 		if err != nil && ctx.Err() == nil {
 			// A damaged file must fail only the queries that read its table.
-			message := quote(fmt.Sprintf("table %s can not be read: %v", t.Name, reason(c.lake[t], err)))
-			empty := w.engine.rowsOf(t, &cut{decimals: c.decimals})
+			message := quote(unreadable(t, reason(w.engine.paths(c.lake[t]), err)).Error())
+			empty := w.rowsOf(t, &cut{facts: c.facts})
 			err = w.exec(ctx, fmt.Sprintf("CREATE OR REPLACE TEMP VIEW %s AS SELECT e.* FROM (SELECT 1) LEFT JOIN (%s) e ON false WHERE error(%s) IS NULL", t.Name, empty, message))
 		}
 		if err != nil {
@@ -73,7 +80,14 @@ func (w *window) show(ctx context.Context, c *cut) error {
 	if w.seen != nil {
 		return nil
 	}
+	if err := w.exec(ctx, "CREATE OR REPLACE TEMP MACRO last_settled(moment) AS internal_settled_seq(moment, "+quote(w.key)+")"); err != nil {
+		return err
+	}
 	return execAll(ctx, w.exec, viewStatements)
+}
+
+func unreadable(t *tables.Table, why error) error {
+	return fmt.Errorf("table %s can not be read: %w", t.Name, why)
 }
 
 // reason says why a table's files cannot be read. DuckDB's error says only that it found
@@ -107,28 +121,20 @@ func execAll(ctx context.Context, exec func(context.Context, string) error, stat
 	return nil
 }
 
-// priceDecimals returns the most decimals that any instrument's prices have. The files
-// have room for more.
-func (e *Engine) priceDecimals(ctx context.Context, c *cut) (decimals int, err error) {
-	all := *c
-	all.decimals = tables.PriceDecimals
-	query := fmt.Sprintf("SELECT coalesce(max(decimals), %d) FROM (%s)", tables.PriceDecimals, e.rowsOf(tables.TermsTable, &all))
-	err = e.db.QueryRowContext(ctx, query).Scan(&decimals)
-	return decimals, err
-}
-
 // rowsOf returns the query for the rows of a table: from the lake's files up to
 // c.complete, from the shards after it.
-func (e *Engine) rowsOf(t *tables.Table, c *cut) string {
-	lake, live := c.lake[t], []string(nil)
+func (w *window) rowsOf(t *tables.Table, c *cut) string {
+	e, lake, live := w.engine, c.lake[t], []string(nil)
 	for _, f := range c.live {
 		if f.table == t {
 			live = append(live, f.path)
 		}
 	}
 	var parts []string
-	if len(lake) > 0 {
-		parts = append(parts, fmt.Sprintf("SELECT * FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq <= %d", list(lake), c.complete))
+	if len(lake) > 0 && e.remote {
+		parts = append(parts, fmt.Sprintf("SELECT * FROM %s(%s, %s)", scanFunction, quote(t.Name), quote(w.key)))
+	} else if len(lake) > 0 {
+		parts = append(parts, fmt.Sprintf("SELECT * FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq <= %d", list(e.paths(lake)), c.complete))
 	}
 	if len(live) > 0 {
 		parts = append(parts, fmt.Sprintf("SELECT * FROM read_parquet(%s, hive_partitioning = false) WHERE global_seq > %d", list(live), c.complete))
@@ -136,18 +142,19 @@ func (e *Engine) rowsOf(t *tables.Table, c *cut) string {
 	if len(parts) == 0 {
 		parts = []string{fmt.Sprintf("SELECT * FROM read_parquet(%s, hive_partitioning = false)", list([]string{e.emptyFile(t)}))}
 	}
-	columns := "*"
-	if prices := t.Prices(); len(prices) > 0 {
-		decimals := c.decimals
-		if t == tables.Settlements { // final settlement prices have more decimals
-			decimals = min(decimals+order.FinalDecimalsMore, tables.PriceDecimals)
-		}
-		for i, name := range prices {
-			prices[i] = fmt.Sprintf("CAST(%s AS DECIMAL(38, %d)) AS %s", name, decimals, name)
-		}
-		columns = "* REPLACE (" + strings.Join(prices, ", ") + ")"
+	rows := strings.Join(parts, " UNION ALL ")
+	if e.remote {
+		rows = w.withStandIn(t, c, rows)
 	}
-	return fmt.Sprintf("SELECT %s FROM (%s)", columns, strings.Join(parts, " UNION ALL "))
+	return fmt.Sprintf("SELECT %s FROM (%s)", c.shownColumns(t, w.key), rows)
+}
+
+func (e *Engine) paths(files []warehouse.File) []string {
+	paths := make([]string, len(files))
+	for i := range files {
+		paths[i] = e.pathOf(&files[i])
+	}
+	return paths
 }
 
 func list(paths []string) string {

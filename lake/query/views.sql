@@ -4,45 +4,105 @@ CREATE OR REPLACE TEMP MACRO as_period(period) AS CASE WHEN coalesce(try_cast(pe
   THEN error('"' || coalesce(CAST(period AS VARCHAR), 'null') || '" is no period: use such as ''1m'', ''15 minutes'' or ''1 day''')
   WHEN regexp_full_match(CAST(period AS VARCHAR), '[0-9]+ *M') THEN error('"' || CAST(period AS VARCHAR) || '" could be minutes or months: use such as ''1m'' or ''1 month''') ELSE try_cast(period AS INTERVAL) END;
 CREATE OR REPLACE TEMP MACRO as_moment(moment) AS CASE WHEN try_cast(moment AS TIMESTAMPTZ) IS NULL
-  THEN error('"' || coalesce(CAST(moment AS VARCHAR), 'null') || '" is no time: use such as ''2026-12-14 10:30'', which is in UTC, or now()') ELSE try_cast(moment AS TIMESTAMPTZ) END;
+  THEN error('"' || coalesce(CAST(moment AS VARCHAR), 'null') || '" is no time: use such as ''2026-12-14 10:30'', which is in the session''s time zone, or now()') ELSE try_cast(moment AS TIMESTAMPTZ) END;
+CREATE OR REPLACE TEMP MACRO as_zone(time_zone) AS coalesce(CAST(time_zone AS VARCHAR), current_setting('TimeZone'));
+CREATE OR REPLACE TEMP MACRO as_time_of_day(t) AS CASE WHEN try_cast(t AS TIME) IS NULL
+  THEN error('"' || coalesce(CAST(t AS VARCHAR), 'null') || '" is no time of day: use such as ''21:00''') ELSE try_cast(t AS TIME) END;
 
--- In a pair with a quote asset, fees and frozen amounts are in that asset's minor units, but the columns use the
--- currency's decimals. This rescales such an amount to the asset's decimals.
-CREATE OR REPLACE TEMP MACRO in_asset(amount, decimals) AS
-  CAST(replace(CAST(amount AS VARCHAR), '.', '') AS DECIMAL(19, 0)) * CAST(pow(10, -decimals) AS DECIMAL(13, 12));
+-- The number that an id spells, or null. The text 007 is not the number 7.
+CREATE OR REPLACE TEMP MACRO id_number(id) AS
+  CASE WHEN typeof(id) <> 'VARCHAR' OR regexp_full_match(CAST(id AS VARCHAR), '[1-9][0-9]*') THEN try_cast(id AS UBIGINT) END;
+-- Whether an id is a text, or one of the numbers that stand for texts.
+CREATE OR REPLACE TEMP MACRO id_is_text(id) AS coalesce(id_number(id) >= 9223372036854775808, true);
+CREATE OR REPLACE TEMP MACRO is_client_id(number, id) AS number <> 0 AND (number = client_id(CAST(id AS VARCHAR)) OR number = id_number(id));
 
--- Prices of trades in steps of time, such as bars('1m') or bars('1 hour'); vwap is the
--- average price weighted by volume. All times are in UTC, so the steps are found without
--- a time zone: with one, time_bucket takes most of the query's time.
-CREATE OR REPLACE TEMP MACRO bars(period) AS TABLE
+-- Queries for release f7594b1 rescale amounts of a quote asset with this. The tables show them at their scale already.
+CREATE OR REPLACE TEMP MACRO in_asset(amount, decimals) AS CAST(if(decimals IS NULL, NULL, amount) AS DECIMAL(32, 12));
+
+-- Each order as it was accepted, with the id that its client gave it. A long text is recorded in the order's
+-- transaction. Joining on the time too lets a condition on the time skip files of order_names.
+CREATE OR REPLACE TEMP VIEW orders AS
+SELECT time, instrument, order_id, account, client_order_id, coalesce(n.client_order_text, internal_client_text(client_order_id)) AS client_order_text,
+       side, position_effect, position_effect IN ('reduce', 'close-position') AS reduce_only, kind, time_in_force, price, volume,
+       trigger, trigger_price, valid_until, display, trading_day, global_seq
+FROM temp.main.order_events LEFT JOIN (
+  SELECT time, order_id, client_order_id, any_value(client_order_text) AS client_order_text FROM temp.main.order_names GROUP BY ALL
+) n USING (time, order_id, client_order_id) WHERE event = 'insert';
+
+-- Each change of a dead man's switch. A null instrument stands for all.
+CREATE OR REPLACE TEMP VIEW countdowns AS
+SELECT time, account, participant AS instrument, order_lots AS key, requests AS timeout_millis, global_seq
+FROM temp.main.participant_states WHERE account <> 0 AND order_lots > 0;
+
+-- The orders that any id may mean, and what the id is to each. FIX's ExecID is INSTRUMENT-SEQ, and for a trade -m or -t.
+CREATE OR REPLACE TEMP MACRO exec_seq(id) AS try_cast(regexp_extract(CAST(id AS VARCHAR), '-([0-9]+)(-[mt])?$', 1) AS BIGINT);
+CREATE OR REPLACE TEMP MACRO find_order(id) AS TABLE
+WITH found AS (
+  SELECT 'order_id' AS id_kind, order_id, account, instrument, time FROM order_events WHERE order_id = id_number(id)
+  UNION ALL
+  SELECT 'client_order_id', order_id, account, instrument, time FROM order_events WHERE is_client_id(client_order_id, id)
+  UNION ALL
+  SELECT 'trade_id', unnest([maker_order_id, taker_order_id]), unnest([maker_account, taker_account]), instrument, time FROM trades WHERE trade_id = id_number(id)
+  UNION ALL
+  SELECT 'exec_id', order_id, account, instrument, time FROM order_events WHERE seq = exec_seq(id) AND instrument || '-' || seq = CAST(id AS VARCHAR)
+  UNION ALL
+  SELECT 'exec_id', maker_order_id, maker_account, instrument, time FROM trades WHERE seq = exec_seq(id) AND instrument || '-' || seq || '-m' = CAST(id AS VARCHAR)
+  UNION ALL
+  SELECT 'exec_id', taker_order_id, taker_account, instrument, time FROM trades WHERE seq = exec_seq(id) AND instrument || '-' || seq || '-t' = CAST(id AS VARCHAR)
+)
+SELECT order_id, account, instrument, id_kind, min(time) AS time FROM found GROUP BY order_id, account, instrument, id_kind ORDER BY order_id, id_kind;
+
+-- The trading day by the clock, where there is no settlement to go by.
+CREATE OR REPLACE TEMP MACRO trading_day_of(moment, time_zone, day_starts, weekends := false) AS
+  internal_clock_day(CAST(moment AS TIMESTAMPTZ), concat_ws(' ', epoch_us(as_time_of_day(day_starts)), CAST(weekends AS BOOLEAN), as_zone(time_zone)));
+
+-- The average price weighted by volume, with four more decimals than the instrument's prices, and at least six.
+CREATE OR REPLACE TEMP MACRO vwap_of(turnover, volume, tick, decimals) AS round(turnover::DOUBLE / volume * tick::DOUBLE, greatest(6, decimals + 4));
+
+-- Prices of trades in steps of time, such as bars('1m') or bars('1 day', 'Asia/Shanghai').
+CREATE OR REPLACE TEMP MACRO bars(period, time_zone := NULL) AS TABLE
 WITH b AS (
-  SELECT instrument, time_bucket(as_period(period), make_timestamp(epoch_us(time))) AS step,
+  SELECT instrument, internal_bar_start(time, internal_period(as_period(period)) || ' ' || as_zone(time_zone)) AS step,
          arg_min(price_ticks, seq) AS open, max(price_ticks) AS high, min(price_ticks) AS low, arg_max(price_ticks, seq) AS close,
          sum(volume)::BIGINT AS volume, sum(price_ticks * volume) AS turnover, count(*) AS trades
   FROM trades GROUP BY ALL
-), ticks AS (SELECT instrument, any_value(tick_size) AS tick FROM terms GROUP BY instrument)
-SELECT instrument, step AT TIME ZONE 'UTC' AS time, shown(open * tick) AS open, shown(high * tick) AS high, shown(low * tick) AS low, shown(close * tick) AS close,
-       volume, round(turnover::DOUBLE / volume * tick::DOUBLE, 6) AS vwap, trades
+), ticks AS (SELECT instrument, any_value(tick_size) AS tick, max(decimals) AS decimals FROM terms GROUP BY instrument)
+SELECT instrument, step AS time, shown(open * tick) AS open, shown(high * tick) AS high, shown(low * tick) AS low, shown(close * tick) AS close,
+       volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades
 FROM b JOIN ticks USING (instrument) ORDER BY instrument, time;
 
--- The orders that rested in an instrument's book at a time, by price, with the lots that icebergs hid.
+-- The same for each trading day: by the settlements, or with arguments by the clock.
+CREATE OR REPLACE TEMP MACRO daily_bars(time_zone := NULL, day_starts := NULL, weekends := false) AS TABLE
+WITH b AS (
+  SELECT instrument,
+         CASE WHEN time_zone IS NULL AND day_starts IS NULL THEN trading_day ELSE trading_day_of(time, time_zone, coalesce(day_starts, '00:00'), weekends) END AS step,
+         arg_min(price_ticks, seq) AS open, max(price_ticks) AS high, min(price_ticks) AS low, arg_max(price_ticks, seq) AS close,
+         sum(volume)::BIGINT AS volume, sum(price_ticks * volume) AS turnover, count(*) AS trades
+  FROM trades GROUP BY ALL
+), ticks AS (SELECT instrument, any_value(tick_size) AS tick, max(decimals) AS decimals FROM terms GROUP BY instrument)
+SELECT instrument, step AS trading_day, shown(open * tick) AS open, shown(high * tick) AS high, shown(low * tick) AS low, shown(close * tick) AS close,
+       volume, vwap_of(turnover, volume, tick, decimals) AS vwap, trades
+FROM b JOIN ticks USING (instrument) ORDER BY instrument, trading_day;
+
+-- The orders that rested in an instrument's book at a time, by price, with the lots that icebergs hid. Unlike began,
+-- last_settled is known before the query runs, and so skips the files of earlier days.
 CREATE OR REPLACE TEMP MACRO book_at(symbol, moment) AS TABLE
 WITH day AS (
   SELECT CASE WHEN (SELECT count(*) FROM terms WHERE instrument = symbol) = 0 THEN error('there is no instrument "' || symbol || '": the table terms has all')
          ELSE coalesce(max(global_seq), 0) END AS began
-  FROM settlements WHERE instrument = symbol AND time <= as_moment(moment)
+  FROM settlements WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment))
 ), events AS (
   SELECT order_id, event, side, price, volume, global_seq, event = 'trigger' OR event = 'insert' AND trigger IS NULL AS enters FROM order_events, day
-  WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq > began
+  WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
 ), orders AS (
   SELECT order_id, any_value(side) AS side, arg_max(price, global_seq) AS price, arg_max(volume, global_seq) AS volume, max(global_seq) AS since
   FROM events GROUP BY order_id HAVING arg_max(event, global_seq) <> 'cancel' AND bool_or(enters) -- else it waits for a price
 ), matched AS (
   SELECT maker_order_id AS order_id, volume, global_seq FROM trades, day
-  WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq > began
+  WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
   UNION ALL
   SELECT taker_order_id, volume, global_seq FROM trades, day
-  WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq > began
+  WHERE instrument = symbol AND time <= as_moment(moment) AND global_seq >= last_settled(as_moment(moment)) AND global_seq > began
 ), filled AS (
   SELECT order_id, sum(m.volume) AS volume FROM matched m JOIN orders USING (order_id) WHERE m.global_seq > since GROUP BY order_id
 ), resting AS (
@@ -90,22 +150,24 @@ FROM last JOIN assets USING (asset) WHERE units <> 0 ORDER BY account, asset;
 
 -- All that happened to an order. remaining is what was left of its volume afterwards, fee
 -- what the account paid for a trade (quote_fee if that was in a quote asset), reason why it was cancelled, or for which price it waits.
+-- A number is the exchange's order id. A text is a client's id, which several orders may have had.
 CREATE OR REPLACE TEMP MACRO order_life(id) AS TABLE
-WITH steps AS (
-  SELECT global_seq, time, instrument, event, account, side, price, volume, NULL AS fee, coalesce(reason, trigger || ' to ' || shown(trigger_price)) AS reason FROM order_events WHERE order_id = id
+WITH meant AS (
+  SELECT id_number(id) AS order_id UNION SELECT order_id FROM order_events WHERE id_is_text(id) AND is_client_id(client_order_id, id)
+), steps AS (
+  SELECT order_id, global_seq, time, instrument, event, account, side, price, volume, NULL AS fee, fee_asset, coalesce(reason, trigger || ' to ' || shown(trigger_price)) AS reason FROM order_events
   UNION ALL
-  SELECT global_seq, time, instrument, 'trade', maker_account, if(taker_side = 'buy', 'sell', 'buy'), price, volume, maker_fee, NULL FROM trades WHERE maker_order_id = id
+  SELECT maker_order_id, global_seq, time, instrument, 'trade', maker_account, if(taker_side = 'buy', 'sell', 'buy'), price, volume, maker_fee, fee_asset, NULL FROM trades
   UNION ALL
-  SELECT global_seq, time, instrument, 'trade', taker_account, taker_side, price, volume, taker_fee, NULL FROM trades WHERE taker_order_id = id
+  SELECT taker_order_id, global_seq, time, instrument, 'trade', taker_account, taker_side, price, volume, taker_fee, fee_asset, NULL FROM trades
 ), since AS (
-  SELECT *, count(*) FILTER (event IN ('insert', 'amend', 'trigger')) OVER (ORDER BY global_seq) AS version FROM steps LEFT JOIN (
-    SELECT instrument, coalesce(any_value(quote_decimals), 0) AS quote_decimals FROM trading_states WHERE quote IS NOT NULL GROUP BY instrument
-  ) USING (instrument)
+  SELECT *, count(*) FILTER (event IN ('insert', 'amend', 'trigger')) OVER (PARTITION BY order_id ORDER BY global_seq) AS version
+  FROM steps SEMI JOIN meant USING (order_id) WHERE id_is_text(id) OR order_id = id_number(id) -- which skips files
 )
 SELECT time, instrument, event, account, side, price, volume,
        if(event = 'cancel', 0, first_value(volume) OVER w - coalesce(sum(volume) FILTER (event = 'trade') OVER w, 0))::BIGINT AS remaining,
-       if(quote_decimals IS NULL, fee, NULL) AS fee, reason, global_seq, in_asset(fee, quote_decimals) AS quote_fee
-FROM since WINDOW w AS (PARTITION BY version ORDER BY global_seq) ORDER BY global_seq;
+       if(fee_asset IS NULL, fee, NULL) AS fee, reason, global_seq, CAST(if(fee_asset IS NULL, NULL, fee) AS DECIMAL(32, 12)) AS quote_fee, order_id
+FROM since WINDOW w AS (PARTITION BY order_id, version ORDER BY global_seq) ORDER BY order_id, global_seq;
 
 -- The trading days of an account: what came in, what went out, what it earned and paid. exchanged is the money that it got for
 -- assets of pairs that it sold, less what it gave for those that it bought.
@@ -119,11 +181,11 @@ WITH days AS (
   SELECT l.instrument, min(t.global_seq) AS since FROM left_list l JOIN terms t ON t.instrument = l.instrument AND t.global_seq > l.global_seq
   GROUP BY l.instrument, l.global_seq
 ), own AS (
-  SELECT u.*, since FROM account_updates u ASOF LEFT JOIN listed_again a ON u.instrument = a.instrument AND u.global_seq >= a.since WHERE account = id
+  SELECT u.*, since FROM account_updates u ASOF LEFT JOIN listed_again a ON u.instrument = a.instrument AND u.global_seq >= a.since WHERE account = CAST(id AS UBIGINT)
 ), updates AS (
   SELECT day, instrument, since, global_seq, balance, realised, fees FROM own ASOF LEFT JOIN days ON own.time <= days.ends
 ), moves AS (
-  SELECT day, event, amount, global_seq, balance FROM cash_movements c ASOF LEFT JOIN days ON c.time <= days.ends WHERE account = id
+  SELECT day, event, amount, global_seq, balance FROM cash_movements c ASOF LEFT JOIN days ON c.time <= days.ends WHERE account = CAST(id AS UBIGINT)
 ), ends AS (
   SELECT day, instrument, since, arg_max(realised, global_seq) AS realised, arg_max(fees, global_seq) AS fees FROM updates GROUP BY day, instrument, since
 ), steps AS (

@@ -169,7 +169,7 @@ func TestChooseViews(t *testing.T) {
 		"from balances_at(day), balances_at(s.time), bars(\"step\")":  "",
 		"from balances_at(time - interval 1 day)":                     "",
 		"from statement((select max(id) from t)), statement(account)": "",
-		"from bars(), bars('1m', 2), x.bars('1m'), bars, bars(":       "",
+		"from bars(), bars('1m', 2, 3), x.bars('1m'), bars, bars(":    "",
 	} {
 		tokens := sqltext.Tokens(query)
 		if chooseViews(tokens); sqltext.Join(tokens) != cmp.Or(want, query) {
@@ -286,6 +286,13 @@ func TestAssetsAreTheExchangesOwn(t *testing.T) {
 	life := fmt.Sprintf("select concat_ws(' ', fee, quote_fee) from order_life(%d) where event = 'trade'", trade.TakerOrderID)
 	if got, want := one[string](t, s, life), btc.Format(trade.TakerFee)+"0000"; got != want || trade.TakerFee == 0 {
 		t.Errorf("the fee in BTC is %s, want %s", got, want)
+	}
+	fee := btc.Format(trade.TakerFee)
+	for _, s := range []*Session{s, openEngine(t, Config{Lake: exported(t, shards, t.TempDir())})} {
+		got := one[string](t, s, "select concat_ws(' ', taker_fee, in_asset(taker_fee, 8)) from trades where fee_asset = 'BTC'")
+		if want := fee + " " + fee + "0000"; got != want {
+			t.Errorf("trades has the fee %s, want %s", got, want)
+		}
 	}
 	if n := one[int64](t, s, "select count(*) from positions_at(now() + interval 1 year)"); n != 0 {
 		t.Errorf("%d positions in instruments that have none", n)
@@ -420,6 +427,9 @@ func TestWrongArgumentsOfViews(t *testing.T) {
 	s := openEngine(t, Config{Client: shards.Client})
 	for query, want := range map[string]string{
 		"from bars('1x')":                        `"1x" is no period`,
+		"from bars('1d', 'Mars')":                `"Mars" is no time zone`,
+		"from bars('1 month 1 day')":             "either months",
+		"from daily_bars('UTC', 'dusk')":         `"dusk" is no time of day`,
 		"from bars(null)":                        `"null" is no period`,
 		"from balances_at(null)":                 `"null" is no time`,
 		"from bars(5)":                           `"5" is no period`,

@@ -97,6 +97,50 @@ func TestWaitingOrdersComeBack(t *testing.T) {
 	compare(t, back, records)
 }
 
+// Each value has a word, and comes back from it, and from the number that an exporter without the word writes.
+func TestWordsComeBack(t *testing.T) {
+	checkWords(t, kinds, record.Kinds())
+	checkWords(t, effects, record.Offsets())
+	checkWords(t, validity, record.TimesInForce())
+	checkWords(t, reasons, record.CancelReasons())
+}
+
+func checkWords[E ~uint8](t *testing.T, n names, values []E) {
+	t.Helper()
+	for _, v := range values {
+		word, digits := n.of(uint8(v)), names(nil).of(uint8(v))
+		for _, text := range []string{word, digits} {
+			if back, err := n.number(text); err != nil || E(back) != v || word == digits {
+				t.Errorf("%s has the word %s, and comes back from %s as %d, %v", digits, word, text, back, err)
+			}
+		}
+	}
+}
+
+func TestReducingOrdersAndCountdownsComeBack(t *testing.T) {
+	records := laketest.Waiting(t)
+	for i := range records {
+		switch r := &records[i]; r.Type {
+		case record.TypeOrderInsert:
+			r.OrderInsert().Offset = record.ClosePosition
+		case record.TypeOrderCancel:
+			r.OrderCancel().Offset, r.OrderCancel().Reason = record.Reduce, record.CancelCountdown
+		case record.TypeTradeExecuted:
+			r.TradeExecuted().MakerOffset, r.TradeExecuted().TakerOffset = record.Reduce, record.ClosePosition
+		case record.TypeDeposit:
+			r.Type = record.TypeParticipantState
+			clear(r.Body[:])
+			b := r.Countdown()
+			b.Account, b.Scope, b.Millis, b.Key = 1, record.MustSymbol("IF2501"), 1<<32-1, 1<<63-1
+		}
+	}
+	var back []record.Record
+	for table, gs := range groups(records) {
+		back = append(back, read(t, table, write(t, table, gs))...)
+	}
+	compare(t, back, records)
+}
+
 func TestAssetsComeBack(t *testing.T) {
 	var records []record.Record
 	for i, typ := range []record.Type{record.TypeTradingState, record.TypeDeposit, record.TypeWithdraw} {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -32,12 +31,12 @@ func (f *format) Set(s string) error {
 	return nil
 }
 
-func (f format) write(w io.Writer, r *query.Result) error {
+func (f format) write(w io.Writer, r *query.Result, raw bool) error {
 	out := bufio.NewWriter(w)
 	var err error
 	switch f {
 	case "csv":
-		err = writeCSV(out, r)
+		err = writeCSV(out, r, raw)
 	case "json":
 		err = writeJSON(out, r)
 	case "svg":
@@ -127,18 +126,6 @@ func names(r *query.Result) []string {
 		out[i] = c.Name
 	}
 	return out
-}
-
-func writeCSV(w io.Writer, r *query.Result) error {
-	out := csv.NewWriter(w)
-	if err := out.Write(names(r)); err != nil {
-		return err
-	}
-	if err := eachRow(r, "", out.Write); err != nil {
-		return err
-	}
-	out.Flush()
-	return out.Error()
 }
 
 // writeJSON writes an array with an object for each row. Decimals keep all digits.

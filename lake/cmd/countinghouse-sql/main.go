@@ -46,7 +46,8 @@ func main() {
 // contents lists the tables and views for the help.
 const contents = "Tables: trades, order_events, order_names, account_updates, cash_movements, terms, settlements, trading_states, participant_states, voids;\n" +
 	"\"describe trades;\" shows the columns of one.\n" +
-	"Views: bars('1m'), book_at(INSTRUMENT, TIME), positions_at(TIME), balances_at(TIME), assets_at(TIME), order_life(ID),\n" +
+	"Views: orders, countdowns, find_order(ID), order_life(ID), bars('1m'), bars('1d', ZONE), daily_bars(), daily_bars(ZONE, '21:00'),\n" +
+	"book_at(INSTRUMENT, TIME), positions_at(TIME), balances_at(TIME), assets_at(TIME),\n" +
 	"statement(ACCOUNT), as in \"from bars('1m') where instrument = 'IF2501';\". The dialect is DuckDB's."
 
 const (
@@ -64,6 +65,8 @@ type flags struct {
 	file     string
 	format   format
 	out      string
+	raw      bool
+	zone     string
 	memory   int64
 	copies   int64
 	threads  int
@@ -97,8 +100,10 @@ func newCommand() *cobra.Command {
 	fs.StringVarP(&f.file, "file", "f", "", "`file` with queries to run")
 	fs.VarP(&f.format, "output", "o", "table, csv, json, parquet, or svg for a picture of prices over time")
 	fs.StringVar(&f.out, "out", "", "`file` to write the result to (default: standard output; parquet needs a file)")
+	fs.BoolVar(&f.raw, "raw", false, "write csv without the apostrophe that keeps a text such as =1+1 from being a formula in a spreadsheet")
+	fs.StringVar(&f.zone, "time-zone", "", "`name` of the time zone in which times are read and shown, such as Asia/Shanghai (default: $PGTZ, or UTC; for servers UTC)")
 	program.Sizes{FlagSet: fs}.BytesVar(&f.memory, "memory", 1<<30, "memory limit for queries, in bytes or with KiB, MiB or GiB; the rest spills to disk")
-	program.Sizes{FlagSet: fs}.BytesVar(&f.copies, "copies", 10<<30, "disk limit for local copies of a lake in S3; a larger lake is not queried")
+	program.Sizes{FlagSet: fs}.BytesVar(&f.copies, "copies", 10<<30, "disk limit for local copies of a lake in S3; the lake may be larger")
 	fs.IntVar(&f.threads, "threads", 0, "number of `threads` for queries (default: one for each processor)")
 	fs.DurationVar(&f.timeout, "timeout", 0, "give up a query after this `time` (default: never)")
 	return cmd
@@ -123,6 +128,8 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return fmt.Errorf("%w: --password-file, --metrics-listen, --connections-max, --statement-timeout: need --pg-listen or --flight-listen", program.ErrUsage)
 	case f.threads < 0 || f.threads > threadsMax:
 		return fmt.Errorf("%w: --threads: %d: use 1 to %d, or 0 for one for each processor", program.ErrUsage, f.threads, threadsMax)
+	case f.raw && f.format != "csv":
+		return fmt.Errorf("%w: --raw: needs --output csv", program.ErrUsage)
 	case f.timeout < 0:
 		return fmt.Errorf("%w: --timeout: %v: use more than 0, such as 30s", program.ErrUsage, f.timeout)
 	}
@@ -145,7 +152,7 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return err
 	}
 	p := output.New(output.Human, cmd.OutOrStdout(), cmd.ErrOrStderr())
-	config := query.Config{MemoryBytes: f.memory, CopyBytes: f.copies, Threads: f.threads, Progress: p.Progress}
+	config := query.Config{MemoryBytes: f.memory, CopyBytes: f.copies, Threads: f.threads, TimeZone: f.timeZone(), Progress: p.Progress}
 	ctx := cmd.Context()
 	if f.lake != "" {
 		f.catalog.Log = log
@@ -182,6 +189,14 @@ func (f *flags) run(cmd *cobra.Command) error {
 		return f.shards.Follow(ctx, log, answer)
 	}
 	return answer(ctx, nil)
+}
+
+// timeZone returns the name of the time zone. PGTZ is a client's setting, so servers ignore their own.
+func (f *flags) timeZone() string {
+	if f.zone != "" || f.serve.wanted() {
+		return f.zone
+	}
+	return os.Getenv("PGTZ")
 }
 
 // checkLake returns an error if there is no lake at the given place. With a mistyped name
@@ -306,7 +321,7 @@ func (a *asker) ask(ctx context.Context, q string) error {
 		return stripPrefix(err)
 	}
 	defer r.Close()
-	return stripPrefix(a.format.write(&answerWriter{a.out, done}, r)) // most of the query runs here
+	return stripPrefix(a.format.write(&answerWriter{a.out, done}, r, a.raw)) // most of the query runs here
 }
 
 // answerWriter clears the progress line before the first rows are printed.

@@ -42,6 +42,19 @@ func execute(t *testing.T, in string, args ...string) (string, error) {
 	return out.String(), err
 }
 
+func testCSV(t *testing.T, lake string) {
+	t.Setenv("PGTZ", "Asia/Shanghai")
+	const q = `select '=1+1' as "@a", ' +x' b, 'a-1;-2' c, -1.5 d, to_timestamp(0) e`
+	for flag, want := range map[string]string{
+		"--time-zone=utc": "'@a,b,c,d,e\n'=1+1,' +x,a-1;'-2,-1.5,1970-01-01 00:00:00+00\n",
+		"--raw":           "@a,b,c,d,e\n=1+1,\" +x\",a-1;-2,-1.5,1970-01-01 08:00:00+08\n",
+	} {
+		if got, err := execute(t, "", "--lake", lake, "-c", q, "-o", "csv", flag); got != want || err != nil {
+			t.Errorf("%s: %q, %v, want %q", flag, got, err, want)
+		}
+	}
+}
+
 func TestFormats(t *testing.T) {
 	shards := laketest.StartShards(t, 1)
 	records := laketest.Day(t, 1, 3000)
@@ -61,6 +74,7 @@ func TestFormats(t *testing.T) {
 			trades++
 		}
 	}
+	t.Run("csv", func(t *testing.T) { testCSV(t, lake) })
 	const counted = "select count(*) as n, max(price) as price, null as nothing, 'a \"b\"' as text, true as yes from trades"
 	out, err := execute(t, "", "--lake", lake, "-c", counted, "-o", "json")
 	if err != nil {

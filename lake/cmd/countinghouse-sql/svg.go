@@ -92,7 +92,7 @@ func writeSVG(w io.Writer, r *query.Result) error {
 		for k, n := range numbers {
 			labels[k] = r.Columns[n].Name
 		}
-		drawPanel(w, name, panels[name], labels, candles != nil, marginTop+i*(panelHeight+2*marginTop))
+		drawPanel(w, name, panels[name], labels, candles != nil, marginTop+i*(panelHeight+2*marginTop), r.Columns[at].Type.Zone())
 	}
 	_, err = fmt.Fprintln(w, "</svg>")
 	return err
@@ -111,7 +111,7 @@ func columnsNamed(r *query.Result, wanted ...string) (out []int) {
 }
 
 func parseTime(s string) (float64, error) {
-	for _, layout := range []string{"2006-01-02 15:04:05.999999-07", "2006-01-02 15:04:05.999999", time.DateOnly} {
+	for _, layout := range []string{"2006-01-02 15:04:05.999999-07", "2006-01-02 15:04:05.999999-07:00", "2006-01-02 15:04:05.999999", time.DateOnly} {
 		if t, err := time.Parse(layout, s); err == nil {
 			return float64(t.UnixMicro()) / 1e6, nil
 		}
@@ -119,7 +119,7 @@ func parseTime(s string) (float64, error) {
 	return 0, fmt.Errorf("%q is not a time", s)
 }
 
-func drawPanel(w io.Writer, name string, points []point, labels []string, candles bool, top int) {
+func drawPanel(w io.Writer, name string, points []point, labels []string, candles bool, top int, zone *time.Location) {
 	slices.SortFunc(points, func(a, b point) int { return cmp.Compare(a.at, b.at) })
 	low, high := math.Inf(1), math.Inf(-1)
 	for _, p := range points {
@@ -149,7 +149,7 @@ func drawPanel(w io.Writer, name string, points []point, labels []string, candle
 		if span > 48*3600 {
 			layout = time.DateOnly
 		}
-		fmt.Fprintf(w, `<text x="%.1f" y="%d" text-anchor="middle">%s</text>`+"\n", marginLeft+step+float64(i)/4*(panelWidth-2*step), top+panelHeight+16, time.Unix(int64(t), 0).UTC().Format(layout))
+		fmt.Fprintf(w, `<text x="%.1f" y="%d" text-anchor="middle">%s</text>`+"\n", marginLeft+step+float64(i)/4*(panelWidth-2*step), top+panelHeight+16, time.Unix(int64(t), 0).In(zone).Format(layout))
 	}
 	if candles {
 		for _, p := range points {

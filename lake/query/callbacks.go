@@ -1,0 +1,167 @@
+package query
+
+// This file lets DuckDB call Go. duckdb-go can do so too, but it converts each value on its own, and cannot pass on
+// whole vectors.
+
+// #include <stdint.h>
+// #include <stdlib.h>
+// void countinghouse_scalar(void *, void *, void *);
+// void countinghouse_scan_bind(void *);
+// void countinghouse_scan_init(void *);
+// void countinghouse_scan_thread(void *);
+// void countinghouse_scan_next(void *, void *);
+// void countinghouse_forget(void *);
+import "C"
+
+import (
+	"fmt"
+	"runtime/cgo"
+	"unsafe"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
+)
+
+// lend returns a pointer that stands for v until DuckDB passes it to countinghouse_forget.
+func lend(v any) unsafe.Pointer {
+	p := C.malloc(C.sizeof_uintptr_t)
+	*(*cgo.Handle)(p) = cgo.NewHandle(v)
+	return p
+}
+
+func lent[T any](p unsafe.Pointer) T { return (*cgo.Handle)(p).Value().(T) }
+
+//export countinghouse_forget
+func countinghouse_forget(p unsafe.Pointer) {
+	if r, ok := lent[any](p).(*fileReader); ok {
+		r.close()
+	}
+	(*cgo.Handle)(p).Delete()
+	C.free(p)
+}
+
+func withType(t *Type, use func(bindings.LogicalType)) {
+	var l bindings.LogicalType
+	if t.ID == bindings.TypeDecimal {
+		l = bindings.CreateDecimalType(t.Width, t.Scale)
+	} else {
+		l = bindings.CreateLogicalType(t.ID)
+	}
+	defer bindings.DestroyLogicalType(&l)
+	use(l)
+}
+
+// scalar is an SQL function that computes a vector of results at a time.
+type scalar struct {
+	name       string
+	parameters []bindings.Type
+	result     bindings.Type
+	run        func(arguments []Vector, rows int, out bindings.Vector) error
+}
+
+func (s scalar) register(conn bindings.Connection) error {
+	f := bindings.CreateScalarFunction()
+	defer bindings.DestroyScalarFunction(&f)
+	bindings.ScalarFunctionSetName(f, s.name)
+	for _, id := range s.parameters {
+		withType(&Type{ID: id}, func(l bindings.LogicalType) { bindings.ScalarFunctionAddParameter(f, l) })
+	}
+	withType(&Type{ID: s.result}, func(l bindings.LogicalType) { bindings.ScalarFunctionSetReturnType(f, l) })
+	bindings.ScalarFunctionSetSpecialHandling(f) // the result may be null although no argument is
+	bindings.ScalarFunctionSetExtraInfo(f, lend(s), C.countinghouse_forget)
+	bindings.ScalarFunctionSetFunction(f, C.countinghouse_scalar)
+	if bindings.RegisterScalarFunction(conn, f) == bindings.StateError {
+		return fmt.Errorf("DuckDB refuses the function %s", s.name)
+	}
+	return nil
+}
+
+//export countinghouse_scalar
+func countinghouse_scalar(p, input, output unsafe.Pointer) {
+	info, chunk, out := bindings.FunctionInfo{Ptr: p}, bindings.DataChunk{Ptr: input}, bindings.Vector{Ptr: output}
+	s := lent[scalar](bindings.ScalarFunctionGetExtraInfo(info))
+	arguments := make([]Vector, len(s.parameters))
+	for i, id := range s.parameters {
+		arguments[i] = newVector(&Type{ID: id}, bindings.DataChunkGetVector(chunk, bindings.IdxT(i)))
+	}
+	if err := s.run(arguments, int(bindings.DataChunkGetSize(chunk)), out); err != nil {
+		bindings.ScalarFunctionSetError(info, err.Error())
+	}
+}
+
+// writable returns a vector for Slice and setNull.
+func writable(out bindings.Vector) *Vector {
+	bindings.VectorEnsureValidityWritable(out)
+	return &Vector{data: bindings.VectorGetData(out), valid: bindings.VectorGetValidity(out)}
+}
+
+func (v *Vector) setNull(row int) { *(*uint64)(unsafe.Add(v.valid, row/64*8)) &^= 1 << (row % 64) }
+
+// registerScan defines scanFunction.
+func (e *Engine) registerScan(conn bindings.Connection) error {
+	f := bindings.CreateTableFunction()
+	defer bindings.DestroyTableFunction(&f)
+	bindings.TableFunctionSetName(f, scanFunction)
+	for range 2 {
+		withType(&Type{ID: bindings.TypeVarchar}, func(l bindings.LogicalType) { bindings.TableFunctionAddParameter(f, l) })
+	}
+	bindings.TableFunctionSupportsProjectionPushdown(f, true)
+	bindings.TableFunctionSetExtraInfo(f, lend(e), C.countinghouse_forget)
+	bindings.TableFunctionSetBind(f, C.countinghouse_scan_bind)
+	bindings.TableFunctionSetInit(f, C.countinghouse_scan_init)
+	bindings.TableFunctionSetLocalInit(f, C.countinghouse_scan_thread)
+	bindings.TableFunctionSetFunction(f, C.countinghouse_scan_next)
+	if bindings.RegisterTableFunction(conn, f) == bindings.StateError {
+		return fmt.Errorf("DuckDB refuses the function %s", scanFunction)
+	}
+	return nil
+}
+
+//export countinghouse_scan_bind
+func countinghouse_scan_bind(p unsafe.Pointer) {
+	info := bindings.BindInfo{Ptr: p}
+	argument := func(i bindings.IdxT) string {
+		v := bindings.BindGetParameter(info, i)
+		defer bindings.DestroyValue(&v)
+		if bindings.IsNullValue(v) {
+			return ""
+		}
+		return bindings.GetVarchar(v)
+	}
+	s, err := lent[*Engine](bindings.BindGetExtraInfo(info)).source(argument(0), argument(1))
+	if err != nil {
+		bindings.BindSetError(info, err.Error())
+		return
+	}
+	for _, c := range s.columns {
+		withType(c.Type, func(l bindings.LogicalType) { bindings.BindAddResultColumn(info, c.Name, l) })
+	}
+	bindings.BindSetCardinality(info, bindings.IdxT(s.rows()), false)
+	bindings.BindSetBindData(info, lend(s), C.countinghouse_forget)
+}
+
+//export countinghouse_scan_init
+func countinghouse_scan_init(p unsafe.Pointer) {
+	info := bindings.InitInfo{Ptr: p}
+	columns := make([]uint64, bindings.InitGetColumnCount(info))
+	for i := range columns {
+		columns[i] = uint64(bindings.InitGetColumnIndex(info, bindings.IdxT(i)))
+	}
+	s := lent[*source](bindings.InitGetBindData(info)).scan(columns)
+	bindings.InitSetMaxThreads(info, bindings.IdxT(s.threads()))
+	bindings.InitSetInitData(info, lend(s), C.countinghouse_forget)
+}
+
+//export countinghouse_scan_thread
+func countinghouse_scan_thread(p unsafe.Pointer) {
+	bindings.InitSetInitData(bindings.InitInfo{Ptr: p}, lend(&fileReader{}), C.countinghouse_forget)
+}
+
+//export countinghouse_scan_next
+func countinghouse_scan_next(p, output unsafe.Pointer) {
+	info := bindings.FunctionInfo{Ptr: p}
+	s, r := lent[*scan](bindings.FunctionGetInitData(info)), lent[*fileReader](bindings.FunctionGetLocalInitData(info))
+	if err := r.next(s, bindings.DataChunk{Ptr: output}); err != nil {
+		r.close()
+		bindings.FunctionSetError(info, unreadable(s.table, err).Error())
+	}
+}

@@ -1,0 +1,123 @@
+package query
+
+// The files keep one format for all releases. This file turns their columns into those that SQL shows.
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// columnsOf holds the names of the stored columns.
+var columnsOf = func() map[*tables.Table][]string {
+	names := make(map[*tables.Table][]string)
+	for _, t := range tables.All {
+		for _, f := range t.Schema(0).Fields() {
+			names[t] = append(names[t], f.Name)
+		}
+	}
+	return names
+}()
+
+// idColumns are shown as unsigned only if some id needs it, because DuckDB cannot skip rows by a converted column.
+var idColumns = map[string]record.IDKind{
+	"order_id": record.OrderID, "maker_order_id": record.OrderID, "taker_order_id": record.OrderID, "trade_id": record.TradeID,
+	"account": record.AccountID, "maker_account": record.AccountID, "taker_account": record.AccountID,
+}
+
+// laterWords holds, by column, the values that the exporter of release f7594b1 writes as numbers.
+var (
+	laterOffsets = []fmt.Stringer{record.Reduce, record.ClosePosition}
+	laterWords   = map[string][]fmt.Stringer{
+		"position_effect": laterOffsets, "maker_position_effect": laterOffsets, "taker_position_effect": laterOffsets,
+		"reason": {record.CancelReduceOnly, record.CancelCountdown},
+	}
+)
+
+// shownColumns returns the select list of a table. key is that of the window.
+func (c *cut) shownColumns(t *tables.Table, key string) string {
+	var changed []string
+	prices := t.Prices()
+	for _, name := range columnsOf[t] {
+		if as := c.shownAs(t, name, slices.Contains(prices, name)); as != name {
+			changed = append(changed, as+" AS "+name)
+		}
+	}
+	columns := "*"
+	if len(changed) > 0 {
+		columns += " REPLACE (" + strings.Join(changed, ", ") + ")"
+	}
+	if t == tables.Trades || t == tables.OrderEvents {
+		columns += ", " + c.byQuote("NULL", "VARCHAR", func(a asset) string { return quote(a.name) }) + " AS fee_asset"
+	}
+	switch t {
+	case tables.Trades, tables.OrderEvents, tables.AccountUpdates, tables.CashMovements:
+		columns += ", internal_settled_day(time, " + quote(key) + ") AS trading_day"
+	}
+	return columns
+}
+
+func (c *cut) shownAs(t *tables.Table, name string, price bool) string {
+	switch kind, id := idColumns[name]; {
+	case price:
+		decimals := c.facts.priceDecimals()
+		if t == tables.Settlements { // final settlement prices have more decimals
+			decimals = min(decimals+order.FinalDecimalsMore, tables.PriceDecimals)
+		}
+		return fmt.Sprintf("CAST(%s AS DECIMAL(38, %d))", name, decimals)
+	case name == "client_order_id", name == "reference", id && c.facts.large[kind]: // Iceberg has no unsigned integers
+		return fmt.Sprintf("CAST(%[1]s & 9223372036854775807 AS UBIGINT) | if(%[1]s < 0, 9223372036854775808::UBIGINT, 0::UBIGINT)", name)
+	case name == "maker_fee", name == "taker_fee", name == "frozen_fee", name == "frozen_margin":
+		return c.inQuote(name, c.money[t])
+	case c.facts.numbered && laterWords[name] != nil:
+		var cases strings.Builder
+		for _, word := range laterWords[name] {
+			fmt.Fprintf(&cases, " WHEN '%d' THEN '%[1]s'", word)
+		}
+		return fmt.Sprintf("CASE %s%s ELSE %[1]s END", name, &cases)
+	}
+	return name
+}
+
+// inQuote rescales a column that holds minor units of a pair's quote asset, but is stored with the currency's decimals.
+func (c *cut) inQuote(name string, stored int) string {
+	if len(c.facts.quotes) == 0 && c.facts.quotesErr == nil {
+		return name
+	}
+	most := stored
+	for _, a := range c.facts.quotes {
+		most = max(most, a.decimals)
+	}
+	return c.byQuote(name, fmt.Sprintf("DECIMAL(38, %d)", most), func(a asset) string {
+		factor := "1" + strings.Repeat("0", max(stored-a.decimals, 0))
+		if a.decimals > stored {
+			factor = "0." + strings.Repeat("0", a.decimals-stored-1) + "1"
+		}
+		return fmt.Sprintf("CAST(%s AS DECIMAL(38, %d)) * %s", name, stored, factor)
+	})
+}
+
+// byQuote returns an expression whose value depends on the quote asset of the row's instrument.
+func (c *cut) byQuote(without, sqlType string, with func(asset) string) string {
+	cast := func(s string) string { return "CAST(" + s + " AS " + sqlType + ")" }
+	if err := c.facts.quotesErr; err != nil {
+		return cast("error(" + quote(err.Error()) + ")")
+	}
+	if len(c.facts.quotes) == 0 {
+		return cast(without)
+	}
+	instruments := make(map[string][]string) // by their expression
+	for name, a := range c.facts.quotes {
+		instruments[with(a)] = append(instruments[with(a)], name)
+	}
+	var cases strings.Builder
+	for _, then := range slices.Sorted(maps.Keys(instruments)) {
+		fmt.Fprintf(&cases, " WHEN list_contains(%s, instrument) THEN %s", list(instruments[then]), cast(then))
+	}
+	return "CASE" + cases.String() + " ELSE " + cast(without) + " END"
+}

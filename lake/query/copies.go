@@ -1,0 +1,87 @@
+package query
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/countinghouse/countinghouse/lake/query/internal/filecache"
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+const (
+	// fetchBytesMax bounds the memory of the files that are being fetched. A larger file is fetched alone.
+	fetchBytesMax = 128 << 20
+	// roomWait is how long a query waits while the files that are being read fill the cache.
+	roomWait = 20 * time.Second
+)
+
+// ErrTooLarge means that one file of a remote lake, or the files that are being read at once, take more than
+// Config.CopyBytes.
+var ErrTooLarge = errors.New("the copies of the lake's files need more room than --copies allows")
+
+// pathOf returns where one of the lake's files, or its copy, is on this machine.
+func (e *Engine) pathOf(f *warehouse.File) string {
+	if path, local := localPath(f.Path); local {
+		return path
+	}
+	return filepath.Join(e.dir, strings.ReplaceAll(strings.TrimPrefix(f.Path, e.Lake.Root()+"/"), "/", "+"))
+}
+
+// use keeps one of the lake's files at pathOf(f) until the caller calls done.
+func (e *Engine) use(ctx context.Context, f *warehouse.File) (done func(), err error) {
+	if _, local := localPath(f.Path); local {
+		return func() {}, nil
+	}
+	done, err = e.copies.Use(ctx, e.pathOf(f), f.Bytes, func() error {
+		memory := min(f.Bytes, fetchBytesMax)
+		if err := e.fetching.Acquire(ctx, memory); err != nil {
+			return err
+		}
+		defer e.fetching.Release(memory)
+		content, err := e.Lake.ReadFile(ctx, *f)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(e.pathOf(f), content, 0o600)
+	})
+	if errors.Is(err, filecache.ErrFull) {
+		err = fmt.Errorf("%w: %s: %w", ErrTooLarge, f.Path, err)
+	}
+	return done, err
+}
+
+// dropCopies removes the copies of files that have left the lake.
+func (e *Engine) dropCopies() {
+	current := make(map[string]bool)
+	for _, files := range e.lake.files {
+		for i := range files {
+			current[e.pathOf(&files[i])] = true
+		}
+	}
+	e.copies.KeepOnly(current)
+}
+
+// readRecords yields the records of one of the lake's files.
+func (e *Engine) readRecords(ctx context.Context, t *tables.Table, f *warehouse.File, yield func(*record.Record) error) error {
+	done, err := e.use(ctx, f)
+	if err != nil {
+		return err
+	}
+	defer done()
+	content, err := os.ReadFile(e.pathOf(f))
+	if err != nil {
+		return err
+	}
+	if err := t.Read(bytes.NewReader(content), int64(len(content)), yield); err != nil {
+		return fmt.Errorf("%s: %w", f.Path, err)
+	}
+	return nil
+}

@@ -1,0 +1,193 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/countinghouse/countinghouse/lake/query/internal/clock"
+	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
+	"github.com/countinghouse/countinghouse/lake/tables"
+	"github.com/countinghouse/countinghouse/lake/warehouse"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// facts is what the engine must know of the whole history to show any row. Learning a fact twice changes nothing.
+type facts struct {
+	decimals int                    // the most decimals that any instrument's prices have; -1 without instruments
+	quotes   map[string]asset       // by instrument, of the pairs that have a quote asset
+	days     map[int64]settledDay   // by date
+	large    map[record.IDKind]bool // some id of this kind is 2^63 or more, and so is negative in the files
+	numbered bool                   // an exporter may have written a number for a word that it did not know
+
+	quotesErr, daysErr error // a damaged file leaves quotes or days incomplete
+}
+
+type asset struct {
+	name     string
+	decimals int
+}
+
+// settledDay is a trading day that has ended.
+type settledDay struct {
+	date     int64 // days since 1970
+	ends     int64 // microseconds since 1970
+	firstSeq int64 // no settlement of the day has a lower global sequence number
+}
+
+func newFacts() *facts {
+	return &facts{decimals: -1, quotes: map[string]asset{}, days: map[int64]settledDay{}, large: map[record.IDKind]bool{}}
+}
+
+func (k *facts) add(other *facts) {
+	if other == nil {
+		return
+	}
+	k.decimals, k.numbered = max(k.decimals, other.decimals), k.numbered || other.numbered
+	k.quotesErr, k.daysErr = cmp.Or(k.quotesErr, other.quotesErr), cmp.Or(k.daysErr, other.daysErr)
+	maps.Copy(k.quotes, other.quotes)
+	maps.Copy(k.large, other.large)
+	for _, d := range other.days {
+		k.addDay(d)
+	}
+}
+
+func (k *facts) addDay(d settledDay) {
+	if known, ok := k.days[d.date]; ok {
+		d.ends, d.firstSeq = max(d.ends, known.ends), min(d.firstSeq, known.firstSeq)
+	}
+	k.days[d.date] = d
+}
+
+func (k *facts) addRecord(r *record.Record) {
+	var ids [record.MaxIDs]record.ID
+	for _, id := range ids[:r.IDs(&ids)] {
+		if int64(id.Value) < 0 && r.Type != record.TypeHistoryCut {
+			k.large[id.Kind] = true
+		}
+	}
+	switch r.Type {
+	case record.TypeInstrumentListed:
+		k.decimals = max(k.decimals, int(r.InstrumentListed().Decimals))
+	case record.TypeTradingState:
+		if b := r.TradingState(); b.Quote != (record.Symbol{}) {
+			k.quotes[r.Instrument.String()] = asset{b.Quote.String(), int(b.QuoteDecimals)}
+		}
+	case record.TypeSettlement:
+		day := int(r.Settlement().Day)
+		date := time.Date(day/10000, time.Month(day/100%100), day%100, 0, 0, 0, 0, time.UTC)
+		k.addDay(settledDay{clock.Date(date.UnixMicro()), time.Unix(0, r.Time).UnixMicro(), int64(r.GlobalSeq)})
+	}
+}
+
+// addBounds learns from what the manifest says of a file. It returns false if the file must be read too.
+func (k *facts) addBounds(t *tables.Table, f *warehouse.File) bool {
+	for _, c := range columnsOf[t] {
+		if kind, ok := idColumns[c]; ok {
+			if low, _, known := f.Range(c); low < 0 || !known {
+				k.large[kind] = true
+			}
+		}
+		if laterWords[c] != nil && !f.AllNull(c) {
+			low, _, _ := f.TextRange(c)
+			k.numbered = k.numbered || low < "a"
+		}
+	}
+	switch t {
+	case tables.TermsTable:
+		_, most, known := f.Range("decimals")
+		k.decimals = max(k.decimals, int(most))
+		return known
+	case tables.TradingStates:
+		return f.AllNull("quote")
+	case tables.Settlements:
+		first, last, dated := f.Range("day")
+		_, ends, timed := f.Range("time")
+		if !dated || !timed || first != last {
+			return false
+		}
+		k.addDay(settledDay{first, ends, int64(f.First)})
+	}
+	return true
+}
+
+// learn sets the facts of a lake. It reads few files, and each only once.
+func (e *Engine) learn(ctx context.Context, s *lakeState) error {
+	s.facts, s.read = newFacts(), make(map[string]*facts)
+	for t, files := range s.files {
+		for i := range files {
+			f := &files[i]
+			if s.facts.addBounds(t, f) {
+				continue
+			}
+			of, err := e.factsOf(ctx, t, f)
+			switch {
+			case err == nil:
+				s.read[f.Path] = of
+				s.facts.add(of)
+			case ctx.Err() != nil || e.remote && !errors.As(err, new(warehouse.Damage)):
+				return err
+			// A damaged file must fail only the queries that depend on it.
+			case t == tables.TradingStates:
+				s.facts.quotesErr = unreadable(t, err)
+			case t == tables.Settlements:
+				s.facts.daysErr = unreadable(t, err)
+			default:
+				s.facts.decimals = tables.PriceDecimals
+			}
+		}
+	}
+	return nil
+}
+
+func (e *Engine) factsOf(ctx context.Context, t *tables.Table, f *warehouse.File) (*facts, error) {
+	if known := e.lake.read[f.Path]; known != nil {
+		return known, nil
+	}
+	k := newFacts()
+	return k, e.readRecords(ctx, t, f, func(r *record.Record) error {
+		k.addRecord(r)
+		return nil
+	})
+}
+
+// priceDecimals returns the decimals with which prices are shown. The files have room for more.
+func (k *facts) priceDecimals() int {
+	if k.decimals < 0 {
+		return tables.PriceDecimals
+	}
+	return k.decimals
+}
+
+// settledDays is sorted by date. Invariant: ends never falls.
+type settledDays []settledDay
+
+// settledThrough returns the days that were settled up to a global sequence number.
+func (k *facts) settledThrough(seq uint64) settledDays {
+	days := slices.SortedFunc(maps.Values(k.days), func(a, b settledDay) int { return cmp.Compare(a.date, b.date) })
+	days = slices.DeleteFunc(days, func(d settledDay) bool { return d.firstSeq > int64(seq) })
+	for i := 1; i < len(days); i++ {
+		days[i].ends = max(days[i].ends, days[i-1].ends)
+	}
+	return days
+}
+
+// dayAt returns the date of the first settlement at or after a time.
+func (days settledDays) dayAt(t int64) int64 {
+	if i := sort.Search(len(days), func(i int) bool { return days[i].ends >= t }); i < len(days) {
+		return days[i].date
+	}
+	return prune.Null
+}
+
+// lastBefore returns firstSeq of the last settlement at or before a time, or 0.
+func (days settledDays) lastBefore(t int64) int64 {
+	if i := sort.Search(len(days), func(i int) bool { return days[i].ends > t }); i > 0 {
+		return days[i-1].firstSeq
+	}
+	return 0
+}

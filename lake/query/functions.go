@@ -1,0 +1,199 @@
+package query
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	bindings "github.com/duckdb/duckdb-go-bindings"
+
+	"github.com/countinghouse/countinghouse/exchange/clientid"
+	"github.com/countinghouse/countinghouse/lake/query/internal/clock"
+	"github.com/countinghouse/countinghouse/lake/query/internal/prune"
+)
+
+// defineFunctions defines the SQL functions that are written in Go.
+func (e *Engine) defineFunctions() error {
+	c, err := e.Connect()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	all := []scalar{
+		{"client_id", []bindings.Type{bindings.TypeVarchar}, bindings.TypeUBigInt, clientIDs},
+		{"internal_client_text", []bindings.Type{bindings.TypeUBigInt}, bindings.TypeVarchar, clientTexts},
+		{"internal_period", []bindings.Type{bindings.TypeInterval}, bindings.TypeVarchar, periods},
+		{"internal_planning", []bindings.Type{bindings.TypeVarchar}, bindings.TypeBoolean, e.planning},
+	}
+	for name, f := range timeFunctions {
+		run := func(arguments []Vector, rows int, out bindings.Vector) error { return f.run(e, arguments, rows, out) }
+		all = append(all, scalar{name, []bindings.Type{bindings.TypeTimestampTZ, bindings.TypeVarchar}, f.result, run})
+	}
+	for _, s := range all {
+		if err := s.register(c.conn); err != nil {
+			return err
+		}
+	}
+	return e.registerScan(c.conn)
+}
+
+func clientIDs(arguments []Vector, rows int, out bindings.Vector) error {
+	texts, ids := &arguments[0], writable(out)
+	for row := range rows {
+		if texts.Null(row) {
+			ids.setNull(row)
+			continue
+		}
+		Slice[uint64](ids, rows)[row], _ = clientid.Of(string(texts.Bytes(row)))
+	}
+	return nil
+}
+
+func clientTexts(arguments []Vector, rows int, out bindings.Vector) error {
+	ids, texts := &arguments[0], writable(out)
+	for row := range rows {
+		if ids.Null(row) || At[uint64](ids, row) == 0 {
+			texts.setNull(row)
+			continue
+		}
+		text, _ := clientid.Text(At[uint64](ids, row))
+		bindings.VectorAssignStringElement(out, bindings.IdxT(row), text)
+	}
+	return nil
+}
+
+// planning returns reading.planning for the keys of windows.
+func (e *Engine) planning(arguments []Vector, rows int, out bindings.Vector) error {
+	keys, results := &arguments[0], writable(out)
+	for row := range rows {
+		if keys.Null(row) {
+			results.setNull(row)
+			continue
+		}
+		r, err := e.readingOf(string(keys.Bytes(row)))
+		if err != nil {
+			return err
+		}
+		Slice[bool](results, rows)[row] = r.planning
+	}
+	return nil
+}
+
+// timeFunction is an SQL function of a time and of a text with its settings, which views.sql puts together. Its result
+// never falls as the time rises, so a condition on the result selects files by their first and last time.
+type timeFunction struct {
+	result bindings.Type
+	with   func(e *Engine, settings string) (func(micros int64) int64, error)
+}
+
+var timeFunctions = map[string]timeFunction{
+	"internal_bar_start":   {bindings.TypeTimestampTZ, barStart},
+	"internal_clock_day":   {bindings.TypeDate, clockDay},
+	"internal_settled_day": {bindings.TypeDate, ofSettlements(settledDays.dayAt)},
+	"internal_settled_seq": {bindings.TypeBigInt, ofSettlements(settledDays.lastBefore)},
+}
+
+func (f timeFunction) run(e *Engine, arguments []Vector, rows int, out bindings.Vector) (err error) {
+	times, settings, results := &arguments[0], &arguments[1], writable(out)
+	var at func(int64) int64
+	var set string
+	for row := range rows {
+		if times.Null(row) || settings.Null(row) {
+			results.setNull(row)
+			continue
+		}
+		if at == nil || set != string(settings.Bytes(row)) {
+			set = string(settings.Bytes(row))
+			if at, err = f.with(e, set); err != nil {
+				return err
+			}
+		}
+		// Records count nanoseconds in 64 bits. Times beyond that, such as infinity, would overflow.
+		switch n := at(min(max(At[int64](times, row), math.MinInt64/1000), math.MaxInt64/1000)); {
+		case n == prune.Null:
+			results.setNull(row)
+		case f.result == bindings.TypeDate:
+			Slice[int32](results, rows)[row] = int32(n)
+		default:
+			Slice[int64](results, rows)[row] = n
+		}
+	}
+	return nil
+}
+
+// rising is prune.Context.Rising.
+func (e *Engine) rising(name, settings string) func(int64) int64 {
+	f, ok := timeFunctions[name]
+	if !ok {
+		return nil
+	}
+	at, _ := f.with(e, settings) // the query reports wrong settings
+	return at
+}
+
+// periods writes intervals as barStart reads them.
+func periods(arguments []Vector, rows int, out bindings.Vector) error {
+	type interval struct {
+		Months, Days int32
+		Micros       int64
+	}
+	intervals, texts := &arguments[0], writable(out)
+	for row := range rows {
+		if intervals.Null(row) {
+			texts.setNull(row)
+			continue
+		}
+		i := At[interval](intervals, row)
+		days := min(int64(i.Days), 367*periodYearsMax) // too many still, but without overflow
+		bindings.VectorAssignStringElement(out, bindings.IdxT(row), fmt.Sprint(i.Months, days*clock.Day+i.Micros))
+	}
+	return nil
+}
+
+const periodYearsMax = 1000
+
+func barStart(_ *Engine, settings string) (func(int64) int64, error) {
+	var p clock.Period
+	c, err := clockOf(settings, &p.Months, &p.Micros)
+	if err != nil {
+		return nil, err
+	}
+	if min(p.Months, p.Micros) != 0 || p.Months == p.Micros || p.Months > 12*periodYearsMax || p.Micros > 366*periodYearsMax*clock.Day {
+		return nil, fmt.Errorf("a period is either months, or days and less, and has at most %d years", periodYearsMax)
+	}
+	return func(t int64) int64 { return c.BarStart(t, p) }, nil
+}
+
+func clockDay(_ *Engine, settings string) (func(int64) int64, error) {
+	var starts int64
+	var weekends bool
+	c, err := clockOf(settings, &starts, &weekends)
+	if err != nil {
+		return nil, err
+	}
+	return func(t int64) int64 { return c.TradingDay(t, starts, weekends) }, nil
+}
+
+// clockOf reads settings that end with a time zone.
+func clockOf(settings string, before ...any) (*clock.Clock, error) {
+	var name string
+	if _, err := fmt.Sscan(settings, append(before, &name)...); err != nil {
+		return nil, errors.New("an argument is null or empty")
+	}
+	zone, err := clock.Zone(name)
+	return &clock.Clock{Zone: zone}, err
+}
+
+// ofSettlements returns a function whose settings are the key of a window.
+func ofSettlements(f func(settledDays, int64) int64) func(*Engine, string) (func(int64) int64, error) {
+	return func(e *Engine, key string) (func(int64) int64, error) {
+		r, err := e.readingOf(key)
+		if err != nil {
+			return nil, err
+		}
+		if err := r.cut.facts.daysErr; err != nil {
+			return nil, err
+		}
+		return func(t int64) int64 { return f(r.cut.days, t) }, nil
+	}
+}
