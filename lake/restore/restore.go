@@ -22,6 +22,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
@@ -205,9 +206,15 @@ func (r *run) shards() []client.Shard {
 func (r *run) held(ctx context.Context) (map[string]*storagepb.InstrumentStats, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
+	assigning, stop := context.WithTimeout(ctx, answerTimeout/2)
+	defer stop()
 	held := make(map[string]*storagepb.InstrumentStats)
 	for _, shard := range r.shards() {
 		answer, err := r.Client.Instruments(ctx, shard.Name, client.Replica{})
+		// A new shard answers before its first leader has committed its instruments.
+		for err == nil && len(answer.Instruments) == 0 && len(shard.Instruments) > 0 && sleep.For(assigning, 20*time.Millisecond) {
+			answer, err = r.Client.Instruments(ctx, shard.Name, client.Replica{})
+		}
 		if err != nil {
 			return nil, err
 		}
