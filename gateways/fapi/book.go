@@ -7,6 +7,8 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/prices"
+	"github.com/countinghouse/countinghouse/gateways/listed"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
 // bookPause is the minimum time between two messages about a book.
@@ -119,12 +121,42 @@ func (s *Server) followTop(ctx context.Context, in *instrument, kind string, pub
 		b, at := u.Book, time.Now().UnixMilli()
 		out := object{"e": "depthUpdate", "E": at, "T": at, "s": in.Name, "U": before + 1, "u": b.Seq, "pu": before}
 		if kind == "bookTicker" {
-			out = object{"e": kind, "E": at, "T": at, "s": in.Name, "u": b.Seq}
-			prices.Best(in, out, b, "b", "B", "a", "A")
+			out = topEvent(in, b)
 		} else {
 			out["b"], out["a"] = prices.Levels(in, b.Bids, depthMax), prices.Levels(in, b.Asks, depthMax)
 		}
 		publish(out)
 		before = b.Seq
 	}
+}
+
+func topEvent(in *instrument, b *pb.BookSnapshot) object {
+	at := time.Now().UnixMilli()
+	out := object{"e": "bookTicker", "E": at, "T": at, "s": in.Name, "u": b.Seq}
+	prices.Best(in, out, b, "b", "B", "a", "A")
+	return out
+}
+
+// followAllTops publishes the best prices of the instruments with new records. It polls, because following each book
+// would cost a stream from the exchange.
+func (s *Server) followAllTops(ctx context.Context, t *topic) error {
+	seen := map[string]uint64{}
+	for more := true; more; more = sleep.For(ctx, tickerEvery) {
+		all, err := s.listed.Known(ctx, listed.Fresh)
+		if err != nil {
+			return err
+		}
+		for _, in := range all.All {
+			if seq, has := seen[in.Name]; has && seq == in.LastSeq {
+				continue
+			}
+			b, err := s.market.Book(ctx, &pb.BookRequest{Instrument: in.Name, Depth: 1, NumbersOnly: true})
+			if err != nil {
+				return err
+			}
+			seen[in.Name] = in.LastSeq
+			t.publish(topEvent(in, b))
+		}
+	}
+	return ctx.Err()
 }

@@ -47,7 +47,7 @@ func (o *state) waits() bool { return o.trigger != 0 && o.triggered == 0 }
 // phase returns the status of a conditional order.
 func (o *state) phase() string {
 	switch {
-	case o.waits():
+	case o.waits(), o.Done() && o.Filled == 0: // clients take FINISHED for filled
 		return o.status()
 	case o.Done():
 		return "FINISHED"
@@ -58,12 +58,20 @@ func (o *state) phase() string {
 // writeConditional is write for a conditional order.
 func (o *state) writeConditional() object {
 	return object{
-		"algoId": o.ID, "clientAlgoId": o.Name.String(), "algoType": "CONDITIONAL", "orderType": kinds.Type(o.kind(), o.side(), o.trigger), "symbol": o.In.Name,
+		"algoId": o.ID, "clientAlgoId": o.clientID(), "algoType": "CONDITIONAL", "orderType": kinds.Type(o.kind(), o.side(), o.trigger), "symbol": o.In.Name,
 		"side": kinds.Side(o.side()), "positionSide": "BOTH", "timeInForce": kinds.Force(o.kind(), o.force()), "quantity": o.conditionalLots(), "algoStatus": o.phase(),
-		"triggerPrice": o.In.Ticks.FormatPrice(o.triggerPrice), "price": o.limit(), "workingType": "CONTRACT_PRICE", "closePosition": o.closesPosition(), "triggerTime": o.triggered / 1e6,
+		"triggerPrice": o.In.Ticks.FormatPrice(o.triggerPrice), "price": o.limit(), "workingType": "CONTRACT_PRICE", "closePosition": o.closesPosition(), "triggerTime": o.triggerTime(),
 		"reduceOnly": o.reduceOnly(), "priceProtect": false, "priceMatch": "NONE", "selfTradePreventionMode": o.selfTradeMode(), "icebergQuantity": nil, "goodTillDate": o.goodTill(),
 		"actualOrderId": o.actualID(), "actualPrice": o.average(), "createTime": o.created / 1e6, "updateTime": o.Last / 1e6,
 	}
+}
+
+// triggerTime returns when the trigger price was reached, in Unix milliseconds, or 0.
+func (o *state) triggerTime() int64 {
+	if o.failure != "" {
+		return o.Last / 1e6
+	}
+	return o.triggered / 1e6
 }
 
 // actualID returns the id of the order that a conditional order has become, "" until it triggers.

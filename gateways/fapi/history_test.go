@@ -251,7 +251,7 @@ func TestGTCOutlivesTheDay(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.submit(1, pb.Side_SIDE_BUY, "3899", 1, "a day's")
-	if got := get(t, s, (*Server).openOrders, ""); strings.Count(got, `"timeInForce":"GTC"`) != 1 || strings.Count(got, `"timeInForce":"GFD"`) != 1 {
+	if got := get(t, s, (*Server).openOrders, ""); strings.Count(got, `"timeInForce":"GTC"`) != 2 {
 		t.Errorf("before the settlement: %s", got)
 	}
 	prices := map[string]string{"IF2501": "3921.4", "IC2501": "5800.0", "IH2501": "2600.0"}

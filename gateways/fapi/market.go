@@ -2,7 +2,6 @@ package fapi
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 
@@ -57,11 +56,7 @@ func (s *Server) klines(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	from, err := r.Millis("startTime", 0)
-	if err != nil {
-		return nil, err
-	}
-	to, err := r.Millis("endTime", math.MaxInt64)
+	from, to, err := span.Times(r.Values)
 	if err != nil {
 		return nil, err
 	}
@@ -114,10 +109,9 @@ func (s *Server) each(r *request, write func(*instrument) object) (any, error) {
 		return nil, err
 	}
 	out := make([]object, 0, len(all.All))
-	for _, in := range all.All {
+	for _, in := range slices.SortedFunc(slices.Values(all.All), func(a, b *instrument) int { return cmp.Compare(a.Name, b.Name) }) {
 		out = append(out, write(in))
 	}
-	slices.SortFunc(out, func(a, b object) int { return cmp.Compare(a["symbol"].(string), b["symbol"].(string)) })
 	return out, nil
 }
 

@@ -2,7 +2,12 @@ package fapi
 
 import (
 	"context"
+	"slices"
+	"strings"
 
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/exchange/order"
+	"github.com/countinghouse/countinghouse/gateways/internal/earned"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -56,15 +61,39 @@ func (t *trader) publishAccount(ctx context.Context) {
 		if len(notices) == 0 {
 			continue
 		}
-		a, all, err := t.books(ctx, t.account)
-		t.mu.Lock()
-		if err != nil {
+		if t.contain(func() error { return t.publishNotices(ctx, notices) }) != nil {
+			t.mu.Lock()
 			t.endStreams()
-		} else {
-			for _, n := range notices {
-				t.send(t.accountEvent(a, all, n))
-			}
+			t.mu.Unlock()
 		}
-		t.mu.Unlock()
 	}
+}
+
+func (t *trader) publishNotices(ctx context.Context, notices []notice) error {
+	a, all, err := t.books(ctx, t.account)
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	balances := balancesAt(a, slices.Concat(notices, t.notices))
+	_, fraction, _ := strings.Cut(a.BalanceDecimal, ".")
+	money := order.Set{Decimals: len(fraction)}
+	for i, n := range notices {
+		a.BalanceDecimal = money.FormatMoney(balances[i])
+		t.send(t.accountEvent(a, all, n))
+	}
+	return nil
+}
+
+// balancesAt returns for each notice the account's balance without the deposits and withdrawals of later notices.
+func balancesAt(a *pb.AccountResponse, notices []notice) []int64 {
+	out, balance := make([]int64, len(notices)), a.Balance
+	for i, n := range slices.Backward(notices) {
+		out[i] = balance
+		if r := n.cash; r != nil && r.Instrument.String() == record.AccountStream && r.Seq <= a.Seq && r.CashMove().Volume == 0 {
+			balance -= earned.Signed(r, r.CashMove().Amount)
+		}
+	}
+	return out
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -47,6 +48,22 @@ func (s *Server) submit(r *request) (any, error) {
 	return submitted(r, t, in, o, got)
 }
 
+// testOrder checks an order's parameters. It does not ask the exchange, which alone knows whether funds and limits allow it.
+func (s *Server) testOrder(r *request) (any, error) {
+	in, err := s.instrument(r, r.Values["symbol"])
+	if err != nil {
+		return nil, err
+	}
+	o, err := r.newOrder(in)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := in.Ticks.ParsePrice(o.Price); o.Price != "" && err != nil {
+		return nil, errcode.Fail(errcode.OffTick, "price: %v", err)
+	}
+	return object{}, nil
+}
+
 // closesInstead reports whether a reduce-only order must be sent again as a closing order. The exchange takes no
 // reduce-only orders until an upgrade is complete, and a bot must still be able to leave its position. Only an order
 // that never rests qualifies: a resting one would reserve lots, and the account's other orders would open new ones.
@@ -59,6 +76,9 @@ func closesInstead(o *pb.SubmitRequest, got *pb.OrderResponse) bool {
 func whichLimit(f *errcode.Failure, in *instrument, price string) error {
 	if ticks, err := in.Ticks.ParsePrice(price); f.Code == errcode.OutsideLimits && err == nil && ticks < in.LowerLimit {
 		f.Code = errcode.BelowLimit
+		if ticks < 0 && in.LowerLimit >= 0 {
+			f.Code = errcode.NegativePrice
+		}
 	}
 	return f
 }
@@ -120,7 +140,12 @@ func (s *Server) named(r *request) (*state, *instrument, error) {
 	}
 	var client uint64
 	if text := r.Values["origClientOrderId"]; text != "" && id == 0 {
-		client, _ = clientid.Of(text)
+		digits, made := strings.CutPrefix(text, unnamed)
+		if n, err := strconv.ParseInt(digits, 10, 64); made && err == nil && n > 0 {
+			id = n
+		} else {
+			client, _ = clientid.Of(text)
+		}
 	}
 	if id == 0 && client == 0 {
 		return nil, nil, errcode.Fail(errcode.Missing, "orderId, origClientOrderId: one of them is required")

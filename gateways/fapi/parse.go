@@ -30,6 +30,9 @@ func (r *request) clientID() (uint64, error) {
 	if len(text) > record.OrderNameMax || !utf8.ValidString(text) {
 		return 0, errcode.Fail(errcode.ClientID, "newClientOrderId: use at most %d bytes in UTF-8", record.OrderNameMax)
 	}
+	if strings.HasPrefix(text, unnamed) {
+		return 0, errcode.Fail(errcode.ClientID, "newClientOrderId: ids that begin with %s are the gateway's", unnamed)
+	}
 	number, _ := clientid.Of(cmp.Or(text, r.apiKey+" "+r.signed))
 	return number, nil
 }
@@ -52,7 +55,7 @@ func (r *request) newOrder(in *instrument) (o *pb.SubmitRequest, err error) {
 	if o.Volume, err = r.volume(o); err != nil {
 		return nil, err
 	}
-	if mode, has := r.Values["selfTradePreventionMode"], selfTradeMode(o.CancelOwn); mode != "" && mode != "NONE" && mode != has {
+	if mode, has := r.Values["selfTradePreventionMode"], selfTradeMode(o.CancelOwn); mode != "" && mode != has {
 		return nil, errcode.Fail(errcode.Invalid, "selfTradePreventionMode: %.20q: such an order always has %s", mode, has)
 	}
 	o.ClientOrderId, err = r.clientID()
@@ -61,13 +64,15 @@ func (r *request) newOrder(in *instrument) (o *pb.SubmitRequest, err error) {
 
 // fixedOptions are the options of orders that can have one value only.
 var fixedOptions = []struct{ name, value, why string }{
-	{"workingType", "CONTRACT_PRICE", "only the last price triggers orders"},
 	{"priceProtect", "false", "nothing holds a trigger back"},
 	{"priceMatch", "NONE", "an order must name its price"},
 }
 
 // options refuses options that the exchange would not honour.
 func (r *request) options() error {
+	if by := strings.ToUpper(r.Values["workingType"]); by != "" && by != "CONTRACT_PRICE" && by != "MARK_PRICE" {
+		return errcode.Fail(errcode.Invalid, "workingType: %.20q: use CONTRACT_PRICE or MARK_PRICE: both are the last price", by)
+	}
 	for _, o := range fixedOptions {
 		if value := r.Values[o.name]; value != "" && !strings.EqualFold(value, o.value) {
 			return errcode.Fail(errcode.Invalid, "%s: %.20q: use %s: %s", o.name, value, o.value, o.why)
@@ -84,6 +89,9 @@ func (r *request) kind(o *pb.SubmitRequest) (err error) {
 			return err
 		}
 	}
+	if force == "GTE_GTC" {
+		return errcode.Fail(errcode.TimeInForce, "Invalid timeInForce: GTE_GTC: a stop does not end with its position: use GTC, and cancel it yourself")
+	}
 	var known bool
 	if o.Kind, o.TimeInForce, known = kinds.Parse(name, ""); !known {
 		return errcode.Fail(errcode.OrderType, "Invalid orderType: %.30q: use %s", name, strings.Join(kinds.Types(), ", "))
@@ -99,7 +107,7 @@ func (r *request) kind(o *pb.SubmitRequest) (err error) {
 		o.TimeInForce = pb.TimeInForce_TIME_IN_FORCE_IOC
 	}
 	if o.Price != "" || force != "" && force != kinds.Force(o.Kind, o.TimeInForce) {
-		return errcode.Fail(errcode.NotNeeded, "price, timeInForce: a market order has none")
+		return errcode.Fail(errcode.NotNeeded, "price, timeInForce: this market order has no price, and is always %s", kinds.Force(o.Kind, o.TimeInForce))
 	}
 	return nil
 }

@@ -114,6 +114,8 @@ func position(in *instrument, h oneway.Held, open offered, spare int64) object {
 		"unRealizedProfit": floating, "unrealizedProfit": floating, "notional": in.Worth(mark, h.Net()), "liquidationPrice": closeOutPrice(in, h, spare),
 		"positionInitialMargin": margin, "maintMargin": margin, "openOrderInitialMargin": ordered.FloatString(in.Money.Decimals),
 		"initialMargin": new(big.Rat).Add(ordered, decimal.Read(margin)).FloatString(in.Money.Decimals), "marginAsset": in.Currency,
+		"longAmt": decimalInt(h.Closable(pb.Side_SIDE_SELL)), "longEntryPrice": cmp.Or(h.GetLongPrice(), "0"),
+		"shortAmt": decimalInt(h.Closable(pb.Side_SIDE_BUY)), "shortEntryPrice": cmp.Or(h.GetShortPrice(), "0"),
 		"bidNotional": money(open.bids), "askNotional": money(open.asks), "isolatedMargin": "0", "isolatedWallet": "0", "adl": 0, "updateTime": time.Now().UnixMilli(),
 	}
 }

@@ -138,6 +138,7 @@ var calls = []call{
 	{"GET", "/fapi/v1/fundingInfo", anybody, "", "", (*Server).none},
 
 	{"POST", "/fapi/v1/order", signed, pb.OrderEntry_Submit_FullMethodName, submitKnown, (*Server).submit},
+	{"POST", "/fapi/v1/order/test", signed, pb.OrderEntry_Submit_FullMethodName, submitKnown, (*Server).testOrder},
 	{"GET", "/fapi/v1/order", signed, pb.OrderEntry_LiveOrders_FullMethodName, orderKnown, (*Server).order},
 	{"PUT", "/fapi/v1/order", signed, pb.OrderEntry_Amend_FullMethodName, amendKnown, (*Server).amend},
 	{"DELETE", "/fapi/v1/order", signed, pb.OrderEntry_Cancel_FullMethodName, orderKnown, (*Server).cancel},

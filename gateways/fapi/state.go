@@ -26,9 +26,10 @@ type state struct {
 
 	// A conditional order keeps these after it has triggered:
 	trigger      pb.Trigger
-	triggerPrice int64 // ticks
-	triggered    int64 // Unix nanoseconds, 0 until it triggers
-	rejected     bool  // it was refused when it triggered
+	triggerPrice int64  // ticks
+	triggered    int64  // Unix nanoseconds, 0 until it triggers
+	rejected     bool   // it was refused when it triggered
+	failure      string // why it ended at its trigger without entering the book, if it did
 }
 
 // The states of orders, as clients know them.
@@ -58,6 +59,16 @@ func (o *state) force() pb.TimeInForce { return pb.TimeInForce(o.Force) }
 
 func (o *state) reduceOnly() bool     { return o.Offset.Reduces() }
 func (o *state) closesPosition() bool { return o.Offset == record.ClosePosition }
+
+// unnamed and its id make up the client order id of an order that came without one over another protocol.
+const unnamed = "countinghouse-order-"
+
+func (o *state) clientID() string {
+	if name := o.Name.String(); name != "" {
+		return name
+	}
+	return unnamed + strconv.FormatUint(o.ID, 10)
+}
 
 // selfTradeMode names what happens when an order would trade with another one of its account.
 func selfTradeMode(cancelOwn bool) string {
@@ -129,6 +140,9 @@ func (o *state) apply(r *record.Record, name names.Name) {
 	case record.TypeOrderCancel:
 		why := r.OrderCancel().Reason
 		o.rejected = o.waits() && why > record.CancelOwn && why != record.CancelStopped && why != record.CancelCountdown && why != record.CancelReduceOnly
+		if o.rejected || o.waits() && why == record.CancelReduceOnly {
+			o.failure = why.String()
+		}
 	}
 }
 
@@ -181,7 +195,7 @@ func (o *state) limit() string {
 // write formats the order for a response.
 func (o *state) write(in *instrument) object {
 	return object{
-		"orderId": o.ID, "clientOrderId": o.Name.String(), "symbol": o.In.Name, "status": o.status(), "side": kinds.Side(o.side()), "positionSide": "BOTH",
+		"orderId": o.ID, "clientOrderId": o.clientID(), "symbol": o.In.Name, "status": o.status(), "side": kinds.Side(o.side()), "positionSide": "BOTH",
 		"type": kinds.Type(o.kind(), o.side(), 0), "origType": kinds.Type(o.kind(), o.side(), o.trigger), "timeInForce": kinds.Force(o.kind(), o.force()), "price": o.limit(),
 		"origQty": decimalInt(o.Volume), "executedQty": decimalInt(o.Filled), "reduceOnly": o.reduceOnly(), "closePosition": o.closesPosition(),
 		"cumQty": decimalInt(o.Filled), "avgPrice": o.average(), "cumQuote": in.Worth(in.Tick, o.cost()), "time": o.created / 1e6, "updateTime": o.Last / 1e6, "pair": o.In.Name,

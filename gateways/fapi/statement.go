@@ -49,7 +49,7 @@ func (t *trader) openStatement(ctx context.Context, failed func()) (*statement, 
 	}
 	go func() {
 		defer failed()
-		for s.read(ctx) == nil {
+		for t.contain(func() error { return s.read(ctx) }) == nil {
 			select {
 			case <-watch.Changed():
 			case <-ctx.Done():

@@ -72,6 +72,9 @@ func statistics(in *instrument, d day) object {
 		out["priceChange"], out["priceChangePercent"] = price(last-d.Open), big.NewRat(100*(last-d.Open), d.Open).FloatString(3)
 	}
 	prices.Day(in, out, "lastPrice", "prevClosePrice", "priceChange", "priceChangePercent", "quoteVolume", "weightedAvgPrice")
+	if in.Volume == 0 && in.LastPrice != "" { // the price has stood still all day
+		out["openPrice"], out["highPrice"], out["lowPrice"] = in.LastPrice, in.LastPrice, in.LastPrice
+	}
 	return out
 }
 

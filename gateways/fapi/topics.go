@@ -84,7 +84,7 @@ func (a *topics) join(ctx context.Context, stream string, k *socket.Socket) (fun
 }
 
 func (a *topics) run(ctx context.Context, t *topic, from source) {
-	err := from(ctx, t)
+	err := a.server.contain(func() error { return from(ctx, t) })
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.known[t.name] == t {
@@ -119,6 +119,9 @@ func (s *Server) source(ctx context.Context, stream string) (name string, from s
 	}
 	if strings.HasPrefix(stream, "!markPrice@arr") {
 		return "!markPrice@arr", s.marks(""), nil, nil
+	}
+	if stream == "!bookTicker" {
+		return stream, s.followAllTops, nil, nil
 	}
 	parts := strings.Split(stream, "@")
 	if len(parts) < 2 {

@@ -125,7 +125,7 @@ func (a *traders) run(t *trader) {
 		}
 	}()
 	for ctx.Err() == nil {
-		if t.lose(t.follow(ctx)) {
+		if t.lose(t.contain(func() error { return t.follow(ctx) })) {
 			sleep.For(ctx, refusedAgain)
 		} else {
 			sleep.For(ctx, followAgain)

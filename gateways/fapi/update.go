@@ -68,7 +68,7 @@ func (o *state) event(in *instrument, what string, fill *fillUpdate, open offere
 		fill = &fillUpdate{Price: "0", Worth: "0", Fee: "0", FeeAsset: in.Currency, Profit: "0"}
 	}
 	return &orderEvent{Kind: "ORDER_TRADE_UPDATE", Sent: time.Now().UnixMilli(), Time: o.Last / 1e6, Order: orderUpdate{
-		Symbol: o.In.Name, Client: o.Name.String(), Side: kinds.Side(o.side()), Type: kinds.Type(o.kind(), o.side(), 0), OriginalType: kinds.Type(o.kind(), o.side(), o.trigger),
+		Symbol: o.In.Name, Client: o.clientID(), Side: kinds.Side(o.side()), Type: kinds.Type(o.kind(), o.side(), 0), OriginalType: kinds.Type(o.kind(), o.side(), o.trigger),
 		Force: kinds.Force(o.kind(), o.force()), Volume: o.Volume, Limit: o.limit(), What: what, Status: o.status(), ID: o.ID, Filled: o.Filled, Time: o.Last / 1e6,
 		PositionSide: "BOTH", ReduceOnly: o.reduceOnly(), Average: o.average(), Turnover: in.Worth(in.Tick, o.cost()), Stop: o.stop(),
 		Bids: in.Money.FormatMoney(open.bids), Asks: in.Money.FormatMoney(open.asks), WorkingType: "CONTRACT_PRICE", ClosesAll: o.closesPosition(),
@@ -79,9 +79,12 @@ func (o *state) event(in *instrument, what string, fill *fillUpdate, open offere
 // conditionalEvent returns the order's ALGO_UPDATE.
 func (o *state) conditionalEvent() object {
 	body := object{
-		"caid": o.Name.String(), "aid": o.ID, "at": "CONDITIONAL", "o": kinds.Type(o.kind(), o.side(), o.trigger), "s": o.In.Name, "S": kinds.Side(o.side()), "ps": "BOTH",
+		"caid": o.clientID(), "aid": o.ID, "at": "CONDITIONAL", "o": kinds.Type(o.kind(), o.side(), o.trigger), "s": o.In.Name, "S": kinds.Side(o.side()), "ps": "BOTH",
 		"f": kinds.Force(o.kind(), o.force()), "q": o.conditionalLots(), "X": o.phase(), "tp": o.stop(), "p": o.limit(), "wt": "CONTRACT_PRICE", "R": o.reduceOnly(),
-		"ai": o.actualID(), "V": o.selfTradeMode(), "pm": "NONE", "cp": o.closesPosition(), "pP": false, "tt": o.triggered / 1e6, "gtd": o.goodTill(),
+		"ai": o.actualID(), "V": o.selfTradeMode(), "pm": "NONE", "cp": o.closesPosition(), "pP": false, "tt": o.triggerTime(), "gtd": o.goodTill(),
+	}
+	if o.failure != "" {
+		body["rm"] = o.failure
 	}
 	if !o.waits() {
 		body["ap"], body["aq"], body["act"] = o.average(), decimalInt(o.Filled), kinds.Type(o.kind(), o.side(), 0)

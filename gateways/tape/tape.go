@@ -202,12 +202,13 @@ func (t *Tape) take(rs []record.Record) {
 	t.read = rs[len(rs)-1].Seq
 	before := len(t.trades)
 	for i := range rs {
-		if rs[i].Type == record.TypeTradeExecuted {
+		switch rs[i].Type {
+		case record.TypeTradeExecuted:
 			e := rs[i].TradeExecuted()
 			t.trades = append(t.trades, *e)
 			t.draw(e)
 			t.day.add(barOf(e, e.Time))
-		} else if rs[i].Type == record.TypeSettlement {
+		case record.TypeSettlement:
 			t.day = Bar{}
 		}
 	}

@@ -192,7 +192,7 @@ func TestFuturesConditionalOrders(t *testing.T) {
 		{"type=STOP_MARKET&triggerPrice=3921.4", "-2021"},
 		{"type=STOP_MARKET", "-1102"},
 		{"type=LIMIT&triggerPrice=3900&price=3900", "-1116"},
-		{"type=STOP_MARKET&triggerPrice=3900&workingType=MARK_PRICE", "-1130"},
+		{"type=STOP_MARKET&triggerPrice=3900&workingType=INDEX_PRICE", "-1130"},
 	} {
 		if got := ask("POST", "algoOrder", "algoType=CONDITIONAL&side=SELL&quantity=2&reduceOnly=true&"+c.params); !strings.Contains(got, c.want) {
 			t.Errorf("%s: %s, want %s", c.params, got, c.want)

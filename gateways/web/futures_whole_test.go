@@ -63,6 +63,10 @@ func TestFuturesTellTrueValues(t *testing.T) {
 	until(t, c, `"m":"WITHDRAW"`, `"bc":"-2.00"`)
 	check(pb.NewControlClient(w.Exchange).Settle(t.Context(), &pb.SettleRequest{Day: 20250102, Prices: map[string]string{"IF2501": "3920", "IC2501": "5800", "IH2501": "2600"}}))
 	until(t, c, `"m":"ADJUSTMENT"`, `"cr":"13500.00"`, `"ep":"3920.0"`)
+	eventually(t.Context(), t, "the new day opens at the last price", func() bool {
+		day, _ := b.ask("GET", "/fapi/v1/ticker/24hr", "symbol=IF2501")
+		return day["volume"] == "0" && day["openPrice"] == day["lastPrice"]
+	})
 	b.wants("GET", "v1/income", "", `"TRANSFER","income":"-2.00"`, `"COMMISSION","income":"-107.64"`, `"REALIZED_PNL","income":"12000.00"`)
 	b.wants("GET", "v1/income", "incomeType=REALIZED_PNL&startTime=1&limit=1&page=2", `[{"symbol":"IF2501","incomeType":"REALIZED_PNL","income":"-1500.00"`)
 
@@ -97,4 +101,41 @@ func TestAReplayedOrderCountsOnce(t *testing.T) {
 	if _, text := b.ask("GET", "/fapi/v1/openOrders", ""); strings.Count(text, `"orderId"`) != 3 {
 		t.Errorf("want 3 orders: %s", text)
 	}
+}
+
+func TestFuturesReportUnusualOrders(t *testing.T) {
+	b, entry := startFutures(t)
+	key, _ := b.ask("POST", "/fapi/v1/listenKey", "")
+	c := b.listen("/stream")
+	say(t, c, fmt.Sprintf(`{"method": "SUBSCRIBE", "params": [%q], "id": 1}`, key["listenKey"]))
+	until(t, c, `"result"`)
+	o, err := entry.Submit(t.Context(), &pb.SubmitRequest{Instrument: "IF2501", Account: 1, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_NET, Price: "3700", Volume: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	name := fmt.Sprint("countinghouse-order-", o.OrderId)
+	until(t, c, name, `"f":"GTC"`)
+	b.wants("DELETE", "v1/order", "symbol=IF2501&origClientOrderId="+name, name, "CANCELED")
+
+	const limit = "symbol=IF2501&side=BUY&type=LIMIT&quantity=1&price="
+	b.wants("POST", "v1/order/test", limit+"3900", "{}")
+	b.wants("POST", "v1/order/test", limit+"3900.1", "-4014")
+	b.wants("POST", "v1/order", limit+"-1", "-4001")
+	b.wants("POST", "v1/order", limit+"3900&selfTradePreventionMode=NONE", "-1130")
+	b.wants("GET", "v1/openOrders", "", "[]")
+	b.wants("GET", "v1/klines", "symbol=IF2501&interval=1m&startTime=5&endTime=1", "-1023")
+
+	rests(t, entry, pb.Side_SIDE_SELL, 1)
+	b.order("side=BUY&type=MARKET&quantity=1&positionSide=LONG")
+	const stop = "symbol=IF2501&algoType=CONDITIONAL&side=SELL&type=STOP_MARKET&quantity=1&triggerPrice=3800&"
+	b.wants("POST", "v1/algoOrder", stop+"timeInForce=GTE_GTC", "-1115")
+	b.wants("POST", "v1/algoOrder", stop+"reduceOnly=true&clientAlgoId=flat", "NEW")
+	b.wants("POST", "v1/algoOrder", stop+"workingType=MARK_PRICE&clientAlgoId=dry", "NEW")
+	if _, err := entry.Submit(t.Context(), &pb.SubmitRequest{Instrument: "IF2501", Account: 2, Side: pb.Side_SIDE_BUY, Offset: pb.Offset_OFFSET_OPEN, Price: "3800", Volume: 1}); err != nil {
+		t.Fatal(err)
+	}
+	b.order("side=SELL&type=MARKET&quantity=1&positionSide=SHORT")
+	until(t, c, `"caid":"flat"`, `"rm":"reduce-only"`)
+	until(t, c, `"caid":"dry"`, `"X":"EXPIRED"`)
+	b.wants("GET", "v3/positionRisk", "", `"positionAmt":"0"`, `"longAmt":"1"`, `"shortAmt":"1"`, `"shortEntryPrice":"3800.0"`)
 }

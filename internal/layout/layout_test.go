@@ -159,7 +159,7 @@ var allowed = map[string][]string{
 	},
 
 	"gateways/web/page":       {},
-	"gateways/web/watch":      {"exchange/exchangepb", "exchange/order", "gateways/listed", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"gateways/web/watch":      {"exchange/exchangepb", "exchange/order", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"gateways/internal/final": {"exchange/streams", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/tape":           {"gateways/internal/final", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fapi/oneway":    {"exchange/exchangepb", "gateways/fapi/decimal", "gateways/fapi/errcode", "gateways/fapi/params"},

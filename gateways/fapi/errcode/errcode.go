@@ -36,12 +36,14 @@ const (
 	WouldTrade    = -5022
 	WouldTrigger  = -4142
 
+	StartAfterEnd  = -1023
 	Precision      = -1111
 	Window         = -1131
 	Margin         = -2019
 	TriggersAtOnce = -2021
 	ReduceOnly     = -2022
 	PositionLimit  = -2027
+	NegativePrice  = -4001
 	NoVolume       = -4003
 	ClientID       = -4015
 	BelowLimit     = -4024

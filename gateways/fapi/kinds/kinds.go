@@ -90,9 +90,10 @@ func Side(s pb.Side) string {
 	return "BUY"
 }
 
-// forces has the API's names of the times in force. The API has no name for a day order, so it gets GFD.
+// forces has the API's names of the times in force. The API has no name for a day order, and clients refuse
+// unknown names. To them it is a GTC order that expires.
 var forces = map[pb.TimeInForce]string{
-	pb.TimeInForce_TIME_IN_FORCE_GFD: "GFD", pb.TimeInForce_TIME_IN_FORCE_IOC: "IOC", pb.TimeInForce_TIME_IN_FORCE_FOK: "FOK",
+	pb.TimeInForce_TIME_IN_FORCE_GFD: "GTC", pb.TimeInForce_TIME_IN_FORCE_IOC: "IOC", pb.TimeInForce_TIME_IN_FORCE_FOK: "FOK",
 	pb.TimeInForce_TIME_IN_FORCE_GTC: "GTC", pb.TimeInForce_TIME_IN_FORCE_GTD: "GTD",
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/params"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -23,16 +24,23 @@ type Trades struct {
 // tradesMax bounds the trades in an answer.
 const tradesMax = 1000
 
+// Times returns a call's startTime and endTime in Unix nanoseconds, both inclusive.
+func Times(v params.Values) (from, to int64, err error) {
+	if from, err = v.Millis("startTime", 0); err != nil {
+		return 0, 0, err
+	}
+	if to, err = v.Millis("endTime", math.MaxInt64-int64(time.Millisecond)); err == nil && to < from {
+		err = errcode.Fail(errcode.StartAfterEnd, "Start time is greater than end time.")
+	}
+	return from, to + int64(time.Millisecond) - 1, err
+}
+
 // Of returns which trades a call asks for.
 func Of(v params.Values, account uint64) (p *Trades, err error) {
 	p = &Trades{Account: account}
-	if p.From, err = v.Millis("startTime", 0); err != nil {
+	if p.From, p.To, err = Times(v); err != nil {
 		return nil, err
 	}
-	if p.To, err = v.Millis("endTime", math.MaxInt64-int64(time.Millisecond)); err != nil {
-		return nil, err
-	}
-	p.To += int64(time.Millisecond) - 1
 	if p.First, err = v.Integer("fromId", 0, math.MaxInt64, 0); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/countinghouse/countinghouse/gateways/names"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -65,9 +66,18 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 		return nil, err
 	}
 	var steps []Step
+	var named names.Reader
+	market := false
 	err = h.config.Storage.Get(ctx, symbol, client.ByID{Order: id, Limit: stepsMax}, client.Replica{}, func(rs []record.Record) error {
 		for i := range rs {
-			if s, is := step(&rs[i], id, t); is {
+			name := named.Read(&rs[i]).String()
+			if rs[i].Type == record.TypeOrderInsert {
+				market = !rs[i].OrderInsert().Kind.Priced()
+			}
+			if s, is := step(&rs[i], id, t, market); is {
+				if name != "" && rs[i].Type != record.TypeOrderTriggered {
+					s.More += ", client order id " + name
+				}
 				if voids.CutOf(s.Seq) != nil {
 					s.What += " (void after a takeover)"
 				}
@@ -82,29 +92,34 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 	return steps, err
 }
 
-func step(r *record.Record, id uint64, t *terms) (Step, bool) {
+// step describes a record. Those of a market order have a daily limit as their price, which nobody has sent.
+func step(r *record.Record, id uint64, t *terms, market bool) (Step, bool) {
+	limit := t.price
+	if market {
+		limit = func(int64) string { return "market" }
+	}
 	s := Step{Time: r.Time, Seq: r.Seq, account: requestOf(r).account}
 	switch r.Type {
 	case record.TypeOrderInsert:
 		o := r.OrderInsert()
-		s.What, s.Price, s.Volume = "came in", t.price(o.Price), o.Volume
+		s.What, s.Price, s.Volume = "came in", limit(o.Price), o.Volume
 		s.More = fmt.Sprintf("%s %s, %s, %s, account %d", o.Side, o.Offset, o.Kind, o.TimeInForce, o.Account)
 		if o.Trigger != 0 {
 			s.More += fmt.Sprintf(", waits for a %s to %s", o.Trigger, t.price(o.TriggerPrice))
 		}
 	case record.TypeOrderTriggered:
 		o := r.OrderInsert()
-		s.What, s.Price, s.Volume, s.More = "triggered", t.price(o.Price), o.Volume, fmt.Sprintf("by a %s to %s", o.Trigger, t.price(o.TriggerPrice))
+		s.What, s.Price, s.Volume, s.More = "triggered", limit(o.Price), o.Volume, fmt.Sprintf("by a %s to %s", o.Trigger, t.price(o.TriggerPrice))
 		if o.Trigger == 0 {
 			s.What, s.More = "came back", "after a settlement or a change of charges"
 		}
 	case record.TypeOrderAmend:
 		o := r.OrderAmend()
-		s.What, s.Price, s.Volume = "amended", t.price(o.Price), o.Volume
-		s.More = fmt.Sprintf("was %d at %s", o.OldVolume, t.price(o.OldPrice))
+		s.What, s.Price, s.Volume = "amended", limit(o.Price), o.Volume
+		s.More = fmt.Sprintf("was %d at %s", o.OldVolume, limit(o.OldPrice))
 	case record.TypeOrderCancel:
 		o := r.OrderCancel()
-		s.What, s.Price, s.Volume, s.More = "cancelled", t.price(o.Price), o.Volume, "by "+o.Reason.String()
+		s.What, s.Price, s.Volume, s.More = "cancelled", limit(o.Price), o.Volume, "by "+o.Reason.String()
 		if o.Reason == record.CancelCarried {
 			s.What, s.More = "left the book", "for a settlement or a change of charges"
 		}

@@ -35,9 +35,11 @@ function orderOf(side) {
   }
 }
 
-function outcome(a) {
+function outcome(a, order) {
   const rest = a.state === 'ORDER_STATE_CANCELED' ? 'cancelled' : 'open'
   const parts = [+a.filled && `${count(a.filled)} filled at ${grouped(a.averagePrice)}`, +a.remaining && `${count(a.remaining)} ${rest}`]
+  const cut = order.volume - a.filled - a.remaining
+  if (cut > 0 && order.offset === 'OFFSET_REDUCE') parts.push(`${count(cut)} cut because the position does not cover them`)
   return `Order ${a.orderId}: ${parts.filter(Boolean).join(', ') || rest}.`
 }
 
@@ -49,8 +51,9 @@ async function send(order) {
   try {
     const a = await call('v1/orders', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(order) })
     if (a.rejectReason ? inconclusive(a.rejectReason, order.resend) : !a.durable) doubt = a.message || 'not stored yet'
+    else if (a.rejectReason === 'duplicate-id') answer('#ticket', 'Rejected: an earlier order had this client order id. Enter another one, or none.', true)
     else if (a.rejectReason) answer('#ticket', `Rejected, ${a.rejectReason}: ${a.message}`, true)
-    else { answer('#ticket', outcome(a)); fields.client.value = '' }
+    else { answer('#ticket', outcome(a, order)); fields.client.value = '' }
   } catch (e) {
     if (e.status < 500 && !order.resend) answer('#ticket', e.message, true)
     else doubt = e.message
@@ -92,15 +95,16 @@ function keyed(table, items, key, create, cells) {
 
 function showOrders(account, orders) {
   keyed($('#mine .orders'), orders, o => `${o.instrument} ${o.orderId}`, o => {
-    const tr = row(6)()
+    const tr = row(7)()
     tr.cells[1].className = o.side === 'SIDE_BUY' ? 'buy' : 'sell'
-    tr.cells[4].append(make('button', { type: 'button', title: "This order's life", onclick: () => life(o.instrument, o.orderId) }, o.orderId))
-    if (now.may.cancelOne) tr.cells[5].append(make('button', { type: 'button', onclick: () => cancel(account, o) }, 'Cancel'))
+    tr.cells[5].append(make('button', { type: 'button', title: "This order's life", onclick: () => life(o.instrument, o.orderId) }, o.orderId))
+    if (now.may.cancelOne) tr.cells[6].append(make('button', { type: 'button', onclick: () => cancel(account, o) }, 'Cancel'))
     return tr
   }, o => [
     o.instrument, (o.side === 'SIDE_BUY' ? 'buy' : 'sell') + (o.offset === 'OFFSET_REDUCE' ? ', reduce only' : ''),
     o.offset === 'OFFSET_CLOSE_POSITION' ? 'all' : `${count(o.remaining)} of ${count(o.volume)}`,
     (o.kind === 'KIND_MARKET' ? 'market' : grouped(o.priceDecimal)) + (o.triggerPriceDecimal ? `, stop ${grouped(o.triggerPriceDecimal)}` : ''),
+    o.clientOrderText || (+o.clientOrderId ? o.clientOrderId : '–'),
   ])
 }
 
@@ -144,7 +148,8 @@ for (const button of form.querySelectorAll('[data-side]')) {
     if (!form.reportValidity()) return
     const o = orderOf(button.dataset.side), verb = button.textContent
     const terms = `at ${o.price || 'the market'}${o.triggerPrice && ` once the price reaches ${o.triggerPrice}`}`
-    if (await sure(`${verb} ${count(o.volume)} ${o.instrument} ${terms}, for account ${o.account}?`, verb)) send(o)
+    const chosen = [fields.kind, fields.effect, fields.force].filter(f => !f.disabled).map(f => f.selectedOptions[0].text).join(', ')
+    if (await sure(`${verb} ${count(o.volume)} ${o.instrument} ${terms} (${chosen}), for account ${o.account}?`, verb)) send(o)
   })
 }
 $('#again').addEventListener('click', () => send({ ...unsure, resend: true }))
