@@ -16,10 +16,9 @@ import (
 // Suite returns the suite "lake", which exports a day and queries it.
 func Suite() measure.Suite {
 	return measure.Suite{
-		Name: "lake",
-		About: "the export of records to the lake, and minute bars over it; aims: ≥ 1.5 M records a processor second, ≤ 20 bytes a record, " +
-			"≤ 2 processor seconds for the bars of 10 M trades",
-		Run: run,
+		Name:  "lake",
+		About: "the export of records to the lake, and minute bars over it",
+		Run:   run,
 	}
 }
 

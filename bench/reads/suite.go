@@ -16,7 +16,7 @@ import (
 func Suite() measure.Suite {
 	return measure.Suite{
 		Name:  "reads",
-		About: "records by id, ranges, whole streams, and the end of a stream as it grows; aims: by id p99 ≤ 50 µs, ranges ≥ 10 M records/s",
+		About: "records by id, ranges, whole streams, and the end of a stream as it grows",
 		Run:   run,
 	}
 }

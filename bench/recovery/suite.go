@@ -21,7 +21,7 @@ import (
 func Suite() measure.Suite {
 	return measure.Suite{
 		Name:  "recovery",
-		About: "a storage node after kill -9, a snapshot to an empty replica, and what flushes and snapshots cost writers; aim: ≥ 5 M records/s recovered",
+		About: "a storage node after kill -9, a snapshot to an empty replica, and what flushes and snapshots cost writers",
 		Run:   run,
 	}
 }

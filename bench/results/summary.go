@@ -49,7 +49,8 @@ var tables = []table{
 		{label: "By order id", inCase: "by order id"},
 		{label: "Ranges of 1,000", inCase: "ranges of 1000 records"},
 	}},
-	{"recovery", "Recovery", "One storage node, from the start of its process after kill -9.", []row{
+	{"recovery", "Recovery", "One storage node, from the start of its process after kill -9. A start replays the log but does not read the tables' records,\n" +
+		"so it can be faster than reading all that is stored.", []row{
 		{label: "1 GB stored", inCase: "restart after kill -9 with 1 GB", beside: "floor: sequential read"},
 		{label: "200 MB only in the log", inCase: "replay of the log: restart after kill -9 with 200 MB in no table", beside: "floor: sequential read"},
 	}},
@@ -82,26 +83,37 @@ func Summarize(page string, reports []measure.Report) (string, error) {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", t.title, t.about)
 		if t.suite == PathSuite {
 			writePath(&b, &reports[i])
-		} else if err := t.write(&b, reports[i].Points); err != nil {
+		} else if err := t.write(&b, &reports[i]); err != nil {
 			return "", fmt.Errorf("%s: %w", t.suite, err)
 		}
 	}
 	return before + summaryBegin + b.String() + "\n" + summaryEnd + after, nil
 }
 
-func (t *table) write(b *strings.Builder, points []measure.Point) error {
-	b.WriteString("| | Median | Latency: p50, p99, max | Beside it |\n|---|---|---|---|\n")
+func (t *table) write(b *strings.Builder, report *measure.Report) error {
+	timed := slices.ContainsFunc(t.rows, func(r row) bool {
+		ours, _ := r.pick(report.Points)
+		return ours != nil && ours.Latency != nil
+	})
+	if timed {
+		b.WriteString("| | Median | Compared with | Our latency: p50, p99, max |\n|---|---|---|---|\n")
+	} else {
+		b.WriteString("| | Median | Compared with |\n|---|---|---|\n")
+	}
 	for _, r := range t.rows {
-		ours, other := r.pick(points)
+		ours, other := r.pick(report.Points)
 		if ours == nil || other == nil {
 			return fmt.Errorf("the case %q lacks our figure or the one beside it", r.inCase)
 		}
-		latency := ""
+		fmt.Fprintf(b, "| %s | %s | %s: %s |", r.label, figure(ours), other.System, figure(other))
 		if l := ours.Latency; l != nil {
-			latency = measure.Span(l.P50) + ", " + measure.Span(l.P99) + ", " + measure.Span(l.Max)
+			fmt.Fprintf(b, " %s, %s, %s |", measure.Span(l.P50), measure.Span(l.P99), measure.Span(l.Max))
+		} else if timed {
+			b.WriteString(" |")
 		}
-		fmt.Fprintf(b, "| %s | %s | %s | %s: %s |\n", r.label, figure(ours), latency, other.System, figure(other))
+		b.WriteString("\n")
 	}
+	fmt.Fprintf(b, "\nFrom `make bench BENCH_ARGS=%s`: [machine, date and all cases](../bench/RESULTS.md#%[1]s).\n", t.suite)
 	return nil
 }
 

@@ -103,6 +103,7 @@ var programs = []struct {
 	{"exchange", []string{"/exchange/command", "/exchange/launch", "/internal/program"}},
 	{"storagenode", []string{"/storagenode/node", "/internal/program"}},
 	{"countinghouse subscriber", []string{"/cmd/countinghouse/subscribercmd", "/exchange/launch", "/internal/program"}},
+	{"countinghouse sidecar", []string{"/internal/sidecar", "/internal/program"}},
 	{"gateway", []string{"/gateways/command", "/internal/program"}},
 	{"operator", []string{"/cmd/operator", "/internal/program"}},
 	{"exporter", []string{"/lake/cmd/exporter", "/lake/reach", "/internal/program"}},
@@ -130,7 +131,7 @@ func TestFlagsPage(t *testing.T) {
 	checkPage(t, "docs/flags.md", page.String())
 }
 
-// boundFlag is a flag as a call such as fs.IntVar(&x, "name", 1, "usage") binds it.
+// boundFlag is a flag as a call such as fs.IntVar(&x, "name", 1, "usage") or fs.String("name", "", "usage") binds it.
 type boundFlag struct {
 	name, usage string
 	binds       string         // the method, such as IntVar
@@ -142,13 +143,24 @@ func (c *code) boundFlags(path string) (all []boundFlag) {
 	for _, f := range c.files[path] {
 		ast.Inspect(f, func(n ast.Node) bool {
 			call, ok := n.(*ast.CallExpr)
-			if !ok || len(call.Args) != 4 {
+			if !ok || len(call.Args) < 3 {
 				return true
 			}
 			fun, ok := call.Fun.(*ast.SelectorExpr)
-			name, usage := c.info.Types[call.Args[1]].Value, c.info.Types[call.Args[3]].Value
-			if ok && name != nil && usage != nil && strings.HasSuffix(fun.Sel.Name, "Var") {
-				all = append(all, boundFlag{constant.StringVal(name), constant.StringVal(usage), fun.Sel.Name, c.info.Types[call.Args[2]].Value})
+			if !ok {
+				return true
+			}
+			args := call.Args
+			if strings.HasSuffix(fun.Sel.Name, "Var") {
+				args = args[1:]
+			} else if fun.Sel.Name != "String" {
+				return true
+			}
+			if len(args) != 3 {
+				return true
+			}
+			if name, usage := c.info.Types[args[0]].Value, c.info.Types[args[2]].Value; name != nil && usage != nil {
+				all = append(all, boundFlag{constant.StringVal(name), constant.StringVal(usage), fun.Sel.Name, c.info.Types[args[1]].Value})
 			}
 			return true
 		})
