@@ -622,7 +622,7 @@ data:
         },
         {
           "type": "timeseries",
-          "title": "Instruments awaiting a restart",
+          "title": "Instruments that the map misplaces",
           "id": 10,
           "datasource": {
             "type": "prometheus",
