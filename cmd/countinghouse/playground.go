@@ -87,9 +87,7 @@ func (s *settings) readRecording(cmd *cobra.Command, c *playground.Config, f *re
 	if c.Recording, err = recorded.Read(f.Options, files, func(file string) { p.Progress("reading %s", file) }); err != nil {
 		return err
 	}
-	for _, note := range c.Recording.Notes {
-		p.Note("%s", note)
-	}
+	noteRecording(p, c.Recording)
 	for _, in := range c.Recording.Instruments {
 		p.Note("%s: a lot is %s", in.Terms.Symbol, in.Lot())
 	}

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -92,9 +94,7 @@ func (s *settings) replay(cmd *cobra.Command, f replayFlags, files []string) err
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
 	}
-	for _, note := range recording.Notes {
-		p.Note("%s", note)
-	}
+	noteRecording(p, recording)
 	flow, err := recording.Play(accountsPerSide)
 	if err != nil {
 		return program.Exit(program.ExitUsage, err)
@@ -117,13 +117,34 @@ func (s *settings) replay(cmd *cobra.Command, f replayFlags, files []string) err
 	for reason, n := range flow.Refused {
 		r.Refused[reason.String()] = n
 	}
+	verdict := r.judge()
 	if s.format == output.JSON {
 		err = p.JSON(&r)
 	} else {
 		printReport(p, &r.Report)
 		printReproduced(p, &r)
 	}
-	return verdictOf(err, &r.Report)
+	return cmp.Or(err, verdict)
+}
+
+// noteRecording tells the user how the files were read.
+func noteRecording(p *output.Printer, r *recorded.Recording) {
+	for _, in := range r.Instruments {
+		p.Note("%s", in.Summary)
+	}
+	for _, note := range r.Notes {
+		p.Note("%s", note)
+	}
+}
+
+// judge returns an error if the replay has failed. One that stored no order has proved nothing, and fails too.
+func (r *replayReport) judge() error {
+	if !r.OK || r.Accepted > 0 {
+		return verdictOf(nil, &r.Report)
+	}
+	err := errors.New("the exchange accepted none of the orders")
+	r.OK, r.Findings = false, append(r.Findings, err.Error())
+	return program.Exit(program.ExitFailed, err)
 }
 
 // compare compares the stored trades with the recorded ones.

@@ -17,3 +17,11 @@ func TestReplayComparesDatabentosBooks(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+func TestReplayThatAcceptsNothingFails(t *testing.T) {
+	var r replayReport
+	r.OK, r.Orders = true, 2
+	if err := r.judge(); err == nil || r.OK {
+		t.Errorf("%v, %+v", err, r)
+	}
+}

@@ -23,7 +23,7 @@ const (
 	volumeNames = "volume|amount|size|quantity|qty"
 )
 
-var ordersFormat = table.Format{Err: ErrFormat, Optional: 1, Columns: []string{
+var ordersFormat = table.Format{Err: ErrFormat, OneBook: true, Optional: 1, Columns: []string{
 	"order id|id", timeNames, "price", volumeNames, "action", "direction|side", "exchange.timestamp|exchange time",
 }}
 

@@ -52,7 +52,7 @@ func ReadTrades(r io.Reader, opts TradeOptions) ([]orderflow.Trade, error) {
 
 func readTradeTable(lines *orderflow.Lines, first []byte, opts TradeOptions) (trades []orderflow.Trade, err error) {
 	const received, price, amount, id = 0, 1, 2, 3
-	t, err := table.OpenLines(lines, first, table.Format{Err: ErrFormat, Optional: 1, Columns: []string{timeNames, "price", "amount|" + volumeNames, "trade_id|id"}})
+	t, err := table.OpenLines(lines, first, table.Format{Err: ErrFormat, OneBook: true, Optional: 1, Columns: []string{timeNames, "price", "amount|" + volumeNames, "trade_id|id"}})
 	if err != nil {
 		return nil, err
 	}

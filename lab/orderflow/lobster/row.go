@@ -2,6 +2,7 @@ package lobster
 
 import (
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/countinghouse/countinghouse/lab/orderflow"
@@ -40,7 +41,7 @@ const (
 	directionColumn
 )
 
-var messageFormat = table.Format{Err: ErrFormat, Bare: true, Columns: []string{
+var messageFormat = table.Format{Err: ErrFormat, Bare: true, OneBook: true, Columns: []string{
 	"time|time (sec)|timestamp|seconds", "type|event type|event|message type", "order id|id|order", "size|volume|quantity|shares", "price",
 	"direction|trade direction|side",
 }}
@@ -116,11 +117,17 @@ func (s *Source) ticks(t *table.Reader, column int) int64 {
 func PriceDecimals(messages, book io.Reader) (decimals int, err error) {
 	s, err := NewSource(messages, Options{TickUnits: 1, Book: book})
 	var e orderflow.Event
+	var highest int64
 	for more := true; more && err == nil; {
 		more, err = s.Next(&e)
+		highest = max(highest, e.Price)
 	}
 	if err != nil {
 		return 0, err
+	}
+	// LOBSTER writes no header, so whoever added one may have converted the prices too.
+	if s.table.Headed() && highest > 0 && highest < priceUnits/10 {
+		return 0, fmt.Errorf("%w: prices count 1/10,000 of the currency, so the highest, %d, is below 0.10: multiply them by 10,000, or take out the header if they are right", ErrFormat, highest)
 	}
 	for tick := s.coarsest; tick < priceUnits; tick *= 10 {
 		decimals++

@@ -114,13 +114,16 @@ func (r *Recording) measure(in *Instrument) error {
 		return fmt.Errorf("%s: %w", in.file, err)
 	}
 	r.priceDecimals = max(r.priceDecimals, found.PriceDecimals)
+	if r.volumeDecimals = max(r.volumeDecimals, found.VolumeDecimals); !in.decimalVolumes {
+		r.volumeDecimals = r.options.VolumeDecimals // the file counts these lots
+	}
 	r.options.PriceDecimals = max(r.options.PriceDecimals, found.PriceDecimals)
 	r.options.VolumeDecimals = max(r.options.VolumeDecimals, found.VolumeDecimals)
 	return nil
 }
 
 // lobsterName matches the ticker and the date in a name such as AMZN_2012-06-21_34200000_57600000_message_10.csv.
-var lobsterName = regexp.MustCompile(`^(.+?)_(\d{4}-\d\d-\d\d)(\D|$)`)
+var lobsterName = regexp.MustCompile(`^(?:Copy of )*(.+?)_(\d{4}-\d\d-\d\d)(\D|$)`)
 
 // readLobsterName takes the ticker from the file's name, and the day too if date is empty. Nasdaq's days begin in New York.
 func (in *Instrument) readLobsterName(date string) error {

@@ -72,6 +72,9 @@ func TestSpellingsOfACapture(t *testing.T) {
 		"thousands":         with(capture, "4321.25", `"4,321.25"`, ",7000", `,"7,000"`),
 		"decimal volumes":   with(capture, "300000000", "3", ",7000", ",7e-05"),
 		"floats":            with(capture, "000,", "000.0,", "4321.25", "4321.249999999999"),
+		"a difference":      with(capture, "300000000", "2.9999999999999318", ",7000", ",7e-05"),
+		"float32":           with(capture, "300000000", "3", ",7000", ",7.000000186963007e-05"),
+		"one symbol":        with(capture, "id,t", "symbol,id,t", "\n7", "\nA,7"),
 		"seconds":           with(capture, "1000,", "1,", "2500,", "2.5,"),
 		"micro, nano":       with(capture, "1000,", "1000000,", "2500,", "2500000000,"),
 		"dates":             with(capture, "1700000001000", "2023-11-14 22:13:21", "1700000002500", "2023-11-15 06:13:22.5+08:00"),
@@ -96,6 +99,12 @@ func TestWhatIsAmbiguousOrDamagedIsNamed(t *testing.T) {
 		"a quote is not closed":          capture + `"` + strings.Repeat(capture, 1000),
 		"save it as CSV":                 "PK\x03\x04",
 		"multiply them by 10,000":        "34200.5,1,1,10,58.53,1\n",
+		`in the column "Symbol"`:         with(capture, "id,t", "Symbol,id,t", "\n71", "\nA,71", "\n72", "\nB,72"),
+		`in the column "ticker"`:         "time,type,id,size,price,side,ticker\n1.5,1,1,1,5000,1,A\n2,1,2,1,5000,1,B\n",
+		`"143000000" is neither`:         with(capture, "1700000001000", "143000000"),
+		"101, is below 0.10":             "time,type,id,size,price,side\n34200.5,1,1,10,101.0,1\n",
+		"split a date from its time":     with(capture, ",", " ", "1700000001000", "2023-11-14 22:13:21"),
+		"half of the orders or more":     with(capture, ".25", ".123456", "300000000", "1.123456789", ",7000", ",2"),
 		"say with --format":              "a,b\n",
 	} {
 		if _, _, err := flowOf(t, "a.csv", text); err == nil || !strings.Contains(err.Error(), says) {
@@ -114,7 +123,7 @@ func TestSpellingsOfLobster(t *testing.T) {
 		`"","V1","V2","V3","V4","V5","V6"` + "\n" + each(rows, "^3", `"1",3`),
 		each("Time,Event Type,Order ID,Size,Price,Direction\n"+rows, `^([\w.]+),(.*)$`, "$2,$1"),
 	} {
-		r, got, err := flowOf(t, "BRK.B_2021-07-06_34200000_57600000_message_5.csv", text)
+		r, got, err := flowOf(t, "Copy of BRK.B_2021-07-06_34200000_57600000_message_5.csv", text)
 		if err != nil || got != want {
 			t.Fatalf("%s: %v\n%s", text, err, got)
 		}
@@ -140,6 +149,17 @@ func TestTheTickFollowsThePrices(t *testing.T) {
 		if in := r.Instruments[0]; in.Terms.Decimals != decimals || in.Terms.MaxOrderVolume != in.largest {
 			t.Errorf("%s: %+v", text, in.Terms)
 		}
+	}
+}
+
+func TestTheLotGrowsForACheapCoin(t *testing.T) {
+	r, _, err := flowOf(t, "a.csv", with(capture, "4321.25", "1.234e-05", "4321.5", "1.3e-05", "300000000", "50000000.5"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "from 2023-11-14 22:13:21.000 to 2023-11-14 22:13:22.500 UTC, at prices from 0.00001234 to 0.00001300, in lots of 0.1"
+	if in := r.Instruments[0]; !strings.HasSuffix(in.Summary, want) || in.Terms.MaxOrderVolume != 500000005 {
+		t.Errorf("%s: %+v", in.Summary, in.Terms)
 	}
 }
 

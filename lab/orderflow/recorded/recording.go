@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/lab/orderflow"
@@ -36,13 +37,14 @@ type Recording struct {
 	Events      uint64
 	Notes       []string // assumptions about the files that the user should see
 	options     Options
-	// priceDecimals is the fewest with which all prices are exact.
-	priceDecimals int
+	// The fewest decimals with which all prices and volumes are exact.
+	priceDecimals, volumeDecimals int
 }
 
 // Instrument is what Read found in one file.
 type Instrument struct {
 	Terms    order.Instrument
+	Summary  string            // the time span, the prices and the lot, for the user
 	Expected []orderflow.Trade // the recorded trades
 	Skipped  int               // rows that were skipped for their type
 	Unknown  int               // rows about orders that were not submitted in the file
@@ -54,9 +56,10 @@ type Instrument struct {
 	decimalVolumes bool   // l3: volumes count units, not lots
 	nanoPrices     bool   // databento: prices count 10^-9
 
-	events  uint64
-	highest int64 // price, ticks
-	largest int64 // volume, recorded lots
+	events    uint64
+	highest   int64 // price, ticks
+	largest   int64 // volume, recorded lots
+	usualLots int64 // the median volume, rounded down to a power of ten
 	// Set with ReadableLots: the recorded lots per lot, the decimals of a lot, and the median price in ticks.
 	lot         int64
 	lotDecimals int
@@ -91,16 +94,58 @@ func Read(o Options, files []string, reading func(file string)) (*Recording, err
 			return nil, fmt.Errorf("two FILEs make the instrument %s: name them with --names", in.Terms.Symbol)
 		}
 		r.Events += in.events
-		if t := &in.Terms; !o.ReadableLots && (t.MaxOrderVolume < in.largest || t.UpperLimit < in.highest) {
-			if o.Format == L3 && r.priceDecimals < o.PriceDecimals {
-				o.PriceDecimals = r.priceDecimals // each decimal that no price uses costs a digit of every amount
-				return Read(o, files, reading)
-			}
-			r.Notes = append(r.Notes, fmt.Sprintf("%s: amounts would overflow with a tick of %s and a lot of %s, so prices above %s and orders of more than %d lots are refused",
-				in.file, t.FormatPrice(1), power(r.options.VolumeDecimals), t.FormatPrice(t.UpperLimit), t.MaxOrderVolume))
+		if o.ReadableLots || in.Terms.MaxOrderVolume >= in.largest && in.Terms.UpperLimit >= in.highest {
+			continue
+		}
+		if coarser, ok := r.withoutUnusedDecimals(o); ok {
+			return Read(coarser, files, reading)
+		}
+		if err := r.noteLimits(in); err != nil {
+			return nil, err
 		}
 	}
 	return r, nil
+}
+
+// withoutUnusedDecimals enlarges the tick, or else the lot, if all numbers stay exact. Each decimal costs a digit of every amount.
+func (r *Recording) withoutUnusedDecimals(o Options) (Options, bool) {
+	switch {
+	case o.Format == L3 && r.priceDecimals < o.PriceDecimals:
+		o.PriceDecimals = r.priceDecimals
+	case r.volumeDecimals < o.VolumeDecimals:
+		o.VolumeDecimals = r.volumeDecimals
+	default:
+		return o, false
+	}
+	return o, true
+}
+
+// noteLimits notes that the terms exclude some orders. It is an error if they exclude the usual ones.
+func (r *Recording) noteLimits(in *Instrument) error {
+	t := &in.Terms
+	cause := fmt.Sprintf("%s: amounts would overflow with a tick of %s and a lot of %s", in.file, t.FormatPrice(1), power(r.options.VolumeDecimals))
+	if t.MaxOrderVolume < in.usualLots {
+		return fmt.Errorf("%s, for half of the orders or more: round the prices or the volumes to fewer digits", cause)
+	}
+	r.Notes = append(r.Notes, fmt.Sprintf("%s, so prices above %s and orders of more than %d lots are refused", cause, t.FormatPrice(t.UpperLimit), t.MaxOrderVolume))
+	return nil
+}
+
+// summary says how a file's times and numbers were read, so that a user can see a wrong unit.
+func (r *Recording) summary(in *Instrument, first, last int64, s *sizes) string {
+	moment := func(ns int64) string { return time.Unix(0, ns).UTC().Format("2006-01-02 15:04:05.000") }
+	lowest, t := in.highest, &in.Terms
+	for price := range s.prices {
+		if price > 0 { // market orders have none
+			lowest = min(lowest, price)
+		}
+	}
+	lot := power(r.options.VolumeDecimals)
+	if r.options.ReadableLots {
+		lot = in.Lot()
+	}
+	return fmt.Sprintf("%s: read as %s from %s to %s UTC, at prices from %s to %s, in lots of %s",
+		in.file, t.Symbol, moment(first), moment(last), t.FormatPrice(lowest), t.FormatPrice(in.highest), lot)
 }
 
 // symbol returns the name that the file states, or else derives one from the file's name.
@@ -134,6 +179,7 @@ func (r *Recording) survey(in *Instrument, i int) error {
 	}
 	defer done()
 	var e orderflow.Event
+	var first int64
 	usual := sizes{prices: map[int64]int{}}
 	for {
 		more, err := source.Next(&e)
@@ -143,7 +189,9 @@ func (r *Recording) survey(in *Instrument, i int) error {
 		if !more {
 			break
 		}
-		in.events++
+		if in.events++; in.events == 1 {
+			first = e.Time
+		}
 		if e.Kind == orderflow.Submit || e.Kind == orderflow.Amend {
 			in.highest, in.largest = max(in.highest, e.Price), max(in.largest, e.Volume)
 		}
@@ -171,6 +219,7 @@ func (r *Recording) survey(in *Instrument, i int) error {
 	if r.options.ReadableLots {
 		in.readable(&usual, r.options.VolumeDecimals)
 	}
+	in.usualLots, in.Summary = tenTo(usual.medianDigits()-1), r.summary(in, first, e.Time, &usual)
 	return r.readTrades(in, i)
 }
 

@@ -11,6 +11,8 @@ const (
 	stepBackMax = time.Minute
 	// datedDigits is the fewest digits of a Unix time in seconds that is taken as such; that is March 1973.
 	datedDigits = 9
+	// earliest is the beginning of 1990. Digits such as 143000000 for 14:30, or 202501311430, would be Unix times before it.
+	earliest = 631_152_000 * int64(time.Second)
 )
 
 // unitDecimals returns the decimals that turn a Unix time into nanoseconds. From 1973 to 2262 its size shows whether it
@@ -25,6 +27,9 @@ func (n Number) unitDecimals() int {
 // UnixNano returns a Unix time of any unit in nanoseconds, and whether it is one.
 func (n Number) UnixNano() (int64, bool) {
 	v, ok := n.scaled(n.unitDecimals(), math.MaxInt64)
+	if n.Magnitude() >= datedDigits && int64(v) < earliest {
+		return 0, false
+	}
 	// A small number with a fraction may count seconds after midnight, or a spreadsheet's days.
 	return int64(v), ok && !n.Negative && (n.Magnitude() >= datedDigits || n.Decimals() == 0)
 }
@@ -43,7 +48,7 @@ func (t *Reader) Time(column int) int64 {
 	} else if v, ok := t.Number(column).UnixNano(); ok {
 		return v
 	}
-	t.Fail(column, "%.40q is neither a Unix time nor written like 2025-01-31 09:30:00.25", s)
+	t.Fail(column, "%.40q is neither a Unix time since 1990 nor written like 2025-01-31 09:30:00.25", s)
 	return 0
 }
 

@@ -164,13 +164,39 @@ func (t *Reader) Number(column int) Number {
 	return n
 }
 
-// Amount reads a price or a volume. It drops the noise of a printed binary fraction, as in 236.61000000000001.
-func (t *Reader) Amount(column int) Number {
-	n := t.Number(column)
-	if noise := len(n.digits) - floatDigits; noise > 0 && n.Decimals() > 9 {
-		v, _ := n.scaled(-n.exponent-noise, math.MaxUint64) // it has floatDigits digits
-		n = Number{n.Negative, strconv.FormatUint(v, 10), n.exponent + noise}.trimmed()
+// withoutNoise returns the decimal that a printed binary fraction stands for.
+func (n Number) withoutNoise() Number {
+	if n.Decimals() > DecimalsMax && len(n.digits) > DecimalsMax {
+		// A float32 that was printed as a float64, such as 236.47000122070312.
+		if f, err := strconv.ParseFloat(n.digits+"e"+strconv.Itoa(n.exponent), 64); err == nil && float64(float32(f)) == f {
+			if short, ok := Parse(strconv.FormatFloat(f, 'f', -1, 32)); ok && short.Decimals() <= DecimalsMax {
+				short.Negative = n.Negative
+				return short
+			}
+		}
+		// A difference has the noise of its larger operands: 1000.3-1000.1 is 0.1999999999999318.
+		if near := n.rounded(11); near.Decimals() <= 8 {
+			return near
+		}
 	}
+	if noise := len(n.digits) - floatDigits; noise > 0 && n.Decimals() > 9 { // such as 236.61000000000001
+		return n.rounded(n.Decimals() - noise)
+	}
+	return n
+}
+
+// rounded returns n with at most so many decimals, or unchanged if that takes more than 64 bits.
+func (n Number) rounded(decimals int) Number {
+	v, ok := n.scaled(decimals, math.MaxUint64)
+	if !ok {
+		return n
+	}
+	return Number{n.Negative, strconv.FormatUint(v, 10), -decimals}.trimmed()
+}
+
+// Amount reads a price or a volume, without the noise of a printed binary fraction.
+func (t *Reader) Amount(column int) Number {
+	n := t.Number(column).withoutNoise()
 	if n.Decimals() > DecimalsMax {
 		t.Fail(column, "%.40q has more than %d decimals: round the column", t.Text(column), DecimalsMax)
 	}

@@ -30,6 +30,8 @@ type Format struct {
 	Optional int
 	// Bare allows a table of numbers without a header, with the columns in order. If there are no Columns, it may have any.
 	Bare bool
+	// OneBook refuses a table in which a further column, such as symbol, names several books.
+	OneBook bool
 }
 
 // Reader reads a table row by row. It keeps the first error, so a caller reads all cells of a row, and then asks Err.
@@ -39,6 +41,7 @@ type Reader struct {
 	feed feed
 	csv  *csv.Reader
 	row  []string
+	book []bookCell
 	mark byte // the file's decimal mark; 0 until a number shows it
 	err  error
 }
@@ -73,6 +76,9 @@ func OpenLines(lines *orderflow.Lines, first []byte, f Format) (*Reader, error) 
 	}
 	t.csv = newCSV(&t.feed, t.separator)
 	t.findMark()
+	if f.OneBook {
+		t.book = bookCells(t.header)
+	}
 	return t, nil
 }
 
@@ -97,11 +103,14 @@ func (t *Reader) Next() bool {
 		case err != nil:
 			t.err = fmt.Errorf("%w: %w", t.format.Err, err)
 		case filled(row) == 0:
+		case filled(row) > t.most && t.separator == ' ' && strings.Contains(strings.Join(row, ""), ":"):
+			t.FailRow("spaces separate the columns, and seem to split a date from its time: put the times in quotes, or save the file with commas")
 		case len(row) < t.least || filled(row) > t.most:
 			t.FailRow("%d columns, not %d, in the row that begins with %.40q", len(row), t.most, row[0])
 		default:
 			t.row = row
-			return true
+			t.checkBook()
+			return t.err == nil
 		}
 	}
 	return false
@@ -122,6 +131,9 @@ func (t *Reader) Line() int { return t.feed.rowLine }
 
 // Width returns the number of columns.
 func (t *Reader) Width() int { return len(t.at) }
+
+// Headed reports whether the file names its columns.
+func (t *Reader) Headed() bool { return t.header != nil }
 
 // Has reports whether the file has an optional column.
 func (t *Reader) Has(column int) bool { return t.at[column] >= 0 }
