@@ -88,12 +88,20 @@ func (x text) read(field string) (string, error) {
 	return string(x.raw), nil
 }
 
+// plain returns a number of YAML as parseDecimal reads it. Most are so already, and a file may have very many.
+func plain(s string) string {
+	if _, err := parseDecimal(s); err == nil {
+		return s
+	}
+	return yamlfile.PlainNumber(s)
+}
+
 func (x text) decimal(field string) (decimal, error) {
 	s, err := x.read(field)
 	if err != nil {
 		return decimal{}, err
 	}
-	d, err := parseDecimal(s)
+	d, err := parseDecimal(plain(s))
 	if err != nil {
 		return decimal{}, fmt.Errorf("%s: %w", field, err)
 	}
@@ -540,7 +548,7 @@ func (f *fileInstrument) prices(t *Instrument, _ decimal) error {
 
 // reference sets the terms that follow from the reference price s.
 func (f *fileInstrument) reference(t *Instrument, s string) error {
-	reference, err := t.ParsePrice(s)
+	reference, err := t.ParsePrice(plain(s))
 	if err != nil {
 		return fmt.Errorf("reference_price: %w", err)
 	}
@@ -593,7 +601,7 @@ func (t *Instrument) amountLimit(field string, from text) (uint16, error) {
 	if err != nil {
 		return 0, err
 	}
-	limit, err := t.ParsePrice(s)
+	limit, err := t.ParsePrice(plain(s))
 	switch {
 	case err != nil:
 		return 0, fmt.Errorf("%s: %w", field, err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -25,6 +26,14 @@ func TestDefaultSet(t *testing.T) {
 		if in.TickValue != want.tickValue || in.PositionLimit != want.positionLimit || in.LongMargin != 120_000 || in.FeeOpen != record.MakeFee(23_000, 0) || in.FeeCloseToday != record.MakeFee(230_000, 0) || in.MaxOrderVolume != 20 {
 			t.Errorf("%s: %+v", name, in)
 		}
+	}
+}
+
+func TestFileTakesTheNumbersOfYAML(t *testing.T) {
+	want, _ := DefaultSet()
+	spell := strings.NewReplacer(`"0.01"`, ".01", `"0.000023"`, "2.3e-5", `"300"`, "+300.", `"3921.4"`, "3_921.4", `"0.2"`, "2E-1")
+	if got, err := ParseSet([]byte(spell.Replace(string(defaultFile)))); err != nil || !reflect.DeepEqual(got.Instruments, want.Instruments) {
+		t.Errorf("%+v, %v", got, err)
 	}
 }
 

@@ -87,6 +87,18 @@ var truths = map[string]bool{"true": true, "yes": true, "y": true, "on": true, "
 
 var decimalNumber = regexp.MustCompile(`^[-+]?(\d{1,40}(\.\d{0,40})?|\.\d{1,40})([eE][-+]?\d{1,3})?$`)
 
+// PlainNumber writes a number such as .01, +5, 1_000 or 2.3e-3 exactly, with only digits, a point and a minus sign. It returns
+// any other text unchanged.
+func PlainNumber(s string) string {
+	digits := strings.ReplaceAll(s, "_", "")
+	if !decimalNumber.MatchString(digits) {
+		return s
+	}
+	exact, _ := new(big.Rat).SetString(digits)
+	decimals, _ := exact.FloatPrec()
+	return exact.FloatString(decimals)
+}
+
 // setScalar stores a truth value or a whole number, and reports whether s is one that fits.
 func setScalar(s string, to reflect.Value) bool {
 	if truth, is := truths[strings.ToLower(s)]; is && to.Kind() == reflect.Bool {
