@@ -84,6 +84,16 @@ func (c *ownCatalog) surveyed(ctx context.Context) (*Survey, error) {
 	return s, nil
 }
 
+// TornCopy returns the survey through which the tables were last read, if the lake is a torn copy. Otherwise it returns nil.
+func (l *Lake) TornCopy() *Survey {
+	if c, own := l.Catalog.(*ownCatalog); own {
+		if s := c.recent.Load(); s != nil && s.IsCopy && s.Torn != nil {
+			return s
+		}
+	}
+	return nil
+}
+
 // CheckLive returns an error that wraps ErrMoved if the lake is a copy. Call it before changing the lake, and before telling
 // the shards what the lake has.
 func (l *Lake) CheckLive(ctx context.Context) error {

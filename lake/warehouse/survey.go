@@ -91,6 +91,9 @@ func (s *Survey) align(since time.Time) (err error) {
 		return err
 	}
 	if behind := s.furthestBehind(s.chosen[name]); behind != "" {
+		if s.chosen[behind] == nil {
+			s.Torn = fmt.Errorf("table %s is missing", behind)
+		}
 		s.Torn = cmp.Or(s.Torn, fmt.Errorf("table %s is older than table %s", behind, name))
 		earlier, err := v.whole(since, func(t *table.Table) bool { return s.furthestBehind(t) == "" })
 		if err == nil && earlier == nil { // the exporter had removed those versions by then

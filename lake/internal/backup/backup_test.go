@@ -27,6 +27,7 @@ import (
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/restcatalog"
+	restorecommand "github.com/countinghouse/countinghouse/lake/restore/command"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/trim"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -243,8 +244,31 @@ func (s *site) torn(t *testing.T) {
 			s.holds(t, dir, s.earlyEnd)
 			_, err := run(t, "adopt", dir)
 			wantError(t, err, errTorn)
+			for _, args := range [][]string{{s.shardsFlag}, {s.shardsFlag, "--at=2100-01-01T00:00:00Z"}} {
+				if _, err := restoreFrom(t, dir, args...); err == nil || !strings.Contains(err.Error(), "--allow-torn") {
+					t.Errorf("restore %v: %v", args, err)
+				}
+			}
 		})
 	}
+	empty, err := laketest.StartShards(t, 1).WriteMap()
+	must(t, err)
+	dir := s.late.with("/data/", s.early).write(t)
+	for _, consent := range []string{"--allow-torn", fmt.Sprint("--at=", s.earlyEnd)} {
+		if out, err := restoreFrom(t, dir, "--shards", empty, consent); err != nil || !strings.Contains(out, fmt.Sprint("left out, at least ", s.lateEnd-s.earlyEnd)) {
+			t.Errorf("restore %s: %v\n%s", consent, err, out)
+		}
+	}
+}
+
+func restoreFrom(t *testing.T, dir string, args ...string) (string, error) {
+	var out bytes.Buffer
+	cmd := restorecommand.New()
+	cmd.SetArgs(append([]string{"--from", dir}, args...))
+	cmd.SetOut(&out)
+	cmd.SetErr(io.Discard)
+	err := program.Execute(t.Context(), cmd)
+	return out.String(), err
 }
 
 func (s *site) damaged(t *testing.T) {

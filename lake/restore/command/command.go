@@ -30,6 +30,7 @@ type flags struct {
 	tokenFile string
 	at        point
 	shard     string
+	allowTorn bool
 	format    output.Format
 }
 
@@ -54,6 +55,7 @@ func New() *cobra.Command {
 	fs.Lookup("data-dir").Usage = "`directory` for a new cluster on this machine, or with one from an earlier restore"
 	fs.StringVar(&f.lake, "from", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake")
 	fs.Var(&f.at, "at", "restore the state at this `time`, such as 2026-12-14T10:30:00Z, or after this global sequence number (default: all)")
+	fs.BoolVar(&f.allowTorn, "allow-torn", false, "restore a copy whose newest commits are incomplete, as far as it is whole")
 	fs.StringVar(&f.shard, "shard", "", "restore only the shard with this `name`, which lacks records that the journal has dropped, or which the Kubernetes operator has prepared; the exchange keeps using the others")
 	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of the Iceberg REST catalog that manages the tables (default: the lake is its own catalog)")
 	fs.StringVar(&f.tokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
@@ -102,6 +104,10 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
+	torn, err := f.checkTorn(ctx, lake.TornCopy(), contents)
+	if err != nil {
+		return err
+	}
 	if err := f.describeCluster(ctx, contents, cut); err != nil {
 		return err
 	}
@@ -121,8 +127,29 @@ func (f *flags) run(cmd *cobra.Command) (err error) {
 		case err != nil:
 			return err
 		}
-		return f.print(p, cut, restored, time.Since(began))
+		return f.print(p, cut, restored, torn, time.Since(began))
 	})
+}
+
+// checkTorn refuses a torn copy, unless the user accepts the loss or asks for a point before it. It returns what the summary
+// says of the tear. s is nil if there is none.
+func (f *flags) checkTorn(ctx context.Context, s *warehouse.Survey, contents *readback.Contents) (string, error) {
+	if s == nil {
+		return "", nil
+	}
+	end, err := contents.Cut(ctx, readback.Point{})
+	if err != nil {
+		return "", err
+	}
+	torn := fmt.Sprintf("the lake is torn: %v: the records after number %d are left out", s.Torn, end.GlobalSeq)
+	if s.Claimed > end.GlobalSeq {
+		torn += fmt.Sprintf(", at least %d", s.Claimed-end.GlobalSeq)
+	}
+	// Cut has refused a number beyond the end.
+	if f.allowTorn || f.at.GlobalSeq != 0 || f.at.Time != 0 && f.at.Time < end.Time {
+		return torn, nil
+	}
+	return "", fmt.Errorf("%s: copy it again, or accept that with --allow-torn or --at %d (on Kubernetes, spec.restore.at)", torn, end.GlobalSeq)
 }
 
 // describeCluster tells the shards what a new cluster in --data-dir must be like.
@@ -161,10 +188,14 @@ func (f *flags) target() string {
 	return "--data-dir"
 }
 
-func (f *flags) print(p *output.Printer, cut readback.Cut, streams []restore.Stream, took time.Duration) error {
+func (f *flags) print(p *output.Printer, cut readback.Cut, streams []restore.Stream, torn string, took time.Duration) error {
 	at := time.Unix(0, cut.Time).UTC()
 	if f.format == output.JSON {
-		return p.JSON(map[string]any{"global_seq": cut.GlobalSeq, "time": at, "records": cut.Records, "seconds": took.Seconds(), "streams": streams})
+		summary := map[string]any{"global_seq": cut.GlobalSeq, "time": at, "records": cut.Records, "seconds": took.Seconds(), "streams": streams}
+		if torn != "" {
+			summary["torn"] = torn
+		}
+		return p.JSON(summary)
 	}
 	var rows [][]string
 	var held uint64
@@ -174,6 +205,9 @@ func (f *flags) print(p *output.Printer, cut readback.Cut, streams []restore.Str
 	}
 	p.Table([]string{"stream", "shard", "records", "chain hash"}, rows)
 	p.Line("\nrestored in %.1f s: %s records, up to number %d of %s", took.Seconds(), output.Count(cut.Records), cut.GlobalSeq, at.Format("2006-01-02 15:04:05.000 UTC"))
+	if torn != "" {
+		p.Line("%s", torn)
+	}
 	if f.shard == "" && held < cut.Records {
 		p.Line("%s of them are of expired contracts and stay in the lake: an exchange needs an exporter's checkpoint, see --checkpoints-from", output.Count(cut.Records-held))
 	}
