@@ -12,6 +12,7 @@ import (
 
 // The SQLSTATE codes that the server sends, named as in PostgreSQL's manual.
 const (
+	plainWarning         = "01000"
 	protocolViolation    = "08P01"
 	featureNotSupported  = "0A000"
 	outOfRange           = "22003"

@@ -19,6 +19,7 @@ type zones struct {
 	committed *time.Location // after ROLLBACK
 	lasting   *time.Location // after COMMIT; SET LOCAL does not change it
 	reported  *time.Location // what the client was told last
+	westward  string         // an offset that was read as in POSIX, until the client is warned
 
 	named func(name string) (*time.Location, error)
 }
@@ -59,6 +60,9 @@ func (z *zones) parse(text string) (*time.Location, error) {
 	if eastwards := m[1] == "" && m[4] == "" || strings.EqualFold(m[1], "interval "); eastwards == (m[2] == "-") {
 		minutes = -minutes
 	}
+	if minutes != 0 && (m[1] == "" && m[4] != "" || strings.EqualFold(m[1], "utc")) { // drivers write GMT, and mean it
+		z.westward = text
+	}
 	return query.OffsetZone(minutes)
 }
 
@@ -93,6 +97,14 @@ func (c *session) reportZone() {
 	z := &c.settings.zones
 	if c.state == idle {
 		c.settings.setZone(z.lasting)
+	}
+	if z.westward != "" {
+		warning := failure{
+			code: plainWarning, message: "the time zone " + z.westward + " counts westwards, as in PostgreSQL: + is behind UTC, and - is ahead",
+			hint: "Use a name such as Asia/Shanghai.",
+		}
+		z.westward = ""
+		c.backend.Send((*pgproto3.NoticeResponse)(warning.response("WARNING")))
 	}
 	if z.now != z.reported {
 		z.reported = z.now

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/query"
@@ -15,6 +16,21 @@ func testZones(t *testing.T, e *query.Engine) {
 	t.Setenv("PGTZ", "Nowhere/Land")
 	if _, err := pgx.Connect(t.Context(), url(address)); codeOf(err) != invalidValue {
 		t.Errorf("an unknown zone: %v", err)
+	}
+	t.Setenv("PGTZ", "+08:00")
+	config, err := pgconn.ParseConfig(url(address))
+	if err != nil {
+		t.Fatal(err)
+	}
+	warnings := 0
+	config.OnNotice = func(*pgconn.PgConn, *pgconn.Notice) { warnings++ }
+	west, err := pgconn.ConnectConfig(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer west.Close(t.Context())
+	if err := west.Ping(t.Context()); err != nil || warnings != 1 {
+		t.Errorf("%d warnings of an offset that counts westwards, %v", warnings, err)
 	}
 	t.Setenv("PGTZ", "Asia/Shanghai")
 	conn := connect(t, address).PgConn()

@@ -50,6 +50,9 @@ func (c *Conn) Prepare(ctx context.Context, text string, types []string) (*State
 		}
 	}
 	tokens := sqltext.Tokens(text)
+	if err := checkClientIDs(tokens); err != nil {
+		return nil, err
+	}
 	count := numberParameters(tokens)
 	types = append(make([]string, 0, count), types...)
 	for len(types) < count {

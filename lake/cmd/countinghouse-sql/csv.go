@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/csv"
 	"io"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -32,9 +33,19 @@ func writeCSV(w io.Writer, r *query.Result, raw bool) error {
 	return out.Error()
 }
 
-// asText puts an apostrophe before a text that a spreadsheet would compute. It does the same after each semicolon,
-// because in many countries a new cell begins there.
+var (
+	// numeric matches what a spreadsheet takes for a number, or for a day and a month.
+	numeric = regexp.MustCompile(`^ *([$(]?[.,]?\d[\d.,]*([eE][-+]?\d+)?[%)]?|\d\d?[-/]\d\d?) *$`)
+	// shownAlike matches the numbers that it shows as they were written.
+	shownAlike = regexp.MustCompile(`^(0|[1-9]\d{0,10})$`)
+)
+
+// asText puts an apostrophe before a text that a spreadsheet would compute, or change as it does 007. It also marks a
+// formula after each semicolon, because in many countries a new cell begins there.
 func asText(s string) string {
+	if numeric.MatchString(s) && !shownAlike.MatchString(s) {
+		return "'" + s
+	}
 	var out strings.Builder
 	for {
 		cell, rest, more := strings.Cut(s, ";")

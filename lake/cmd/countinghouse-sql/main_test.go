@@ -55,6 +55,14 @@ func testCSV(t *testing.T, lake string) {
 	}
 }
 
+func TestTextThatLooksLikeANumber(t *testing.T) {
+	for want := range strings.FieldsSeq("'007 '1e3 '1.0 '1,5 '5% '1-2 '13835299249756849295 7 600519 A007 2026-12-14") {
+		if got := asText(strings.TrimPrefix(want, "'")); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
 func TestFormats(t *testing.T) {
 	shards := laketest.StartShards(t, 1)
 	records := laketest.Day(t, 1, 3000)

@@ -19,13 +19,19 @@ type operator struct {
 	KeepsAll      bool   `json:"setop_all"`   // of a union
 
 	// Of a join:
-	Join     string `json:"join_type"`
-	LeftMap  *[]int `json:"left_projection_map"`
-	RightMap *[]int `json:"right_projection_map"`
+	Join       string `json:"join_type"`
+	LeftMap    *[]int `json:"left_projection_map"`
+	RightMap   *[]int `json:"right_projection_map"`
+	Conditions []struct {
+		Left       expression `json:"left"`
+		Right      expression `json:"right"`
+		Comparison string     `json:"comparison"`
+	} `json:"conditions"`
 
 	// Of an aggregation:
-	Groups       []*expression `json:"groups"`
-	GroupingSets [][]int       `json:"grouping_sets"`
+	Groups            []*expression `json:"groups"`
+	GroupingSets      [][]int       `json:"grouping_sets"`
+	GroupingFunctions [][]int       `json:"grouping_functions"`
 
 	// Of a scan:
 	Function      name     `json:"qname"`
@@ -168,14 +174,39 @@ func (o *operator) passOn(side int, input []*expression) []*expression {
 		return pick(input, *o.LeftMap)
 	case side == 1 && (o.Join == "INNER" || o.Join == "RIGHT") && o.leftColumns() > 0:
 		return append(slices.Repeat([]*expression{{}}, o.leftColumns()), pick(input, *o.RightMap)...)
+	case side == 1 && o.Join == "LEFT":
+		return pick(o.equalTimes(side, input), *o.LeftMap)
+	case side == 0 && o.Join == "RIGHT" && o.leftColumns() > 0:
+		return append(slices.Repeat([]*expression{{}}, o.leftColumns()), pick(o.equalTimes(side, input), *o.RightMap)...)
 	}
 	return nil
 }
 
+// equalTimes returns the columns of a join's other side, as far as they are times that must equal those of this side. On
+// the optional side of an outer join, a row affects only the rows that have its time.
+func (o *operator) equalTimes(side int, input []*expression) (columns []*expression) {
+	for _, c := range o.Conditions {
+		sides := [2]*expression{&c.Left, &c.Right}
+		other := sides[1-side]
+		if c.Comparison != "COMPARE_EQUAL" || other.Type != "BOUND_REF" || other.Result.ID != typeMoment {
+			continue
+		}
+		for len(columns) <= other.Index {
+			columns = append(columns, &expression{})
+		}
+		columns[other.Index] = resolve(sides[side:side+1], input)[0]
+	}
+	return columns
+}
+
 // leftColumns returns how many columns a join takes from its left side, or 0 if the plan does not say.
 func (o *operator) leftColumns() int {
-	if left := o.Children[0]; len(*o.LeftMap) == 0 && left.Type == "LOGICAL_PROJECTION" {
+	switch left := o.Children[0]; {
+	case len(*o.LeftMap) > 0:
+	case left.Type == "LOGICAL_PROJECTION":
 		return len(left.Expressions)
+	case left.Type == "LOGICAL_AGGREGATE_AND_GROUP_BY":
+		return len(left.Groups) + len(left.Expressions) + len(left.GroupingFunctions)
 	}
 	return len(*o.LeftMap)
 }
