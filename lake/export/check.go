@@ -22,7 +22,7 @@ const (
 func (x *Exporter) Check(ctx context.Context) error {
 	total, damaged := 0, error(nil)
 	for _, t := range tables.All {
-		bounded, cancel := context.WithTimeout(ctx, x.attemptTimeout)
+		bounded, cancel := x.withTimeout(ctx, attemptTimeout)
 		found, err := x.Lake.Damaged(bounded, t)
 		cancel()
 		if err != nil {

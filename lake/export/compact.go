@@ -155,7 +155,7 @@ func (x *Exporter) retried(ctx context.Context, t *tables.Table, do func(context
 func (x *Exporter) commitOnce(ctx context.Context, t *tables.Table, do func(context.Context, *table.Table) error) error {
 	x.committing.Lock()
 	defer x.committing.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, x.attemptTimeout)
+	ctx, cancel := x.withTimeout(ctx, attemptTimeout)
 	defer cancel()
 	loaded, err := x.Lake.Table(ctx, t)
 	if loaded == nil || err != nil {

@@ -85,9 +85,9 @@ type Exporter struct {
 	// committing is held from loading a table to the end of the commit. Otherwise the rare compactions would always
 	// lose against the frequent exports.
 	committing sync.Mutex
-	// attemptTimeout bounds one attempt to commit a table, or to read how far the lake is
+	// withTimeout bounds one attempt to commit a table, or to read how far the lake is
 	// complete. It matters when storage hangs.
-	attemptTimeout time.Duration
+	withTimeout func(context.Context, time.Duration) (context.Context, context.CancelFunc)
 }
 
 // New returns an exporter. It does nothing yet.
@@ -102,7 +102,7 @@ func New(c Config) *Exporter {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	return &Exporter{
-		Config: c, metrics: newMeters(), attemptTimeout: attemptTimeout,
+		Config: c, metrics: newMeters(), withTimeout: context.WithTimeout,
 		tables: make(map[*tables.Table]*table.Table), noted: make(map[*tables.Table]time.Time),
 	}
 }
@@ -171,7 +171,7 @@ func (x *Exporter) turn(ctx context.Context) (other bool, err error) {
 // place returns the global sequence number up to which the lake is complete. If there is
 // no follower, or the lake has fallen behind it, place creates one that begins there.
 func (x *Exporter) place(ctx context.Context) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, x.attemptTimeout)
+	ctx, cancel := x.withTimeout(ctx, attemptTimeout)
 	defer cancel()
 	if x.follower != nil {
 		through, err := x.Lake.Complete(ctx)
@@ -353,7 +353,7 @@ func (x *Exporter) commitTable(ctx context.Context, t *tables.Table) (own bool, 
 // case the storage hangs.
 func (x *Exporter) repeat(ctx context.Context, t *tables.Table, change func(context.Context) (done bool, err error)) error {
 	for attempt := 1; ; attempt++ {
-		bounded, cancel := context.WithTimeout(ctx, x.attemptTimeout)
+		bounded, cancel := x.withTimeout(ctx, attemptTimeout)
 		done, err := change(bounded)
 		cancel()
 		if done {
@@ -411,7 +411,7 @@ func (x *Exporter) discard(ctx context.Context, w *written) {
 	if w.taken {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, x.attemptTimeout)
+	ctx, cancel := x.withTimeout(ctx, attemptTimeout)
 	defer cancel()
 	for _, f := range w.files {
 		_ = x.Lake.Remove(ctx, f.Path) // a sweep finds what is left

@@ -39,12 +39,11 @@ func (r *trial) run(t testing.TB, bucket string, plan s3test.Plan) int {
 	l := openLake(t, "s3://"+bucket+"/history")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	plan.Kill = cancel
+	var limits timeouts
+	plan.Kill, plan.Hangs = cancel, limits.pass
 	r.proxy.Plan(bucket, plan)
 	x := newExporter(r.shards, l)
-	if plan.Fault == s3test.Hanging {
-		x.attemptTimeout = 2 * time.Second
-	}
+	x.withTimeout = limits.start
 	through, err := x.Once(ctx)
 	if plan.Fault != s3test.Last && err != nil || err == nil && through != uint64(len(r.records)) {
 		t.Errorf("request %d %s: complete up to %d of %d, %v", plan.At, plan.Fault, through, len(r.records), err)
@@ -55,6 +54,28 @@ func (r *trial) run(t testing.TB, bucket string, plan s3test.Plan) int {
 	}
 	checkOnce(t, l, len(r.records), fmt.Sprintf("request %d %s", plan.At, plan.Fault))
 	return requests
+}
+
+// timeouts are time limits that run out only when the test says so.
+type timeouts struct {
+	mu      sync.Mutex
+	running []context.CancelFunc
+}
+
+func (l *timeouts) start(ctx context.Context, _ time.Duration) (context.Context, context.CancelFunc) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	ctx, cancel := context.WithCancel(ctx)
+	l.running = append(l.running, cancel)
+	return ctx, cancel
+}
+
+func (l *timeouts) pass() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, cancel := range l.running {
+		cancel()
+	}
 }
 
 // checkOnce checks that each global sequence number from 1 to last is in the lake exactly

@@ -36,6 +36,8 @@ type Plan struct {
 	LateBy int
 	// Kill ends the client after its Last request.
 	Kill func()
+	// Hangs, if set, is called when a Hanging request begins to hang.
+	Hangs func()
 }
 
 // Proxy forwards requests to a server. It is safe for concurrent use.
@@ -112,10 +114,13 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		hangUp(w)
 		return
 	case Hanging:
+		if hangs := p.planOf(r).Hangs; hangs != nil {
+			hangs()
+		}
 		<-r.Context().Done()
 		return
 	case Last:
-		p.kill(r)
+		p.planOf(r).Kill()
 		hangUp(w)
 		return
 	}
@@ -153,12 +158,11 @@ func (p *Proxy) next(r *http.Request, forward func(context.Context) (*http.Respo
 	return b.plan.Fault, late
 }
 
-func (p *Proxy) kill(r *http.Request) {
+func (p *Proxy) planOf(r *http.Request) Plan {
 	bucket, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	p.mu.Lock()
-	kill := p.buckets[bucket].plan.Kill
-	p.mu.Unlock()
-	kill()
+	defer p.mu.Unlock()
+	return p.buckets[bucket].plan
 }
 
 // forward sends the request with its headers, so that its signature stays valid.
