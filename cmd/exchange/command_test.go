@@ -52,7 +52,7 @@ func TestBadCommandLines(t *testing.T) {
 		"unknown field":       {[]string{"--shards", file("cluster: x\nshrads: []\n")}, program.ExitUsage, []string{"shrads"}},
 		"unowned stream":      {[]string{"--shards", file("cluster: test\nshards: [{name: s1, instruments: [IF2501], members: [{id: a, address: '127.0.0.1:1'}]}]\n"), "--storage-wait", "20ms"}, program.ExitUsage, []string{"--shards", "no shard owns"}},
 		"other cluster":       {[]string{"--cluster", "prod"}, program.ExitUsage, []string{"--shards", `"test"`, `"prod"`}},
-		"malformed terms":     {[]string{"--instruments", file("currency: CNY\nminor_unit: [0.01]\n")}, program.ExitUsage, []string{"--instruments", "minor_unit", "list"}},
+		"malformed terms":     {[]string{"--instruments", file("currency: CNY\nminor_unit: [0.01]\n")}, program.ExitUsage, []string{"--instruments", "minor_unit", "[0.01]"}},
 		"quota":               {[]string{"--quota", "lots"}, program.ExitUsage, []string{"--quota", "lots", "GiB"}},
 		"quota zero":          {[]string{"--quota", "0MiB"}, program.ExitUsage, []string{"--quota"}},
 		"quota negative":      {[]string{"--quota", "-1"}, program.ExitUsage, []string{"--quota", "above zero"}},

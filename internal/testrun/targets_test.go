@@ -42,6 +42,8 @@ func TestEachTestBelongsToATarget(t *testing.T) {
 			return err
 		case d.IsDir() && slices.Contains([]string{".git", "bin", "e2e", "node_modules", "testdata"}, d.Name()):
 			return fs.SkipDir
+		case path == "gateways/fapi/gobinance": // make ccxt runs all its tests against a playground
+			return fs.SkipDir
 		case !strings.HasSuffix(path, "_test.go") || forAnotherProcessor(path):
 			return nil
 		}
