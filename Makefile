@@ -200,7 +200,7 @@ test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated 
 e2e: ## on a kind cluster that it creates: install, trade, and inject faults (Docker; KIND_NODE_IMAGE, see e2e/doc.go)
 	E2E_RELEASE=$(RELEASE_COMMIT) E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 40m .
 
-e2e-long: ## e2e with as many kills and takeovers as the figures in docs/performance.md need (an hour and more)
+e2e-long: ## e2e with ten trials of each kill and takeover (an hour and more)
 	E2E_RELEASE=$(RELEASE_COMMIT) E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .
 
 kind-up: images ## a kind cluster with the images on it, to try things on
