@@ -184,17 +184,18 @@ func newTail(s *settings) *cobra.Command {
 				return err
 			}
 			return s.printRecords(cmd, &t, &types, args[0], func(ctx context.Context, c *client.Client, sym record.Symbol, yield client.Yield) error {
-				next, err := tailStart(ctx, c, sym, t.from(), fromSeq, last)
-				if err == nil && fromSeq == 0 && len(types.names) > 0 {
-					next, err = types.tailStart(ctx, c, sym, t.from(), last, cmd.ErrOrStderr(), yield)
-				}
-				if err != nil {
-					return err
+				span := client.Range{FromSeq: fromSeq}
+				if fromSeq == 0 {
+					before, end, err := types.lastRecords(ctx, c, sym, t.from(), last, cmd.ErrOrStderr(), yield)
+					if err != nil || before == end && !follow {
+						return err
+					}
+					span = client.Range{FromSeq: before + 1, ToSeq: end}
 				}
 				if !follow {
-					return c.Scan(ctx, sym, client.Range{FromSeq: next}, t.from(), yield)
+					return c.Scan(ctx, sym, span, t.from(), yield)
 				}
-				err = c.Tail(cmd.Context(), sym, next, t.from(), yield)
+				err := c.Tail(cmd.Context(), sym, span.FromSeq, t.from(), yield)
 				if errors.Is(err, context.Canceled) {
 					return nil
 				}
@@ -211,40 +212,26 @@ func newTail(s *settings) *cobra.Command {
 	return cmd
 }
 
-// tailStart returns the seq at which a tail starts.
-func tailStart(ctx context.Context, c *client.Client, sym record.Symbol, from client.Replica, fromSeq, last uint64) (uint64, error) {
-	if fromSeq != 0 {
-		return fromSeq, nil
-	}
-	shard := c.ShardOf(sym.String())
-	if shard == nil {
-		return 1, nil // the read that follows says what is wrong
-	}
-	answer, err := c.Instruments(ctx, shard.Name, from)
-	if err != nil {
-		return 0, err
-	}
-	for _, st := range answer.Instruments {
-		if st.Instrument == sym.String() {
-			return max(st.LastSeq-min(last, st.LastSeq), st.TrimmedSeq) + 1, nil
-		}
-	}
-	return 1, nil
-}
-
-// tailStart returns the seq at which the last records of the chosen types start. It calls answered without records.
-func (f *typesFlag) tailStart(ctx context.Context, c *client.Client, sym record.Symbol, from client.Replica, last uint64, notes io.Writer, answered client.Yield) (uint64, error) {
+// lastRecords returns the seq before the last n records of the chosen types, and the stream's end. That includes the
+// records that are only in the journal so far, as a scan does. It calls answered without records.
+func (f *typesFlag) lastRecords(ctx context.Context, c *client.Client, sym record.Symbol, from client.Replica, n uint64, notes io.Writer, answered client.Yield) (before, end uint64, err error) {
 	only, err := f.set()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	stream, err := c.Instrument(ctx, sym, from)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	before, err := beforeLastMatches(stream.LastSeq, last, notes, func(after uint64, match func(uint64)) (uint64, error) {
+	if end, err = c.LastSeq(ctx, sym, from); err != nil {
+		return 0, 0, err
+	}
+	if only == nil || end == stream.TrimmedSeq {
+		return max(end-min(n, end), stream.TrimmedSeq), end, nil
+	}
+	before, err = beforeLastMatches(end, n, notes, func(after uint64, match func(uint64)) (uint64, error) {
 		after = max(after, stream.TrimmedSeq)
-		return after, c.Scan(ctx, sym, client.Range{FromSeq: after + 1, ToSeq: stream.LastSeq}, from, func(rs []record.Record) error {
+		return after, c.Scan(ctx, sym, client.Range{FromSeq: after + 1, ToSeq: end}, from, func(rs []record.Record) error {
 			for i := range rs {
 				if only[rs[i].Type] {
 					match(rs[i].Seq)
@@ -253,7 +240,7 @@ func (f *typesFlag) tailStart(ctx context.Context, c *client.Client, sym record.
 			return answered(nil)
 		})
 	})
-	return before + 1, err
+	return before, end, err
 }
 
 func newGet(s *settings) *cobra.Command {

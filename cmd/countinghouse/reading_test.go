@@ -64,6 +64,20 @@ func startCluster(t *testing.T) (*localcluster.Cluster, string) {
 	return c, path
 }
 
+func inserts(sym record.Symbol, n int) []record.Record {
+	rs := make([]record.Record, n)
+	for i := range rs {
+		rs[i].Header = record.Header{
+			Version: record.Version, Type: record.TypeOrderInsert, Flags: record.FlagLast,
+			Seq: uint64(i + 1), GlobalSeq: uint64(i + 1), Time: int64(1e18) + int64(i), Instrument: sym,
+		}
+		o := rs[i].OrderInsert()
+		o.OrderID, o.Account, o.Price, o.Volume = uint64(i+1), uint64(i%7+1), 100, 1
+		o.Side, o.Offset, o.Kind, o.TimeInForce = record.Buy, record.Open, record.Limit, record.GFD
+	}
+	return rs
+}
+
 func fill(t *testing.T, m *client.Map) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -82,17 +96,7 @@ func fill(t *testing.T, m *client.Map) {
 		t.Fatal(err)
 	}
 	defer a.Close()
-	rs := make([]record.Record, testRecords)
-	for i := range rs {
-		rs[i].Header = record.Header{
-			Version: record.Version, Type: record.TypeOrderInsert, Flags: record.FlagLast,
-			Seq: uint64(i + 1), GlobalSeq: uint64(i + 1), Time: int64(1e18) + int64(i), Instrument: sym,
-		}
-		o := rs[i].OrderInsert()
-		o.OrderID, o.Account, o.Price, o.Volume = uint64(i+1), uint64(i%7+1), 100, 1
-		o.Side, o.Offset, o.Kind, o.TimeInForce = record.Buy, record.Open, record.Limit, record.GFD
-	}
-	batch, err := record.AppendBatch(nil, 1, rs)
+	batch, err := record.AppendBatch(nil, 1, inserts(sym, testRecords))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,12 +1,21 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/countinghouse/countinghouse"
+	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/journal/frame"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // checkTailOfAll reads the feed of a playground whose books are filled.
@@ -62,6 +71,61 @@ func TestTailCountsWhatPassesItsFilters(t *testing.T) {
 			if err != nil || strings.Count(out, "\n") != want {
 				t.Errorf("%s: %v: %s", command+args, err, out)
 			}
+		}
+	}
+}
+
+// undelivered returns the map of a cluster that has rs in its journal alone.
+func undelivered(t *testing.T, rs []record.Record) string {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	command, err := ownCommand("node")
+	must(err)
+	cluster, err := localcluster.Start(t.Context(), localcluster.Options{
+		Cluster: "test", Dir: t.TempDir(), Command: command, Args: []string{"--segment-bytes", "4194304"},
+		Shards: []localcluster.Shard{{Name: "s1", Instruments: []string{rs[0].Instrument.String(), record.AccountStream}, Replicas: 1}},
+	})
+	must(err)
+	t.Cleanup(cluster.Close)
+	must(cluster.AwaitLeaders(t.Context()))
+	c, err := client.New(cluster.Map(), client.Options{AttemptTimeout: time.Minute})
+	must(err)
+	defer c.Close()
+	j := journal.Config{Storage: journal.Remote{Client: c, SearchTimeout: time.Minute, AnswerTimeout: time.Minute}, Clock: journal.SystemClock{}, Incarnation: 1}
+	must(j.Begin(t.Context(), []string{"s1"}, func(context.Context) (uint64, error) { return 0, nil }))
+	state, err := c.Journal(t.Context())
+	must(err)
+	state, err = c.OpenJournal(t.Context(), &storagepb.JournalOpenRequest{Epoch: state.Epoch + 1})
+	must(err)
+	link, err := j.Storage.Append(t.Context())
+	must(err)
+	defer link.Close()
+	e := frame.Encoder{Tip: frame.Tip{Seq: state.Seq, End: state.End, Origin: state.Origin}}
+	batch, _, err := e.Encode(state.Epoch, rs)
+	must(err)
+	must(link.Send([][]byte{batch}))
+	path, err := cluster.WriteMap()
+	must(err)
+	return path
+}
+
+func TestTailCountsBackFromTheDurableEnd(t *testing.T) {
+	shards := undelivered(t, inserts(record.MustSymbol("ABC"), 20))
+	for args, want := range map[string]string{
+		"-n 2": "[19 20]", "-n 2 --type order": "[19 20]", "-n 0": "[]", "-n 0 --type order": "[]", "--type trade": "[]", "--from 18": "[18 19 20]",
+	} {
+		out, _, err := execute(t, append(strings.Fields("tail ABC "+args), "--shards", shards, "--timeout", "1m", "-o", "json")...)
+		var got []any
+		for _, r := range objects(t, out) {
+			got = append(got, r["seq"])
+		}
+		if err != nil || fmt.Sprint(got) != want {
+			t.Errorf("%s: %v, %v; want %s", args, got, err, want)
 		}
 	}
 }
