@@ -131,19 +131,28 @@ func (b bucketFS) put(name string, content []byte, ifNoneMatch *string) error {
 }
 
 func (b bucketFS) createNew(name string, content []byte) error {
-	err := b.put(name, content, new("*"))
-	for n := 0; statusOf(err) == http.StatusConflict && n < conflictsMax && sleep.For(b.ctx, conflictPause<<n); n++ {
-		err = b.put(name, content, new("*"))
+	collided, err := b.tryCreate(name, content)
+	for n := 0; collided && n < conflictsMax && sleep.For(b.ctx, conflictPause<<n); n++ {
+		collided, err = b.tryCreate(name, content)
 	}
-	if statusOf(err) != http.StatusPreconditionFailed {
-		return err
+	return err
+}
+
+// tryCreate makes one conditional write. collided says that another write of the name is still under way.
+func (b bucketFS) tryCreate(name string, content []byte) (collided bool, err error) {
+	refusal := b.put(name, content, new("*"))
+	if status := statusOf(refusal); status != http.StatusPreconditionFailed {
+		return status == http.StatusConflict, refusal
 	}
 	// If an answer is lost, the S3 client repeats the write and then finds its own object.
 	there, err := b.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) { // versitygw refuses before the other write is visible
+		return true, fmt.Errorf("the storage says that the object exists, but does not return it: %w", refusal)
+	}
 	if err == nil && !bytes.Equal(there, content) {
 		err = fmt.Errorf("%s: %w", name, fs.ErrExist)
 	}
-	return err
+	return false, err
 }
 
 // Remove succeeds for a missing object too.

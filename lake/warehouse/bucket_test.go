@@ -108,6 +108,25 @@ func TestAConflictingWriteIsRepeated(t *testing.T) {
 	must(t, err)
 }
 
+func TestARefusedWriteAwaitsTheWinnersObject(t *testing.T) {
+	var hidden atomic.Int32
+	l := intercepted(t, func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method != http.MethodGet || hidden.Add(-1) < 0 {
+			return false
+		}
+		http.Error(w, "<Error><Code>NoSuchKey</Code></Error>", http.StatusNotFound)
+		return true
+	})
+	files, name := l.open(t.Context()), l.CheckpointPath(1)
+	must(t, files.createNew(name, []byte("first")))
+	for content, want := range map[string]error{"first": nil, "second": fs.ErrExist} {
+		hidden.Store(2)
+		if err := files.createNew(name, []byte(content)); !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", content, err, want)
+		}
+	}
+}
+
 func TestChecksumsCanBeTurnedOff(t *testing.T) {
 	for setting, want := range map[string]bool{"when_supported": true, "when_required": false} {
 		t.Setenv("AWS_REQUEST_CHECKSUM_CALCULATION", setting)
