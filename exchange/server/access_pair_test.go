@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/countinghouse/countinghouse/exchange"
 	"github.com/countinghouse/countinghouse/exchange/access"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/router"
@@ -93,8 +94,10 @@ func TestEveryRoleGetsTheSameThroughBothExchanges(t *testing.T) {
 	standby, standbyAt := serve(dial(direct, self))
 	stale, staleAt := serve(dial(direct, self))
 	_, startingAt := serve(dial(direct, self))
-	mirror := start(t, Options{}).x
-	mirror.Router().Bind(new(router.Lease)) // it answers only queries
+	lease := new(router.Lease)
+	lease.Extend(time.Now().Add(time.Hour))
+	mirror := startWith(t, Options{}, func(c *exchange.Config) { c.Lease = lease }).x
+	lease.End() // it answers only queries
 	if err := errors.Join(active.Start(start(t, Options{}).x), standby.StandBy(aged{mirror, 0}), stale.StandBy(aged{mirror, time.Hour})); err != nil {
 		t.Fatal(err)
 	}
