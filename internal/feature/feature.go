@@ -1,0 +1,19 @@
+// Package feature says what may be written in a cluster. The level rises once all programs can follow, and never falls.
+// Until it rises, the release before can still take over.
+package feature
+
+// Level is a cluster's feature level, or the highest that a program can follow. Zero is unknown.
+type Level uint32
+
+// The levels.
+const (
+	// Direct has no journal: records go from the outbox straight to the shards.
+	Direct Level = 1
+	// Journal adds the journal, its Raft commands, and the record kinds of the same release.
+	Journal Level = 2
+	// Named adds the history's name, and the Raft commands that store it.
+	Named Level = 3
+
+	// Newest is the level of this build, and of a cluster that it begins.
+	Newest = Named
+)
