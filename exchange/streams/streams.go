@@ -4,376 +4,57 @@ package streams
 
 import (
 	"context"
-	"fmt"
-	"io"
-	"maps"
-	"slices"
-	"sync"
-	"time"
-
-	"golang.org/x/sync/errgroup"
+	"errors"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// End describes the end of a stored stream.
-type End struct {
-	Symbol    record.Symbol
-	From      client.Replica // the replica that reported it, which is also read from
-	Seq       uint64         // 0 for an empty stream
-	GlobalSeq uint64         // global sequence number of the last record
-	Epoch     uint64         // of the last writer
+type (
+	// End describes the end of a stored stream.
+	End = history.End
+	// Ends holds the ends of all streams, by stream.
+	Ends = history.Ends
+	// Part is a run of a stream's records, both ends included.
+	Part = history.Part
+	// Reader yields the records of several streams in the order of their global sequence numbers.
+	Reader = history.Reader
+	// Follower reads all records after a global sequence number.
+	Follower = history.Follower
+	// Transactions are consecutive whole transactions.
+	Transactions = history.Transactions
+)
 
-	// Of the stream's shard; see storagepb.InstrumentsResponse.
-	CompleteThrough, DeliveryEpoch uint64
+// ErrNoAnswer means that at least one shard did not report its last sequence numbers.
+var ErrNoAnswer = history.ErrNoAnswer
 
-	Trimmed          uint64 // seq of the last trimmed record, 0 for none
-	TrimmedGlobalSeq uint64 // of that record
-	Where            string // where the records up to Trimmed are
-
-	released bool // see storagepb.InstrumentStats
-}
-
-// errTrimmed returns the error for trimmed records.
-func (e *End) errTrimmed() error {
-	return rpcerr.New(storagepb.Code_CODE_TRIMMED, "the records of %s up to seq %d were trimmed from the shards and are in %s", e.Symbol, e.Trimmed, e.Where)
-}
-
-// Ends holds the ends of all streams, by stream.
-type Ends map[record.Symbol]End
-
-// ReadEnds asks all shards concurrently for the ends of their streams. It asks the
-// leaders, or the replicas that from returns.
+// ReadEnds asks all shards for the ends of their streams. It asks the leaders, or the replicas that from returns.
 func ReadEnds(ctx context.Context, c *client.Client, from func(shard string) client.Replica) (Ends, error) {
-	if from == nil {
-		from = func(string) client.Replica { return client.Replica{} }
-	}
-	ends, _, err := readEnds(ctx, c, from, c.Instruments)
-	return ends, err
+	return history.Source{Shards: c}.ReadEnds(ctx, from)
 }
 
-// asker has the signature of Client.Instruments.
-type asker func(ctx context.Context, shard string, from client.Replica) (*storagepb.InstrumentsResponse, error)
-
-// readEnds also returns the checksum of the streams that the answers omit; see weighted.
-func readEnds(ctx context.Context, c *client.Client, from func(shard string) client.Replica, ask asker) (all Ends, omitted uint64, err error) {
-	err = c.AskAll(ctx, func(shards []client.Shard) (err error) {
-		all, omitted, err = readEndsOf(ctx, c, shards, from, ask)
-		return err
-	})
-	return all, omitted, err
-}
-
-func readEndsOf(ctx context.Context, c *client.Client, shards []client.Shard, from func(shard string) client.Replica, ask asker) (all Ends, omitted uint64, err error) {
-	answers := make([]*storagepb.InstrumentsResponse, len(shards))
-	replicas := make([]client.Replica, len(shards))
-	g, ctx := errgroup.WithContext(ctx)
-	for i := range shards {
-		g.Go(func() (err error) {
-			replicas[i] = from(shards[i].Name)
-			if answers[i], err = restored(ctx, shards[i].Name, replicas[i], ask); err != nil {
-				return fmt.Errorf("shard %s: %w", shards[i].Name, err)
-			}
-			return nil
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return nil, 0, err
-	}
-	all = make(Ends)
-	for i, answer := range answers {
-		if err := all.add(c, shards[i].Name, replicas[i], answer); err != nil {
-			return nil, 0, err
-		}
-		omitted += answer.OmittedSum
-	}
-	return all, omitted, nil
-}
-
-// add adds the streams of a shard's answer.
-func (e Ends) add(c *client.Client, shard string, from client.Replica, answer *storagepb.InstrumentsResponse) error {
-	for _, st := range answer.Instruments {
-		sym, err := record.MakeSymbol(st.Instrument)
-		if err != nil {
-			return fmt.Errorf("shard %s: %w", shard, err)
-		}
-		if other, twice := e[sym]; twice && st.Moving && other.Seq >= st.LastSeq {
-			continue
-		}
-		if owner := c.ShardOf(st.Instrument); owner == nil && !st.Ended || owner != nil && owner.Name != shard && !st.Moving {
-			if st.LastSeq == 0 || st.Released {
-				continue
-			}
-			return c.Map().Explain(st.Instrument, fmt.Errorf("shard %s holds %d records of %s, which the shard map does not give it: correct the shard map",
-				shard, st.LastSeq, st.Instrument))
-		}
-		e[sym] = End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
-			CompleteThrough: answer.CompleteThrough, DeliveryEpoch: answer.DeliveryEpoch,
-			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where, released: st.Released}
-	}
-	return nil
-}
-
-// restorePause is the polling interval for a shard that is being restored.
-const restorePause = 200 * time.Millisecond
-
-// restored asks a shard for its streams. It waits while the shard is being restored from a backup, and has only some
-// records.
-func restored(ctx context.Context, shard string, from client.Replica, ask asker) (*storagepb.InstrumentsResponse, error) {
-	for {
-		answer, err := ask(ctx, shard, from)
-		if err != nil || !slices.ContainsFunc(answer.Instruments, func(st *storagepb.InstrumentStats) bool { return st.Instrument == record.RestoreStream }) {
-			return answer, err
-		}
-		if !sleep.For(ctx, restorePause) {
-			return nil, fmt.Errorf("it is being restored from a backup: %w", ctx.Err())
-		}
-	}
-}
-
-// LastSeqs returns the last seq of each stream.
-func (e Ends) LastSeqs() map[record.Symbol]uint64 {
-	last := make(map[record.Symbol]uint64, len(e))
-	for sym, end := range e {
-		last[sym] = end.Seq
-	}
-	return last
-}
-
-// GlobalSeq returns the highest global sequence number stored.
-func (e Ends) GlobalSeq() (highest uint64) {
-	for _, end := range e {
-		highest = max(highest, end.GlobalSeq)
-	}
-	return highest
-}
-
-// Same reports whether every stream ends at the same record in e and in since.
-func (e Ends) Same(since Ends) bool {
-	return maps.EqualFunc(e, since, func(a, b End) bool { return a.Seq == b.Seq && a.GlobalSeq == b.GlobalSeq })
-}
-
-// Records returns the number of records in all streams.
-func (e Ends) Records() (n uint64) {
-	for _, end := range e {
-		n += end.Seq
-	}
-	return n
-}
-
-// Part is a run of a stream's records, both ends included.
-type Part struct {
-	End
-	First uint64 // seq
-}
-
-// All returns all records of all streams.
-func (e Ends) All() []Part {
-	parts := make([]Part, 0, len(e))
-	for _, end := range e {
-		parts = append(parts, Part{End: end, First: 1})
-	}
-	return parts
-}
-
-// CheckTrimmed returns rpcerr.ErrTrimmed if any stream was trimmed beyond its seq in last.
-func (e Ends) CheckTrimmed(last map[record.Symbol]uint64) error {
-	for _, end := range e {
-		if end.Trimmed > last[end.Symbol] {
-			return end.errTrimmed()
-		}
-	}
-	return nil
-}
-
-// trimmed reports whether any record was trimmed.
-func (e Ends) trimmed() bool { return e.CheckTrimmed(nil) != nil }
-
-// After returns the records that follow the given last seq of each stream. It fails with rebuild.ErrGap if a stream
-// ends before that seq. Once the shards are trimmed, a stream may be absent, because delisted ones leave. If it has
-// later records after all, the reader finds a gap.
-func (e Ends) After(last map[record.Symbol]uint64) ([]Part, error) {
-	parts := e.All()
-	for i := range parts {
-		p := &parts[i]
-		if p.First += last[p.Symbol]; p.First > p.Seq+1 {
-			return nil, fmt.Errorf("%s ends with seq %d, and had %d records before: %w: restore the shard's data", p.Symbol, p.Seq, p.First-1, rebuild.ErrGap)
-		}
-	}
-	if e.trimmed() {
-		return parts, nil
-	}
-	for sym, seq := range last {
-		if _, ok := e[sym]; !ok && seq > 0 {
-			return nil, fmt.Errorf("no shard has %s, which had %d records before: %w: correct the shard map, or restore the shard's data", sym, seq, rebuild.ErrGap)
-		}
-	}
-	return parts, nil
-}
-
-const (
-	// inFlightRecordsMax is divided among the streams, and gives the size of their requests: 128 MiB in all. Each stream
-	// is at most two requests ahead of the merge.
-	inFlightRecordsMax = 1 << 20
-	// portionRecordsMin is the smallest request of a stream that the merge has reached. The other streams keep to their
-	// share, because there may be thousands of them.
-	portionRecordsMin = 1024
-	// scansMax bounds the scans that wait for their first message. It is well below the default of a node's --queries-max.
-	scansMax = 64
-)
-
-// Reader yields the records of several streams in the order of their global sequence
-// numbers. A goroutine reads each stream. Next is not goroutine-safe. Records from the
-// shards stay valid; records from extra sources are valid as long as their source says.
-type Reader struct {
-	rebuild.Source
-	cancel context.CancelFunc
-	group  *errgroup.Group
-}
-
-// Open starts to read parts of streams, and merges in the extra sources. The caller
-// must close the Reader.
+// Open starts to read parts of streams, and merges in the extra sources. The caller must close the Reader.
 func Open(ctx context.Context, c *client.Client, parts []Part, extra ...rebuild.Source) *Reader {
-	ctx, cancel := context.WithCancel(ctx)
-	s := &Reader{cancel: cancel, group: new(errgroup.Group)}
-	parts = slices.DeleteFunc(slices.Clone(parts), func(p Part) bool { return p.First > p.Seq })
-	share := uint64(max(inFlightRecordsMax/max(len(parts), 1), 1))
-	scans := make(chan struct{}, scansMax)
-	for _, p := range parts {
-		src := &streamSource{sym: p.Symbol, scans: scans, chunks: make(chan []record.Record)}
-		extra = append(extra, src)
-		s.group.Go(func() error {
-			src.err = src.read(ctx, c, p, share)
-			close(src.chunks)
-			return nil
-		})
+	return history.Source{Shards: c}.Open(ctx, parts, extra...)
+}
+
+// Follow returns a follower that begins after through, which must be the last record of a transaction, or 0.
+func Follow(c *client.Client, through uint64) *Follower {
+	return history.Source{Shards: c}.Follow(through)
+}
+
+// FollowAfter is Follow for a caller that knows each stream's last seq as of through.
+func FollowAfter(c *client.Client, through uint64, last map[record.Symbol]uint64) *Follower {
+	return history.Source{Shards: c}.FollowAfter(through, last)
+}
+
+// LastValid reports whether a follower has failed because a history cut or a restore voids its position. If so, it
+// returns the global sequence number of the last record that still counts.
+func LastValid(err error) (globalSeq uint64, voided bool) {
+	if r, is := errors.AsType[*history.Retraction](err); is && r.Exact {
+		return r.LastValid, true
 	}
-	s.Source = rebuild.Merge(extra...)
-	return s
-}
-
-// Close stops all reading.
-func (s *Reader) Close() {
-	s.cancel()
-	_ = s.group.Wait() // the sources return the errors
-}
-
-// streamSource yields one stream. Its reader is at most one message ahead.
-type streamSource struct {
-	sym    record.Symbol
-	scans  chan struct{} // semaphore, shared by the streams of a Reader
-	chunks chan []record.Record
-	chunk  []record.Record // the rest of the current chunk
-	err    error           // set before chunks is closed
-}
-
-// read requests one portion after the other, so that at most one is in flight.
-func (s *streamSource) read(ctx context.Context, c *client.Client, p Part, share uint64) error {
-	for next, portion := p.First, share; next <= p.Seq; next += portion {
-		if next-p.First >= 2*share { // the merge has used up the first portion
-			portion = max(share, portionRecordsMin)
-		}
-		r := client.Range{FromSeq: next, ToSeq: min(next+portion-1, p.Seq)}
-		want := r.ToSeq - r.FromSeq + 1
-		err := s.scan(ctx, c, r, p.From, func(rs []record.Record) error {
-			want -= uint64(len(rs))
-			select {
-			case s.chunks <- rs:
-				return nil
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		})
-		if err != nil {
-			return fmt.Errorf("read %s from seq %d: %w", s.sym, next, err)
-		}
-		if want != 0 {
-			return fmt.Errorf("read %s: %d records of seq %d to %d did not arrive: %w", s.sym, want, r.FromSeq, r.ToSeq, rebuild.ErrGap)
-		}
-	}
-	return nil
-}
-
-// scan waits for its turn, and then scans. It gives up its place before it yields: yield waits for the merge, and the merge
-// may wait for a stream that has no place yet. With many streams a portion is one message, so the node is done by then.
-func (s *streamSource) scan(ctx context.Context, c *client.Client, r client.Range, from client.Replica, yield client.Yield) error {
-	select {
-	case s.scans <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	leave := sync.OnceFunc(func() { <-s.scans })
-	defer leave()
-	return c.Scan(ctx, s.sym, r, from, func(rs []record.Record) error {
-		leave()
-		return yield(rs)
-	})
-}
-
-func (s *streamSource) Next() (*record.Record, error) {
-	for len(s.chunk) == 0 {
-		var ok bool
-		if s.chunk, ok = <-s.chunks; !ok {
-			if s.err != nil {
-				return nil, s.err
-			}
-			return nil, io.EOF
-		}
-	}
-	r := &s.chunk[0]
-	s.chunk = s.chunk[1:]
-	return r, nil
-}
-
-// From returns the untrimmed parts of the streams, starting at the global sequence number
-// first. It does a binary search in each stream, and calls answered after each probe, from several goroutines.
-func (e Ends) From(ctx context.Context, c *client.Client, first uint64, answered func()) ([]Part, error) {
-	parts := make([]Part, 0, len(e))
-	var mu sync.Mutex
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(16)
-	for _, end := range e {
-		if end.Seq == 0 || end.GlobalSeq < first {
-			continue
-		}
-		g.Go(func() error {
-			seq, err := end.seqFrom(ctx, c, first, answered)
-			mu.Lock()
-			defer mu.Unlock()
-			parts = append(parts, Part{End: end, First: seq})
-			return err
-		})
-	}
-	return parts, g.Wait()
-}
-
-// seqFrom returns the seq of the stream's first record with a global sequence number of
-// at least first. The stream's last record must have one.
-func (e *End) seqFrom(ctx context.Context, c *client.Client, first uint64, answered func()) (uint64, error) {
-	low, high := e.Trimmed+1, e.Seq // the result is in low … high
-	for low < high {
-		middle := low + (high-low)/2
-		globalSeq := uint64(0)
-		err := c.Scan(ctx, e.Symbol, client.Range{FromSeq: middle, ToSeq: middle}, e.From, func(rs []record.Record) error {
-			globalSeq = rs[0].GlobalSeq
-			answered()
-			return nil
-		})
-		switch {
-		case err != nil:
-			return 0, err
-		case globalSeq == 0:
-			return 0, fmt.Errorf("the shard of %s ends with seq %d and lacks seq %d: %w: restore the shard's data", e.Symbol, e.Seq, middle, rebuild.ErrGap)
-		case globalSeq < first:
-			low = middle + 1
-		default:
-			high = middle
-		}
-	}
-	return low, nil
+	return 0, false
 }

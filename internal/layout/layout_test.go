@@ -83,7 +83,7 @@ var allowed = map[string][]string{
 	"internal/sim":                   {"internal/journal", "internal/journal/frame", "internal/pairrules", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/sim/simulate":          {"internal/sim"},
 	"exchange/internal/countdown":    {"record"},
-	"exchange/internal/whole":        {"record"},
+	"internal/history/whole":         {"record"},
 	"internal/samples":               {},
 	"internal/sweep":                 {},
 
@@ -123,11 +123,12 @@ var allowed = map[string][]string{
 	"exchange/checkpoint/checkpointpb": {},
 	"exchange/checkpoint":              {"internal/atomicfile", "record", "exchange/order", "exchange/account", "exchange/answers", "exchange/calendar", "exchange/core", "exchange/checkpoint/checkpointpb"},
 	"exchange/rebuild": {
-		"exchange/internal/whole", "record", "exchange/order", "exchange/account", "exchange/risk", "exchange/matching", "exchange/gateway", "exchange/core",
+		"internal/history/whole", "record", "exchange/order", "exchange/account", "exchange/risk", "exchange/matching", "exchange/gateway", "exchange/core",
 	},
 	"exchange/loss":      {"record", "storagenode/client", "storagenode/rpcerr"},
 	"exchange/statefile": {"internal/atomicfile", "record", "exchange/rebuild"},
-	"exchange/streams":   {"exchange/internal/whole", "record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"exchange/streams":   {"internal/history", "record", "exchange/rebuild", "storagenode/client"},
+	"internal/history":   {"internal/history/", "internal/task", "record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"exchange/subscriber": {
 		"internal/journal", "internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},

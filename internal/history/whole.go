@@ -1,9 +1,10 @@
-package streams
+package history
 
 import (
+	"errors"
 	"fmt"
 
-	"github.com/countinghouse/countinghouse/exchange/internal/whole"
+	"github.com/countinghouse/countinghouse/internal/history/whole"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -30,7 +31,11 @@ func (c *collector) add(r *record.Record) (since []*record.Record, voids int, er
 	}
 	length, err := c.Add(r)
 	if err != nil {
-		return nil, 0, fmt.Errorf("%s seq %d: %w: %w", r.Instrument, r.Seq, err, record.ErrCorrupt)
+		err = fmt.Errorf("%s seq %d: %w: %w", r.Instrument, r.Seq, err, record.ErrCorrupt)
+		if cut, is := errors.AsType[*whole.CutError](err); is && cut.From < cut.Through {
+			err = &Retraction{LastValid: cut.From, Exact: true, cause: err}
+		}
+		return nil, 0, err
 	}
 	if c.pending = append(c.pending, r); length == 0 {
 		return nil, 0, nil

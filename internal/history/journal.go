@@ -1,4 +1,4 @@
-package streams
+package history
 
 import (
 	"cmp"
@@ -8,10 +8,7 @@ import (
 	"math"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
-	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -40,21 +37,30 @@ func (f *Follower) Tail(ctx context.Context, yield func(Transactions) error) err
 		if _, err := f.readAll(ctx, true, yield); err != nil {
 			return err
 		}
-		sleep.For(ctx, tailPause)
+		f.source.Host.Sleep(ctx, tailPause)
 	}
 }
 
 var errAtJournal = errors.New("the journal has the rest")
 
 func (f *Follower) readAll(ctx context.Context, follow bool, yield func(Transactions) error) (stored uint64, err error) {
+	defer func() {
+		f.lost = f.lost || errors.Is(err, client.ErrRewritten)
+		f.doubts = f.doubts || f.lost
+	}()
 	state, err := f.askJournal(ctx, follow)
 	for err == nil {
 		switch {
 		case !state.IsOpen():
 			return f.readShards(ctx, math.MaxUint64, yield)
+		case f.through > state.End && f.name == "": // without a name, an accepted loss has no other sign
+			return state.End, fmt.Errorf("%w: %w", client.ErrRewritten, f.short(state.End))
 		case f.through > state.End:
-			f.lost = true
-			return state.End, fmt.Errorf("%w: the shards hold records up to %d, but %d were read before: is this the same exchange?", client.ErrRewritten, state.End, f.through)
+			return state.End, f.short(state.End)
+		case f.through == state.Start && f.doubts: // the journal has no record to compare
+			if err := f.compareLast(ctx); err != nil {
+				return state.End, err
+			}
 		case f.through < state.Start:
 			f.news.forget()
 			if _, err := f.readShards(ctx, state.Start, yield); !errors.Is(err, errAtJournal) {
@@ -62,38 +68,38 @@ func (f *Follower) readAll(ctx context.Context, follow bool, yield func(Transact
 			}
 		}
 		f.lost, f.missing, stored = false, 0, state.End
-		if f.through == state.End && !follow {
+		if f.through == state.End && !follow && (f.last.Seq == 0 || f.chain == state.Chain) {
 			break
 		}
 		if state, err = f.readJournal(ctx, follow, yield); err == nil && state.IsOpen() && f.through >= state.End {
+			f.chain, f.doubts = state.Chain, false
 			return f.through, nil
 		}
 	}
-	f.lost = f.lost || errors.Is(err, client.ErrRewritten)
 	return stored, err
 }
 
 // askJournal returns the journal's state, by a long poll if Await has asked for it.
 func (f *Follower) askJournal(ctx context.Context, atOnce bool) (state *storagepb.JournalState, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := f.source.Host.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	if f.news.wait > 0 && !atOnce {
-		quiet, end := f.news.untilHurried(ctx)
+		quiet, end := f.news.untilHurried(ctx, f.source.Host)
 		defer end()
-		state, err = f.client.AwaitJournal(quiet, f.through, f.news.wait)
+		state, err = f.source.Shards.AwaitJournal(quiet, f.through, f.news.wait)
 	}
 	if state == nil && (err == nil || ctx.Err() == nil) {
-		state, err = f.client.Journal(ctx)
+		state, err = f.source.Shards.Journal(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w (waited %v): %w", ErrNoAnswer, answerTimeout, err)
+		return nil, noAnswer(err)
 	}
 	return state, nil
 }
 
 func (f *Follower) readJournal(ctx context.Context, follow bool, yield func(Transactions) error) (*storagepb.JournalState, error) {
 	var whole []*record.Record
-	return f.client.ReadJournal(ctx, client.JournalRange{After: f.through, Last: f.last, Follow: follow}, func(rs []record.Record) error {
+	state, err := f.source.Shards.ReadJournal(ctx, client.JournalRange{After: f.through, Last: f.last, Follow: follow}, func(rs []record.Record) error {
 		for i := range rs {
 			if whole = append(whole, &rs[i]); rs[i].Flags&record.FlagLast == 0 {
 				continue
@@ -106,6 +112,10 @@ func (f *Follower) readJournal(ctx context.Context, follow bool, yield func(Tran
 		}
 		return nil
 	})
+	if errors.Is(err, client.ErrRewritten) && !errors.As(err, new(*Retraction)) {
+		err = &Retraction{cause: err}
+	}
+	return state, err
 }
 
 // sourceRecords is how many records a Reader takes from a Follower at once.
@@ -114,20 +124,13 @@ const sourceRecords = 1024
 // Until returns the follower's records up to the end of a final transaction, merged with the extra sources. If some are
 // missing, the Reader fails with rebuild.ErrGap. The caller must close it, and not use the follower until then.
 func (f *Follower) Until(ctx context.Context, through uint64, extra ...rebuild.Source) *Reader {
-	ctx, cancel := context.WithCancel(ctx)
-	src := &streamSource{chunks: make(chan []record.Record)}
-	r := &Reader{Source: rebuild.Merge(append(extra, src)...), cancel: cancel, group: new(errgroup.Group)}
-	r.group.Go(func() error {
-		defer close(src.chunks)
-		if f.through < through {
-			src.err = f.send(ctx, through, src.chunks)
-		}
-		return nil
-	})
-	return r
+	return f.source.merge(ctx, extra, 1, func(ctx context.Context, _ int, yield client.Yield) error { return f.send(ctx, through, yield) })
 }
 
-func (f *Follower) send(ctx context.Context, through uint64, to chan<- []record.Record) error {
+func (f *Follower) send(ctx context.Context, through uint64, yield client.Yield) error {
+	if f.through >= through {
+		return nil
+	}
 	var chunk []record.Record
 	done := errors.New("done")
 	_, err := f.Read(ctx, func(t Transactions) error {
@@ -138,10 +141,8 @@ func (f *Follower) send(ctx context.Context, through uint64, to chan<- []record.
 		if len(chunk) < sourceRecords && !last {
 			return nil
 		}
-		select {
-		case to <- chunk:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := yield(chunk); err != nil {
+			return err
 		}
 		if last {
 			return done

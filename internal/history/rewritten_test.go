@@ -1,4 +1,4 @@
-package streams
+package history
 
 import (
 	"errors"
@@ -10,14 +10,13 @@ import (
 func TestTheLastRecordIsComparedWithTheShards(t *testing.T) {
 	n, c, parts := startNode(t, 1, 3)
 	close(n.answers)
-	in := Open(t.Context(), c, parts)
+	in := Source{Shards: c}.Open(t.Context(), parts)
 	defer in.Close()
 	first, err := in.Next()
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := Follow(c, first.GlobalSeq)
-	f.CompareWithShards()
+	f := Source{Shards: c}.Follow(first.GlobalSeq)
 	f.last = *first
 	if err := f.compareLast(t.Context()); err != nil {
 		t.Errorf("the same record: %v", err)

@@ -1,4 +1,4 @@
-package streams
+package history
 
 import (
 	"context"
@@ -108,7 +108,7 @@ func expect(t *testing.T, in *Reader, from, to uint64) {
 func TestManyStreamsDoNotOverloadANode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, c, parts := startNode(t, 2000, 3)
-		in := Open(t.Context(), c, parts)
+		in := Source{Shards: c}.Open(t.Context(), parts)
 		defer in.Close()
 		synctest.Wait()
 		close(n.answers)
@@ -122,7 +122,7 @@ func TestManyStreamsDoNotOverloadANode(t *testing.T) {
 func TestCloseEndsStreamsThatWaitForTheirTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, c, parts := startNode(t, 2000, 3)
-		in := Open(t.Context(), c, parts)
+		in := Source{Shards: c}.Open(t.Context(), parts)
 		synctest.Wait()
 		in.Close()
 		if _, err := in.Next(); err == nil || errors.Is(err, io.EOF) {
@@ -136,7 +136,7 @@ func TestReadAheadDoesNotGrowWithTheStreams(t *testing.T) {
 		const length = 10_000
 		n, c, parts := startNode(t, 2048, length)
 		close(n.answers)
-		in := Open(t.Context(), c, parts)
+		in := Source{Shards: c}.Open(t.Context(), parts)
 		defer in.Close()
 		expect(t, in, 1, 1)
 		synctest.Wait()
@@ -159,7 +159,7 @@ func TestEmptyPartsTakeNoReadAhead(t *testing.T) {
 			parts[i].First = length + 1
 		}
 		close(n.answers)
-		in := Open(t.Context(), c, parts)
+		in := Source{Shards: c}.Open(t.Context(), parts)
 		defer in.Close()
 		expect(t, in, 1, length)
 		if got := n.scans.Load(); got != 1 {

@@ -1,4 +1,4 @@
-package streams
+package history
 
 import (
 	"context"
@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // ErrNoAnswer means that at least one shard did not report its last sequence numbers.
@@ -30,15 +30,17 @@ const (
 
 // Follower reads all records after a global sequence number. It is not goroutine-safe.
 type Follower struct {
-	client  *client.Client
+	source  Source
+	name    lineage.Name // of the history that through belongs to
 	through uint64
 	last    record.Record            // at through; zero before the first
 	next    map[record.Symbol]uint64 // seq to read next; nil before the shards are first read
 	sum     uint64                   // of all streams before next; see weighted
 	news    news
 
-	lost     bool // see Lost
-	compares bool // see CompareWithShards
+	lost   bool   // see Lost
+	doubts bool   // storage was short, and has not shown the last record since
+	chain  uint32 // of the journal, when it was last read to its end
 
 	missing      uint64 // global sequence number of the missing record, 0 for none
 	missingSince time.Time
@@ -48,13 +50,13 @@ type Follower struct {
 
 // Follow returns a follower that begins after the global sequence number through, which
 // must be the last of a transaction, or 0.
-func Follow(c *client.Client, through uint64) *Follower {
-	return &Follower{client: c, through: through}
+func (s Source) Follow(through uint64) *Follower {
+	return &Follower{source: s, through: through}
 }
 
 // FollowAfter is Follow for a caller that knows each stream's last seq as of through.
-func FollowAfter(c *client.Client, through uint64, last map[record.Symbol]uint64) *Follower {
-	f := Follow(c, through)
+func (s Source) FollowAfter(through uint64, last map[record.Symbol]uint64) *Follower {
+	f := s.Follow(through)
 	f.next = make(map[record.Symbol]uint64, len(last))
 	for sym, seq := range last {
 		f.next[sym] = seq + 1
@@ -73,6 +75,12 @@ func (f *Follower) Await(d time.Duration, hurry <-chan struct{}) {
 // the first, it is the number after which the follower began.
 func (f *Follower) Through() uint64 { return f.through }
 
+// Expect says which history the follower's position belongs to. Otherwise it is the first one that the follower finds.
+func (f *Follower) Expect(name lineage.Name) { f.name = name }
+
+// History returns the name of the history that the yielded records belong to; yield may call it.
+func (f *Follower) History() lineage.Name { return f.name }
+
 // Missing returns the global sequence number of a record that is missing although later
 // ones are stored, and since when; 0 for none.
 func (f *Follower) Missing() (globalSeq uint64, since time.Time) { return f.missing, f.missingSince }
@@ -88,6 +96,15 @@ type Transactions struct {
 	Voids   int // the first Voids records do not count; see record.HistoryCut
 }
 
+// Valid returns the records that count, without those of a history cut.
+func (t Transactions) Valid() []*record.Record {
+	rs := t.Records[t.Voids:]
+	for len(rs) > 0 && rs[0].Type == record.TypeHistoryCut {
+		rs = rs[1:]
+	}
+	return rs
+}
+
 // readShards is Read from the merged shards. It returns errAtJournal once it has reached the position until.
 func (f *Follower) readShards(ctx context.Context, until uint64, yield func(Transactions) error) (stored uint64, err error) {
 	defer func() {
@@ -100,14 +117,14 @@ func (f *Follower) readShards(ctx context.Context, until uint64, yield func(Tran
 		return 0, err
 	}
 	if stored = ends.GlobalSeq(); stored < f.through {
-		return stored, fmt.Errorf("the shards hold records up to %d, but %d were read before: is this the same exchange?", stored, f.through)
+		return stored, f.short(stored)
 	}
 	if err := f.locate(ctx, ends); err != nil {
 		return stored, err
 	}
 	var parts []Part
-	for sym, end := range ends {
-		next := max(f.next[sym], 1)
+	for _, sym := range sorted(ends) {
+		end, next := ends[sym], max(f.next[sym], 1)
 		if end.TrimmedGlobalSeq <= f.through { // the follower forgets released streams
 			next = max(next, end.Trimmed+1)
 		} else if end.released {
@@ -117,13 +134,13 @@ func (f *Follower) readShards(ctx context.Context, until uint64, yield func(Tran
 			parts = append(parts, Part{End: end, First: next})
 		}
 	}
-	if len(parts) == 0 {
+	if len(parts) == 0 && (f.lost || !f.doubts) {
 		return stored, nil
 	}
 	if err := f.compareLast(ctx); err != nil {
 		return stored, err
 	}
-	in := Open(ctx, f.client, parts)
+	in := f.source.Open(ctx, parts)
 	defer in.Close()
 	return stored, f.read(in, until, yield)
 }
@@ -176,12 +193,20 @@ func (f *Follower) hasRead(ends Ends, omitted uint64) bool {
 func weighted(sym record.Symbol, records uint64) uint64 { return records * sym.Hash() }
 
 func (f *Follower) ask(ctx context.Context, first uint64) (ends Ends, omitted uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := f.source.Host.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	if ends, omitted, err = f.news.ends(ctx, f.client, first); err != nil {
-		err = fmt.Errorf("%w (waited %v): %w", ErrNoAnswer, answerTimeout, err)
+	found, err := f.news.ends(ctx, f.source, first)
+	if err != nil {
+		return nil, 0, noAnswer(err)
 	}
-	return ends, omitted, err
+	return found.ends, found.omitted, f.enter("the storage", found.name, found.ends.GlobalSeq())
+}
+
+func noAnswer(err error) error {
+	if errors.Is(err, lineage.ErrForeign) {
+		return fmt.Errorf("%w for this history: %w", ErrNoAnswer, err)
+	}
+	return fmt.Errorf("%w (waited %v): %w", ErrNoAnswer, answerTimeout, err)
 }
 
 // locate finds the first record after through in each stream.
@@ -190,13 +215,13 @@ func (f *Follower) locate(ctx context.Context, ends Ends) error {
 		return nil
 	}
 	next := make(map[record.Symbol]uint64, len(ends))
-	for sym, end := range ends {
+	for _, end := range ends.All() {
 		if end.TrimmedGlobalSeq > f.through {
 			return end.errTrimmed()
 		}
-		next[sym] = end.Seq + 1
+		next[end.Symbol] = end.Seq + 1
 	}
-	parts, err := ends.From(ctx, f.client, f.through+1, func() {})
+	parts, err := f.source.From(ctx, ends, f.through+1, func() {})
 	if err != nil {
 		return err
 	}
@@ -258,7 +283,7 @@ func (f *Follower) LookAgain() { f.lookAgain = time.Time{} }
 
 // readsPast reports whether it is time to read past the missing record.
 func (f *Follower) readsPast(missing uint64) bool {
-	now := time.Now()
+	now := f.source.Host.Now()
 	if f.missing != missing {
 		f.missing, f.missingSince, f.lookAgain, f.lookPause = missing, now, now, aheadPauseMin
 	}

@@ -1,10 +1,11 @@
-package streams
+package history
 
 import (
 	"context"
 	"sync"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/task"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -21,19 +22,18 @@ type news struct {
 
 // ends is readEnds as a long poll, which may omit the streams that end before the global sequence number first. As soon
 // as one shard has something new, the others are asked to answer too.
-func (n *news) ends(ctx context.Context, c *client.Client, first uint64) (ends Ends, omitted uint64, err error) {
-	quiet, end := n.untilHurried(ctx)
+func (n *news) ends(ctx context.Context, s Source, first uint64) (holdings, error) {
+	quiet, end := n.untilHurried(ctx, s.Host)
 	defer end()
-	leader := func(string) client.Replica { return client.Replica{} }
-	return readEnds(ctx, c, leader, func(ctx context.Context, shard string, _ client.Replica) (*storagepb.InstrumentsResponse, error) {
+	return s.readEnds(ctx, nil, func(ctx context.Context, shard string, _ client.Replica) (*storagepb.InstrumentsResponse, error) {
 		known := n.known(shard)
 		atOnce := client.News{FromGlobalSeq: first}
 		if n.wait == 0 {
-			return c.AwaitInstruments(ctx, shard, atOnce)
+			return s.Shards.AwaitInstruments(ctx, shard, atOnce)
 		}
-		answer, err := c.AwaitInstruments(quiet, shard, client.News{AfterIndex: known, Wait: n.wait, FromGlobalSeq: first})
+		answer, err := s.Shards.AwaitInstruments(quiet, shard, client.News{AfterIndex: known, Wait: n.wait, FromGlobalSeq: first})
 		if err != nil && quiet.Err() != nil && ctx.Err() == nil {
-			answer, err = c.AwaitInstruments(ctx, shard, atOnce)
+			answer, err = s.Shards.AwaitInstruments(ctx, shard, atOnce)
 		}
 		if err == nil && answer.AppliedIndex != known {
 			end()
@@ -43,16 +43,14 @@ func (n *news) ends(ctx context.Context, c *client.Client, first uint64) (ends E
 	})
 }
 
-func (n *news) untilHurried(ctx context.Context) (context.Context, context.CancelFunc) {
+func (n *news) untilHurried(ctx context.Context, host task.Host) (context.Context, context.CancelFunc) {
 	quiet, end := context.WithCancel(ctx)
-	hurry := n.hurry
-	go func() {
-		select {
-		case <-hurry:
+	if hurry := n.hurry; hurry != nil {
+		host.Go(func() {
+			host.Wait(quiet, task.Forever, hurry)
 			end()
-		case <-quiet.Done():
-		}
-	}()
+		})
+	}
 	return quiet, end
 }
 
