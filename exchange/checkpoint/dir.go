@@ -143,6 +143,15 @@ func (d Dir) load(globalSeq uint64) (string, *core.Snapshot, error) {
 // RemoveOne removes the checkpoint of a global sequence number.
 func (d Dir) RemoveOne(globalSeq uint64) error { return remove(d.file(globalSeq)) }
 
+// SetAside renames a checkpoint of another history, so that no other method finds it, and returns its new path.
+func (d Dir) SetAside(s *core.Snapshot) (string, error) {
+	aside := fmt.Sprintf("%s.foreign-%d-%d", d.Path, s.GlobalSeq, s.Time)
+	if err := os.Rename(d.file(s.GlobalSeq), aside); err != nil {
+		return "", fmt.Errorf("checkpoint: %w", err)
+	}
+	return aside, nil
+}
+
 // remove also syncs the removal. A checkpoint of an abandoned history must not come back after a power failure.
 func remove(path string) error {
 	err := os.RemoveAll(path)

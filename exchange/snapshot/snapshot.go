@@ -40,6 +40,8 @@ type Snapshot struct {
 
 	// FirstRelease means that release 715613b wrote the records so far, so a replay goes on by its rules.
 	FirstRelease bool
+	// History names the history of the records, if it has a name. Whoever saves a checkpoint sets it.
+	History string
 }
 
 // Market is an instrument in a Snapshot.

@@ -5,9 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/countinghouse/countinghouse/internal/task"
 )
 
 // For waits for d. It returns false as soon as ctx ends.
@@ -38,6 +39,14 @@ var began = time.Now()
 // Together waits until the next multiple of d since the process began. Goroutines that use it wake up together, which
 // costs an idle process less than separate timers. It returns false as soon as ctx ends.
 func Together(ctx context.Context, d time.Duration) bool { return For(ctx, Left(d)) }
+
+// TogetherOn is Together on a host that may be simulated.
+func TogetherOn(ctx context.Context, h task.Host, d time.Duration) bool {
+	if h.Simulated != nil {
+		return h.Sleep(ctx, d)
+	}
+	return Together(ctx, d)
+}
 
 // Left returns how long Together waits.
 func Left(d time.Duration) time.Duration { return d - time.Since(began)%d }
@@ -79,13 +88,17 @@ var ErrStuck = errors.New("no progress")
 // longer. It is the timeout for work of unknown length. If do then fails, the error wraps ErrStuck and do's error.
 // Another goroutine calls progress, but not after UnlessStuck has returned.
 func UnlessStuck(ctx context.Context, limit time.Duration, progress func() uint64, do func(context.Context) error) error {
+	return UnlessStuckOn(ctx, task.Host{}, limit, progress, do)
+}
+
+// UnlessStuckOn is UnlessStuck on a host that may be simulated.
+func UnlessStuckOn(ctx context.Context, h task.Host, limit time.Duration, progress func() uint64, do func(context.Context) error) error {
 	const polls = 8
 	ctx, cancel := context.WithCancelCause(ctx)
 	stuck := fmt.Errorf("%w for %v", ErrStuck, limit)
-	var watch sync.WaitGroup
-	watch.Go(func() {
+	watch := h.Go(func() {
 		// Count polls instead of elapsed time, so that a pause of the whole process does not cause a timeout.
-		for last, same := progress(), 0; For(ctx, limit/polls); {
+		for last, same := progress(), 0; h.Sleep(ctx, limit/polls); {
 			if now := progress(); now != last {
 				last, same = now, 0
 			} else if same++; same == polls {
@@ -95,7 +108,7 @@ func UnlessStuck(ctx context.Context, limit time.Duration, progress func() uint6
 	})
 	err := do(ctx)
 	cancel(nil)
-	watch.Wait()
+	h.Join(watch)
 	if err != nil && errors.Is(context.Cause(ctx), stuck) {
 		return fmt.Errorf("%w: %w", stuck, err)
 	}

@@ -406,7 +406,9 @@ type Head struct {
 	Currency         string `protobuf:"bytes,11,opt,name=currency,proto3" json:"currency,omitempty"`
 	CurrencyDecimals uint32 `protobuf:"varint,12,opt,name=currency_decimals,json=currencyDecimals,proto3" json:"currency_decimals,omitempty"`
 	// Release 715613b wrote the records so far, so a replay goes on by its rules.
-	FirstRelease  bool `protobuf:"varint,13,opt,name=first_release,json=firstRelease,proto3" json:"first_release,omitempty"`
+	FirstRelease bool `protobuf:"varint,13,opt,name=first_release,json=firstRelease,proto3" json:"first_release,omitempty"`
+	// The name of the history that the records belong to; empty if it had none.
+	History       string `protobuf:"bytes,14,opt,name=history,proto3" json:"history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -530,6 +532,13 @@ func (x *Head) GetFirstRelease() bool {
 		return x.FirstRelease
 	}
 	return false
+}
+
+func (x *Head) GetHistory() string {
+	if x != nil {
+		return x.History
+	}
+	return ""
 }
 
 type Account struct {
@@ -1584,7 +1593,7 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bdecimals\x18\x02 \x01(\rR\bdecimals\x12\x18\n" +
 	"\aaccount\x18\x03 \x03(\rR\aaccount\x12\x18\n" +
-	"\abalance\x18\x04 \x03(\x03R\abalance\"\x9d\x04\n" +
+	"\abalance\x18\x04 \x03(\x03R\abalance\"\xb7\x04\n" +
 	"\x04Head\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
@@ -1601,7 +1610,8 @@ const file_exchange_checkpoint_checkpointpb_checkpoint_proto_rawDesc = "" +
 	" \x01(\x04R\x06trades\x12\x1a\n" +
 	"\bcurrency\x18\v \x01(\tR\bcurrency\x12+\n" +
 	"\x11currency_decimals\x18\f \x01(\rR\x10currencyDecimals\x12#\n" +
-	"\rfirst_release\x18\r \x01(\bR\ffirstRelease\x1ab\n" +
+	"\rfirst_release\x18\r \x01(\bR\ffirstRelease\x12\x18\n" +
+	"\ahistory\x18\x0e \x01(\tR\ahistory\x1ab\n" +
 	"\rDelistedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12;\n" +
 	"\x05value\x18\x02 \x01(\v2%.countinghouse.checkpoint.v1.DelistedR\x05value:\x028\x01\"U\n" +
