@@ -34,6 +34,9 @@ var Access = identity.Access{
 	storagepb.Journal_NotePublished_FullMethodName: writers,
 	storagepb.Journal_NoteExported_FullMethodName:  {identity.Exporter},
 
+	storagepb.Identities_Name_FullMethodName:         writers,
+	storagepb.Identities_RegisterLake_FullMethodName: {identity.Exporter, identity.Operator},
+
 	storagepb.Presence_Announce_FullMethodName: writers,
 
 	storagepb.Query_Get_FullMethodName:         readers,

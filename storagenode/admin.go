@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 	"github.com/countinghouse/countinghouse/storagenode/store"
 	"github.com/countinghouse/countinghouse/storagenode/store/sharddir"
@@ -141,7 +142,7 @@ func (a *admin) Trim(ctx context.Context, req *storagepb.TrimRequest) (*storagep
 	a.server.awaitDelivery(ctx, req.Streams)
 	trims, err := a.planTrims(ctx, req.Streams)
 	if err == nil && len(trims) > 0 {
-		err = a.server.replica.Trim(ctx, trims)
+		err = a.server.commitForLake(ctx, statemachine.TrimEntry(trims))
 	}
 	if err != nil {
 		return nil, asStatus(err)

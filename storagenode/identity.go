@@ -21,6 +21,7 @@ const guardedPrefix = "/countinghouse.storage.v1."
 type identityGuard struct {
 	cluster, shard, id string
 	timeline           func() uint64
+	history            func(ctx context.Context, method string) error
 }
 
 func (g identityGuard) check(ctx context.Context, method string) error {
@@ -44,6 +45,9 @@ func (g identityGuard) check(ctx context.Context, method string) error {
 	}
 	if method == storagepb.Admin_Status_FullMethodName {
 		return nil // even an abandoned member shows its status
+	}
+	if err := g.history(ctx, method); err != nil { // first, because timelines of two histories do not compare
+		return asStatus(err)
 	}
 	return g.checkTimeline(md)
 }

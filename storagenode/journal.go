@@ -39,7 +39,7 @@ func (s *Server) journalOf(shard *store.Shard) (*storagepb.JournalState, frame.C
 
 // storedJournal is journalOf, also for a journal that a move has frozen.
 func (s *Server) storedJournal(shard *store.Shard) (*storagepb.JournalState, frame.Carriers, error) {
-	state := &storagepb.JournalState{Timeline: s.replica.Timeline()}
+	state := &storagepb.JournalState{Timeline: s.replica.Timeline(), Identity: shard.Identity()}
 	carriers := frame.Carriers{At: func(seq uint64) (record.Record, error) { return carrierAt(shard, seq) }}
 	if !shard.HasReserved() {
 		return state, carriers, nil
@@ -182,7 +182,10 @@ func (j *journal) NoteExported(ctx context.Context, req *storagepb.JournalNote) 
 	if err != nil || !state.IsOpen() || state.Exported == req.Position {
 		return state, err
 	}
-	return j.commit(ctx, statemachine.MarkEntry(store.Exported, 0, req.Position))
+	if err := j.server.commitForLake(ctx, statemachine.MarkEntry(store.Exported, 0, req.Position)); err != nil {
+		return nil, asStatus(err)
+	}
+	return j.server.journalState(ctx, true, time.Time{})
 }
 
 // NotePublished serves storagepb.JournalServer.

@@ -133,6 +133,7 @@ func New(r *replica.Replica, o Options) *Server {
 	storagepb.RegisterJournalServer(s.grpc, &journal{server: s, ingest: in})
 	storagepb.RegisterClaimsServer(s.grpc, &claims{server: s, ingest: in})
 	storagepb.RegisterPresenceServer(s.grpc, &presence{replica: r})
+	storagepb.RegisterIdentitiesServer(s.grpc, &identities{server: s})
 	storagepb.RegisterQueryServer(s.grpc, &query{server: s})
 	storagepb.RegisterStubsServer(s.grpc, &stubs{server: s})
 	s.mover = &mover{server: s, wanted: make(chan struct{}, 1)}
@@ -144,7 +145,7 @@ func New(r *replica.Replica, o Options) *Server {
 }
 
 func (s *Server) serverOptions() []grpc.ServerOption {
-	guard := identityGuard{cluster: s.replica.Cluster(), shard: s.replica.Shard(), id: s.replica.ID(), timeline: s.replica.Timeline}
+	guard := identityGuard{cluster: s.replica.Cluster(), shard: s.replica.Shard(), id: s.replica.ID(), timeline: s.replica.Timeline, history: s.checkHistory}
 	unary := []grpc.UnaryServerInterceptor{guard.unary}
 	stream := []grpc.StreamServerInterceptor{guard.stream, slowReaders{s.opts.ReaderTimeout, s.metrics}.stream}
 	options := []grpc.ServerOption{

@@ -17,7 +17,7 @@ const module = "github.com/countinghouse/countinghouse/"
 const public = "."
 
 // everywhere may be imported by all packages.
-const everywhere = "internal/sleep"
+var everywhere = []string{"internal/sleep", "internal/feature", "internal/history/lineage"}
 
 // allowed lists, for each of our packages, which others of ours its code (not its
 // tests) may import. A name that ends in "/" stands for all below it.
@@ -326,7 +326,7 @@ func TestImportsRunDownward(t *testing.T) {
 		}
 		for _, imp := range p.Imports {
 			ours, is := ourName(imp)
-			if is && ours != everywhere && !matches(rule, ours) {
+			if is && !slices.Contains(everywhere, ours) && !matches(rule, ours) {
 				t.Errorf("%s must not import %s", name, ours)
 			}
 		}

@@ -57,6 +57,9 @@ func (c *Client) leader(ctx context.Context, shardName string, brief bool) (*sto
 		if answer, err = c.leaderStatus(ctx, s, conn, brief); err != nil {
 			return err
 		}
+		if !brief && s.stranger(answer) != nil { // Leader shows whose the shard is
+			return nil
+		}
 		return s.met(answer)
 	})
 	if err != nil {

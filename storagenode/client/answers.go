@@ -14,6 +14,8 @@ import (
 type answers struct {
 	addresses []string // in the order in which they last answered
 	byAddress map[string]error
+	// foreign is the refusal of a leader of another history. It counts once no other member has taken the call.
+	foreign error
 }
 
 func (a *answers) note(address string, err error) {
@@ -22,6 +24,9 @@ func (a *answers) note(address string, err error) {
 	}
 	a.addresses = append(slices.DeleteFunc(a.addresses, func(s string) bool { return s == address }), address)
 	a.byAddress[address] = err
+	if r := rpcerr.FromError(err); r != nil && errors.Is(r, rpcerr.ErrForeign) && r.LeaderID != "" {
+		a.foreign = r
+	}
 }
 
 // failed returns the error of a call to the shard that ended with cause.

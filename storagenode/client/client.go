@@ -34,6 +34,12 @@ const (
 	TimelineKey = "countinghouse-timeline"
 	// RestoreKey marks the calls of a restore; see Restoring.
 	RestoreKey = "countinghouse-restore"
+	// HistoryKey holds Client.History. A shard of another history refuses the call.
+	HistoryKey = "countinghouse-history"
+	// AllNamedKey makes a shard refuse the call if it has records and no name.
+	AllNamedKey = "countinghouse-all-named"
+	// LakeKey holds the id of the caller's lake; see AsLake.
+	LakeKey = "countinghouse-lake"
 )
 
 // RestoreStream is record.RestoreStream, for callers that do not import record.
@@ -86,6 +92,7 @@ type Client struct {
 	hosts *hosts.Book
 	end   context.CancelFunc // stops the goroutines that LookAhead starts
 
+	pin         pin
 	journalAway atomic.Bool // the last read did without the journal
 
 	lookingAhead sync.Mutex // so that an older list of addresses never replaces a newer one
@@ -112,6 +119,7 @@ func New(m *Map, o Options) (*Client, error) {
 	setDefault(&o.MembersEvery, defaultMembersEvery)
 	c := &Client{o: o, shards: make(map[string]*shard, len(m.Shards)), hosts: hosts.New(nil, o.Lookup)}
 	c.m.Store(index(m))
+	c.pin.asking = make(chan struct{}, 1)
 	for i := range m.Shards {
 		c.add(&m.Shards[i])
 	}
@@ -127,7 +135,7 @@ func New(m *Map, o Options) (*Client, error) {
 
 func (c *Client) add(def *Shard) {
 	s := newShard(c.Map().Cluster, def, c.hosts.Dial)
-	s.options = c.dialOptions(s)
+	s.options, s.pin = c.dialOptions(s), &c.pin
 	c.shards[def.Name] = s
 }
 
@@ -203,6 +211,9 @@ func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Conte
 	for {
 		address := s.candidate(asked)
 		if address == "" {
+			if last.foreign != nil {
+				return last.foreign
+			}
 			if err := pauses.wait(ctx); err != nil {
 				return last.failed(s.def.Name, err)
 			}
@@ -226,7 +237,7 @@ func (c *Client) onLeader(ctx context.Context, s *shard, call func(context.Conte
 		}
 		again := s.wrongNode(address, err) && !redialed
 		redialed = redialed || again
-		if !canRetry(err) && !again {
+		if !canRetry(err) && !again && !errors.Is(typed(err), rpcerr.ErrForeign) {
 			return fmt.Errorf("shard %s: %w", s.def.Name, typed(err))
 		}
 		last.note(address, err)

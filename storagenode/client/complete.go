@@ -64,8 +64,8 @@ func (c *Client) DurableInstruments(ctx context.Context, shardName string) (held
 	return held, nil
 }
 
-// readAhead is complete for the records of all instruments. what names those that the caller wants.
-func (c *Client) readAhead(ctx context.Context, what string, through uint64, again func() error, yield Yield) error {
+// glanceAtJournal is Journal for a read that can do without the answer.
+func (c *Client) glanceAtJournal(ctx context.Context) (*storagepb.JournalState, error) {
 	wait := completeWait
 	if c.journalAway.Load() {
 		wait = completeGlance
@@ -76,7 +76,14 @@ func (c *Client) readAhead(ctx context.Context, what string, through uint64, aga
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	state, err := c.Journal(asking)
-	if c.journalAway.Store(err != nil && ctx.Err() == nil); err != nil {
+	c.journalAway.Store(err != nil && ctx.Err() == nil)
+	return state, err
+}
+
+// readAhead is complete for the records of all instruments. what names those that the caller wants.
+func (c *Client) readAhead(ctx context.Context, what string, through uint64, again func() error, yield Yield) error {
+	state, err := c.glanceAtJournal(ctx)
+	if err != nil {
 		return again()
 	}
 	if !state.IsOpen() || through >= state.End {

@@ -53,6 +53,7 @@ func journalCall[Req any](ctx context.Context, c *Client, req Req,
 	if err != nil {
 		return nil, fmt.Errorf("journal: %w", err)
 	}
+	c.pin.observe(state.GetIdentity())
 	return cmp.Or(state, new(storagepb.JournalState)), nil
 }
 
@@ -114,7 +115,7 @@ func (c *Client) ReadJournal(ctx context.Context, r JournalRange, yield Yield) (
 		}
 		d.Restart()
 		carriers := resume{sym: frame.Stream}
-		return carriers.drain(quiet.watch(frames{stream, &state}), func(rs []record.Record) error { return d.Add(rs, yield) }, false)
+		return carriers.drain(quiet.watch(frames{stream, &state, &c.pin}), func(rs []record.Record) error { return d.Add(rs, yield) }, false)
 	})
 	return state, err
 }
@@ -123,6 +124,7 @@ func (c *Client) ReadJournal(ctx context.Context, r JournalRange, yield Yield) (
 type frames struct {
 	stream grpc.ServerStreamingClient[storagepb.JournalFrames]
 	state  **storagepb.JournalState
+	pin    *pin
 }
 
 func (f frames) Recv() (*storagepb.Records, error) {
@@ -130,6 +132,7 @@ func (f frames) Recv() (*storagepb.Records, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.pin.observe(m.State.GetIdentity())
 	*f.state = cmp.Or(m.State, *f.state)
 	return &storagepb.Records{Data: m.Pages, Packed: len(m.Pages) > 0}, nil
 }
@@ -150,7 +153,7 @@ func (c *Client) Deliver(ctx context.Context, shardName string) (*Deliverer, err
 	if err != nil {
 		return nil, err
 	}
-	ctx = c.markUnnamed(ctx, shardName)
+	ctx = c.markUnnamed(Proving(ctx), shardName)
 	d := &Deliverer{shard: s}
 	err = c.onLeader(ctx, s, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
 		if err := c.askForLeader(ctx, s, conn); err != nil {

@@ -108,6 +108,9 @@ func (c *Client) askForMembers(ctx context.Context, s *shard) {
 		if err != nil {
 			return err
 		}
+		if err := s.stranger(st); err != nil {
+			return err
+		}
 		if highest := s.timeline.Load(); st.Timeline < highest {
 			return s.abandoned(st, highest)
 		}

@@ -195,6 +195,7 @@ func (c *Client) AwaitInstruments(ctx context.Context, shardName string, n News)
 }
 
 func (c *Client) instruments(ctx context.Context, shardName string, from Replica, req *storagepb.InstrumentsRequest) (*storagepb.InstrumentsResponse, error) {
+	c.seekHistory(ctx)
 	var answer *storagepb.InstrumentsResponse
 	call := func(ctx context.Context, conn *grpc.ClientConn) error {
 		ctx, cancel := c.attempt(ctx)
@@ -231,6 +232,7 @@ func (c *Client) reading(ctx context.Context, sym record.Symbol, from Replica, c
 
 // read runs a streaming read of an instrument on the leader or a replica.
 func (c *Client) read(ctx context.Context, sym record.Symbol, from Replica, call func(context.Context, *grpc.ClientConn) error) error {
+	c.seekHistory(ctx)
 	return c.readIn(ctx, sym, from, func(ctx context.Context, _ *shard, conn *grpc.ClientConn) error { return call(ctx, conn) })
 }
 

@@ -28,6 +28,7 @@ type shard struct {
 	def     *Shard
 	options []grpc.DialOption
 	connect hosts.DialFunc
+	pin     *pin
 
 	timeline   atomic.Uint64 // the highest that a leader has reported
 	movesIndex uint64        // of the holdings that the map reflects; guarded by Client.mu
@@ -137,7 +138,7 @@ func (s *shard) outgoing(ctx context.Context) context.Context {
 	if t := s.timeline.Load(); t > 0 {
 		ctx = WithTimeline(ctx, t)
 	}
-	return ctx
+	return s.pin.outgoing(ctx)
 }
 
 // WithTimeline returns a context whose calls carry the highest timeline that the caller has seen; see TimelineKey.
@@ -154,6 +155,9 @@ func Restoring(ctx context.Context) context.Context {
 // met records a leader's timeline. It rejects a timeline older than one already seen, because
 // that leader is an abandoned member.
 func (s *shard) met(st *storagepb.StatusResponse) error {
+	if err := s.stranger(st); err != nil {
+		return err
+	}
 	for {
 		highest := s.timeline.Load()
 		switch {

@@ -67,8 +67,14 @@ func (r *Replica) examine(behind map[string]time.Time) *health {
 	voters, room := 0, 0
 	for i, s := range servers {
 		id, st := string(s.ID), answers[i]
+		foreign := r.foreign(st)
+		if foreign != "" {
+			st = nil // it counts as a dead member
+		}
 		isFull := st != nil && st.DiskFull
 		switch {
+		case foreign != "":
+			h.problems[id] = foreign
 		case isFull:
 			h.problems[id] = "its disk is full"
 		case st != nil && st.Damage != "":

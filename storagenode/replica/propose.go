@@ -166,7 +166,7 @@ func (r *Replica) mayPropose(entry *raft.Log) error {
 		return unavailable("the node is stopping")
 	case r.raft().State() != raft.Leader:
 		return r.notLeader()
-	case statemachine.MakesRoom(entry), statemachine.GuardsJournal(entry), statemachine.StepsMove(entry):
+	case statemachine.MakesRoom(entry), statemachine.GuardsJournal(entry), statemachine.StepsMove(entry), statemachine.UsesIdentity(entry):
 		return nil
 	case r.disk.Full():
 		return rpcerr.New(storagepb.Code_CODE_DISK_FULL,

@@ -161,6 +161,7 @@ func (r *Replica) openFiles() error {
 	}
 	r.cfg.Transport.Log, r.cfg.Transport.Raft = r.logs, r.raft
 	r.cfg.Transport.MayVote, r.cfg.Transport.OnCaughtUp = r.mayVote, r.endAbstention
+	r.cfg.Transport.Group = func() string { return r.group().String() }
 	r.transport = transport.New(r.cfg.Transport)
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/feature"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -39,7 +40,7 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 		ClockUnixNanos: r.cfg.WallClock().UnixNano(),
 		Receiving:      r.transport.Receiving(),
 		DiskFreeBytes:  r.disk.FreeBytes(), DiskFull: r.disk.Full(),
-		RefusesAppends: r.refusesAppends(), KnowsJournal: true, KnowsMoves: true,
+		RefusesAppends: r.refusesAppends(), KnowsJournal: true, KnowsMoves: true, KnowsLevel: uint32(feature.Newest),
 	}
 	if leaderID == "" {
 		out.LastTerm, _ = r.logs.TermAt(out.LastIndex) // 0 for an empty log
@@ -59,7 +60,7 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 		} else if view.Shard.Knows(record.MustSymbol(record.RestoreStream)) {
 			out.Instruments = []string{record.RestoreStream}
 		}
-		out.HoldsStreams = view.Shard.HoldsAny()
+		out.HoldsStreams, out.Identity = view.Shard.HoldsAny(), view.Shard.Identity()
 		moves := view.Shard.Moves()
 		out.MovesIndex, out.Moving = moves.GetIndex(), moves.GetLeaving() != nil || moves.GetArriving() != nil
 		view.Release()

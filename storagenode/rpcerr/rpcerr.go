@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -26,6 +27,8 @@ type Error struct {
 	Term          uint64
 	FirstSeq      uint64
 	Where         string
+	History       string
+	CallerHistory string
 }
 
 // Error returns the message, which says what to do.
@@ -35,6 +38,21 @@ func (e *Error) Error() string { return e.Message }
 func (e *Error) Is(target error) bool {
 	t, ok := target.(*Error)
 	return ok && t.Code == e.Code
+}
+
+// Unwrap makes a CODE_FOREIGN a *lineage.ForeignError.
+func (e *Error) Unwrap() error {
+	if e == nil || e.Code != storagepb.Code_CODE_FOREIGN {
+		return nil
+	}
+	return &lineage.ForeignError{Part: "shard " + e.Where, Own: lineage.Name(e.CallerHistory), Found: lineage.Name(e.History)}
+}
+
+// Foreign returns the refusal of a shard of the history found to a caller of the history own.
+func Foreign(shard string, own, found lineage.Name) *Error {
+	e := &Error{Code: storagepb.Code_CODE_FOREIGN, Where: shard, History: string(found), CallerHistory: string(own)}
+	e.Message = fmt.Sprintf("%v: start its members on this venue's volumes, or restore it onto empty ones", e.Unwrap())
+	return e
 }
 
 // Targets for errors.Is, one for each code.
@@ -54,6 +72,7 @@ var (
 	ErrNotFound       = &Error{Code: storagepb.Code_CODE_NOT_FOUND, Message: "not found"}
 	ErrAbandoned      = &Error{Code: storagepb.Code_CODE_ABANDONED, Message: "abandoned"}
 	ErrTrimmed        = &Error{Code: storagepb.Code_CODE_TRIMMED, Message: "trimmed"}
+	ErrForeign        = &Error{Code: storagepb.Code_CODE_FOREIGN, Message: "foreign"}
 )
 
 // grpcCodes maps every code to the gRPC code that a generic client understands.
@@ -72,6 +91,7 @@ var grpcCodes = map[storagepb.Code]codes.Code{
 	storagepb.Code_CODE_UNAVAILABLE:     codes.Unavailable,
 	storagepb.Code_CODE_NOT_FOUND:       codes.NotFound,
 	storagepb.Code_CODE_ABANDONED:       codes.FailedPrecondition,
+	storagepb.Code_CODE_FOREIGN:         codes.FailedPrecondition,
 	storagepb.Code_CODE_TRIMMED:         codes.OutOfRange,
 }
 
@@ -99,7 +119,7 @@ func (e *Error) Proto() *storagepb.ErrorDetail {
 		Code: e.Code, Message: e.Message, Instrument: e.Instrument,
 		ExpectedSeq: e.ExpectedSeq, LastSeq: e.LastSeq, Epoch: e.Epoch,
 		LeaderId: e.LeaderID, LeaderAddress: e.LeaderAddress, Term: e.Term,
-		FirstSeq: e.FirstSeq, Where: e.Where,
+		FirstSeq: e.FirstSeq, Where: e.Where, History: e.History, CallerHistory: e.CallerHistory,
 	}
 }
 
@@ -112,7 +132,7 @@ func FromProto(p *storagepb.ErrorDetail) *Error {
 		Code: p.Code, Message: p.Message, Instrument: p.Instrument,
 		ExpectedSeq: p.ExpectedSeq, LastSeq: p.LastSeq, Epoch: p.Epoch,
 		LeaderID: p.LeaderId, LeaderAddress: p.LeaderAddress, Term: p.Term,
-		FirstSeq: p.FirstSeq, Where: p.Where,
+		FirstSeq: p.FirstSeq, Where: p.Where, History: p.History, CallerHistory: p.CallerHistory,
 	}
 }
 

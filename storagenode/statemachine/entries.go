@@ -29,7 +29,7 @@ import (
 //	set owned    16 bytes for each instrument, in any order
 //	trim         see store.AppendTrims
 //	stubs        see sharddir.Stubs.Append
-//	others       see journal.go and move.go
+//	others       see journal.go, move.go and identity.go
 //
 // A member stops at an unknown kind or version, or at a damaged payload, because skipping the entry would make it
 // diverge. The numbers must never be reused.
@@ -51,7 +51,10 @@ const (
 	commandMoveCopy             commandKind = 12
 	commandDeliveryAfterArrival commandKind = 13
 
-	lastCommand = commandDeliveryAfterArrival
+	commandIdentity commandKind = 14
+	commandOfLake   commandKind = 15
+
+	lastCommand = commandOfLake
 )
 
 const (
@@ -186,7 +189,7 @@ func CheckCommand(l *raft.Log) error {
 		_, err = parseStubs(l)
 	case commandTrim:
 		_, err = parseTrim(l)
-	case commandReserve, commandOpenJournal, commandMark, commandDelivery, commandMoveStep, commandMoveCopy, commandDeliveryAfterArrival:
+	case commandReserve, commandOpenJournal, commandMark, commandDelivery, commandMoveStep, commandMoveCopy, commandDeliveryAfterArrival, commandIdentity, commandOfLake:
 		_, err = parseJournal(kind, l)
 	}
 	return err

@@ -85,7 +85,7 @@ func parseDelivered(epoch uint64, data []byte, parse func([]byte) (record.Batch,
 	return batches, nil
 }
 
-// parseJournal decodes a command of the journal or of a move, and returns the function that applies it.
+// parseJournal decodes a command of the journal, a move or the identity, and returns the function that applies it.
 func parseJournal(kind commandKind, l *raft.Log) (apply func(*Machine) error, err error) {
 	word := func(at int) uint64 { return binary.LittleEndian.Uint64(l.Data[at:]) }
 	switch n := len(l.Data); {
@@ -103,6 +103,10 @@ func parseJournal(kind commandKind, l *raft.Log) (apply func(*Machine) error, er
 		}, nil
 	case kind == commandMark && n == markBytes && (store.Mark(l.Data) == store.Exported || store.Mark(l.Data) == store.Published):
 		return func(m *Machine) error { return m.Shard().SetMark(l.Index, store.Mark(l.Data), word(16), word(24)) }, nil
+	case kind == commandIdentity:
+		return parseIdentity(l)
+	case kind == commandOfLake:
+		return parseOfLake(l)
 	case kind == commandMoveStep:
 		return parseMoveStep(l)
 	case kind == commandMoveCopy:

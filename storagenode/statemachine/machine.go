@@ -298,7 +298,7 @@ func (m *Machine) command(l *raft.Log) (any, error) {
 			return nil, err
 		}
 		return shard.OpenStream(l.Index, sym, epoch)
-	case commandReserve, commandOpenJournal, commandMark, commandDelivery, commandMoveStep, commandMoveCopy, commandDeliveryAfterArrival:
+	case commandReserve, commandOpenJournal, commandMark, commandDelivery, commandMoveStep, commandMoveCopy, commandDeliveryAfterArrival, commandIdentity, commandOfLake:
 		apply, err := parseJournal(kind, l)
 		if err != nil {
 			return nil, err

@@ -45,7 +45,8 @@ type JournalClient interface {
 	Read(ctx context.Context, in *JournalReadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[JournalFrames], error)
 	// Trim drops old frames. It works on a full disk.
 	Trim(ctx context.Context, in *JournalTrimRequest, opts ...grpc.CallOption) (*JournalState, error)
-	// NoteExported sets JournalState.exported. It has no effect unless the journal is open.
+	// NoteExported sets JournalState.exported. It has no effect unless the journal is open. It fails with CODE_FENCED unless
+	// the metadata key "countinghouse-lake" has Identity.lake.
 	NoteExported(ctx context.Context, in *JournalNote, opts ...grpc.CallOption) (*JournalState, error)
 	// NotePublished sets JournalState.published. It has no effect unless the journal is open.
 	NotePublished(ctx context.Context, in *JournalNote, opts ...grpc.CallOption) (*JournalState, error)
@@ -159,7 +160,8 @@ type JournalServer interface {
 	Read(*JournalReadRequest, grpc.ServerStreamingServer[JournalFrames]) error
 	// Trim drops old frames. It works on a full disk.
 	Trim(context.Context, *JournalTrimRequest) (*JournalState, error)
-	// NoteExported sets JournalState.exported. It has no effect unless the journal is open.
+	// NoteExported sets JournalState.exported. It has no effect unless the journal is open. It fails with CODE_FENCED unless
+	// the metadata key "countinghouse-lake" has Identity.lake.
 	NoteExported(context.Context, *JournalNote) (*JournalState, error)
 	// NotePublished sets JournalState.published. It has no effect unless the journal is open.
 	NotePublished(context.Context, *JournalNote) (*JournalState, error)

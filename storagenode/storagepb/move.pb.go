@@ -877,8 +877,10 @@ type Handover struct {
 	// The copies have all their records up to this global sequence number.
 	Through uint64 `protobuf:"varint,1,opt,name=through,proto3" json:"through,omitempty"`
 	// The streams of which the source has only stubs.
-	Released      []string `protobuf:"bytes,2,rep,name=released,proto3" json:"released,omitempty"`
-	JournalOpen   bool     `protobuf:"varint,3,opt,name=journal_open,json=journalOpen,proto3" json:"journal_open,omitempty"`
+	Released    []string `protobuf:"bytes,2,rep,name=released,proto3" json:"released,omitempty"`
+	JournalOpen bool     `protobuf:"varint,3,opt,name=journal_open,json=journalOpen,proto3" json:"journal_open,omitempty"`
+	// Of the source.
+	Identity      *Identity `protobuf:"bytes,4,opt,name=identity,proto3" json:"identity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -932,6 +934,13 @@ func (x *Handover) GetJournalOpen() bool {
 		return x.JournalOpen
 	}
 	return false
+}
+
+func (x *Handover) GetIdentity() *Identity {
+	if x != nil {
+		return x.Identity
+	}
+	return nil
 }
 
 type FinishRequest struct {
@@ -1336,7 +1345,7 @@ var File_storagenode_storagepb_move_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\n" +
-	" storagenode/storagepb/move.proto\x12\x18countinghouse.storage.v1\"\x9f\x01\n" +
+	" storagenode/storagepb/move.proto\x12\x18countinghouse.storage.v1\x1a$storagenode/storagepb/identity.proto\"\x9f\x01\n" +
 	"\x04Peer\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12E\n" +
 	"\amembers\x18\x02 \x03(\v2+.countinghouse.storage.v1.Peer.MembersEntryR\amembers\x1a:\n" +
@@ -1402,11 +1411,12 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\x04trim\x18\x05 \x01(\fR\x04trim\x12\x1f\n" +
 	"\vlast_record\x18\x06 \x01(\fR\n" +
 	"lastRecord\x12\x1a\n" +
-	"\bposition\x18\a \x01(\x04R\bposition\"c\n" +
+	"\bposition\x18\a \x01(\x04R\bposition\"\xa3\x01\n" +
 	"\bHandover\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\x12\x1a\n" +
 	"\breleased\x18\x02 \x03(\tR\breleased\x12!\n" +
-	"\fjournal_open\x18\x03 \x01(\bR\vjournalOpen\"K\n" +
+	"\fjournal_open\x18\x03 \x01(\bR\vjournalOpen\x12>\n" +
+	"\bidentity\x18\x04 \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity\"K\n" +
 	"\rFinishRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x14\n" +
@@ -1494,6 +1504,7 @@ var file_storagenode_storagepb_move_proto_goTypes = []any{
 	(*MoveCopy)(nil),          // 18: countinghouse.storage.v1.MoveCopy
 	nil,                       // 19: countinghouse.storage.v1.Peer.MembersEntry
 	nil,                       // 20: countinghouse.storage.v1.MoveState.ArrivedAtEntry
+	(*Identity)(nil),          // 21: countinghouse.storage.v1.Identity
 }
 var file_storagenode_storagepb_move_proto_depIdxs = []int32{
 	19, // 0: countinghouse.storage.v1.Peer.members:type_name -> countinghouse.storage.v1.Peer.MembersEntry
@@ -1505,34 +1516,35 @@ var file_storagenode_storagepb_move_proto_depIdxs = []int32{
 	8,  // 6: countinghouse.storage.v1.FetchRequest.ends:type_name -> countinghouse.storage.v1.StreamEnd
 	11, // 7: countinghouse.storage.v1.FetchResponse.pieces:type_name -> countinghouse.storage.v1.StreamPiece
 	12, // 8: countinghouse.storage.v1.FetchResponse.handover:type_name -> countinghouse.storage.v1.Handover
-	2,  // 9: countinghouse.storage.v1.MoveState.leaving:type_name -> countinghouse.storage.v1.Move
-	2,  // 10: countinghouse.storage.v1.MoveState.arriving:type_name -> countinghouse.storage.v1.Move
-	7,  // 11: countinghouse.storage.v1.MoveState.departed:type_name -> countinghouse.storage.v1.Forward
-	20, // 12: countinghouse.storage.v1.MoveState.arrived_at:type_name -> countinghouse.storage.v1.MoveState.ArrivedAtEntry
-	16, // 13: countinghouse.storage.v1.MoveState.journal:type_name -> countinghouse.storage.v1.JournalArrival
-	0,  // 14: countinghouse.storage.v1.MoveStep.action:type_name -> countinghouse.storage.v1.MoveAction
-	2,  // 15: countinghouse.storage.v1.MoveStep.move:type_name -> countinghouse.storage.v1.Move
-	12, // 16: countinghouse.storage.v1.MoveStep.handover:type_name -> countinghouse.storage.v1.Handover
-	11, // 17: countinghouse.storage.v1.MoveCopy.pieces:type_name -> countinghouse.storage.v1.StreamPiece
-	3,  // 18: countinghouse.storage.v1.Moves.Status:input_type -> countinghouse.storage.v1.MoveStatusRequest
-	5,  // 19: countinghouse.storage.v1.Moves.Holdings:input_type -> countinghouse.storage.v1.HoldingsRequest
-	2,  // 20: countinghouse.storage.v1.Moves.Offer:input_type -> countinghouse.storage.v1.Move
-	2,  // 21: countinghouse.storage.v1.Moves.Withdraw:input_type -> countinghouse.storage.v1.Move
-	2,  // 22: countinghouse.storage.v1.Moves.Accept:input_type -> countinghouse.storage.v1.Move
-	9,  // 23: countinghouse.storage.v1.Moves.Fetch:input_type -> countinghouse.storage.v1.FetchRequest
-	13, // 24: countinghouse.storage.v1.Moves.Finish:input_type -> countinghouse.storage.v1.FinishRequest
-	4,  // 25: countinghouse.storage.v1.Moves.Status:output_type -> countinghouse.storage.v1.MoveStatus
-	6,  // 26: countinghouse.storage.v1.Moves.Holdings:output_type -> countinghouse.storage.v1.ShardHoldings
-	4,  // 27: countinghouse.storage.v1.Moves.Offer:output_type -> countinghouse.storage.v1.MoveStatus
-	4,  // 28: countinghouse.storage.v1.Moves.Withdraw:output_type -> countinghouse.storage.v1.MoveStatus
-	4,  // 29: countinghouse.storage.v1.Moves.Accept:output_type -> countinghouse.storage.v1.MoveStatus
-	10, // 30: countinghouse.storage.v1.Moves.Fetch:output_type -> countinghouse.storage.v1.FetchResponse
-	14, // 31: countinghouse.storage.v1.Moves.Finish:output_type -> countinghouse.storage.v1.FinishResponse
-	25, // [25:32] is the sub-list for method output_type
-	18, // [18:25] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	21, // 9: countinghouse.storage.v1.Handover.identity:type_name -> countinghouse.storage.v1.Identity
+	2,  // 10: countinghouse.storage.v1.MoveState.leaving:type_name -> countinghouse.storage.v1.Move
+	2,  // 11: countinghouse.storage.v1.MoveState.arriving:type_name -> countinghouse.storage.v1.Move
+	7,  // 12: countinghouse.storage.v1.MoveState.departed:type_name -> countinghouse.storage.v1.Forward
+	20, // 13: countinghouse.storage.v1.MoveState.arrived_at:type_name -> countinghouse.storage.v1.MoveState.ArrivedAtEntry
+	16, // 14: countinghouse.storage.v1.MoveState.journal:type_name -> countinghouse.storage.v1.JournalArrival
+	0,  // 15: countinghouse.storage.v1.MoveStep.action:type_name -> countinghouse.storage.v1.MoveAction
+	2,  // 16: countinghouse.storage.v1.MoveStep.move:type_name -> countinghouse.storage.v1.Move
+	12, // 17: countinghouse.storage.v1.MoveStep.handover:type_name -> countinghouse.storage.v1.Handover
+	11, // 18: countinghouse.storage.v1.MoveCopy.pieces:type_name -> countinghouse.storage.v1.StreamPiece
+	3,  // 19: countinghouse.storage.v1.Moves.Status:input_type -> countinghouse.storage.v1.MoveStatusRequest
+	5,  // 20: countinghouse.storage.v1.Moves.Holdings:input_type -> countinghouse.storage.v1.HoldingsRequest
+	2,  // 21: countinghouse.storage.v1.Moves.Offer:input_type -> countinghouse.storage.v1.Move
+	2,  // 22: countinghouse.storage.v1.Moves.Withdraw:input_type -> countinghouse.storage.v1.Move
+	2,  // 23: countinghouse.storage.v1.Moves.Accept:input_type -> countinghouse.storage.v1.Move
+	9,  // 24: countinghouse.storage.v1.Moves.Fetch:input_type -> countinghouse.storage.v1.FetchRequest
+	13, // 25: countinghouse.storage.v1.Moves.Finish:input_type -> countinghouse.storage.v1.FinishRequest
+	4,  // 26: countinghouse.storage.v1.Moves.Status:output_type -> countinghouse.storage.v1.MoveStatus
+	6,  // 27: countinghouse.storage.v1.Moves.Holdings:output_type -> countinghouse.storage.v1.ShardHoldings
+	4,  // 28: countinghouse.storage.v1.Moves.Offer:output_type -> countinghouse.storage.v1.MoveStatus
+	4,  // 29: countinghouse.storage.v1.Moves.Withdraw:output_type -> countinghouse.storage.v1.MoveStatus
+	4,  // 30: countinghouse.storage.v1.Moves.Accept:output_type -> countinghouse.storage.v1.MoveStatus
+	10, // 31: countinghouse.storage.v1.Moves.Fetch:output_type -> countinghouse.storage.v1.FetchResponse
+	14, // 32: countinghouse.storage.v1.Moves.Finish:output_type -> countinghouse.storage.v1.FinishResponse
+	26, // [26:33] is the sub-list for method output_type
+	19, // [19:26] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_storagenode_storagepb_move_proto_init() }
@@ -1540,6 +1552,7 @@ func file_storagenode_storagepb_move_proto_init() {
 	if File_storagenode_storagepb_move_proto != nil {
 		return
 	}
+	file_storagenode_storagepb_identity_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -451,7 +451,8 @@ type AdminClient interface {
 	AssignInstruments(ctx context.Context, in *AssignInstrumentsRequest, opts ...grpc.CallOption) (*AssignInstrumentsResponse, error)
 	// Trim removes the oldest records of streams from all members, once they are stored elsewhere. The chains prove that
 	// the caller has identical copies: if one differs, the call fails with CODE_CORRUPT and trims nothing. Trim is
-	// idempotent, and works on a full disk.
+	// idempotent, and works on a full disk. It fails with CODE_FENCED unless the metadata key "countinghouse-lake" has
+	// Identity.lake.
 	Trim(ctx context.Context, in *TrimRequest, opts ...grpc.CallOption) (*TrimResponse, error)
 	// Verify rereads the node's live store: manifests, tables and memtables. It checks every checksum, sequence number
 	// and chain, and streams findings and progress. It does not check the Raft log, term and vote, the identity or
@@ -596,7 +597,8 @@ type AdminServer interface {
 	AssignInstruments(context.Context, *AssignInstrumentsRequest) (*AssignInstrumentsResponse, error)
 	// Trim removes the oldest records of streams from all members, once they are stored elsewhere. The chains prove that
 	// the caller has identical copies: if one differs, the call fails with CODE_CORRUPT and trims nothing. Trim is
-	// idempotent, and works on a full disk.
+	// idempotent, and works on a full disk. It fails with CODE_FENCED unless the metadata key "countinghouse-lake" has
+	// Identity.lake.
 	Trim(context.Context, *TrimRequest) (*TrimResponse, error)
 	// Verify rereads the node's live store: manifests, tables and memtables. It checks every checksum, sequence number
 	// and chain, and streams findings and progress. It does not check the Raft log, term and vote, the identity or

@@ -160,7 +160,7 @@ func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, remov
 		return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%d instruments; a shard owns at most %d, use more shards", n, sharddir.InstrumentsMax)
 	}
 	old := s.owned.Load()
-	set = &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(wanted)), moves: old.moves}
+	set = &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(wanted)), moves: old.moves, identity: old.identity}
 	for _, sym := range wanted {
 		if err := sym.Check(); err != nil {
 			return nil, nil, false, rpcerr.New(storagepb.Code_CODE_INVALID, "%v", err)
@@ -189,7 +189,7 @@ func (s *Shard) plan(index uint64, wanted []record.Symbol) (set *ownedSet, remov
 
 // writeState replaces the file SHARD; the caller holds stateMu.
 func (s *Shard) writeState(ownedIndex, covered uint64, set *ownedSet) error {
-	state := &sharddir.State{OwnedIndex: ownedIndex, Covered: covered, Stubs: set.stubs, Moves: set.moves.encoded, Instruments: make([]sharddir.Instrument, len(set.sorted))}
+	state := &sharddir.State{OwnedIndex: ownedIndex, Covered: covered, Stubs: set.stubs, Moves: set.moves.encoded, Identity: set.identity.encoded, Instruments: make([]sharddir.Instrument, len(set.sorted))}
 	for i, in := range set.sorted {
 		state.Instruments[i] = sharddir.Instrument{Symbol: in.sym, Since: in.since, DurableSeq: in.savedSeq()}
 	}

@@ -43,13 +43,13 @@ func (s *Shard) Copies() (ends []*storagepb.StreamEnd) {
 }
 
 // Fetch returns what the target's Copies of the leaving move m lack, up to about that many records. It fails with
-// CODE_CORRUPT if a whole copy has another chain. In a Handover, it sets only Released.
+// CODE_CORRUPT if a whole copy has another chain. In a Handover, it sets only Released and Identity.
 func (s *Shard) Fetch(m *storagepb.Move, copies []*storagepb.StreamEnd, records int) (*storagepb.FetchResponse, error) {
 	syms := streamsOf(m.Streams...)
 	if !slices.EqualFunc(syms, copies, func(sym record.Symbol, e *storagepb.StreamEnd) bool { return sym.String() == e.Stream }) {
 		return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "ends: they are not those of the offered streams")
 	}
-	out, handover, equal := &storagepb.FetchResponse{Frozen: m.Switched()}, new(storagepb.Handover), true
+	out, handover, equal := &storagepb.FetchResponse{Frozen: m.Switched()}, &storagepb.Handover{Identity: s.Identity()}, true
 	room := record.MaxBatchRecords
 	for i, sym := range syms {
 		in, err := s.findReadable(sym)

@@ -18,6 +18,7 @@ import (
 type moveChange struct {
 	index    uint64
 	state    *storagepb.MoveState
+	identity *storagepb.Identity
 	wiped    []record.Symbol // they lose their records and stubs
 	added    []record.Symbol // they are on the list afterwards
 	released []record.Symbol
@@ -34,10 +35,7 @@ func (s *Shard) StepMove(index uint64, step *storagepb.MoveStep) error {
 		return err
 	}
 	defer s.noteApplied(index)
-	s.stateMu.Lock()
-	replay := index <= s.state.OwnedIndex
-	s.stateMu.Unlock()
-	if replay {
+	if s.listCovers(index) {
 		return nil
 	}
 	c, err := s.planStep(index, step)
@@ -80,7 +78,7 @@ func (s *Shard) whenRoom(write func() error) error {
 }
 
 func (s *Shard) planStep(index uint64, step *storagepb.MoveStep) (*moveChange, error) {
-	c := &moveChange{index: index, state: proto.CloneOf(cmp.Or(s.Moves(), new(storagepb.MoveState)))}
+	c := &moveChange{index: index, identity: s.Identity(), state: proto.CloneOf(cmp.Or(s.Moves(), new(storagepb.MoveState)))}
 	if step.After != c.state.Index || !s.planLeaving(c, step) && !s.planArriving(c, step) {
 		return nil, rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "the move has changed meanwhile: call again")
 	}
@@ -186,6 +184,7 @@ func (s *Shard) planTakeOver(c *moveChange, step *storagepb.MoveStep) {
 			st.Journal = &storagepb.JournalArrival{Seq: set.bySymbol[journalStream].view.Load().lastSeq, Timeline: step.Timeline, Open: h.GetJournalOpen()}
 		}
 	}
+	c.identity = s.inherit(c.index, st.Arriving, h.GetIdentity())
 	c.released = slices.DeleteFunc(streamsOf(h.GetReleased()...), func(sym record.Symbol) bool { return !set.moves.arriving[sym] })
 	// The shard's sender has passed these streams by, and must go back for their later records.
 	c.prepare = func() error {
@@ -195,6 +194,9 @@ func (s *Shard) planTakeOver(c *moveChange, step *storagepb.MoveStep) {
 				v.lastGlobalSeq = h.GetThrough()
 			}
 		})
+		if c.identity.GetLakeIndex() == c.index { // see AdmitLake
+			return s.Flush()
+		}
 		return s.flushInstrument(mark)
 	}
 }
@@ -234,6 +236,9 @@ func (s *Shard) listAfter(c *moveChange) (set *ownedSet, removed []*instrument, 
 	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(c.state)
 	if err == nil {
 		set.moves, err = parseMoves(encoded)
+	}
+	if err == nil {
+		set.identity, err = encodeIdentity(c.identity)
 	}
 	if err != nil {
 		return nil, nil, err

@@ -59,6 +59,9 @@ func (s *Shard) load() error {
 	if set.moves, err = parseMoves(state.Moves); err != nil {
 		return err
 	}
+	if set.identity, err = parseIdentity(state.Identity); err != nil {
+		return err
+	}
 	err = set.setStubs(state.Stubs)
 	s.owned.Store(set)
 	return err

@@ -129,7 +129,7 @@ func (s *Shard) RestoreStubs(index uint64, stubs sharddir.Stubs) error {
 		in := old.bySymbol[m.Instrument]
 		return IsReserved(m.Instrument) || old.moves.checkHere(m.Instrument) != nil || old.stubs.Find(m.Instrument) != nil || in != nil && in.view.Load().lastSeq > 0
 	})
-	set := &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(old.sorted)), moves: old.moves}
+	set := &ownedSet{bySymbol: make(map[record.Symbol]*instrument, len(old.sorted)), moves: old.moves, identity: old.identity}
 	var replaced []*instrument
 	for _, in := range old.sorted {
 		if stubs.Find(in.sym) != nil {

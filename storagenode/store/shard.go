@@ -62,7 +62,8 @@ type ownedSet struct {
 	stubs        sharddir.Stubs
 	lastReleased *sharddir.Manifest // the stub with the latest record among those that are not on the list, or nil
 
-	moves moves
+	moves    moves
+	identity identity
 }
 
 // find returns an instrument of the shard, or CODE_NOT_OWNER. A shard without any

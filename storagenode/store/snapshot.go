@@ -152,7 +152,7 @@ func (c *Snapshot) persistQuiet(cuts []*cut, dir string) ([]sharddir.ListedFile,
 // finish writes SHARD, and SNAPSHOT once everything else is durable.
 func (c *Snapshot) finish(dir string, files []sharddir.ListedFile) (sharddir.Listing, error) {
 	fs := c.shard.fs
-	state := &sharddir.State{OwnedIndex: c.ownedIndex, Covered: c.index, Stubs: c.set.stubs, Moves: c.set.moves.encoded}
+	state := &sharddir.State{OwnedIndex: c.ownedIndex, Covered: c.index, Stubs: c.set.stubs, Moves: c.set.moves.encoded, Identity: c.set.identity.encoded}
 	for _, cut := range c.cuts {
 		state.Instruments = append(state.Instruments, sharddir.Instrument{Symbol: cut.in.sym, Since: cut.in.since, DurableSeq: cut.v.lastSeq})
 	}

@@ -49,6 +49,8 @@ const (
 	// restarts, a member's name may resolve to an address that now belongs to another member, and Raft would count that
 	// member's answers twice.
 	MetadataMember = "countinghouse-member"
+	// MetadataGroup says to which Raft group the sender of a Raft message belongs; see Options.Group.
+	MetadataGroup = "countinghouse-group"
 	// MetadataRestore marks the calls of a restore. Only they may write to a shard that owns record.RestoreStream.
 	MetadataRestore = "countinghouse-restore"
 )
@@ -116,6 +118,8 @@ type Options struct {
 	// Raft returns the member's current Raft instance, nil before the first. Without it, the transport cannot tell that
 	// a term or a leadership has ended.
 	Raft func() *raft.Raft
+	// Group returns the value of MetadataGroup; default: none.
+	Group func() string
 	// MayVote returns an error if the member must not support a candidate whose log ends at lastIndex. The candidate may
 	// be the member itself. Default: it may.
 	MayVote func(lastIndex uint64, preVote bool) error
@@ -343,6 +347,9 @@ func (t *Transport) member(id raft.ServerID, a raft.ServerAddress) (context.Cont
 	calls, p, err := t.peer(a)
 	if err != nil {
 		return nil, nil, err
+	}
+	if t.opts.Group != nil {
+		calls = metadata.AppendToOutgoingContext(calls, MetadataGroup, t.opts.Group())
 	}
 	return metadata.AppendToOutgoingContext(calls, MetadataMember, string(id)), p, nil
 }

@@ -16,6 +16,7 @@ const (
 	shardVersion    = 1
 	stubsVersion    = 2
 	movesVersion    = 3
+	namedVersion    = 4
 	shardHeaderSize = 32
 	shardEntrySize  = 32
 	// InstrumentsMax is the maximum number of instruments of a shard. Their list is no longer than the largest batch, so
@@ -25,7 +26,9 @@ const (
 	ReservedStreams = 4
 	// MovesBytesMax is the maximum length of State.Moves.
 	MovesBytesMax = 24 << 20
-	shardBytesMax = MovesBytesMax + 4 + shardHeaderSize + (InstrumentsMax+ReservedStreams)*shardEntrySize + StubsMax*entryBytesMax + 4
+	// identityBytesMax is well above the longest name of a history.
+	identityBytesMax = 16 << 10
+	shardBytesMax    = identityBytesMax + MovesBytesMax + 4 + shardHeaderSize + (InstrumentsMax+ReservedStreams)*shardEntrySize + StubsMax*entryBytesMax + 4
 )
 
 // State is the file SHARD: which instruments the shard owns, and up to which Raft index the directory no longer needs
@@ -33,13 +36,14 @@ const (
 //
 //	offset size  field
 //	     0    8  magic "CHSHARD1"
-//	     8    2  version: 1, 2 if there are stubs, 3 after a move
+//	     8    2  version: 1, 2 if there are stubs, 3 after a move, 4 once the shard is named
 //	    10    2  zero
 //	    12    4  instruments n, at most InstrumentsMax + ReservedStreams
 //	    16    8  Raft index of the last change of the list
 //	    24    8  covered: every entry up to this Raft index is in manifests and tables
 //	    32  32n  instruments by name, see below
-//	32+32n       in version 3, the length of Moves in 4 bytes, and Moves
+//	32+32n       from version 3 on, the length of Moves in 4 bytes, and Moves
+//	             in version 4, the length of Identity in 4 bytes, and Identity
 //	             from version 2 on, the list of stubs; see Quiet
 //	          4  CRC32C of all bytes before
 //
@@ -55,6 +59,7 @@ type State struct {
 	Instruments []Instrument // sorted by name
 	Stubs       Stubs        // of all instruments that were ever released
 	Moves       []byte       // a storagepb.MoveState; empty before the first move
+	Identity    []byte       // a storagepb.Identity; empty until the shard is named
 	// Quiet has the state of the instruments without a directory. Only Open sets it, and it is not part of this file.
 	Quiet map[record.Symbol]Quiet
 }
@@ -87,18 +92,38 @@ func (s *State) encode() []byte {
 		b = le.AppendUint64(b, e.Since)
 		b = le.AppendUint64(b, e.DurableSeq)
 	}
-	if len(s.Moves) > 0 {
+	switch {
+	case len(s.Identity) > 0:
+		le.PutUint16(b[8:], namedVersion)
+		b = s.Stubs.Append(appendSection(appendSection(b, s.Moves), s.Identity))
+	case len(s.Moves) > 0:
 		le.PutUint16(b[8:], movesVersion)
-		b = s.Stubs.Append(append(le.AppendUint32(b, uint32(len(s.Moves))), s.Moves...))
-	} else if len(s.Stubs) > 0 {
+		b = s.Stubs.Append(appendSection(b, s.Moves))
+	case len(s.Stubs) > 0:
 		le.PutUint16(b[8:], stubsVersion)
 		b = s.Stubs.Append(b)
 	}
 	return appendCRC(b)
 }
 
+func appendSection(b, section []byte) []byte {
+	return append(binary.LittleEndian.AppendUint32(b, uint32(len(section))), section...)
+}
+
+// cutSections reads Moves and Identity, as far as the version has them. The version's last section is never empty.
+func (s *State) cutSections(b []byte, version int) (rest []byte, err error) {
+	le, sections := binary.LittleEndian, []*[]byte{&s.Moves, &s.Identity}[:max(version-stubsVersion, 0)]
+	for i, section := range sections {
+		if len(b) < 4 || le.Uint32(b) == 0 && i == len(sections)-1 || int(le.Uint32(b)) > len(b)-4 {
+			return nil, fmt.Errorf("%w: it ends within the moves or the identity", record.ErrCorrupt)
+		}
+		*section, b = append([]byte(nil), b[4:][:le.Uint32(b)]...), b[4+le.Uint32(b):]
+	}
+	return b, nil
+}
+
 func parseShard(b []byte) (*State, error) {
-	b, err := cutCRC(b, shardHeaderSize, shardMagic, movesVersion)
+	b, err := cutCRC(b, shardHeaderSize, shardMagic, namedVersion)
 	if err != nil {
 		return nil, err
 	}
@@ -109,12 +134,9 @@ func parseShard(b []byte) (*State, error) {
 	}
 	s := &State{OwnedIndex: le.Uint64(b[16:]), Covered: le.Uint64(b[24:])}
 	end := shardHeaderSize + n*shardEntrySize
-	rest := b[end:]
-	if le.Uint16(b[8:]) == movesVersion {
-		if len(rest) < 4 || le.Uint32(rest) == 0 || int(le.Uint32(rest)) > len(rest)-4 {
-			return nil, fmt.Errorf("%w: it ends within the moves", record.ErrCorrupt)
-		}
-		s.Moves, rest = slices.Clone(rest[4:][:le.Uint32(rest)]), rest[4+le.Uint32(rest):]
+	rest, err := s.cutSections(b[end:], int(le.Uint16(b[8:])))
+	if err != nil {
+		return nil, err
 	}
 	if stubs {
 		if s.Stubs, err = ParseStubs(rest); err != nil {
