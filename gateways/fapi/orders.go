@@ -17,6 +17,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/gateways/fapi/errcode"
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
+	"github.com/countinghouse/countinghouse/gateways/fapi/oneway"
 	"github.com/countinghouse/countinghouse/internal/resend"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -36,8 +37,7 @@ func (s *Server) submit(r *request) (any, error) {
 	}
 	got, err := s.send(r, o)
 	if err == nil && closesInstead(o, got) {
-		o.Offset = pb.Offset_OFFSET_CLOSE_ANY
-		got, err = s.send(r, o)
+		got, err = s.sendAsClosing(r, o)
 	}
 	if err != nil {
 		return nil, err
@@ -65,11 +65,32 @@ func (s *Server) testOrder(r *request) (any, error) {
 }
 
 // closesInstead reports whether a reduce-only order must be sent again as a closing order. The exchange takes no
-// reduce-only orders until an upgrade is complete, and a bot must still be able to leave its position. Only an order
-// that never rests qualifies: a resting one would reserve lots, and the account's other orders would open new ones.
+// reduce-only orders until an upgrade is complete, and that of release f7594b1 does not know them.
 func closesInstead(o *pb.SubmitRequest, got *pb.OrderResponse) bool {
-	rests := record.Kind(o.Kind).Rests() && record.TimeInForce(o.TimeInForce).Rests()
-	return o.Offset == pb.Offset_OFFSET_REDUCE && !rests && (got.RejectReason == "not-upgraded" || got.RejectReason == "malformed")
+	return o.Offset == pb.Offset_OFFSET_REDUCE && (got.RejectReason == "not-upgraded" || got.RejectReason == "malformed")
+}
+
+// sendAsClosing submits a reduce-only order as release f7594b1 did, which can therefore replay it. The net position must
+// cover the order: if the account holds both sides, a closing order can enlarge that position.
+func (s *Server) sendAsClosing(r *request, o *pb.SubmitRequest) (*pb.OrderResponse, error) {
+	var a *pb.AccountResponse
+	err := r.retry(func() (err error) {
+		a, err = s.holdings(r, o.Account)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	held := oneway.Of(a, o.Instrument)
+	free := held.Free(o.Side)
+	if o.CancelOwn {
+		free = held.Closable(o.Side)
+	}
+	if most := held.Reducible(o.Side, free); o.Volume > most {
+		return nil, errcode.Fail(errcode.ReduceOnly, "ReduceOnly Order is rejected: it can reduce the position by %d lots at most", most)
+	}
+	o.Offset = pb.Offset_OFFSET_CLOSE_ANY
+	return s.send(r, o)
 }
 
 // whichLimit gives a price below the daily limits its own error code.
