@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/countinghouse/countinghouse/internal/move/pull"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
@@ -32,8 +33,8 @@ func (m *moves) Status(ctx context.Context, _ *storagepb.MoveStatusRequest) (*st
 	defer view.Release()
 	state := view.Shard.Moves()
 	out := &storagepb.MoveStatus{Leaving: state.GetLeaving(), Arriving: state.GetArriving()}
-	if p := m.server.mover.shown.Load(); p != nil && p.id == out.Arriving.GetId() {
-		out.Records, out.Lacking, out.Problem = p.records, p.lacking, p.problem
+	if p := m.server.mover.puller.Shown.Load(); p != nil && p.ID == out.Arriving.GetId() {
+		out.Records, out.Lacking, out.Problem = p.Records, p.Lacking, p.Problem
 	}
 	m.server.mover.attend(state)
 	return out, nil
@@ -159,42 +160,27 @@ func (m *moves) Withdraw(ctx context.Context, req *storagepb.Move) (*storagepb.M
 // Accept serves storagepb.MovesServer.
 func (m *moves) Accept(ctx context.Context, req *storagepb.Move) (*storagepb.MoveStatus, error) {
 	return m.administer(ctx, req, func(shard *store.Shard, state *storagepb.MoveState) (*storagepb.MoveStep, error) {
-		old := state.GetArriving()
-		next := &storagepb.Move{Id: req.Id, Peer: req.Peer, Streams: req.Streams, BytesPerSecond: req.BytesPerSecond, CalledOff: req.CalledOff}
-		step := &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_ACCEPT, Move: next}
-		if old.GetId() != req.Id || old.Peer.Shard != req.Peer.Shard {
-			if old == nil && state.GetLastId() == req.Id { // it has ended since the caller asked, or the source has lost its end
-				next.SwitchedAt, next.CalledOff = state.LastArrival, false
-				return step, nil
-			}
-			if why := m.server.mover.failure.Swap(nil); why != nil && !req.CalledOff {
-				return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "the last move to this shard has failed: %s", *why)
-			}
-			return step, checkBegin(shard, old, req, false)
+		step, begins := pull.Accept(state, req, m.server.replica.Timeline())
+		if !begins {
+			return step, nil
 		}
-		next.Streams, next.SwitchedAt, next.CalledOff = old.Streams, old.SwitchedAt, (old.CalledOff || req.CalledOff) && !old.Switched()
-		if proto.Equal(old, next) {
-			return nil, nil
+		if why := m.server.mover.puller.Failure.Swap(nil); why != nil && !req.CalledOff {
+			return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "the last move to this shard has failed: %s", *why)
 		}
-		return step, nil
+		return step, checkBegin(shard, state.GetArriving(), req, false)
 	})
-}
-
-// offered returns the leaving move if it has this id and target, or else nil.
-func offered(state *storagepb.MoveState, id uint64, target string) *storagepb.Move {
-	if m := state.GetLeaving(); m != nil && m.Id == id && m.Peer.Shard == target {
-		return m
-	}
-	return nil
 }
 
 // Fetch serves storagepb.MovesServer.
 func (m *moves) Fetch(ctx context.Context, req *storagepb.FetchRequest) (out *storagepb.FetchResponse, err error) {
 	for out == nil && err == nil {
-		err = m.decide(ctx, func(shard *store.Shard, state *storagepb.MoveState) (_ *storagepb.MoveStep, err error) {
-			leaving := offered(state, req.Id, req.Shard)
+		err = m.decide(ctx, func(shard *store.Shard, _ *storagepb.MoveState) (*storagepb.MoveStep, error) {
+			leaving, departure, err := sourceOf(shard).Admit(req)
 			if leaving == nil {
-				return nil, errNotOffered(shard, req)
+				if err == nil {
+					out = &storagepb.FetchResponse{Departure: departure}
+				}
+				return nil, err
 			}
 			if req.Freeze && !leaving.Switched() {
 				through, _ := shard.Mark(store.Delivered)
@@ -205,16 +191,6 @@ func (m *moves) Fetch(ctx context.Context, req *storagepb.FetchRequest) (out *st
 		})
 	}
 	return out, err
-}
-
-// errNotOffered has CODE_NOT_OWNER if the streams have left for the caller's shard, and otherwise CODE_NOT_FOUND.
-func errNotOffered(shard *store.Shard, req *storagepb.FetchRequest) error {
-	for _, f := range shard.Moves().GetDeparted() {
-		if f.Peer.Shard == req.Shard && slices.ContainsFunc(req.Ends, func(e *storagepb.StreamEnd) bool { return e.Seq > 0 }) && slices.Contains(f.Streams, req.Ends[0].Stream) {
-			return rpcerr.New(storagepb.Code_CODE_NOT_OWNER, "the streams have moved to shard %s", req.Shard)
-		}
-	}
-	return rpcerr.New(storagepb.Code_CODE_NOT_FOUND, "no such move is offered to shard %q", req.Shard)
 }
 
 func (m *moves) fetch(shard *store.Shard, leaving *storagepb.Move, req *storagepb.FetchRequest) (*storagepb.FetchResponse, error) {
@@ -239,13 +215,14 @@ func (m *moves) fetch(shard *store.Shard, leaving *storagepb.Move, req *storagep
 
 // Finish serves storagepb.MovesServer.
 func (m *moves) Finish(ctx context.Context, req *storagepb.FinishRequest) (*storagepb.FinishResponse, error) {
-	return new(storagepb.FinishResponse), m.decide(ctx, func(_ *store.Shard, state *storagepb.MoveState) (*storagepb.MoveStep, error) {
-		switch {
-		case offered(state, req.Id, req.Shard) == nil:
-			return nil, nil
-		case req.Moved:
-			return &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_DROP}, nil
-		}
-		return &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_WITHDRAW}, nil
+	return new(storagepb.FinishResponse), m.decide(ctx, func(shard *store.Shard, _ *storagepb.MoveState) (*storagepb.MoveStep, error) {
+		return sourceOf(shard).Finish(req)
 	})
+}
+
+func sourceOf(shard *store.Shard) pull.Source {
+	return pull.Source{Moves: shard.Moves(), Identity: shard.Identity(), End: func(stream string) (uint64, uint32, error) {
+		st, err := shard.Stats(record.MustSymbol(stream))
+		return st.LastSeq, st.Chain, err
+	}}
 }

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/countinghouse/countinghouse/internal/move/pull"
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/task"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -17,39 +18,20 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-const (
-	// moverLookEvery is how soon a new leader resumes a move that nobody asks about.
-	moverLookEvery = time.Second
-	// moverTimeout bounds one turn, and moverPause follows one that has failed.
-	moverTimeout = 10 * time.Second
-	moverPause   = 100 * time.Millisecond
-	// moverTurns is into how many entries a throttled second is divided at least.
-	moverTurns = 10
-)
+// moverLookEvery is how soon a new leader resumes a move that nobody asks about.
+const moverLookEvery = time.Second
 
-// mover carries out the arriving move while its member leads. Each turn starts from the shard's state, so any other
-// leader can take the next one.
+// mover carries out the arriving move while its member leads. It implements pull.Shards.
 type mover struct {
 	server  *Server
 	started sync.Once
 	wanted  chan struct{}
-	shown   atomic.Pointer[moveProgress]
-	failure atomic.Pointer[string] // why it has called off a move by itself, until a caller is told
+	puller  pull.Puller
 
 	// Used only by the goroutine of run:
 
 	peer   *storagepb.Peer
 	source *client.Client // of peer
-	moveProgress
-}
-
-// moveProgress is what this leader has learned about a move.
-type moveProgress struct {
-	id               uint64
-	records, lacking uint64
-	problem          string
-	grown            uint64 // records that the source gained during the last turn
-	freeze           bool   // the copies have caught up
 }
 
 // attend has a move resumed without delay.
@@ -64,22 +46,18 @@ func (m *mover) attend(state *storagepb.MoveState) {
 
 func (m *mover) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		select {
-		case <-m.wanted:
-		case <-time.After(sleep.Left(moverLookEvery)):
-		case <-ctx.Done():
-		}
+		task.Host{}.Wait(ctx, sleep.Left(moverLookEvery), m.wanted)
 		for ctx.Err() == nil && m.due(ctx) {
-			pause, err := m.turn(ctx)
-			if m.problem = ""; err != nil {
-				m.problem, m.freeze, pause = err.Error(), false, moverPause
-			}
-			m.shown.Store(new(m.moveProgress))
+			pause, _ := m.turn(ctx) // Status shows the error
 			sleep.For(ctx, pause)
 		}
 		m.disconnect()
-		m.moveProgress = moveProgress{}
+		m.puller.Rest()
 	}
+}
+
+func (m *mover) turn(ctx context.Context) (time.Duration, error) {
+	return m.puller.Turn(ctx, task.Host{}, m.server.replica.Logger(), m)
 }
 
 func (m *mover) due(ctx context.Context) bool {
@@ -99,7 +77,7 @@ func (m *mover) connect(p *storagepb.Peer) (err error) {
 	if m.source == nil || !proto.Equal(p, m.peer) {
 		m.disconnect()
 		m.peer = p
-		m.source, err = client.New(m.server.mapOf(p), client.Options{TLS: m.server.opts.TLS, RetryPauseMax: moverPause})
+		m.source, err = client.New(m.server.mapOf(p), client.Options{TLS: m.server.opts.TLS, RetryPauseMax: pull.RetryPause})
 	}
 	return err
 }
@@ -111,110 +89,68 @@ func (m *mover) disconnect() {
 	}
 }
 
-// turn commits at most one entry here, and returns the pause before the next.
-func (m *mover) turn(ctx context.Context) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, moverTimeout)
-	defer cancel()
-	view, err := m.server.replica.Read(ctx, false)
-	if err != nil {
-		return 0, err
-	}
-	state, copies := view.Shard.Moves(), view.Shard.Copies()
-	view.Release()
-	arriving := state.GetArriving()
-	if arriving == nil {
-		return 0, nil
-	}
-	if m.id != arriving.Id {
-		m.moveProgress = moveProgress{id: arriving.Id}
-	}
-	if err := m.connect(arriving.Peer); err != nil {
-		return 0, err
-	}
-	if arriving.Switched() || arriving.CalledOff {
-		return 0, m.finish(ctx, state)
-	}
-	began := time.Now()
-	gained, err := m.pull(ctx, state, copies)
-	if arriving.BytesPerSecond == 0 || m.freeze {
-		return 0, err
-	}
-	pause := time.Duration(gained * record.Size * uint64(time.Second) / arriving.BytesPerSecond)
-	return min(pause, time.Second) - time.Since(began), err
-}
-
-// finish tells the source what this shard has committed, and then forgets the move.
-func (m *mover) finish(ctx context.Context, state *storagepb.MoveState) error {
-	req := &storagepb.FinishRequest{Id: m.id, Shard: m.server.replica.Shard(), Moved: state.Arriving.Switched()}
-	if _, err := client.CallMoves(ctx, m.source, m.peer.Shard, storagepb.MovesClient.Finish, req); err != nil {
-		return err
-	}
-	return m.server.stepMove(ctx, state, &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_CLOSE})
-}
-
-// pull fetches once, and acts on the answer. It returns by how many records the copies have gained on the source. Only
-// those are throttled, so that a move ends however fast its streams grow.
-func (m *mover) pull(ctx context.Context, state *storagepb.MoveState, copies []*storagepb.StreamEnd) (gained uint64, err error) {
+func (m *mover) Look(ctx context.Context) (pull.Target, error) {
 	r := m.server.replica
-	req := &storagepb.FetchRequest{Id: m.id, Shard: r.Shard(), Ends: copies, RecordsMax: record.MaxBatchRecords, Freeze: m.freeze}
-	share := uint64(record.MaxBatchRecords)
-	if rate := state.Arriving.BytesPerSecond; rate > 0 && !m.freeze {
-		share = min(share, max(rate/record.Size/moverTurns, 1))
-		req.RecordsMax = uint32(min(share+m.grown, record.MaxBatchRecords))
-	}
-	got, err := client.CallMoves(ctx, m.source, m.peer.Shard, storagepb.MovesClient.Fetch, req)
-	switch {
-	case errors.Is(err, rpcerr.ErrNotFound):
-		return 0, m.callOff(ctx, state)
-	case errors.Is(err, rpcerr.ErrNotOwner): // this shard has lost its takeover with its quorum, and has the only copy
-		got, err = &storagepb.FetchResponse{Frozen: true, Handover: new(storagepb.Handover)}, nil
-	}
-	if err == nil {
-		err = m.store(ctx, state, got)
-	}
+	view, err := r.Read(ctx, false)
 	if err != nil {
-		// Frozen streams must not wait for a person.
-		if errors.Is(err, rpcerr.ErrCorrupt) || got.GetFrozen() && needsPerson(err) {
-			m.failure.Store(new(err.Error()))
-			r.Logger().Error("the move is called off", "source", m.peer.Shard, "error", err)
-			err = errors.Join(err, m.callOff(ctx, state))
-		}
-		return 0, err
+		return pull.Target{}, err
 	}
-	if gained = share; m.records > 0 {
-		gained, m.grown = min(share, m.lacking-min(m.lacking, got.Lacking)), got.Records-min(got.Records, m.records)
+	defer view.Release()
+	s := view.Shard
+	t := pull.Target{Shard: r.Shard(), Timeline: r.Timeline(), Moves: s.Moves(), Copies: s.Copies(), Newest: s.Newest(), History: s.Identity().Name()}
+	if !s.HasJournal() {
+		return t, nil
 	}
-	m.records, m.lacking, m.freeze = got.Records, got.Lacking, got.Frozen || got.Lacking == 0
-	return gained, nil
+	journal, _, err := m.server.storedJournal(s)
+	t.Newest = max(t.Newest, journal.GetEnd())
+	return t, err
 }
 
-func needsPerson(err error) bool {
-	return errors.Is(err, rpcerr.ErrDiskFull) || errors.Is(err, rpcerr.ErrInvalid) || errors.Is(err, record.ErrCorrupt)
+func (m *mover) Step(ctx context.Context, after *storagepb.MoveState, step *storagepb.MoveStep) error {
+	return m.server.stepMove(ctx, after, step)
 }
 
-func (m *mover) store(ctx context.Context, state *storagepb.MoveState, got *storagepb.FetchResponse) error {
-	r := m.server.replica
-	switch {
-	case got.Handover != nil:
-		err := m.server.stepMove(ctx, state, &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_TAKE_OVER, Handover: got.Handover, Timeline: r.Timeline()})
-		if err == nil {
-			r.Logger().Info("streams have arrived", "source", m.peer.Shard, "streams", len(state.Arriving.Streams), "records", got.Records)
-		}
-		return err
-	case len(got.Restart) > 0:
-		return m.server.stepMove(ctx, state, &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_RESTART, Streams: got.Restart})
-	case len(got.Pieces) == 0:
-		return r.CheckWritable()
+func (m *mover) Copy(ctx context.Context, pieces []*storagepb.StreamPiece) error {
+	if len(pieces) == 0 {
+		return m.server.replica.CheckWritable()
 	}
-	entry, err := statemachine.MoveCopyEntry(got.Pieces)
+	entry, err := statemachine.MoveCopyEntry(pieces)
 	if err != nil {
 		return err
 	}
-	return r.Commit(ctx, entry, record.MaxBatchRecords)
+	return m.server.replica.Commit(ctx, entry, record.MaxBatchRecords)
 }
 
-func (m *mover) callOff(ctx context.Context, state *storagepb.MoveState) error {
-	next := proto.CloneOf(state.Arriving)
-	next.CalledOff = true
-	return m.server.stepMove(ctx, state, &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_ACCEPT, Move: next})
+func (m *mover) Compare(ctx context.Context, end *storagepb.StreamEnd) (lacks uint64, differs bool, err error) {
+	sym, err := record.MakeSymbol(end.Stream)
+	if err != nil {
+		return 0, false, err
+	}
+	view, err := m.server.replica.Read(ctx, true)
+	if err != nil {
+		return 0, false, err
+	}
+	defer view.Release()
+	if last, err := view.Shard.LastSeq(sym); err != nil || last < end.Seq {
+		return end.Seq - last, false, err
+	}
+	if _, err = view.Shard.PlanTrim(sym, end.Seq, end.Chain, "the source"); errors.Is(err, rpcerr.ErrCorrupt) { // a plan changes nothing
+		return 0, true, nil
+	}
+	return 0, false, err
+}
+
+func (m *mover) Fetch(ctx context.Context, from *storagepb.Peer, req *storagepb.FetchRequest) (*storagepb.FetchResponse, error) {
+	if err := m.connect(from); err != nil {
+		return nil, err
+	}
+	return client.CallMoves(ctx, m.source, from.Shard, storagepb.MovesClient.Fetch, req)
+}
+
+func (m *mover) Finish(ctx context.Context, from *storagepb.Peer, req *storagepb.FinishRequest) error {
+	if err := m.connect(from); err != nil {
+		return err
+	}
+	_, err := client.CallMoves(ctx, m.source, from.Shard, storagepb.MovesClient.Finish, req)
+	return err
 }

@@ -159,7 +159,12 @@ type Move struct {
 	// Set by the shard: the Raft index at which the source froze the streams, or the target took them over; 0 before.
 	SwitchedAt uint64 `protobuf:"varint,6,opt,name=switched_at,json=switchedAt,proto3" json:"switched_at,omitempty"`
 	// Set by the source when it freezes: it has all their records up to this global sequence number.
-	Through       uint64 `protobuf:"varint,7,opt,name=through,proto3" json:"through,omitempty"`
+	Through uint64 `protobuf:"varint,7,opt,name=through,proto3" json:"through,omitempty"`
+	// Set by the shard: the seq and chain with which the streams left the source. A target has them only if it has taken
+	// over with less, and ends the move once it has caught up and compared them.
+	Ends []*StreamEnd `protobuf:"bytes,20,rep,name=ends,proto3" json:"ends,omitempty"`
+	// Set by the target: its timeline when it accepted the move.
+	Timeline      *uint64 `protobuf:"varint,21,opt,name=timeline,proto3,oneof" json:"timeline,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -239,6 +244,20 @@ func (x *Move) GetSwitchedAt() uint64 {
 func (x *Move) GetThrough() uint64 {
 	if x != nil {
 		return x.Through
+	}
+	return 0
+}
+
+func (x *Move) GetEnds() []*StreamEnd {
+	if x != nil {
+		return x.Ends
+	}
+	return nil
+}
+
+func (x *Move) GetTimeline() uint64 {
+	if x != nil && x.Timeline != nil {
+		return *x.Timeline
 	}
 	return 0
 }
@@ -618,7 +637,10 @@ type FetchRequest struct {
 	// Capped at 8192.
 	RecordsMax uint32 `protobuf:"varint,4,opt,name=records_max,json=recordsMax,proto3" json:"records_max,omitempty"`
 	// The source first freezes the streams: they take no more writes, and the journal answers no calls.
-	Freeze        bool `protobuf:"varint,5,opt,name=freeze,proto3" json:"freeze,omitempty"`
+	Freeze bool `protobuf:"varint,5,opt,name=freeze,proto3" json:"freeze,omitempty"`
+	// The target's history, and the global sequence number of its newest record, not counting the copies.
+	History       string `protobuf:"bytes,20,opt,name=history,proto3" json:"history,omitempty"`
+	Newest        uint64 `protobuf:"varint,21,opt,name=newest,proto3" json:"newest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -688,6 +710,20 @@ func (x *FetchRequest) GetFreeze() bool {
 	return false
 }
 
+func (x *FetchRequest) GetHistory() string {
+	if x != nil {
+		return x.History
+	}
+	return ""
+}
+
+func (x *FetchRequest) GetNewest() uint64 {
+	if x != nil {
+		return x.Newest
+	}
+	return 0
+}
+
 type FetchResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Pieces []*StreamPiece         `protobuf:"bytes,1,rep,name=pieces,proto3" json:"pieces,omitempty"`
@@ -698,7 +734,9 @@ type FetchResponse struct {
 	Lacking uint64 `protobuf:"varint,4,opt,name=lacking,proto3" json:"lacking,omitempty"`
 	Frozen  bool   `protobuf:"varint,5,opt,name=frozen,proto3" json:"frozen,omitempty"`
 	// Set if the streams are frozen, and all copies are equal to them.
-	Handover      *Handover `protobuf:"bytes,6,opt,name=handover,proto3" json:"handover,omitempty"`
+	Handover *Handover `protobuf:"bytes,6,opt,name=handover,proto3" json:"handover,omitempty"`
+	// Set instead of all else if the source has dropped the streams: the target has forgotten its takeover.
+	Departure     *Departure `protobuf:"bytes,20,opt,name=departure,proto3" json:"departure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -775,6 +813,67 @@ func (x *FetchResponse) GetHandover() *Handover {
 	return nil
 }
 
+func (x *FetchResponse) GetDeparture() *Departure {
+	if x != nil {
+		return x.Departure
+	}
+	return nil
+}
+
+type Departure struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// See Move.ends.
+	Ends []*StreamEnd `protobuf:"bytes,1,rep,name=ends,proto3" json:"ends,omitempty"`
+	// Of the source.
+	Identity      *Identity `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Departure) Reset() {
+	*x = Departure{}
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Departure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Departure) ProtoMessage() {}
+
+func (x *Departure) ProtoReflect() protoreflect.Message {
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Departure.ProtoReflect.Descriptor instead.
+func (*Departure) Descriptor() ([]byte, []int) {
+	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Departure) GetEnds() []*StreamEnd {
+	if x != nil {
+		return x.Ends
+	}
+	return nil
+}
+
+func (x *Departure) GetIdentity() *Identity {
+	if x != nil {
+		return x.Identity
+	}
+	return nil
+}
+
 // StreamPiece continues a copy.
 type StreamPiece struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -795,7 +894,7 @@ type StreamPiece struct {
 
 func (x *StreamPiece) Reset() {
 	*x = StreamPiece{}
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[10]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -807,7 +906,7 @@ func (x *StreamPiece) String() string {
 func (*StreamPiece) ProtoMessage() {}
 
 func (x *StreamPiece) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[10]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -820,7 +919,7 @@ func (x *StreamPiece) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamPiece.ProtoReflect.Descriptor instead.
 func (*StreamPiece) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{10}
+	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *StreamPiece) GetStream() string {
@@ -887,7 +986,7 @@ type Handover struct {
 
 func (x *Handover) Reset() {
 	*x = Handover{}
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[11]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -899,7 +998,7 @@ func (x *Handover) String() string {
 func (*Handover) ProtoMessage() {}
 
 func (x *Handover) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[11]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -912,7 +1011,7 @@ func (x *Handover) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Handover.ProtoReflect.Descriptor instead.
 func (*Handover) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{11}
+	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Handover) GetThrough() uint64 {
@@ -948,14 +1047,16 @@ type FinishRequest struct {
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Shard string                 `protobuf:"bytes,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	// The target has taken over, so the source drops its copies. Otherwise it takes writes again.
-	Moved         bool `protobuf:"varint,3,opt,name=moved,proto3" json:"moved,omitempty"`
+	Moved bool `protobuf:"varint,3,opt,name=moved,proto3" json:"moved,omitempty"`
+	// The target's.
+	History       string `protobuf:"bytes,20,opt,name=history,proto3" json:"history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FinishRequest) Reset() {
 	*x = FinishRequest{}
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[12]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -967,7 +1068,7 @@ func (x *FinishRequest) String() string {
 func (*FinishRequest) ProtoMessage() {}
 
 func (x *FinishRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[12]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -980,7 +1081,7 @@ func (x *FinishRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRequest.ProtoReflect.Descriptor instead.
 func (*FinishRequest) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{12}
+	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FinishRequest) GetId() uint64 {
@@ -1004,6 +1105,13 @@ func (x *FinishRequest) GetMoved() bool {
 	return false
 }
 
+func (x *FinishRequest) GetHistory() string {
+	if x != nil {
+		return x.History
+	}
+	return ""
+}
+
 type FinishResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1012,7 +1120,7 @@ type FinishResponse struct {
 
 func (x *FinishResponse) Reset() {
 	*x = FinishResponse{}
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[13]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1024,7 +1132,7 @@ func (x *FinishResponse) String() string {
 func (*FinishResponse) ProtoMessage() {}
 
 func (x *FinishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[13]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1037,7 +1145,7 @@ func (x *FinishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishResponse.ProtoReflect.Descriptor instead.
 func (*FinishResponse) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{13}
+	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{14}
 }
 
 // MoveState is what a shard stores about moves.
@@ -1054,14 +1162,16 @@ type MoveState struct {
 	// Set if the journal has arrived.
 	Journal *JournalArrival `protobuf:"bytes,7,opt,name=journal,proto3" json:"journal,omitempty"`
 	// The id of the move that was taken over last.
-	LastId        uint64 `protobuf:"varint,8,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
+	LastId uint64 `protobuf:"varint,8,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
+	// Id and ends of the last 16 moves whose streams this shard has dropped, oldest first.
+	Dropped       []*Move `protobuf:"bytes,20,rep,name=dropped,proto3" json:"dropped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MoveState) Reset() {
 	*x = MoveState{}
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[14]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1073,7 +1183,7 @@ func (x *MoveState) String() string {
 func (*MoveState) ProtoMessage() {}
 
 func (x *MoveState) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[14]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1086,7 +1196,7 @@ func (x *MoveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveState.ProtoReflect.Descriptor instead.
 func (*MoveState) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{14}
+	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *MoveState) GetIndex() uint64 {
@@ -1145,6 +1255,13 @@ func (x *MoveState) GetLastId() uint64 {
 	return 0
 }
 
+func (x *MoveState) GetDropped() []*Move {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
 // JournalArrival stands in for the timeline in the journal's frame at seq, which is that of another shard.
 type JournalArrival struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1157,7 +1274,7 @@ type JournalArrival struct {
 
 func (x *JournalArrival) Reset() {
 	*x = JournalArrival{}
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[15]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1169,7 +1286,7 @@ func (x *JournalArrival) String() string {
 func (*JournalArrival) ProtoMessage() {}
 
 func (x *JournalArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[15]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1182,7 +1299,7 @@ func (x *JournalArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JournalArrival.ProtoReflect.Descriptor instead.
 func (*JournalArrival) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{15}
+	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JournalArrival) GetSeq() uint64 {
@@ -1212,7 +1329,7 @@ type MoveStep struct {
 	// The entry is refused unless this is still MoveState.index.
 	After  uint64     `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
 	Action MoveAction `protobuf:"varint,2,opt,name=action,proto3,enum=countinghouse.storage.v1.MoveAction" json:"action,omitempty"`
-	// For OFFER and ACCEPT.
+	// For OFFER, DROP and ACCEPT.
 	Move *Move `protobuf:"bytes,3,opt,name=move,proto3" json:"move,omitempty"`
 	// For FREEZE and TAKE_OVER.
 	Handover *Handover `protobuf:"bytes,4,opt,name=handover,proto3" json:"handover,omitempty"`
@@ -1226,7 +1343,7 @@ type MoveStep struct {
 
 func (x *MoveStep) Reset() {
 	*x = MoveStep{}
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[16]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1238,7 +1355,7 @@ func (x *MoveStep) String() string {
 func (*MoveStep) ProtoMessage() {}
 
 func (x *MoveStep) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[16]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1251,7 +1368,7 @@ func (x *MoveStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveStep.ProtoReflect.Descriptor instead.
 func (*MoveStep) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{16}
+	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MoveStep) GetAfter() uint64 {
@@ -1306,7 +1423,7 @@ type MoveCopy struct {
 
 func (x *MoveCopy) Reset() {
 	*x = MoveCopy{}
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[17]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1435,7 @@ func (x *MoveCopy) String() string {
 func (*MoveCopy) ProtoMessage() {}
 
 func (x *MoveCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_storagenode_storagepb_move_proto_msgTypes[17]
+	mi := &file_storagenode_storagepb_move_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1448,7 @@ func (x *MoveCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveCopy.ProtoReflect.Descriptor instead.
 func (*MoveCopy) Descriptor() ([]byte, []int) {
-	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{17}
+	return file_storagenode_storagepb_move_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MoveCopy) GetPieces() []*StreamPiece {
@@ -1351,7 +1468,7 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\amembers\x18\x02 \x03(\v2+.countinghouse.storage.v1.Peer.MembersEntryR\amembers\x1a:\n" +
 	"\fMembersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe8\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcf\x02\n" +
 	"\x04Move\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x122\n" +
 	"\x04peer\x18\x02 \x01(\v2\x1e.countinghouse.storage.v1.PeerR\x04peer\x12\x18\n" +
@@ -1361,7 +1478,10 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"called_off\x18\x05 \x01(\bR\tcalledOff\x12\x1f\n" +
 	"\vswitched_at\x18\x06 \x01(\x04R\n" +
 	"switchedAt\x12\x18\n" +
-	"\athrough\x18\a \x01(\x04R\athrough\"\x13\n" +
+	"\athrough\x18\a \x01(\x04R\athrough\x127\n" +
+	"\x04ends\x18\x14 \x03(\v2#.countinghouse.storage.v1.StreamEndR\x04ends\x12\x1f\n" +
+	"\btimeline\x18\x15 \x01(\x04H\x00R\btimeline\x88\x01\x01B\v\n" +
+	"\t_timeline\"\x13\n" +
 	"\x11MoveStatusRequest\"\xd0\x01\n" +
 	"\n" +
 	"MoveStatus\x128\n" +
@@ -1388,21 +1508,27 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x1f\n" +
 	"\vtrimmed_seq\x18\x06 \x01(\x04R\n" +
 	"trimmedSeq\x12\x14\n" +
-	"\x05ended\x18\a \x01(\bR\x05ended\"\xa6\x01\n" +
+	"\x05ended\x18\a \x01(\bR\x05ended\"\xd8\x01\n" +
 	"\fFetchRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x127\n" +
 	"\x04ends\x18\x03 \x03(\v2#.countinghouse.storage.v1.StreamEndR\x04ends\x12\x1f\n" +
 	"\vrecords_max\x18\x04 \x01(\rR\n" +
 	"recordsMax\x12\x16\n" +
-	"\x06freeze\x18\x05 \x01(\bR\x06freeze\"\xf4\x01\n" +
+	"\x06freeze\x18\x05 \x01(\bR\x06freeze\x12\x18\n" +
+	"\ahistory\x18\x14 \x01(\tR\ahistory\x12\x16\n" +
+	"\x06newest\x18\x15 \x01(\x04R\x06newest\"\xb7\x02\n" +
 	"\rFetchResponse\x12=\n" +
 	"\x06pieces\x18\x01 \x03(\v2%.countinghouse.storage.v1.StreamPieceR\x06pieces\x12\x18\n" +
 	"\arestart\x18\x02 \x03(\tR\arestart\x12\x18\n" +
 	"\arecords\x18\x03 \x01(\x04R\arecords\x12\x18\n" +
 	"\alacking\x18\x04 \x01(\x04R\alacking\x12\x16\n" +
 	"\x06frozen\x18\x05 \x01(\bR\x06frozen\x12>\n" +
-	"\bhandover\x18\x06 \x01(\v2\".countinghouse.storage.v1.HandoverR\bhandover\"\xba\x01\n" +
+	"\bhandover\x18\x06 \x01(\v2\".countinghouse.storage.v1.HandoverR\bhandover\x12A\n" +
+	"\tdeparture\x18\x14 \x01(\v2#.countinghouse.storage.v1.DepartureR\tdeparture\"\x84\x01\n" +
+	"\tDeparture\x127\n" +
+	"\x04ends\x18\x01 \x03(\v2#.countinghouse.storage.v1.StreamEndR\x04ends\x12>\n" +
+	"\bidentity\x18\x02 \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity\"\xba\x01\n" +
 	"\vStreamPiece\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x14\n" +
@@ -1416,12 +1542,13 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\x12\x1a\n" +
 	"\breleased\x18\x02 \x03(\tR\breleased\x12!\n" +
 	"\fjournal_open\x18\x03 \x01(\bR\vjournalOpen\x12>\n" +
-	"\bidentity\x18\x04 \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity\"K\n" +
+	"\bidentity\x18\x04 \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity\"e\n" +
 	"\rFinishRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x14\n" +
-	"\x05moved\x18\x03 \x01(\bR\x05moved\"\x10\n" +
-	"\x0eFinishResponse\"\xe7\x03\n" +
+	"\x05moved\x18\x03 \x01(\bR\x05moved\x12\x18\n" +
+	"\ahistory\x18\x14 \x01(\tR\ahistory\"\x10\n" +
+	"\x0eFinishResponse\"\xa1\x04\n" +
 	"\tMoveState\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x128\n" +
 	"\aleaving\x18\x02 \x01(\v2\x1e.countinghouse.storage.v1.MoveR\aleaving\x12:\n" +
@@ -1431,7 +1558,8 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"arrived_at\x18\x05 \x03(\v22.countinghouse.storage.v1.MoveState.ArrivedAtEntryR\tarrivedAt\x12!\n" +
 	"\flast_arrival\x18\x06 \x01(\x04R\vlastArrival\x12B\n" +
 	"\ajournal\x18\a \x01(\v2(.countinghouse.storage.v1.JournalArrivalR\ajournal\x12\x17\n" +
-	"\alast_id\x18\b \x01(\x04R\x06lastId\x1a<\n" +
+	"\alast_id\x18\b \x01(\x04R\x06lastId\x128\n" +
+	"\adropped\x18\x14 \x03(\v2\x1e.countinghouse.storage.v1.MoveR\adropped\x1a<\n" +
 	"\x0eArrivedAtEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"R\n" +
@@ -1481,7 +1609,7 @@ func file_storagenode_storagepb_move_proto_rawDescGZIP() []byte {
 }
 
 var file_storagenode_storagepb_move_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_storagenode_storagepb_move_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_storagenode_storagepb_move_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_storagenode_storagepb_move_proto_goTypes = []any{
 	(MoveAction)(0),           // 0: countinghouse.storage.v1.MoveAction
 	(*Peer)(nil),              // 1: countinghouse.storage.v1.Peer
@@ -1494,57 +1622,63 @@ var file_storagenode_storagepb_move_proto_goTypes = []any{
 	(*StreamEnd)(nil),         // 8: countinghouse.storage.v1.StreamEnd
 	(*FetchRequest)(nil),      // 9: countinghouse.storage.v1.FetchRequest
 	(*FetchResponse)(nil),     // 10: countinghouse.storage.v1.FetchResponse
-	(*StreamPiece)(nil),       // 11: countinghouse.storage.v1.StreamPiece
-	(*Handover)(nil),          // 12: countinghouse.storage.v1.Handover
-	(*FinishRequest)(nil),     // 13: countinghouse.storage.v1.FinishRequest
-	(*FinishResponse)(nil),    // 14: countinghouse.storage.v1.FinishResponse
-	(*MoveState)(nil),         // 15: countinghouse.storage.v1.MoveState
-	(*JournalArrival)(nil),    // 16: countinghouse.storage.v1.JournalArrival
-	(*MoveStep)(nil),          // 17: countinghouse.storage.v1.MoveStep
-	(*MoveCopy)(nil),          // 18: countinghouse.storage.v1.MoveCopy
-	nil,                       // 19: countinghouse.storage.v1.Peer.MembersEntry
-	nil,                       // 20: countinghouse.storage.v1.MoveState.ArrivedAtEntry
-	(*Identity)(nil),          // 21: countinghouse.storage.v1.Identity
+	(*Departure)(nil),         // 11: countinghouse.storage.v1.Departure
+	(*StreamPiece)(nil),       // 12: countinghouse.storage.v1.StreamPiece
+	(*Handover)(nil),          // 13: countinghouse.storage.v1.Handover
+	(*FinishRequest)(nil),     // 14: countinghouse.storage.v1.FinishRequest
+	(*FinishResponse)(nil),    // 15: countinghouse.storage.v1.FinishResponse
+	(*MoveState)(nil),         // 16: countinghouse.storage.v1.MoveState
+	(*JournalArrival)(nil),    // 17: countinghouse.storage.v1.JournalArrival
+	(*MoveStep)(nil),          // 18: countinghouse.storage.v1.MoveStep
+	(*MoveCopy)(nil),          // 19: countinghouse.storage.v1.MoveCopy
+	nil,                       // 20: countinghouse.storage.v1.Peer.MembersEntry
+	nil,                       // 21: countinghouse.storage.v1.MoveState.ArrivedAtEntry
+	(*Identity)(nil),          // 22: countinghouse.storage.v1.Identity
 }
 var file_storagenode_storagepb_move_proto_depIdxs = []int32{
-	19, // 0: countinghouse.storage.v1.Peer.members:type_name -> countinghouse.storage.v1.Peer.MembersEntry
+	20, // 0: countinghouse.storage.v1.Peer.members:type_name -> countinghouse.storage.v1.Peer.MembersEntry
 	1,  // 1: countinghouse.storage.v1.Move.peer:type_name -> countinghouse.storage.v1.Peer
-	2,  // 2: countinghouse.storage.v1.MoveStatus.leaving:type_name -> countinghouse.storage.v1.Move
-	2,  // 3: countinghouse.storage.v1.MoveStatus.arriving:type_name -> countinghouse.storage.v1.Move
-	7,  // 4: countinghouse.storage.v1.ShardHoldings.elsewhere:type_name -> countinghouse.storage.v1.Forward
-	1,  // 5: countinghouse.storage.v1.Forward.peer:type_name -> countinghouse.storage.v1.Peer
-	8,  // 6: countinghouse.storage.v1.FetchRequest.ends:type_name -> countinghouse.storage.v1.StreamEnd
-	11, // 7: countinghouse.storage.v1.FetchResponse.pieces:type_name -> countinghouse.storage.v1.StreamPiece
-	12, // 8: countinghouse.storage.v1.FetchResponse.handover:type_name -> countinghouse.storage.v1.Handover
-	21, // 9: countinghouse.storage.v1.Handover.identity:type_name -> countinghouse.storage.v1.Identity
-	2,  // 10: countinghouse.storage.v1.MoveState.leaving:type_name -> countinghouse.storage.v1.Move
-	2,  // 11: countinghouse.storage.v1.MoveState.arriving:type_name -> countinghouse.storage.v1.Move
-	7,  // 12: countinghouse.storage.v1.MoveState.departed:type_name -> countinghouse.storage.v1.Forward
-	20, // 13: countinghouse.storage.v1.MoveState.arrived_at:type_name -> countinghouse.storage.v1.MoveState.ArrivedAtEntry
-	16, // 14: countinghouse.storage.v1.MoveState.journal:type_name -> countinghouse.storage.v1.JournalArrival
-	0,  // 15: countinghouse.storage.v1.MoveStep.action:type_name -> countinghouse.storage.v1.MoveAction
-	2,  // 16: countinghouse.storage.v1.MoveStep.move:type_name -> countinghouse.storage.v1.Move
-	12, // 17: countinghouse.storage.v1.MoveStep.handover:type_name -> countinghouse.storage.v1.Handover
-	11, // 18: countinghouse.storage.v1.MoveCopy.pieces:type_name -> countinghouse.storage.v1.StreamPiece
-	3,  // 19: countinghouse.storage.v1.Moves.Status:input_type -> countinghouse.storage.v1.MoveStatusRequest
-	5,  // 20: countinghouse.storage.v1.Moves.Holdings:input_type -> countinghouse.storage.v1.HoldingsRequest
-	2,  // 21: countinghouse.storage.v1.Moves.Offer:input_type -> countinghouse.storage.v1.Move
-	2,  // 22: countinghouse.storage.v1.Moves.Withdraw:input_type -> countinghouse.storage.v1.Move
-	2,  // 23: countinghouse.storage.v1.Moves.Accept:input_type -> countinghouse.storage.v1.Move
-	9,  // 24: countinghouse.storage.v1.Moves.Fetch:input_type -> countinghouse.storage.v1.FetchRequest
-	13, // 25: countinghouse.storage.v1.Moves.Finish:input_type -> countinghouse.storage.v1.FinishRequest
-	4,  // 26: countinghouse.storage.v1.Moves.Status:output_type -> countinghouse.storage.v1.MoveStatus
-	6,  // 27: countinghouse.storage.v1.Moves.Holdings:output_type -> countinghouse.storage.v1.ShardHoldings
-	4,  // 28: countinghouse.storage.v1.Moves.Offer:output_type -> countinghouse.storage.v1.MoveStatus
-	4,  // 29: countinghouse.storage.v1.Moves.Withdraw:output_type -> countinghouse.storage.v1.MoveStatus
-	4,  // 30: countinghouse.storage.v1.Moves.Accept:output_type -> countinghouse.storage.v1.MoveStatus
-	10, // 31: countinghouse.storage.v1.Moves.Fetch:output_type -> countinghouse.storage.v1.FetchResponse
-	14, // 32: countinghouse.storage.v1.Moves.Finish:output_type -> countinghouse.storage.v1.FinishResponse
-	26, // [26:33] is the sub-list for method output_type
-	19, // [19:26] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	8,  // 2: countinghouse.storage.v1.Move.ends:type_name -> countinghouse.storage.v1.StreamEnd
+	2,  // 3: countinghouse.storage.v1.MoveStatus.leaving:type_name -> countinghouse.storage.v1.Move
+	2,  // 4: countinghouse.storage.v1.MoveStatus.arriving:type_name -> countinghouse.storage.v1.Move
+	7,  // 5: countinghouse.storage.v1.ShardHoldings.elsewhere:type_name -> countinghouse.storage.v1.Forward
+	1,  // 6: countinghouse.storage.v1.Forward.peer:type_name -> countinghouse.storage.v1.Peer
+	8,  // 7: countinghouse.storage.v1.FetchRequest.ends:type_name -> countinghouse.storage.v1.StreamEnd
+	12, // 8: countinghouse.storage.v1.FetchResponse.pieces:type_name -> countinghouse.storage.v1.StreamPiece
+	13, // 9: countinghouse.storage.v1.FetchResponse.handover:type_name -> countinghouse.storage.v1.Handover
+	11, // 10: countinghouse.storage.v1.FetchResponse.departure:type_name -> countinghouse.storage.v1.Departure
+	8,  // 11: countinghouse.storage.v1.Departure.ends:type_name -> countinghouse.storage.v1.StreamEnd
+	22, // 12: countinghouse.storage.v1.Departure.identity:type_name -> countinghouse.storage.v1.Identity
+	22, // 13: countinghouse.storage.v1.Handover.identity:type_name -> countinghouse.storage.v1.Identity
+	2,  // 14: countinghouse.storage.v1.MoveState.leaving:type_name -> countinghouse.storage.v1.Move
+	2,  // 15: countinghouse.storage.v1.MoveState.arriving:type_name -> countinghouse.storage.v1.Move
+	7,  // 16: countinghouse.storage.v1.MoveState.departed:type_name -> countinghouse.storage.v1.Forward
+	21, // 17: countinghouse.storage.v1.MoveState.arrived_at:type_name -> countinghouse.storage.v1.MoveState.ArrivedAtEntry
+	17, // 18: countinghouse.storage.v1.MoveState.journal:type_name -> countinghouse.storage.v1.JournalArrival
+	2,  // 19: countinghouse.storage.v1.MoveState.dropped:type_name -> countinghouse.storage.v1.Move
+	0,  // 20: countinghouse.storage.v1.MoveStep.action:type_name -> countinghouse.storage.v1.MoveAction
+	2,  // 21: countinghouse.storage.v1.MoveStep.move:type_name -> countinghouse.storage.v1.Move
+	13, // 22: countinghouse.storage.v1.MoveStep.handover:type_name -> countinghouse.storage.v1.Handover
+	12, // 23: countinghouse.storage.v1.MoveCopy.pieces:type_name -> countinghouse.storage.v1.StreamPiece
+	3,  // 24: countinghouse.storage.v1.Moves.Status:input_type -> countinghouse.storage.v1.MoveStatusRequest
+	5,  // 25: countinghouse.storage.v1.Moves.Holdings:input_type -> countinghouse.storage.v1.HoldingsRequest
+	2,  // 26: countinghouse.storage.v1.Moves.Offer:input_type -> countinghouse.storage.v1.Move
+	2,  // 27: countinghouse.storage.v1.Moves.Withdraw:input_type -> countinghouse.storage.v1.Move
+	2,  // 28: countinghouse.storage.v1.Moves.Accept:input_type -> countinghouse.storage.v1.Move
+	9,  // 29: countinghouse.storage.v1.Moves.Fetch:input_type -> countinghouse.storage.v1.FetchRequest
+	14, // 30: countinghouse.storage.v1.Moves.Finish:input_type -> countinghouse.storage.v1.FinishRequest
+	4,  // 31: countinghouse.storage.v1.Moves.Status:output_type -> countinghouse.storage.v1.MoveStatus
+	6,  // 32: countinghouse.storage.v1.Moves.Holdings:output_type -> countinghouse.storage.v1.ShardHoldings
+	4,  // 33: countinghouse.storage.v1.Moves.Offer:output_type -> countinghouse.storage.v1.MoveStatus
+	4,  // 34: countinghouse.storage.v1.Moves.Withdraw:output_type -> countinghouse.storage.v1.MoveStatus
+	4,  // 35: countinghouse.storage.v1.Moves.Accept:output_type -> countinghouse.storage.v1.MoveStatus
+	10, // 36: countinghouse.storage.v1.Moves.Fetch:output_type -> countinghouse.storage.v1.FetchResponse
+	15, // 37: countinghouse.storage.v1.Moves.Finish:output_type -> countinghouse.storage.v1.FinishResponse
+	31, // [31:38] is the sub-list for method output_type
+	24, // [24:31] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_storagenode_storagepb_move_proto_init() }
@@ -1553,13 +1687,14 @@ func file_storagenode_storagepb_move_proto_init() {
 		return
 	}
 	file_storagenode_storagepb_identity_proto_init()
+	file_storagenode_storagepb_move_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_storagenode_storagepb_move_proto_rawDesc), len(file_storagenode_storagepb_move_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

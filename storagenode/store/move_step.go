@@ -97,6 +97,7 @@ func (s *Shard) planLeaving(c *moveChange, step *storagepb.MoveStep) bool {
 		m.SwitchedAt, m.Through = c.index, step.Handover.GetThrough()
 	case action == storagepb.MoveAction_MOVE_ACTION_DROP:
 		c.depart(m)
+		c.state.NoteDropped(step.Move)
 	case action == storagepb.MoveAction_MOVE_ACTION_WITHDRAW:
 		if c.state.Leaving = nil; m.Switched() {
 			c.prepare = func() error { return s.thaw(c.index, streamsOf(m.Streams...)) }
