@@ -1542,7 +1542,9 @@ type LiveOrdersRequest struct {
 	// Orders in the answer; 0 for 1000, at most 10000.
 	Limit uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
 	// As in AccountRequest.
-	Current       bool `protobuf:"varint,5,opt,name=current,proto3" json:"current,omitempty"`
+	Current bool `protobuf:"varint,5,opt,name=current,proto3" json:"current,omitempty"`
+	// Like current, and the answer waits for up to a second until all that it reflects is durable.
+	Durable       bool `protobuf:"varint,6,opt,name=durable,proto3" json:"durable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1608,6 +1610,13 @@ func (x *LiveOrdersRequest) GetLimit() uint32 {
 func (x *LiveOrdersRequest) GetCurrent() bool {
 	if x != nil {
 		return x.Current
+	}
+	return false
+}
+
+func (x *LiveOrdersRequest) GetDurable() bool {
+	if x != nil {
+		return x.Durable
 	}
 	return false
 }
@@ -1801,7 +1810,9 @@ type LiveOrdersResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Orders []*LiveOrder           `protobuf:"bytes,1,rep,name=orders,proto3" json:"orders,omitempty"`
 	// There are further orders: ask again after the last one.
-	More          bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	// The request said durable, and the wait was in vain. A takeover may still undo what the answer shows.
+	NotDurable    bool `protobuf:"varint,3,opt,name=not_durable,json=notDurable,proto3" json:"not_durable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1846,6 +1857,13 @@ func (x *LiveOrdersResponse) GetOrders() []*LiveOrder {
 func (x *LiveOrdersResponse) GetMore() bool {
 	if x != nil {
 		return x.More
+	}
+	return false
+}
+
+func (x *LiveOrdersResponse) GetNotDurable() bool {
+	if x != nil {
+		return x.NotDurable
 	}
 	return false
 }
@@ -6010,7 +6028,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x04live\x18\x02 \x01(\v2$.countinghouse.exchange.v1.LiveOrderR\x04live\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x03 \x01(\tR\n" +
-	"instrument\"\xa3\x01\n" +
+	"instrument\"\xbd\x01\n" +
 	"\x11LiveOrdersRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\x1e\n" +
 	"\n" +
@@ -6018,7 +6036,8 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"instrument\x12$\n" +
 	"\x0eafter_order_id\x18\x03 \x01(\x04R\fafterOrderId\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x18\n" +
-	"\acurrent\x18\x05 \x01(\bR\acurrent\"\xe0\x05\n" +
+	"\acurrent\x18\x05 \x01(\bR\acurrent\x12\x18\n" +
+	"\adurable\x18\x06 \x01(\bR\adurable\"\xe0\x05\n" +
 	"\tLiveOrder\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -6041,10 +6060,12 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\vvalid_until\x18\x10 \x01(\rR\n" +
 	"validUntil\x12\x18\n" +
 	"\adisplay\x18\x11 \x01(\x03R\adisplay\x12*\n" +
-	"\x11client_order_text\x18\x12 \x01(\tR\x0fclientOrderText\"f\n" +
+	"\x11client_order_text\x18\x12 \x01(\tR\x0fclientOrderText\"\x87\x01\n" +
 	"\x12LiveOrdersResponse\x12<\n" +
 	"\x06orders\x18\x01 \x03(\v2$.countinghouse.exchange.v1.LiveOrderR\x06orders\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"?\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1f\n" +
+	"\vnot_durable\x18\x03 \x01(\bR\n" +
+	"notDurable\"?\n" +
 	"\vErrorDetail\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\"\xb5\x02\n" +

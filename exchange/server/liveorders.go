@@ -39,7 +39,21 @@ func (e *orderEntry) LiveOrders(ctx context.Context, r *pb.LiveOrdersRequest) (*
 	if err := e.notYours(ctx, r.Account); err != nil {
 		return nil, err
 	}
-	return answerQuery(e.Server, r.Current, func() (*pb.LiveOrdersResponse, error) { return e.liveOrders(r) })
+	return answerQuery(e.Server, r.Current || r.Durable, func() (*pb.LiveOrdersResponse, error) {
+		out, err := e.liveOrders(r)
+		if err == nil && r.Durable {
+			out.NotDurable = !e.stored(ctx, published(e.x.Load().backend))
+		}
+		return out, err
+	})
+}
+
+// published returns the global sequence number of a backend's last record. Stats would pause trading.
+func published(b Backend) uint64 {
+	if x, has := b.(interface{ Published() uint64 }); has {
+		return x.Published()
+	}
+	return b.Stats().Outbox.Published
 }
 
 func (e *orderEntry) liveOrders(r *pb.LiveOrdersRequest) (*pb.LiveOrdersResponse, error) {

@@ -172,6 +172,11 @@ paths:
                   description: As in AccountRequest.
                   schema:
                     type: boolean
+                - name: durable
+                  in: query
+                  description: Like current, and the answer waits for up to a second until all that it reflects is durable.
+                  schema:
+                    type: boolean
             responses:
                 "200":
                     description: OK
@@ -1859,6 +1864,9 @@ components:
                 more:
                     type: boolean
                     description: 'There are further orders: ask again after the last one.'
+                notDurable:
+                    type: boolean
+                    description: The request said durable, and the wait was in vain. A takeover may still undo what the answer shows.
         OpenAccountRequest:
             type: object
             properties:
