@@ -98,11 +98,18 @@ type Transactions struct {
 
 // Valid returns the records that count, without those of a history cut.
 func (t Transactions) Valid() []*record.Record {
-	rs := t.Records[t.Voids:]
-	for len(rs) > 0 && rs[0].Type == record.TypeHistoryCut {
-		rs = rs[1:]
+	if t.Cut() != nil {
+		return nil
 	}
-	return rs
+	return t.Records[t.Voids:]
+}
+
+// Cut returns the Retraction of a history cut, or nil if t is an ordinary transaction.
+func (t Transactions) Cut() error {
+	if first := t.Records[t.Voids]; first.Type == record.TypeHistoryCut {
+		return retractionOf(first.HistoryCut())
+	}
+	return nil
 }
 
 // readShards is Read from the merged shards. It returns errAtJournal once it has reached the position until.

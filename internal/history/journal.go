@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -50,6 +51,9 @@ func (f *Follower) readAll(ctx context.Context, follow bool, yield func(Transact
 	}()
 	state, err := f.askJournal(ctx, follow)
 	for err == nil {
+		if err := f.enterJournal(state); err != nil {
+			return 0, err
+		}
 		switch {
 		case !state.IsOpen():
 			return f.readShards(ctx, math.MaxUint64, yield)
@@ -71,12 +75,21 @@ func (f *Follower) readAll(ctx context.Context, follow bool, yield func(Transact
 		if f.through == state.End && !follow && (f.last.Seq == 0 || f.chain == state.Chain) {
 			break
 		}
-		if state, err = f.readJournal(ctx, follow, yield); err == nil && state.IsOpen() && f.through >= state.End {
+		name := state.Identity.Name()
+		if state, err = f.readJournal(ctx, name, follow, yield); err == nil && state.IsOpen() && f.through >= state.End && state.Identity.Name() == name {
 			f.chain, f.doubts = state.Chain, false
 			return f.through, nil
 		}
 	}
 	return stored, err
+}
+
+// enterJournal is enter for the journal. The journal of a named history has that name before it opens.
+func (f *Follower) enterJournal(state *storagepb.JournalState) error {
+	if f.name != "" && state.IsOpen() && state.Identity.Name() == "" {
+		return &lineage.ForeignError{Part: "the journal", Own: f.name}
+	}
+	return f.enter("the journal", state.Identity.Name(), state.End)
 }
 
 // askJournal returns the journal's state, by a long poll if Await has asked for it.
@@ -97,9 +110,9 @@ func (f *Follower) askJournal(ctx context.Context, atOnce bool) (state *storagep
 	return state, nil
 }
 
-func (f *Follower) readJournal(ctx context.Context, follow bool, yield func(Transactions) error) (*storagepb.JournalState, error) {
+func (f *Follower) readJournal(ctx context.Context, name lineage.Name, follow bool, yield func(Transactions) error) (*storagepb.JournalState, error) {
 	var whole []*record.Record
-	state, err := f.source.Shards.ReadJournal(ctx, client.JournalRange{After: f.through, Last: f.last, Follow: follow}, func(rs []record.Record) error {
+	state, err := f.source.Shards.ReadJournal(ctx, client.JournalRange{After: f.through, Last: f.last, Follow: follow, History: (*string)(&name)}, func(rs []record.Record) error {
 		for i := range rs {
 			if whole = append(whole, &rs[i]); rs[i].Flags&record.FlagLast == 0 {
 				continue

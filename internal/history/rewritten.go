@@ -44,6 +44,9 @@ func Continue(own lineage.Name, position uint64, part string, found lineage.Name
 
 // enter moves the follower to the history that it has found, if its position is part of that.
 func (f *Follower) enter(part string, found lineage.Name, end uint64) (err error) {
+	if f.name == "" && f.last.Seq != 0 { // it has read the history before that had a name, and so before any branch
+		f.name = found.Root()
+	}
 	f.name, err = Continue(f.name, f.through, part, found, end)
 	return err
 }

@@ -30,6 +30,7 @@ type End struct {
 
 	// Of the stream's shard; see storagepb.InstrumentsResponse.
 	CompleteThrough, DeliveryEpoch uint64
+	History                        lineage.Name
 
 	Trimmed          uint64 // seq of the last trimmed record, 0 for none
 	TrimmedGlobalSeq uint64 // of that record
@@ -89,7 +90,11 @@ func (s Source) readEndsOf(ctx context.Context, shards []client.Shard, from func
 	if err := g.Wait(); err != nil {
 		return holdings{}, err
 	}
-	found := holdings{ends: make(Ends)}
+	name, err := s.nameOf(shards, answers)
+	if err != nil {
+		return holdings{}, err
+	}
+	found := holdings{ends: make(Ends), name: name}
 	for i, answer := range answers {
 		if err := found.ends.add(s.Shards, shards[i].Name, replicas[i], answer); err != nil {
 			return holdings{}, err
@@ -97,6 +102,32 @@ func (s Source) readEndsOf(ctx context.Context, shards []client.Shard, from func
 		found.omitted += answer.OmittedSum
 	}
 	return found, nil
+}
+
+// nameOf returns the history that the shards hold, or an error if one is foreign. A named journal's shard decides, and
+// otherwise the newest branch. A start names that shard last, so the others may have the name of a branch already.
+func (s Source) nameOf(shards []client.Shard, answers []*storagepb.InstrumentsResponse) (own lineage.Name, err error) {
+	journal, witness := s.Shards.ShardOf(record.AccountStream), ""
+	for i, answer := range answers {
+		name := answer.Identity.Name()
+		decides := name != "" && journal != nil && journal.Name == shards[i].Name
+		if decides || own == "" || name.Continues(own) {
+			own, witness = name, shards[i].Name
+		}
+		if decides {
+			break
+		}
+	}
+	for i, answer := range answers {
+		name, newest := answer.Identity.Name(), uint64(0)
+		for _, st := range answer.Instruments {
+			newest = max(newest, st.LastGlobalSeq)
+		}
+		if err := own.Check("shard "+shards[i].Name, name, newest); err != nil && !name.Continues(own) {
+			return "", fmt.Errorf("%w, as shard %s says: start each shard on its own volumes, or restore it", err, witness)
+		}
+	}
+	return own, nil
 }
 
 // add adds the streams of a shard's answer.
@@ -117,7 +148,7 @@ func (e Ends) add(c Shards, shard string, from client.Replica, answer *storagepb
 				shard, st.LastSeq, st.Instrument))
 		}
 		e[sym] = End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
-			CompleteThrough: answer.CompleteThrough, DeliveryEpoch: answer.DeliveryEpoch,
+			CompleteThrough: answer.CompleteThrough, DeliveryEpoch: answer.DeliveryEpoch, History: answer.Identity.Name(),
 			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where, released: st.Released}
 	}
 	return nil

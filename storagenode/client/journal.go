@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"google.golang.org/grpc"
@@ -95,6 +96,8 @@ type JournalRange struct {
 	Last   record.Record // unless it is zero, the record at After; if the journal has another, the error wraps ErrRewritten
 	Follow bool          // go on with new records
 	Sealed bool          // read a sealed journal too
+	// History, unless it is nil, ends the read when it meets a journal of another name, such as a branch.
+	History *string
 }
 
 // ReadJournal yields records in order; each slice ends with a transaction. It resumes after leader changes. It returns
@@ -115,16 +118,17 @@ func (c *Client) ReadJournal(ctx context.Context, r JournalRange, yield Yield) (
 		}
 		d.Restart()
 		carriers := resume{sym: frame.Stream}
-		return carriers.drain(quiet.watch(frames{stream, &state, &c.pin}), func(rs []record.Record) error { return d.Add(rs, yield) }, false)
+		return carriers.drain(quiet.watch(frames{stream, &state, r.History, &c.pin}), func(rs []record.Record) error { return d.Add(rs, yield) }, false)
 	})
 	return state, err
 }
 
 // frames is a receiver of the journal's carriers.
 type frames struct {
-	stream grpc.ServerStreamingClient[storagepb.JournalFrames]
-	state  **storagepb.JournalState
-	pin    *pin
+	stream  grpc.ServerStreamingClient[storagepb.JournalFrames]
+	state   **storagepb.JournalState
+	history *string
+	pin     *pin
 }
 
 func (f frames) Recv() (*storagepb.Records, error) {
@@ -134,6 +138,9 @@ func (f frames) Recv() (*storagepb.Records, error) {
 	}
 	f.pin.observe(m.State.GetIdentity())
 	*f.state = cmp.Or(m.State, *f.state)
+	if m.State != nil && f.history != nil && m.State.Identity.GetHistory() != *f.history {
+		return nil, io.EOF
+	}
 	return &storagepb.Records{Data: m.Pages, Packed: len(m.Pages) > 0}, nil
 }
 

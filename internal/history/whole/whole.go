@@ -1,5 +1,5 @@
 // Package whole decides which records of a history count: those of whole transactions that no history cut voids. It is
-// the rule for all who read records in order. client.Voids answers the same for one stream.
+// the rule for all who read records in order. history.Cuts answers the same for one stream.
 package whole
 
 import (
