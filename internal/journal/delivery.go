@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -14,15 +16,28 @@ import (
 // delivery is a connection to a shard, with the records gathered for the next Raft entry.
 type delivery struct {
 	*Config
-	shard     string
+	shard  string
+	close  func()
+	moved  func(Progress)
+	last   []record.Record                 // of each stream when the connection began, the newest first
+	held   map[record.Symbol]record.Record // the same
+	newest record.Record
+
+	// For records from the outbox:
+	direct Streams
+	known  map[record.Symbol]uint64 // seqs that were durable
+	acked  map[record.Symbol]uint64 // if set, it gets each stored seq
+	passed uint64                   // records up to here were delivered once, and need no owner any more
+	peers  []string                 // if set, the shards that are filled
+
+	// For records from the journal:
 	link      Link[*storagepb.Delivery]
 	position  *storagepb.ShardPosition
-	held      map[record.Symbol]record.Record // the last of each stream when the connection began
-	newest    uint64                          // the highest position that the shard had seen then
-	elsewhere map[string]bool                 // of position
-	searched  bool                            // see owner
+	name      lineage.Name
+	proven    bool            // see vet
+	elsewhere map[string]bool // of position
+	searched  bool            // see owner
 	epoch     uint64
-	moved     func(Progress)
 	inFlight  func(batches int)
 	silent    bool // the shard is told no new position
 
@@ -57,19 +72,26 @@ func (c *Config) connect(ctx context.Context, shard string) (*delivery, error) {
 		link.Close()
 		return nil, err
 	}
-	at := position.CompleteThrough
-	d := &delivery{
-		Config: c, shard: shard, link: link, position: position, newest: at, stored: at, read: at, moved: func(Progress) {}, inFlight: func(int) {},
-		held: make(map[record.Symbol]record.Record, len(last)), streams: make(map[record.Symbol]*stream),
-	}
+	d := c.newDelivery(shard, slices.Clone(last))
+	d.link, d.close, d.position, d.name = link, link.Close, position, position.Identity.Name()
+	d.stored, d.read = position.CompleteThrough, position.CompleteThrough
 	d.elsewhere = make(map[string]bool, len(position.Elsewhere))
 	for _, name := range position.Elsewhere {
 		d.elsewhere[name] = true
 	}
-	for _, r := range last {
-		d.held[r.Instrument], d.newest, d.records = r, max(d.newest, r.GlobalSeq), d.records+r.Seq
-	}
 	return d, nil
+}
+
+func (c *Config) newDelivery(shard string, last []record.Record) *delivery {
+	slices.SortFunc(last, func(a, b record.Record) int { return cmp.Compare(b.GlobalSeq, a.GlobalSeq) })
+	d := &delivery{
+		Config: c, shard: shard, last: last, moved: func(Progress) {}, inFlight: func(int) {},
+		held: make(map[record.Symbol]record.Record, len(last)), streams: make(map[record.Symbol]*stream),
+	}
+	for _, r := range last {
+		d.held[r.Instrument], d.newest, d.records = r, last[0], d.records+r.Seq
+	}
+	return d
 }
 
 // catchUp gathers from the journal, at least up to end.
@@ -84,29 +106,33 @@ func (d *delivery) catchUp(ctx context.Context, end uint64, sealed bool) error {
 // gather takes the records after read. It sends each entry that is full.
 func (d *delivery) gather(rs []record.Record) error {
 	for i := range rs {
-		r := &rs[i]
-		s, err := d.streamOf(r)
-		if s != nil {
-			err = d.take(s, r)
-		}
-		if err != nil {
+		if err := d.add(&rs[i]); err != nil {
 			return err
-		}
-		if d.read, d.time = r.GlobalSeq, r.Time; d.gathered+len(d.filled) >= record.MaxBatchRecords-1 { // a batch's header counts as a record
-			if err := d.flush(); err != nil {
-				return err
-			}
 		}
 	}
 	return nil
 }
 
-func (d *delivery) streamOf(r *record.Record) (*stream, error) {
+func (d *delivery) add(r *record.Record) (err error) {
 	s, met := d.streams[r.Instrument]
-	if met {
-		return s, nil
+	if !met {
+		s, err = d.meet(r)
 	}
-	switch d.owner(r.Instrument, r.Seq > 1) {
+	if s != nil {
+		err = d.take(s, r)
+	}
+	if err != nil {
+		return err
+	}
+	if d.read, d.time = r.GlobalSeq, r.Time; d.gathered+len(d.filled) >= record.MaxBatchRecords-1 { // a batch's header counts as a record
+		return d.flush()
+	}
+	return nil
+}
+
+// meet returns the stream that r is the first record of in this connection, or nil if it is not this shard's.
+func (d *delivery) meet(r *record.Record) (s *stream, err error) {
+	switch owner := d.owner(r.Instrument, r.Seq > 1); owner {
 	case "": // the exchange may know a newer shard map than this process
 		if d.hasEnded(r) {
 			return nil, nil
@@ -114,10 +140,26 @@ func (d *delivery) streamOf(r *record.Record) (*stream, error) {
 		if d.hasHolder(r.Instrument) {
 			break
 		}
-		return nil, fmt.Errorf("%w: %s seq %d waits in the journal; add the instrument to a shard", ErrUnowned, r.Instrument, r.Seq)
+		return nil, fmt.Errorf("%w: %s seq %d waits; add the instrument to a shard", ErrUnowned, r.Instrument, r.Seq)
 	case d.shard:
 		held := d.held[r.Instrument]
+		if d.direct != nil {
+			last, err := d.direct.Add(r.Instrument)
+			if len(last) > 0 {
+				held = last[0]
+			}
+			if err == nil && held.Seq == 0 {
+				err = checkListed(r)
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
 		s = &stream{held: held, next: held.Seq + 1}
+	default:
+		if d.peers != nil && !slices.Contains(d.peers, owner) {
+			return nil, fmt.Errorf("shard %s has entered the shard map meanwhile", owner)
+		}
 	}
 	d.streams[r.Instrument] = s
 	return s, nil
@@ -126,8 +168,10 @@ func (d *delivery) streamOf(r *record.Record) (*stream, error) {
 // take gathers r, or checks it against what the shard holds already.
 func (d *delivery) take(s *stream, r *record.Record) error {
 	switch order := cmp.Compare(r.Seq, s.held.Seq); {
+	case order <= 0 && s.held.GlobalSeq == 0 && r.Seq > 0: // a subscriber.Storage may tell only the last seq
+		return nil
 	case order != cmp.Compare(r.GlobalSeq, s.held.GlobalSeq), order == 0 && *r != s.held:
-		return fmt.Errorf("%w: shard %s holds %s, and the journal %s: they belong to different histories; restore the shard", ErrDiverged, d.shard, &s.held, r)
+		return d.differs(&s.held, r)
 	case order <= 0:
 		return nil
 	case r.Seq < s.next:
@@ -144,12 +188,44 @@ func (d *delivery) take(s *stream, r *record.Record) error {
 }
 
 func (d *delivery) missing(sym record.Symbol, first, last uint64) error {
+	if d.direct != nil {
+		return notKept(d.shard, map[record.Symbol]Gap{sym: {first, last}})
+	}
 	return fmt.Errorf("%w: shard %s lacks %s seq %d to %d, which the journal no longer has: correct the shard map, or restore the shard from the lake",
 		ErrMissing, d.shard, sym, first, last)
 }
 
 // flush sends what was gathered.
 func (d *delivery) flush() error {
+	send, batches := d.sendEntry, len(d.filled)
+	if d.direct != nil {
+		send, batches = d.sendRuns, 0
+	}
+	if err := send(); err != nil {
+		return err
+	}
+	for _, s := range d.filled {
+		if d.acked != nil {
+			d.acked[s.run[0].Instrument] = max(d.acked[s.run[0].Instrument], s.next-1)
+		}
+		if s.run = s.run[:0]; len(d.streams) > streamsBuffered {
+			s.run = nil
+		}
+	}
+	d.stored, d.records, d.filled, d.gathered, d.longest = d.read, d.records+uint64(d.gathered), d.filled[:0], 0, 0
+	d.moved(Progress{Through: d.stored, Time: d.time, Records: d.records, Batches: batches})
+	return nil
+}
+
+func (d *delivery) sendRuns() error {
+	runs := make([][]record.Record, len(d.filled))
+	for i, s := range d.filled {
+		runs[i] = s.run
+	}
+	return d.direct.Store(runs)
+}
+
+func (d *delivery) sendEntry() error {
 	m := &storagepb.Delivery{Epoch: d.epoch, Before: d.stored, Through: d.read}
 	if err := d.pack(m); err != nil {
 		return err
@@ -160,17 +236,12 @@ func (d *delivery) flush() error {
 	if d.silent {
 		m.Before, m.Through = d.position.CompleteThrough, d.position.CompleteThrough
 	}
-	if now := d.Clock.Now(); len(m.Batches) > 0 || m.Before != d.persisted && now.Sub(d.persistedAt) >= d.CheckEvery {
+	if now := d.Host.Now(); len(m.Batches) > 0 || m.Before != d.persisted && now.Sub(d.persistedAt) >= d.CheckEvery {
 		m.Persist, d.persisted, d.persistedAt = true, m.Before, now
 	}
 	d.inFlight(len(m.Batches))
-	err := d.link.Send(m)
-	if d.inFlight(0); err != nil {
-		return err
-	}
-	d.stored, d.records, d.gathered = d.read, d.records+uint64(d.gathered), 0
-	d.moved(Progress{Through: d.stored, Time: d.time, Records: d.records, Batches: len(m.Batches)})
-	return nil
+	defer d.inFlight(0)
+	return d.link.Send(m)
 }
 
 // streamsBuffered is the most instruments for which a delivery keeps the memory of their runs, which may be 1 MiB each.
@@ -186,10 +257,7 @@ func (d *delivery) pack(m *storagepb.Delivery) (err error) {
 			return err
 		}
 		packed, _ := record.PackBatch(nil, &batch) // the journal takes only records that can be packed
-		if m.Batches, s.run = append(m.Batches, packed), s.run[:0]; len(d.streams) > streamsBuffered {
-			s.run = nil
-		}
+		m.Batches = append(m.Batches, packed)
 	}
-	d.filled, d.longest = d.filled[:0], 0
 	return nil
 }

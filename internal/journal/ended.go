@@ -20,6 +20,9 @@ func (r Remote) EndOf(instrument record.Symbol) uint64 {
 
 // hasEnded reports whether r belongs to a stream that has left the shards. The journal may keep its records for longer.
 func (d *delivery) hasEnded(r *record.Record) bool {
+	if r.GlobalSeq <= d.passed || r.Seq <= d.known[r.Instrument] {
+		return true
+	}
 	if storage, can := d.Storage.(endedStreams); can && r.Seq > d.ended[r.Instrument] {
 		if d.ended == nil {
 			d.ended = make(map[record.Symbol]uint64)

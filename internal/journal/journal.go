@@ -4,11 +4,10 @@
 // A Sender for each shard copies durable records from there to their instruments' streams, at the shard's own pace.
 //
 // Invariant: while the journal is open, no shard has a record after its end. When that may be false, after a lost quorum
-// or a restore, the journal is sealed or absent. The shards are then filled from what is left, and Begin opens the journal
-// after their last record.
+// or a restore, the journal is sealed or absent. Establish then fills the shards from what is left, and opens the journal
+// after their last record. A Pipeline runs all three.
 //
-// All I/O and all waiting goes through the interfaces of this file. The package starts no goroutine and draws no random
-// number, so a simulator can run it in one thread.
+// All I/O goes through the interfaces of this file, and all waiting through a task.Host, so a simulator can run it.
 package journal
 
 import (
@@ -16,10 +15,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/journal/frame"
+	"github.com/countinghouse/countinghouse/internal/task"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
@@ -31,9 +34,10 @@ var (
 	ErrSuperseded = errors.New("superseded by a later process")
 	ErrDiverged   = errors.New("outbox and shards diverge")
 	ErrOutbox     = errors.New("outbox can not be read")
-	// ErrNotOpen calls for Begin.
+	ErrSessions   = errors.New("no session numbers left")
+	// ErrNotOpen calls for Establish.
 	ErrNotOpen = errors.New("the journal is not open")
-	// ErrShort calls for Seal, and then Begin.
+	// ErrShort calls for Seal, and then Establish.
 	ErrShort = errors.New("the journal has lost records")
 )
 
@@ -58,6 +62,31 @@ type Storage interface {
 	Deliver(ctx context.Context, shard string) (Link[*storagepb.Delivery], *storagepb.ShardPosition, error)
 	// Owner returns an instrument's shard, or "".
 	Owner(instrument record.Symbol) string
+	// Name is client.Client's NameShard.
+	Name(ctx context.Context, shard string, r *storagepb.NameRequest) error
+	// RecordAt returns a record that an instrument's shard holds.
+	RecordAt(ctx context.Context, instrument record.Symbol, seq uint64) (record.Record, error)
+}
+
+// Direct reaches the shards while the journal is not open; see package direct.
+type Direct interface {
+	// Streams writes with epochs above the given one. It tells meter how many batches are unanswered, and how many more
+	// are stored.
+	Streams(c *Config, shard string, above uint64, meter func(batches, stored int)) Streams
+}
+
+// Streams is one writer of a shard's streams.
+type Streams interface {
+	// Owner returns an instrument's shard, or "".
+	Owner(instrument record.Symbol) string
+	// Open begins a session, which lasts until Close. It fences all earlier writers of the shard's streams, and returns
+	// the last record of each that has one. known are streams of any shard that the map may not name.
+	Open(ctx context.Context, known []record.Symbol) ([]record.Record, error)
+	// Add is Open for one more stream. It returns nothing for a stream that is open.
+	Add(instrument record.Symbol) ([]record.Record, error)
+	// Store is Link.Send for runs of records, each of another stream.
+	Store(runs [][]record.Record) error
+	Close()
 }
 
 // Link is a connection to one process. It breaks before a shard can lose records, which takes a restart. So what was
@@ -68,32 +97,39 @@ type Link[Message any] interface {
 	Close()
 }
 
-// Outbox is a reader of the exchange's outbox.
-type Outbox interface {
+// Kept is what the exchange's outbox still has, delivered or not.
+type Kept interface {
 	Published() uint64
+	// Oldest returns the position after which records are kept.
+	Oldest() uint64
+	// At returns a record, unless it is void, recycled or damaged.
+	At(globalSeq uint64) (*record.Record, bool)
+	// Err returns the damage that At has found.
+	Err() error
+}
+
+// Outbox is a position in the exchange's outbox.
+type Outbox interface {
+	Kept
 	// Durable returns what SetDurable was last given, in this process or an earlier one.
 	Durable() uint64
 	SetDurable(globalSeq uint64)
 	// Read returns some of the records after a position, which is at least Durable; none only if there are none. They
 	// are valid until SetDurable is called.
 	Read(after uint64, most int) ([]record.Record, error)
-	// At returns a record, if the outbox still has it.
-	At(globalSeq uint64) (*record.Record, bool)
 	// Await blocks until Published has passed a position, d has passed, or ctx ends.
 	Await(ctx context.Context, after uint64, d time.Duration)
-}
-
-// Clock tells monotonic time.
-type Clock interface {
-	Now() time.Time
-	// Wait blocks until d has passed, wake is closed, or ctx ends.
-	Wait(ctx context.Context, d time.Duration, wake <-chan struct{})
 }
 
 // Config is what the Writer and the Senders of one exchange share.
 type Config struct {
 	Storage     Storage
-	Clock       Clock
+	Direct      Direct // nil if Storage implements it
+	Clock       SystemClock
+	Host        task.Host
+	Log         *slog.Logger // nil for none
+	Level       feature.Level
+	History     lineage.Name // of the outbox
 	Incarnation uint64
 	// A Sender delivers once it has BatchRecords records of one instrument, and before any has waited longer than Linger.
 	// The rest after its last delivery comes first; see restFactor.
@@ -107,55 +143,81 @@ type Config struct {
 	RetryMin, RetryMax time.Duration
 }
 
+func (c *Config) direct() Direct {
+	if c.Direct != nil {
+		return c.Direct
+	}
+	return c.Storage.(Direct)
+}
+
+func (c *Config) log() *slog.Logger { return cmp.Or(c.Log, slog.New(slog.DiscardHandler)) }
+
 // Retry calls attempt until it succeeds, fails for good, or ctx ends. It reports the other errors.
 func (c *Config) Retry(ctx context.Context, failed func(error), attempt func(context.Context) error) error {
+	return c.retry(ctx, failed, permanent, attempt)
+}
+
+func (c *Config) retry(ctx context.Context, failed func(error), permanent func(error) bool, attempt func(context.Context) error) error {
 	for pause := c.RetryMin; ; pause = min(2*pause, c.RetryMax) {
-		began := c.Clock.Now()
+		began := c.Host.Now()
 		err := attempt(ctx)
 		if err == nil || ctx.Err() != nil || permanent(err) {
 			return cmp.Or(ctx.Err(), err)
 		}
-		if failed(err); c.Clock.Now().Sub(began) > c.RetryMax {
+		if failed(err); c.Host.Now().Sub(began) > c.RetryMax {
 			pause = c.RetryMin
 		}
-		c.Clock.Wait(ctx, pause, nil)
+		c.Host.Wait(ctx, pause, nil)
 	}
 }
 
+// permanent reports whether a retry is useless. A foreign part is waited for like a dead one.
 func permanent(err error) bool {
-	return slices.ContainsFunc([]error{ErrFenced, ErrSuperseded, ErrDiverged, ErrOutbox, ErrNotOpen, ErrShort}, func(target error) bool { return errors.Is(err, target) })
+	return !errors.Is(err, lineage.ErrForeign) &&
+		slices.ContainsFunc([]error{ErrFenced, ErrSuperseded, ErrDiverged, ErrOutbox, ErrSessions, ErrNotOpen, ErrShort}, func(target error) bool { return errors.Is(err, target) })
 }
 
-// An epoch is an incarnation in 32 bits, a tenure in 16, and a session in 16.
-const (
-	incarnationShift = 32
-	tenureShift      = 16
-)
+// isFinal is permanent for records from the outbox. No journal has the missing ones, so nothing later can be durable.
+func isFinal(err error) bool { return permanent(err) || errors.Is(err, ErrMissing) }
 
-// nextTenure returns the first epoch of a tenure of this incarnation that is above epoch.
-func (c *Config) nextTenure(epoch uint64) uint64 {
-	return (max(epoch, c.Incarnation<<incarnationShift)>>tenureShift + 1) << tenureShift
-}
+// errStale is for a journal from before the history got its present name. Establish decides whether it is this history's.
+var errStale = fmt.Errorf("%w: its shard lacks the history's name", ErrNotOpen)
 
-// checkEpoch returns ErrFenced for an epoch of a later exchange.
-func (c *Config) checkEpoch(epoch uint64) error {
-	if other := epoch >> incarnationShift; other > c.Incarnation {
-		return fmt.Errorf("%w: "+LaterExchange+" has taken over (incarnation %d, this one's is %d); only one may run at a time",
-			ErrFenced, other, c.Incarnation)
-	}
-	return nil
-}
-
-// openState returns the journal's state if it is open, and not to a later exchange.
+// openState returns the journal's state if it is this history's, open, and not open to a later exchange.
 func (c *Config) openState(ctx context.Context) (*State, error) {
 	state, err := c.Storage.State(ctx)
 	if err == nil {
-		err = c.checkEpoch(state.Epoch)
+		err = c.checkName(state)
 	}
-	if err == nil && !state.IsOpen() {
+	switch {
+	case err != nil:
+		return nil, err
+	case c.Level >= feature.Named && c.History != "" && c.History != state.Identity.Name():
+		return nil, errStale
+	case !state.IsOpen():
 		err = ErrNotOpen
 	}
-	return state, err
+	return state, cmp.Or(c.CheckEpoch(state.Epoch), err)
+}
+
+// search calls visit for the journal's records after one position, at least up to another, or until it returns errEnough.
+func (c *Config) search(ctx context.Context, after, through uint64, visit func(*record.Record) error) error {
+	_, err := c.Storage.Read(ctx, client.JournalRange{After: after, Sealed: true}, func(rs []record.Record) error {
+		for i := range rs {
+			if err := visit(&rs[i]); err != nil {
+				return err
+			}
+		}
+		after += uint64(len(rs))
+		return nil
+	})
+	switch {
+	case errors.Is(err, errEnough):
+		return nil
+	case err == nil && after < through:
+		return errMoved
+	}
+	return err
 }
 
 // open fences earlier writers, unless the journal has changed since state, and returns an encoder for the next frame.

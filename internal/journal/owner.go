@@ -27,6 +27,8 @@ var accountStream = record.MustSymbol(record.AccountStream)
 // before the map, which may be older or newer than a move. begun says that some shard should have records of the stream.
 func (d *delivery) owner(sym record.Symbol, begun bool) string {
 	switch {
+	case d.direct != nil: // no stream moves without a journal
+		return d.direct.Owner(sym)
 	case d.elsewhere[sym.String()]:
 		return anotherShard
 	case d.held[sym].Seq > 0, sym == accountStream && d.position.HasJournal:
@@ -43,5 +45,5 @@ func (d *delivery) owner(sym record.Symbol, begun bool) string {
 // hasHolder reports whether another shard has a stream that the map lacks. Its sender then delivers the records.
 func (d *delivery) hasHolder(sym record.Symbol) bool {
 	storage, can := d.Storage.(movedStreams)
-	return can && d.ended[sym] == 0 && cmp.Or(storage.Holder(sym), d.shard) != d.shard
+	return can && d.direct == nil && d.ended[sym] == 0 && cmp.Or(storage.Holder(sym), d.shard) != d.shard
 }

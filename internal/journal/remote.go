@@ -18,6 +18,15 @@ type Remote struct {
 	Client *client.Client
 	// SearchTimeout bounds a search for a leader, and AnswerTimeout the wait for its answer to a message.
 	SearchTimeout, AnswerTimeout time.Duration
+	// Appender, if set, carries the frames in place of Client.Append.
+	Appender func(ctx context.Context, shard string) (Appender, error)
+}
+
+// Appender is a stream of batches, as client.Appender.
+type Appender interface {
+	Send(batch []byte) error
+	Recv() (client.Ack, error)
+	Close()
 }
 
 // State implements Storage.
@@ -53,14 +62,19 @@ func (r Remote) Read(ctx context.Context, selected client.JournalRange, yield cl
 // Append implements Storage.
 func (r Remote) Append(ctx context.Context) (Link[[][]byte], error) {
 	ctx, w := watch(ctx)
-	var to *client.Appender
+	var to Appender
 	if err := w.within(r.SearchTimeout, func() (err error) {
 		shard := r.Client.JournalShard()
 		if shard == nil {
 			return fmt.Errorf("%w: %s", ErrUnowned, record.AccountStream)
 		}
-		if err = r.Client.Writable(ctx, *shard); err == nil { // each attempt would write an Open to the full disk
+		if err = r.Client.Writable(ctx, *shard); err != nil { // each attempt would write an Open to the full disk
+			return err
+		}
+		if r.Appender == nil {
 			to, err = r.Client.Append(ctx, shard.Name)
+		} else if to, err = r.Appender(ctx, shard.Name); err == nil {
+			context.AfterFunc(ctx, to.Close)
 		}
 		return err
 	}); err != nil {
@@ -69,7 +83,7 @@ func (r Remote) Append(ctx context.Context) (Link[[][]byte], error) {
 	return remoteLink[[][]byte]{w, r.AnswerTimeout, func(frames [][]byte) error { return appendAll(to, frames) }}, nil
 }
 
-func appendAll(to *client.Appender, frames [][]byte) error {
+func appendAll(to Appender, frames [][]byte) error {
 	for _, f := range frames {
 		_ = to.Send(f) // if this fails, Recv says why
 	}
@@ -126,6 +140,24 @@ func (r Remote) Owner(instrument record.Symbol) string {
 	return ""
 }
 
+// Name implements Storage.
+func (r Remote) Name(ctx context.Context, shard string, req *storagepb.NameRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, r.SearchTimeout)
+	defer cancel()
+	return r.Client.NameShard(ctx, shard, req)
+}
+
+// RecordAt implements Storage.
+func (r Remote) RecordAt(ctx context.Context, instrument record.Symbol, seq uint64) (found record.Record, err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.SearchTimeout)
+	defer cancel()
+	err = r.Client.Scan(ctx, instrument, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
+		found = rs[0]
+		return nil
+	})
+	return found, err
+}
+
 // ShardNames returns the names of a map's shards.
 func ShardNames(m *client.Map) []string {
 	names := make([]string, len(m.Shards))
@@ -168,21 +200,4 @@ type remoteLink[Message any] struct {
 
 func (l remoteLink[Message]) Send(m Message) error {
 	return l.within(l.timeout, func() error { return l.send(m) })
-}
-
-// SystemClock is the machine's Clock.
-type SystemClock struct{}
-
-// Now implements Clock.
-func (SystemClock) Now() time.Time { return time.Now() }
-
-// Wait implements Clock.
-func (SystemClock) Wait(ctx context.Context, d time.Duration, wake <-chan struct{}) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-wake:
-	case <-ctx.Done():
-	}
 }

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // Sender copies one shard's durable records from the journal. It keeps no position of its own: after any error it asks
@@ -20,6 +20,11 @@ type Sender struct {
 	*Config
 	Shard string
 	Feed  *Feed
+	// Outbox, if set, is the source in place of the journal, and Streams is the link. The shard may then hold records up
+	// to Ahead that the outbox has lost.
+	Outbox  Outbox
+	Streams Streams
+	Ahead   uint64
 	// Known returns seqs that streams are known to have reached durably. They reveal what a shard lacks from before the
 	// journal's start. They count all records up to Checkpoint, and those that the Feed has met.
 	Known      func() map[record.Symbol]uint64
@@ -33,7 +38,11 @@ type Sender struct {
 	lacks    error  // the last result of checkOlder,
 	lacksFor []byte // and the shard's last records then
 
-	gap, searched string // the last ErrMissing of a delivery, and the last for which the whole journal was read
+	gap, searched string        // the last ErrMissing of a delivery, and the last for which the whole journal was read
+	vetTook       time.Duration // if the last session found the shard foreign
+
+	acked        map[record.Symbol]uint64 // with Outbox: a shard that has these seqs
+	ackedThrough uint64                   // has all its records up to here
 }
 
 // Progress is what a shard has confirmed.
@@ -46,14 +55,22 @@ type Progress struct {
 
 // Run delivers until ctx ends, or an error is permanent.
 func (s *Sender) Run(ctx context.Context) (err error) {
+	if s.Outbox != nil {
+		s.ackedThrough, s.acked = s.Checkpoint(), s.Known()
+		return s.retry(ctx, s.Report, isFinal, s.fromOutbox)
+	}
 	for err == nil {
 		err = s.Retry(ctx, s.Report, s.session)
 	}
 	return err
 }
 
-// session delivers over one connection. It returns nil if the shard can now be checked for what it lacks.
+// session delivers over one connection. It returns nil if the shard was named, or can now be checked for what it lacks.
 func (s *Sender) session(ctx context.Context) error {
+	if s.vetTook > 0 { // it may have read the whole journal
+		s.Host.Sleep(ctx, min(restFactor*s.vetTook, vetPauseMax))
+		s.vetTook = 0
+	}
 	d, err := s.connect(ctx, s.Shard)
 	if err != nil {
 		return err
@@ -61,13 +78,48 @@ func (s *Sender) session(ctx context.Context) error {
 	defer d.link.Close()
 	// The shard's epoch was read before the journal confirms this exchange. So it is no successor's, and may be passed.
 	state, err := s.openState(ctx)
+	if errors.Is(err, lineage.ErrForeign) && !d.position.HasJournal {
+		return errors.New(err.Error()) // this shard is not the foreign one
+	}
+	if err == nil {
+		err = s.check(ctx, d, state)
+	}
 	if err != nil {
 		return err
 	}
-	if d.newest > state.End {
-		return fmt.Errorf("%w: it ends with record %d, and shard %s has seen record %d", ErrShort, state.End, s.Shard, d.newest)
+	name := state.Identity.Name()
+	if d.epoch = max(d.position.Epoch+1, state.Epoch); name != "" && d.name != name {
+		return d.join(ctx, name)
 	}
-	d.epoch, d.moved = max(d.position.Epoch+1, state.Epoch), s.Moved
+	return d.contradicts(name, s.follow(ctx, d, state))
+}
+
+// vetPauseMax bounds the pause after a shard was found foreign.
+const vetPauseMax = 10 * time.Second
+
+// check returns an error if the shard is foreign, or proves that the journal has lost records.
+func (s *Sender) check(ctx context.Context, d *delivery, state *State) error {
+	w := witnesses{name: state.Identity.Name(), journal: state}
+	if d.name == "" && len(d.last) > 0 {
+		w.known = s.Known()
+	}
+	if w.name == "" && d.name != "" { // the journal's shard gets a history's first name before all others
+		return fmt.Errorf("%w: "+adviceForeign, &lineage.ForeignError{Part: "shard " + s.Shard, Found: d.name})
+	}
+	began := s.Host.Now()
+	err := d.vet(ctx, w)
+	if errors.Is(err, lineage.ErrForeign) {
+		s.vetTook = s.Host.Since(began)
+	}
+	if seen := max(d.newest.GlobalSeq, d.read); err == nil && seen > state.End {
+		return fmt.Errorf("%w: it ends with record %d, and shard %s has seen record %d", ErrShort, state.End, s.Shard, seen)
+	}
+	return err
+}
+
+// follow delivers to a shard of the journal's history.
+func (s *Sender) follow(ctx context.Context, d *delivery, state *State) (err error) {
+	d.moved = s.Moved
 	if s.InFlight != nil {
 		d.inFlight = s.InFlight
 	}
@@ -95,7 +147,7 @@ func (s *Sender) session(ctx context.Context) error {
 	return err
 }
 
-// canCheck reports whether Known counts all records between the shard's position and the journal's start. After Begin
+// canCheck reports whether Known counts all records between the shard's position and the journal's start. After Establish
 // or a tight trim, that can take until the next checkpoint.
 func (s *Sender) canCheck(d *delivery, state *State) bool {
 	return s.Feed.metThrough(max(s.Checkpoint(), d.position.CompleteThrough)) >= state.Start
@@ -103,8 +155,8 @@ func (s *Sender) canCheck(d *delivery, state *State) bool {
 
 // turn gathers records until a delivery is due, and sends it. A shard without records of its own learns the position.
 func (s *Sender) turn(ctx context.Context, d *delivery) error {
-	for due := s.Clock.Now().Add(s.CheckEvery); ctx.Err() == nil; {
-		left := due.Sub(s.Clock.Now())
+	for due := s.Host.Now().Add(s.CheckEvery); ctx.Err() == nil; {
+		left := due.Sub(s.Host.Now())
 		rs, end := s.Feed.after(d.read)
 		if d.read >= end {
 			if left <= 0 || d.longest >= s.BatchRecords {
@@ -114,7 +166,7 @@ func (s *Sender) turn(ctx context.Context, d *delivery) error {
 			if d.gathered > 0 { // fewer cannot fill a batch, and a wake-up at each commit would delay its answers
 				enough = s.BatchRecords - d.longest
 			}
-			s.Clock.Wait(ctx, left, s.Feed.reaches(s.Shard, d.read+uint64(enough)))
+			s.Host.Wait(ctx, left, s.Feed.reaches(s.Shard, d.read+uint64(enough)))
 			continue
 		}
 		err := d.gather(rs)
@@ -132,7 +184,7 @@ func (s *Sender) turn(ctx context.Context, d *delivery) error {
 			linger = max(linger, positionEvery)
 		}
 		// All senders keep the same beat, so that members on shared disks sync together.
-		now := s.Clock.Now()
+		now := s.Host.Now()
 		if by := now.Add(linger - now.Sub(now.Truncate(linger))); by.Before(due) {
 			due = by
 		}
@@ -151,12 +203,12 @@ const (
 
 // deliver sends what was gathered, and rests.
 func (s *Sender) deliver(ctx context.Context, d *delivery) error {
-	began, records := s.Clock.Now(), d.gathered
+	began, records := s.Host.Now(), d.gathered
 	if err := d.flush(); err != nil || records == 0 {
 		return err
 	}
-	rest := min(restFactor*s.Clock.Now().Sub(began), restLingers*s.Linger, restMax)
-	s.Clock.Wait(ctx, rest, s.Feed.reaches(s.Shard, d.read+restRecords))
+	rest := min(restFactor*s.Host.Now().Sub(began), restLingers*s.Linger, restMax)
+	s.Host.Wait(ctx, rest, s.Feed.reaches(s.Shard, d.read+restRecords))
 	return nil
 }
 
@@ -175,25 +227,17 @@ func (s *Sender) checkOlder(ctx context.Context, d *delivery, state *State, know
 	if len(behind) == 0 {
 		return nil
 	}
-	read := state.Start
-	_, err := s.Storage.Read(ctx, client.JournalRange{After: read}, func(rs []record.Record) error {
-		for i := range rs {
-			r := &rs[i]
-			if behind[r.Instrument] != 0 && r.Seq > d.held[r.Instrument].Seq+1 {
-				return d.missing(r.Instrument, d.held[r.Instrument].Seq+1, r.Seq-1)
-			}
-			if delete(behind, r.Instrument); len(behind) == 0 {
-				return errEnough
-			}
+	err := s.search(ctx, state.Start, state.End, func(r *record.Record) error {
+		if behind[r.Instrument] != 0 && r.Seq > d.held[r.Instrument].Seq+1 {
+			return d.missing(r.Instrument, d.held[r.Instrument].Seq+1, r.Seq-1)
 		}
-		read += uint64(len(rs))
+		if delete(behind, r.Instrument); len(behind) == 0 {
+			return errEnough
+		}
 		return nil
 	})
-	switch {
-	case errors.Is(err, errEnough):
-		return nil
-	case err != nil || read < state.End:
-		return cmp.Or(err, errMoved)
+	if err != nil || len(behind) == 0 {
+		return err
 	}
 	sym := slices.MinFunc(slices.Collect(maps.Keys(behind)), record.Symbol.Compare)
 	return d.missing(sym, d.held[sym].Seq+1, behind[sym])

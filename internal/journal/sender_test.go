@@ -55,7 +55,7 @@ func TestASlowShardGetsFewerEntries(t *testing.T) {
 				ctx, stop := context.WithCancel(t.Context())
 				began, entries, through, longest := time.Now(), 0, uint64(0), time.Duration(0)
 				s := &Sender{
-					Config: &Config{Storage: slowShard{takes: c.takes}, Clock: SystemClock{}, BatchRecords: 100, Linger: c.linger, CheckEvery: time.Minute},
+					Config: &Config{Storage: slowShard{takes: c.takes}, BatchRecords: 100, Linger: c.linger, CheckEvery: time.Minute},
 					Shard:  "s", Feed: new(Feed), Report: func(err error) { t.Error(err); stop() },
 				}
 				var unanswered, before int
@@ -112,7 +112,7 @@ func TestASenderGoesBackForRecordsThatItHasPassed(t *testing.T) {
 		defer stop()
 		var stored uint64
 		s := &Sender{
-			Config: &Config{Storage: passedShard{}, Clock: SystemClock{}, BatchRecords: 100, Linger: time.Second, CheckEvery: time.Minute, RetryMin: time.Second, RetryMax: time.Second},
+			Config: &Config{Storage: passedShard{}, BatchRecords: 100, Linger: time.Second, CheckEvery: time.Minute, RetryMin: time.Second, RetryMax: time.Second},
 			Shard:  "s", Feed: new(Feed), Report: func(error) {}, Moved: func(p Progress) { stored = p.Records },
 		}
 		feedEachMillisecond(s.Feed, 1, 2)

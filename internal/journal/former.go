@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/internal/journal/frame"
-	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/internal/task"
 )
 
 // Begin opens a journal that is absent or sealed, and does nothing to an open one. It needs all shards. fill must bring
@@ -24,7 +24,7 @@ func (c *Config) Begin(ctx context.Context, shards []string, fill func(context.C
 				return err
 			}
 			defer d.link.Close()
-			if err := c.checkEpoch(d.position.Epoch); err != nil {
+			if err := c.CheckEpoch(d.position.Epoch); err != nil {
 				return err
 			}
 			all = append(all, d)
@@ -44,14 +44,6 @@ func (c *Config) Begin(ctx context.Context, shards []string, fill func(context.C
 	})
 }
 
-// Seal closes an open journal that lacks durable records, and fences its writer.
-func (c *Config) Seal(ctx context.Context) error {
-	return c.amend(ctx, true, func(tip *frame.Tip, _ uint64) error {
-		tip.Sealed = true
-		return nil
-	})
-}
-
 // CheckShards returns ErrDiverged if a shard has seen the journal go further than the outbox that is to repair it.
 func (c *Config) CheckShards(ctx context.Context, shards []string, published uint64) error {
 	for _, shard := range shards {
@@ -60,12 +52,12 @@ func (c *Config) CheckShards(ctx context.Context, shards []string, published uin
 			return err
 		}
 		d.link.Close()
-		if err := c.checkEpoch(d.position.Epoch); err != nil {
+		if err := c.CheckEpoch(d.position.Epoch); err != nil {
 			return err
 		}
-		if d.newest > published {
+		if max(d.newest.GlobalSeq, d.read) > published {
 			return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or "+AdviceAcceptLoss,
-				ErrDiverged, published+1, d.newest)
+				ErrDiverged, published+1, max(d.newest.GlobalSeq, d.read))
 		}
 	}
 	return nil
@@ -80,12 +72,12 @@ func (c *Config) amend(ctx context.Context, open bool, change func(tip *frame.Ti
 	defer link.Close()
 	state, err := c.Storage.State(ctx)
 	if err == nil {
-		err = c.checkEpoch(state.Epoch)
+		err = c.CheckEpoch(state.Epoch)
 	}
 	if err != nil || state.IsOpen() != open {
 		return err
 	}
-	epoch := c.nextTenure(state.Epoch)
+	epoch := c.NextTenure(state.Epoch)
 	frames, err := c.open(ctx, epoch, state)
 	if err != nil {
 		return err
@@ -128,23 +120,5 @@ func (c *Config) salvage(ctx context.Context, shard string) error {
 	return d.flush()
 }
 
-// CompareBase is Compare for a journal without records, as just after Begin. The last record before it is then the last of
-// its stream, so its shard is asked. Otherwise a longer outbox of another history could continue the journal.
-func (c *Config) CompareBase(ctx context.Context, state *State, acknowledged uint64, own func(uint64) (*record.Record, bool)) error {
-	if state.Start < state.End || acknowledged >= state.End {
-		return nil
-	}
-	r, has := own(state.End)
-	if !has {
-		return nil
-	}
-	d, err := c.connect(ctx, c.Storage.Owner(r.Instrument))
-	if err != nil {
-		return err
-	}
-	if d.link.Close(); d.held[r.Instrument] != *r {
-		return fmt.Errorf("%w: the journal begins after record %d, but shard %s does not end with what the outbox has in its place: "+
-			AnotherHasWritten+"; "+AdviceMoveOutbox, ErrDiverged, state.End, d.shard)
-	}
-	return nil
-}
+// SystemClock is the machine's clock.
+type SystemClock = task.Host

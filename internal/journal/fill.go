@@ -1,0 +1,191 @@
+package journal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// openStreams is connect for records that come from the outbox. known has seqs that streams have reached durably.
+func (c *Config) openStreams(ctx context.Context, shard string, to Streams, known map[record.Symbol]uint64) (*delivery, error) {
+	last, err := to.Open(ctx, slices.Collect(maps.Keys(known)))
+	if err != nil {
+		return nil, err
+	}
+	d := c.newDelivery(shard, last)
+	d.direct, d.known, d.close = to, known, to.Close
+	return d, nil
+}
+
+// resume compares the shard with the outbox, and chooses where to read. A shard that has reached the known seqs has all
+// its records up to knownThrough. It may have records up to ahead that the outbox lacks.
+func (d *delivery) resume(o Kept, knownThrough, ahead uint64) error {
+	if err := d.compare(o, ahead); err != nil {
+		return err
+	}
+	lacks := make(map[record.Symbol]Gap)
+	for sym, seq := range d.known {
+		if has := d.held[sym].Seq; has < seq && d.direct.Owner(sym) == d.shard {
+			lacks[sym], knownThrough = Gap{has + 1, seq}, 0
+		}
+	}
+	d.read = max(o.Oldest(), min(knownThrough, o.Published()))
+	first, err := CheckKept(o, d.shard, lacks)
+	if err == nil && first > 0 {
+		d.log().Warn("the shard lacks records that were durable: they are delivered again", "shard", d.shard, "from", first)
+		if o, can := o.(interface{ Retain(after uint64) error }); can { // the shard may be away again before it has them
+			err = o.Retain(first - 1)
+		}
+	}
+	return err
+}
+
+// compare returns ErrDiverged if a stream ends with another record than the outbox has, or after its end.
+func (d *delivery) compare(o Kept, ahead uint64) error {
+	if published := o.Published(); d.newest.GlobalSeq > max(published, ahead) {
+		return d.isAhead(&d.newest, published)
+	}
+	for i := range d.last {
+		if own, has := o.At(d.last[i].GlobalSeq); has && *own != d.last[i] {
+			return Differ(d.shard, &d.last[i], own)
+		}
+	}
+	return nil
+}
+
+func (d *delivery) isAhead(r *record.Record, published uint64) error {
+	return fmt.Errorf("%w: shard %s holds %s seq %d with global_seq %d, but the outbox has published only %d: "+AnotherHasWritten,
+		ErrDiverged, d.shard, r.Instrument, r.Seq, r.GlobalSeq, published)
+}
+
+// Differ returns an ErrDiverged that lists the fields in which a shard's record differs from the outbox's.
+func Differ(shard string, stored, own *record.Record) error {
+	return fmt.Errorf("%w: record %d in shard %s is not what the outbox has in its place: %s: "+
+		"they belong to different histories; "+AdviceMoveOutbox+", or "+AdviceOwnShards,
+		ErrDiverged, stored.GlobalSeq, shard, strings.Join(stored.Diff(own), ", "))
+}
+
+// fill delivers the outbox's records up to a position. It stores the records before one that is damaged or has no shard.
+func (d *delivery) fill(o Kept, through uint64) (err error) {
+	for err == nil && d.read < through {
+		if r, has := o.At(d.read + 1); has {
+			err = d.add(r)
+		} else if err = o.Err(); err != nil {
+			err = fmt.Errorf("%w: %w", ErrOutbox, err)
+		} else {
+			d.read++
+		}
+	}
+	if err == nil || d.read > d.stored && (errors.Is(err, ErrOutbox) || errors.Is(err, ErrUnowned)) {
+		return cmp.Or(d.flush(), err)
+	}
+	return err
+}
+
+// checkListed returns an error if r begins an instrument's stream and is no listing. Nobody could tell its prices.
+func checkListed(r *record.Record) error {
+	if r.Seq != 1 || r.Type == record.TypeInstrumentListed || r.Instrument == accountStream {
+		return nil
+	}
+	return fmt.Errorf("%w: record %d: the stream of %s begins with %s instead of %s, and could not be exported: list the instrument first",
+		ErrOutbox, r.GlobalSeq, r.Instrument, r.Type, record.TypeInstrumentListed)
+}
+
+// Gap is a range of a stream's seqs.
+type Gap struct{ First, Last uint64 }
+
+// CheckKept returns ErrMissing unless the outbox has what a shard lacks. Otherwise it returns the position of the first
+// such record, or 0. It changes lacks.
+func CheckKept(o Kept, shard string, lacks map[record.Symbol]Gap) (first uint64, err error) {
+	lost := make(map[record.Symbol]Gap)
+	for g, end := o.Oldest()+1, o.Published(); g <= end && len(lacks) > 0; g++ {
+		r, has := o.At(g)
+		if !has {
+			continue
+		}
+		if gap, wanted := lacks[r.Instrument]; wanted && r.Seq >= gap.First {
+			if first = cmp.Or(first, g); r.Seq > gap.First {
+				lost[r.Instrument] = Gap{gap.First, r.Seq - 1}
+			}
+			delete(lacks, r.Instrument)
+		}
+	}
+	if maps.Copy(lost, lacks); len(lost) == 0 {
+		return first, nil
+	}
+	if err := o.Err(); err != nil {
+		return 0, fmt.Errorf("%w: %w", ErrOutbox, err)
+	}
+	return 0, notKept(shard, lost)
+}
+
+// gapsNamed is how many streams an error names.
+const gapsNamed = 5
+
+func notKept(shard string, gaps map[record.Symbol]Gap) error {
+	size := func(sym record.Symbol) uint64 { return gaps[sym].Last - gaps[sym].First + 1 }
+	var total uint64
+	var names []string
+	for i, sym := range slices.SortedFunc(maps.Keys(gaps), func(a, b record.Symbol) int { return cmp.Or(cmp.Compare(size(b), size(a)), a.Compare(b)) }) {
+		if total += size(sym); i < gapsNamed {
+			names = append(names, fmt.Sprintf("%s seq %d to %d", sym, gaps[sym].First, gaps[sym].Last))
+		}
+	}
+	if more := len(gaps) - gapsNamed; more > 0 {
+		names = append(names, fmt.Sprintf("and of %d more streams", more))
+	}
+	return fmt.Errorf("%w: shard %s has lost %d records that the outbox no longer has: %s: restore the shard's data; "+
+		"only if no volume or lake has them, give up what followed: "+AdviceStartEmpty, ErrMissing, shard, total, strings.Join(names, ", "))
+}
+
+// fromOutbox is session at feature.Direct. It commits in groups, as the Writer does.
+func (s *Sender) fromOutbox(ctx context.Context) error {
+	o := s.Outbox
+	d, err := s.openStreams(ctx, s.Shard, s.Streams, s.acked)
+	if err != nil {
+		s.passOthers()
+		return err
+	}
+	defer d.close()
+	if err := d.resume(o, min(s.ackedThrough, o.Durable()), s.Ahead); err != nil {
+		return err
+	}
+	for sym, held := range d.held {
+		s.acked[sym] = max(s.acked[sym], held.Seq)
+	}
+	d.acked, d.passed = s.acked, o.Durable()
+	d.moved = func(p Progress) {
+		s.ackedThrough, p.Through = p.Through, max(p.Through, o.Durable())
+		s.Moved(p)
+		o.SetDurable(p.Through)
+	}
+	for err = d.flush(); err == nil && ctx.Err() == nil; {
+		o.Await(ctx, d.read, s.CheckEvery)
+		_ = s.Retry(ctx, s.Report, func(context.Context) error { // a new session would reopen every stream
+			if err = d.fill(o, o.Published()); errors.Is(err, ErrUnowned) {
+				return err
+			}
+			return nil
+		})
+	}
+	return err
+}
+
+// passOthers moves the cursor past other shards' records while this shard is unreachable. A new shard that is still
+// bootstrapping must not make the outbox fill up.
+func (s *Sender) passOthers() {
+	o := s.Outbox
+	at := o.Durable()
+	for end := o.Published(); at < end; at++ {
+		if r, has := o.At(at + 1); o.Err() != nil || has && cmp.Or(s.Streams.Owner(r.Instrument), s.Shard) == s.Shard {
+			break
+		}
+	}
+	o.SetDurable(at)
+}
