@@ -8,84 +8,106 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/task"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
-// cursors is the outbox as the journal's writer sees it. The cursors of all shards move together, behind the journal.
-// They part only while the shards are filled straight from the outbox.
-type cursors struct {
-	lead   *sender // its cursor is the highest: that of a new shard begins at the oldest record
-	all    []*sender
-	former []*outbox.Reader
+// kept implements journal.Kept.
+type kept struct {
+	*outbox.Reader
+	retained []record.Record // a copy of some records behind the cursor
 }
 
-func (s *Subscriber) cursors() cursors {
-	return cursors{all: s.senders, former: s.former, lead: slices.MaxFunc(s.senders, func(a, b *sender) int { return cmp.Compare(a.reader.Cursor(), b.reader.Cursor()) })}
-}
+// retainedRecords is how many records behind the cursor are copied at once.
+const retainedRecords = 512
 
-func (c cursors) Published() uint64 { return c.lead.reader.Published() }
-
-func (c cursors) Durable() uint64 {
-	durable := c.lead.reader.Cursor()
-	for _, r := range c.former {
-		durable = max(durable, r.Cursor())
+func (k *kept) At(globalSeq uint64) (*record.Record, bool) {
+	if globalSeq > k.Cursor() {
+		r, ok := k.Reader.At(globalSeq)
+		return r, ok && !outbox.Void(r)
 	}
-	return durable
+	if len(k.retained) == 0 || globalSeq-k.retained[0].GlobalSeq >= uint64(len(k.retained)) {
+		if k.retained = k.Retained(globalSeq-1, retainedRecords); len(k.retained) == 0 {
+			return nil, false
+		}
+	}
+	r := &k.retained[globalSeq-k.retained[0].GlobalSeq]
+	return r, !outbox.Void(r)
 }
 
-func (c cursors) SetDurable(globalSeq uint64) {
+// Retain moves the cursor back, so that the records after a position are not recycled.
+func (k *kept) Retain(after uint64) error {
+	_, err := k.Rewind(func(r *record.Record) (yes, more bool) { return r.GlobalSeq > after, r.GlobalSeq > after })
+	return err
+}
+
+// position implements journal.Outbox. Behind a journal there is only one. It is copied to the cursors of all shards,
+// where exchanges of every release look for it.
+type position struct {
+	kept
+	of      *Subscriber
+	cursors []*outbox.Reader
+	senders []*sender
+}
+
+func (s *Subscriber) position(senders []*sender, cursors ...*outbox.Reader) *position {
+	lead := slices.MaxFunc(cursors, func(a, b *outbox.Reader) int { return cmp.Compare(a.Cursor(), b.Cursor()) }) // a new shard's begins at the oldest record
+	return &position{kept: kept{Reader: lead}, of: s, cursors: cursors, senders: senders}
+}
+
+func (c *position) Durable() uint64 { return c.Cursor() }
+
+func (c *position) SetDurable(globalSeq uint64) {
 	c.noteOldest()
-	for _, sd := range c.all {
-		sd.reader.SetCursor(globalSeq)
-	}
-	for _, r := range c.former {
+	for _, r := range c.cursors {
 		r.SetCursor(globalSeq)
 	}
-	c.lead.moved()
+	if sd := c.senders[0]; sd.own == c {
+		sd.stats.oldest.Store(0)
+		c.noteOldest()
+		sd.cursor.raise(globalSeq)
+	}
+	c.of.moved()
 }
 
-// noteOldest tells the senders that had no lag since when they have one.
-func (c cursors) noteOldest() {
-	if r, ok := c.At(c.Durable() + 1); ok {
-		for _, sd := range c.all {
+// noteOldest tells the senders that had no lag since when they have one. c may be nil.
+func (c *position) noteOldest() {
+	if c == nil {
+		return
+	}
+	if r, ok := c.At(c.Cursor() + 1); ok {
+		for _, sd := range c.senders {
 			sd.stats.oldest.CompareAndSwap(0, r.Time)
 		}
 	}
 }
 
-func (c cursors) Read(after uint64, most int) ([]record.Record, error) {
-	r := c.lead.reader
-	if err := r.Seek(after); err != nil {
+func (c *position) Read(after uint64, most int) ([]record.Record, error) {
+	if err := c.Seek(after); err != nil {
 		return nil, err
 	}
-	rs := r.PeekWhole(most)
-	for i := range rs {
-		if err := checkListed(&rs[i]); err != nil {
-			return nil, err
-		}
-	}
-	return rs, r.Err()
+	return c.PeekWhole(most), c.Err()
 }
 
-func (c cursors) At(globalSeq uint64) (*record.Record, bool) {
-	r, ok := c.lead.reader.At(globalSeq)
-	return r, ok && !outbox.Void(r)
-}
+const (
+	pollMin = 20 * time.Microsecond
+	pollMax = time.Millisecond
+)
 
 // Await polls at first, because a busy exchange announces its records only now and then.
-func (c cursors) Await(ctx context.Context, after uint64, d time.Duration) {
+func (c *position) Await(ctx context.Context, after uint64, d time.Duration) {
 	for began, pause := time.Now(), pollMin; ctx.Err() == nil; pause = min(2*pause, pollMax) {
-		grown, waited := c.lead.grown(), time.Since(began)
+		grown, waited := c.of.grown(), time.Since(began)
 		if c.Published() > after || waited >= d {
 			return
 		}
-		if waited >= outbox.RestAfter {
+		rests := waited >= outbox.RestAfter && grown != nil
+		if rests {
 			pause = d - waited
 		}
-		journal.SystemClock{}.Wait(ctx, pause, grown)
-		if waited >= outbox.RestAfter { // woken: more records may follow unannounced
+		task.Host{}.Wait(ctx, pause, grown)
+		if rests { // woken: more records may follow unannounced
 			began, d = time.Now(), d-time.Since(began)
 		}
 	}

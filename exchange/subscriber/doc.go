@@ -1,26 +1,17 @@
 // Package subscriber delivers the outbox's records to the shards that own them, exactly once.
 //
-// A Process does so through the journal: a writer makes all records durable there, in order, and a sender for each shard
-// copies them on. See internal/journal. The cursors of all shards then move together, behind the journal.
+// It connects the outbox's files to a Pipeline of internal/journal. A writer makes all records durable in the journal, in
+// order, and a sender for each shard copies them on. The outbox then has one position, which all shards' cursors repeat.
 //
 // # Without a journal
 //
-// Records go straight from the outbox to the shards before the journal of an upgraded cluster begins, while a lost one is
-// repaired, and for a Subscriber that runs by itself.
+// The senders read the outbox instead of the journal before the journal of an upgraded cluster begins, and in a Subscriber
+// that runs by itself. Each has its own cursor then: the global sequence number up to which every record of its shard is
+// durable on a quorum. It sends what there is, in a window of batches, and sends again when that is stored.
 //
-// Each shard then has a sender: a goroutine with its own durable cursor. It reads the outbox in
-// order and collects its shard's records into one batch per instrument. It sends a batch when
-// the batch is full, when its first record has waited for the linger time, or at once if
-// nothing is in flight. The window limits the number of batches in flight.
-//
-// After any error the sender ends its session: it drops all batches and goes back to its
-// cursor. It reopens each stream with the next epoch when it reads that stream's next record,
-// and skips the records that the shard already has. The upper 32 bits of an epoch are the
-// exchange's incarnation, the next 16 the tenure (see below), and the lowest 16 count its sessions.
-//
-// The cursor is the global sequence number up to which every record of the shard is durable on
-// a quorum. Memory is bounded by (instruments + window) × batch size; while a shard is down,
-// its records stay in the outbox.
+// After any error a sender ends its session. It reopens its streams with the next epoch, and skips the records that the
+// shard already has. The upper 32 bits of an epoch are the exchange's incarnation, the next 16 the tenure (see below), and
+// the lowest 16 count its sessions. While a shard is down, its records stay in the outbox.
 //
 // # In the exchange's process or beside it
 //
@@ -72,7 +63,7 @@ var (
 	ErrOutbox = journal.ErrOutbox
 	// ErrSessions means that the session numbers of this incarnation, or of this
 	// tenure of it, are used up; a restart of the exchange raises the incarnation.
-	ErrSessions = errors.New("no session numbers left")
+	ErrSessions = journal.ErrSessions
 )
 
 // ErrUnowned means that no shard owns the next record's instrument. That record and all later ones stay in the outbox

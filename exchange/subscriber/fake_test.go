@@ -291,3 +291,11 @@ func (f *fakeStorage) records(sym record.Symbol) []record.Record {
 	defer f.mu.Unlock()
 	return append([]record.Record(nil), f.held[sym].records...)
 }
+
+// tenureBits is the number of low bits of a session number that count sessions within a tenure.
+const tenureBits = 16
+
+// firstSession and lastSession bound the sessions of a tenure.
+func firstSession(tenure uint32) uint32 { return tenure << tenureBits }
+func lastSession(tenure uint32) uint32  { return tenure<<tenureBits | (1<<tenureBits - 1) }
+func tenureOf(session uint32) uint32    { return session >> tenureBits }

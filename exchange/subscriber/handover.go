@@ -14,6 +14,8 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -47,6 +49,17 @@ type Grant struct {
 	Known Known `json:"known"`
 	// Journal makes the subscriber deliver through the journal, and begin it if it is not open.
 	Journal bool `json:"journal,omitempty"`
+	// Level says what may be written. ReadGrant derives it for the grants of earlier releases.
+	Level feature.Level `json:"level,omitempty"`
+	// History is the name of the outbox's history, if it has one.
+	History lineage.Name `json:"history,omitempty"`
+}
+
+// SetLevel sets Level. From feature.Journal on it calls RequireJournal, for subscribers that know no levels.
+func (g *Grant) SetLevel(level feature.Level) {
+	if g.Level = level; level >= feature.Journal {
+		g.RequireJournal()
+	}
 }
 
 // RequireJournal sets Journal, and locks out subscribers that would ignore it.
@@ -106,6 +119,13 @@ func ReadGrant(dir string) (*Grant, error) {
 	if g.Format != grantFormat && g.Format != grantFormatJournal {
 		return nil, fmt.Errorf("subscriber: %s: format %d; this build reads up to %d", path, g.Format, grantFormatJournal)
 	}
+	if g.Level > feature.Newest {
+		return nil, fmt.Errorf("subscriber: %s: level %d; this build knows up to %d: upgrade it", path, g.Level, feature.Newest)
+	}
+	if g.Journal {
+		g.Level = max(g.Level, feature.Journal)
+	}
+	g.Level, g.Journal = max(g.Level, feature.Direct), g.Level >= feature.Journal
 	return g, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -15,8 +16,8 @@ type Options struct {
 	// BatchRecords is the size at which a batch is sent, 1 to
 	// record.MaxBatchRecords. Default 100.
 	BatchRecords int
-	// Linger is how long a batch waits for more records while other batches are in flight. Default
-	// 10 ms.
+	// Linger is how long a batch waits for more records. Without a journal, it waits for the batches in flight instead.
+	// Default 10 ms.
 	Linger time.Duration
 	// Window is the maximum number of batches in flight to a shard. Default 8.
 	Window int
@@ -26,8 +27,7 @@ type Options struct {
 	// AckTimeout is how long a sender waits for an answer before it considers the leader hung and
 	// starts a new session. Default 5 s.
 	AckTimeout time.Duration
-	// RetryMin and RetryMax bound the pause after an error; it doubles, with
-	// jitter. Default 10 ms and 1 s.
+	// RetryMin and RetryMax bound the pause after an error; it doubles. Default 10 ms and 1 s.
 	RetryMin, RetryMax time.Duration
 }
 
@@ -147,38 +147,18 @@ func CursorNames(m *client.Map) []string {
 }
 
 // Epoch returns the epoch of a session of an incarnation.
-func Epoch(incarnation uint64, session uint32) uint64 { return incarnation<<32 | uint64(session) }
+func Epoch(incarnation uint64, session uint32) uint64 { return journal.Epoch(incarnation, session) }
 
 // RestoreEpoch returns the epoch with which a restore opens streams. An exchange of the same
 // incarnation can take them over afterwards, because its tenures start at 1.
 func RestoreEpoch(incarnation uint64) uint64 { return Epoch(incarnation, 1) }
 
-// incarnationsPassed is how many incarnations an exchange skips after a restore. The backup
-// only has the incarnation of its last order; later ones may have handed out ids too.
-const incarnationsPassed = 100
-
 // Restored reports whether an epoch was set by a restore, so that no exchange has opened the stream since.
-func Restored(epoch uint64) bool {
-	session := uint32(epoch)
-	return session != 0 && tenureOf(session) == 0
-}
+func Restored(epoch uint64) bool { return journal.Restored(epoch) }
 
 // LastIncarnation returns the highest incarnation that may have been used before a stream got this
 // epoch.
-func LastIncarnation(epoch uint64) uint64 {
-	if Restored(epoch) {
-		return IncarnationOf(epoch) + incarnationsPassed
-	}
-	return IncarnationOf(epoch)
-}
-
-// tenureBits is the number of low bits of a session number that count sessions within a tenure.
-const tenureBits = 16
-
-// firstSession and lastSession bound the sessions of a tenure.
-func firstSession(tenure uint32) uint32 { return tenure << tenureBits }
-func lastSession(tenure uint32) uint32  { return tenure<<tenureBits | (1<<tenureBits - 1) }
-func tenureOf(session uint32) uint32    { return session >> tenureBits }
+func LastIncarnation(epoch uint64) uint64 { return journal.LastIncarnation(epoch) }
 
 // IncarnationOf returns the incarnation that an epoch belongs to.
-func IncarnationOf(epoch uint64) uint64 { return epoch >> 32 }
+func IncarnationOf(epoch uint64) uint64 { return journal.IncarnationOf(epoch) }

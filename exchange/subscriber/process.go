@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,6 +40,9 @@ type ProcessConfig struct {
 	Shards *client.Map
 	// Storage reaches the shards; see FromClient.
 	Storage Storage
+	// Client reaches the journal. By default it is the client of FromClient, if Storage comes from there or wraps that,
+	// and otherwise a new one without TLS, for the addresses of Storage's map.
+	Client  *client.Client
 	Options Options
 	// Hold is the outbox's subscriber lock, if the caller has taken it already. The Process then serves only this
 	// outbox: if it cannot be opened, Run fails instead of waiting for another.
@@ -200,11 +205,17 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 		OutboxDir: p.config.OutboxDir, Incarnation: grant.Incarnation, Shards: p.config.Storage.Shards(), Storage: p.config.Storage,
 		Options: p.config.Options, Known: grant.Known, Lost: p.config.Lost, Log: p.config.Log,
 	}
-	var remote *client.Client
-	if grant.Journal {
-		if remote = clientBehind(ctx, c.Storage); remote == nil {
-			return errors.New("subscriber: the exchange has a journal, which only a Storage from FromClient reaches, or one that wraps it")
+	remote := p.lentClient(c.Shards)
+	if remote == nil && grant.Journal {
+		own, release, err := p.ownClient(ctx, c.Shards)
+		if err != nil {
+			return err
 		}
+		defer release()
+		remote = own
+	}
+	if remote != nil && p.config.Tracker == nil { // an exchange pins its own client
+		remote.Expect(grant.History)
 	}
 	s, socket, err := p.open(c, grant.Journal)
 	switch {
@@ -232,11 +243,7 @@ func (p *Process) deliver(ctx context.Context, grant *Grant) error {
 			socket.Broadcast(p.recheck)
 		}
 	})
-	if grant.Journal {
-		err = s.runJournal(ctx, remote)
-	} else {
-		err = s.Run(ctx)
-	}
+	err = s.run(ctx, grant, remote)
 	id, unknown := outbox.Identify(p.config.OutboxDir)
 	cause := context.Cause(ctx)
 	switch {
@@ -281,13 +288,14 @@ var (
 	errGrantVoid  = errors.New("the exchange has started again")
 	errNextTenure = errors.New("the session numbers are used up")
 	errNewShard   = errors.New("the shards have changed")
-	errJournal    = errors.New("the journal begins")
+	errRegranted  = errors.New("the level or the history's name has changed")
 )
 
-// watch stops delivery when the grant expires or asks for the journal, or a shard is added or removed. Delivery then
-// restarts with a sender for each shard.
+// watch stops delivery when the grant expires or changes its level or name, or a shard is added or removed. Delivery
+// then restarts with a sender for each shard.
 func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket, shards *client.Map, cancel context.CancelCauseFunc) {
 	var changed <-chan struct{}
+	var read os.FileInfo
 	for ; ctx.Err() == nil; sleep.Until(ctx, changed) {
 		changed = p.changes.Next()
 		if now := p.config.Storage.Shards(); !slices.Equal(CursorNames(now), CursorNames(shards)) {
@@ -300,11 +308,17 @@ func (p *Process) watch(ctx context.Context, grant *Grant, socket *wakeup.Socket
 			cancel(errGrantVoid)
 			return
 		}
-		if !grant.Journal {
-			if now, err := ReadGrant(p.config.OutboxDir); err == nil && now.Journal {
-				cancel(errJournal)
-				return
-			}
+		info, err := os.Stat(filepath.Join(p.config.OutboxDir, grantName))
+		if err != nil || os.SameFile(info, read) && info.ModTime().Equal(read.ModTime()) && info.Size() == read.Size() { // a grant may be large
+			continue
+		}
+		now, err := ReadGrant(p.config.OutboxDir)
+		if err != nil {
+			continue
+		}
+		if read = info; now.Level != grant.Level || now.History != grant.History {
+			cancel(errRegranted)
+			return
 		}
 	}
 }

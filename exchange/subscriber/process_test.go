@@ -22,6 +22,8 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox/dirwatch"
 	"github.com/countinghouse/countinghouse/exchange/outbox/files"
 	"github.com/countinghouse/countinghouse/exchange/outbox/wakeup"
+	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/journal/direct"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -398,8 +400,14 @@ func TestTheNextTerm(t *testing.T) {
 			t.Errorf("epoch %#x", e)
 		}
 	})
-	l := &sender{begun: true, session: lastSession(5) + 1, last: lastSession(5)}
-	if err := l.runSession(t.Context()); !errors.Is(err, ErrSessions) {
+	shard := direct.Adapter{Storage: directStorage{newFake(t, testMap())}}.Streams(&journal.Config{Incarnation: 1}, "s2", 0, func(int, int) {})
+	for range 1 << tenureBits {
+		if _, err := shard.Open(t.Context(), nil); err != nil {
+			t.Fatal(err)
+		}
+		shard.Close()
+	}
+	if _, err := shard.Open(t.Context(), nil); !errors.Is(err, ErrSessions) {
 		t.Errorf("beyond its tenure a sender ended with %v", err)
 	}
 	r.compare()

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 )
 
 // State is what a sender does.
@@ -23,15 +25,18 @@ const (
 	StateMissing
 	StateFailed
 	StateExternal // the sender runs in another process
+	StateForeign  // the shard belongs to another history; the sender waits for the right one
 )
 
-var stateNames = [...]string{"starting", "running", "retrying", "stopped", "fenced", "diverged", "missing", "failed", "external"}
+var stateNames = [...]string{"starting", "running", "retrying", "stopped", "fenced", "diverged", "missing", "failed", "external", "foreign"}
 
 // String returns the state's name in lower case.
 func (s State) String() string { return stateNames[s] }
 
 func stateOf(err error) State {
 	switch {
+	case errors.Is(err, lineage.ErrForeign):
+		return StateForeign
 	case errors.Is(err, ErrFenced), errors.Is(err, ErrSuperseded):
 		return StateFenced
 	case errors.Is(err, ErrDiverged):

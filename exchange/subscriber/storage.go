@@ -1,14 +1,24 @@
 package subscriber
 
 import (
+	"cmp"
 	"context"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"weak"
 
+	"github.com/countinghouse/countinghouse/internal/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // Storage is the part of the storage client that senders use. Senders call it
 // concurrently.
+//
+// Behind a journal, every record passes through Append once, packed in a batch of record.JournalStream. A Process makes
+// the other calls, for which Storage has no methods, with a client; see ProcessConfig.Client.
 type Storage interface {
 	// Shards returns the current shard map. Until there is a journal, shards and streams with records are only added.
 	Shards() *client.Map
@@ -29,38 +39,66 @@ type Stream interface {
 	Close()
 }
 
+// directStorage is a Storage as package direct takes it.
+type directStorage struct{ Storage }
+
+func (s directStorage) Append(ctx context.Context, shard string) (direct.Stream, error) {
+	return s.Storage.Append(ctx, shard)
+}
+
 // FromClient returns the Storage that c reaches.
-func FromClient(c *client.Client) Storage { return clientStorage{c} }
+func FromClient(c *client.Client) Storage { return &clientStorage{Client: direct.Client{Client: c}} }
 
-type clientStorage struct{ c *client.Client }
-
-func (s clientStorage) Shards() *client.Map { return s.c.Map() }
-
-func (s clientStorage) OpenStreams(ctx context.Context, syms []record.Symbol, epoch uint64) ([]client.OpenResult, error) {
-	return s.c.OpenStreams(ctx, syms, epoch)
+type clientStorage struct {
+	direct.Client
+	last atomic.Pointer[clientMap]
 }
 
-func (s clientStorage) Append(ctx context.Context, shard string) (Stream, error) {
-	a, err := s.c.Append(ctx, shard)
+func (s *clientStorage) Append(ctx context.Context, shard string) (Stream, error) {
+	return s.Client.Append(ctx, shard)
+}
+
+// clientMap is a shard map that FromClient has handed out.
+type clientMap struct {
+	copy, original *client.Map
+}
+
+// clients has the client of each such map while the map lives. Storage cannot get a method that returns the client,
+// because callers implement it. But a wrapper passes the map on, and so keeps the client's certificates.
+var clients sync.Map // from weak.Pointer[client.Map] to *client.Client
+
+func (s *clientStorage) Shards() *client.Map {
+	m, now := s.last.Load(), s.Map()
+	if m == nil || m.original != now {
+		m = &clientMap{new(*now), now} // several clients may share the original
+		key := weak.Make(m.copy)
+		clients.Store(key, s.Client.Client)
+		runtime.AddCleanup(m.copy, clients.Delete, any(key))
+		s.last.Store(m)
+	}
+	return m.copy
+}
+
+// lentClient returns the caller's client, or nil.
+func (p *Process) lentClient(m *client.Map) *client.Client {
+	found, _ := clients.Load(weak.Make(m))
+	c, _ := found.(*client.Client)
+	return cmp.Or(p.config.Client, c)
+}
+
+// ownClient returns a client that follows the Storage's map, and a function that closes it.
+func (p *Process) ownClient(ctx context.Context, m *client.Map) (*client.Client, func(), error) {
+	c, err := client.New(m, client.Options{LookAhead: true})
 	if err != nil {
-		return nil, err // not a nil *Appender in an interface
+		return nil, nil, err
 	}
-	return a, nil
-}
-
-func (s clientStorage) Held(ctx context.Context, shard string) (map[record.Symbol]uint64, error) {
-	if found, asked := ctx.Value(clientKey{}).(**client.Client); asked {
-		*found = s.c
-		return nil, context.Canceled
-	}
-	return heldBy(ctx, s.c, shard)
-}
-
-type clientKey struct{}
-
-// clientBehind returns the client of a Storage from FromClient, or nil. A new method of Storage would break callers'
-// wrappers, so the question goes through Held, which they pass on.
-func clientBehind(ctx context.Context, s Storage) (found *client.Client) {
-	_, _ = s.Held(context.WithValue(ctx, clientKey{}, &found), s.Shards().Shards[0].Name) // found is the answer
-	return found
+	p.config.Log.Info("the journal is reached at the addresses of the Storage's map, without TLS; ProcessConfig.Client changes that")
+	ctx, stop := context.WithCancel(ctx)
+	var following sync.WaitGroup
+	following.Go(func() {
+		for sleep.For(ctx, p.recheck) {
+			c.Adopt(ctx, p.config.Storage.Shards())
+		}
+	})
+	return c, func() { stop(); following.Wait(); c.Close() }, nil
 }

@@ -1,15 +1,18 @@
 package subscriber
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"log/slog"
 	"sync"
-	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/journal/direct"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // Subscriber holds a sender for each shard. Its methods are safe for concurrent use; call Run
@@ -18,6 +21,8 @@ type Subscriber struct {
 	config  Config
 	senders []*sender
 	former  []*outbox.Reader // see openFormer
+	moved   func()           // see connect
+	grown   func() <-chan struct{}
 	// onStop, if set, is called once for each sender that stops for good, from the sender's goroutine.
 	onStop   func(shard string, err error)
 	reported sync.Once
@@ -29,7 +34,8 @@ func New(c Config) (*Subscriber, error) {
 	if err := c.complete(); err != nil {
 		return nil, err
 	}
-	s := &Subscriber{config: c}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	s := &Subscriber{config: c, moved: func() {}, grown: func() <-chan struct{} { return nil }}
 	for i := range c.Shards.Shards {
 		if err := s.addSender(i); err != nil {
 			return nil, errors.Join(err, s.closeReaders())
@@ -44,19 +50,7 @@ func (s *Subscriber) addSender(i int) error {
 	if err != nil {
 		return fmt.Errorf("subscriber: shard %s: %w", shard.Name, err)
 	}
-	o := s.config.Options
-	sd := &sender{
-		shard: shard.Name, incarnation: s.config.Incarnation, options: o, storage: s.config.Storage,
-		ahead: s.config.Ahead, moved: func() {}, reader: reader, streams: map[record.Symbol]*stream{}, foreign: map[record.Symbol]bool{},
-		batcher: batcher{size: o.BatchRecords, linger: o.Linger},
-		last:    math.MaxUint32, through: math.MaxUint64,
-		known: s.config.Known,
-		log:   s.config.Log, held: make(chan map[record.Symbol]uint64, 1), lookAt: time.Now().Add(o.AckTimeout),
-	}
-	for _, name := range shard.Instruments {
-		sym := record.MustSymbol(name)
-		sd.streams[sym] = &stream{sym: sym}
-	}
+	sd := &sender{shard: shard.Name, reader: reader}
 	sd.cursor.raise(reader.Cursor())
 	s.senders = append(s.senders, sd)
 	return nil
@@ -65,9 +59,7 @@ func (s *Subscriber) addSender(i int) error {
 // connect has the senders call moved whenever a cursor has moved, and lets idle ones wait instead of polling. grown
 // returns a channel that is closed at the next record or sooner. Call connect before Run.
 func (s *Subscriber) connect(moved func(), grown func() <-chan struct{}) {
-	for _, sd := range s.senders {
-		sd.moved, sd.grown = moved, grown
-	}
+	s.moved, s.grown = moved, grown
 }
 
 // report stores the error of the first sender that stops. It writes the note to every cursor, because the exchange may
@@ -84,18 +76,48 @@ func (s *Subscriber) report(openCount uint64, err error) {
 // the others; Run returns their errors, joined, when all have ended. What was
 // not acknowledged by then stays in the outbox for the next Subscriber.
 func (s *Subscriber) Run(ctx context.Context) error {
-	errs := make([]error, len(s.senders))
-	var wg sync.WaitGroup
-	for i, sd := range s.senders {
-		wg.Go(func() {
-			errs[i] = sd.run(ctx)
-			if errs[i] != nil && s.onStop != nil {
-				s.onStop(sd.shard, errs[i])
-			}
-		})
+	return s.run(ctx, &Grant{Level: feature.Direct}, nil)
+}
+
+// run delivers at a grant's level. c reaches the journal.
+func (s *Subscriber) run(ctx context.Context, grant *Grant, c *client.Client) error {
+	o, storage := s.config.Options, directStorage{s.config.Storage}
+	watch := &observer{Subscriber: s, byShard: make(map[string]*sender)}
+	for _, sd := range s.senders {
+		watch.byShard[sd.shard] = sd
 	}
-	wg.Wait()
-	return errors.Join(append(errs, s.closeReaders())...)
+	p := &journal.Pipeline{
+		Config: &journal.Config{
+			Direct: direct.Adapter{Storage: storage, OpenTimeout: o.OpenTimeout, AckTimeout: o.AckTimeout},
+			Level:  grant.Level, History: grant.History, Incarnation: s.config.Incarnation, Log: s.config.Log,
+			BatchRecords: o.BatchRecords, Linger: o.Linger, Window: o.Window, CheckEvery: o.AckTimeout, RetryMin: o.RetryMin, RetryMax: o.RetryMax,
+		},
+		Shards: journal.ShardNames(s.config.Shards), Ahead: s.config.Ahead, Observer: watch, Known: func() Known { return s.config.Known },
+		Cursor: func(shard string) journal.Outbox {
+			sd := watch.byShard[shard]
+			sd.own = s.position([]*sender{sd}, sd.reader)
+			sd.own.noteOldest()
+			return sd.own
+		},
+	}
+	if grant.Level > feature.Direct {
+		watch.whole = s.position(s.senders, s.readers()...)
+		p.Outbox, p.Known = watch.whole, s.checkpointed
+		p.Storage = journal.Remote{Client: c, SearchTimeout: o.OpenTimeout, AnswerTimeout: o.AckTimeout, Appender: storage.Append}
+	}
+	err := p.Run(ctx)
+	for _, sd := range s.senders {
+		sd.stop(StateStopped, ErrStopped)
+	}
+	return errors.Join(err, s.closeReaders())
+}
+
+// checkpointed returns the streams' ends at the newest checkpoint.
+func (s *Subscriber) checkpointed() Known {
+	if g, err := ReadGrant(s.config.OutboxDir); err == nil { // the exchange renews it before it trims the journal
+		return g.Known
+	}
+	return s.config.Known
 }
 
 // closeReaders releases the cursors; they stay where they are.

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/internal/journal/direct"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -181,11 +182,6 @@ func TestEverythingArrivesOnceInOrderUnderMischief(t *testing.T) {
 		if err := stop(); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
-		for _, l := range s.senders {
-			if n := len(l.batcher.free); n > len(l.streams)+r.options.Window {
-				t.Errorf("seed %d: %d buffers kept", seed, n)
-			}
-		}
 		if t.Failed() || seed == 0 {
 			t.Logf("seed %d: mischief %v", seed, r.fake.mischief)
 		}
@@ -276,11 +272,6 @@ func TestStorageAwayForLong(t *testing.T) {
 	r.compare()
 	if err := stop(); err != nil {
 		t.Fatal(err)
-	}
-	for _, l := range s.senders {
-		if n := len(l.batcher.free); n > len(l.streams)+r.options.Window {
-			t.Errorf("%d buffers after a long backlog", n)
-		}
 	}
 }
 
@@ -837,7 +828,7 @@ func TestManyStreamsTakeLongToOpen(t *testing.T) {
 // A stream that a restore has opened counts as lost, even with all its records. So the sender opens it
 // again, which fences earlier exchanges.
 func TestRestoredStreamsAreOpenedAgain(t *testing.T) {
-	held, err := heldIn([]*storagepb.InstrumentStats{
+	held, err := direct.HeldIn([]*storagepb.InstrumentStats{
 		{Instrument: "A", LastSeq: 3, Epoch: Epoch(2, firstSession(1))}, {Instrument: "B", LastSeq: 4, Epoch: RestoreEpoch(2)},
 	})
 	if err != nil || len(held) != 1 || held[record.MustSymbol("A")] != 3 {

@@ -222,6 +222,9 @@ func (d *delivery) sendRuns() error {
 	for i, s := range d.filled {
 		runs[i] = s.run
 	}
+	if len(runs) > 0 && runs[0][0].GlobalSeq-1 > d.stored { // other shards' records do not wait for this one
+		d.moved(Progress{Through: runs[0][0].GlobalSeq - 1, Records: d.records})
+	}
 	return d.direct.Store(runs)
 }
 

@@ -59,10 +59,15 @@ func (c *Config) Establish(ctx context.Context, e Establishment) error {
 	if x.state, err = c.Storage.State(ctx); err != nil {
 		return err
 	}
-	if err := c.checkName(x.state); err != nil || x.state.IsOpen() && !e.Seal {
-		return cmp.Or(err, c.CheckEpoch(x.state.Epoch))
+	x.name = c.History
+	if found := x.state.Identity.Name(); x.name == "" || e.Settle != nil && found.Continues(x.name) && x.state.Incarnation() == c.Incarnation {
+		x.name = found // an earlier attempt may have stamped its branch
+	} else if err := c.checkName(x.state); err != nil {
+		return err
 	}
-	x.name = cmp.Or(c.History, x.state.Identity.Name())
+	if x.state.IsOpen() && !e.Seal {
+		return c.CheckEpoch(x.state.Epoch)
+	}
 	return inTurn(ctx, x.check, x.fenceJournal, x.admit, x.salvage, x.fenceStreams, x.fill, x.settle, x.mark, x.stampAll, x.begin)
 }
 
@@ -135,14 +140,21 @@ func (x *establishing) check(ctx context.Context) error {
 			return d.contradicts(x.name, err)
 		}
 	}
-	return nil
+	if w.journal != nil || x.state.Start == x.state.End {
+		return nil
+	}
+	return x.search(ctx, x.state.End-1, x.state.End, func(r *record.Record) error {
+		if own, has := x.Outbox.At(r.GlobalSeq); has && *own != *r {
+			return x.shards[0].contradicts(x.name, Differ(x.shards[0].shard, r, own))
+		}
+		return errEnough
+	})
 }
 
 // isBranching reports whether a shard's name may be what an interrupted start has left. That start has named some
 // shards after a new branch, but not the journal's, so the branch has no records of its own yet.
 func (x *establishing) isBranching(shard lineage.Name) bool {
-	journal := x.state.Identity.Name()
-	return x.Settle != nil && !x.state.IsOpen() && shard.Continues(journal) && shard != x.name
+	return x.Settle != nil && !x.state.IsOpen() && shard.Continues(x.name) && shard != x.name
 }
 
 func (x *establishing) ahead() uint64 {

@@ -151,7 +151,7 @@ func (r Remote) Name(ctx context.Context, shard string, req *storagepb.NameReque
 func (r Remote) RecordAt(ctx context.Context, instrument record.Symbol, seq uint64) (found record.Record, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.SearchTimeout)
 	defer cancel()
-	err = r.Client.Scan(ctx, instrument, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
+	err = r.Client.Scan(client.Proving(ctx), instrument, client.Range{FromSeq: seq, ToSeq: seq}, client.Replica{}, func(rs []record.Record) error {
 		found = rs[0]
 		return nil
 	})

@@ -78,7 +78,8 @@ var allowed = map[string][]string{
 	"storagenode/internal/boltlog":   {"record", "storagenode/datadir", "storagenode/durable", "storagenode/raftlog", "storagenode/statemachine", "storagenode/wal"},
 	"exchange/internal/firstrelease": {"record", "exchange/account", "exchange/order", "exchange/snapshot"},
 	"internal/journal/frame":         {"record"},
-	"internal/journal":               {"storagenode/rpcerr", "internal/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
+	"internal/journal/direct":        {"internal/journal", "internal/placement", "internal/task", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"internal/journal":               {"internal/task", "storagenode/rpcerr", "internal/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/move/pull":             {"record", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/move":                  {"record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/sim":                   {"internal/journal", "internal/journal/frame", "internal/pairrules", "record", "storagenode/client", "storagenode/storagepb"},
@@ -131,7 +132,7 @@ var allowed = map[string][]string{
 	"exchange/streams":   {"internal/history", "record", "exchange/rebuild", "storagenode/client"},
 	"internal/history":   {"internal/history/", "internal/task", "record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"exchange/subscriber": {
-		"internal/journal", "internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+		"internal/journal", "internal/journal/direct", "internal/task", "internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"exchange/held":   {"internal/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
 	"exchange":        {"internal/placement", "internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
