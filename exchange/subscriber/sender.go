@@ -2,12 +2,9 @@ package subscriber
 
 import (
 	"cmp"
-	"errors"
-	"strings"
 	"sync/atomic"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/journal"
 )
 
@@ -36,7 +33,6 @@ type observer struct {
 	*Subscriber
 	byShard map[string]*sender
 	whole   *position // nil without a journal
-	foreign string    // the last such error of the journal that was logged
 }
 
 func (o *observer) Report(shard string, err error) {
@@ -64,17 +60,6 @@ func (o *observer) reportJournal(err error) {
 		}
 	}
 	o.whole.noteOldest()
-	var foreign *lineage.ForeignError
-	if !errors.As(err, &foreign) {
-		return
-	}
-	if sd := o.byShard[strings.TrimPrefix(foreign.Part, "shard ")]; sd != nil { // no sender runs during a repair
-		sd.state.Store(int32(StateForeign))
-	}
-	if o.foreign != foreign.Error() {
-		o.foreign = foreign.Error()
-		o.config.Log.Error("no record becomes durable", "error", err)
-	}
 }
 
 func (o *observer) Moved(shard string, p journal.Progress) {

@@ -68,13 +68,32 @@ func (c *Config) Establish(ctx context.Context, e Establishment) error {
 	if x.state.IsOpen() && !e.Seal {
 		return c.CheckEpoch(x.state.Epoch)
 	}
-	return inTurn(ctx, x.check, x.fenceJournal, x.admit, x.salvage, x.fenceStreams, x.fill, x.settle, x.mark, x.stampAll, x.begin)
+	return inTurn(ctx, x.vet, x.check, x.fenceJournal, x.admit, x.salvage, x.fenceStreams, x.fill, x.settle, x.mark, x.stampAll, x.begin)
 }
 
 func inTurn(ctx context.Context, steps ...func(context.Context) error) error {
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// shardError says which shard keeps Establish from going on.
+type shardError struct {
+	error
+	shard string
+}
+
+func (e shardError) Unwrap() error { return e.error }
+
+func ofShard(shard string, err error) error { return shardError{err, shard} }
+
+func each(shards []*delivery, do func(*delivery) error) error {
+	for _, d := range shards {
+		if err := do(d); err != nil {
+			return ofShard(d.shard, err)
 		}
 	}
 	return nil
@@ -102,8 +121,8 @@ func (x *establishing) moved(Progress) {
 	}
 }
 
-// check only reads. It fails unless journal, shards and outbox are one history that this exchange may continue.
-func (x *establishing) check(ctx context.Context) error {
+// vet only reads. It fails unless journal, shards and outbox are of one history.
+func (x *establishing) vet(ctx context.Context) error {
 	w := witnesses{name: x.name, kept: x.Outbox, known: x.Known, replays: x.Settle != nil && !x.state.Identity.GetAllNamed()}
 	if x.name == "" || x.state.Identity.Name() != "" { // otherwise the journal itself is in doubt
 		w.journal = x.state
@@ -111,7 +130,7 @@ func (x *establishing) check(ctx context.Context) error {
 	for _, shard := range x.Shards {
 		d, err := x.connect(ctx, shard)
 		if err != nil {
-			return err
+			return ofShard(shard, err)
 		}
 		x.moved(Progress{})
 		if d.moved, x.shards = x.moved, append(x.shards, d); shard == x.Storage.Owner(accountStream) {
@@ -121,9 +140,23 @@ func (x *establishing) check(ctx context.Context) error {
 			continue
 		}
 		if err := d.vet(ctx, w); err != nil {
-			return err
+			return ofShard(shard, err)
 		}
 	}
+	if w.journal != nil || x.state.Start == x.state.End {
+		return nil
+	}
+	return x.search(ctx, x.state.End-1, x.state.End, func(r *record.Record) error {
+		d := x.shards[0]
+		if own, has := x.Outbox.At(r.GlobalSeq); has && *own != *r {
+			return ofShard(d.shard, d.contradicts(x.name, Differ(d.shard, r, own)))
+		}
+		return errEnough
+	})
+}
+
+// check only reads. It fails unless this exchange may continue the history, and has the records that the shards lack.
+func (x *establishing) check(context.Context) error {
 	epoch, final := x.state.Epoch, x.state.End
 	for _, d := range x.shards {
 		epoch, final = max(epoch, d.position.Epoch), max(final, d.newest.GlobalSeq, d.read)
@@ -135,19 +168,12 @@ func (x *establishing) check(ctx context.Context) error {
 		return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or "+AdviceAcceptLoss,
 			ErrDiverged, published+1, final)
 	}
-	for _, d := range x.shards {
-		if err := d.compare(x.Outbox, x.ahead()); err != nil {
-			return d.contradicts(x.name, err)
+	return each(x.shards, func(d *delivery) error {
+		err := d.contradicts(x.name, d.compare(x.Outbox, x.ahead()))
+		if err == nil && d.read >= x.state.End { // there is nothing to salvage
+			_, err = d.checkKept(x.Outbox, x.Known)
 		}
-	}
-	if w.journal != nil || x.state.Start == x.state.End {
-		return nil
-	}
-	return x.search(ctx, x.state.End-1, x.state.End, func(r *record.Record) error {
-		if own, has := x.Outbox.At(r.GlobalSeq); has && *own != *r {
-			return x.shards[0].contradicts(x.name, Differ(x.shards[0].shard, r, own))
-		}
-		return errEnough
+		return err
 	})
 }
 
@@ -165,7 +191,7 @@ func (x *establishing) ahead() uint64 {
 }
 
 func (x *establishing) fenceJournal(ctx context.Context) (err error) {
-	x.epoch = x.NextTenure(x.state.Epoch)
+	x.epoch = max(x.state.Epoch+1, x.NextTenure(0)) // a tenure for each attempt would run out within a day
 	if x.frames, err = x.open(ctx, x.epoch, x.state); err != nil || !x.state.IsOpen() {
 		return err
 	}
@@ -184,25 +210,25 @@ func (x *establishing) writeTip() error {
 
 // admit names the unnamed shards that have passed the check, because they may refuse a named caller.
 func (x *establishing) admit(ctx context.Context) error {
-	for _, d := range x.shards {
-		if x.Level >= feature.Named && d.name == "" && d.proven {
-			if err := d.stamp(ctx, x.name, false); err != nil {
-				return err
-			}
+	return each(x.shards, func(d *delivery) error {
+		if x.Level < feature.Named || d.name != "" || !d.proven {
+			return nil
 		}
-	}
-	return nil
+		return d.stamp(ctx, x.name, false)
+	})
 }
 
-// salvage gives the shards what only the sealed journal has. fill finds what they lack from before its start.
+// salvage gives the shards what only the sealed journal has. If the outbox lacks the rest, it fails before any stream is
+// fenced, so that a restore can bring the records.
 func (x *establishing) salvage(ctx context.Context) error {
-	for _, d := range x.shards {
-		if err := d.salvage(ctx, x.state); err != nil && !errors.Is(err, ErrMissing) {
-			return err
+	return each(x.shards, func(d *delivery) error {
+		d.acked = make(map[record.Symbol]uint64)
+		err := d.salvage(ctx, x.state)
+		if d.filled, d.gathered, d.silent = nil, 0, false; err == nil || errors.Is(err, ErrMissing) {
+			_, err = d.checkKept(x.Outbox, x.Known)
 		}
-		d.filled, d.gathered, d.silent = nil, 0, false
-	}
-	return nil
+		return d.contradicts(x.name, err)
+	})
 }
 
 func (d *delivery) salvage(ctx context.Context, state *State) error {
@@ -247,13 +273,10 @@ func (x *establishing) fill(context.Context) error {
 		return nil
 	}
 	x.base = x.Outbox.Published()
-	for _, d := range x.fills {
+	return each(x.fills, func(d *delivery) error {
 		d.read = max(d.read, x.Outbox.Oldest())
-		if err := d.fill(x.Outbox, x.base); err != nil {
-			return err
-		}
-	}
-	return nil
+		return d.fill(x.Outbox, x.base)
+	})
 }
 
 func (x *establishing) settle(ctx context.Context) error {
@@ -275,13 +298,10 @@ func (x *establishing) mark(context.Context) error {
 			return d.isAhead(&d.newest, x.base)
 		}
 	}
-	for _, d := range x.shards {
+	return each(x.shards, func(d *delivery) error {
 		d.epoch, d.read = max(d.position.Epoch+1, x.epoch), x.base
-		if err := d.flush(); err != nil {
-			return err
-		}
-	}
-	return nil
+		return d.flush()
+	})
 }
 
 // stampAll names the shards. A history's first name goes to the journal's shard first, where only one name can win. A

@@ -29,21 +29,27 @@ func (d *delivery) resume(o Kept, knownThrough, ahead uint64) error {
 	if err := d.compare(o, ahead); err != nil {
 		return err
 	}
-	lacks := make(map[record.Symbol]Gap)
-	for sym, seq := range d.known {
-		if has := d.held[sym].Seq; has < seq && d.direct.Owner(sym) == d.shard {
-			lacks[sym], knownThrough = Gap{has + 1, seq}, 0
-		}
-	}
-	d.read = max(o.Oldest(), min(knownThrough, o.Published()))
-	first, err := CheckKept(o, d.shard, lacks)
-	if err == nil && first > 0 {
+	first, err := d.checkKept(o, d.known)
+	if first > 0 {
+		knownThrough = 0
 		d.log().Warn("the shard lacks records that were durable: they are delivered again", "shard", d.shard, "from", first)
 		if o, can := o.(interface{ Retain(after uint64) error }); can { // the shard may be away again before it has them
 			err = o.Retain(first - 1)
 		}
 	}
+	d.read = max(o.Oldest(), min(knownThrough, o.Published()))
 	return err
+}
+
+// checkKept is CheckKept for the known seqs that the shard has not reached.
+func (d *delivery) checkKept(o Kept, known map[record.Symbol]uint64) (first uint64, err error) {
+	lacks := make(map[record.Symbol]Gap)
+	for sym, seq := range known {
+		if has := max(d.held[sym].Seq, d.acked[sym]); has < seq && d.owner(sym, false) == d.shard {
+			lacks[sym] = Gap{has + 1, seq}
+		}
+	}
+	return CheckKept(o, d.shard, lacks)
 }
 
 // compare returns ErrDiverged if a stream ends with another record than the outbox has, or after its end.
@@ -140,7 +146,8 @@ func notKept(shard string, gaps map[record.Symbol]Gap) error {
 	if more := len(gaps) - gapsNamed; more > 0 {
 		names = append(names, fmt.Sprintf("and of %d more streams", more))
 	}
-	return fmt.Errorf("%w: shard %s has lost %d records that the outbox no longer has: %s: restore the shard's data; "+
+	return fmt.Errorf("%w: shard %s has lost %d records that the outbox no longer has: %s: restore the shard's data, "+
+		"from its volume or with \"countinghouse restore --shard %[2]s\"; "+
 		"only if no volume or lake has them, give up what followed: "+AdviceStartEmpty, ErrMissing, shard, total, strings.Join(names, ", "))
 }
 

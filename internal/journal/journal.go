@@ -177,7 +177,7 @@ func permanent(err error) bool {
 		slices.ContainsFunc([]error{ErrFenced, ErrSuperseded, ErrDiverged, ErrOutbox, ErrSessions, ErrNotOpen, ErrShort}, func(target error) bool { return errors.Is(err, target) })
 }
 
-// isFinal is permanent for records from the outbox. No journal has the missing ones, so nothing later can be durable.
+// isFinal is permanent at feature.Direct, where missing records stop the exchange.
 func isFinal(err error) bool { return permanent(err) || errors.Is(err, ErrMissing) }
 
 // errStale is for a journal from before the history got its present name. Establish decides whether it is this history's.

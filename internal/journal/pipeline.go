@@ -124,7 +124,13 @@ func (p *Pipeline) known() map[record.Symbol]uint64 {
 func (p *Pipeline) repair(ctx context.Context, cause error) error {
 	p.log().Warn("the journal begins once every shard has all records", "because", cause)
 	short := errors.Is(cause, ErrShort)
-	err := p.retry(ctx, p.report, isFinal, func(ctx context.Context) error {
+	report := func(err error) {
+		if of, is := errors.AsType[shardError](err); is {
+			p.Observer.Report(of.shard, err)
+		}
+		p.report(err)
+	}
+	err := p.Retry(ctx, report, func(ctx context.Context) error {
 		_, err := p.openState(ctx)
 		if err == nil && short { // at once, so that no successor continues it while a shard is away
 			err = p.Seal(ctx)
