@@ -133,7 +133,7 @@ func TestAStandbySplicesNoHistories(t *testing.T) {
 		t.Fatal(err)
 	}
 	up()
-	await("notices the loss", s.doubts.Load)
+	await("notices the loss", func() bool { return s.mirror.Lag().Lost })
 
 	active.AcceptLoss = true
 	want := rest(10)

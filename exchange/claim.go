@@ -50,7 +50,7 @@ func unlisted(changed []order.Instrument, find func(record.Symbol) (core.Instrum
 // claimAtStart takes the new instruments whose shards have no room for them out of c, and returns why. A shard that is
 // down stops no listing: its sender claims them later.
 func (r *recovery) claimAtStart(c *listing.Changes, l listing.Opening) (why error) {
-	if r.plan.route == byOutbox || !r.client.Map().HasPatterns() {
+	if !r.recovery.Fenced || !r.client.Map().HasPatterns() {
 		return nil
 	}
 	for shard, failed := range r.claim(unlisted(c.List, l.Instrument), claimWait) {

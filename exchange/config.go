@@ -16,13 +16,15 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/router"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // ErrConfig means that a Config cannot be used; the error names the field.
-var ErrConfig = errors.New("exchange configuration")
+var ErrConfig = succession.ErrConfig
 
 // Config configures an exchange. A zero field means its default, if it has one.
 type Config struct {
@@ -59,14 +61,14 @@ type Config struct {
 	SegmentRecords int
 	// Policy says what happens when the quota is used up. Default: Reject. Drop is for simulators, and rules out
 	// rebuild and restart: the first dropped record is noted in the state file, and the next start fails with
-	// ErrDropped.
+	// ErrDropped, as does every wait for durability from the first drop on.
 	Policy gateway.Policy
 	// HeadroomRecords is the part of the quota that orders leave free for cancels, account requests and control
 	// requests. Default 4096, or half of SegmentRecords if that is less; negative for none.
 	HeadroomRecords int
 
 	// ExternalSubscriber leaves the delivery of records to another process; see subscriber.Process. The exchange then
-	// writes to the shards only at its start: it opens their streams, and drains an outbox that is behind them.
+	// writes to the shards only at its start: it fences, and fills them if the journal is not open.
 	ExternalSubscriber bool
 	// Delivery tunes the subscriber.
 	Delivery subscriber.Options
@@ -82,6 +84,9 @@ type Config struct {
 	DeferJournal bool
 	// PartnerKnowsJournal, if set, returns an error unless the other exchange of a pair could take over a journal.
 	PartnerKnowsJournal func(context.Context) error
+	// PartnerLevel, if set, returns the highest feature level that the other exchange can follow. Package pair sets it. It
+	// wins over PartnerKnowsJournal.
+	PartnerLevel func(context.Context) (feature.Level, error)
 	// Client tunes the connections to the storage nodes.
 	Client client.Options
 	// FetchCheckpoint, if set, provides the other exchange's checkpoints. A standby asks it when it starts.

@@ -1,59 +1,48 @@
 package exchange
 
 import (
-	"errors"
+	"context"
 	"fmt"
-	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/sleep"
-)
-
-// Bounds of the pause between attempts to fence, for an exchange that started without the shards. The pause doubles,
-// with jitter.
-const (
-	fencePauseMin = 10 * time.Millisecond
-	fencePauseMax = time.Second
+	"github.com/countinghouse/countinghouse/internal/succession"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // startDelivery lets a subscriber, in this process or another, deliver the outbox's records once all earlier exchanges
 // are fenced.
-func (r *recovery) startDelivery() error {
-	last := r.lastIncarnation()
-	r.known.Incarnation, r.known.IDs = max(last, r.incarnation), max(r.known.IDs, r.incarnation)
-	if r.isTakeover() { // its outbox begins where the fenced streams end
-		r.known.NeedsShards = false
-	}
-	if err := r.known.Store(); err != nil {
-		return err
-	}
-	f, err := subscriber.NewTracker(subscriber.TrackerConfig{
-		Outbox: r.outbox, Shards: r.config.Shards, Lost: r.lost, OnStop: r.deliveryStopped, Log: r.config.Log,
+func (x *Exchange) startDelivery() (err error) {
+	x.delivery, err = subscriber.NewTracker(subscriber.TrackerConfig{
+		Outbox: x.outbox, Shards: x.config.Shards, Lost: x.lost, OnStop: x.deliveryStopped, Log: x.config.Log,
 	})
 	if err != nil {
 		return err
 	}
-	r.delivery = f
-	r.recovery.Drained = r.plan.route != byOutbox && f.Durable() >= r.outbox.Published() // before the grant lets a subscriber deliver
-	r.background.Go(func() { f.Run(r.alive) })
-	if r.incarnation == 0 {
-		x := r.Exchange // the goroutine must not keep the recovery alive
-		r.background.Go(func() { x.fenceLater(last) })
-	} else if err := r.grant(r.incarnation, r.plan.route == byJournal); err != nil {
+	x.recovery.Drained = x.recovery.Fenced && x.delivery.Durable() >= x.outbox.Published() // before a subscriber may deliver
+	x.background.Go(func() { x.delivery.Run(x.alive) })
+	if x.recovery.Fenced {
+		err = x.writer.Admit()
+	} else {
+		x.background.Go(func() {
+			if err := x.writer.FenceLater(x.alive, func(err error) { x.delivery.Delayed(err, x.files.waiting) }); err != nil {
+				x.delivery.Stopped(err)
+			}
+		})
+	}
+	if err != nil || x.config.ExternalSubscriber {
 		return err
 	}
-	if r.config.ExternalSubscriber {
-		return nil
-	}
-	return r.startSubscriber()
+	return x.startSubscriber()
 }
 
 // startSubscriber runs the subscriber as a goroutine.
 func (x *Exchange) startSubscriber() error {
 	p, err := subscriber.NewProcess(subscriber.ProcessConfig{
 		OutboxDir: x.config.OutboxDir, Shards: x.config.Shards, Storage: subscriber.FromClient(x.client),
-		Options: x.config.Delivery, Hold: x.hold, Lost: x.lost, Tracker: x.delivery, Waiting: x.delivery.Collector(), Log: x.config.Log,
+		Options: x.config.Delivery, Hold: x.files.hold, Lost: x.lost, Tracker: x.delivery, Waiting: x.delivery.Collector(), Log: x.config.Log,
 	})
 	if err != nil {
 		return err
@@ -67,69 +56,56 @@ func (x *Exchange) startSubscriber() error {
 	return nil
 }
 
-// grant lets a subscriber deliver.
-func (x *Exchange) grant(incarnation uint64, journal bool) error {
-	g := subscriber.NewGrant(x.config.Shards, x.outbox.OpenCount(), incarnation, x.checkpointed)
-	if journal {
-		g.RequireJournal()
-	}
-	if err := g.Write(x.config.OutboxDir); err != nil {
-		return err // fenceLater tries a higher incarnation, which Writes must not take for another exchange's
-	}
-	x.granted.Store(g)
-	x.incarnation.Store(incarnation)
-	return nil
+// grant passes a permit to the subscriber.
+func (x *Exchange) grant(p succession.Permit) error {
+	g := subscriber.NewGrant(x.config.Shards, x.outbox.OpenCount(), p.Incarnation, p.Known)
+	g.SetLevel(p.Level)
+	g.History, g.Journal = p.History, p.Journals()
+	return g.Write(x.config.OutboxDir)
 }
 
-// regrant changes the grant.
-func (x *Exchange) regrant(change func(*subscriber.Grant)) error {
-	x.granting.Lock()
-	defer x.granting.Unlock()
-	before := x.granted.Load()
-	if before == nil {
-		return fmt.Errorf("%w: they were not asked yet", ErrShards)
-	}
-	g := *before
-	if change(&g); g.Format == before.Format && g.Journal == before.Journal && g.Known.GlobalSeq == before.Known.GlobalSeq {
+// askEvery is how often an exchange that waits for storage asks again.
+const askEvery = 5 * time.Millisecond
+
+// awaitShards returns once every shard has its records up to a durable position. It also returns if giveUp says so.
+func (x *Exchange) awaitShards(ctx context.Context, through uint64, giveUp func(*storagepb.JournalState) bool) error {
+	if !x.UsesJournal() {
 		return nil
 	}
-	if err := g.Write(x.config.OutboxDir); err != nil {
-		return err
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reached := make(chan error, 1)
+	go func() { reached <- x.pollShards(ctx, through) }()
+	for {
+		select {
+		case err := <-reached:
+			return err
+		case <-x.failed:
+			return x.Err()
+		case <-time.After(progressEvery):
+			if state, err := x.client.Journal(ctx); err == nil && giveUp(state) {
+				return nil
+			}
+		}
 	}
-	x.granted.Store(&g)
+}
+
+func (x *Exchange) pollShards(ctx context.Context, through uint64) error {
+	for _, shard := range x.client.Map().Shards {
+		for x.client.Map().Shard(shard.Name) != nil {
+			if x.subscriber != nil {
+				if slices.ContainsFunc(x.subscriber.Senders(), func(s subscriber.Stats) bool {
+					return s.Shard == shard.Name && s.State == subscriber.StateRunning && s.Cursor >= through
+				}) {
+					break
+				}
+			} else if at, err := x.client.Position(ctx, shard.Name); err == nil && at.CompleteThrough >= through {
+				break
+			}
+			if !sleep.For(ctx, askEvery) {
+				return fmt.Errorf("shard %s lacks records up to %d, which the journal has: %w", shard.Name, through, ctx.Err())
+			}
+		}
+	}
 	return nil
-}
-
-// UsesJournal reports whether records go through the journal, or will once the subscriber has begun it.
-func (x *Exchange) UsesJournal() bool {
-	g := x.granted.Load()
-	return g != nil && g.Journal
-}
-
-// fenceLater fences all earlier exchanges after a start without the shards, and then lets a subscriber deliver. If
-// outbox and shards diverge, the exchange stops.
-func (x *Exchange) fenceLater(last uint64) {
-	loggedAt := time.Time{}
-	for pause := fencePauseMin; x.alive.Err() == nil; pause = min(2*pause, fencePauseMax) {
-		fenced, oldest, err := x.tryFence(x.alive, last)
-		if err == nil && x.config.Yield != nil { // the grant lets this exchange get a lease
-			err = x.config.Yield(x.alive, time.Now())
-		}
-		if err == nil {
-			err = x.grant(fenced.incarnation, fenced.wantsJournal)
-		}
-		x.delivery.Delayed(err, oldest)
-		switch {
-		case err == nil:
-			x.config.Log.Info("the shards are back, and all earlier exchanges are fenced", "incarnation", fenced.incarnation)
-			return
-		case errors.Is(err, ErrDiverged) || errors.Is(err, ErrOccupied):
-			x.delivery.Stopped(err)
-			return
-		case x.alive.Err() == nil && time.Since(loggedAt) >= x.config.StorageWait:
-			loggedAt = time.Now()
-			x.config.Log.Warn("nothing is delivered until the shards are back", "error", err)
-		}
-		sleep.For(x.alive, pause/2+rand.N(pause/2+1))
-	}
 }

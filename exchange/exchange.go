@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/hugepages"
 	"github.com/countinghouse/countinghouse/internal/presence"
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -33,12 +35,16 @@ var (
 	// shards beyond the point where they agree.
 	ErrDiverged = subscriber.ErrDiverged
 	// ErrShards means that shards which the start needs did not answer.
-	ErrShards = errors.New("the shards cannot be read")
+	ErrShards = succession.ErrShards
 	// ErrTerms means that an instrument's tick or tick value differs from its listing.
 	ErrTerms = listing.ErrTerms
 	// ErrDropped means that records were dropped under the policy Drop, so that
 	// nothing can be rebuilt from what is left.
-	ErrDropped = errors.New("records were dropped")
+	ErrDropped = succession.ErrDropped
+	// ErrNoCheckpoint means that records were trimmed from the shards, and no checkpoint covers them.
+	ErrNoCheckpoint = succession.ErrNoCheckpoint
+	// ErrOccupied means that a start would have fenced a live exchange or engine; see Config.MayDisplace.
+	ErrOccupied = presence.ErrOccupied
 	// ErrClosed means that the exchange was closed.
 	ErrClosed = errors.New("exchange is closed")
 )
@@ -49,30 +55,23 @@ type Exchange struct {
 	client     *client.Client
 	outbox     *outbox.Writer
 	delivery   *subscriber.Tracker // knows what is durable
-	hold       *subscriber.Hold    // nil with an external subscriber
 	subscriber *subscriber.Process // nil with an external subscriber
 	router     *router.Router
 	gateway    atomic.Pointer[gateway.Gateway]
 	recovery   Recovery
-	seat       seat
-	// incarnation is the one under which the streams were opened, or 0 before that.
-	incarnation atomic.Uint64
-	granting    sync.Mutex
-	granted     atomic.Pointer[subscriber.Grant] // nil before that too; replaced under granting
-	journalUse  atomic.Pointer[journalUse]
-	newestKnown atomic.Pointer[subscriber.Known] // the stream ends of the newest checkpoint
-	leaving     atomic.Bool                      // all is durable, and a successor may fence this exchange
+	files      *files
+	writer     *succession.Writer
+	leaving    atomic.Bool // all is durable, and a successor may fence this exchange
 
-	known        *statefile.State // owned by the recovery, then by keepState, then by Close
-	checkpoints  checkpoint.Dir
-	checkpointed subscriber.Known // the stream ends of the checkpoint that the start used; zero for none
-	saved        checkpoint.Newest
-	phases       phases.Scheduler
-	reloaded     atomic.Pointer[order.Set] // the instrument file as last read; nil before that
-	faultyFile   atomic.Bool               // see fileWatch
-	verifying    atomic.Bool
-	verified     atomic.Uint64 // global sequence number of the last verified checkpoint
-	mismatches   atomic.Uint64 // checkpoints that failed verification
+	known       *statefile.State // owned by the recovery, then by keepState, then by Close
+	checkpoints checkpoint.Dir
+	saved       *checkpoint.Newest
+	phases      phases.Scheduler
+	reloaded    atomic.Pointer[order.Set] // the instrument file as last read; nil before that
+	faultyFile  atomic.Bool               // see fileWatch
+	verifying   atomic.Bool
+	verified    atomic.Uint64 // global sequence number of the last verified checkpoint
+	mismatches  atomic.Uint64 // checkpoints that failed verification
 
 	alive      context.Context // for the background goroutines
 	end        context.CancelFunc
@@ -106,44 +105,6 @@ func Open(ctx context.Context, config Config) (*Exchange, error) {
 	return start(ctx, config, c, nil)
 }
 
-// start starts an exchange from the state of the stopped standby from or, if that is nil, from the newest checkpoint.
-// The exchange takes ownership of c.
-func start(ctx context.Context, config Config, c *client.Client, from *Standby) (*Exchange, error) {
-	var err error
-	x := &Exchange{config: config, client: c, failed: make(chan struct{})}
-	r := &recovery{Exchange: x, standby: from, plan: plan{origin: originOf(&config, from)}}
-	if from != nil {
-		r.base = from.rebuilt
-		x.checkpointed = subscriber.NewKnown(r.base.GlobalSeq(), r.base.LastSeqs())
-		x.saved.Copy(&from.saved)
-	}
-	x.checkpoints = sparseCheckpoints(config)
-	x.alive, x.end = context.WithCancel(context.Background())
-	if config.Follow != nil {
-		x.background.Go(func() { config.Follow(x.alive, c) })
-	}
-	if x.known, err = statefile.Load(config.OutboxDir, config.Shards.Cluster); err == nil {
-		err = whole(x.known, config.OutboxDir)
-	}
-	if err == nil {
-		x.seat.self = presence.Writer{Incarnation: x.known.IDs, Name: presence.Name(config.OutboxDir)}
-		err = r.run(ctx)
-	}
-	if errors.Is(err, outbox.ErrOptions) {
-		err = fmt.Errorf("%w: %w", ErrConfig, err)
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("exchange %s: %w", config.Shards.Cluster, err), x.release())
-	}
-	x.newestKnown.Store(&x.checkpointed)
-	x.background.Go(x.keepState)
-	x.background.Go(x.keepJournal)
-	x.background.Go(x.keepInstruments)
-	x.background.Go(func() { x.phases.Run(x.alive, x.router) })
-	x.background.Go(x.keepActivating)
-	return x, nil
-}
-
 // open starts accepting requests through router.
 func (x *Exchange) open(ex *core.Exchange, router *router.Router) error {
 	x.mu.Lock()
@@ -160,15 +121,8 @@ func (x *Exchange) open(ex *core.Exchange, router *router.Router) error {
 func (x *Exchange) release() error {
 	x.end()
 	x.background.Wait()
-	x.vacate()
-	var err error
-	if x.hold != nil {
-		err = x.hold.Close()
-	}
-	if x.outbox != nil {
-		err = errors.Join(err, x.outbox.Close())
-	}
-	return errors.Join(err, x.client.Close())
+	x.writer.Close(x.config.Lease == nil || x.router == nil) // an exchange of a pair that has traded keeps the place for its partner
+	return errors.Join(x.files.Close(), x.client.Close())
 }
 
 // Router accepts requests and queries from any number of goroutines. Callers must not use its Start and Close. Once the
@@ -212,22 +166,42 @@ func (x *Exchange) Backlog(due uint64) uint64 {
 }
 
 // WaitDurable blocks until every record up to globalSeq is in the journal, on the disks of a quorum. Without a journal,
-// the slowest shard decides. It fails with ctx's error, or with subscriber.ErrStopped if the exchange stops.
+// the slowest shard decides. It fails with ctx's error, with subscriber.ErrStopped if the exchange stops, or with ErrDropped.
 func (x *Exchange) WaitDurable(ctx context.Context, globalSeq uint64) error {
-	return x.delivery.WaitDurable(ctx, globalSeq)
+	if err := x.checkWhole(); err != nil {
+		return err
+	}
+	return cmp.Or(x.delivery.WaitDurable(ctx, globalSeq), x.checkWhole())
 }
 
 // OnDurable calls done once, when WaitDurable would return. done must not block. Each outstanding call takes memory, so
 // the caller must bound their number.
 func (x *Exchange) OnDurable(globalSeq uint64, done func(error)) {
-	x.delivery.OnDurable(globalSeq, done)
+	switch err := x.checkWhole(); {
+	case err != nil:
+		done(err)
+	case x.config.Policy == gateway.Drop:
+		x.delivery.OnDurable(globalSeq, func(err error) { done(cmp.Or(err, x.checkWhole())) })
+	default:
+		x.delivery.OnDurable(globalSeq, done)
+	}
+}
+
+var errNotWhole = fmt.Errorf("%w under the policy drop, so no restart can bring this state back", ErrDropped)
+
+// checkWhole returns an error once a record was dropped. From then on nothing is durable, even if it is stored.
+func (x *Exchange) checkWhole() error {
+	if x.lost() > 0 {
+		return errNotWhole
+	}
+	return nil
 }
 
 // WaitDrained returns when everything that is published at the time of the call
 // is on disk on a quorum of its shard.
 func (x *Exchange) WaitDrained(ctx context.Context) error {
 	published := x.Published()
-	if err := x.WaitDurable(ctx, published); err != nil {
+	if err := x.delivery.WaitDurable(ctx, published); err != nil {
 		return err
 	}
 	return x.awaitShards(ctx, published, func(s *storagepb.JournalState) bool { return s.Epoch == 0 && x.config.ExternalSubscriber })
@@ -266,9 +240,7 @@ func (x *Exchange) Err() error {
 // deliveryStopped stops the exchange because delivery has stopped for good. Further trading would fill the outbox
 // with records that can never be delivered.
 func (x *Exchange) deliveryStopped(err error) {
-	if errors.Is(err, subscriber.ErrMissing) {
-		err = fmt.Errorf("%w: %w", ErrDiverged, err)
-	}
+	err = succession.Diverged(err)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.cause != nil || x.leaving.Load() {
@@ -313,7 +285,7 @@ func (x *Exchange) close() (out Closed, err error) {
 	ex := x.router.Close()
 	ctx, cancel := context.WithTimeout(x.alive, x.config.CloseWait)
 	defer cancel()
-	stop := x.report(ctx, func() Progress {
+	stop := x.config.report(ctx, func() Progress {
 		return Progress{Phase: PhaseDrain, Done: x.stats().Cursor, Total: x.outbox.Published()}
 	})
 	out.Drained = x.delivery.WaitDrained(ctx) == nil
@@ -355,7 +327,9 @@ func (x *Exchange) leaveDurable(ctx context.Context) {
 		ctx, cancel = context.WithTimeout(ctx, pollEvery)
 		defer cancel()
 	}
-	succeeded := func(s *storagepb.JournalState) bool { return subscriber.IncarnationOf(s.Epoch) > x.incarnation.Load() }
+	succeeded := func(s *storagepb.JournalState) bool {
+		return subscriber.IncarnationOf(s.Epoch) > x.writer.Permit().Incarnation
+	}
 	if err := x.awaitShards(ctx, x.Published(), succeeded); err != nil && x.Err() == nil {
 		x.config.Log.Warn("all records are durable; the next exchange delivers the rest", "because", err)
 	}
@@ -417,7 +391,7 @@ func (x *Exchange) senders() []subscriber.Stats {
 const progressEvery = 100 * time.Millisecond
 
 // report periodically passes now() to Config.Progress, until stop is called or ctx ends.
-func (x *Exchange) report(ctx context.Context, now func() Progress) (stop func()) {
+func (c *Config) report(ctx context.Context, now func() Progress) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
@@ -425,7 +399,7 @@ func (x *Exchange) report(ctx context.Context, now func() Progress) (stop func()
 		tick := time.NewTicker(progressEvery)
 		defer tick.Stop()
 		for {
-			x.config.Progress(now())
+			c.Progress(now())
 			select {
 			case <-ctx.Done():
 				return

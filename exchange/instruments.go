@@ -23,7 +23,7 @@ func (r *recovery) list(l listing.Opening) error {
 	if r.config.outdated && (listed > 0 || r.config.hasAcceptedFile()) {
 		return nil
 	}
-	if r.isTakeover() && r.config.InstrumentFile != "" && listed > pageInstruments {
+	if r.takeover && r.config.InstrumentFile != "" && listed > pageInstruments {
 		return nil // keepInstruments compares a long list while trading goes on
 	}
 	c, err := listing.Difference(l, r.config.Instruments.Instruments, r.config.InstrumentFile != "")
@@ -49,7 +49,7 @@ func (r *recovery) list(l listing.Opening) error {
 }
 
 // keepsTerms reports whether the start goes on with the recorded terms if the wanted ones contradict them.
-func (r *recovery) keepsTerms() bool { return r.isTakeover() || r.config.hasAcceptedFile() }
+func (r *recovery) keepsTerms() bool { return r.takeover || r.config.hasAcceptedFile() }
 
 // passesSoon reports whether a change has failed for lack of a lease, or of room in the outbox.
 func passesSoon(err error) bool {
@@ -75,7 +75,7 @@ const listedBeforeJournalMax = 1024
 // limit takes the new instruments for which there is no room out of c, and returns why.
 func (x *Exchange) limit(c *listing.Changes, listed int, find func(record.Symbol) (core.InstrumentView, bool)) error {
 	most, remedy := x.config.readyRecords(), "a settlement writes a record for each at once, so use larger segments"
-	if most > listedBeforeJournalMax && !x.UsesJournal() && (!x.config.Init || x.granted.Load() != nil) {
+	if most > listedBeforeJournalMax && !x.pastRollback() {
 		most, remedy = listedBeforeJournalMax, "more need the journal, so begin it"
 	}
 	wanted := len(c.List)
@@ -97,6 +97,8 @@ const (
 	instrumentsEvery = time.Second
 	// postponedEvery is the interval at which a postponed change is retried. It is also retried after a settlement.
 	postponedEvery = time.Minute
+	// askTimeout bounds one question to a shard.
+	askTimeout = 5 * time.Second
 )
 
 // errUnowned means that an instrument has no shard yet.
@@ -147,7 +149,7 @@ func (x *Exchange) wasListed(instrument record.Symbol) (former bool) {
 
 // ownedBy returns the instruments of a shard, or an error if it accepts no writes.
 func (x *Exchange) ownedBy(shard *client.Shard) (map[string]uint64, error) {
-	ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
+	ctx, cancel := context.WithTimeout(x.alive, askTimeout)
 	defer cancel()
 	if err := x.client.Writable(ctx, *shard); err != nil {
 		return nil, err
@@ -172,7 +174,7 @@ type postponed struct {
 }
 
 func (x *Exchange) postpone(why []error) postponed {
-	return postponed{why: why, day: x.router.Day(), journal: x.UsesJournal(), tried: time.Now()}
+	return postponed{why: why, day: x.router.Day(), journal: x.pastRollback(), tried: time.Now()}
 }
 
 // due reports whether postponed changes are worth another comparison of all instruments.
@@ -180,8 +182,8 @@ func (x *Exchange) due(p *postponed) bool {
 	if len(p.why) == 0 {
 		return false
 	}
-	asked := x.claim(p.unowned, fenceTimeout)
-	return x.router.Day() != p.day || x.UsesJournal() != p.journal || time.Since(p.tried) >= postponedEvery || slices.ContainsFunc(p.why, passesSoon) ||
+	asked := x.claim(p.unowned, askTimeout)
+	return x.router.Day() != p.day || x.pastRollback() != p.journal || time.Since(p.tried) >= postponedEvery || slices.ContainsFunc(p.why, passesSoon) ||
 		slices.ContainsFunc(p.unowned, func(instrument record.Symbol) bool { return x.taken(instrument, asked) == nil })
 }
 
@@ -256,7 +258,7 @@ func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 	if err != nil || !x.router.Running() {
 		return err
 	}
-	asked := x.claim(unlisted(c.List, x.router.Instrument), fenceTimeout)
+	asked := x.claim(unlisted(c.List, x.router.Instrument), askTimeout)
 	var unowned []error
 	c.List = slices.DeleteFunc(c.List, func(t order.Instrument) bool {
 		if _, listed := x.router.Instrument(t.Symbol); listed {
@@ -281,7 +283,7 @@ func (x *Exchange) follow(wanted []order.Instrument, waits *postponed) error {
 	// An exchange that has taken over has fenced the existing streams, but not one that begins now. So ask the shards
 	// first.
 	if c.Opens {
-		ctx, cancel := context.WithTimeout(x.alive, fenceTimeout)
+		ctx, cancel := context.WithTimeout(x.alive, askTimeout)
 		defer cancel()
 		if err := x.Writes(ctx); err != nil {
 			return err

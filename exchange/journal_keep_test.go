@@ -34,7 +34,7 @@ func fullJournal(t *testing.T) (x *Exchange, placed uint64, up func()) {
 	}
 	until(t, "orders are refused", func() bool {
 		refused, _ := errors.AsType[*risk.Error](resting(bounded(t), x, symbols[0]))
-		return refused != nil && refused.Reason == risk.BacklogFull && x.journalUse.Load().state.Bytes >= journalBytesMin
+		return refused != nil && refused.Reason == risk.BacklogFull && x.writer.JournalUse().State.Bytes >= journalBytesMin
 	})
 	if start := journalState(t, x).Start; start != 0 {
 		t.Fatalf("trimmed up to %d, which the absent shard needs", start)

@@ -1,21 +1,16 @@
 package exchange
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
-	"github.com/countinghouse/countinghouse/exchange/statefile"
-	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/succession"
 )
 
 const (
-	// checkpointRecords is the number of records after which a checkpoint is due, however little time has passed. A
-	// start replays a million records in a second.
-	checkpointRecords = 500_000
 	// Copying the state may take 1/copyDivisor of the time, because orders wait for it.
 	// Checkpoints as a whole may take 1/checkpointDivisor.
 	copyDivisor       = 1000
@@ -63,7 +58,7 @@ func (x *Exchange) keepState() {
 		}
 		published := x.outbox.Published()
 		if now := time.Now(); every < 0 || published == globalSeq || now.Before(earliest) ||
-			now.Sub(last) < every && published-globalSeq < checkpointRecords && globalSeq >= x.journalStart() {
+			now.Sub(last) < every && published-globalSeq < succession.CheckpointRecords && globalSeq >= x.writer.JournalStart() {
 			continue
 		}
 		last = time.Now()
@@ -122,12 +117,7 @@ func (x *Exchange) saveCheckpoint(s *core.Snapshot) error {
 	if x.lost() > 0 {
 		return nil
 	}
-	err := x.checkpoints.Save(s)
-	if err == nil {
-		x.newestKnown.Store(new(subscriber.NewKnown(s.GlobalSeq, s.LastSeqs())))
-		x.saved.Note(s)
-	}
-	return err
+	return x.writer.SaveCheckpoint(s)
 }
 
 // note writes the state file. After a drop it stores no hash, because no replay could reach that state.
@@ -150,14 +140,4 @@ func (x *Exchange) noteDrops() {
 	if err := x.known.Store(); err != nil {
 		x.config.Log.Error("noting the dropped records in the state file failed", "error", err)
 	}
-}
-
-// whole returns ErrDropped if the state file says that records were dropped.
-func whole(s *statefile.State, outboxDir string) error {
-	if s.Dropped == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: %s notes that %d records or more were dropped under the policy drop: outbox and shards hold a part of the history, "+
-		"from which the exchange can be neither restarted nor rebuilt; start anew with an empty outbox and an empty cluster: "+
-		"remove %s and %s and the shards' data", ErrDropped, s.Path(), s.Dropped, outboxDir, s.Path())
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/move"
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -94,7 +95,7 @@ func TestShardsAreDrainedUnderDurableOrders(t *testing.T) {
 	storage.KillShard("s2")
 	until(t, "one sender is left", func() bool { return len(x.Stats().Senders) == 1 })
 	tradeDurably(t, x, 20)
-	if through := (&journalKeeper{Exchange: x}).shardsThrough(bounded(t)); through == 0 {
+	if through := (&succession.Keeper{Writer: x.writer}).ShardsThrough(bounded(t), journalState(t, x)); through == 0 {
 		t.Error("a deleted shard holds the journal")
 	}
 	want := closeDrained(t, x)

@@ -12,18 +12,17 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/outbox"
-	"github.com/countinghouse/countinghouse/exchange/statefile"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
 	"github.com/countinghouse/countinghouse/internal/journal"
-	"github.com/countinghouse/countinghouse/internal/presence"
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // ErrOtherEngine means that an exchange was started on the cluster of a foreign engine, or the reverse.
-var ErrOtherEngine = errors.New("the cluster belongs to another engine")
+var ErrOtherEngine = succession.ErrOtherEngine
 
 // Recorder is an exchange without a matching engine. It fences, delivers and keeps the journal for the records of a
 // foreign engine. It does not check or number them: engines use the Writer of package countinghouse, which does.
@@ -40,60 +39,22 @@ func OpenRecorder(ctx context.Context, config Config, accept func(first *record.
 	if err := config.complete(); err != nil {
 		return nil, err
 	}
-	known, err := statefile.Load(config.OutboxDir, config.Shards.Cluster)
-	if err != nil {
-		return nil, err
-	}
 	c, err := client.New(config.Shards, config.Client)
 	if err != nil {
 		return nil, err
 	}
-	x := &Exchange{config: config, client: c, known: known, failed: make(chan struct{})}
-	x.seat.self = presence.Writer{Incarnation: known.IDs, Name: presence.Name(config.OutboxDir)}
-	x.alive, x.end = context.WithCancel(context.Background())
-	if config.Follow != nil {
-		x.background.Go(func() { config.Follow(x.alive, c) })
+	x := newExchange(config, c)
+	if _, err = x.succeed(ctx, nil); err == nil {
+		if err = sleep.UnlessStuck(ctx, config.StorageWait, x.Durable, x.delivery.WaitDrained); err != nil {
+			err = errors.Join(fmt.Errorf("store the last run's records: %w", err), x.stats().LastError)
+		}
 	}
-	if err := (&recovery{Exchange: x}).runForeign(ctx); err != nil {
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("cluster %s: %w", config.Shards.Cluster, journal.ForWriter(err, config.OutboxDir)), x.release())
 	}
-	x.newestKnown.Store(&x.checkpointed)
 	x.gateway.Store(gateway.New(x.outbox, gateway.Options{})) // keepJournal tells it when the journal is full
 	x.background.Go(x.keepJournal)
 	return &Recorder{x}, nil
-}
-
-// runForeign is run without a replay.
-func (r *recovery) runForeign(ctx context.Context) (err error) {
-	if err := r.openOutbox(0); err != nil {
-		return err
-	}
-	defer func() {
-		if r.history != nil {
-			err = errors.Join(err, r.history.Close())
-		}
-	}()
-	for _, step := range []func(context.Context) error{r.askShards, r.sealIfLost, r.takeOver} {
-		if err := step(ctx); err != nil {
-			return err
-		}
-	}
-	if !r.plan.begins {
-		return fmt.Errorf("%w: a foreign engine needs it: upgrade all storage nodes", ErrNotUpgraded)
-	}
-	if err := r.startDelivery(); err != nil {
-		return err
-	}
-	if r.plan.route != byJournal { // the journal must not begin after a gap
-		_, err = r.drain(ctx)
-	} else if err = sleep.UnlessStuck(ctx, r.config.StorageWait, r.Durable, r.delivery.WaitDrained); err != nil {
-		err = errors.Join(fmt.Errorf("store the last run's records: %w", err), r.stats().LastError)
-	}
-	if err != nil {
-		return err
-	}
-	r.known.NeedsShards = false
-	return errors.Join(r.known.Store(), r.regrant((*subscriber.Grant).RequireJournal))
 }
 
 // drain waits until the shards have all published records, and returns the ends of their streams.
@@ -102,40 +63,11 @@ func (x *Exchange) drain(ctx context.Context) (streams.Ends, error) {
 	if err := sleep.UnlessStuck(ctx, x.config.StorageWait, progress, x.WaitDrained); err != nil {
 		return nil, errors.Join(fmt.Errorf("this start needs all shards: %w", err), x.stats().LastError)
 	}
-	ends, err := readEnds(ctx, x.client, x.config.StorageWait)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrShards, err)
+	ends, err := x.writer.ReadEnds(ctx)
+	if err == nil && ends.Records() != x.Published() {
+		return nil, succession.ErrGaps(ends, x.Published())
 	}
-	if published := x.Published(); ends.Records() != published {
-		return nil, fmt.Errorf("%w: the shards hold %d of %d records: correct the shard map, or restore the shards from the lake", ErrDiverged, ends.Records(), published)
-	}
-	return ends, nil
-}
-
-// checkEngine returns ErrOtherEngine if the stored records are of the other kind of engine. The first record of the
-// account stream tells, and shards keep it when they are trimmed.
-func (r *recovery) checkEngine(ctx context.Context) error {
-	if r.stored.globalSeq() == 0 || r.isTakeover() && r.after() > 0 { // a standby has replayed these records
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, r.config.StorageWait)
-	defer cancel()
-	var first record.Record
-	err := r.client.Scan(ctx, record.MustSymbol(record.AccountStream), client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
-		first = rs[0]
-		return nil
-	})
-	switch foreign := r.config.isForeign(); {
-	case err != nil:
-		return fmt.Errorf("%w: %w", ErrShards, err)
-	case first.IsSequenceMark() && foreign:
-		return r.config.acceptForeign(first.AccountOpened())
-	case first.IsSequenceMark():
-		return fmt.Errorf("%w: a foreign engine has written its records; give this exchange a cluster of its own", ErrOtherEngine)
-	case foreign && (first.Seq > 0 || r.empty()): // otherwise the shard may have lost the mark, and the outbox is compared
-		return fmt.Errorf("%w: its records are not from a Writer or a sidecar; give this engine a cluster of its own", ErrOtherEngine)
-	}
-	return nil
+	return streams.Ends(ends), err
 }
 
 func (c *Config) isForeign() bool { return c.acceptForeign != nil }
@@ -167,8 +99,7 @@ func (r *Recorder) Admit(instruments []record.Symbol) error {
 
 // Checkpoint notes where the streams end at a durable position. The journal is trimmed no further than that.
 func (r *Recorder) Checkpoint(globalSeq uint64, lastSeqs map[record.Symbol]uint64) {
-	r.x.newestKnown.Store(new(subscriber.NewKnown(globalSeq, lastSeqs)))
-	r.x.saved.Note(&core.Snapshot{GlobalSeq: globalSeq, Time: time.Now().UnixNano()})
+	r.x.writer.NoteCheckpoint(&core.Snapshot{GlobalSeq: globalSeq, Time: time.Now().UnixNano()}, lastSeqs)
 }
 
 // Client is Exchange.Client.

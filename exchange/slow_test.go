@@ -14,7 +14,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
+	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -112,6 +114,14 @@ func TestSlowCheckpointSource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	fromArchives := func() *core.Snapshot {
+		c, disk := config.succession(nil)
+		label, err := disk.Label()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c.Fetch(bounded(t), succession.Wanted{History: label.History, Sources: c.Archives, Patient: true}, 0)
+	}
 	silent := func(ctx context.Context, _ uint64) (io.ReadCloser, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -124,7 +134,7 @@ func TestSlowCheckpointSource(t *testing.T) {
 	if err := config.complete(); err != nil {
 		t.Fatal(err)
 	}
-	if config.fromArchives(bounded(t), 0) == nil {
+	if fromArchives() == nil {
 		t.Error("no checkpoint was fetched")
 	}
 	asked := 0
@@ -134,7 +144,7 @@ func TestSlowCheckpointSource(t *testing.T) {
 		}
 		return CheckpointDir(config).Open(after)
 	}}
-	if config.fromArchives(bounded(t), 0) == nil {
+	if fromArchives() == nil {
 		t.Error("an exporter that was still starting was not asked again")
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -220,11 +220,10 @@ func TestAStandbyWaitsForRecordsThatAShardHasLost(t *testing.T) {
 	s.stop()
 	defer s.client.Close()
 	x.Close()
-	f := streams.FollowAfter(s.client, s.rebuilt.GlobalSeq(), s.rebuilt.LastSeqs())
 	read := func() (err error, heard bool) {
-		s.lag.current = time.Time{}
-		err = s.read(bounded(t), f)
-		return err, !s.lag.current.IsZero()
+		before := s.mirror.Lag().Heard
+		err = s.mirror.Read(bounded(t))
+		return err, s.mirror.Lag().Heard.After(before)
 	}
 	if err, heard := read(); err != nil || !heard {
 		t.Fatal(err, heard)
@@ -241,7 +240,7 @@ func TestAStandbyWaitsForRecordsThatAShardHasLost(t *testing.T) {
 	if err := storage.AwaitLeaders(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err, heard := read(); !errors.Is(err, errLost) || heard {
+	if err, heard := read(); !errors.Is(err, succession.ErrLost) || heard {
 		t.Errorf("%v, heard %t", err, heard)
 	}
 }

@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/gateway"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -51,9 +53,13 @@ func Rebuild(ctx context.Context, c *client.Client, o RebuildOptions) (*Rebuilt,
 	}
 	src := streams.Open(ctx, c, ends.All(), extra...)
 	defer src.Close()
-	run := replayRun{Total: ends.Records(), Progress: o.Progress}
-	b, err := run.Run(ctx, src)
-	if err != nil {
+	b, total := rebuild.New(), ends.Records()
+	err = succession.Replay(ctx, b, src, nil, func(done uint64) {
+		if o.Progress != nil {
+			o.Progress(done, total)
+		}
+	})
+	if err = cmp.Or(err, b.End()); err != nil {
 		return nil, err
 	}
 	out := &Rebuilt{Records: b.Records(), GlobalSeq: b.GlobalSeq(), LastSeqs: b.LastSeqs(), Took: time.Since(began)}

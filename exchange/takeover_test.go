@@ -651,40 +651,6 @@ func TestComparisonIsNoted(t *testing.T) {
 	}
 }
 
-// The account stream's shard knows which exchange is the writer. After a restore it does not, until the
-// continuing exchange has opened the stream there.
-func TestARestoredShardDoesNotSayWhoWrites(t *testing.T) {
-	for _, c := range []struct {
-		epoch uint64
-		want  error
-	}{
-		{subscriber.Epoch(7, 0), nil}, // fenced by its start
-		{subscriber.Epoch(7, 1<<16), nil},
-		{subscriber.Epoch(8, 0), subscriber.ErrFenced},
-		{subscriber.RestoreEpoch(7), ErrShards},
-		{subscriber.RestoreEpoch(5), ErrShards},
-		{0, ErrShards},
-	} {
-		err := writes(c.epoch, 7)
-		if !errors.Is(err, c.want) {
-			t.Errorf("epoch %#x: %v, want %v", c.epoch, err, c.want)
-		}
-	}
-}
-
-// An exchange that cannot write its grant fences again, with a higher incarnation. That is not another exchange.
-func TestAFailedGrantDoesNotFenceTheExchange(t *testing.T) {
-	storage := startStorage(t, 1)
-	x := open(t, testConfig(t, storage.Map()))
-	own := x.incarnation.Load()
-	if err := os.Mkdir(filepath.Join(x.config.OutboxDir, "grant.tmp"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := x.grant(own+1, true); err == nil || x.incarnation.Load() != own {
-		t.Errorf("%v; the incarnation is %d, was %d", err, x.incarnation.Load(), own)
-	}
-}
-
 // The members may have changed since the exchange last ran.
 func TestRetireFollowsTheShardMap(t *testing.T) {
 	storage := startStorage(t, 1)

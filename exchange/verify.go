@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -11,7 +12,9 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/succession"
 )
 
 // verifyDivisor throttles the verification of a checkpoint to 1/verifyDivisor of one processor.
@@ -24,12 +27,13 @@ const verifyTurn = 4 * time.Millisecond
 type claim struct {
 	globalSeq uint64
 	time      int64
+	history   string
 	digest    [sha256.Size]byte
 	rows      int // accounts and positions
 }
 
 func claimOf(s *core.Snapshot) claim {
-	c := claim{globalSeq: s.GlobalSeq, time: s.Time, digest: digest(s), rows: len(s.Accounts)}
+	c := claim{globalSeq: s.GlobalSeq, time: s.Time, history: s.History, digest: digest(s), rows: len(s.Accounts)}
 	for i := range s.Markets {
 		c.rows += len(s.Markets[i].Sparse)
 	}
@@ -61,22 +65,22 @@ func (x *Exchange) verify(ctx context.Context, from uint64, to claim) error {
 		return err
 	}
 	to.collect()
-	src := followerOf(x.client, b).Until(ctx, to.globalSeq)
+	src := streams.FollowAfter(x.client, b.GlobalSeq(), b.LastSeqs()).Until(ctx, to.globalSeq)
 	defer src.Close()
 	worked := time.Now()
-	run := replayRun{After: b, Progress: func(uint64, uint64) {
+	err = succession.Replay(ctx, b, src, nil, func(uint64) {
 		if d := time.Since(worked); d >= verifyTurn {
 			sleep.For(ctx, (verifyDivisor-1)*d)
 			worked = time.Now()
 		}
-	}}
-	if b, err = run.Run(ctx, src); err != nil {
-		return diverged(err)
+	})
+	if err = cmp.Or(err, b.End()); err != nil {
+		return succession.Diverged(err)
 	}
 	to.collect()
 	got := b.SparseSnapshot()
 	to.collect()
-	if got.Time = to.time; digest(got) == to.digest {
+	if got.Time, got.History = to.time, to.history; digest(got) == to.digest {
 		return nil
 	}
 	var diff []string

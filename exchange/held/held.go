@@ -6,17 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
+	"maps"
+	"slices"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/exchange/outbox"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/internal/placement"
-	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -32,8 +32,6 @@ type History struct {
 	CursorsAtOpen map[string]uint64
 	// RedeliverThrough is the global sequence number up to which records that the shards have lost are redelivered; 0 for none.
 	RedeliverThrough uint64
-
-	compared atomic.Uint64 // grows while a comparison advances
 }
 
 // Open creates a cursor that keeps the outbox's records until Close. The name must be among the outbox's
@@ -51,11 +49,6 @@ func Open(dir, cursor string, m *client.Map) (*History, error) {
 		return nil, errors.Join(err, h.Close())
 	}
 	return h, nil
-}
-
-func (h *History) owner(sym record.Symbol) string {
-	shard, _ := h.owners.Owner(sym.String())
-	return shard
 }
 
 // Close removes the cursor, so that the records can be recycled.
@@ -94,7 +87,7 @@ func (h *History) Oldest() map[string]int64 {
 }
 
 // ErrIncomplete means that the outbox has lost records, so that it cannot be replayed without the shards.
-var ErrIncomplete = errors.New("the outbox lost delivered records when the machine went down")
+var ErrIncomplete = succession.ErrIncomplete
 
 // All returns every record after a global sequence number. The source fails with ErrIncomplete if one is lost.
 func (h *History) All(after uint64) (rebuild.Source, error) {
@@ -172,140 +165,28 @@ func (s *outboxSource) wanted(r *record.Record) (bool, error) {
 // numbers in any stream. known is from a checkpoint, if there is one. A long backlog takes long to compare, so wait
 // limits only the time without progress; after that the error wraps sleep.ErrStuck.
 func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.Ends, known subscriber.Known, wait time.Duration) error {
-	step := func(do func(context.Context) error) error { return sleep.UnlessStuck(ctx, wait, h.compared.Load, do) }
-	if err := step(func(ctx context.Context) error { return h.compareLast(ctx, c, stored) }); err != nil {
-		return err
+	err := succession.CompareShards(ctx, history.Source{Shards: c}, records{h.Reader, h}, history.Ends(stored), wait)
+	if err == nil { // a shard that was restored from a backup gets the last records again, if the outbox still has them
+		h.RedeliverThrough, err = subscriber.RewindAll(ctx, h.dir, c.Map(), h.CursorsAtOpen, stored.LastSeqs(), known)
 	}
-	// A shard that was restored from a backup gets the last records again, if the outbox still has them.
-	var again uint64
-	err := step(func(ctx context.Context) (err error) {
-		again, err = subscriber.RewindAll(ctx, h.dir, c.Map(), h.CursorsAtOpen, stored.LastSeqs(), known)
-		return err
-	})
-	if errors.Is(err, subscriber.ErrMissing) {
-		err = fmt.Errorf("%w: %w", subscriber.ErrDiverged, err)
-	}
-	if err != nil {
-		return err
-	}
-	h.RedeliverThrough = again
-	waiting, err := h.waiting(stored, h.CursorsAtOpen)
-	if err != nil || waiting == (span{}) {
-		return err
-	}
-	return step(func(ctx context.Context) error { return h.compareOverlap(ctx, c, stored, waiting) })
+	return succession.Diverged(err)
 }
 
-// compareOverlap compares the undelivered records with everything stored from the first of them on.
-func (h *History) compareOverlap(ctx context.Context, c *client.Client, stored streams.Ends, waiting span) error {
-	overlap, err := stored.From(ctx, c, waiting.first, func() { h.compared.Add(1) })
-	if errors.Is(err, rebuild.ErrGap) {
-		err = fmt.Errorf("%w: %w", subscriber.ErrDiverged, err)
-	}
-	if err != nil {
-		return err
-	}
-	own, err := h.Undelivered(0, h.CursorsAtOpen)
-	if err != nil {
-		return err
-	}
-	src := streams.Open(ctx, c, overlap, own)
-	defer src.Close()
-	return h.checkOverlap(src, waiting)
+// Acknowledged returns the lowest and the highest of CursorsAtOpen.
+func (h *History) Acknowledged() (lowest, highest uint64) {
+	cursors := slices.Collect(maps.Values(h.CursorsAtOpen))
+	return slices.Min(cursors), slices.Max(cursors)
 }
 
-// span is a range of global sequence numbers, both ends included; zero for none.
-type span struct{ first, last uint64 }
-
-// checkOverlap checks that the merged records of outbox and shards are one history: no stream has a gap, and no other
-// exchange has reused the outbox's numbers or voided its undelivered records.
-func (h *History) checkOverlap(src rebuild.Source, waiting span) error {
-	last := make(map[record.Symbol]record.Header)
-	for {
-		r, err := src.Next()
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil
-		case errors.Is(err, record.ErrCorrupt) && !errors.Is(err, outbox.ErrDamaged):
-			return fmt.Errorf("%w: %w: another exchange has written since; move the outbox %s away to continue from the shards", subscriber.ErrDiverged, err, h.dir)
-		case err != nil:
-			return err
-		}
-		h.compared.Add(1)
-		before, known := last[r.Instrument]
-		if known && r.Seq != before.Seq+1 {
-			return fmt.Errorf("%w: %s has seq %d with global_seq %d and then seq %d with global_seq %d",
-				subscriber.ErrDiverged, r.Instrument, before.Seq, before.GlobalSeq, r.Seq, r.GlobalSeq)
-		}
-		last[r.Instrument] = r.Header
-		own, ok := h.Reader.At(r.GlobalSeq)
-		inOutbox := ok && !outbox.Void(own)
-		if inOutbox && *own != *r {
-			return subscriber.Differ(h.owner(r.Instrument), r, own)
-		}
-		if !inOutbox && r.Type == record.TypeHistoryCut && r.HistoryCut().From < waiting.last && r.HistoryCut().To >= waiting.first {
-			return fmt.Errorf("%w: another exchange has voided records %d to %d, of which the outbox %s still holds some; move it away to continue from the shards",
-				subscriber.ErrDiverged, r.HistoryCut().From+1, r.HistoryCut().To, h.dir)
-		}
-	}
+// records is a History as succession.Records.
+type records struct {
+	*outbox.Reader
+	*History
 }
 
-// waiting returns the range of undelivered records, and checks that they continue each stored stream without a gap.
-func (h *History) waiting(stored streams.Ends, cursors map[string]uint64) (span, error) {
-	src, err := h.Undelivered(0, cursors)
-	if err != nil {
-		return span{}, err
-	}
-	seen := make(map[record.Symbol]bool)
-	var w span
-	for {
-		r, err := src.Next()
-		switch {
-		case errors.Is(err, io.EOF):
-			return w, nil
-		case err != nil:
-			return span{}, err
-		}
-		if w.last = r.GlobalSeq; w.first == 0 {
-			w.first = r.GlobalSeq
-		}
-		if seen[r.Instrument] {
-			continue
-		}
-		seen[r.Instrument] = true
-		if end := stored[r.Instrument]; r.Seq > end.Seq+1 {
-			return span{}, fmt.Errorf("%w: the outbox continues with %s seq %d, but shard %s holds it up to seq %d only: records %d to %d are lost there; "+
-				"restore the shard's data", subscriber.ErrDiverged, r.Instrument, r.Seq, h.owner(r.Instrument), end.Seq, end.Seq+1, r.Seq-1)
-		}
-	}
-}
+func (r records) Oldest() uint64 { return r.Cursor() }
 
-// compareLast compares the last record of every stored stream with the outbox,
-// if that still holds it.
-func (h *History) compareLast(ctx context.Context, c *client.Client, stored streams.Ends) error {
-	last := make(chan record.Record, len(stored))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(16)
-	for _, end := range stored {
-		if end.Seq == 0 || end.GlobalSeq <= h.Reader.Cursor() {
-			continue
-		}
-		g.Go(func() error {
-			return c.Scan(ctx, end.Symbol, client.Range{FromSeq: end.Seq, ToSeq: end.Seq}, end.From, func(rs []record.Record) error {
-				last <- rs[0]
-				h.compared.Add(1)
-				return nil
-			})
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return err
-	}
-	close(last)
-	for r := range last {
-		if own, ok := h.Reader.At(r.GlobalSeq); ok && !outbox.Void(own) && *own != r {
-			return subscriber.Differ(h.owner(r.Instrument), &r, own)
-		}
-	}
-	return h.Reader.Err()
+func (r records) At(globalSeq uint64) (*record.Record, bool) {
+	own, has := r.Reader.At(globalSeq)
+	return own, has && !outbox.Void(own)
 }

@@ -3,16 +3,15 @@ package loss
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 )
 
 // Loss describes the records that an exchange lost in a takeover: the ones that reached no
@@ -68,31 +67,5 @@ func Prune(dir string) error {
 // records that its shard lacks, or 0. Trimmed records count as missing unless the shard still
 // has a later one.
 func FirstMissing(ctx context.Context, c *client.Client, rs []record.Record) (uint64, error) {
-	if len(rs) == 0 {
-		return 0, nil
-	}
-	stored, first := make([]bool, len(rs)), rs[0].Seq
-	err := c.Scan(ctx, rs[0].Instrument, client.Range{FromSeq: first, ToSeq: rs[len(rs)-1].Seq}, client.Replica{}, func(got []record.Record) error {
-		for i := range got {
-			stored[got[i].Seq-first] = got[i] == rs[got[i].Seq-first]
-		}
-		return nil
-	})
-	if errors.Is(err, rpcerr.ErrTrimmed) {
-		return firstMissingAfter(ctx, c, rs, rpcerr.FromError(err).FirstSeq)
-	}
-	if at := slices.Index(stored, false); err == nil && at >= 0 {
-		return rs[at].GlobalSeq, nil
-	}
-	return 0, err
-}
-
-// firstMissingAfter is FirstMissing for a trimmed stream. kept is the first seq that the shard still has.
-func firstMissingAfter(ctx context.Context, c *client.Client, rs []record.Record, kept uint64) (uint64, error) {
-	rest := rs[min(uint64(len(rs)), kept-rs[0].Seq):]
-	missing, err := FirstMissing(ctx, c, rest)
-	if err == nil && (len(rest) == 0 || missing == rest[0].GlobalSeq) {
-		return rs[0].GlobalSeq, nil
-	}
-	return missing, err
+	return succession.FirstMissing(ctx, c, rs)
 }

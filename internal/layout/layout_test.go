@@ -17,7 +17,7 @@ const module = "github.com/countinghouse/countinghouse/"
 const public = "."
 
 // everywhere may be imported by all packages.
-var everywhere = []string{"internal/sleep", "internal/feature", "internal/history/lineage"}
+var everywhere = []string{"internal/sleep", "internal/task", "internal/feature", "internal/history/lineage"}
 
 // allowed lists, for each of our packages, which others of ours its code (not its
 // tests) may import. A name that ends in "/" stands for all below it.
@@ -127,15 +127,19 @@ var allowed = map[string][]string{
 	"exchange/rebuild": {
 		"internal/history/whole", "record", "exchange/order", "exchange/account", "exchange/risk", "exchange/matching", "exchange/gateway", "exchange/core",
 	},
-	"exchange/loss":      {"record", "storagenode/client", "storagenode/rpcerr"},
+	"exchange/loss":      {"internal/succession", "record", "storagenode/client"},
 	"exchange/statefile": {"internal/atomicfile", "record", "exchange/rebuild"},
 	"exchange/streams":   {"internal/history", "record", "exchange/rebuild", "storagenode/client"},
 	"internal/history":   {"internal/history/", "internal/task", "record", "exchange/rebuild", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"exchange/subscriber": {
 		"internal/journal", "internal/journal/direct", "internal/task", "internal/atomicfile", "record", "exchange/outbox", "exchange/outbox/files", "exchange/outbox/dirwatch", "exchange/outbox/wakeup", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
-	"exchange/held":   {"internal/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
-	"exchange":        {"internal/placement", "internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
+	"internal/succession": {
+		"internal/history", "internal/journal", "internal/presence", "record", "exchange/checkpoint", "exchange/core", "exchange/gateway", "exchange/outbox", "exchange/rebuild", "exchange/statefile",
+		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+	},
+	"exchange/held":   {"internal/history", "internal/succession", "internal/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
+	"exchange":        {"internal/succession", "internal/journal/direct", "internal/placement", "internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
 	"exchange/pair":   {"identity", "internal/atomicfile", "internal/pairrules", "storagenode/hosts", "storagenode/rpcerr", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/router", "exchange/server", "exchange/subscriber"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/program"},
 	"exchange/command": {

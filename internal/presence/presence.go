@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/internal/task"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -53,9 +54,9 @@ func Name(dir string) string {
 }
 
 // Keep announces a writer until ctx ends. It calls displaced each time that it hears of a later writer.
-func Keep(ctx context.Context, s Storage, w Writer, displaced func(context.Context)) {
-	for alive := true; alive; alive = sleep.Together(ctx, announceEvery) {
-		asking, cancel := context.WithTimeout(ctx, announceEvery)
+func Keep(ctx context.Context, h task.Host, s Storage, w Writer, displaced func(context.Context)) {
+	for alive := true; alive; alive = sleep.TogetherOn(ctx, h, announceEvery) {
+		asking, cancel := h.WithTimeout(ctx, announceEvery)
 		kept, _ := s.Announce(asking, &storagepb.Announcement{Incarnation: w.Incarnation, Name: w.Name}) // delivery reports an outage
 		if kept.GetIncarnation() > w.Incarnation {
 			displaced(asking)
@@ -65,8 +66,8 @@ func Keep(ctx context.Context, s Storage, w Writer, displaced func(context.Conte
 }
 
 // Leave says that a writer has stopped, so that the next one need not wait.
-func Leave(s Storage, w Writer) {
-	ctx, cancel := context.WithTimeout(context.Background(), leaveWait)
+func Leave(h task.Host, s Storage, w Writer) {
+	ctx, cancel := h.WithTimeout(context.Background(), leaveWait)
 	defer cancel()
 	_, _ = s.Announce(ctx, &storagepb.Announcement{Incarnation: w.Incarnation, Name: w.Name, Left: true}) // or it waits for Silence
 }
@@ -74,11 +75,11 @@ func Leave(s Storage, w Writer) {
 // Check returns nil if self may fence the writer of incarnation last, the highest in storage. That takes no time if there
 // was no writer, if it has left, or if it was self. Otherwise Check watches for Silence, and returns an error that wraps
 // ErrOccupied at the first sign of life.
-func Check(ctx context.Context, s Storage, self Writer, last uint64) error {
+func Check(ctx context.Context, h task.Host, s Storage, self Writer, last uint64) error {
 	if last == 0 {
 		return nil
 	}
-	return watch(ctx, s, last, Silence, func(a *storagepb.Announcement) bool {
+	return watch(ctx, h, s, last, Silence, func(a *storagepb.Announcement) bool {
 		if a.Incarnation < last { // this leader has not heard of the last writer
 			return self.Incarnation == last
 		}
@@ -88,15 +89,15 @@ func Check(ctx context.Context, s Storage, self Writer, last uint64) error {
 
 // Watch returns nil once no writer from incarnation last on has been heard for silence. It fails like Check. A writer that
 // has left may be restarting, so Watch waits for that one too.
-func Watch(ctx context.Context, s Storage, last uint64, silence time.Duration) error {
-	return watch(ctx, s, last, silence, func(*storagepb.Announcement) bool { return false })
+func Watch(ctx context.Context, h task.Host, s Storage, last uint64, silence time.Duration) error {
+	return watch(ctx, h, s, last, silence, func(*storagepb.Announcement) bool { return false })
 }
 
 // watch counts the answers of one leader instead of time, because nobody can announce itself while storage is down.
-func watch(ctx context.Context, s Storage, last uint64, silence time.Duration, free func(*storagepb.Announcement) bool) error {
+func watch(ctx context.Context, h task.Host, s Storage, last uint64, silence time.Duration, free func(*storagepb.Announcement) bool) error {
 	var before *storagepb.Announcement
 	for left := silence; left > 0; left -= watchEvery {
-		if before != nil && !sleep.For(ctx, watchEvery) {
+		if before != nil && !h.Sleep(ctx, watchEvery) {
 			return ctx.Err()
 		}
 		now, err := s.Announce(ctx, new(storagepb.Announcement))

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/task"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -52,7 +53,7 @@ func TestCheck(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := script{time.Now(), c.at}
-				err := Check(t.Context(), s, c.self, 7)
+				err := Check(t.Context(), task.Host{}, s, c.self, 7)
 				if waited := time.Since(s.began); errors.Is(err, ErrOccupied) != c.refused || (waited > 0) != c.waits {
 					t.Errorf("after %v: %v", waited, err)
 				}

@@ -1,0 +1,140 @@
+package exchange
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/countinghouse/countinghouse/exchange/held"
+	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/statefile"
+	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/succession"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+// Cursors that keep the outbox from recycling records while a start reads them. Only earlier releases make the second.
+const (
+	recoveryCursor = "recovery"
+	fenceCursor    = "fence"
+)
+
+// files is an exchange's succession.Disk, and its succession.Outbox once that is open.
+type files struct {
+	*outbox.Writer
+	*held.History
+	config  *Config
+	options outbox.Options
+	spare   *outbox.Spare         // a standby's, until it is opened
+	locks   bool                  // the subscriber runs in this process
+	hold    *subscriber.Hold      // nil unless locks is set
+	report  outbox.RecoveryReport // of an outbox that was there before
+	waiting map[string]int64      // held.History.Oldest at the last Release
+	reading sync.Mutex
+}
+
+func (c *Config) outboxOptions() outbox.Options {
+	return outbox.Options{
+		Cluster: c.Shards.Cluster, SegmentRecords: c.SegmentRecords, QuotaBytes: c.QuotaBytes, Keep: true, Cursors: subscriber.CursorNames(c.Shards),
+		TemporaryCursors: []string{recoveryCursor, fenceCursor},
+	}
+}
+
+func (f *files) StoreState(s *statefile.State) error { return s.Store() }
+
+func (f *files) OpenOutbox(after uint64, crashed func() error) (_ succession.Outbox, err error) {
+	dir, log := f.config.OutboxDir, f.config.Log
+	f.options.StartGlobalSeq, f.options.BootChanged = after, crashed
+	if spare := f.spare; spare != nil {
+		f.spare = nil
+		if f.Writer, err = spare.Open(f.options); err != nil { // for example, the directory is not empty
+			log.Warn("the spare outbox cannot be used, so the takeover takes longer", "error", err)
+		}
+	}
+	if f.Writer == nil {
+		if f.Writer, err = outbox.Open(dir, f.options); err != nil {
+			return nil, err
+		}
+	}
+	found := f.Recovery()
+	if after == 0 {
+		f.report = found
+	}
+	if found.CutRecords > 0 {
+		log.Warn("the outbox lost its last records when the machine went down; those that no shard has are lost", "records", found.CutRecords, "after", found.Published)
+	}
+	if f.locks && f.hold == nil {
+		if f.hold, err = subscriber.TakeHold(dir); errors.Is(err, subscriber.ErrSubscribed) {
+			err = fmt.Errorf("%w: end it, or leave the delivery to it with --subscriber=external", err)
+		}
+	}
+	return f, err
+}
+
+func (f *files) Hold() (err error) {
+	f.History, err = held.Open(f.config.OutboxDir, recoveryCursor, f.config.Shards)
+	return err
+}
+
+func (f *files) Release() error {
+	h := f.History
+	if h == nil {
+		return nil
+	}
+	f.History, f.waiting = nil, h.Oldest()
+	return h.Close()
+}
+
+func (f *files) Oldest() uint64 { return f.Reader.Cursor() }
+
+func (f *files) At(globalSeq uint64) (*record.Record, bool) {
+	f.reading.Lock()
+	defer f.reading.Unlock()
+	r, has := f.Reader.At(globalSeq)
+	return r, has && !outbox.Void(r)
+}
+
+func (f *files) Err() error {
+	f.reading.Lock()
+	defer f.reading.Unlock()
+	return f.Reader.Err()
+}
+
+func (f *files) ContinueAfter(globalSeq uint64) error {
+	former, err := subscriber.FormerCursorNames(f.config.OutboxDir, f.config.Shards)
+	if err != nil {
+		return err
+	}
+	for _, name := range append(former, f.options.Cursors...) {
+		reader, err := outbox.OpenReader(f.config.OutboxDir, name)
+		if err != nil {
+			return err
+		}
+		reader.SetCursor(reader.Published())
+		if err := reader.Close(); err != nil {
+			return err
+		}
+	}
+	err = errors.Join(f.Release(), f.Writer.Close())
+	if f.Writer = nil; err != nil {
+		return err
+	}
+	if _, err := f.OpenOutbox(globalSeq, f.options.BootChanged); err != nil {
+		return err
+	}
+	return f.Hold()
+}
+
+func (f *files) Close() error {
+	err := f.Release()
+	if f.hold != nil {
+		err = errors.Join(err, f.hold.Close())
+	}
+	if f.Writer != nil {
+		err = errors.Join(err, f.Writer.Close())
+	}
+	if f.spare != nil {
+		err = errors.Join(err, f.spare.Discard())
+	}
+	return err
+}

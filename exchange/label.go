@@ -1,0 +1,66 @@
+package exchange
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/countinghouse/countinghouse/exchange/outbox"
+	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/succession"
+	"github.com/countinghouse/countinghouse/record"
+)
+
+const (
+	labelName   = "history"
+	labelFormat = 1
+)
+
+// labelFile is the JSON file in an outbox's directory that names its history. Earlier releases ignore it.
+type labelFile struct {
+	Format int `json:"format"`
+	succession.Label
+	CRC32C string `json:"crc32c"` // of the values above, with a space between them
+}
+
+func (l *labelFile) checksum() string {
+	return fmt.Sprintf("%08x", crc32.Checksum(fmt.Appendf(nil, "%d %s %d %t", l.Format, l.History, l.Level, l.Provisional), record.Castagnoli))
+}
+
+func (f *files) Label() (succession.Label, error) {
+	path, l := filepath.Join(f.config.OutboxDir, labelName), labelFile{}
+	if !outbox.Is(f.config.OutboxDir) {
+		return l.Label, nil
+	}
+	switch b, err := os.ReadFile(path); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return l.Label, err
+	case json.Unmarshal(b, &l) != nil || l.Format == labelFormat && l.CRC32C != l.checksum():
+		return l.Label, fmt.Errorf("%s: %w: remove it, and the next start proves the outbox by its records", path, record.ErrCorrupt)
+	case l.Format != labelFormat || l.Level > feature.Newest:
+		return l.Label, fmt.Errorf("%s: %w: format %d, feature level %d: a later release has written here", path, record.ErrVersion, l.Format, l.Level)
+	}
+	if l.Level < feature.Journal { // an earlier release notes the journal only in its grant
+		if g, err := subscriber.ReadGrant(f.config.OutboxDir); err == nil && g.RequiresJournal() {
+			l.Level = feature.Journal
+		}
+	}
+	return l.Label, nil
+}
+
+func (f *files) SetLabel(label succession.Label) error {
+	l := labelFile{Format: labelFormat, Label: label}
+	l.CRC32C = l.checksum()
+	b, err := json.MarshalIndent(l, "", "  ")
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(filepath.Join(f.config.OutboxDir, labelName), append(b, '\n'))
+}
