@@ -80,6 +80,7 @@ var examples = map[string]struct{ bad, good, says string }{
 	"CountinghouseCheckpointOld":      {`countinghouse_exchange_unsaved_records{pod="x-0"} 12345678`, `countinghouse_exchange_unsaved_records 9e6`, "replay 12.35M records"},
 	"CountinghouseClockWrong":         {`countinghouse_exchange_clock_offset_seconds{pod="x-0"} -3600`, `countinghouse_exchange_clock_offset_seconds 0.001`, "time of x-0"},
 	"CountinghouseCheckpointFalse":    {`countinghouse_exchange_checkpoint_mismatches_total{pod="x-0"} 1`, `countinghouse_exchange_checkpoint_mismatches_total 0`, "accounts of x-0"},
+	"CountinghouseShardForeign":       {`countinghouse_subscriber_state{shard="s1",state="foreign"} 1`, `countinghouse_subscriber_state{shard="s1",state="running"} 1`, "Shard s1 belongs to another history"},
 	"CountinghouseDeliveryStopped":    {`countinghouse_subscriber_state{shard="s1",state="fenced"} 1`, `countinghouse_subscriber_state{shard="s1",state="fenced"} 0; countinghouse_subscriber_state{shard="s1",state="sending"} 1`, "shard s1 has stopped for good (fenced)"},
 	"CountinghouseInstrumentsIgnored": {`countinghouse_shards_ignored_instruments{pod="x-0"} 2`, `countinghouse_shards_ignored_instruments 0`, "2 instruments"},
 	"CountinghouseTermsFaulty":        {`countinghouse_exchange_instrument_file_faulty{pod="x-0"} 1`, `countinghouse_exchange_instrument_file_faulty 0`, "x-0 cannot use"},

@@ -25,6 +25,8 @@ type delivery struct {
 
 	// For records from the outbox:
 	direct Streams
+	kept   Kept
+	ahead  uint64                   // see resume
 	known  map[record.Symbol]uint64 // seqs that were durable
 	acked  map[record.Symbol]uint64 // if set, it gets each stored seq
 	passed uint64                   // records up to here were delivered once, and need no owner any more
@@ -144,14 +146,7 @@ func (d *delivery) meet(r *record.Record) (s *stream, err error) {
 	case d.shard:
 		held := d.held[r.Instrument]
 		if d.direct != nil {
-			last, err := d.direct.Add(r.Instrument)
-			if len(last) > 0 {
-				held = last[0]
-			}
-			if err == nil && held.Seq == 0 {
-				err = checkListed(r)
-			}
-			if err != nil {
+			if held, err = d.openLate(r); err != nil {
 				return nil, err
 			}
 		}

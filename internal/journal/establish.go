@@ -169,7 +169,7 @@ func (x *establishing) check(context.Context) error {
 			ErrDiverged, published+1, final)
 	}
 	return each(x.shards, func(d *delivery) error {
-		err := d.contradicts(x.name, d.compare(x.Outbox, x.ahead()))
+		err := d.contradicts(x.name, d.compare(d.last, x.Outbox, x.ahead()))
 		if err == nil && d.read >= x.state.End { // there is nothing to salvage
 			_, err = d.checkKept(x.Outbox, x.Known)
 		}

@@ -26,7 +26,8 @@ func (c *Config) openStreams(ctx context.Context, shard string, to Streams, know
 // resume compares the shard with the outbox, and chooses where to read. A shard that has reached the known seqs has all
 // its records up to knownThrough. It may have records up to ahead that the outbox lacks.
 func (d *delivery) resume(o Kept, knownThrough, ahead uint64) error {
-	if err := d.compare(o, ahead); err != nil {
+	d.kept, d.ahead = o, ahead
+	if err := d.compare(d.last, o, ahead); err != nil {
 		return err
 	}
 	first, err := d.checkKept(o, d.known)
@@ -53,16 +54,29 @@ func (d *delivery) checkKept(o Kept, known map[record.Symbol]uint64) (first uint
 }
 
 // compare returns ErrDiverged if a stream ends with another record than the outbox has, or after its end.
-func (d *delivery) compare(o Kept, ahead uint64) error {
-	if published := o.Published(); d.newest.GlobalSeq > max(published, ahead) {
-		return d.isAhead(&d.newest, published)
-	}
-	for i := range d.last {
-		if own, has := o.At(d.last[i].GlobalSeq); has && *own != d.last[i] {
-			return Differ(d.shard, &d.last[i], own)
+func (d *delivery) compare(last []record.Record, o Kept, ahead uint64) error {
+	for i := range last {
+		if published := o.Published(); last[i].GlobalSeq > max(published, ahead) {
+			return d.isAhead(&last[i], published)
+		}
+		if own, has := o.At(last[i].GlobalSeq); has && *own != last[i] {
+			return Differ(d.shard, &last[i], own)
 		}
 	}
 	return nil
+}
+
+// openLate returns the last record of r's stream, which the map may not have named when the session began.
+func (d *delivery) openLate(r *record.Record) (record.Record, error) {
+	last, err := d.direct.Add(r.Instrument)
+	if len(last) > 0 {
+		return last[0], d.compare(last, d.kept, d.ahead)
+	}
+	held := d.held[r.Instrument]
+	if err == nil && held.Seq == 0 {
+		err = checkListed(r)
+	}
+	return held, err
 }
 
 func (d *delivery) isAhead(r *record.Record, published uint64) error {

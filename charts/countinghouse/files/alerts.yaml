@@ -193,6 +193,12 @@ groups:
         annotations:
           summary: Delivery to shard {{ $labels.shard }} has stopped for good ({{ $labels.state }}).
           runbook: docs/alerts.md#countinghousedeliverystopped
+      - alert: CountinghouseShardForeign
+        expr: countinghouse_subscriber_state{state="foreign"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: Shard {{ $labels.shard }} belongs to another history, and gets no records.
+          runbook: docs/alerts.md#countinghouseshardforeign
       - alert: CountinghouseInstrumentsIgnored
         expr: countinghouse_shards_ignored_instruments > 0
         for: 5m

@@ -1,0 +1,370 @@
+package subscriber
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/sleep"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/node"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+// The test binary stands in for a storage node.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "storagenode" {
+		os.Exit(node.Execute(context.Background(), os.Args[2:]))
+	}
+	os.Exit(m.Run())
+}
+
+// venue is a rig whose shards are real nodes.
+type venue struct {
+	*rig
+	nodes   *localcluster.Cluster
+	name    lineage.Name
+	tracker *Tracker
+	*running
+}
+
+var ownName, otherName = lineage.New(0xa1, 0), lineage.New(0xb2, 0)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func startNodes(t *testing.T) *localcluster.Cluster {
+	t.Helper()
+	t.Parallel()
+	self, err := os.Executable()
+	must(t, err)
+	o := localcluster.Options{
+		Cluster: "test", Dir: filepath.Join(t.TempDir(), "nodes"), Command: []string{self, "storagenode"},
+		Args: []string{"--heartbeat-timeout", "200ms", "--ballast-bytes", "-1", "--disk-reserve-bytes", "-1", "--segment-bytes", "4194304", "--log-cache-bytes", "8388608"},
+	}
+	for _, s := range testMap().Shards {
+		o.Shards = append(o.Shards, localcluster.Shard{Name: s.Name, Instruments: s.Instruments, Replicas: 1})
+	}
+	nodes, err := localcluster.Start(t.Context(), o)
+	must(t, err)
+	t.Cleanup(nodes.Close)
+	must(t, nodes.AwaitLeaders(t.Context()))
+	return nodes
+}
+
+func newVenue(t *testing.T, nodes *localcluster.Cluster, name lineage.Name) *venue {
+	v := &venue{rig: newRig(t), nodes: nodes}
+	v.tracker = v.follow(func(err error) { t.Errorf("delivery has stopped: %v", err) })
+	v.regrant(name, Known{})
+	return v
+}
+
+func (v *venue) regrant(name lineage.Name, known Known) {
+	g := NewGrant(testMap(), v.writer.OpenCount(), 1, known)
+	if g.SetLevel(feature.Journal); name != "" {
+		g.SetLevel(feature.Named)
+	}
+	v.name, g.History = name, name
+	must(v.rig.t, g.Write(v.dir))
+}
+
+func (v *venue) dial(options ...grpc.DialOption) *client.Client {
+	c, err := client.New(v.nodes.Map(), client.Options{Dial: options})
+	must(v.rig.t, err)
+	v.rig.t.Cleanup(func() { c.Close() })
+	return c
+}
+
+func (v *venue) deliver() *venue { return v.deliverTo(FromClient(v.dial())) }
+
+func (v *venue) deliverTo(s Storage) *venue {
+	t := v.rig.t
+	p, err := NewProcess(ProcessConfig{OutboxDir: v.dir, Shards: s.Shards(), Storage: s, Options: Options{AckTimeout: time.Second, RetryMax: 100 * time.Millisecond}})
+	must(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	run := &running{t: t, p: p, cancel: cancel, done: make(chan error, 1)}
+	var ended sync.WaitGroup
+	ended.Go(func() { run.done <- p.Run(ctx) })
+	t.Cleanup(ended.Wait)
+	v.running = run
+	return v
+}
+
+// trade publishes transactions, and waits until both shards have them.
+func (v *venue) trade(transactions int) {
+	v.rig.t.Helper()
+	for range transactions {
+		v.publish("A", "C")
+	}
+	for shard := range 2 {
+		v.await(shard, func(s Stats) bool {
+			return s.State == StateRunning && s.Cursor == v.writer.Published() && s.Batches > 0 || transactions == 0 && s.State == StateRunning
+		})
+	}
+}
+
+func (v *venue) await(shard int, holds func(Stats) bool) Stats {
+	v.rig.t.Helper()
+	for ctx := bounded(v.rig.t); sleep.For(ctx, 5*time.Millisecond); {
+		if all := v.p.Senders(); all != nil && holds(all[shard]) {
+			return all[shard]
+		}
+	}
+	v.rig.t.Fatalf("sender %d: %+v", shard, v.p.Senders())
+	return Stats{}
+}
+
+// swap restarts a shard on another volume, "" for an empty one, and returns the old volume.
+func (v *venue) swap(shard, volume string) string {
+	t := v.rig.t
+	data, aside := v.nodes.Of(shard)[0].DataDir, filepath.Join(t.TempDir(), "volume")
+	v.nodes.KillShard(shard)
+	if must(t, os.Rename(data, aside)); volume != "" {
+		must(t, os.Rename(volume, data))
+	}
+	must(t, v.nodes.StartShard(t.Context(), shard))
+	return aside
+}
+
+// holds returns what any write to a shard would change.
+func (v *venue) holds(shard string) (name lineage.Name, rest string) {
+	d, err := v.dial().Deliver(client.Proving(bounded(v.rig.t)), shard)
+	must(v.rig.t, err)
+	return d.Position.Identity.Name(), fmt.Sprintf("epoch %#x, %x", d.Position.Epoch, d.Position.LastRecords)
+}
+
+func (v *venue) journal() *journal.State {
+	state, err := v.dial().Journal(bounded(v.rig.t))
+	must(v.rig.t, err)
+	return state
+}
+
+func (v *venue) mustHoldAll() {
+	t, c := v.rig.t, v.dial()
+	t.Helper()
+	for sym, want := range v.published {
+		var got []record.Record
+		must(t, c.Scan(bounded(t), sym, client.Range{}, client.Replica{}, func(rs []record.Record) error { got = append(got, rs...); return nil }))
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: %d records are stored, and %d were published", sym, len(got), len(want))
+		}
+	}
+	for _, shard := range []string{"s1", "s2"} {
+		if name, _ := v.holds(shard); name != v.name {
+			t.Errorf("shard %s is named %q", shard, name)
+		}
+	}
+}
+
+// leftover leaves the nodes empty. It returns a volume of an earlier installation, and what that holds.
+func leftover(t *testing.T, nodes *localcluster.Cluster, name lineage.Name, shard string, transactions int) (volume, holds string) {
+	v := newVenue(t, nodes, name).deliver()
+	v.trade(transactions)
+	must(t, v.stop())
+	_, holds = v.holds(shard)
+	return map[string]string{"s1": v.swap("s1", ""), "s2": v.swap("s2", "")}[shard], holds
+}
+
+func isForeign(s Stats) bool {
+	return s.State == StateForeign && errors.Is(s.LastError, lineage.ErrForeign)
+}
+
+func TestAForeignShardCostsWhatADeadOneCosts(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, other   lineage.Name
+		shard        int
+		transactions int
+	}{
+		"named":                  {ownName, otherName, 1, 50},
+		"unnamed and shorter":    {ownName, "", 1, 5},
+		"unnamed and longer":     {ownName, "", 1, 50},
+		"both unnamed":           {"", "", 1, 50},
+		"the journal's":          {ownName, otherName, 0, 50},
+		"the journal's, unnamed": {ownName, "", 0, 50},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodes, shard := startNodes(t), testMap().Shards[c.shard].Name
+			volume, before := leftover(t, nodes, c.other, shard, c.transactions)
+			v := newVenue(t, nodes, c.own).deliver()
+			v.trade(20)
+			origin, right := v.journal().Origin, v.swap(shard, volume)
+			v.publish("A", "C")
+			if text := v.await(c.shard, isForeign).LastError.Error(); !strings.Contains(text, c.own.ID()) || !strings.Contains(text, c.other.ID()) || strings.Contains(text, "accept-loss") {
+				t.Errorf("it says: %s", text)
+			}
+			if v.publish("A", "C"); c.shard > 0 {
+				v.mustDrain(v.tracker)
+			}
+			if name, after := v.holds(shard); name != c.other || after != before || !v.journal().IsOpen() {
+				t.Errorf("the foreign shard or the journal was changed: %q, %s, %v", name, after, v.journal())
+			}
+			v.swap(shard, right)
+			v.trade(1)
+			if v.mustHoldAll(); v.journal().Origin != origin {
+				t.Error("the journal was sealed")
+			}
+		})
+	}
+}
+
+func TestARepairWaitsForAForeignShard(t *testing.T) {
+	nodes := startNodes(t)
+	volume, before := leftover(t, nodes, "", "s2", 50)
+	v := newVenue(t, nodes, ownName).deliver()
+	v.trade(20)
+	must(t, v.stop())
+	right := v.swap("s2", volume)
+	v.swap("s1", "")
+	v.deliver().await(1, isForeign)
+	if name, after := v.holds("s2"); name != "" || after != before || v.journal().Epoch != 0 {
+		t.Errorf("something was written: %q, %s, %v", name, after, v.journal())
+	}
+	v.swap("s2", right)
+	v.trade(0)
+	v.trade(1)
+	v.mustHoldAll()
+}
+
+// The shard's last records have left the journal, so only a checkpoint can vouch for it.
+func TestAnEmptyOverlapIsNoEvidence(t *testing.T) {
+	v := newVenue(t, startNodes(t), "").deliver()
+	v.trade(5)
+	for range 3 {
+		v.publish("A")
+		v.mustDrain(v.tracker)
+	}
+	v.await(0, func(s Stats) bool { return s.Cursor == 13 })
+	must(t, v.stop())
+	c := v.dial()
+	if state, err := c.TrimJournal(bounded(t), &storagepb.JournalTrimRequest{Through: 12}); err != nil || state.Start < 10 {
+		t.Fatal(state, err)
+	}
+	must(t, c.NameShard(bounded(t), "s1", &storagepb.NameRequest{History: string(ownName), Level: uint32(feature.Named)}))
+	v.regrant(ownName, Known{})
+	v.deliver().await(1, isForeign)
+	v.regrant(ownName, Known{GlobalSeq: 13, LastSeqs: map[string]uint64{"A": 8, "C": 5}})
+	v.trade(0)
+	v.mustHoldAll()
+}
+
+func TestSendersNameTheirShards(t *testing.T) {
+	v := newVenue(t, startNodes(t), "").deliver()
+	v.trade(5)
+	must(t, v.dial().NameShard(bounded(t), "s1", &storagepb.NameRequest{History: string(ownName), Level: uint32(feature.Named), AllNamed: true}))
+	before := v.p.current.Load()
+	v.regrant(ownName, Known{})
+	v.until("delivery does not restart", func() bool { return v.p.current.Load() != before })
+	v.trade(5)
+	v.mustHoldAll()
+	v.swap("s2", "")
+	v.trade(5)
+	v.mustHoldAll()
+}
+
+// A restore can bring the records only if the retries do not fence it.
+func TestARepairWaitsForMissingRecords(t *testing.T) {
+	v := newVenue(t, startNodes(t), ownName).deliver()
+	for range 8 { // files of the outbox
+		v.trade(128)
+	}
+	right := v.swap("s1", "")
+	if err := v.await(0, func(s Stats) bool { return s.State == StateMissing }).LastError; !strings.Contains(err.Error(), "restore --shard s1") {
+		t.Errorf("it says: %v", err)
+	}
+	if _, holds := v.holds("s1"); holds != "epoch 0x0, " {
+		t.Errorf("the empty shard was written to: %s", holds)
+	}
+	v.swap("s1", right)
+	v.trade(1)
+	v.mustHoldAll()
+}
+
+// counting wraps a Storage and its streams.
+type counting struct {
+	Storage
+	batches *atomic.Int64
+}
+
+type countingStream struct {
+	Stream
+	batches *atomic.Int64
+}
+
+func (c counting) Append(ctx context.Context, shard string) (Stream, error) {
+	s, err := c.Storage.Append(ctx, shard)
+	return countingStream{s, c.batches}, err
+}
+
+func (s countingStream) Send(batch []byte) error {
+	s.batches.Add(1)
+	return s.Stream.Send(batch)
+}
+
+// homemade is a Storage that knows nothing of FromClient.
+type homemade struct{ direct.Client }
+
+func (h homemade) Append(ctx context.Context, shard string) (Stream, error) {
+	return h.Client.Append(ctx, shard)
+}
+
+func TestAnyStorageWorksWithAJournal(t *testing.T) {
+	for name, wraps := range map[string]bool{"a wrapper of FromClient": true, "a Storage of its own": false} {
+		t.Run(name, func(t *testing.T) {
+			v := newVenue(t, startNodes(t), ownName)
+			var batches, opens atomic.Int64
+			c := v.dial(grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, o ...grpc.CallOption) error {
+				if method == storagepb.Journal_Open_FullMethodName {
+					opens.Add(1)
+				}
+				return invoke(ctx, method, req, reply, conn, o...)
+			}))
+			var inner Storage = homemade{direct.Client{Client: c}}
+			if wraps {
+				inner = FromClient(c)
+			}
+			v.deliverTo(counting{inner, &batches}).trade(5)
+			before := batches.Load()
+			v.trade(5)
+			if v.mustHoldAll(); v.journal().End != 20 || batches.Load() == before || wraps && opens.Load() == 0 {
+				t.Errorf("%v; the Storage carried %d batches, and its client opened the journal %d times", v.journal(), batches.Load(), opens.Load())
+			}
+		})
+	}
+}
+
+// A stream that the map gains during a session is compared like the others.
+func TestANewStreamAheadOfTheOutboxIsDiverged(t *testing.T) {
+	r := newRig(t)
+	r.publish("C")
+	s, _ := r.start(1)
+	r.drain(s)
+	r.giveXAShard()
+	x := record.MustSymbol("X")
+	r.fake.set(func() {
+		r.fake.held[x].records = []record.Record{{}, {Header: record.Header{Instrument: x, Seq: 2, GlobalSeq: 99}}}
+	})
+	r.publish("X")
+	if err := s.WaitDrained(bounded(t)); !errors.Is(err, ErrDiverged) {
+		t.Errorf("got %v", err)
+	}
+}
