@@ -2,8 +2,6 @@ package journal
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"github.com/countinghouse/countinghouse/internal/journal/frame"
 	"github.com/countinghouse/countinghouse/internal/task"
@@ -44,25 +42,6 @@ func (c *Config) Begin(ctx context.Context, shards []string, fill func(context.C
 	})
 }
 
-// CheckShards returns ErrDiverged if a shard has seen the journal go further than the outbox that is to repair it.
-func (c *Config) CheckShards(ctx context.Context, shards []string, published uint64) error {
-	for _, shard := range shards {
-		d, err := c.connect(ctx, shard)
-		if err != nil {
-			return err
-		}
-		d.link.Close()
-		if err := c.CheckEpoch(d.position.Epoch); err != nil {
-			return err
-		}
-		if max(d.newest.GlobalSeq, d.read) > published {
-			return fmt.Errorf("%w: records %d to %d were durable, and are lost with the journal: bring back the outbox that has them, or "+AdviceAcceptLoss,
-				ErrDiverged, published+1, max(d.newest.GlobalSeq, d.read))
-		}
-	}
-	return nil
-}
-
 // amend writes a frame without records, if the journal is open or not as expected.
 func (c *Config) amend(ctx context.Context, open bool, change func(tip *frame.Tip, epoch uint64) error) error {
 	link, err := c.Storage.Append(ctx)
@@ -90,34 +69,6 @@ func (c *Config) amend(ctx context.Context, open bool, change func(tip *frame.Ti
 		return err
 	}
 	return link.Send([][]byte{batch})
-}
-
-// Salvage gives the shards what only a sealed journal has. It fences nobody. What a shard lacks from before the journal's
-// start is left for the caller to find.
-func (c *Config) Salvage(ctx context.Context, shards []string) error {
-	for _, shard := range shards {
-		if err := c.salvage(ctx, shard); err != nil && !errors.Is(err, ErrMissing) {
-			return err
-		}
-	}
-	return nil
-}
-
-func (c *Config) salvage(ctx context.Context, shard string) error {
-	d, err := c.connect(ctx, shard)
-	if err != nil {
-		return err
-	}
-	defer d.link.Close()
-	state, err := c.Storage.State(ctx)
-	if err != nil || !state.IsSealed() || d.read >= state.End {
-		return err
-	}
-	d.epoch, d.silent, d.read = max(d.position.Epoch, 1), d.read < state.Start, max(d.read, state.Start)
-	if err := d.catchUp(ctx, state.End, true); err != nil || d.gathered == 0 {
-		return err
-	}
-	return d.flush()
 }
 
 // SystemClock is the machine's clock.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/task"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -84,8 +85,16 @@ func (r Remote) Append(ctx context.Context) (Link[[][]byte], error) {
 }
 
 func appendAll(to Appender, frames [][]byte) error {
-	for _, f := range frames {
-		_ = to.Send(f) // if this fails, Recv says why
+	send := func() {
+		for _, f := range frames {
+			_ = to.Send(f) // if this fails, Recv says why
+		}
+	}
+	var sent <-chan struct{}
+	if _, buffers := to.(*client.Appender); buffers {
+		send()
+	} else { // the Send of a caller's stream may wait for its Recv
+		sent = task.Host{}.Go(send)
 	}
 	for range frames {
 		ack, err := to.Recv()
@@ -95,6 +104,9 @@ func appendAll(to Appender, frames [][]byte) error {
 		if err != nil {
 			return fmt.Errorf("append to the journal: %w", err)
 		}
+	}
+	if sent != nil {
+		<-sent
 	}
 	return nil
 }

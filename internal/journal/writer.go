@@ -185,24 +185,3 @@ func Compare(ctx context.Context, s Storage, after, through uint64, own func(uin
 }
 
 var errMoved = errors.New("the journal was trimmed or sealed during a read")
-
-// CompareBase is Compare for a journal without records, as just after Establish. The last record before it is then the last of
-// its stream, so its shard is asked. Otherwise a longer outbox of another history could continue the journal.
-func (c *Config) CompareBase(ctx context.Context, state *State, acknowledged uint64, own func(uint64) (*record.Record, bool)) error {
-	if state.Start < state.End || acknowledged >= state.End {
-		return nil
-	}
-	r, has := own(state.End)
-	if !has {
-		return nil
-	}
-	d, err := c.connect(ctx, c.Storage.Owner(r.Instrument))
-	if err != nil {
-		return err
-	}
-	if d.link.Close(); d.held[r.Instrument] != *r {
-		return fmt.Errorf("%w: the journal begins after record %d, but shard %s does not end with what the outbox has in its place: "+
-			AnotherHasWritten+"; "+AdviceMoveOutbox, ErrDiverged, state.End, d.shard)
-	}
-	return nil
-}

@@ -78,6 +78,7 @@ var allowed = map[string][]string{
 	"storagenode/internal/boltlog":   {"record", "storagenode/datadir", "storagenode/durable", "storagenode/raftlog", "storagenode/statemachine", "storagenode/wal"},
 	"exchange/internal/firstrelease": {"record", "exchange/account", "exchange/order", "exchange/snapshot"},
 	"internal/journal/frame":         {"record"},
+	"internal/journal/journaltest":   {"internal/journal", "internal/journal/direct", "record", "storagenode/client"},
 	"internal/journal/direct":        {"internal/journal", "internal/placement", "internal/task", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/journal":               {"internal/task", "storagenode/rpcerr", "internal/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/move/pull":             {"record", "storagenode/rpcerr", "storagenode/storagepb"},
