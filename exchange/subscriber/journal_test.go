@@ -227,6 +227,19 @@ func TestAForeignShardCostsWhatADeadOneCosts(t *testing.T) {
 	}
 }
 
+// The stranger's stream is as long as this venue's, but ends after the journal.
+func TestEqualSeqsDoNotVouchForALaterRecord(t *testing.T) {
+	nodes := startNodes(t)
+	volume, _ := leftover(t, nodes, "", "s2", 3)
+	v := newVenue(t, nodes, ownName).deliver()
+	v.publish("C", "C")
+	v.trade(1)
+	v.swap("s2", volume)
+	if v.await(1, isForeign); !v.journal().IsOpen() {
+		t.Error("the journal was sealed")
+	}
+}
+
 func TestARepairWaitsForAForeignShard(t *testing.T) {
 	nodes := startNodes(t)
 	volume, before := leftover(t, nodes, "", "s2", 50)

@@ -43,6 +43,9 @@ type witnesses struct {
 // vet returns an error that wraps lineage.ErrForeign if the shard has another history's name, contradicts the journal,
 // or lacks both a name and evidence in a named history. It writes nothing, and forgets a position that does not count.
 func (d *delivery) vet(ctx context.Context, w witnesses) error {
+	if w.name == "" && d.name != "" { // the journal's shard gets a history's first name before all others
+		return fmt.Errorf("%w: "+adviceForeign, &lineage.ForeignError{Part: "shard " + d.shard, Found: d.name})
+	}
 	found := cmp.Or(d.name, w.name.Root()) // a shard without a name has missed every branch
 	if err := w.name.Check("shard "+d.shard, found, d.newest.GlobalSeq); err != nil {
 		return fmt.Errorf("%w: "+adviceForeign, err)
@@ -68,6 +71,9 @@ func (d *delivery) vet(ctx context.Context, w witnesses) error {
 func (d *delivery) contradicts(own lineage.Name, err error) error {
 	if !errors.Is(err, ErrDiverged) {
 		return err
+	}
+	if own == d.name {
+		return fmt.Errorf("shard %s has this venue's id %s, but %w: %w", d.shard, own.ID(), lineage.ErrForeign, err)
 	}
 	return fmt.Errorf("%w: %w", &lineage.ForeignError{Part: "shard " + d.shard, Own: own, Found: d.name}, err)
 }
@@ -108,8 +114,12 @@ func (d *delivery) sharesLast(ctx context.Context, w witnesses) (bool, error) {
 // in the journal. If a stream reaches into the journal, that record decides.
 func (d *delivery) continues(ctx context.Context, w witnesses) (bool, error) {
 	open, fitting, unfit := make(map[record.Symbol]bool), 0, 0
+	forgotten := w.journal.GetStart() // numbers alone vouch only for records that are too old for the witnesses
+	if w.kept != nil {
+		forgotten = max(forgotten, w.kept.Oldest())
+	}
 	for sym, held := range d.held {
-		if held.Seq == w.known[sym] {
+		if held.Seq == w.known[sym] && held.GlobalSeq <= forgotten {
 			fitting++
 		} else {
 			open[sym] = true
@@ -152,7 +162,7 @@ func (d *delivery) continues(ctx context.Context, w witnesses) (bool, error) {
 			unfit++
 		}
 	}
-	return fitting > 0 && unfit == 0 && shared.Seq == 0, nil
+	return fitting > 0 && unfit == 0 && shared.Seq == 0 && d.newest.GlobalSeq <= forgotten, nil
 }
 
 // stamp gives the shard a name.

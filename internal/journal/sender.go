@@ -103,9 +103,6 @@ func (s *Sender) check(ctx context.Context, d *delivery, state *State) error {
 	if d.name == "" && len(d.last) > 0 {
 		w.known = s.Known()
 	}
-	if w.name == "" && d.name != "" { // the journal's shard gets a history's first name before all others
-		return fmt.Errorf("%w: "+adviceForeign, &lineage.ForeignError{Part: "shard " + s.Shard, Found: d.name})
-	}
 	began := s.Host.Now()
 	err := d.vet(ctx, w)
 	if errors.Is(err, lineage.ErrForeign) {
