@@ -3,68 +3,32 @@
 //
 // # Recovery
 //
-// Open brings an exchange back to its last state, in these steps:
+// Open brings an exchange back to its last state. It loads a checkpoint, compares outbox and storage, fences all earlier
+// exchanges, replays the later records, and checks the result against the state file. Then it lists new instruments,
+// records changed terms, and delists what Config.InstrumentFile no longer names. Package internal/succession decides each
+// step, by the table in ARCHITECTURE.md.
 //
-//  1. It loads the newest checkpoint, and opens the outbox, which no other exchange may
-//     have open.
-//  2. It asks the journal for its end, and compares the records that the outbox still holds for delivery with those
-//     that are stored. A difference fails the start with ErrDiverged, which shows both records.
-//  3. It opens the journal with a higher epoch than before, so no other exchange can write any more. If one wrote
-//     meanwhile, step 2 runs again.
-//  4. It starts the subscriber, which delivers what the outbox still holds.
-//  5. It replays what follows the checkpoint, and then the undelivered records. Each number must occur once, and each
-//     record must follow from those before it.
-//  6. It compares the result with the state file: the replay must reach the state
-//     noted there, and the hashes must be equal at that point. The replay must
-//     also end exactly where the outbox ends.
-//  7. It lists new instruments, records terms that changed, and delists what
-//     Config.InstrumentFile does not name any more.
+// A start needs only the journal's shard, unless the journal is not open or the checkpoint is older than it. Open fails
+// if a shard that it needs does not answer, or accepts no writes, within Config.StorageWait. There are two exceptions:
 //
-// # Where the records come from
+//   - The outbox still holds every record after the checkpoint, and the machine has not gone down since it last agreed
+//     with the shards. Then it alone is replayed.
+//   - The outbox is empty, and Config.Init declares that this is the first start of the cluster.
 //
-// A start needs only the journal's shard, unless its checkpoint is older than the journal. If the journal is not open,
-// steps 2, 3 and 5 apply to every stream of every shard instead.
+// In both cases Open waits only Config.OfflineAfter. When the shards are back, the exchange compares and fences before
+// anything is delivered. It stops if it finds a difference, or if another exchange fences it later; see Failed.
 //
-// Open fails if a shard that it needs does not answer, or accepts no writes,
-// within Config.StorageWait. There are two exceptions:
-//
-//   - The outbox still holds every record after the checkpoint, and the machine has
-//     not gone down since it last agreed with the shards. Then it alone is replayed.
-//   - The outbox is empty and Config.Init declares that this is the first start
-//     of the cluster, with nothing stored anywhere.
-//
-// In both cases Open waits only Config.OfflineAfter for the shards, unless they fall silent during the comparison of
-// step 2. When they are back, the exchange makes that comparison and fences, before anything is
-// delivered. It stops if it finds a difference, or if another exchange fences it later; see Failed.
-//
-// If the outbox is empty and the shards hold records, it replaces a lost outbox, and continues after the highest stored
-// global sequence number. If the outbox is behind the shards although the machine did not go down, the start fails:
-// another exchange has written.
+// An empty outbox replaces a lost one, and continues after the stored records. That costs the records that were not
+// durable. If the journal is lost too, the shards may end unevenly. The start then fails, and names the records. With
+// Config.AcceptLoss it continues from before the first missing one, and a HistoryCut voids the later ones.
 //
 // # Delivery
 //
-// After step 3 the exchange writes a grant for a subscriber.Process: its own, or with Config.ExternalSubscriber one in
-// another process. The replay reads undelivered records from the outbox. An exchange that started without the shards
-// compares and fences in the background until it succeeds, and writes the grant then.
+// Once it has fenced, the exchange writes a grant for a subscriber.Process: its own, or with Config.ExternalSubscriber one
+// in another process. It trades whether or not its records are delivered, until the outbox is full; see Config.Policy.
 //
-// The exchange trades whether or not its records are delivered, until the outbox is full; see Config.Policy. With an
-// external subscriber, it learns only from that process that it was fenced or that a shard diverges.
-//
-// A shard may lose acknowledged records, for example when it is restored from a backup. It gets them again from the
-// journal. If the journal's own shard loses some, the outbox retains the most
-// recent ones and delivers them again; at a start, it does so before the replay. If it lacks some, the exchange stops
-// or does not start, and names them.
-//
-// # What a lost outbox costs
-//
-// It costs the records that were not durable. The journal has all others, in whole transactions.
-//
-// Without an open journal, each shard gets its records at its own pace. So if an outbox is lost, or its tail is lost in a machine crash, the
-// streams may end at different points in time. Nothing can be rebuilt beyond the first missing record. No durable order
-// is affected, because such an order is acknowledged only when all earlier records of all streams are on a quorum. The
-// start fails, and names the records. With Config.AcceptLoss it continues from before the first missing record. Later
-// records stay in the shards, and a HistoryCut in their streams voids them. Whatever the outbox still holds is
-// delivered first.
+// A shard that loses acknowledged records gets them again from the journal. If the journal loses some, the outbox has
+// the most recent ones. Older ones must be restored from the lake.
 //
 // # Checkpoints
 //

@@ -105,13 +105,12 @@ func (c *Config) positions(ctx context.Context, wait time.Duration) []position {
 func (c *Config) checkUncontested(ctx context.Context, name lineage.Name, foreign error) error {
 	var against error
 	for _, at := range c.positions(ctx, statusWait) {
-		switch {
+		switch found := at.GetIdentity().Name(); {
 		case at.shard == c.Shards.JournalShard().Name:
-		case at.GetIdentity().Name().Root() == name.Root() && at.err == nil:
+		case found.Root() == name.Root() && at.GetCompleteThrough() > 0:
 			return nil
-		case errors.Is(at.err, lineage.ErrForeign):
-			against = fmt.Errorf("%w: %w. But shard %s disagrees with the journal too, and no shard agrees: check the volumes of the journal's shard",
-				ErrShards, foreign, at.shard)
+		case errors.Is(at.err, lineage.ErrForeign) || found != "" && found.Root() != name.Root():
+			against = refuse("%w. But shard %s disagrees with the journal too, and no shard agrees: check the volumes of the journal's shard", foreign, at.shard)
 		}
 	}
 	return against
