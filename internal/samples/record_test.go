@@ -12,7 +12,7 @@ import (
 
 var (
 	recordAs  = flag.String("record", "", "record a sample of this `name`, instead of opening the samples")
-	programs  = flag.String("programs", "", "with -record: the `directory` of the release's programs")
+	programs  = flag.String("programs", "", "with -record, or one release of TestUpgradeUnderLoad: the `directory` of the release's programs")
 	nodeFlags = flag.String("node-flags", "", "with -record: further `flags` of the storage node")
 )
 

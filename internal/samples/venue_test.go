@@ -31,7 +31,7 @@ import (
 
 // TestMain makes the test binary stand in for today's programs.
 func TestMain(m *testing.M) {
-	switch ctx := context.Background(); os.Args[0] {
+	switch ctx := context.Background(); filepath.Base(os.Args[0]) {
 	case "storagenode":
 		os.Exit(node.Execute(ctx, os.Args[1:]))
 	case "exchange":
