@@ -60,9 +60,14 @@ type cluster struct {
 	lakeImage   string
 	out         string
 
-	// The suite installs the last release first, and upgrades from it.
-	releasedImage, releasedChart string
+	// The suite installs older, and upgrades from both. Without E2E_OLDER_RELEASE they are the same.
+	older, released build
 }
+
+// build is the image and the chart of one commit.
+type build struct{ image, chart string }
+
+func (c *cluster) today() build { return build{c.image, chart} }
 
 // newCluster creates a kind cluster with the images on its nodes, or uses an existing cluster.
 func newCluster(t *testing.T) *cluster {
@@ -83,10 +88,11 @@ func newCluster(t *testing.T) *cluster {
 		c.createKind(t)
 	} else {
 		c.image, c.traderImage, c.lakeImage = required(t, "E2E_IMAGE"), required(t, "E2E_TRADER_IMAGE"), required(t, "E2E_LAKE_IMAGE")
-		c.releasedImage, c.releasedChart = c.image, chart
+		c.released = c.today()
 		if image := os.Getenv("E2E_RELEASE_IMAGE"); image != "" {
-			c.releasedImage, c.releasedChart = image, filepath.Join(releasedSource(t), chart)
+			c.released = build{image, filepath.Join(releasedSource(t, os.Getenv("E2E_RELEASE")), chart)}
 		}
+		c.older = c.released
 	}
 	if c.rest, err = clientcmd.BuildConfigFromFlags("", c.kubeconfig); err != nil {
 		t.Fatal(err)
@@ -117,7 +123,7 @@ func required(t *testing.T, name string) string {
 
 func (c *cluster) createKind(t *testing.T) {
 	t.Helper()
-	c.image, c.releasedImage, c.traderImage, c.lakeImage = "countinghouse:e2e", "countinghouse:e2e-released", "countinghouse-trader:e2e", "countinghouse-lake:e2e"
+	c.image, c.traderImage, c.lakeImage = "countinghouse:e2e", "countinghouse-trader:e2e", "countinghouse-lake:e2e"
 	c.buildImages(t)
 	c.kind = kind.NewProvider(kind.ProviderWithDocker())
 	c.kubeconfig = filepath.Join(t.TempDir(), "kubeconfig")
@@ -154,14 +160,16 @@ func (c *cluster) createKind(t *testing.T) {
 	c.loadImages(t)
 }
 
-// buildImages builds what runs in the cluster: the project's image, that of
-// the last release, the lake's and the trader's.
+// buildImages builds what runs in the cluster: the project's image, those of
+// the releases, the lake's and the trader's.
 func (c *cluster) buildImages(t *testing.T) {
 	t.Helper()
 	run(t, "..", nil, "make", "images", "IMAGE="+c.image)
-	source := releasedSource(t)
-	c.releasedChart = filepath.Join(source, chart)
-	run(t, source, nil, "make", "images", "IMAGE="+c.releasedImage, "GIT_DESC="+os.Getenv("E2E_RELEASE"))
+	c.released = buildRelease(t, os.Getenv("E2E_RELEASE"), "countinghouse:e2e-released")
+	c.older = c.released
+	if commit := os.Getenv("E2E_OLDER_RELEASE"); commit != "" {
+		c.older = buildRelease(t, commit, "countinghouse:e2e-older")
+	}
 	run(t, "..", nil, "make", "lake-image", "LAKE_IMAGE="+c.lakeImage)
 	dir := t.TempDir()
 	run(t, ".", []string{"CGO_ENABLED=0"}, "go", "build", "-trimpath", "-ldflags", "-s -w", "-o", filepath.Join(dir, "trader"), "./trader")
@@ -183,7 +191,7 @@ func (c *cluster) loadImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	loadOn(t, all, c.image, c.releasedImage, c.traderImage)
+	loadOn(t, all, slices.Compact([]string{c.image, c.released.image, c.older.image, c.traderImage})...)
 	loadOn(t, []nodes.Node{first}, c.lakeImage)
 }
 

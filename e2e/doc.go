@@ -8,12 +8,13 @@
 //	E2E_IMAGE        an image that this cluster can pull, instead of building one
 //	E2E_TRADER_IMAGE as E2E_IMAGE, for the program in trader
 //	E2E_LAKE_IMAGE   as E2E_IMAGE, for exporter and SQL server
-//	E2E_RELEASE      the commit that the suite installs first, and upgrades from (make e2e: the last release)
+//	E2E_RELEASE      the commit that the suite upgrades from (make e2e: the last release)
+//	E2E_OLDER_RELEASE on kind, a commit without a journal that the suite upgrades from before that
 //	E2E_RELEASE_IMAGE as E2E_IMAGE, for that commit; without it, an existing cluster runs E2E_IMAGE from the start
 //	KIND_NODE_IMAGE  the node image of the kind cluster
 //	E2E_CLUSTER      the name of the kind cluster, default countinghouse-e2e; an existing one is reused and kept
 //	E2E_KEEP         if set, the kind cluster is kept
 //	E2E_KILLS        how many times a leader is killed, default 20 (make e2e: 4)
-//	E2E_TAKEOVERS    how many times the active exchange is stopped in each of four ways, default 1
+//	E2E_TAKEOVERS    how many times the active exchange is stopped in each of five ways, default 1
 //	E2E_OUT          where figures and, after a failure, logs are written; default out
 package e2e

@@ -59,7 +59,8 @@ func TestEverything(t *testing.T) {
 		{"shards", s.createShards, true},
 		{"exchange", s.startExchange, true},
 		{"upgrade", s.upgradeRelease, false},
-		{"image", s.rolloutImage, false}, // from here on nothing runs the last release
+		{"last-release", s.viaLastRelease, false},
+		{"image", s.rolloutImage, false}, // from here on nothing runs an earlier release
 		{"journal", s.journalBegins, false},
 		{"calm", s.trader.trades, false},
 		{"rotate", s.beginRotation, true}, // it waits for minutes, so the steps that restart no member run meanwhile
@@ -230,7 +231,7 @@ func (s *suite) killLeaders(t *testing.T) {
 	}}
 	if s.kind != nil {
 		kinds["process"] = func(t *testing.T, victim *corev1.Pod) {
-			s.killProcess(t, victim)
+			s.killProcess(t, victim, "storagenode")
 			s.restarted(t, victim)
 			s.kill(t, victim) // otherwise the kubelet would back off before the next restart
 			s.replaced(t, victim)

@@ -98,14 +98,14 @@ func withExchange(t *testing.T, pause string) func(map[string]any) {
 	}
 }
 
-// install installs the last release's chart, in a namespace that admits restricted pods only.
+// install installs the older release's chart, in a namespace that admits restricted pods only.
 func (s *suite) install(t *testing.T) {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace, Labels: map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}}}
 	if err := s.Create(t.Context(), ns); err != nil {
 		t.Fatal(err)
 	}
-	s.installed = s.releasedImage
-	s.helm(t, "install", release, s.releasedChart, "--values="+s.values(t, nil), "--wait", "--timeout=3m")
+	s.installed = s.older.image
+	s.helm(t, "install", release, s.older.chart, "--values="+s.values(t, nil), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
 }
 
@@ -146,7 +146,7 @@ func (s *suite) endRotation(t *testing.T) {
 
 // startExchange upgrades the release to one with an exchange, and starts the trader.
 func (s *suite) startExchange(t *testing.T) {
-	s.helm(t, "upgrade", release, s.releasedChart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
+	s.helm(t, "upgrade", release, s.older.chart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
 	delivers := func(pod int) string { // a sidecar of each exchange
 		return fmt.Sprintf("http://%s-%d.%s-pods.%s.svc:7072/metrics", exchangeName, pod, exchangeName, namespace)
@@ -225,10 +225,11 @@ func (s *suite) takeOver(t *testing.T) {
 		})
 	})
 	s.trader.durable(t, true)
-	s.repeat(t, "pod killed", times, func() {
+	s.repeat(t, "pod deleted without a grace period", times, func() { // the kubelet still sends SIGTERM first
 		s.endActive(t, func(ctx context.Context, p *corev1.Pod) error { return s.Delete(ctx, p, client.GracePeriodSeconds(0)) })
 	})
 	if s.kind != nil {
+		s.repeat(t, "process killed with SIGKILL", times, func() { s.killActive(t) })
 		s.repeat(t, "node switched off", times, func() { s.stopActiveNode(t) })
 	}
 	two(false)
@@ -298,6 +299,28 @@ func (s *suite) endActive(t *testing.T, end func(context.Context, *corev1.Pod) e
 	await(t, readyWait, "the active exchange may be stopped", func(ctx context.Context) error { return end(ctx, active) })
 	s.trader.trades(t)
 	s.replaced(t, active)
+}
+
+// killActive kills the active exchange's process until the standby has taken over. After the first kill the kubelet
+// restarts the process at once, so it may be back in time to keep its role. After the second, the kubelet waits 10 s.
+func (s *suite) killActive(t *testing.T) {
+	t.Helper()
+	for range 3 {
+		victim := s.active(t)
+		s.killProcess(t, victim, "exchange")
+		s.restarted(t, victim)
+		s.trader.trades(t)
+		if s.active(t).Name != victim.Name {
+			// In this pod the kubelet would wait longer with each restart.
+			if err := s.Delete(t.Context(), victim); err != nil {
+				t.Fatal(err)
+			}
+			s.replaced(t, victim)
+			return
+		}
+		t.Log("the killed exchange was back before its standby took over")
+	}
+	t.Fatal("the standby did not take over")
 }
 
 // stopActiveNode cuts the power of the active exchange's node, and switches it on again when

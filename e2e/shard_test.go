@@ -91,14 +91,14 @@ func (c *cluster) kill(t *testing.T, pod *corev1.Pod) {
 	}
 }
 
-// killProcess ends a storage node's process on a kind node, without notice.
-func (c *cluster) killProcess(t *testing.T, pod *corev1.Pod) {
+// killProcess ends a container's process on a kind node with SIGKILL.
+func (c *cluster) killProcess(t *testing.T, pod *corev1.Pod, container string) {
 	t.Helper()
 	ctr := func(args ...string) string {
 		return run(t, ".", nil, "docker", append([]string{"exec", pod.Spec.NodeName, "ctr", "--namespace", "k8s.io"}, args...)...)
 	}
 	id := strings.TrimSpace(ctr("containers", "list", "--quiet",
-		fmt.Sprintf("labels.\"io.kubernetes.pod.uid\"==%s,labels.\"io.kubernetes.container.name\"==storagenode", pod.UID)))
+		fmt.Sprintf("labels.\"io.kubernetes.pod.uid\"==%s,labels.\"io.kubernetes.container.name\"==%s", pod.UID, container)))
 	for _, one := range strings.Fields(id) { // the list includes exited ones
 		if _, err := try(t.Context(), ".", nil, "docker", "exec", pod.Spec.NodeName, "ctr", "--namespace", "k8s.io", "tasks", "kill", "--signal", "SIGKILL", one); err == nil {
 			return
@@ -115,11 +115,18 @@ func (c *cluster) restarted(t *testing.T, pod *corev1.Pod) {
 		if err := c.Get(ctx, client.ObjectKeyFromObject(pod), &now); err != nil {
 			return err
 		}
-		if len(now.Status.ContainerStatuses) == 0 || now.Status.ContainerStatuses[0].RestartCount == 0 {
+		if restarts(&now) <= restarts(pod) {
 			return fmt.Errorf("%+v", now.Status.ContainerStatuses)
 		}
 		return nil
 	})
+}
+
+func restarts(pod *corev1.Pod) (n int32) {
+	for _, c := range pod.Status.ContainerStatuses {
+		n += c.RestartCount
+	}
+	return n
 }
 
 // replaced waits until another pod of the same name is ready.

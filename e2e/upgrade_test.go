@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -17,10 +16,10 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 )
 
-// releasedSource returns a directory with the source of the last release, from the repository's history.
-func releasedSource(t *testing.T) string {
+// releasedSource returns a directory with the source of a release, from the repository's history.
+func releasedSource(t *testing.T, commit string) string {
 	t.Helper()
-	commit, dir := os.Getenv("E2E_RELEASE"), t.TempDir()
+	dir := t.TempDir()
 	if commit == "" {
 		t.Fatal("E2E_RELEASE is not set: use make e2e, or name the commit to upgrade from")
 	}
@@ -30,7 +29,14 @@ func releasedSource(t *testing.T) string {
 	return dir
 }
 
-// upgradeRelease upgrades CRD, operator and exchange from the last release, as docs/upgrade.md says. The members keep
+func buildRelease(t *testing.T, commit, image string) build {
+	t.Helper()
+	source := releasedSource(t, commit)
+	run(t, source, nil, "make", "images", "IMAGE="+image, "GIT_DESC="+commit)
+	return build{image, filepath.Join(source, chart)}
+}
+
+// upgradeRelease upgrades CRD, operator and exchange from the installed release, as docs/upgrade.md says. The members keep
 // running the release's build.
 func (s *suite) upgradeRelease(t *testing.T) {
 	before := s.podUIDs(t)
@@ -41,8 +47,31 @@ func (s *suite) upgradeRelease(t *testing.T) {
 	if err := s.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(crd), client.FieldOwner("kubectl"), client.ForceOwnership); err != nil {
 		t.Fatal(err)
 	}
-	s.installed = s.image
-	s.helm(t, "upgrade", release, chart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
+	s.switchTo(t, s.today(), before)
+	for _, name := range s.trader.shards {
+		haveImage(t, s.older.image, s.pods(t, namespace, name)...)
+	}
+}
+
+// viaLastRelease makes the cluster one of the last release, and upgrades from that too. It first rolls operator and exchange back,
+// which works because the older members have kept the journal from beginning. One shard skips the last release, so
+// that today's members meet those of both.
+func (s *suite) viaLastRelease(t *testing.T) {
+	if s.older == s.released {
+		t.Skip("E2E_OLDER_RELEASE is not set, or the cluster was given")
+	}
+	s.switchTo(t, s.released, s.podUIDs(t))
+	s.roll(t, map[string]string{"accounts": s.released.image, "index": s.released.image, "futures": s.image})
+	s.journalBegins(t)
+	s.trader.trades(t)
+	s.switchTo(t, s.today(), s.podUIDs(t))
+}
+
+// switchTo gives operator and exchange another build. The members must keep the pods that they had before.
+func (s *suite) switchTo(t *testing.T, b build, before map[string]string) {
+	t.Helper()
+	s.installed = b.image
+	s.helm(t, "upgrade", release, b.chart, "--values="+s.values(t, withExchange(t, "10s")), "--wait", "--timeout=3m")
 	s.helm(t, "test", release)
 	s.healthy(t)
 	if after := s.podUIDs(t); fmt.Sprint(after) != fmt.Sprint(before) {
@@ -52,25 +81,30 @@ func (s *suite) upgradeRelease(t *testing.T) {
 	if err := s.Get(t.Context(), client.ObjectKey{Namespace: namespace, Name: exchangeName + "-0"}, &exchange); err != nil {
 		t.Fatal(err)
 	}
-	haveImage(t, s.image, exchange)
+	haveImage(t, b.image, exchange)
 }
 
-// rolloutImage gives all shards today's image: every pod is replaced, one at a time in each shard.
+// rolloutImage gives all shards today's image.
 func (s *suite) rolloutImage(t *testing.T) {
-	if s.releasedImage == s.image {
+	if s.released.image == s.image {
 		t.Log("E2E_RELEASE_IMAGE is not set: limits are changed in place of the image")
 	}
-	for _, name := range s.trader.shards {
-		haveImage(t, s.releasedImage, s.pods(t, namespace, name)...)
+	s.roll(t, map[string]string{"accounts": s.image, "index": s.image, "futures": s.image})
+}
+
+// roll sets the shards' images, and waits until the pods are replaced, one at a time in each shard.
+func (s *suite) roll(t *testing.T, images map[string]string) {
+	t.Helper()
+	for name, image := range images {
 		s.change(t, namespace, name, func(x *v1.InstrumentShard) {
-			if x.Spec.Image = s.image; s.releasedImage == s.image {
+			if x.Spec.Image = image; s.released.image == s.image {
 				x.Spec.Limits.Queries++
 			}
 		})
 	}
-	for _, name := range s.trader.shards {
+	for name, image := range images {
 		s.settled(t, namespace, name)
-		haveImage(t, s.image, s.pods(t, namespace, name)...)
+		haveImage(t, image, s.pods(t, namespace, name)...)
 	}
 }
 
