@@ -21,18 +21,20 @@ TEST_ARGS ?=
 TIME      ?= 10m
 PKG       ?= ./...
 E2E_KILLS ?= 4
-RELEASE_COMMIT := f7594b1
+RELEASE_COMMIT := 155ac92
+E2E_RELEASES := E2E_OLDER_RELEASE=f7594b1 E2E_RELEASE=$(RELEASE_COMMIT)
 GIT_DESC  := $(shell git describe --always --dirty 2>/dev/null || echo unknown)
 STAMP     := -X github.com/countinghouse/countinghouse/version.Build=$(GIT_DESC)
 LDFLAGS   := -ldflags "$(STAMP)"
 
 .DEFAULT_GOAL := help
-.PHONY: help demo playground browser ccxt fix own-engine test test-all test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
+.PHONY: help demo playground browser ccxt fix own-engine test test-all test-ci test-rest test-hard kube check chart helm generate bench bench-quick build lake images lake-image release test-arm64 e2e e2e-long kind-up kind-down fuzz clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-demo: build ## trade on one machine while a storage leader, a shard and an exchange are killed, and prove that nothing durable was lost
+demo: ## trade on one machine while a storage leader, a shard and an exchange are killed, and prove that nothing durable was lost
+	$(GO) build $(LDFLAGS) -o $(BIN)/ ./cmd/countinghouse
 	@$(BIN)/countinghouse demo $(DEMO_ARGS)
 
 playground: build ## an exchange with a market that moves, and a page to watch it, until Ctrl-C
@@ -41,8 +43,14 @@ playground: build ## an exchange with a market that moves, and a page to watch i
 test: ## test every package of the product in minutes, with fault sweeps as samples (SWEEP_SEED=TEXT: other samples)
 	@$(GO) run ./internal/testrun $(TEST_ARGS)
 
-test-all: ## what test leaves out: full sweeps, race detector, real API server with SHARDS shards, chart, S3 server, benchmarks' tests
+test-all: ## what test leaves out: test-ci and test-rest
 	@$(GO) run ./internal/testrun -all -shards $(SHARDS) $(TEST_ARGS)
+
+test-ci: ## the race detector on the concurrent packages, a real API server with SHARDS shards, chart and alerts
+	@$(GO) run ./internal/testrun -ci -shards $(SHARDS) $(TEST_ARGS)
+
+test-rest: ## what CI leaves out: full sweeps, the rest of the race run, upgrades of running releases, S3 server, benchmarks' tests
+	@$(GO) run ./internal/testrun -rest $(TEST_ARGS)
 
 browser: build ## the page in a real browser (needs node, npm and chromium; pictures in bin/page)
 	cd gateways/web/browser && npm ci --no-audit --no-fund && node --test page.test.mjs
@@ -70,19 +78,14 @@ test-hard: ## repeat tests for TIME with the race detector, under load: run it a
 kube: ## the Kubernetes API server and etcd that tests run against, from Go modules (minutes the first time)
 	$(GO) run ./internal/apiserver/build
 
-check: chart compat ## formatting, vet, lint, the chart, compatibility, stale generated code
+check: chart compat ## formatting, lint (which vets), the chart, compatibility, stale generated code
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	$(GO) vet ./...
 	GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 $(GO) build -trimpath . ./cmd/kubectl-countinghouse
 	$(LINT) run --allow-parallel-runners ./...
-	$(GO) -C e2e vet ./...
 	cd e2e && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
-	$(GO) -C lake vet ./...
 	cd lake && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
-	$(GO) -C gateways/fapi/gobinance vet ./...
 	cd gateways/fapi/gobinance && $(GO) tool -modfile=../../../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../../../.golangci.yml ./...
 	$(GO) -C charts/alerts vet ./...
-	$(GO) -C bench vet ./...
 	cd bench && $(GO) tool -modfile=../tools/lint/go.mod golangci-lint run --allow-parallel-runners --config ../.golangci.yml ./...
 	$(MAKE) --no-print-directory generate
 	@git diff --exit-code --stat -- '*.pb.go' gateways/web/openapi.yaml gateways/fix/internal/standard/fix44.txt api config $(CHART)/files $(CHART)/crds docs/metrics.md docs/flags.md docs/instrumentshard.md docs/performance.md docs/performance.svg bench/RESULTS.md || { echo "generated code is stale: run 'make generate' and commit the result"; exit 1; }
@@ -198,10 +201,10 @@ test-arm64: ## the tests of formats, log and outbox as arm64 programs, emulated 
 	CGO_ENABLED=0 GOARCH=arm64 TEST_EMULATOR=qemu-aarch64-static $(GO) test -count 1 -exec qemu-aarch64-static -skip 'TestFaultInMapping|TestPagesAhead' ./record ./storagenode/codec ./storagenode/sstable ./storagenode/wal ./exchange/outbox
 
 e2e: ## on a kind cluster that it creates: install, trade, and inject faults (Docker; KIND_NODE_IMAGE, see e2e/doc.go)
-	E2E_RELEASE=$(RELEASE_COMMIT) E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 40m .
+	$(E2E_RELEASES) E2E_KILLS=$(E2E_KILLS) $(GO) -C e2e test -v -count 1 -timeout 40m .
 
 e2e-long: ## e2e with ten trials of each kill and takeover (an hour and more)
-	E2E_RELEASE=$(RELEASE_COMMIT) E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .
+	$(E2E_RELEASES) E2E_KILLS=20 E2E_TAKEOVERS=10 $(GO) -C e2e test -v -count 1 -timeout 120m .
 
 kind-up: images ## a kind cluster with the images on it, to try things on
 	$(GO) -C e2e run ./kindup -image $(IMAGE)

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -26,6 +27,42 @@ type job struct {
 	pkg   string // import path
 	tests []test
 	size  int // bytes of the package's test files, as a guess at how long it takes
+
+	partial bool     // the step leaves out some of the package's tests
+	more    []string // further packages, which the same go command tests one after the other
+}
+
+const (
+	smallBytesMax    = 16 << 10 // of the tests of a package that shares a go command
+	batchPackagesMax = 10
+)
+
+// batched merges the jobs of small packages of one step. Each go command loads and hashes all dependencies, which takes
+// longer than most of these tests.
+func batched(jobs []job) []job {
+	var small, own []job
+	names := map[string]bool{} // go cannot put two binaries of one name into a directory
+	for _, j := range jobs {
+		if name := filepath.Base(j.pkg); j.partial || j.size > smallBytesMax || names[name] {
+			own = append(own, j)
+		} else {
+			small, names[name] = append(small, j), true
+		}
+	}
+	// Neighbours go to different batches, because slow packages stand together.
+	batches := (len(small) + batchPackagesMax - 1) / batchPackagesMax
+	for i, j := range small[batches:] {
+		b := &small[i%batches]
+		b.more, b.size = append(b.more, j.pkg), b.size+smallBytesMax
+	}
+	return append(own, small[:batches]...)
+}
+
+func (j *job) name() string {
+	if len(j.more) == 0 {
+		return short(j.pkg)
+	}
+	return fmt.Sprintf("%s and %d more", short(j.pkg), len(j.more))
 }
 
 // jobs returns a job for each package in which the step picks a test.
@@ -72,6 +109,8 @@ func (j *job) add(path string) error {
 		t := test{pkg: short(j.pkg), name: name, sweeps: shortens.Match(text)}
 		if isTest(name) && (j.step.picks == nil || j.step.picks(t)) {
 			j.tests = append(j.tests, t)
+		} else if isTest(name) {
+			j.partial = true
 		}
 	})
 }
@@ -98,14 +137,20 @@ func eachFunction(path string, each func(name string, text []byte)) error {
 
 // goArgs returns the arguments of go that run the job. `make check` vets.
 func (j *job) goArgs() []string {
-	names := make([]string, len(j.tests))
-	for i, t := range j.tests {
-		names[i] = t.name
+	args := []string{"-C=" + cmp.Or(j.step.dir, "."), "test", "-json", "-count=1", "-vet=off", "-timeout=30m", "-p=1"}
+	if j.partial {
+		names := make([]string, len(j.tests))
+		for i, t := range j.tests {
+			names[i] = t.name
+		}
+		args = append(args, "-run=^("+strings.Join(names, "|")+")$")
 	}
-	run := "-run=^(" + strings.Join(names, "|") + ")$"
-	args := []string{"-C=" + cmp.Or(j.step.dir, "."), "test", "-json", "-count=1", "-vet=off", "-timeout=30m", run}
-	if binary, err := filepath.Abs(filepath.Join("bin", "tests", short(j.pkg)+".test")); err == nil && j.step.keeps {
-		args = append(args, "-ldflags=-s", "-o="+binary)
+	home := short(j.pkg)
+	if len(j.more) > 0 {
+		home = filepath.Join(j.step.dir, "small")
 	}
-	return slices.Concat(args, j.step.flags, []string{j.pkg}, j.step.args)
+	if dir, err := filepath.Abs(filepath.Join("bin", "tests", home)); err == nil && j.step.keeps {
+		args = append(args, "-ldflags=-s", "-o="+dir+"/")
+	}
+	return slices.Concat(args, j.step.flags, []string{j.pkg}, j.more, j.step.args)
 }

@@ -1,4 +1,4 @@
-// Command testrun is what `make test`, `make test-all` and `make test-hard` run: go test over
+// Command testrun is what `make test`, `make test-all`, its two parts and `make test-hard` run: go test over
 // everything that needs no cluster, with progress while it builds, a count at the
 // end, and for each test that failed the command that repeats it.
 package main
@@ -19,7 +19,10 @@ import (
 
 func main() {
 	shards := flag.Int("shards", 1000, "InstrumentShards in the largest test of the operator")
-	rest := flag.Bool("all", false, "run what the quick tests leave out: full sweeps, the race detector, and tests that need other programs")
+	all := flag.Bool("all", false, "run what the quick tests leave out: full sweeps, the race detector, and tests that need other programs")
+	ci := flag.Bool("ci", false, "run the part of -all that CI runs")
+	rest := flag.Bool("rest", false, "run the part of -all that CI leaves out")
+	buildOnly := flag.Bool("build", false, "only compile the tests, and build the programs that they need")
 	flag.Bool("fresh", true, "has no effect: results are never cached")
 	hard := flag.Duration("hard", 0, "instead of running every test once, repeat those of the packages named (default all) for this `long`")
 	seed := flag.Uint64("seed", uint64(time.Now().UnixNano()), "with -hard: decides the order of the tests")
@@ -30,14 +33,23 @@ func main() {
 	defer stop()
 	_, terminal := output.Width(os.Stderr)
 	s := &screen{Printer: output.New(output.Human, os.Stdout, os.Stderr), terminal: terminal}
+	steps := quickSteps()
+	switch {
+	case *all, *ci && *rest:
+		steps = allSteps(*shards)
+	case *ci:
+		steps = ciSteps(*shards)
+	case *rest:
+		steps = restSteps()
+	}
 	var err error
 	switch {
 	case *hard > 0:
 		err = repeatAll(ctx, s, *hard, *stall, *seed, flag.Args())
-	case *rest:
-		err = runAll(ctx, s, restSteps(*shards))
+	case *buildOnly:
+		err = buildAll(ctx, s, steps)
 	default:
-		err = runAll(ctx, s, quickSteps())
+		err = runAll(ctx, s, steps)
 	}
 	if err != nil && !errors.Is(err, errFailed) {
 		fmt.Fprintln(os.Stderr, err)

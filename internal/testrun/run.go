@@ -42,7 +42,7 @@ func runAll(ctx context.Context, out *screen, all []step) error {
 		case all[i].alone:
 			alone = append(alone, jobs...)
 		default:
-			together = append(together, jobs...)
+			together = append(together, batched(jobs)...)
 		}
 	}
 	out.Line("Built after %s.", clock(time.Since(began)))
@@ -53,6 +53,20 @@ func runAll(ctx context.Context, out *screen, all []step) error {
 		return program.Exit(program.ExitInterrupted, ctx.Err())
 	}
 	return r.sum.print(out, time.Since(began))
+}
+
+// buildAll fills the build cache for a later runAll.
+func buildAll(ctx context.Context, out *screen, all []step) error {
+	r, began := &run{out: out}, time.Now()
+	for i := range all {
+		if _, err := r.build(ctx, &all[i]); err != nil {
+			return err
+		}
+	}
+	if r.sum.failed > 0 {
+		return r.sum.print(out, time.Since(began))
+	}
+	return ctx.Err()
 }
 
 // build builds the step's tool, or compiles its packages and returns their jobs. A package that does not compile fails
@@ -82,8 +96,8 @@ func (r *run) work(ctx context.Context, jobs []job, atOnce int) {
 	for _, j := range jobs {
 		slots <- struct{}{}
 		running.Go(func() {
-			r.call(ctx, j.step, short(j.pkg), j.goArgs())
-			r.locked(func() { r.done++ })
+			r.call(ctx, j.step, j.name(), j.goArgs())
+			r.locked(func() { r.done += 1 + len(j.more) })
 			<-slots
 		})
 	}

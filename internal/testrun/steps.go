@@ -4,6 +4,8 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -28,6 +30,9 @@ type step struct {
 // named.
 func (s *step) repeat(pkg, test string) string {
 	words := []string{"go"}
+	if seed := os.Getenv("SWEEP_SEED"); seed != "" && slices.Contains(s.flags, "-short") {
+		words = []string{"SWEEP_SEED=" + strconv.Quote(seed), "go"}
+	}
 	if s.dir != "" {
 		words = append(words, "-C", s.dir)
 	}

@@ -35,7 +35,7 @@ func picked(t *testing.T, steps []step) map[[2]string]bool {
 // every sweep runs in full. `make e2e` runs all of e2e.
 func TestEachTestBelongsToATarget(t *testing.T) {
 	t.Chdir("../..")
-	quick, rest, tests := picked(t, quickSteps()), picked(t, restSteps(1)), 0
+	quick, rest, tests := picked(t, quickSteps()), picked(t, allSteps(1)), 0
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -63,6 +63,15 @@ func TestEachTestBelongsToATarget(t *testing.T) {
 	})
 	if err != nil || tests < len(quick) {
 		t.Errorf("%d tests were found, and make test has %d: %v", tests, len(quick), err)
+	}
+}
+
+// A package that moves must not drop out of the race run unnoticed.
+func TestConcurrentPackagesHaveTests(t *testing.T) {
+	for _, pkg := range concurrent {
+		if files, err := filepath.Glob(filepath.Join("../..", pkg, "*_test.go")); len(files) == 0 {
+			t.Errorf("%s has no tests (%v): correct the list in targets.go", pkg, err)
+		}
 	}
 }
 

@@ -93,6 +93,29 @@ func TestEverythingPasses(t *testing.T) {
 	}
 }
 
+// Packages that share a go command run exactly the picked tests, also if two have the same name.
+func TestSmallPackagesShareACommand(t *testing.T) {
+	const good = header + "func TestA(t *testing.T) {}\n"
+	t.Chdir(writeModule(t, map[string]string{
+		"a/x_test.go": good, "b/x_test.go": good, "b/a/x_test.go": good, "c/x_test.go": good + "func TestB(t *testing.T) { t.Error() }\n",
+	}))
+	s := step{what: "all", packages: everything, picks: named("TestA"), keeps: true}
+	if jobs, err := s.jobs(t.Context()); err != nil || len(batched(jobs)) != 3 {
+		t.Errorf("%+v, %v", batched(jobs), err)
+	}
+	out, said := capture()
+	if err := runAll(t.Context(), out, []step{s}); err != nil || !strings.Contains(said.String(), "\n4 passed, 0 failed") {
+		t.Errorf("%v\n%s", err, said)
+	}
+}
+
+func TestARepeatTriesTheSameSample(t *testing.T) {
+	t.Setenv("SWEEP_SEED", "abc")
+	if got := quickSteps()[0].repeat(module+"/record", ""); got != `SWEEP_SEED="abc" go test -count=1 -short ./record` {
+		t.Error(got)
+	}
+}
+
 // A flaky test is found, its failures are counted, and it is reported once.
 func TestHardFindsWhatFailsNowAndThen(t *testing.T) {
 	dir := writeModule(t, map[string]string{
