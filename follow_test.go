@@ -101,7 +101,7 @@ func TestFollowSelectsAndResumes(t *testing.T) {
 		}
 	}
 	code, body := v.get(gateway, "after=0&types=trade", middle)
-	if code != http.StatusOK || strings.Contains(body, "3921.4") || !regexp.MustCompile(`\nid: \d+-\w{8}\ndata: .*"price":"2600.0"`).MatchString(body) {
+	if code != http.StatusOK || strings.Contains(body, "3921.4") || !regexp.MustCompile(`\nid: \d+-\w{8}-\w{16}\ndata: .*"price":"2600.0"`).MatchString(body) {
 		t.Errorf("with Last-Event-ID: %d %s", code, body)
 	}
 	for query, want := range map[string]int{
@@ -284,4 +284,29 @@ func TestFollowShowsReduceOnlyAndCountdowns(t *testing.T) {
 	expectEvents(t, v.events(following{After: start}), countdown, "^order .* offset=reduce .* volume=3", "^amend .* offset=reduce .* volume=1")
 	expectEvents(t, v.events(following{Types: []string{"countdown"}}), countdown)
 	expectEvents(t, v.events(following{Types: []string{"restriction"}}))
+}
+
+func TestAPositionBelongsToItsHistory(t *testing.T) {
+	v := venueOf(t, gatewaytest.Start(t, 1))
+	v.trade("IF2501", 1, 2, "3900")
+	kept, abandoned := v.position(), ""
+	v.Restore(t, func() {
+		v.trade("IF2501", 1, 2, "3910")
+		abandoned = v.position()
+	})
+	v.trade("IF2501", 1, 2, "3920")
+	_, _, err := v.read(following{After: abandoned})
+	e, is := errors.AsType[*countinghouse.PositionError](err)
+	if !is || !errors.Is(e, countinghouse.ErrRewritten) {
+		t.Fatalf("after %s: %v", abandoned, err)
+	}
+	id := strings.LastIndexByte(kept, '-')
+	for _, after := range []string{e.Resume, kept, kept[:id]} { // the last as earlier releases wrote it
+		expectEvents(t, v.events(following{After: after, Types: onlyTrades}), "price=3920.0")
+	}
+	expectEvents(t, v.events(following{After: v.position()}))
+	_, _, err = v.read(following{After: kept[:id] + "-00000000000000ff"})
+	if !errors.Is(err, countinghouse.ErrRewritten) || !strings.Contains(err.Error(), "belongs to history 00000000000000ff") {
+		t.Errorf("after a position of another venue: %v", err)
+	}
 }

@@ -166,9 +166,7 @@ func (w *World) Void(t *testing.T, trade func()) {
 	}
 	w.stop()
 	must(t, w.Cluster.StartNode(t.Context(), "s2-0"))
-	w.open(t)
-	w.Exchange.ResetConnectBackoff()
-	w.awaitDurable(t)
+	w.reopen(t)
 }
 
 // awaitDurable waits until the exchange answers, and all records so far are durable.

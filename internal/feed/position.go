@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +14,9 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/history"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
-	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -25,11 +27,12 @@ const (
 )
 
 // position is the place after a record. After a restore another record can have the same number, so the positions that
-// the feed hands out include a checksum of the record.
+// the feed hands out include a checksum of the record, and the id of the history that has written it.
 type position struct {
 	globalSeq uint64
 	sum       uint32
-	checked   bool // sum is set
+	checked   bool   // sum is set
+	history   string // empty if it is unknown; see author
 }
 
 // positionAfter returns the position after r. With headerOnly it reveals nothing of the body, which may be another
@@ -39,10 +42,11 @@ func positionAfter(r *record.Record, headerOnly bool) position {
 	if headerOnly {
 		b = b[:record.HeaderSize]
 	}
-	return position{r.GlobalSeq, crc32.Checksum(b, record.Castagnoli), true}
+	return position{globalSeq: r.GlobalSeq, sum: crc32.Checksum(b, record.Castagnoli), checked: true}
 }
 
 func (p position) isAfter(r *record.Record) bool {
+	p.history = ""
 	return p == positionAfter(r, false) || p == positionAfter(r, true)
 }
 
@@ -50,41 +54,75 @@ func (p position) String() string {
 	if !p.checked {
 		return strconv.FormatUint(p.globalSeq, 10)
 	}
-	return fmt.Sprintf("%d-%08x", p.globalSeq, p.sum)
+	return strings.TrimSuffix(fmt.Sprintf("%d-%08x-%s", p.globalSeq, p.sum, p.history), "-")
 }
 
 func parsePosition(text string) (position, error) {
 	number, hex, checked := strings.Cut(text, "-")
+	hex, id, named := strings.Cut(hex, "-")
 	globalSeq, _ := strconv.ParseUint(number, 10, 64) // a failure changes the text
 	sum, _ := strconv.ParseUint(hex, 16, 32)
-	p := position{globalSeq, uint32(sum), checked && globalSeq > 0}
+	p := position{globalSeq: globalSeq, sum: uint32(sum), checked: checked && globalSeq > 0}
+	if random, _ := strconv.ParseUint(id, 16, 64); named {
+		p.history = lineage.New(random, 0).ID()
+	}
 	if text != "" && p.String() != text {
 		return p, status.Errorf(codes.InvalidArgument, "%.40q is no position: give one that the feed has sent, a global sequence number, %q or %q", text, Oldest, Now)
 	}
 	return p, nil
 }
 
-// resolve returns the position that a request names, and whether the journal covers it.
-func (s Source) resolve(ctx context.Context, text string) (p position, inJournal bool, err error) {
+// parent returns the history that a branch has forked from, or "".
+func parent(name lineage.Name) lineage.Name {
+	return name[:max(strings.LastIndexByte(string(name), '/'), 0)]
+}
+
+// author returns the id of the branch that has written a record, so a position is the same in all later branches. A
+// history that an earlier release has begun gives none: that release's gateways may still run, and would refuse it.
+func author(name lineage.Name, globalSeq uint64) string {
+	for parent(name) != "" && globalSeq <= name.Shared(parent(name)) {
+		name = parent(name)
+	}
+	if name == "" || parent(name) == "" && name.NamedAfter() > 0 {
+		return ""
+	}
+	return name.ID()
+}
+
+// checkIn fails unless the position is part of a named history.
+func (p position) checkIn(name lineage.Name) error {
+	for own := name; own != ""; own = parent(own) {
+		if own.ID() == p.history {
+			_, err := history.Continue(own, p.globalSeq, "the journal", name, 0)
+			return err
+		}
+	}
+	return errRewritten(p, fmt.Sprintf("it belongs to history %s, and this venue's is %s", p.history, name.ID()))
+}
+
+// resolve returns the position that a request names, and the journal's state.
+func (s Source) resolve(ctx context.Context, text string) (p position, journal *storagepb.JournalState, err error) {
 	if text != Oldest && text != Now {
 		if p, err = parsePosition(text); err != nil {
-			return p, false, err
+			return p, nil, err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	journal, err := s.Storage.Journal(ctx)
+	journal, err = s.Storage.Journal(ctx)
 	switch {
 	case err != nil:
-		return p, false, err
+		return p, nil, err
 	case text == Oldest:
 		p.globalSeq, _, err = s.oldest(ctx, journal)
 	case text == Now:
 		p.globalSeq, err = s.end(ctx, journal)
+	case p.history != "" && journal.Identity.Name() != "": // a journal that is only short may be repaired
+		err = p.checkIn(journal.Identity.Name())
 	case journal.IsOpen() && p.globalSeq > journal.End:
 		err = errRewritten(p, fmt.Sprintf("the history ends at %d", journal.End))
 	}
-	return p, journal.IsOpen() && p.globalSeq >= journal.Start, err
+	return p, journal, err
 }
 
 func (s Source) end(ctx context.Context, journal *storagepb.JournalState) (uint64, error) {
@@ -181,16 +219,13 @@ func errRewritten(p position, evidence string) error {
 
 func errVoided(p position, lastValid uint64) error {
 	return &PositionError{Resume: position{globalSeq: lastValid}.String(), reason: ErrRewritten, message: fmt.Sprintf(
-		"position %s was rewritten: an accepted loss has voided the records after %d. Undo what you took after that, and follow after %d", p, lastValid, lastValid)}
+		"position %s was rewritten: a restore or an accepted loss has voided the records after %d. Undo what you took after that, and follow after %d", p, lastValid, lastValid)}
 }
 
 // checkNotVoid fails if a history cut has voided r. A reader that begins among void records would learn it too late.
-func (s Source) checkNotVoid(ctx context.Context, p position, r *record.Record) error {
+func (s Source) checkNotVoid(ctx context.Context, r *record.Record) error {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	voids, err := s.Storage.Voids(ctx, r.Instrument, client.Replica{})
-	if cut := voids.CutOf(r.Seq); cut != nil {
-		return errVoided(p, cut.From)
-	}
-	return err
+	cuts, err := history.ReadCuts(ctx, s.Storage, r.Instrument)
+	return cmp.Or(cuts.Check(r), err)
 }

@@ -8,9 +8,11 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/feedpb"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // step is a transaction and the position after it.
@@ -26,15 +28,14 @@ type reader struct {
 	steps      chan step // the first has no records, and confirms the consumer's position
 
 	at        position
-	inJournal bool // the consumer's position is in the journal, which has no void records
+	journal   *storagepb.JournalState // when the read began
 	confirmed bool
 }
 
 func (r *reader) run(ctx context.Context, req *feedpb.FollowRequest) (err error) {
-	if r.at, r.inJournal, err = r.resolve(ctx, req.After); err != nil {
-		return err
+	if r.at, r.journal, err = r.resolve(ctx, req.After); err == nil {
+		err = r.follow(ctx, req.UntilNow)
 	}
-	err = r.follow(ctx, req.UntilNow)
 	if errors.Is(err, rpcerr.ErrTrimmed) && r.at.checked && !r.confirmed { // perhaps only the record to compare is gone
 		r.at = position{globalSeq: r.at.globalSeq}
 		err = r.follow(ctx, req.UntilNow)
@@ -57,8 +58,8 @@ func (r *reader) follow(ctx context.Context, untilNow bool) error {
 		after-- // to compare the position's record
 	}
 	f := streams.Follow(r.Storage, after)
-	f.CompareWithShards()
-	take := func(t streams.Transactions) error { return r.take(ctx, t) }
+	f.Expect(r.journal.Identity.Name())
+	take := func(t streams.Transactions) error { return r.take(ctx, t, f.History()) }
 	stored, err := f.Read(ctx, take)
 	switch {
 	case err != nil:
@@ -78,34 +79,36 @@ func (r *reader) hasJournal(ctx context.Context) bool {
 	return err != nil || state.IsOpen()
 }
 
-func (r *reader) take(ctx context.Context, t streams.Transactions) error {
-	rs := t.Records[t.Voids:]
+func (r *reader) take(ctx context.Context, t streams.Transactions, name lineage.Name) error {
+	rs := t.Valid()
 	if !r.confirmed {
-		if err := r.check(ctx, rs[0]); err != nil {
+		if err := r.check(ctx, t); err != nil {
 			return err
 		}
 		if r.at.checked {
 			rs = rs[1:]
 		}
 	}
-	if err := r.confirm(ctx); err != nil || len(rs) == 0 || rs[0].Type == record.TypeHistoryCut {
+	if err := r.confirm(ctx); err != nil || len(rs) == 0 {
 		return err
 	}
 	r.at = positionAfter(rs[len(rs)-1], r.headerOnly)
+	r.at.history = author(name, r.at.globalSeq)
 	return r.send(ctx, slices.Clone(rs))
 }
 
 // check compares the consumer's position with the first record that was read.
-func (r *reader) check(ctx context.Context, first *record.Record) error {
+func (r *reader) check(ctx context.Context, t streams.Transactions) error {
+	first := t.Records[t.Voids]
 	switch {
-	case r.at.checked && first.Type == record.TypeHistoryCut:
-		return errVoided(r.at, first.HistoryCut().From)
+	case r.at.checked && t.Cut() != nil:
+		return t.Cut()
 	case r.at.checked && !r.at.isAfter(first):
 		return errRewritten(r.at, "another record has its number")
-	case r.inJournal || r.at.globalSeq == 0:
+	case r.at.globalSeq == 0, r.journal.IsOpen() && r.at.globalSeq >= r.journal.Start: // the journal has no void records
 		return nil
 	}
-	return r.checkNotVoid(ctx, r.at, first)
+	return r.checkNotVoid(ctx, first)
 }
 
 func (r *reader) confirm(ctx context.Context) error {

@@ -14,6 +14,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -143,15 +144,11 @@ func (u *units) record(ctx context.Context, stream record.Symbol, seq uint64) (r
 
 // firstValid returns a stream's first record that no history cut voids.
 func (u *units) firstValid(ctx context.Context, stream record.Symbol) (record.Record, error) {
-	voids, err := u.Storage.Voids(ctx, stream, client.Replica{})
+	cuts, err := history.ReadCuts(ctx, u.Storage, stream)
 	if err != nil {
 		return record.Record{}, err
 	}
-	seq := uint64(1)
-	for cut := voids.CutOf(seq); cut != nil; cut = voids.CutOf(seq) {
-		seq = cut.Seq + 1
-	}
-	return u.record(ctx, stream, seq)
+	return u.record(ctx, stream, cuts.First())
 }
 
 func (u *units) readScale(ctx context.Context, instrument record.Symbol) error {
