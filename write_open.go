@@ -247,7 +247,7 @@ func (w *Writer) note() {
 	if w.mark(); w.noted != nil || w.unmarked > 0 || w.notedAt == w.lastMark.GlobalSeq {
 		return
 	}
-	w.notedAt, w.noted = w.lastMark.GlobalSeq, &engine.State{Mark: w.lastMark, Owners: w.owners.list, Streams: make(map[record.Symbol]engine.Stream, len(w.streams))}
+	w.notedAt, w.noted = w.lastMark.GlobalSeq, &engine.State{History: w.recorder.Client().History(), Mark: w.lastMark, Owners: w.owners.list, Streams: make(map[record.Symbol]engine.Stream, len(w.streams))}
 	for _, s := range w.streams {
 		w.noted.Streams[s.symbol] = engine.Stream{Seq: s.seq, TickSize: uint32(s.tick.Units), Decimals: s.tick.Scale}
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/internal/engine"
 	"github.com/countinghouse/countinghouse/internal/feed"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
@@ -471,4 +472,19 @@ func TestADisplacedWriterGetsAdviceThatWorks(t *testing.T) {
 	wantError(t, err, exchange.ErrDiverged, "another writer has written since; move "+first.outbox.Dir()+" away")
 	noError(t, os.RemoveAll(first.outbox.Dir()))
 	wantTrades(t, openWriter(t, o), 1, 2, 3)
+}
+
+func TestWriterTakesNoStateOfAnotherHistory(t *testing.T) {
+	t.Parallel()
+	o := writerOptions(t, "")
+	w, other := openWriter(t, o), openWriter(t, writerOptions(t, ""))
+	publishTrades(t, w, 1)
+	publishTrades(t, other, 1, 2, 3)
+	noError(t, other.Close())
+	_, err := other.cache.Load(t.Context(), w.recorder.Client())
+	wantError(t, err, lineage.ErrForeign, w.recorder.Client().History().ID())
+	noError(t, errors.Join(w.Close(), os.Rename(other.cache.Path, w.cache.Path)))
+	w = openWriter(t, o)
+	publishTrades(t, w, w.Sequence()+1)
+	wantTrades(t, w, 1, 2)
 }

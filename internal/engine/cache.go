@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"os"
 
 	"github.com/countinghouse/countinghouse/internal/atomicfile"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -18,6 +20,8 @@ import (
 // The file at Path holds the mark, then for each stream an InstrumentListed with the stream's last seq. Three
 // little-endian uint32 follow: the number of owners, their CRC32C, and the CRC32C of the file up to there. The owners
 // are in Path-owners, which only grows: 8 bytes of account and 16 of participant each.
+//
+// In a named history the file begins with a line: historyPrefix and the name. No record begins like that.
 type Cache struct {
 	Path string
 
@@ -26,9 +30,10 @@ type Cache struct {
 }
 
 const (
-	ownersSuffix = "-owners"
-	ownerBytes   = 24
-	trailerBytes = 12
+	historyPrefix = "history "
+	ownersSuffix  = "-owners"
+	ownerBytes    = 24
+	trailerBytes  = 12
 )
 
 // Save writes a state. Its owners must begin with those of the last call.
@@ -42,7 +47,11 @@ func (f *Cache) Save(s *State) error {
 		r.InstrumentListed().TickSize, r.InstrumentListed().Decimals = stream.TickSize, stream.Decimals
 		records = append(records, r)
 	}
-	b := binary.LittleEndian.AppendUint32(record.SliceBytes(records), uint32(f.owners))
+	var b []byte
+	if s.History != "" {
+		b = fmt.Appendf(b, "%s%s\n", historyPrefix, s.History)
+	}
+	b = binary.LittleEndian.AppendUint32(append(b, record.SliceBytes(records)...), uint32(f.owners))
 	b = binary.LittleEndian.AppendUint32(b, f.ownersSum)
 	return atomicfile.WriteUnsynced(f.Path, binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, record.Castagnoli)), 0o644)
 }
@@ -66,7 +75,7 @@ func (f *Cache) appendOwners(owners []Owner) error {
 	return err
 }
 
-// Load returns the saved state. It fails unless storage has the same mark, and the journal has all records after it.
+// Load returns the saved state. It fails unless storage has the same history and mark, and the journal has all records after it.
 func (f *Cache) Load(ctx context.Context, c *client.Client) (*State, error) {
 	s, err := f.read()
 	if err != nil {
@@ -76,12 +85,16 @@ func (f *Cache) Load(ctx context.Context, c *client.Client) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := journal.Identity.Name().Check(f.Path, s.History, s.Mark.GlobalSeq); err != nil {
+		return nil, err
+	}
 	if !journal.IsOpen() || journal.Start > s.Mark.GlobalSeq {
 		return nil, fmt.Errorf("%s is older than the journal", f.Path)
 	}
 	if stored, err := markFrom(ctx, c, s.Mark.Seq); err != nil || *stored != s.Mark {
 		return nil, errors.Join(fmt.Errorf("the shards do not confirm %s", f.Path), err)
 	}
+	s.History = journal.Identity.Name()
 	return s, nil
 }
 
@@ -90,15 +103,20 @@ func (f *Cache) read() (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := len(b) - trailerBytes
-	if n < record.Size || n%record.Size != 0 || crc32.Checksum(b[:n+8], record.Castagnoli) != binary.LittleEndian.Uint32(b[n+8:]) {
+	var name []byte
+	body := b
+	if rest, named := bytes.CutPrefix(b, []byte(historyPrefix)); named {
+		name, body, _ = bytes.Cut(rest, []byte("\n"))
+	}
+	n, size := len(b)-trailerBytes, len(body)-trailerBytes
+	if size < record.Size || size%record.Size != 0 || crc32.Checksum(b[:n+8], record.Castagnoli) != binary.LittleEndian.Uint32(b[n+8:]) {
 		return nil, fmt.Errorf("%s: %w", f.Path, record.ErrCorrupt)
 	}
-	records, err := record.View(b[:n])
+	records, err := record.View(bytes.Clone(body[:size])) // the copy is aligned
 	if err != nil {
 		return nil, err
 	}
-	s := &State{Mark: records[0], Streams: make(map[record.Symbol]Stream)}
+	s := &State{History: lineage.Name(name), Mark: records[0], Streams: make(map[record.Symbol]Stream)}
 	for _, r := range records[1:] {
 		s.Streams[r.Instrument] = streamOf(&r, r.Seq)
 	}

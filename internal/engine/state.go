@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -16,6 +17,7 @@ import (
 
 // State is what a writer needs to go on.
 type State struct {
+	History lineage.Name
 	Mark    record.Record // the last sequence mark
 	Streams map[record.Symbol]Stream
 	Owners  []Owner // in the order of their openings
@@ -111,7 +113,9 @@ func (s *State) readOwners(ctx context.Context, c *client.Client, progress func(
 // of the last transaction. It calls progress for each transaction.
 func (s *State) Advance(ctx context.Context, c *client.Client, end uint64, progress func()) (uint64, error) {
 	sequence := s.Mark.AccountOpened().Sequence
-	_, err := streams.Follow(c, s.Mark.GlobalSeq).Read(ctx, func(t streams.Transactions) error {
+	f := streams.Follow(c, s.Mark.GlobalSeq)
+	f.Expect(s.History)
+	_, err := f.Read(ctx, func(t streams.Transactions) error {
 		progress()
 		sequence, _ = numbered(sequence, t.Records)
 		for _, r := range t.Records {
