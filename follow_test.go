@@ -24,6 +24,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/feed"
+	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -308,5 +309,15 @@ func TestAPositionBelongsToItsHistory(t *testing.T) {
 	_, _, err = v.read(following{After: kept[:id] + "-00000000000000ff"})
 	if !errors.Is(err, countinghouse.ErrRewritten) || !strings.Contains(err.Error(), "belongs to history 00000000000000ff") {
 		t.Errorf("after a position of another venue: %v", err)
+	}
+}
+
+// Otherwise a follower that reconnects would take a branch's records for those of the history that it knows.
+func TestAReadOfTheJournalEndsAtAnotherName(t *testing.T) {
+	w := gatewaytest.Start(t, 1)
+	w.Drain(t)
+	state, err := w.Storage.ReadJournal(t.Context(), client.JournalRange{Follow: true, History: new("")}, func([]record.Record) error { return errors.New("records came") })
+	if err != nil || state.Identity.Name() == "" {
+		t.Error(state, err)
 	}
 }

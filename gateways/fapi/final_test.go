@@ -82,3 +82,25 @@ func TestAnEventWithoutItsRecordIsNotTold(t *testing.T) {
 		t.Errorf("%+v, %v", o, err)
 	}
 }
+
+func TestABotSeesNothingThatARestoreHasAbandoned(t *testing.T) {
+	w := gatewaytest.Start(t, 1)
+	f := fixtureOf(t, w)
+	s := f.server()
+	trade := func(price, name string) {
+		f.submit(2, pb.Side_SIDE_SELL, price, 1, name)
+		f.submit(1, pb.Side_SIDE_BUY, price, 1, name)
+		expect(t, s, step{(*Server).order, "origClientOrderId=" + name, `"price":"` + price})
+	}
+	old, done := w.Tapes.Open("IF2501", 1)
+	defer done()
+	<-old.Ready()
+	expect(t, s, step{(*Server).openOrders, "", "[]"})
+	w.Restore(t, func() {
+		w.Drain(t)
+		trade("3930", "ghost")
+	})
+	<-old.Abandoned()
+	trade("3900", "heir")
+	expect(t, s, step{(*Server).order, "origClientOrderId=ghost", "-2013"}, step{(*Server).trades, "", `"price":"3900`})
+}

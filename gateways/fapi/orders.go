@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fapi/kinds"
 	"github.com/countinghouse/countinghouse/gateways/fapi/oneway"
 	"github.com/countinghouse/countinghouse/internal/resend"
+	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 )
 
@@ -374,11 +375,21 @@ func (s *Server) cancelAll(r *request) (any, error) {
 }
 
 // liveOrders asks the exchange for an account's live orders, in one instrument or in all.
-func (s *Server) liveOrders(ctx context.Context, account uint64, instrument string) (all []*state, err error) {
-	for after := uint64(0); ; {
-		got, err := s.entry.LiveOrders(ctx, &pb.LiveOrdersRequest{Account: account, Instrument: instrument, AfterOrderId: after, Current: true})
-		if err != nil {
+func (s *Server) liveOrders(ctx context.Context, account uint64, instrument string) ([]*state, error) {
+	return s.listOrders(ctx, account, instrument, false)
+}
+
+// listOrders is liveOrders. With durable, it returns only a list that no takeover can undo.
+func (s *Server) listOrders(ctx context.Context, account uint64, instrument string, durable bool) (all []*state, err error) {
+	for after, began := uint64(0), time.Now(); ; {
+		got, err := s.entry.LiveOrders(ctx, &pb.LiveOrdersRequest{Account: account, Instrument: instrument, AfterOrderId: after, Current: true, Durable: durable})
+		switch {
+		case err != nil:
 			return nil, err
+		case got.NotDurable && time.Since(began) < s.finalWait && sleep.For(ctx, retryPause):
+			continue
+		case got.NotDurable:
+			return nil, errNotFinal
 		}
 		for _, l := range got.Orders {
 			in, err := s.instrument(ctx, l.Instrument)
@@ -398,7 +409,7 @@ func (s *Server) openOrders(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	live, err := s.liveOrders(r, r.holder.Account, name)
+	live, err := s.listOrders(r, r.holder.Account, name, s.options.Storage != nil)
 	if err != nil {
 		return nil, err
 	}

@@ -293,6 +293,9 @@ func (s *Server) tape(ctx context.Context, in *pb.Instrument) (*tape.Tape, func(
 	select {
 	case <-t.Ready():
 		return t, done, nil
+	case <-t.Abandoned():
+		done()
+		return s.tape(ctx, in)
 	case <-ctx.Done():
 		done()
 		return nil, nil, errcode.FailWith(http.StatusServiceUnavailable, errcode.Busy, "the shard does not answer: try again")

@@ -186,6 +186,15 @@ func (s *Server) tapeSource(in *instrument, follow func(context.Context, *tape.T
 			return err
 		}
 		defer done()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go func() {
+			select {
+			case <-from.Abandoned():
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
 		return follow(ctx, from, t)
 	}
 }

@@ -45,8 +45,9 @@ type traders struct {
 type trader struct {
 	*Server
 	account   uint64
-	noticed   chan struct{} // has one element when there are notices
-	statement *statement    // nil without Storage; only follow and take use it
+	noticed   chan struct{}   // has one element when there are notices
+	statement *statement      // nil without Storage; only follow and take use it
+	era       context.Context // of the finished orders; likewise
 
 	mu       sync.Mutex
 	used     time.Time                 // guarded by mu, like what follows
@@ -152,6 +153,10 @@ var errMissed = errors.New("events of the exchange were missed")
 func (t *trader) follow(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	if t.options.Storage != nil {
+		t.enter(t.feed().Era())
+		defer context.AfterFunc(t.era, cancel)()
+	}
 	events, err := t.market.Executions(ctx, &pb.ExecutionsRequest{Account: t.account})
 	if err != nil {
 		return err
@@ -178,6 +183,16 @@ func (t *trader) follow(ctx context.Context) error {
 		if err := t.take(ctx, e); err != nil {
 			return err
 		}
+	}
+}
+
+// enter forgets the finished orders of an earlier era, whose ids other orders may have now.
+func (t *trader) enter(era context.Context) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.era != era {
+		t.era, t.done = era, nil
+		clear(t.byClient)
 	}
 }
 

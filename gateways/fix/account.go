@@ -43,9 +43,10 @@ type account struct {
 	server *Server
 	id     uint64
 	began  time.Time     // when the gateway began to follow it
-	ready  chan struct{} // closed when load has ended
+	ready  chan struct{} // closed when the exchange has shown or refused the account
 
 	allowed atomic.Bool // the exchange has shown the account, so it is the participant's
+	pending atomic.Bool // its list of orders was not durable, so orders lacks the older ones
 	unread  unread.Orders
 	sent    sent.List
 
@@ -135,21 +136,30 @@ func (s *Server) unfollow(a *account) {
 	}
 }
 
-// load fetches the account's resting orders.
+// load fetches the account's resting orders. A takeover can undo a list that is not durable, and no record would say so.
+// Such a list only lets the account trade and cancel, until a durable one comes.
 func (a *account) load() {
-	var cut []*state
+	var cut, named []*state
+	ready := sync.OnceFunc(func() { close(a.ready) })
 	defer func() {
-		close(a.ready)
+		ready()
 		for _, o := range cut {
 			a.complete(o)
 		}
 	}()
 	for {
-		live, err := a.resting(a.server.running)
+		live, durable, err := a.resting(a.server.running)
 		if err == nil {
-			cut = a.begin(live)
+			if durable {
+				cut, live = a.begin(live), nil
+			}
+			a.rename(named, live)
+			a.pending.Store(!durable)
 			a.allowed.Store(true)
-			return
+			if named = live; durable || a.server.follower(a.id) != a {
+				return
+			}
+			ready()
 		}
 		switch status.Code(err) {
 		case codes.NotFound, codes.InvalidArgument, codes.PermissionDenied, codes.Unauthenticated:
@@ -167,24 +177,25 @@ func (a *account) load() {
 }
 
 // resting returns the account's orders that rest.
-func (a *account) resting(ctx context.Context) (all []*state, err error) {
+func (a *account) resting(ctx context.Context) (all []*state, durable bool, err error) {
 	if err := a.server.followRecords(ctx); err != nil {
-		return nil, err
+		return nil, false, err
 	}
+	durable = true
 	for after := uint64(0); ; {
-		got, err := a.server.entry.LiveOrders(ctx, &pb.LiveOrdersRequest{Account: a.id, AfterOrderId: after, Current: true})
+		got, err := a.server.entry.LiveOrders(ctx, &pb.LiveOrdersRequest{Account: a.id, AfterOrderId: after, Current: true, Durable: durable})
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		for _, l := range got.Orders {
 			in, err := a.server.instrument(ctx, l.Instrument)
 			if err != nil {
-				return nil, err
+				return nil, false, err
 			}
 			all, after = append(all, reports.Resting(l, a.id, in)), l.OrderId
 		}
-		if !got.More {
-			return all, nil
+		if durable = durable && !got.NotDurable; !got.More {
+			return all, durable, nil
 		}
 	}
 }
@@ -393,7 +404,7 @@ func (a *account) tellGap(in *instrument, why string) {
 func (a *account) before(in *instrument, id uint64, r *record.Record) *state {
 	end, ask := a.unread.Until(id)
 	for ask {
-		o, err := a.server.past.Before(a.server.running, a.id, in, id, r, a.allowed.Load())
+		o, err := a.server.past.Before(a.server.running, a.id, in, id, r, a.allowed.Load() && !a.pending.Load())
 		if err == nil {
 			if o == nil {
 				a.server.options.Log.Error("an execution report is left out: the first record of the order was trimmed", "instrument", in.Name, "order", id, "seq", r.Seq)
@@ -469,6 +480,30 @@ func (a *account) learn(number, id uint64) {
 	}
 }
 
+// unlearn undoes learn for an order that may be lost.
+func (a *account) unlearn(number uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.orders[a.byClient[number]] == nil {
+		delete(a.byClient, number)
+	}
+}
+
+// rename replaces the client order ids that were learned from one list by those of another.
+func (a *account) rename(before, now []*state) {
+	kept := map[uint64]bool{}
+	for _, o := range now {
+		if kept[o.Name.Number] = true; o.Name.Number != 0 {
+			a.learn(o.Name.Number, o.ID)
+		}
+	}
+	for _, o := range before {
+		if !kept[o.Name.Number] {
+			a.unlearn(o.Name.Number)
+		}
+	}
+}
+
 // statusMax bounds the orders in one mass status response.
 const statusMax = 10_000
 
@@ -477,6 +512,14 @@ const statusMax = 10_000
 func (a *account) eachLive(ctx context.Context, instrument string, visit func(i, n int, o *state)) error {
 	ctx, cancel := context.WithTimeout(ctx, recordMax)
 	defer cancel()
+	for a.pending.Load() {
+		if !sleep.For(ctx, reachEvery) {
+			return errNotFinal
+		}
+	}
+	if !a.server.confirm(ctx, a.server.recallWait) {
+		return errNotFinal
+	}
 	a.mu.Lock()
 	var vague []state
 	for _, o := range a.live(instrument) {
@@ -528,6 +571,9 @@ func (a *account) show(ctx context.Context, id uint64, visit func(*state)) (bool
 	o := a.find(id, 0)
 	if o == nil {
 		return false, nil
+	}
+	if !a.server.confirm(ctx, a.server.recallWait) {
+		return true, errNotFinal
 	}
 	a.refresh(ctx, *o)
 	a.mu.Lock()

@@ -46,7 +46,7 @@ func (t *trader) Flush() {
 		p.noted = p.owner.expect(p.order.ClientOrderId, p.order.Instrument, p.refuseOrder)
 	}
 	// A cluster without a journal may have an exchange that does not know pb.InOrderKey.
-	if len(burst) > 1 && t.server.records.feed.Live() {
+	if len(burst) > 1 && t.server.feed.Live() {
 		t.sendTogether(burst)
 	}
 	for _, p := range burst {

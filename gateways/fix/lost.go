@@ -46,6 +46,7 @@ func (s *Server) rejectLost(ctx context.Context) {
 			}
 		}
 		for _, r := range certain {
+			a.unlearn(r.Number)
 			r.Refuse()
 		}
 	}

@@ -185,7 +185,7 @@ func (r *request) stale() error {
 // sentAfter returns a global sequence number that comes before the first attempt of a request that is not stale, or 0.
 // Call it before the request is sent.
 func (r *request) sentAfter() uint64 {
-	feed := r.trader.server.records.feed // set before the request's account was followed
+	feed := r.trader.server.feed // set before the request's account was followed
 	if r.isResend() {
 		return feed.Before(time.Now().Add(-staleAfter - clockSkewMax))
 	}
@@ -747,7 +747,7 @@ func (a *account) awaitCanceled(ctx context.Context, only string, resting []*sta
 			o := a.find(was.ID, 0)
 			return o == nil || o.Done()
 		})
-		if len(unread)+len(resting) == 0 {
+		if len(unread)+len(resting) == 0 && !a.pending.Load() {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package fix
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
+	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -30,7 +32,6 @@ type records struct {
 	silent   []string                 // the shards that did not say where their streams ended when it began
 	begun    bool
 	stopped  bool         // no parked instrument may resume
-	feed     *final.Feed  // set with begun, like from
 	from     uint64       // the journal's end when it began, 0 if unknown; only a replay reports the records up to there
 	started  atomic.Int64 // when it began, in Unix nanoseconds
 }
@@ -60,18 +61,16 @@ func (s *Server) followRecords(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	feed := final.Open(s.options.Storage, s.options.Log)
 	asking, cancel := context.WithTimeout(ctx, s.endsWait)
 	defer cancel()
-	from := feed.End(asking) // first, or what is traded during the wait for an absent shard would go unreported
+	from := s.feed.End(asking) // first, or what is traded during the wait for an absent shard would go unreported
 	ends, silent := s.past.NextSeqs(ctx, s.endsWait)
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
 	if s.records.begun {
-		feed.Close()
 		return nil
 	}
-	s.records.begun, s.records.silent, s.records.feed, s.records.from = true, silent, feed, from
+	s.records.begun, s.records.silent, s.records.from = true, silent, from
 	s.records.started.Store(time.Now().UnixNano())
 	for name, next := range ends { // also of delisted names, which may be listed again
 		s.records.read[name] = next - 1
@@ -80,7 +79,6 @@ func (s *Server) followRecords(ctx context.Context) error {
 		s.tailFrom(in, ends[in.Name])
 	}
 	s.working.Go(func() {
-		defer feed.Close()
 		for every := listEvery; sleep.For(s.running, every); {
 			if known, err := s.listed.Known(s.running, listEvery/2); err == nil {
 				s.followNew(known.All)
@@ -140,16 +138,17 @@ func (s *Server) tailFrom(in *instrument, seq uint64) {
 		delete(s.records.tailed, in.Name)
 		s.records.read[in.Name] = last
 	}
+	era := s.era
 	resume := func() {
 		s.records.mu.Lock()
 		defer s.records.mu.Unlock()
-		if !s.records.stopped {
+		if !s.records.stopped && era.Err() == nil {
 			s.working.Go(read)
 		}
 	}
 	// Most instruments of a large venue are quiet. Until its next record, one costs no goroutine and no call to its shard.
 	symbol, err := record.MakeSymbol(in.Name)
-	if err == nil && !in.Expired && seq > in.LastSeq && s.records.feed.Park(final.Position{Symbol: symbol, Next: seq, Spare: s.records.from}, resume) {
+	if err == nil && !in.Expired && seq > in.LastSeq && s.feed.Park(final.Position{Symbol: symbol, Next: seq, Spare: s.records.from}, resume) {
 		started()
 	} else {
 		s.working.Go(read)
@@ -166,7 +165,7 @@ func (s *Server) tail(in *instrument, next uint64, started func()) (last uint64)
 		return 0
 	}
 	for next == 0 && s.running.Err() == nil {
-		next, err = s.records.feed.Locate(s.running, symbol, s.records.from, func(ctx context.Context) (uint64, error) { return s.begins(ctx, symbol) })
+		next, err = s.feed.Locate(s.running, symbol, s.records.from, func(ctx context.Context) (uint64, error) { return s.begins(ctx, symbol) })
 		if err != nil {
 			next = 0
 			s.options.Log.Warn("execution reports wait for a shard", "instrument", in.Name, "error", err)
@@ -182,9 +181,9 @@ func (s *Server) tail(in *instrument, next uint64, started func()) (last uint64)
 	}
 	var texts names.Reader
 	for s.running.Err() == nil {
-		err := s.records.feed.Tail(s.running, final.Position{Symbol: symbol, Next: next, Spare: s.records.from}, func(rs []record.Record) error {
+		err := s.feed.Tail(s.running, final.Position{Symbol: symbol, Next: next, Spare: s.records.from}, history.Split(func(rs []record.Record) error {
 			for i := range rs {
-				if err := s.running.Err(); err != nil { // a report may have been left out, and the cursors must not pass it
+				if err := cmp.Or(s.running.Err(), s.era.Err()); err != nil { // a report may have been left out, and the cursors must not pass it
 					return err
 				}
 				next = rs[i].Seq + 1
@@ -199,10 +198,10 @@ func (s *Server) tail(in *instrument, next uint64, started func()) (last uint64)
 			defer s.records.mu.Unlock()
 			s.records.read[in.Name] = next - 1
 			return nil
-		})
+		}, func(_ uint64, cut *record.HistoryCut) error { return s.retract(in, cut) }))
 		var refused *rpcerr.Error
 		switch {
-		case errors.Is(err, errDelisted):
+		case errors.Is(err, errDelisted), s.era.Err() != nil:
 			return next - 1
 		case s.running.Err() != nil:
 		case errors.As(err, &refused) && refused.FirstSeq > next: // the earlier records were trimmed
@@ -258,15 +257,27 @@ func (s *Server) deliver(in *instrument, r *record.Record, name names.Name) {
 		b := r.TradeExecuted()
 		s.follower(b.MakerAccount).take(in, b.MakerOrderID, r, name)
 		s.follower(b.TakerAccount).take(in, b.TakerOrderID, r, name)
-	case record.TypeHistoryCut:
-		all, err := s.past.Retractions(s.running, in, r.HistoryCut(), func(id uint64) bool { return s.follower(id) != nil })
-		if err != nil && s.running.Err() == nil {
-			s.options.Log.Error("void execution reports are not retracted: the shard can not read their records", "instrument", in.Name, "seq", r.Seq, "error", err)
-		}
-		for i := range all {
-			s.follower(all[i].Order.Account).retract(r, all[i].Order, all[i].Execution)
-		}
 	}
+}
+
+// retract takes back the reports that a history cut voids. If it cannot, the server starts anew.
+func (s *Server) retract(in *instrument, cut *record.HistoryCut) error {
+	if cut.GlobalSeq <= s.records.from {
+		return nil
+	}
+	all, err := s.past.Retractions(s.running, in, cut, func(id uint64) bool { return s.follower(id) != nil })
+	if ended := cmp.Or(s.running.Err(), s.era.Err()); ended != nil {
+		return ended
+	}
+	if err != nil {
+		s.options.Log.Error("FIX sessions are reset: the shard can not read the records of void execution reports", "instrument", in.Name, "seq", cut.Seq, "error", err)
+		s.endEra()
+		return err
+	}
+	for i := range all {
+		s.follower(all[i].Order.Account).retract(&record.Record{Header: cut.Header}, all[i].Order, all[i].Execution)
+	}
+	return nil
 }
 
 // follower returns an account that is followed, nil for others.
@@ -312,13 +323,8 @@ func (s *Server) shardIsDown(instrument string) bool {
 // recent returns the feed's records of an instrument whose shard is down. Otherwise reports depend on the shard alone,
 // so that they are the same from every gateway, also after a trim.
 func (s *Server) recent(symbol record.Symbol) (rs []record.Record) {
-	if !s.shardIsDown(symbol.String()) {
-		return nil
-	}
-	s.records.mu.RLock()
-	defer s.records.mu.RUnlock()
-	if s.records.feed != nil {
-		rs, _ = s.records.feed.Recent(symbol)
+	if s.shardIsDown(symbol.String()) {
+		rs, _ = s.feed.Recent(symbol)
 	}
 	return rs
 }

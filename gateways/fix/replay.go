@@ -278,8 +278,8 @@ func (s *Server) current(ctx context.Context, in *instrument) []record.Record {
 	if err != nil || s.followRecords(ctx) != nil {
 		return nil
 	}
-	for end := s.records.feed.End(ctx); end != 0 && ctx.Err() == nil; sleep.For(ctx, retryPause) {
-		if rs, through := s.records.feed.Recent(symbol); through >= end || through == 0 {
+	for end := s.feed.End(ctx); end != 0 && ctx.Err() == nil; sleep.For(ctx, retryPause) {
+		if rs, through := s.feed.Recent(symbol); through >= end || through == 0 {
 			return rs
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +23,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/session"
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/tape"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -94,6 +94,12 @@ type Server struct {
 
 	endsWait, recallWait time.Duration // endsMax and recallMax, except in tests
 
+	feed      *final.Feed
+	closeFeed func()
+	era       context.Context // ends when the known orders may be void; see keepHistory
+	endEra    context.CancelFunc
+	release   func() // ends keepHistory
+
 	running context.Context // ends what follows the exchange and the shards
 	stop    context.CancelFunc
 	working sync.WaitGroup
@@ -114,10 +120,8 @@ func New(o Options) (*Server, error) {
 			return nil, err
 		}
 	}
-	s.running, s.stop = context.WithCancel(context.Background())
-	s.listed, s.metrics = listed.New(s.market, o.Log, strings.Clone), newMetrics(s)
-	s.records.accounts, s.records.tailed = map[uint64]*account{}, map[string]bool{}
-	s.records.read, s.records.starts = map[string]uint64{}, map[string]chan struct{}{}
+	s.feed, s.metrics = final.Open(o.Storage, o.Log), newMetrics(s)
+	s.beginEra()
 	s.past = past.Reader{Storage: o.Storage, Recent: s.recent, Live: func(account, id uint64) *state { return s.follower(account).exact(id) }}
 	s.books = books.New(s.market)
 	s.searches = make(chan struct{}, searchersMax)
@@ -125,6 +129,10 @@ func New(o Options) (*Server, error) {
 		CompID: CompID, TLS: o.Access.TLS(), Login: s.login, Begin: s.begin, Sessions: s.kept,
 		Refused: func(reason string) { s.metrics.refused.WithLabelValues(reason).Inc() }, Log: o.Log,
 	})
+	ctx, cancel := context.WithCancel(context.Background())
+	var keeping sync.WaitGroup
+	keeping.Go(func() { s.keepHistory(ctx) })
+	s.release, s.closeFeed = func() { cancel(); keeping.Wait() }, sync.OnceFunc(s.feed.Close)
 	return s, nil
 }
 
@@ -133,11 +141,14 @@ func (s *Server) Serve(l net.Listener) error { return s.sessions.Serve(l) }
 
 // Stop logs all clients out, and waits up to grace for them. The listener must be closed already.
 func (s *Server) Stop(grace time.Duration) {
+	s.release()
 	late := time.AfterFunc(grace, s.stop) // cancels calls that still wait for the exchange
 	defer late.Stop()
 	s.sessions.Stop(grace)
 	s.stop()
 	s.working.Wait()
+	s.endEra()
+	s.closeFeed()
 	if err := s.kept.Close(); err != nil {
 		s.options.Log.Warn("the directory of FIX sessions is not closed", "error", err)
 	}
@@ -171,6 +182,7 @@ func (s *Server) login(state *tls.ConnectionState, m wire.Message) (*session.Log
 	if err != nil {
 		return nil, err
 	}
+	s.confirm(s.running, s.recallWait) // so that a stored session of another history does not resume
 	return &session.Login{Name: fmt.Sprintf("%s, account %d", h.Name, h.Account), Holder: &login{h, has, cancels}, Valid: func() error {
 		now, err := s.options.Access.Login(state, username, password)
 		if err == nil && (now.Name != h.Name || now.Account != h.Account) {

@@ -79,6 +79,10 @@ func (t *trader) LoggedOn(l *session.Login, s session.Start) {
 	if h.May(pb.MarketData_Executions_FullMethodName) != nil {
 		return
 	}
+	if s.Abandoned {
+		clear(in.received.Read) // other reports have these numbers now
+		t.tellAbandoned()
+	}
 	if s.Before != nil {
 		t.resume(s.Before, h.Account)
 		return

@@ -1,12 +1,8 @@
 package gatewaytest
 
 import (
-	"math/rand/v2"
 	"os"
 	"testing"
-
-	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 // Lose has the exchange lost with the records that trade causes, and another one take its place. trade must not wait
@@ -17,11 +13,11 @@ func (w *World) Lose(t *testing.T, trade func()) {
 	trade()
 	w.stop()
 	must(t, w.Cluster.StartNode(t.Context(), "s1-0"))
-	w.reopen(t)
+	w.reopen(t, false)
 }
 
 // Restore has the records that trade causes become final, and then abandons them as a restore does: the shard goes back
-// to a copy, and gets the name of a branch. It needs a world from Start with one member.
+// to a copy, and the next exchange accepts the loss. It needs a world from Start with one member.
 func (w *World) Restore(t *testing.T, trade func()) {
 	t.Helper()
 	dir, backup := w.Cluster.Of("s1")[0].DataDir, t.TempDir()
@@ -35,20 +31,12 @@ func (w *World) Restore(t *testing.T, trade func()) {
 	must(t, os.RemoveAll(dir))
 	must(t, os.CopyFS(dir, os.DirFS(backup)))
 	must(t, w.Cluster.StartNode(t.Context(), "s1-0"))
-	c, err := client.New(w.Cluster.Map(), client.Options{})
-	must(t, err)
-	defer c.Close()
-	state, err := c.Journal(t.Context())
-	must(t, err)
-	branch, err := state.Identity.Name().Branch(rand.Uint64(), state.End)
-	must(t, err)
-	must(t, c.NameShard(t.Context(), "s1", &storagepb.NameRequest{Was: string(state.Identity.Name()), History: string(branch)}))
-	w.reopen(t)
+	w.reopen(t, true)
 }
 
-func (w *World) reopen(t *testing.T) {
+func (w *World) reopen(t *testing.T, acceptLoss bool) {
 	t.Helper()
-	w.open(t)
+	w.open(t, acceptLoss)
 	w.Exchange.ResetConnectBackoff()
 	w.awaitDurable(t)
 }

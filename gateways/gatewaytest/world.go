@@ -98,7 +98,7 @@ func start(t *testing.T, deferJournal bool, shards ...localcluster.Shard) *World
 	t.Cleanup(w.Tapes.Close)
 	w.set, err = order.DefaultSet()
 	must(t, err)
-	w.open(t)
+	w.open(t, false)
 	for id := uint64(1); id <= 2; id++ {
 		w.x.Router().OpenAccount(id)
 		w.x.Router().Deposit(id, 1_000_000_000_00, id)
@@ -110,11 +110,11 @@ func start(t *testing.T, deferJournal bool, shards ...localcluster.Shard) *World
 }
 
 // open starts an exchange with an empty outbox.
-func (w *World) open(t *testing.T) {
+func (w *World) open(t *testing.T, acceptLoss bool) {
 	t.Helper()
 	x, err := exchange.Open(t.Context(), exchange.Config{
 		Shards: w.Cluster.Map(), Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, CloseWait: time.Second,
-		AcceptLoss: w.x != nil, DeferJournal: w.deferJournal,
+		AcceptLoss: acceptLoss, DeferJournal: w.deferJournal,
 	})
 	must(t, err)
 	s, err := server.New(server.Options{})
@@ -166,7 +166,7 @@ func (w *World) Void(t *testing.T, trade func()) {
 	}
 	w.stop()
 	must(t, w.Cluster.StartNode(t.Context(), "s2-0"))
-	w.reopen(t)
+	w.reopen(t, true)
 }
 
 // awaitDurable waits until the exchange answers, and all records so far are durable.

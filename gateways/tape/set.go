@@ -41,8 +41,8 @@ func (s *Set) Open(instrument string, last uint64) (*Tape, func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	u := s.tapes[instrument]
-	if u == nil {
-		if len(s.tapes) >= SetMax {
+	if u == nil || u.abandoned() {
+		if u == nil && len(s.tapes) >= SetMax {
 			return nil, nil
 		}
 		ctx, cancel := context.WithCancel(context.Background())

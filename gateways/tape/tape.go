@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/gateways/internal/final"
+	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -51,6 +52,7 @@ type Tape struct {
 	log     *slog.Logger
 	last    uint64 // seq of the instrument's last record when the tape began
 	ready   chan struct{}
+	ended   chan struct{}
 
 	mu      sync.Mutex
 	trades  []record.TradeExecuted // guarded by mu, like what follows
@@ -65,13 +67,32 @@ type Tape struct {
 
 // New returns an instrument's tape. last is the stream's latest sequence number. Run fills the tape.
 func New(storage *client.Client, instrument string, last uint64, log *slog.Logger) *Tape {
-	return &Tape{storage: storage, name: instrument, last: last, log: log, ready: make(chan struct{}), changed: make(chan struct{})}
+	return &Tape{storage: storage, name: instrument, last: last, log: log, ready: make(chan struct{}), ended: make(chan struct{}), changed: make(chan struct{})}
 }
 
 // Ready is closed once the tape has loaded the trades from before its start.
 func (t *Tape) Ready() <-chan struct{} { return t.ready }
 
-// Run follows the instrument until ctx ends.
+// Abandoned is closed when a restore or an accepted loss has ended the tape. It is empty then: open another one.
+func (t *Tape) Abandoned() <-chan struct{} { return t.ended }
+
+func (t *Tape) abandoned() bool {
+	select {
+	case <-t.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+func (t *Tape) abandon() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trades, t.bars, t.day = nil, nil, Bar{}
+	close(t.ended)
+}
+
+// Run follows the instrument until ctx ends, or the tape is abandoned.
 func (t *Tape) Run(ctx context.Context) {
 	symbol, err := record.MakeSymbol(t.name)
 	if err != nil { // the exchange lists no such name
@@ -80,6 +101,14 @@ func (t *Tape) Run(ctx context.Context) {
 	ready := sync.OnceFunc(func() { close(t.ready) })
 	feed := final.Open(t.storage, t.log)
 	defer feed.Close()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	lasts := context.AfterFunc(feed.Era(), cancel)
+	defer func() {
+		if !lasts() {
+			t.abandon()
+		}
+	}()
 	partial := false // the tape began without its shard
 	for last, spare := t.last, uint64(0); ctx.Err() == nil; {
 		following, stop := context.WithCancel(ctx)
@@ -130,24 +159,12 @@ func (t *Tape) follow(ctx context.Context, feed *final.Feed, p final.Position, l
 	}
 	for advance(next); ctx.Err() == nil; {
 		p.Next = next
-		err := feed.Tail(ctx, p, func(rs []record.Record) error {
-			for len(rs) > 0 {
-				if rs[0].Type == record.TypeHistoryCut {
-					if err := t.void(ctx, p.Symbol, rs[0].HistoryCut().FirstVoid()); err != nil {
-						return err
-					}
-				}
-				n := 1
-				for n < len(rs) && rs[n].Type != record.TypeHistoryCut {
-					n++
-				}
-				t.take(rs[:n])
-				p.Spare = 0
-				advance(rs[n-1].Seq + 1)
-				rs = rs[n:]
-			}
+		err := feed.Tail(ctx, p, history.Split(func(rs []record.Record) error {
+			t.take(rs)
+			p.Spare = 0
+			advance(rs[len(rs)-1].Seq + 1)
 			return nil
-		})
+		}, func(first uint64, _ *record.HistoryCut) error { return t.void(ctx, p.Symbol, first) }))
 		var refused *rpcerr.Error
 		switch {
 		case ctx.Err() != nil:
@@ -231,7 +248,7 @@ func (t *Tape) take(rs []record.Record) {
 func (t *Tape) void(ctx context.Context, symbol record.Symbol, first uint64) error {
 	// The tape may have forgotten valid trades of the bar in which the void records begin, so that bar is read again.
 	began, valid := int64(0), Tape{}
-	voids, err := t.storage.Voids(ctx, symbol, client.Replica{})
+	cuts, err := history.ReadCuts(ctx, t.storage, symbol)
 	if err != nil {
 		return err
 	}
@@ -240,14 +257,11 @@ func (t *Tape) void(ctx context.Context, symbol record.Symbol, first uint64) err
 		return nil
 	})
 	if err == nil && first > 1 {
-		err = t.storage.Scan(ctx, symbol, client.Range{FromTime: began, ToSeq: first - 1}, client.Replica{}, func(rs []record.Record) error {
-			for i := range rs {
-				if rs[i].Type == record.TypeTradeExecuted && voids.CutOf(rs[i].Seq) == nil {
-					valid.draw(rs[i].TradeExecuted())
-				}
+		err = t.storage.Scan(ctx, symbol, client.Range{FromTime: began, ToSeq: first - 1}, client.Replica{}, cuts.Valid(func(r *record.Record) {
+			if r.Type == record.TypeTradeExecuted {
+				valid.draw(r.TradeExecuted())
 			}
-			return nil
-		})
+		}))
 	}
 	trimmed := errors.Is(err, rpcerr.ErrTrimmed)
 	if err != nil && !trimmed {

@@ -162,14 +162,14 @@ var allowed = map[string][]string{
 	"feedpb":           {},
 	"internal/httpapi": {},
 	"internal/feed": {
-		"storagenode/client/mapfile", "internal/resend", "feedpb", "identity", "internal/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
+		"internal/history", "storagenode/client/mapfile", "internal/resend", "feedpb", "identity", "internal/httpapi", "record", "exchange/clientid", "exchange/exchangepb", "exchange/order", "exchange/streams",
 		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 
 	"gateways/web/page":       {},
-	"gateways/web/watch":      {"exchange/exchangepb", "exchange/order", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
-	"gateways/internal/final": {"exchange/streams", "record", "storagenode/client", "storagenode/rpcerr"},
-	"gateways/tape":           {"gateways/internal/final", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/web/watch":      {"internal/history", "exchange/exchangepb", "exchange/order", "gateways/listed", "gateways/names", "gateways/tape", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
+	"gateways/internal/final": {"storagenode/storagepb", "internal/history", "record", "storagenode/client", "storagenode/rpcerr"},
+	"gateways/tape":           {"internal/history", "gateways/internal/final", "record", "storagenode/client", "storagenode/rpcerr"},
 	"gateways/fapi/oneway":    {"exchange/exchangepb", "gateways/fapi/decimal", "gateways/fapi/errcode", "gateways/fapi/params"},
 	"gateways/fapi/socket":    {},
 	"gateways/fapi/listenkey": {},
@@ -202,10 +202,10 @@ var allowed = map[string][]string{
 		"exchange/exchangepb", "gateways/fix/books", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/wire", "gateways/listed", "gateways/tape", "internal/sleep", "record",
 	},
 	"gateways/fix/past": {
-		"exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/sleep", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
+		"internal/history", "exchange/exchangepb", "exchange/order", "gateways/fix/received", "gateways/fix/reports", "gateways/fix/unread", "gateways/listed", "gateways/names", "internal/sleep", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"gateways/fix": {
-		"internal/resend", "exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
+		"internal/history", "internal/resend", "exchange/clientid", "exchange/exchangepb", "exchange/order", "gateways/internal/", "gateways/fix/books", "gateways/fix/faults", "gateways/fix/received", "gateways/fix/journal", "gateways/fix/outlet", "gateways/fix/past", "gateways/fix/quotes", "gateways/fix/reports", "gateways/listed", "gateways/fix/sent", "gateways/fix/session", "gateways/fix/tags", "gateways/fix/terms", "gateways/fix/unread", "gateways/fix/wire", "gateways/names", "gateways/tape", "record", "storagenode/client",
 		"storagenode/rpcerr",
 	},
 	"gateways/internal/orders": {

@@ -77,6 +77,7 @@ func (r *Route) Apply(routes map[string]Route) map[string]Route {
 // State is the last saved state of a session.
 type State struct {
 	Begun     time.Time
+	History   string            `json:",omitempty"` // that the reports and cursors belong to
 	In        int64             // number of the next message from the client
 	Out       int64             // exceeds every outgoing number used so far
 	Forgotten int64             `json:",omitempty"` // highest number of a message that can not be sent again

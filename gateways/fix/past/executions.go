@@ -11,6 +11,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/unread"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
+	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -27,18 +28,18 @@ func (r *Reader) EachExecution(ctx context.Context, account uint64, in *listed.I
 	if err != nil {
 		return err
 	}
-	voids, err := r.Storage.Voids(ctx, symbol, client.Replica{})
+	cuts, err := history.ReadCuts(ctx, r.Storage, symbol)
 	if err != nil {
 		return err
 	}
-	return r.each(ctx, account, in, from, voids, yield, func(seq uint64, yield client.Yield) error {
+	return r.each(ctx, account, in, from, cuts, yield, func(seq uint64, yield client.Yield) error {
 		return r.Storage.Get(ctx, symbol, client.ByID{Account: account, FromSeq: seq}, client.Replica{}, yield)
 	})
 }
 
 // EachAmong is EachExecution for consecutive valid records that the caller has. The first only gives the second its name.
 func (r *Reader) EachAmong(ctx context.Context, account uint64, in *listed.Instrument, rs []record.Record, yield Yield) error {
-	return r.each(ctx, account, in, rs[0].Seq+1, nil, yield, func(_ uint64, yield client.Yield) (err error) {
+	return r.each(ctx, account, in, rs[0].Seq+1, history.Cuts{}, yield, func(_ uint64, yield client.Yield) (err error) {
 		for i := 0; i < len(rs) && err == nil; i++ {
 			if rs[i].HasID(record.ID{Kind: record.AccountID, Value: account}) {
 				err = yield(rs[i : i+1])
@@ -49,56 +50,33 @@ func (r *Reader) EachAmong(ctx context.Context, account uint64, in *listed.Instr
 }
 
 // each makes the executions from the account's records, which get yields from a sequence number on.
-func (r *Reader) each(ctx context.Context, account uint64, in *listed.Instrument, from uint64, voids client.Voids, yield Yield, get func(uint64, client.Yield) error) (err error) {
-	start := from // a cut needs the events that it retracts
-	for i := range voids {
-		if voids[i].Seq >= from {
-			start = min(start, voids[i].FirstVoid())
-		}
-	}
-	e := executions{orders: map[uint64]*reports.Order{}, voids: voids, from: from, yield: yield}
-	read, texts := 0, names.Reader{}
-	err = get(max(start, 1)-1, func(rs []record.Record) error {
-		if read += len(rs); read > accountRecordsMax {
+func (r *Reader) each(ctx context.Context, account uint64, in *listed.Instrument, from uint64, cuts history.Cuts, yield Yield, get func(uint64, client.Yield) error) error {
+	e := executions{orders: map[uint64]*reports.Order{}, from: from, yield: yield}
+	start, read, texts := cuts.Start(from), 0, names.Reader{}
+	search := func(yield client.Yield) error { return get(max(start, 1)-1, yield) } // the record before start may hold the name
+	return cuts.Replay(search, func(rec *record.Record, void bool) (err error) {
+		if read++; read > accountRecordsMax {
 			return ErrTooMany
 		}
-		for i := range rs {
-			name := texts.Read(&rs[i])
-			id := orderOf(&rs[i], account)
-			if id == 0 || rs[i].Seq < start { // the record before start is read because it may hold the name
-				continue
-			}
-			if e.cut != nil && e.cut.Seq < rs[i].Seq {
-				if err := e.retract(); err != nil {
-					return err
-				}
-			}
-			if e.orders[id] == nil {
-				if e.orders[id], err = r.atFirst(ctx, account, in, id, &rs[i]); err != nil {
-					return err
-				}
-			}
-			if err := e.apply(id, &rs[i], name); err != nil {
+		name, id := texts.Read(rec), orderOf(rec, account)
+		if id == 0 || rec.Seq < start {
+			return nil
+		}
+		if e.orders[id] == nil {
+			if e.orders[id], err = r.atFirst(ctx, account, in, id, rec); err != nil {
 				return err
 			}
 		}
-		return nil
-	})
-	if err != nil && !errors.Is(err, rpcerr.ErrTrimmed) { // older records are only in the lake
-		return err
-	}
-	return e.retract()
+		return e.apply(id, rec, name, void)
+	}, e.retract)
 }
 
 // executions is the state of EachExecution.
 type executions struct {
 	orders map[uint64]*reports.Order // those that are live
-	voids  client.Voids
 	from   uint64
 	yield  Yield
-
-	cut  *record.HistoryCut // voids the last record that was applied, or is nil
-	void []step             // what cut retracts
+	void   []step // what the next cut retracts
 }
 
 // step is an execution with the states of its order around it.
@@ -107,17 +85,17 @@ type step struct {
 	execution     reports.Execution
 }
 
-func (e *executions) apply(id uint64, r *record.Record, name names.Name) error {
+func (e *executions) apply(id uint64, r *record.Record, name names.Name, void bool) error {
 	o := e.orders[id]
 	before := *o
 	event := o.Apply(r, name)
 	if o.Done() {
 		delete(e.orders, id)
 	}
-	if e.cut = e.voids.CutOf(r.Seq); event == nil {
+	if event == nil {
 		return nil
 	}
-	if event.Void = e.cut != nil; event.Void {
+	if event.Void = void; void {
 		e.void = append(e.void, step{before, *o, *event})
 	}
 	if r.Seq < e.from {
@@ -127,18 +105,18 @@ func (e *executions) apply(id uint64, r *record.Record, name names.Name) error {
 }
 
 // retract undoes the void executions so far.
-func (e *executions) retract() error {
+func (e *executions) retract(_ uint64, cut *record.HistoryCut) error {
 	void := e.void
 	e.void = nil
 	for i, s := range slices.Backward(void) {
-		o, event := reports.Retract(s.before, s.after, s.execution, e.cut)
+		o, event := reports.Retract(s.before, s.after, s.execution, cut)
 		if e.orders[o.ID] = o; o.Done() {
 			delete(e.orders, o.ID)
 		}
-		if event.More = i > 0; e.cut.Seq < e.from {
+		if event.More = i > 0; cut.Seq < e.from {
 			continue
 		}
-		if err := e.yield(&record.Record{Header: e.cut.Header}, o, event); err != nil {
+		if err := e.yield(&record.Record{Header: cut.Header}, o, event); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/countinghouse/countinghouse/gateways/fix/reports"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/gateways/names"
+	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -73,21 +74,14 @@ func (r *Reader) recordsOf(ctx context.Context, in *listed.Instrument, id, befor
 	}
 	ctx, cancel := context.WithTimeout(ctx, historyMax)
 	defer cancel()
-	voids, err := r.Storage.Voids(ctx, symbol, client.Replica{})
+	cuts, err := history.ReadCuts(ctx, r.Storage, symbol)
 	if end, _ := ctx.Deadline(); err != nil && !time.Now().Before(end) {
 		return fmt.Errorf("%w: %w", ErrSilent, err)
 	}
 	if err != nil {
 		return err
 	}
-	return r.Storage.Get(ctx, symbol, client.ByID{Order: id}, client.Replica{}, func(rs []record.Record) error {
-		for i := range rs {
-			if cut := voids.CutOf(rs[i].Seq); cut == nil || before != 0 && before <= cut.Seq {
-				yield(&rs[i])
-			}
-		}
-		return nil
-	})
+	return r.Storage.Get(ctx, symbol, client.ByID{Order: id}, client.Replica{}, cuts.Before(before).Valid(yield))
 }
 
 // among yields an order's records before a sequence number, if all are among some consecutive records.

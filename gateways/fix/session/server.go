@@ -91,6 +91,8 @@ type Start struct {
 	SeqReset bool
 	// Before is set if the session is resumed from an earlier process. Events since then have not been reported.
 	Before *Before
+	// Abandoned means that the client's last session belonged to another history.
+	Abandoned bool
 }
 
 // Before is what an earlier process sent in a session, and its notes.
@@ -108,6 +110,7 @@ type Server struct {
 	mu       sync.Mutex
 	sessions map[string]*Session   // by login and SenderCompID; guarded by mu, like what follows
 	conns    map[net.Conn]struct{} // open connections
+	history  string
 	stopped  bool
 	serving  sync.WaitGroup
 }
@@ -348,6 +351,7 @@ func (s *Server) open(login *Login, client string) (*Session, error) {
 	}
 	one := &Session{server: s, owner: login.Name, client: client, coming: 1, file: s.config.Sessions.File(key)}
 	one.resume()
+	one.enter(s.history)
 	one.app = s.config.Begin(one)
 	s.sessions[key] = one
 	return one, nil

@@ -58,6 +58,8 @@ type Session struct {
 	gap       gap
 	dropped   [2]int64 // first and last number of the latest run of new messages that came too early on this connection
 	lost      bool     // the client lacks messages that cannot be resent: its next logon resets the session
+	history   string   // see Server.SetHistory
+	abandoned bool     // see Start.Abandoned
 	begun     time.Time
 	reserved  int64 // the file reserves outgoing numbers below this
 	noted     int64 // the value of in that the file has; it excludes the messages being handled
@@ -429,7 +431,7 @@ func (s *Session) admit(l *link, login *Login, g greeting) (start Start, err err
 	if !start.SeqReset {
 		start.Before = s.before
 	}
-	s.before = nil
+	s.before, start.Abandoned, s.abandoned = nil, s.abandoned, false
 	reset := asked || s.in == 0 && number != 1
 	if start.SeqReset {
 		// The session is unknown here, or the client wants a reset. A client that has kept counting is told to reset
@@ -470,7 +472,7 @@ func (s *Session) restart() {
 
 // state returns the session's persistent state. REQUIRES: mu held.
 func (s *Session) state() *journal.State {
-	return &journal.State{Begun: s.begun, In: s.noted, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Cursors: s.cursors, Routes: s.routes, Sent: s.kept}
+	return &journal.State{Begun: s.begun, History: s.history, In: s.noted, Out: s.reserved, Forgotten: s.forgotten, Notes: s.notes, Cursors: s.cursors, Routes: s.routes, Sent: s.kept}
 }
 
 // resume restores the session from its file.
@@ -485,7 +487,7 @@ func (s *Session) resume() {
 		s.out = max(s.out, s.kept[i].Number+1) // a report is stored before its number is reserved
 	}
 	s.evict()
-	s.noted, s.cursors, s.routes = was.In, maps.Clone(was.Cursors), was.Routes
+	s.history, s.noted, s.cursors, s.routes = was.History, was.In, maps.Clone(was.Cursors), was.Routes
 	s.before = &Before{Since: s.begun, Notes: s.notes, Cursors: was.Cursors}
 	s.file.Replace(s.state())
 }

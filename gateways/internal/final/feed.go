@@ -1,4 +1,4 @@
-// Package final gives the parts of a gateway the records that are in the journal. One streams.Follower reads them for
+// Package final gives the parts of a gateway the records that are in the journal. One history.Follower reads them for
 // all. Each part takes an instrument's records at its own pace, and needs the instrument's shard only for older ones.
 //
 // Until a cluster has begun its journal, each instrument is read from its shard, and a takeover can void those records.
@@ -12,7 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/history"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -45,6 +46,10 @@ type Feed struct {
 	order   []*stream           // the stream of each kept record, oldest first
 	marks   []mark              // the last marksMax, oldest first
 	watches map[uint64][]*Watch // by account
+
+	name   lineage.Name
+	era    context.Context
+	endEra context.CancelFunc
 }
 
 // stream is what a feed has of one instrument.
@@ -72,6 +77,7 @@ func Open(storage *client.Client, log *slog.Logger) *Feed {
 		ctx, cancel := context.WithCancel(context.Background())
 		var running sync.WaitGroup
 		f = &Feed{storage: storage, log: log, asked: make(chan struct{}), streams: map[record.Symbol]*stream{}, stop: func() { cancel(); running.Wait() }}
+		f.era, f.endEra = context.WithCancel(context.Background())
 		shared.feeds[storage] = f
 		running.Go(func() { f.run(ctx) })
 	}
@@ -92,26 +98,48 @@ func (f *Feed) Close() {
 func (f *Feed) run(ctx context.Context) {
 	asked := sync.OnceFunc(func() { close(f.asked) })
 	for ok := true; ok; ok = sleep.For(ctx, repeatEvery) {
-		state, err := f.storage.Journal(ctx)
-		if err != nil || !state.IsOpen() {
+		era := f.Era()
+		if state, err := f.ask(ctx); err == nil && state.IsOpen() {
+			from := history.Source{Shards: f.storage}.Follow(max(state.Start, state.End-min(state.End, lookBackRecords)))
+			from.Expect(f.History())
+			f.during(era, func() { f.reset(true, from.Through()) })
 			asked()
-			continue
+			f.follow(ctx, era, from)
+			f.during(era, func() { f.reset(false, 0) })
 		}
-		start := max(state.Start, state.End-min(state.End, lookBackRecords))
-		f.reset(true, start)
 		asked()
-		f.follow(ctx, streams.Follow(f.storage, start))
-		f.reset(false, 0)
 	}
 }
 
-// follow reads until ctx ends, or until the follower can not go on from its position.
-func (f *Feed) follow(ctx context.Context, from *streams.Follower) {
+// during changes the feed, unless an era has ended.
+func (f *Feed) during(era context.Context, change func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if era.Err() == nil {
+		change()
+	}
+}
+
+// follow reads until ctx or the era ends, or until the follower can not go on from its position.
+func (f *Feed) follow(ctx, era context.Context, from *history.Follower) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(era, cancel)()
 	for {
-		err := from.Tail(ctx, f.add)
+		err := from.Tail(ctx, func(t history.Transactions) error {
+			f.during(era, func() {
+				if f.enter(from.History()); era.Err() == nil {
+					f.add(t)
+				}
+			})
+			return nil
+		})
 		switch {
-		case errors.Is(err, client.ErrRewritten), errors.Is(err, rpcerr.ErrTrimmed), errors.Is(err, record.ErrCorrupt):
-			f.log.Error("the journal does not continue what this gateway has read: if a loss was accepted, restart the gateway", "error", err)
+		case errors.Is(err, client.ErrRewritten):
+			f.during(era, func() { f.abandon(err) })
+			return
+		case errors.Is(err, rpcerr.ErrTrimmed), errors.Is(err, record.ErrCorrupt):
+			f.log.Error("the journal does not continue what this gateway has read: it reads the shards meanwhile", "error", err)
 			return
 		case !sleep.For(ctx, repeatEvery):
 			return
@@ -120,10 +148,8 @@ func (f *Feed) follow(ctx context.Context, from *streams.Follower) {
 	}
 }
 
-// reset forgets all records.
+// reset forgets all records. REQUIRES: mu held.
 func (f *Feed) reset(live bool, start uint64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	for _, s := range f.streams {
 		s.wake()
 		s.resume(math.MaxUint64)
@@ -133,16 +159,18 @@ func (f *Feed) reset(live bool, start uint64) {
 	f.live, f.start, f.through, f.order = live, start, start, nil
 }
 
-func (f *Feed) add(t streams.Transactions) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+// add takes a transaction. REQUIRES: mu held.
+func (f *Feed) add(t history.Transactions) {
+	cut := t.Cut() != nil
 	for _, r := range t.Records {
 		f.mark(r)
-		f.show(r)
+		if !cut {
+			f.show(r)
+		}
 		s := f.stream(r.Instrument)
 		s.recent, f.order = append(s.recent, *r), append(f.order, s)
 		s.first, s.reached = s.recent[0].Seq, max(s.reached, r.Seq)
-		s.cut, f.through = s.cut || r.Type == record.TypeHistoryCut, r.GlobalSeq
+		s.cut, f.through = s.cut || cut, r.GlobalSeq
 		s.wake()
 		s.resume(r.Seq)
 	}
@@ -153,7 +181,6 @@ func (f *Feed) add(t streams.Transactions) error {
 			s.recent = nil
 		}
 	}
-	return nil
 }
 
 // stream returns what the feed has of an instrument. REQUIRES: mu held.

@@ -169,6 +169,9 @@ func (h *Hub) followTrades(ctx context.Context, f *feed) {
 		f.measure()
 		select {
 		case <-changed:
+		case <-from.Abandoned():
+			go h.followTrades(ctx, f)
+			return
 		case <-ctx.Done():
 			return
 		}
@@ -189,24 +192,27 @@ func (f *feed) measure() {
 	f.delay.put(map[string]float64{"p50": ms(sorted[len(sorted)/2]), "max": ms(sorted[len(sorted)-1])})
 }
 
-// after returns the trades after seq, and the bars from a time on, in Unix milliseconds.
-func (f *feed) after(seq uint64, from int64) (trades []trade, bars []bar) {
-	f.mu.Lock()
-	of, t := f.tape, f.terms
-	f.mu.Unlock()
-	if of == nil {
-		return nil, nil
+// unseen returns the trades and bars that a page lacks. anew says that it must drop those that it has.
+func (v *view) unseen() (trades []trade, bars []bar, anew bool) {
+	v.feed.mu.Lock()
+	of, t := v.feed.tape, v.feed.terms
+	v.feed.mu.Unlock()
+	if of != v.tape {
+		anew, v.tape, v.trade, v.bar = v.tape != nil, of, 0, 0
 	}
-	last, _ := of.After(seq, tapeTrades)
+	if of == nil {
+		return nil, nil, false
+	}
+	last, _ := of.After(v.trade, tapeTrades)
 	for i := range last {
 		e := &last[i]
 		trades = append(trades, trade{
 			Seq: e.Seq, Time: e.Time / 1e6, Price: t.price(e.Price), Volume: e.Volume, Side: e.TakerSide.String(), Maker: e.MakerOrderID, Taker: e.TakerOrderID,
 		})
 	}
-	drawn := of.Bars(tape.BarNanos, from*1e6)
+	drawn := of.Bars(tape.BarNanos, v.bar*1e6)
 	for _, b := range drawn[max(0, len(drawn)-barsMax):] {
 		bars = append(bars, bar{Time: b.Time / 1e6, Open: t.price(b.Open), High: t.price(b.High), Low: t.price(b.Low), Close: t.price(b.Close), Volume: b.Volume})
 	}
-	return trades, bars
+	return trades, bars, anew
 }

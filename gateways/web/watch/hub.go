@@ -202,8 +202,9 @@ type view struct {
 	send  Send
 	all   bool              // it may see more than the market
 	seen  map[string]uint64 // versions by kind
-	trade uint64            // seq of the last trade
-	bar   int64             // time of the last bar
+	tape  *tape.Tape
+	trade uint64 // seq of the last trade
+	bar   int64  // time of the last bar
 	alive time.Time
 	board *board
 }
@@ -248,7 +249,12 @@ func (v *view) sendUpdates() error {
 
 // market sends new trades and bars. A bar that grows is sent again.
 func (v *view) market() error {
-	trades, bars := v.feed.after(v.trade, v.bar)
+	trades, bars, anew := v.unseen()
+	if anew {
+		if err := v.json("abandoned", true); err != nil {
+			return err
+		}
+	}
 	if !v.all {
 		for i := range trades {
 			trades[i].Maker, trades[i].Taker = 0, 0

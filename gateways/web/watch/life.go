@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/countinghouse/countinghouse/gateways/names"
+	"github.com/countinghouse/countinghouse/internal/history"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -61,7 +62,7 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 	if id == 0 { // a shard takes it for a query without an id
 		return nil, nil
 	}
-	voids, err := h.config.Storage.Voids(ctx, symbol, client.Replica{})
+	cuts, err := history.ReadCuts(ctx, h.config.Storage, symbol)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +79,7 @@ func (h *Hub) Life(ctx context.Context, instrument string, id uint64) ([]Step, e
 				if name != "" && rs[i].Type != record.TypeOrderTriggered {
 					s.More += ", client order id " + name
 				}
-				if voids.CutOf(s.Seq) != nil {
+				if cuts.Check(&rs[i]) != nil {
 					s.What += " (void after a takeover)"
 				}
 				steps = append(steps, s)

@@ -248,3 +248,18 @@ func TestAPageBeginsBehindWhatHasLeft(t *testing.T) {
 		t.Errorf("the life of an order that has partly left: %+v, %v", steps, err)
 	}
 }
+
+func TestAPageDropsTradesThatARestoreHasAbandoned(t *testing.T) {
+	w := gatewaytest.Start(t, 1)
+	f := fixtureOf(t, w)
+	r := f.read("IF2501")
+	trade := func(price string) {
+		f.submit(1, pb.Side_SIDE_BUY, price, 1)
+		f.submit(2, pb.Side_SIDE_SELL, price, 1)
+		r.sees("trades", price)
+		r.sees("bars", `"open":"`+price)
+	}
+	w.Restore(t, func() { trade("3930.0") })
+	trade("3900.0")
+	r.sees("abandoned", "true")
+}

@@ -115,6 +115,12 @@ function showTrades(trades) {
   })
 }
 
+function dropTrades() {
+  Object.assign(now, { trades: [], bars: [] })
+  showTrades([])
+  draw('chart')
+}
+
 function showBars(bars) {
   const from = bars[0].time
   now.bars = [...now.bars.filter(b => b.time < from), ...bars].slice(-1440)
@@ -191,7 +197,7 @@ const link = new Link({
     }
     showInstruments()
   },
-  exchanges: showExchanges, shards: showShards, journal: showJournal, book: showBook, trades: showTrades, bars: showBars,
+  exchanges: showExchanges, shards: showShards, journal: showJournal, book: showBook, trades: showTrades, bars: showBars, abandoned: dropTrades,
   delay(d) { set($('#delay'), `${d.p50.toFixed(d.p50 < 10 ? 1 : 0)} ms`) },
   alive(a) { ages = a },
 }, ({ ever, live, quiet }) => {
