@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/identity"
 	"github.com/countinghouse/countinghouse/identity/identitytest"
 	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/journal/journaltest"
 	"github.com/countinghouse/countinghouse/internal/move"
 	"github.com/countinghouse/countinghouse/internal/ports"
 	"github.com/countinghouse/countinghouse/internal/testlog"
@@ -72,9 +73,10 @@ func newTwoShards(t *testing.T, members int, more ...string) *twoShards {
 		return c
 	}
 	w.operator, w.writer = w.as(identity.Operator, ""), w.as(identity.Exchange, "")
-	w.journal = &journal.Config{Storage: journal.Remote{Client: w.writer, SearchTimeout: testTimeout, AnswerTimeout: testTimeout}, Clock: journal.SystemClock{}, Incarnation: 1}
 	eventually(t, "the journal begins", func() bool {
-		return w.journal.Begin(t.Context(), []string{"s1"}, func(context.Context) (uint64, error) { return 0, nil }) == nil
+		var err error
+		w.journal, err = journaltest.Begin(t.Context(), w.writer, 0, "s1")
+		return err == nil
 	})
 	if members == 1 { // an election would fail this write
 		writeJournal(t, w.journal.Storage, transaction("A", 1, 5))

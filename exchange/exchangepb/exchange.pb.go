@@ -5735,7 +5735,9 @@ type HeartbeatRequest struct {
 	PairIncarnation *uint64 `protobuf:"varint,8,opt,name=pair_incarnation,json=pairIncarnation,proto3,oneof" json:"pair_incarnation,omitempty"`
 	// A random number that names the sender's process. If another one answers at the callee's partner address, a request
 	// with a role fails with AlreadyExists.
-	Process       uint64 `protobuf:"varint,9,opt,name=process,proto3" json:"process,omitempty"`
+	Process uint64 `protobuf:"varint,9,opt,name=process,proto3" json:"process,omitempty"`
+	// The history in which the positions count; empty if it has no name.
+	History       string `protobuf:"bytes,10,opt,name=history,proto3" json:"history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5833,6 +5835,13 @@ func (x *HeartbeatRequest) GetProcess() uint64 {
 	return 0
 }
 
+func (x *HeartbeatRequest) GetHistory() string {
+	if x != nil {
+		return x.History
+	}
+	return ""
+}
+
 type HeartbeatResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Role     PairRole               `protobuf:"varint,1,opt,name=role,proto3,enum=countinghouse.exchange.v1.PairRole" json:"role,omitempty"`
@@ -5848,9 +5857,15 @@ type HeartbeatResponse struct {
 	// As in the request.
 	PairIncarnation *uint64 `protobuf:"varint,7,opt,name=pair_incarnation,json=pairIncarnation,proto3,oneof" json:"pair_incarnation,omitempty"`
 	// As in the request.
-	Process       uint64 `protobuf:"varint,8,opt,name=process,proto3" json:"process,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Process uint64 `protobuf:"varint,8,opt,name=process,proto3" json:"process,omitempty"`
+	// The highest feature level that the callee can follow. If it is 0, knows_journal tells.
+	KnowsLevel uint32 `protobuf:"varint,9,opt,name=knows_level,json=knowsLevel,proto3" json:"knows_level,omitempty"`
+	// The history that the callee writes or follows, if any. A standby of another history grants no lease.
+	History string `protobuf:"bytes,10,opt,name=history,proto3" json:"history,omitempty"`
+	// The history in which backlog_through counts.
+	BacklogHistory string `protobuf:"bytes,11,opt,name=backlog_history,json=backlogHistory,proto3" json:"backlog_history,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *HeartbeatResponse) Reset() {
@@ -5937,6 +5952,27 @@ func (x *HeartbeatResponse) GetProcess() uint64 {
 		return x.Process
 	}
 	return 0
+}
+
+func (x *HeartbeatResponse) GetKnowsLevel() uint32 {
+	if x != nil {
+		return x.KnowsLevel
+	}
+	return 0
+}
+
+func (x *HeartbeatResponse) GetHistory() string {
+	if x != nil {
+		return x.History
+	}
+	return ""
+}
+
+func (x *HeartbeatResponse) GetBacklogHistory() string {
+	if x != nil {
+		return x.BacklogHistory
+	}
+	return ""
 }
 
 var File_exchange_exchangepb_exchange_proto protoreflect.FileDescriptor
@@ -6413,7 +6449,7 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\acontent\x18\x01 \x01(\fR\acontent\"\x11\n" +
 	"\x0fHandoverRequest\"6\n" +
 	"\x10HandoverResponse\x12\"\n" +
-	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\x86\x03\n" +
+	"\fmilliseconds\x18\x01 \x01(\x01R\fmilliseconds\"\xa0\x03\n" +
 	"\x10HeartbeatRequest\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x127\n" +
 	"\x04role\x18\x02 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
@@ -6423,8 +6459,10 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0fdurable_through\x18\x06 \x01(\x04R\x0edurableThrough\x12+\n" +
 	"\x11published_through\x18\a \x01(\x04R\x10publishedThrough\x12.\n" +
 	"\x10pair_incarnation\x18\b \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01\x12\x18\n" +
-	"\aprocess\x18\t \x01(\x04R\aprocessB\x13\n" +
-	"\x11_pair_incarnation\"\xd0\x02\n" +
+	"\aprocess\x18\t \x01(\x04R\aprocess\x12\x18\n" +
+	"\ahistory\x18\n" +
+	" \x01(\tR\ahistoryB\x13\n" +
+	"\x11_pair_incarnation\"\xb4\x03\n" +
 	"\x11HeartbeatResponse\x127\n" +
 	"\x04role\x18\x01 \x01(\x0e2#.countinghouse.exchange.v1.PairRoleR\x04role\x12\x1a\n" +
 	"\bpriority\x18\x02 \x01(\x04R\bpriority\x12\x1d\n" +
@@ -6434,7 +6472,12 @@ const file_exchange_exchangepb_exchange_proto_rawDesc = "" +
 	"\x0fbacklog_through\x18\x05 \x01(\x04R\x0ebacklogThrough\x12\x1a\n" +
 	"\bobstacle\x18\x06 \x01(\tR\bobstacle\x12.\n" +
 	"\x10pair_incarnation\x18\a \x01(\x04H\x00R\x0fpairIncarnation\x88\x01\x01\x12\x18\n" +
-	"\aprocess\x18\b \x01(\x04R\aprocessB\x13\n" +
+	"\aprocess\x18\b \x01(\x04R\aprocess\x12\x1f\n" +
+	"\vknows_level\x18\t \x01(\rR\n" +
+	"knowsLevel\x12\x18\n" +
+	"\ahistory\x18\n" +
+	" \x01(\tR\ahistory\x12'\n" +
+	"\x0fbacklog_history\x18\v \x01(\tR\x0ebacklogHistoryB\x13\n" +
 	"\x11_pair_incarnation*9\n" +
 	"\x04Side\x12\x14\n" +
 	"\x10SIDE_UNSPECIFIED\x10\x00\x12\f\n" +

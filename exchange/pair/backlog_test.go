@@ -17,6 +17,7 @@ import (
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/succession/pairing"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
@@ -39,7 +40,7 @@ func withBacklog(t *testing.T) (w *world, x *exchange.Exchange) {
 		t.Fatal(err)
 	}
 	w.until("the account", func() bool { return x.Router().OpenAccount(1).Reason == risk.AccountExists })
-	w.until("the standby hears of the backlog", func() bool { return w.nodes[1-active].owed.Load() == x.Published() })
+	w.until("the standby hears of the backlog", func() bool { return w.nodes[1-active].driver.Status().Owed.Through == x.Published() })
 	return w, x
 }
 
@@ -77,8 +78,8 @@ func TestOnlyAPersonGivesUpABacklog(t *testing.T) {
 
 	fresh := newNode(t, "127.0.0.1:1")
 	fresh.base = exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox")}
-	w.until("the journal hears of the backlog", func() bool { return fresh.checkOwed(t.Context()) != nil })
-	if _, err := fresh.open(t.Context()); !errors.Is(err, errOwed) {
+	w.until("the journal hears of the backlog", func() bool { return fresh.driver.CheckOwed(t.Context()) != nil })
+	if _, err := fresh.driver.Open(t.Context()); !errors.Is(err, pairing.ErrOwed) {
 		t.Fatalf("an exchange with an empty disk: %v", err)
 	}
 
@@ -86,7 +87,7 @@ func TestOnlyAPersonGivesUpABacklog(t *testing.T) {
 	if lost, err := pb.NewTakeoverClient(other).AcceptLoss(t.Context(), &pb.AcceptLossRequest{}); lost.GetRecords() != want {
 		t.Fatalf("%v, %v; want %d records", lost, err, want)
 	}
-	w.until("the old exchange counts its loss", func() bool { return w.nodes[active].lost.Load() == want })
+	w.until("the old exchange counts its loss", func() bool { return w.nodes[active].driver.Status().Lost == want })
 }
 
 // The exchange has ended, but the standby waits for its records. If it stood by too, nobody would deliver them.
@@ -101,7 +102,7 @@ func TestAChangeOfRolesThatLeavesABacklogIsUndone(t *testing.T) {
 			t.Fatal("the account is lost")
 		}
 	}
-	w.nodes[active].handover <- make(chan time.Time, 1) // as if delivery had failed just after the checks
+	w.nodes[active].driver.Resign() // as if delivery had failed just after the checks
 	resumes()
 
 	config := exchange.Config{Shards: w.direct, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20}
@@ -114,7 +115,7 @@ func TestAChangeOfRolesThatLeavesABacklogIsUndone(t *testing.T) {
 
 	earlier := newNode(t, "127.0.0.1:1")
 	earlier.base = config
-	w.until("an older outbox gives way", func() bool { return errors.Is(earlier.checkOwed(t.Context()), errOwed) })
+	w.until("an older outbox gives way", func() bool { return errors.Is(earlier.driver.CheckOwed(t.Context()), pairing.ErrOwed) })
 }
 
 // deliver runs an external subscriber until ctx ends.

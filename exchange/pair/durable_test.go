@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/risk"
 	"github.com/countinghouse/countinghouse/exchange/server"
+	"github.com/countinghouse/countinghouse/internal/succession/pairing"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/lab/netfault"
 	"github.com/countinghouse/countinghouse/record"
@@ -72,11 +73,11 @@ func incompleteShardMap(t *testing.T, deferJournal bool) {
 		t.Fatal(opened.Reason)
 	}
 	w.until("the standby hears that the account is durable", func() bool {
-		r := w.nodes[active].request(pb.PairRole_PAIR_ROLE_ACTIVE)
+		r := w.nodes[active].driver.Request(pb.PairRole_PAIR_ROLE_ACTIVE)
 		answer, err := w.nodes[standby].Heartbeat(ctx, r)
 		return err == nil && r.DurableThrough >= opened.GlobalSeq && (deferJournal || answer.Obstacle != "")
 	})
-	if !deferJournal && w.nodes[active].prepared(ctx) == nil {
+	if !deferJournal && w.nodes[active].driver.Prepared(ctx) == nil {
 		t.Error("a handover would begin")
 	}
 	defer w.net.Impose(netfault.Fault{Blackhole: true}, netfault.Both(names[0], names[1])...)()
@@ -192,7 +193,7 @@ func TestAnExchangeWithoutAnOutboxGivesWay(t *testing.T) {
 	n.base.OutboxDir = filepath.Join(t.TempDir(), "outbox")
 
 	n.base.Instruments.Currency = "USD" // fails after the fence
-	if _, err := n.open(t.Context()); !errors.Is(err, exchange.ErrConfig) {
+	if _, err := n.driver.Open(t.Context()); !errors.Is(err, exchange.ErrConfig) {
 		t.Fatal(err)
 	}
 	if last, err := exchange.LastIncarnation(n.base); last != 0 || err != nil {
@@ -200,9 +201,9 @@ func TestAnExchangeWithoutAnOutboxGivesWay(t *testing.T) {
 	}
 
 	n.base.Instruments = w.set
-	n.config.TakeoverAfter = time.Minute // a slow answer is still an answer
+	n.driver.TakeoverAfter = time.Minute // a slow answer is still an answer
 	partner.up.Store(true)               // after this exchange has decided to start
-	if x, err := n.open(t.Context()); !errors.Is(err, errSuperseded) {
+	if x, err := n.driver.Open(t.Context()); !errors.Is(err, pairing.ErrSuperseded) {
 		t.Errorf("%v, %v", x, err)
 	}
 }
@@ -241,7 +242,14 @@ func TestAFirstStartThatFindsAGapDoesNotStandBy(t *testing.T) {
 	n := newNode(t, "127.0.0.1:1")
 	n.base = config
 	n.base.OutboxDir = filepath.Join(t.TempDir(), "outbox")
-	if _, err := n.open(t.Context()); !errors.Is(err, exchange.ErrDiverged) || errors.Is(err, errSuperseded) {
+	if _, err := n.driver.Open(t.Context()); !errors.Is(err, exchange.ErrDiverged) || errors.Is(err, pairing.ErrSuperseded) {
 		t.Errorf("%v", err)
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }

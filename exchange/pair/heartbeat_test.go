@@ -16,62 +16,71 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/exchange/risk"
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/pairrules"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
+
+// heldBack sends nothing while a lock is held.
+type heldBack struct {
+	grpc.ServerStream
+	*sync.Mutex
+}
+
+func (h heldBack) SendMsg(m any) error {
+	h.Lock()
+	defer h.Unlock()
+	return h.ServerStream.SendMsg(m)
+}
 
 func TestHeartbeats(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var nodes [2]*Node
-	for i := range nodes {
-		if nodes[i], err = New(Config{Cluster: "test", Partner: l.Addr().String()}); err != nil {
-			t.Fatal(err)
-		}
-		defer nodes[i].Close()
-	}
-	active, standby := nodes[0], nodes[1]
-	standby.known.meet(active.process) // the active one has no server here
-	s := grpc.NewServer()
+	active, standby := newNode(t, l.Addr().String()), newNode(t, "127.0.0.1:1") // the active one has no server here
+	var frozen sync.Mutex
+	s := grpc.NewServer(grpc.StreamInterceptor(func(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, serve grpc.StreamHandler) error {
+		return serve(srv, heldBack{stream, &frozen})
+	}))
 	pb.RegisterPairServer(s, standby)
 	go func() { _ = s.Serve(l) }()
 	defer s.Stop()
 	c := heartbeats{partner: active.partner}
-	defer c.close()
-	request := active.request(pb.PairRole_PAIR_ROLE_ACTIVE)
+	defer c.Rest()
+	request := active.driver.Request(pb.PairRole_PAIR_ROLE_ACTIVE)
 	expect := func(role pb.PairRole) {
 		t.Helper()
-		if answer, err := c.send(t.Context(), request, time.Minute); answer.GetRole() != role {
+		if answer, err := c.Beat(t.Context(), request, time.Minute); answer.GetRole() != role {
 			t.Fatalf("%v, %v; want %v", answer, err, role)
 		}
 	}
 
 	expect(pb.PairRole_PAIR_ROLE_STARTING)
 	first := c.stream
-	standby.become(pb.PairRole_PAIR_ROLE_STANDBY, nil)
+	standby.driver.Become(pb.PairRole_PAIR_ROLE_STANDBY, nil)
 	expect(pb.PairRole_PAIR_ROLE_STANDBY)
-	if c.stream != first || !locked(standby, standby.rules.Heard) {
-		t.Errorf("same stream: %t; the standby has heard: %t", c.stream == first, locked(standby, standby.rules.Heard))
+	if c.stream != first || !standby.driver.Status().Heard {
+		t.Errorf("same stream: %t; the standby has heard: %t", c.stream == first, standby.driver.Status().Heard)
 	}
 
-	standby.mu.Lock() // it is frozen
-	answer, err := c.send(t.Context(), request, 10*time.Millisecond)
-	standby.mu.Unlock()
+	frozen.Lock()
+	answer, err := c.Beat(t.Context(), request, 10*time.Millisecond)
+	frozen.Unlock()
 	if err == nil || c.stream != nil {
 		t.Fatalf("%v, %v: the next request would get this one's late answer", answer, err)
 	}
-	standby.become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
+	standby.driver.Become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
 	expect(pb.PairRole_PAIR_ROLE_ACTIVE)
 
-	if _, err := c.send(t.Context(), &pb.HeartbeatRequest{Cluster: "other"}, time.Minute); status.Code(err) != codes.FailedPrecondition {
+	if _, err := c.Beat(t.Context(), &pb.HeartbeatRequest{Cluster: "other"}, time.Minute); status.Code(err) != codes.FailedPrecondition {
 		t.Errorf("an exchange of another cluster: %v", err)
 	}
 
-	standby.lineage.fenced(7)
-	third := active.request(pb.PairRole_PAIR_ROLE_UNSPECIFIED)
+	standby.driver.OnFence(7)
+	third := active.driver.Request(pb.PairRole_PAIR_ROLE_UNSPECIFIED)
 	third.Process++
-	if answer, err := c.send(t.Context(), third, time.Minute); err != nil || answer.GetPairIncarnation() != 0 {
+	if answer, err := c.Beat(t.Context(), third, time.Minute); err != nil || answer.GetPairIncarnation() != 0 {
 		t.Errorf("a third exchange learns whom it may fence: %v, %v", answer, err)
 	}
 
@@ -93,11 +102,11 @@ func TestAnIdlePair(t *testing.T) {
 	w.start(ctx, &running)
 	x := w.fund()
 	active, _, _ := w.connect(x)
-	n := w.nodes[active]
+	n, timing := w.nodes[active], pairrules.Timing{TakeoverAfter: w.takeoverAfter}
 	awaitIdle := func() <-chan struct{} {
 		t.Helper()
 		for sleep.For(ctx, time.Millisecond) {
-			if traded := n.idleUntil(x.Published()); traded != nil {
+			if traded := n.driver.IdleUntil(x.Published()); traded != nil {
 				return traded
 			}
 		}
@@ -106,23 +115,23 @@ func TestAnIdlePair(t *testing.T) {
 	}
 
 	traded, before := awaitIdle(), x.Published()
-	if n.idleUntil(before-1) != nil {
+	if n.driver.IdleUntil(before-1) != nil {
 		t.Error("idle although the standby is behind")
 	}
 	if r := x.Router().Deposit(1, 1, 0); r.Reason != risk.OK {
 		t.Fatal(r.Reason)
 	}
-	if awaitTick(ctx, 1000*time.Hour, traded) || ctx.Err() != nil {
+	if !sleep.Until(ctx, traded) {
 		t.Fatal("a record does not end the wait")
 	}
-	if n.idleUntil(before) != nil {
+	if n.driver.IdleUntil(before) != nil {
 		t.Error("idle although the standby has not heard of the record")
 	}
 
 	awaitIdle()
-	sleep.For(ctx, n.rules.IdleInterval()) // until a heartbeat has set the timers of an idle pair
+	sleep.For(ctx, timing.IdleInterval()) // until a heartbeat has set the timers of an idle pair
 	w.end[1-active]()
-	for gone := time.Now(); time.Since(gone) < w.takeoverAfter+n.rules.Interval(); time.Sleep(time.Millisecond) {
+	for gone := time.Now(); time.Since(gone) < w.takeoverAfter+timing.Interval(); time.Sleep(time.Millisecond) {
 		if !n.lease.Holds() {
 			t.Fatalf("no lease %v after the standby has gone:\n%s", time.Since(gone), w.logs[active])
 		}
@@ -131,9 +140,9 @@ func TestAnIdlePair(t *testing.T) {
 
 func TestPartnerKnowsJournal(t *testing.T) {
 	for want, partner := range map[string]pb.PairServer{
-		"<nil>":           newNode(t, "127.0.0.1:1"),
-		"upgrade it":      opening{away: new(atomic.Bool)},
-		"does not answer": booting{up: new(atomic.Bool)},
+		fmt.Sprint(feature.Newest, nil): newNode(t, "127.0.0.1:1"),
+		fmt.Sprint(feature.Direct, nil): opening{away: new(atomic.Bool)},
+		"does not answer":               booting{up: new(atomic.Bool)},
 	} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -143,8 +152,8 @@ func TestPartnerKnowsJournal(t *testing.T) {
 		pb.RegisterPairServer(s, partner)
 		go func() { _ = s.Serve(l) }()
 		t.Cleanup(s.Stop)
-		if err := newNode(t, l.Addr().String()).partnerKnowsJournal(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got %v, want %s", err, want)
+		if got := fmt.Sprint(newNode(t, l.Addr().String()).driver.PartnerLevel(t.Context())); !strings.Contains(got, want) {
+			t.Errorf("got %v, want %s", got, want)
 		}
 	}
 }

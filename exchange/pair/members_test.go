@@ -51,10 +51,8 @@ func TestHandoversAfterAllMembersWereReplaced(t *testing.T) {
 	}
 	until("promotion", func() bool { _, err := admin.Promote(ctx, "s1", joined.ID, 0); return err == nil })
 	until("both exchanges learn the member", func() bool {
-		n := w.nodes[1-active]
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		return n.standby != nil && !reflect.DeepEqual(n.standby.Shards(), w.shards) && !reflect.DeepEqual(x.Client().CurrentMap(), w.shards)
+		s, follows := w.nodes[1-active].driver.Status().Standby.(following)
+		return follows && !reflect.DeepEqual(s.Shards(), w.shards) && !reflect.DeepEqual(x.Client().CurrentMap(), w.shards)
 	})
 	until("transfer", func() bool { _, err := admin.TransferLeadership(ctx, "s1", joined.ID); return err == nil })
 	until("removal", func() bool { _, err := admin.Remove(ctx, "s1", old, 0); return err == nil })

@@ -1,8 +1,6 @@
 package pair
 
 import (
-	"time"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
@@ -29,17 +27,17 @@ func (n *Node) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (n *Node) Collect(ch chan<- prometheus.Metric) {
-	active := n.isActive()
+	s := n.driver.Status()
 	for _, m := range []struct {
 		d *prometheus.Desc
 		t prometheus.ValueType
 		v float64
 	}{
-		{activeDesc, prometheus.GaugeValue, number(active)},
-		{coveredDesc, prometheus.GaugeValue, number(active && n.covered.Load())},
-		{takeoverDesc, prometheus.GaugeValue, time.Duration(n.takeover.Load()).Seconds()},
-		{missingDesc, prometheus.GaugeValue, float64(locked(n, n.rules.Missing))},
-		{lostDesc, prometheus.CounterValue, float64(n.lost.Load())},
+		{activeDesc, prometheus.GaugeValue, number(s.Active)},
+		{coveredDesc, prometheus.GaugeValue, number(s.Active && s.Covered)},
+		{takeoverDesc, prometheus.GaugeValue, s.Takeover.Seconds()},
+		{missingDesc, prometheus.GaugeValue, float64(s.Missing)},
+		{lostDesc, prometheus.CounterValue, float64(s.Lost)},
 	} {
 		ch <- prometheus.MustNewConstMetric(m.d, m.t, m.v)
 	}
@@ -48,9 +46,10 @@ func (n *Node) Collect(ch chan<- prometheus.Metric) {
 // DescribeRole adds the pair's state to the answer of Control.Role. An exchange that has handed over no longer counts
 // as active, even if it is not a standby yet.
 func (n *Node) DescribeRole(r *pb.RoleResponse) {
-	r.Active, r.MissingRecords = r.Active && n.isActive(), locked(n, n.rules.Missing)
-	r.Covered = r.Active && n.covered.Load()
-	r.TakeoverSeconds, r.LostRecords = time.Duration(n.takeover.Load()).Seconds(), n.lost.Load()
+	s := n.driver.Status()
+	r.Active, r.MissingRecords = r.Active && s.Active, s.Missing
+	r.Covered = r.Active && s.Covered
+	r.TakeoverSeconds, r.LostRecords = s.Takeover.Seconds(), s.Lost
 }
 
 func number(yes bool) float64 {

@@ -36,13 +36,13 @@ func TestAnExchangeThatIsSetUpOtherwiseGoesOn(t *testing.T) {
 	}
 	defer n.Close()
 	trades.SetServingStatus(server.ActiveService, grpc_health_v1.HealthCheckResponse_SERVING)
-	for began := time.Now(); n.startsActive(t.Context()); {
+	for began := time.Now(); n.driver.StartsActive(t.Context()); {
 		if time.Since(began) > 10*time.Second { // a busy machine answers late
 			t.Fatal("an exchange that trades would be interrupted")
 		}
 	}
 	trades.SetServingStatus(server.ActiveService, grpc_health_v1.HealthCheckResponse_NOT_SERVING)
-	if !n.startsActive(t.Context()) {
+	if !n.driver.StartsActive(t.Context()) {
 		t.Error("neither would trade")
 	}
 }

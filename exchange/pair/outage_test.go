@@ -60,7 +60,7 @@ func TestNoHandoverWithoutStorage(t *testing.T) {
 	active, conn, other := w.connect(x)
 	awaitStandby(t, other)
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(time.Millisecond) {
-		if has, err := w.nodes[active].ask(ctx, pb.PairRole_PAIR_ROLE_ACTIVE); err == nil && has.GlobalSeq == x.Published() && x.Durable() == x.Published() {
+		if has, err := w.nodes[active].driver.Ask(ctx, pb.PairRole_PAIR_ROLE_ACTIVE); err == nil && has.GlobalSeq == x.Published() && x.Durable() == x.Published() {
 			break
 		}
 		if time.Now().After(end) {
@@ -200,11 +200,11 @@ func TestLongRequestsAreNoSilence(t *testing.T) {
 	}
 	defer x.Close()
 	n := newNode(t, "127.0.0.1:1")
-	n.become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
-	n.use(x)
+	n.driver.Become(pb.PairRole_PAIR_ROLE_ACTIVE, nil)
+	n.driver.Use(trading{x, n})
 	reported := make(chan uint64, 1)
 	x.Router().Exclusive(func() {
-		go func() { reported <- n.request(pb.PairRole_PAIR_ROLE_ACTIVE).PublishedThrough }()
+		go func() { reported <- n.driver.Request(pb.PairRole_PAIR_ROLE_ACTIVE).PublishedThrough }()
 		select {
 		case got := <-reported:
 			if got != 6 {
@@ -231,7 +231,7 @@ func TestNoHandoverWithoutAnIdleShard(t *testing.T) {
 	x := w.fund()
 	active, conn, other := w.connect(x)
 	awaitStandby(t, other)
-	if err := w.nodes[active].prepared(ctx); err != nil {
+	if err := w.nodes[active].driver.Prepared(ctx); err != nil {
 		t.Fatal(err)
 	}
 	w.net.Impose(netfault.Fault{Blackhole: true}, append(netfault.Both(names[0], store), netfault.Both(names[1], store)...)...)
@@ -352,7 +352,7 @@ func TestRolesChangeWhileAnInstrumentShardIsDown(t *testing.T) {
 		return err == nil
 	})
 	submit(2)
-	w.until("the first exchange stands by", func() bool { return w.current[first].Load() == nil && w.nodes[1-first].covered.Load() })
+	w.until("the first exchange stands by", func() bool { return w.current[first].Load() == nil && w.nodes[1-first].driver.Status().Covered })
 	heal := w.net.Impose(netfault.Fault{Blackhole: true}, slices.Concat(netfault.Both(names[1-first], store), netfault.Both(names[0], names[1]))...)
 	w.until("the takeover", func() bool { return w.current[first].Load() != nil })
 	heal()

@@ -1,6 +1,7 @@
 package pair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -62,6 +63,7 @@ type world struct {
 	nodes   [2]*Node
 	logs    [2]*testlog.Buffer
 	servers [2]string // of the exchanges, bypassing the faults
+	dirs    [2]string // of the outboxes; by default new ones
 	end     [2]context.CancelFunc
 	// closeWait is exchange.Config.CloseWait.
 	closeWait time.Duration
@@ -171,7 +173,7 @@ func (w *world) start(ctx context.Context, running *sync.WaitGroup) {
 			defer s.Stop(0)
 			defer n.Close()
 			err := n.Run(own, exchange.Config{
-				Shards: w.shards, Instruments: w.set, OutboxDir: filepath.Join(t.TempDir(), "outbox"), SegmentRecords: 4096, QuotaBytes: 64 << 20,
+				Shards: w.shards, Instruments: w.set, OutboxDir: cmp.Or(w.dirs[i], filepath.Join(t.TempDir(), "outbox")), SegmentRecords: 4096, QuotaBytes: 64 << 20,
 				ExternalSubscriber: w.external, Follow: w.follow, DeferJournal: w.deferJournal,
 				StorageWait: 3 * time.Second, OfflineAfter: 100 * time.Millisecond, CloseWait: w.closeWait, CheckpointEvery: 100 * time.Millisecond,
 				Client: client.Options{AttemptTimeout: 300 * time.Millisecond, RetryPauseMax: 50 * time.Millisecond, MembersEvery: w.membersEvery, Dial: options}, Log: logger,

@@ -139,9 +139,11 @@ var allowed = map[string][]string{
 		"internal/history", "internal/journal", "internal/presence", "record", "exchange/checkpoint", "exchange/core", "exchange/gateway", "exchange/outbox", "exchange/rebuild", "exchange/statefile",
 		"storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
-	"exchange/held":   {"internal/history", "internal/succession", "internal/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
-	"exchange":        {"internal/succession", "internal/journal/direct", "internal/placement", "internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
-	"exchange/pair":   {"identity", "internal/atomicfile", "internal/pairrules", "storagenode/hosts", "storagenode/rpcerr", "exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/router", "exchange/server", "exchange/subscriber"},
+	"exchange/held":               {"internal/history", "internal/succession", "internal/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
+	"exchange":                    {"internal/succession", "internal/journal/direct", "internal/placement", "internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
+	"internal/succession/pairing": {"exchange/exchangepb", "exchange/listing", "exchange/loss", "internal/journal", "internal/pairrules", "internal/presence", "internal/succession", "storagenode/rpcerr"},
+
+	"exchange/pair":   {"exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/loss", "exchange/router", "exchange/server", "identity", "internal/atomicfile", "internal/succession/pairing", "storagenode/hosts"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/program"},
 	"exchange/command": {
 		"internal/connlimit", "identity", "internal/program", "internal/wallclock", "record", "exchange", "exchange/checkpoint", "exchange/core", "exchange/gateway", "exchange/launch", "exchange/order", "exchange/pair", "exchange/server",

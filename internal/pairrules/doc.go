@@ -1,5 +1,5 @@
 // Package pairrules decides which exchange of a pair may trade. It is a state machine without I/O, clock, goroutines or
-// randomness. Package exchange/pair drives it in real time.
+// randomness. Package internal/succession/pairing drives it.
 //
 // # Why both are never active at once
 //

@@ -85,6 +85,8 @@ type (
 	}
 	// AcceptLoss says that a person gives up the Missing records. It has no effect if there are none.
 	AcceptLoss struct{}
+	// Forget says that the owed position belongs to another history.
+	Forget struct{}
 )
 
 // Action is something that the driver must do.

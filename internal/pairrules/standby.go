@@ -101,6 +101,8 @@ func (AcceptLoss) apply(m *Machine, _ time.Time) []Action {
 	return []Action{Wake{}}
 }
 
+func (Forget) apply(m *Machine, _ time.Time) []Action { return m.setOwed(0) }
+
 func (Fenced) apply(m *Machine, now time.Time) []Action {
 	if now.Sub(m.fencedAt) > fencedFor {
 		m.fenced = 0

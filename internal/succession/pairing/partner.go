@@ -1,4 +1,4 @@
-package pair
+package pairing
 
 import (
 	"context"
@@ -23,37 +23,37 @@ type acquaintance struct {
 	heard   time.Time
 }
 
-func (a *acquaintance) meet(process uint64) {
+func (a *acquaintance) meet(process uint64, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.process, a.heard = process, time.Now()
+	a.process, a.heard = process, now
 }
 
 // knows reports whether a process is the partner, and for how long the partner has been silent.
-func (a *acquaintance) knows(process uint64) (is bool, silence time.Duration) {
+func (a *acquaintance) knows(process uint64, now time.Time) (is bool, silence time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if is = process == a.process; is {
-		a.heard = time.Now()
+		a.heard = now
 	}
-	return is, time.Since(a.heard)
+	return is, now.Sub(a.heard)
 }
 
 // recognize reports whether a heartbeat is the partner's. For a new process that states a role, it asks who answers at
 // the partner's address, and fails unless the process is accepted.
-func (n *Node) recognize(ctx context.Context, r *pb.HeartbeatRequest) (bool, error) {
-	is, silence := n.known.knows(r.Process)
+func (d *Driver) recognize(ctx context.Context, r *pb.HeartbeatRequest) (bool, error) {
+	is, silence := d.known.knows(r.Process, d.Host.Now())
 	if is || r.Role == pb.PairRole_PAIR_ROLE_UNSPECIFIED {
 		return is, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.config.TakeoverAfter/6)
+	ctx, cancel := d.Host.WithTimeout(ctx, d.TakeoverAfter/6)
 	defer cancel()
-	switch answer, err := n.partner.Heartbeat(ctx, n.request(pb.PairRole_PAIR_ROLE_UNSPECIFIED)); {
+	switch answer, err := d.Partner.Ask(ctx, d.Request(pb.PairRole_PAIR_ROLE_UNSPECIFIED)); {
 	case err == nil && answer.Process != r.Process:
-		return false, status.Errorf(codes.AlreadyExists, "it is paired with the exchange at %s", n.config.Partner)
-	case status.Code(err) == codes.DeadlineExceeded && silence < n.config.TakeoverAfter:
-		return false, status.Errorf(codes.Unavailable, "its partner at %s may still run: ask again", n.config.Partner)
+		return false, status.Errorf(codes.AlreadyExists, "it is paired with the exchange at %s", d.Address)
+	case status.Code(err) == codes.DeadlineExceeded && silence < d.TakeoverAfter:
+		return false, status.Errorf(codes.Unavailable, "its partner at %s may still run: ask again", d.Address)
 	}
-	n.known.meet(r.Process) // also without an answer, since the network may work in one direction only
+	d.known.meet(r.Process, d.Host.Now()) // also without an answer, since the network may work in one direction only
 	return true, nil
 }

@@ -1,4 +1,4 @@
-package pair
+package pairing
 
 import (
 	"context"
@@ -10,20 +10,20 @@ import (
 
 // Stoppable returns an error if stopping this process now would lose records or interrupt trading. It waits for storage
 // and the standby until ctx ends. If alone is set, the partner is known not to exist, and is not waited for.
-func (n *Node) Stoppable(ctx context.Context, alone bool) error {
-	n.mu.Lock()
-	x, s, published, missing := n.active, n.standby, n.position().Published, n.rules.Missing()
-	n.mu.Unlock()
+func (d *Driver) Stoppable(ctx context.Context, alone bool) error {
+	d.mu.Lock()
+	x, s, published, missing := d.active, d.standby, d.position().Published, d.rules.Missing()
+	d.mu.Unlock()
 	switch {
 	case x != nil:
 		// A partner with other settings gets no handover. It waits for this process to stop.
-		if err := x.Stoppable(ctx, published); err != nil || alone || n.refused.Load() {
+		if err := x.Stoppable(ctx, published); err != nil || alone || d.refused.Load() {
 			return err
 		}
-		if err := n.prepared(ctx); err != nil {
+		if err := d.Prepared(ctx); err != nil {
 			return errors.New(status.Convert(err).Message())
 		}
-	case n.isActive():
+	case d.isActive():
 		return errors.New("it is becoming the active exchange")
 	case missing > 0:
 		return fmt.Errorf("it waits for %d records that only the other exchange's outbox has", missing)

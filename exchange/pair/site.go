@@ -1,0 +1,104 @@
+package pair
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/countinghouse/countinghouse/exchange"
+	"github.com/countinghouse/countinghouse/exchange/loss"
+	"github.com/countinghouse/countinghouse/internal/succession/pairing"
+)
+
+// site is pairing.Site on package exchange.
+type site struct{ *Node }
+
+func (s site) Options() pairing.Options {
+	return pairing.Options{Init: s.base.Init, AcceptLoss: s.base.AcceptLoss, CloseWait: cmp.Or(s.base.CloseWait, exchange.DefaultCloseWait)}
+}
+
+func (s site) Unused() bool { return exchange.Unused(s.base) }
+
+func (s site) LastIncarnation() (uint64, error) { return exchange.LastIncarnation(s.base) }
+
+func (s site) Succeeded(ctx context.Context) (bool, error) { return exchange.Succeeded(ctx, s.base) }
+
+func (s site) Retire(ctx context.Context) (loss.Loss, error) { return exchange.Retire(ctx, s.base) }
+
+func (s site) ReachShards(ctx context.Context) error { return exchange.ReachShards(ctx, s.leased(nil)) }
+
+func (s site) ReadJournalEnd(ctx context.Context) (exchange.JournalEnd, error) {
+	return exchange.ReadJournalEnd(ctx, s.base)
+}
+
+func (s site) AwaitVacancy(ctx context.Context, incarnation uint64, silence time.Duration) error {
+	return exchange.AwaitVacancy(ctx, s.base, incarnation, silence)
+}
+
+// leased returns the configuration for an exchange that accepts requests only under its lease.
+func (n *Node) leased(yield pairing.Yield) exchange.Config {
+	c := n.base
+	c.Lease, c.Yield, c.Leave = &n.lease, yield, func(uint64) { n.driver.Leave() }
+	return c
+}
+
+func (s site) Open(ctx context.Context, yield pairing.Yield) (pairing.Active, error) {
+	return s.opened(exchange.Open(ctx, s.leased(yield)))
+}
+
+func (n *Node) opened(x *exchange.Exchange, err error) (pairing.Active, error) {
+	if err != nil {
+		return nil, err
+	}
+	return trading{x, n}, nil
+}
+
+func (s site) Follow(ctx context.Context) (pairing.Standby, error) {
+	standby, err := exchange.Follow(ctx, s.leased(nil))
+	if err != nil {
+		return nil, err
+	}
+	return following{standby, s.Node}, nil
+}
+
+// trading is pairing.Active.
+type trading struct {
+	*exchange.Exchange
+	node *Node
+}
+
+func (x trading) Inherited() uint64 { return x.Recovery().Outbox.Published }
+
+func (x trading) Serve() error {
+	x.Router().ActivateElected() // before any request; x had no lease when it started
+	err := x.node.host.Start(x.Exchange)
+	if err == nil && x.node.config.OnActive != nil {
+		x.node.config.OnActive(x.Exchange)
+	}
+	return err
+}
+
+func (x trading) Stop() (globalSeq uint64, drained bool, err error) {
+	closed, err := x.Close()
+	x.node.base.Shards = x.Client().CurrentMap() // the shards may have new instruments and members
+	return closed.State.GlobalSeq, closed.Drained, err
+}
+
+// following is pairing.Standby.
+type following struct {
+	*exchange.Standby
+	node *Node
+}
+
+func (s following) Serve() error {
+	err := s.node.host.StandBy(s.Standby)
+	if err == nil && s.node.config.OnStandby != nil {
+		s.node.config.OnStandby(s.Standby)
+	}
+	return err
+}
+
+func (s following) TakeOver(ctx context.Context, yield pairing.Yield) (pairing.Active, error) {
+	s.node.base.Shards = s.Shards() // the shards may have new instruments and members
+	return s.node.opened(s.Standby.TakeOver(ctx, s.node.leased(yield)))
+}
