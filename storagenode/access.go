@@ -32,7 +32,7 @@ var Access = identity.Access{
 	storagepb.Journal_Trim_FullMethodName:          writers,
 	storagepb.Journal_Deliver_FullMethodName:       writers,
 	storagepb.Journal_NotePublished_FullMethodName: writers,
-	storagepb.Journal_NoteExported_FullMethodName:  {identity.Exporter},
+	storagepb.Journal_NoteExported_FullMethodName:  {identity.Exporter, identity.Operator},
 
 	storagepb.Identities_Name_FullMethodName:         writers,
 	storagepb.Identities_RegisterLake_FullMethodName: {identity.Exporter, identity.Operator},

@@ -96,11 +96,24 @@ func (s *Server) checkHistory(ctx context.Context, method string) error {
 	if group := incoming(ctx, transport.MetadataGroup); group != "" {
 		return s.replica.AdmitGroup(group)
 	}
-	text := incoming(ctx, client.HistoryKey)
-	if text == "" || s.replica.History().Continues(lineage.Name(text)) ||
-		method == storagepb.Identities_Name_FullMethodName || method == storagepb.Admin_Verify_FullMethodName {
+	if method == storagepb.Identities_Name_FullMethodName || method == storagepb.Admin_Verify_FullMethodName {
 		return nil
 	}
+	text := incoming(ctx, client.HistoryKey)
+	if err := s.replica.CheckBelongs(); err != nil {
+		if text == "" { // clients of earlier releases would not try another member
+			return rpcerr.New(storagepb.Code_CODE_UNAVAILABLE, "%v", err)
+		}
+		return err
+	}
+	if text == "" || s.replica.History().Continues(lineage.Name(text)) {
+		return nil
+	}
+	return s.compareHistory(ctx, text)
+}
+
+// compareHistory refuses a caller unless its history has all records of the shard.
+func (s *Server) compareHistory(ctx context.Context, text string) error {
 	own, err := lineage.Parse(text)
 	if err != nil {
 		return rpcerr.New(storagepb.Code_CODE_INVALID, "metadata %q: %v", client.HistoryKey, err)

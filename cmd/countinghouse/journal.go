@@ -15,6 +15,8 @@ import (
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/internal/connlimit"
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -27,6 +29,9 @@ type journalReport struct {
 	End      uint64          `json:"end"`
 	Bytes    uint64          `json:"bytes"`
 	Exported uint64          `json:"exported"`
+	History  lineage.Name    `json:"history,omitempty"`
+	Level    feature.Level   `json:"level"`
+	Lake     string          `json:"lake,omitempty"` // the id of the backup
 	Shards   []shardPosition `json:"shards"`
 }
 
@@ -35,6 +40,7 @@ type shardPosition struct {
 	Through uint64 `json:"complete_through"`
 	Gap     string `json:"gap,omitempty"` // what the journal cannot give it
 	Error   string `json:"error,omitempty"`
+	Foreign bool   `json:"foreign,omitempty"` // Error has both histories
 }
 
 // positionWait is how long the command journal waits for an instrument's shard.
@@ -79,8 +85,9 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 		return nil, err
 	}
 	r := &journalReport{
-		Status: strings.ToLower(strings.TrimPrefix(state.Status.String(), "JOURNAL_STATUS_")),
-		Start:  state.Start, End: state.End, Bytes: state.Bytes, Exported: state.Exported, Shards: make([]shardPosition, len(c.Map().Shards)),
+		Status:  strings.ToLower(strings.TrimPrefix(state.Status.String(), "JOURNAL_STATUS_")),
+		History: state.Identity.Name(), Level: state.Level(), Lake: state.Identity.GetLake(),
+		Start: state.Start, End: state.End, Bytes: state.Bytes, Exported: state.Exported, Shards: make([]shardPosition, len(c.Map().Shards)),
 	}
 	ctx, cancel := context.WithTimeout(ctx, positionWait)
 	defer cancel()
@@ -89,7 +96,7 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 		asking.Go(func() {
 			at, err := c.Position(ctx, shard.Name)
 			if r.Shards[i] = (shardPosition{Shard: shard.Name, Through: at.GetCompleteThrough()}); err != nil {
-				r.Shards[i].Error = err.Error()
+				r.Shards[i].Error, r.Shards[i].Foreign = err.Error(), errors.Is(err, lineage.ErrForeign)
 			} else if state.IsOpen() && at.CompleteThrough < state.Start {
 				r.Shards[i].Gap = fmt.Sprintf("it is not known to have its records from %d to %d, which the journal has dropped: "+
 					"unless a running exchange mends that, restore it from the lake", at.CompleteThrough+1, state.Start)
@@ -101,6 +108,14 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 }
 
 func (r *journalReport) print(p *output.Printer) {
+	if r.History != "" {
+		p.Line("history %s, feature level %d", r.History.ID(), r.Level)
+	}
+	for _, s := range r.Shards {
+		if s.Foreign {
+			p.Line("%s", s.Error)
+		}
+	}
 	if r.Status == "absent" {
 		p.Line(`there is no journal: a new or restored cluster begins it with its exchange, an upgraded one with "countinghouse journal begin"`)
 		return
@@ -109,6 +124,7 @@ func (r *journalReport) print(p *output.Printer) {
 	behind := func(position uint64) string { return output.Count(r.End - min(position, r.End)) }
 	for _, s := range r.Shards {
 		switch {
+		case s.Foreign:
 		case s.Error != "":
 			p.Line("shard %s does not answer: %s", s.Shard, s.Error)
 		case s.Gap != "":
@@ -119,6 +135,9 @@ func (r *journalReport) print(p *output.Printer) {
 	}
 	if r.Exported > 0 {
 		p.Line("the lake is %s records behind", behind(r.Exported))
+	}
+	if r.Lake != "" {
+		p.Line("the backup is lake %s", r.Lake)
 	}
 }
 

@@ -104,6 +104,9 @@ func (r *recovery) run(p *output.Printer, in io.Reader) error {
 func (r *recovery) explain(p *output.Printer, s *replica.Survey) {
 	p.Line("Member %s of shard %s, cluster %s, in %s", s.Identity.ID, s.Identity.Shard, s.Identity.Cluster, r.dir)
 	p.Line("  its log reaches entry %d of term %d (timeline %d)", s.LastIndex, s.LastTerm, datadir.Timeline(s.LastTerm))
+	if s.History != "" {
+		p.Line("  its records belong to history %s, which must be this venue's", s.History.ID())
+	}
 	p.Line("")
 	p.Line("It becomes the shard's only voter. These members are abandoned, and are refused from then on:")
 	for _, m := range s.Members {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,10 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/cmd/countinghouse/replicas"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/move"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -22,6 +25,7 @@ type memberStats struct {
 	Member      string                       `json:"member"`
 	Address     string                       `json:"address"`
 	Error       string                       `json:"error,omitempty"`
+	Foreign     string                       `json:"foreign,omitempty"` // why it does not belong here
 	Status      *storagepb.StatusResponse    `json:"status,omitempty"`
 	Instruments []*storagepb.InstrumentStats `json:"instruments,omitempty"`
 	Moves       *storagepb.MoveStatus        `json:"moves,omitempty"` // of a leader
@@ -62,6 +66,7 @@ func newStats(s *settings) *cobra.Command {
 				err = p.JSON(list)
 			} else {
 				printStats(p, all)
+				printHistory(p, c.History(), all)
 				printMoves(p, all)
 				printRoles(p, asked)
 			}
@@ -86,7 +91,20 @@ func collectStats(ctx context.Context, c *client.Client, only string) []memberSt
 			all = append(all, statsOf(ctx, c, shard.Name, m))
 		}
 	}
+	noteForeignMembers(all)
 	return all
+}
+
+// noteForeignMembers adds the members that a leader of this history has found to be of another Raft group.
+func noteForeignMembers(all []memberStats) {
+	for _, leader := range all {
+		for _, peer := range leader.Status.GetMembers() {
+			i := slices.IndexFunc(all, func(m memberStats) bool { return m.Shard == leader.Shard && m.Member == peer.Id })
+			if i >= 0 && leader.Foreign == "" && peer.IsForeign() {
+				all[i].Foreign = peer.Problem
+			}
+		}
+	}
 }
 
 func statsOf(ctx context.Context, c *client.Client, shard string, m client.Member) memberStats {
@@ -100,6 +118,9 @@ func statsOf(ctx context.Context, c *client.Client, shard string, m client.Membe
 	held, err := c.Instruments(ctx, shard, client.Replica{Member: m.ID})
 	if err != nil {
 		out.Error = err.Error()
+		if errors.Is(err, lineage.ErrForeign) {
+			out.Foreign = rpcerr.FromError(err).Message
+		}
 		return out
 	}
 	out.Instruments = slices.DeleteFunc(held.Instruments, (*storagepb.InstrumentStats).GetReleased)
@@ -109,6 +130,17 @@ func statsOf(ctx context.Context, c *client.Client, shard string, m client.Membe
 		out.Moves, _ = client.CallMoves(asking, c, shard, storagepb.MovesClient.Status, new(storagepb.MoveStatusRequest)) // a leader without a quorum does not answer
 	}
 	return out
+}
+
+func printHistory(p *output.Printer, name lineage.Name, all []memberStats) {
+	if name != "" {
+		p.Line("\nhistory %s", name.ID())
+	}
+	for _, m := range all {
+		if m.Foreign != "" {
+			p.Line("%s %s: %s", p.Bad("FOREIGN"), m.Member, m.Foreign)
+		}
+	}
 }
 
 // printMoves prints a line for each move that is under way.

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
@@ -15,6 +16,7 @@ import (
 
 // verdict is the result of verifying one directory or one member.
 type verdict struct {
+	Foreign  bool      `json:"foreign,omitempty"`
 	Target   string    `json:"target"`
 	Cluster  string    `json:"cluster,omitempty"`
 	Shard    string    `json:"shard,omitempty"`
@@ -123,6 +125,8 @@ func printVerdicts(p *output.Printer, all []verdict) error {
 		printVerdictTable(p, all)
 	}
 	switch {
+	case slices.ContainsFunc(all, func(v verdict) bool { return v.Foreign }):
+		return program.Exit(program.ExitFailed, errors.New("some members are foreign"))
 	case damaged > 0:
 		return program.Exit(program.ExitFailed, fmt.Errorf("%d of %d are damaged", damaged, len(all)))
 	case unchecked > 0:
@@ -137,9 +141,12 @@ func printVerdictTable(p *output.Printer, all []verdict) {
 	rows := make([][]string, len(all))
 	for i, v := range all {
 		state := p.Good("ok")
-		if v.Error != "" {
+		switch {
+		case v.Error != "":
 			state = p.Bad("not checked")
-		} else if !v.OK {
+		case v.Foreign:
+			state = p.Bad("FOREIGN")
+		case !v.OK:
 			state = p.Bad("DAMAGED")
 		}
 		rows[i] = []string{v.Target, v.Member, output.Count(v.Files), output.Bytes(v.Bytes), output.Count(v.Records), output.Count(v.Entries), state}

@@ -34,6 +34,10 @@ func verifyLive(ctx context.Context, p *output.Printer, t *target, records bool)
 	if len(all) == 0 {
 		return nil, program.Exit(program.ExitUsage, fmt.Errorf("no member %q in the shard map", t.replica))
 	}
+	all = append(all, findForeign(ctx, c, t)...)
+	if name := c.History(); name != "" && p.Format == output.Human {
+		p.Line("history %s", name.ID())
+	}
 	if t.replica == "" {
 		for _, shard := range c.Map().Shards {
 			all = append(all, compareShard(ctx, p, c, shard, t.timeout.orDefault()))
@@ -47,6 +51,18 @@ func verifyLive(ctx context.Context, p *output.Printer, t *target, records bool)
 		all = append(all, compareRecords(ctx, p, c, t))
 	}
 	return all, nil
+}
+
+// findForeign returns a verdict for each member of another history or Raft group.
+func findForeign(ctx context.Context, c *client.Client, t *target) (all []verdict) {
+	ctx, cancel := t.bounded(ctx)
+	defer cancel()
+	for _, m := range collectStats(ctx, c, t.replica) {
+		if m.Foreign != "" {
+			all = append(all, verdict{Target: "history of " + m.Member, Cluster: c.Map().Cluster, Shard: m.Shard, Foreign: true, Findings: []finding{{File: m.Member, What: m.Foreign}}})
+		}
+	}
+	return all
 }
 
 // verifyMap returns a verdict if checkMap fails.

@@ -15,6 +15,7 @@ import (
 	kube "sigs.k8s.io/controller-runtime/pkg/client"
 
 	v1 "github.com/countinghouse/countinghouse/api/v1"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -71,6 +72,7 @@ type holding struct {
 	LastTerm  uint64            `json:"last_term"` // of the entry at LastIndex
 	Records   uint64            `json:"records"`   // applied, of all streams
 	LastSeqs  map[string]uint64 `json:"last_seqs"`
+	History   lineage.Name      `json:"history,omitempty"`
 }
 
 func (s *session) recover(ctx context.Context, p *output.Printer, in io.Reader, shard *v1.InstrumentShard, r *recovery) error {
@@ -129,6 +131,7 @@ func (s *session) holdings(ctx context.Context, v *view) ([]holding, error) {
 			h.Error = reason(a.err)
 		default:
 			h.Answered, h.LastIndex, h.LastTerm = true, a.status.LastIndex, a.status.LastTerm
+			h.History = a.status.Identity.Name()
 			held, err := c.Instruments(ctx, v.shard.Name, client.Replica{Member: m.ID})
 			if err != nil {
 				h.Error = reason(err)
@@ -156,6 +159,11 @@ func printHoldings(p *output.Printer, shard *v1.InstrumentShard, held []holding)
 		rows = append(rows, row)
 	}
 	p.Table([]string{"member", "volume", "log reaches", "term", "records applied", "error"}, rows)
+	for _, h := range held {
+		if h.History != "" {
+			p.Line("The records of %s belong to history %s.", h.Member, h.History.ID())
+		}
+	}
 	p.Line("")
 }
 

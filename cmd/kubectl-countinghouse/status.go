@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +18,10 @@ import (
 	v1 "github.com/countinghouse/countinghouse/api/v1"
 	"github.com/countinghouse/countinghouse/controllers/decide"
 	"github.com/countinghouse/countinghouse/controllers/resource"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/record"
 )
 
 func newStatus(s *settings) *cobra.Command {
@@ -96,6 +99,8 @@ type report struct {
 	Leader      string                  `json:"leader"`
 	Term        uint64                  `json:"term,omitempty"`
 	Timeline    uint64                  `json:"timeline,omitempty"` // recoveries from a lost quorum
+	History     lineage.Name            `json:"history,omitempty"`
+	Foreign     string                  `json:"foreign,omitempty"` // with both histories
 	Instruments []string                `json:"instruments"`
 	Refused     []v1.RefusedInstrument  `json:"refused_instruments"`
 	Patterns    []string                `json:"patterns,omitempty"`
@@ -126,12 +131,13 @@ type memberReport struct {
 	DiskFree  uint64  `json:"disk_free_bytes"`
 	DiskFull  bool    `json:"disk_full"`
 	Damage    string  `json:"damage,omitempty"`
+	Foreign   string  `json:"foreign,omitempty"`
 	Version   string  `json:"version,omitempty"`
 }
 
 func (m memberReport) impaired() bool {
 	votes := m.Role == string(v1.RoleLeader) || m.Role == string(v1.RoleFollower)
-	return m.Error != "" || m.Damage != "" || m.DiskFull || votes && !m.Ready
+	return m.Error != "" || m.Damage != "" || m.Foreign != "" || m.DiskFull || votes && !m.Ready
 }
 
 type conditionReport struct {
@@ -153,6 +159,7 @@ func (s *session) report(v *view) report {
 	}
 	if v.leader != nil {
 		r.Leader, r.Term, r.Timeline = v.leader.Id, v.leader.Term, v.leader.Timeline
+		r.History = v.leader.Identity.Name()
 	}
 	for _, m := range st.Members {
 		member := v.member(m)
@@ -231,12 +238,32 @@ func (v *view) member(m v1.MemberStatus) memberReport {
 			if peer.Id == m.ID {
 				r.Lag = &peer.Lag
 			}
+			if peer.Id == m.ID && peer.IsForeign() {
+				r.Foreign = peer.Problem
+			}
 		}
 	}
 	return r
 }
 
+// noteForeign marks the shards of another history than their cluster's journal, if that is among the reports.
+func noteForeign(reports []report) {
+	own := make(map[string]lineage.Name)
+	for _, r := range reports {
+		if slices.Contains(r.Instruments, record.AccountStream) {
+			own[r.Cluster] = r.History
+		}
+	}
+	for i := range reports {
+		r := &reports[i]
+		if err := own[r.Cluster].Check("the shard", r.History, 0); err != nil {
+			r.Healthy, r.Foreign = false, err.Error()+": give it this venue's volumes, or restore it onto empty ones"
+		}
+	}
+}
+
 func printReports(p *output.Printer, namespace string, reports []report, exchanges []exchangeReport) error {
+	noteForeign(reports)
 	bad := 0
 	for i, r := range reports {
 		if !r.Healthy {
@@ -285,6 +312,9 @@ func printReport(p *output.Printer, r *report) {
 	}
 	p.Line("%s: %s · cluster %s · %d of %d ready · %s · age %s", r.Shard, state, r.Cluster, r.Ready, r.Replicas, leader, r.Age)
 	printWrapped(p, "instruments", fmt.Sprintf("%d: %s", len(r.Instruments), output.Clip(strings.Join(r.Instruments, " "), screenWidth-wrapIndent-8)))
+	if r.History != "" {
+		printWrapped(p, "history", cmp.Or(r.Foreign, r.History.ID()))
+	}
 	if len(r.Patterns) > 0 {
 		printWrapped(p, "patterns", strings.Join(r.Patterns, " "))
 	}
@@ -352,6 +382,7 @@ func printMembers(p *output.Printer, r *report) {
 		}{
 			{m.Error != "", "does not answer: " + m.Error},
 			{m.Damage != "", "is damaged, replace it by deleting its volume claim: " + m.Damage},
+			{m.Foreign != "", m.Foreign + ": give it its own volume, or replace it"},
 			{m.DiskFull, "has a full disk: raise spec.storage.size"},
 		} {
 			if wrong.is {

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
@@ -57,6 +58,7 @@ func (r *Replica) AdmitGroup(sender string) error {
 		return rpcerr.New(storagepb.Code_CODE_INVALID, "metadata %q: %v", transport.MetadataGroup, err)
 	}
 	if own := r.group(); own.excludes(theirs) {
+		r.metStranger.Store(true)
 		return rpcerr.New(storagepb.Code_CODE_FOREIGN, "member %s belongs to Raft group %016x of history %s, and the sender to group %016x: start the foreign one on its own volume, or replace it",
 			r.cfg.ID, own.id, r.History().ID(), theirs.id)
 	}
@@ -69,6 +71,36 @@ func (r *Replica) foreign(st *storagepb.StatusResponse) string {
 	if !own.excludes(theirs) {
 		return ""
 	}
-	return fmt.Sprintf("it is foreign: its volume belongs to group %016x of history %s, and the shard is group %016x of history %s",
+	return fmt.Sprintf(storagepb.ProblemForeign+": its volume belongs to group %016x of history %s, and the shard is group %016x of history %s",
 		theirs.id, st.GetIdentity().Name().ID(), own.id, r.History().ID())
+}
+
+// CheckBelongs fails with CODE_FOREIGN while most voters are known to be of another group.
+func (r *Replica) CheckBelongs() error {
+	if err := r.stranger.Load(); err != nil {
+		return err
+	}
+	return nil
+}
+
+// findSelfForeign asks the other voters while there is no leader. A verdict stands until there is one.
+func (r *Replica) findSelfForeign() *rpcerr.Error {
+	f := r.raft().GetConfiguration()
+	if id, _ := r.Leader(); id != "" || f.Error() != nil {
+		return nil
+	}
+	if known := r.stranger.Load(); known != nil || !r.metStranger.Load() {
+		return known
+	}
+	voters := votersOf(f.Configuration().Servers)
+	others := slices.DeleteFunc(r.askAll(r.ctx, voters), func(st *storagepb.StatusResponse) bool { return r.foreign(st) == "" })
+	if len(others) <= len(voters)/2 {
+		return nil
+	}
+	id := others[0].Identity
+	err := rpcerr.Foreign(r.cfg.Shard, id.Name(), r.History())
+	err.Message = fmt.Sprintf("member %s is foreign: its volume belongs to group %016x of history %s, and most voters to group %016x of history %s: start it on its own volume, or replace it",
+		r.cfg.ID, r.group().id, r.History().ID(), id.GetGroup(), id.Name().ID())
+	r.cfg.Logger.Error("this member takes no part in the shard", "error", err)
+	return err
 }

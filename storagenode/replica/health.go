@@ -39,6 +39,7 @@ func (r *Replica) watchMembers() {
 			continue
 		}
 		last = index
+		r.stranger.Store(r.findSelfForeign())
 		now := r.examine(behind)
 		was := r.health.Swap(now)
 		if now.noRoom != "" && was.noRoom == "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/datadir"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
@@ -281,6 +282,7 @@ type Survey struct {
 	LastIndex  uint64 // in the log or else in the newest snapshot
 	LastTerm   uint64
 	Recoveries []datadir.Recovery
+	History    lineage.Name
 }
 
 // SurveyDataDir reads the data directory of a stopped member. It changes nothing except
@@ -305,7 +307,7 @@ func SurveyDataDir(cfg Config) (Survey, error) {
 	if err != nil {
 		return out, err
 	}
-	out.LastIndex, out.LastTerm = last.Index, last.Term
+	out.LastIndex, out.LastTerm, out.History = last.Index, last.Term, r.History()
 	for _, s := range servers {
 		out.Members = append(out.Members, datadir.Peer{ID: string(s.ID), Address: string(s.Address)})
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/countinghouse/countinghouse/storagenode/disk"
 	"github.com/countinghouse/countinghouse/storagenode/internal/boltlog"
 	"github.com/countinghouse/countinghouse/storagenode/raftlog"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/snapshots"
 	"github.com/countinghouse/countinghouse/storagenode/statemachine"
 	"github.com/countinghouse/countinghouse/storagenode/store"
@@ -56,12 +57,14 @@ type Replica struct {
 	budget        int64 // size of inFlight, in bytes
 	wantsSnapshot chan struct{}
 
-	ctx        context.Context // done after Close
-	cancel     context.CancelFunc
-	background sync.WaitGroup
-	fatalOnce  sync.Once
-	broken     atomic.Bool // a fatal error was reported
-	closed     atomic.Bool
+	ctx         context.Context // done after Close
+	cancel      context.CancelFunc
+	background  sync.WaitGroup
+	fatalOnce   sync.Once
+	stranger    atomic.Pointer[rpcerr.Error] // see CheckBelongs
+	metStranger atomic.Bool                  // AdmitGroup has refused a message
+	broken      atomic.Bool                  // a fatal error was reported
+	closed      atomic.Bool
 
 	// gate is read-locked while a proposal is handed to Raft, and write-locked while the
 	// Raft instance is replaced.

@@ -1,6 +1,8 @@
 package storagepb
 
 import (
+	"strings"
+
 	"github.com/countinghouse/countinghouse/internal/feature"
 	"github.com/countinghouse/countinghouse/internal/history/lineage"
 )
@@ -28,3 +30,9 @@ func levelOf(stated uint32, journal bool) feature.Level {
 	}
 	return feature.Direct
 }
+
+// ProblemForeign begins the Member.Problem of a member of another Raft group.
+const ProblemForeign = "it is foreign"
+
+// IsForeign reports whether the leader has found the member to be of another Raft group.
+func (x *Member) IsForeign() bool { return strings.HasPrefix(x.GetProblem(), ProblemForeign) }

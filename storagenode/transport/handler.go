@@ -86,7 +86,7 @@ func (t *Transport) AskToYield(target raft.ServerAddress, leader raft.ServerID, 
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(calls, timeout)
+	ctx, cancel := context.WithTimeout(t.inGroup(calls), timeout)
 	defer cancel()
 	answer, err := p.raft.LeaderLost(ctx, &storagepb.LeaderLostRequest{
 		Header: headerToProto(t.header(c.ID)), Term: term, LeaderId: []byte(leader), LastLogIndex: c.LastIndex, LastLogTerm: c.LastTerm,

@@ -348,10 +348,14 @@ func (t *Transport) member(id raft.ServerID, a raft.ServerAddress) (context.Cont
 	if err != nil {
 		return nil, nil, err
 	}
-	if t.opts.Group != nil {
-		calls = metadata.AppendToOutgoingContext(calls, MetadataGroup, t.opts.Group())
+	return metadata.AppendToOutgoingContext(t.inGroup(calls), MetadataMember, string(id)), p, nil
+}
+
+func (t *Transport) inGroup(ctx context.Context) context.Context {
+	if t.opts.Group == nil {
+		return ctx
 	}
-	return metadata.AppendToOutgoingContext(calls, MetadataMember, string(id)), p, nil
+	return metadata.AppendToOutgoingContext(ctx, MetadataGroup, t.opts.Group())
 }
 
 // forgetWrong closes p, the connection to a, if err shows that it reaches the wrong node. The next call resolves the

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
@@ -44,14 +45,20 @@ func Compare(ctx context.Context, c *client.Client, shard client.Shard, wait tim
 	var out Result
 	for deadline := time.Now().Add(wait); ; {
 		out.Answered = 0
+		var foreign error
 		for _, m := range shard.Members {
 			held, err := c.Instruments(ctx, shard.Name, client.Replica{Member: m.ID})
 			if err == nil {
 				out.Answered++
 				cmp.note(m.ID, held)
+			} else if errors.Is(err, lineage.ErrForeign) {
+				foreign = err
 			}
 		}
 		cmp.endRound()
+		if out.Answered == 0 && foreign != nil {
+			return out, foreign
+		}
 		if out.Answered < 2 && len(shard.Members) > 1 {
 			return out, errors.New("fewer than two replicas answer: there is nothing to compare")
 		}

@@ -1,0 +1,43 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/lab/localcluster"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
+)
+
+func TestCommandsReportAForeignShard(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	command, err := ownCommand("node")
+	must(err)
+	cluster, err := localcluster.Start(t.Context(), localcluster.Options{
+		Cluster: "test", Dir: t.TempDir(), Command: command, Args: []string{"--segment-bytes", "4194304"}, Shards: spread([]string{"A", "B"}, 2, 1),
+	})
+	must(err)
+	defer cluster.Close()
+	file, err := cluster.WriteMap()
+	must(err)
+	c, err := client.New(cluster.Map(), client.Options{})
+	must(err)
+	defer c.Close()
+	ours, theirs := lineage.New(0xa, 0), lineage.New(0xb, 0)
+	must(c.NameShard(t.Context(), "s1", &storagepb.NameRequest{History: string(ours)}))
+	must(c.NameShard(t.Context(), "s2", &storagepb.NameRequest{History: string(theirs)}))
+	for words, code := range map[string]int{"journal": 0, "stats": 0, "verify": program.ExitFailed, "scan B": program.ExitFailed} {
+		out, _, err := execute(t, append(strings.Fields(words), "--shards", file)...)
+		if program.ExitCode(err) != code || !strings.Contains(fmt.Sprint(out, err), ours.Check("shard s2", theirs, 0).Error()) {
+			t.Errorf("%s: %v\n%s", words, err, out)
+		}
+	}
+}
