@@ -275,7 +275,8 @@ var allowed = map[string][]string{
 	"lake/history":          {"exchange/streams", "lake/tables", "record", "storagenode/client", "storagenode/storagepb"},
 	"lake/readback":         {"exchange/rebuild", "lake/tables", "lake/warehouse", "record"},
 	"lake/restcatalog":      {"lake/metrics", "lake/tables", "lake/warehouse"},
-	"lake/export":           {"exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
+	"lake/internal/custody": {"storagenode/client", "storagenode/storagepb"},
+	"lake/export":           {"lake/internal/custody", "exchange/streams", "lake/history", "lake/metrics", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/query":            {"exchange/clientid", "exchange/order", "exchange/streams", "lake/history", "lake/metrics", "lake/query/internal/", "lake/query/sqltext", "lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr"},
 	"lake/pgserver/access":  {"identity"},
 	"lake/query/internal/":  {"lake/query/internal/clock"},
@@ -284,9 +285,9 @@ var allowed = map[string][]string{
 	"lake/reach":            {"exchange/outbox", "exchange/streams", "identity", "internal/engine", "internal/program", "lab/localcluster", "lake/warehouse", "storagenode/client", "storagenode/client/mapfile", "storagenode/node"},
 	"lake/restore":          {"exchange/checkpoint", "storagenode/sstable", "exchange/order", "exchange/subscriber", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"lake/restore/command":  {"internal/output", "internal/program", "lab/localcluster", "lake/reach", "lake/readback", "lake/restore", "lake/warehouse", "record", "storagenode/client"},
-	"lake/internal/backup":  {"exchange/checkpoint", "internal/output", "internal/program", "lake/history", "lake/reach", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/storagepb"},
+	"lake/internal/backup":  {"lake/internal/custody", "exchange/checkpoint", "internal/output", "internal/program", "lake/history", "lake/reach", "lake/readback", "lake/warehouse", "record", "storagenode/client", "storagenode/storagepb"},
 	"lake/trim": {
-		"exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/wallclock", "lake/history", "lake/metrics", "lake/readback",
+		"exchange/access", "exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/rebuild", "identity", "internal/wallclock", "lake/history", "lake/internal/custody", "lake/metrics", "lake/readback",
 		"lake/tables", "lake/warehouse", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb",
 	},
 	"lake/cmd/": {

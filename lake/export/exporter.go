@@ -13,6 +13,7 @@ package export
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,6 +57,8 @@ var errOvertaken = errors.New("another exporter has advanced the lake")
 
 var errAdopted = errors.New("the lake was adopted, which drops the rows of an unfinished export: the export begins again")
 
+var errReplaced = errors.New("the lake was emptied or replaced by another: the export begins again")
+
 // Config says what is exported and to which lake.
 type Config struct {
 	Client *client.Client
@@ -71,17 +74,21 @@ type Config struct {
 // Exporter copies records to the lake. Run and Once must not be called concurrently.
 type Exporter struct {
 	Config
-	metrics  *meters
-	follower *history.Follower // nil until place creates one at the end of the lake
-	tables   map[*tables.Table]*table.Table
-	batch    tables.Batch
-	mine     uint64      // the lake's end when this exporter last checked or committed
-	looked   bool        // whether mine is valid; never in Once, which gives way to nobody
-	standby  atomic.Bool // another exporter is active
-	madeAll  bool        // every table exists, with or without rows
-	adoption string      // of the lake when place checked it
-	orphans  orphans
-	noted    map[*tables.Table]time.Time // see expire
+	metrics    *meters
+	follower   *history.Follower // nil until place creates one at the end of the lake
+	tables     map[*tables.Table]*table.Table
+	batch      tables.Batch
+	mine       uint64      // the lake's end when this exporter last checked or committed
+	looked     bool        // whether mine is valid; never in Once, which gives way to nobody
+	standby    atomic.Bool // another exporter is active
+	madeAll    bool        // every table exists, with or without rows
+	adoption   string      // of the lake when place checked it
+	id         string      // of the lake; empty while it has no tables
+	labelled   bool        // see warehouse.Lake.Label
+	continuous bool        // Run was called
+	notBackup  bool        // that was logged
+	orphans    orphans
+	noted      map[*tables.Table]time.Time // see expire
 	// committing is held from loading a table to the end of the commit. Otherwise the rare compactions would always
 	// lose against the frequent exports.
 	committing sync.Mutex
@@ -109,6 +116,7 @@ func New(c Config) *Exporter {
 
 // Run exports and compacts until ctx ends. It logs errors and retries.
 func (x *Exporter) Run(ctx context.Context) {
+	x.continuous = true
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	beside.Go(func() { x.keepCompact(ctx) })
@@ -174,15 +182,18 @@ func (x *Exporter) place(ctx context.Context) (uint64, error) {
 	ctx, cancel := x.withTimeout(ctx, attemptTimeout)
 	defer cancel()
 	if x.follower != nil {
-		through, err := x.Lake.Complete(ctx)
+		head, err := x.Lake.Head(ctx)
 		if err != nil {
 			return 0, err
 		}
-		if through >= x.follower.Through() {
+		through := head.Through
+		if through >= x.follower.Through() && head.ID == x.id {
 			x.metrics.through.Set(float64(through))
 			return through, nil
 		}
-		x.Log.Warn("the lake was emptied or replaced by an old copy; what it lacks is exported again", "through", through, "before", x.follower.Through())
+		if x.id != "" {
+			x.Log.Warn("the lake was emptied or replaced by an old copy; what it lacks is exported again", "through", through, "before", x.follower.Through())
+		}
 	}
 	if err := x.Lake.CheckLive(ctx); err != nil {
 		return 0, err
@@ -191,7 +202,7 @@ func (x *Exporter) place(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	follower, err := history.Continue(ctx, x.Client, state.Through, state.Last, x.terms)
+	follower, err := history.Resume(ctx, x.Client, state.History, state.Through, state.Last, x.terms)
 	if errors.Is(err, rpcerr.ErrTrimmed) {
 		return 0, fmt.Errorf("lake %s ends with record %d, which is too old for these shards: use the lake that has their trimmed records, or a newer copy: %w", x.Lake.Root(), state.Through, err)
 	}
@@ -206,7 +217,7 @@ func (x *Exporter) place(ctx context.Context) (uint64, error) {
 	}
 	x.metrics.through.Set(float64(state.Through))
 	clear(x.tables)
-	x.madeAll, x.adoption = false, state.Adoption
+	x.madeAll, x.adoption, x.id, x.labelled = false, state.Adoption, state.ID, false
 	x.follower = follower
 	return state.Through, nil
 }
@@ -235,7 +246,7 @@ func (x *Exporter) Once(ctx context.Context) (uint64, error) {
 
 // permanent reports whether a retry cannot fix the error.
 func permanent(err error) bool {
-	for _, target := range []error{streams.ErrNoAnswer, history.ErrOtherExchange, warehouse.ErrIncomplete, warehouse.ErrMoved, rpcerr.ErrTrimmed} {
+	for _, target := range []error{streams.ErrNoAnswer, history.ErrOtherExchange, warehouse.ErrIncomplete, warehouse.ErrMoved, warehouse.ErrMixed, rpcerr.ErrTrimmed} {
 		if errors.Is(err, target) {
 			return true
 		}
@@ -267,7 +278,7 @@ func (x *Exporter) export(ctx context.Context) error {
 	}
 	x.noteExported(ctx) // also without new records: the last note may have failed, or the journal is a new one
 	x.noteLag(stored)
-	return nil
+	return x.label(ctx)
 }
 
 func (x *Exporter) noteLag(stored uint64) {
@@ -360,7 +371,7 @@ func (x *Exporter) repeat(ctx context.Context, t *tables.Table, change func(cont
 			return nil
 		}
 		delete(x.tables, t) // load it again: the commit may have succeeded in spite of the error
-		if attempt == attemptsMax || ctx.Err() != nil || errors.Is(err, errOvertaken) || errors.Is(err, errAdopted) {
+		if attempt == attemptsMax || ctx.Err() != nil || errors.Is(err, errOvertaken) || errors.Is(err, errAdopted) || errors.Is(err, errReplaced) {
 			return err
 		}
 		x.metrics.retries.Inc()
@@ -382,6 +393,9 @@ func (x *Exporter) load(ctx context.Context, t *tables.Table) (*table.Table, err
 	if t == tables.All[len(tables.All)-1] { // this table holds the lake's completeness mark
 		if warehouse.Adoption(loaded) != x.adoption {
 			return nil, errAdopted
+		}
+		if x.id = cmp.Or(x.id, warehouse.LakeID(loaded)); x.id != warehouse.LakeID(loaded) {
+			return nil, errReplaced
 		}
 		through, err = warehouse.Through(loaded)
 	} else {
@@ -447,7 +461,7 @@ func (x *Exporter) attempt(ctx context.Context, t *tables.Table, file *written) 
 		}
 	}
 	file.sent = true
-	state := warehouse.State{Through: x.batch.Through, Last: history.NameOf(x.batch.Last)}
+	state := warehouse.State{Through: x.batch.Through, Last: history.NameOf(x.batch.Last), History: x.follower.History()}
 	if last {
 		others := maps.Clone(x.tables)
 		delete(others, t)

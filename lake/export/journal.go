@@ -3,11 +3,13 @@ package export
 import (
 	"bytes"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/countinghouse/countinghouse/lake/internal/custody"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
 )
@@ -18,13 +20,43 @@ const (
 	termsFilesAtOnce = 16
 )
 
-// noteExported tells the journal that the lake has all records before the batch.
+// noteExported tells the journal that the lake has all records before the batch, if the lake is the backup. Only Run
+// registers it as that: a single export may be for a lake that nobody keeps.
 func (x *Exporter) noteExported(ctx context.Context) {
+	if x.id == "" {
+		return
+	}
 	bounded, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
-	if err := x.Client.NoteExported(bounded, x.batch.After); err != nil && ctx.Err() == nil {
-		x.Log.Warn("the journal was not told how far the lake is complete; the next export tells it", "through", x.batch.After, "error", err)
+	lake := custody.Lake{Client: x.Client, ID: x.id}
+	check := lake.Check
+	if x.continuous {
+		check = lake.Claim
 	}
+	err := check(bounded)
+	if err == nil {
+		x.notBackup, err = false, lake.Note(bounded, x.batch.After)
+	}
+	switch {
+	case err == nil || ctx.Err() != nil:
+	case !errors.Is(err, custody.ErrNotBackup):
+		x.Log.Warn("the journal was not told how far the lake is complete; the next export tells it", "through", x.batch.After, "error", err)
+	case x.continuous && !x.notBackup:
+		x.notBackup = true
+		x.Log.Warn("the export goes on, but storage does not keep records for it", "because", err)
+	}
+}
+
+// label labels the lake once.
+func (x *Exporter) label(ctx context.Context) error {
+	if x.labelled || x.id == "" {
+		return nil
+	}
+	ctx, cancel := x.withTimeout(ctx, attemptTimeout)
+	defer cancel()
+	err := x.Lake.Label(ctx, x.id)
+	x.labelled = err == nil
+	return err
 }
 
 // terms is the lake's history.Terms.

@@ -3,6 +3,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -44,9 +46,18 @@ func Follow(c *client.Client, through uint64) *Follower {
 // Continue is Follow after the end of a lake. It checks the lake's last record, which last names, as Check does. terms
 // may be nil.
 func Continue(ctx context.Context, c *client.Client, through uint64, last string, terms Terms) (*Follower, error) {
+	return Resume(ctx, c, "", through, last, terms)
+}
+
+// Resume is Continue for a lake that may know the name of its history.
+func Resume(ctx context.Context, c *client.Client, name lineage.Name, through uint64, last string, terms Terms) (*Follower, error) {
 	f := Follow(c, through)
 	f.terms = terms
+	f.Expect(name)
 	if err := f.check(ctx, last, true); err != nil {
+		if errors.Is(err, lineage.ErrForeign) || errors.Is(err, ErrOtherExchange) {
+			c.Expect("") // the lake decides: the client may have met the wrong volumes first
+		}
 		return nil, err
 	}
 	return f, nil
@@ -133,12 +144,17 @@ func (f *Follower) check(ctx context.Context, name string, isLast bool) error {
 		return err
 	}
 	found, state, err := f.fromJournal(ctx, sym, seq, isLast)
+	own := state.GetIdentity().Name()
+	if err := own.Check("the lake", f.History(), 0); err != nil {
+		return otherHistory(err)
+	}
 	if err == nil && found == nil && f.client.ShardOf(sym.String()) != nil {
-		// The journal may start exactly after the lake. If a checked exporter has noted that position, it is proof enough
-		// while the shard cannot show the record.
-		if isLast && state.IsOpen() && state.Start == f.Through() && state.Exported == f.Through() {
+		// The journal may start exactly after the lake. While the shard cannot show the record, the lake's name is proof
+		// enough. Shards without a name have only the position that a checked exporter has noted.
+		vouched := own != "" && f.History() != "" || own == "" && state.Exported == f.Through()
+		if isLast && state.IsOpen() && state.Start == f.Through() && vouched {
 			if found, _ = f.fromShard(ctx, sym, seq, confirmTimeout); found == nil {
-				return ctx.Err()
+				return cmp.Or(ctx.Err(), f.join(own, nil))
 			}
 		} else {
 			found, err = f.fromShard(ctx, sym, seq, answerTimeout)
@@ -148,10 +164,27 @@ func (f *Follower) check(ctx context.Context, name string, isLast bool) error {
 	if found != nil {
 		has = NameOf(found)
 	}
+	if err == nil && isLast {
+		err = f.join(own, found)
+	}
 	if err == nil && has != name {
 		err = fmt.Errorf("%w: name their lake, or an empty place for a new one unless they were trimmed; instead of record %q they have %q", ErrOtherExchange, name, has)
 	}
 	return err
+}
+
+// join moves the follower from the lake's history to that of the shards, unless the lake goes beyond their fork. last is
+// the shards' record at the lake's end, or nil. A cut belongs to the branch, but is stored before the branch's name.
+func (f *Follower) join(own lineage.Name, last *record.Record) error {
+	if err := own.Check("the lake", f.History(), f.Through()); err != nil && (last == nil || last.Type != record.TypeHistoryCut) {
+		return otherHistory(err)
+	}
+	f.Expect(cmp.Or(own, f.History()))
+	return nil
+}
+
+func otherHistory(err error) error {
+	return fmt.Errorf("%w: %w: name their lake, or an empty place for a new one unless they were trimmed", ErrOtherExchange, err)
 }
 
 func parseName(name string) (sym record.Symbol, seq uint64, err error) {

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/countinghouse/countinghouse/exchange/streams"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -54,7 +55,9 @@ type lakeState struct {
 	loaded   time.Time
 	checked  time.Time // when metadata was last confirmed as the newest
 	complete uint64
-	last     string                             // identifies the last record up to which the lake is complete
+	last     string // identifies the last record up to which the lake is complete
+	id       string
+	history  lineage.Name
 	files    map[*tables.Table][]warehouse.File // oldest first
 	money    map[*tables.Table]int              // of the tables that have files
 	facts    *facts
@@ -65,6 +68,7 @@ type lakeState struct {
 type live struct {
 	follower *history.Follower
 	after    uint64 // the lake's end at the last refresh; files hold all later records
+	lake     string // the id of the lake that the follower has checked
 	batch    tables.Batch
 	files    []*ownFile
 	made     int
@@ -210,7 +214,7 @@ func (e *Engine) refreshLake(ctx context.Context) error {
 		e.lake = lakeState{}
 		return nil
 	}
-	if t.MetadataLocation() == e.lake.metadata && time.Since(e.lake.loaded) < lakeFor {
+	if t.MetadataLocation() == e.lake.metadata && warehouse.LakeID(t) == e.lake.id && time.Since(e.lake.loaded) < lakeFor {
 		e.lake.checked = began
 		return nil
 	}
@@ -220,7 +224,7 @@ func (e *Engine) refreshLake(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	state.complete, state.last = now.Through, now.Last
+	state.complete, state.last, state.id, state.history = now.Through, now.Last, now.ID, now.History
 	files := make([][]warehouse.File, len(loaded))
 	var listing errgroup.Group
 	for i, table := range loaded {
@@ -279,12 +283,12 @@ func (e *Engine) refreshLive(ctx context.Context) error {
 	}
 	l := &e.live
 	// After a rollback, the lake lacks records whose local copies were retired.
-	if l.follower == nil || l.follower.Through() < e.lake.complete || e.lake.complete < l.after {
-		follower, err := history.Continue(ctx, e.Client, e.lake.complete, e.lake.last, e.terms)
+	if l.follower == nil || l.follower.Through() < e.lake.complete || e.lake.complete < l.after || e.lake.id != l.lake {
+		follower, err := history.Resume(ctx, e.Client, e.lake.history, e.lake.complete, e.lake.last, e.terms)
 		if err != nil {
 			return err
 		}
-		l.follower, l.facts = follower, newFacts()
+		l.follower, l.facts, l.lake = follower, newFacts(), e.lake.id
 		e.retire(func(*ownFile) bool { return true })
 	}
 	e.retire(func(f *ownFile) bool { return f.last <= e.lake.complete })

@@ -9,6 +9,7 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/streams"
 	"github.com/countinghouse/countinghouse/lake/export"
 	"github.com/countinghouse/countinghouse/lake/history"
+	"github.com/countinghouse/countinghouse/lake/internal/custody"
 	"github.com/countinghouse/countinghouse/lake/laketest"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -114,6 +115,15 @@ func TestExportAndSQLGoOnWithoutAnInstrumentsShard(t *testing.T) {
 			t.Fatalf("the listing is %s: %v", listing, err)
 		}
 		count(Config{Lake: l})
+		if i == 0 { // a single export does not make its lake the backup
+			head, err := l.Head(ctx)
+			if err == nil {
+				_, err = custody.Lake{Client: s.Client, ID: head.ID}.Transfer(ctx, head.Through)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
 		if state, err := s.Client.Journal(ctx); err != nil || state.Exported != x.Published() {
 			t.Fatalf("%d records are exported: %v, %v", x.Published(), state, err)
 		}

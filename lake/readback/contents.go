@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/tables"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
@@ -33,9 +34,12 @@ type Contents struct {
 	// Through is the global sequence number up to which the lake is complete.
 	Through uint64
 	// Last names the record with that number; see history.NameOf.
-	Last   string
-	lake   *warehouse.Lake
-	groups [][]file // see the package documentation
+	Last string
+	// History and ID are those of warehouse.State.
+	History lineage.Name
+	ID      string
+	lake    *warehouse.Lake
+	groups  [][]file // see the package documentation
 }
 
 // Load lists the files of a lake.
@@ -47,7 +51,7 @@ func Load(ctx context.Context, l *warehouse.Lake) (*Contents, error) {
 	if state.Through == 0 {
 		return nil, fmt.Errorf("%w: %s", ErrEmpty, l.Root())
 	}
-	c := &Contents{Through: state.Through, Last: state.Last, lake: l}
+	c := &Contents{Through: state.Through, Last: state.Last, History: state.History, ID: state.ID, lake: l}
 	var all []file
 	for _, t := range tables.All {
 		files, err := l.Files(ctx, t)

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -63,7 +64,7 @@ func (r *run) readEnded(ctx context.Context) error {
 			return err
 		}
 		_, s, err := checkpoint.ReadSparse(bytes.NewReader(content))
-		if errors.Is(err, record.ErrCorrupt) {
+		if errors.Is(err, record.ErrCorrupt) || err == nil && r.history.Check("", lineage.Name(s.History), globalSeq) != nil {
 			continue
 		}
 		if err != nil {

@@ -22,11 +22,13 @@ import (
 
 	"github.com/countinghouse/countinghouse/exchange/order"
 	"github.com/countinghouse/countinghouse/exchange/subscriber"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
@@ -46,7 +48,8 @@ type Config struct {
 	Lake   *warehouse.Lake
 	Cut    readback.Cut
 	// Shard, if set, restricts the restore to one shard. It must own record.RestoreStream, which
-	// locks out other writers, or lack records from before the journal's start. The exchange may keep running.
+	// locks out other writers, or lack records from before the journal's start, or have lost the journal.
+	// The exchange may keep running.
 	Shard string
 	// Fence locks out exchanges that ran before the restore. A restore of all shards always does that.
 	Fence bool
@@ -73,13 +76,17 @@ const answerTimeout = 15 * time.Second
 // run is one restore.
 type run struct {
 	Config
-	contents *readback.Contents
-	streams  map[record.Symbol]*stream
-	senders  map[string]*sender              // by shard
-	firsts   map[record.Symbol]record.Record // of the lake's streams; nil until a shard turns out to have records
-	done     uint64
-	ended    ended
-	gap      bool // see limitToGap; the shard may have records after the cut
+	contents  *readback.Contents
+	streams   map[record.Symbol]*stream
+	senders   map[string]*sender              // by shard
+	firsts    map[record.Symbol]record.Record // of the lake's streams; see lakeFirsts
+	done      uint64
+	ended     ended
+	gap       bool // see limitToGap; the shard may have records after the cut
+	overtaken bool // an exchange has fenced an earlier attempt
+
+	history lineage.Name            // for the restored shards
+	names   map[string]lineage.Name // that they had when they last answered
 }
 
 // stream tracks how far a stream was read from the lake, and what its shard already had.
@@ -98,14 +105,19 @@ func Run(ctx context.Context, c Config) ([]Stream, error) {
 	if c.Progress == nil {
 		c.Progress = func(uint64) {}
 	}
-	ctx = client.Restoring(ctx)
-	for {
+	ctx = client.Proving(client.Restoring(ctx))
+	for overtaken := 0; ; {
 		contents, err := readback.Load(ctx, c.Lake)
 		if err != nil {
 			return nil, err
 		}
 		r := &run{Config: c, contents: contents, streams: make(map[record.Symbol]*stream), senders: make(map[string]*sender)}
+		r.names, r.overtaken = make(map[string]lineage.Name), overtaken > 0
 		restored, err := r.all(ctx)
+		if r.gap && r.isJournals() && errors.Is(err, rpcerr.ErrFenced) && overtaken < overtakenMax && sleep.For(ctx, overtakenPause) {
+			overtaken++
+			continue
+		}
 		var damaged *readback.DamagedError
 		if !errors.As(err, &damaged) || !damaged.Missing {
 			return restored, err
@@ -127,7 +139,11 @@ func (r *run) all(ctx context.Context) ([]Stream, error) {
 	if err := r.store(ctx, record.Symbol{}); err != nil {
 		return nil, err
 	}
-	return r.compare(ctx)
+	restored, err := r.compare(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return restored, r.stamp(ctx, true)
 }
 
 // prepare runs the cheap comparisons of shards and lake, and makes this run the only writer.
@@ -136,6 +152,9 @@ func (r *run) prepare(ctx context.Context) error {
 		return err
 	}
 	held, err := r.held(ctx)
+	if err == nil {
+		err = r.findHistory(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -191,6 +210,9 @@ func (r *run) prepare(ctx context.Context) error {
 	if r.Shard == "" && journal.IsOpen() {
 		return fmt.Errorf("%w: an exchange has its journal there: name the shard that lacks records with --shard, or restore to empty shards", ErrInUse)
 	}
+	if r.overtaken && journal.IsOpen() && r.isJournals() {
+		return nil // the exchange has stored the rest
+	}
 	return r.open(ctx)
 }
 
@@ -218,6 +240,7 @@ func (r *run) held(ctx context.Context) (map[string]*storagepb.InstrumentStats, 
 		if err != nil {
 			return nil, err
 		}
+		r.names[shard.Name] = answer.Identity.Name()
 		for _, stats := range answer.Instruments {
 			if !stats.Released || held[stats.Instrument] == nil {
 				held[stats.Instrument] = stats
@@ -236,14 +259,23 @@ func (r *run) checkFirst(ctx context.Context, sym record.Symbol, had *storagepb.
 	if had.LastGlobalSeq > r.Cut.GlobalSeq && !r.gap {
 		return fmt.Errorf("%w: %s ends with record %d there, after record %d: restore to empty shards", ErrNotEmpty, sym, had.LastGlobalSeq, r.Cut.GlobalSeq)
 	}
+	return r.compareFirst(ctx, sym)
+}
+
+func (r *run) lakeFirsts(ctx context.Context) (_ map[record.Symbol]record.Record, err error) {
 	if r.firsts == nil {
-		var err error
-		if r.firsts, err = r.contents.Firsts(ctx, r.Cut.GlobalSeq); err != nil {
-			return err
-		}
+		r.firsts, err = r.contents.Firsts(ctx, r.Cut.GlobalSeq)
+	}
+	return r.firsts, err
+}
+
+func (r *run) compareFirst(ctx context.Context, sym record.Symbol) error {
+	firsts, err := r.lakeFirsts(ctx)
+	if err != nil {
+		return err
 	}
 	return r.Client.Scan(ctx, sym, client.Range{FromSeq: 1, ToSeq: 1}, client.Replica{}, func(rs []record.Record) error {
-		if rs[0] != r.firsts[sym] {
+		if rs[0] != firsts[sym] {
 			return fmt.Errorf("%w: %s begins with another record: restore to empty shards", ErrNotEmpty, sym)
 		}
 		return nil
@@ -309,6 +341,9 @@ func (r *run) take(ctx context.Context, rs []record.Record) error {
 // exchange can still take it over later. An exchange that starts on the shards reads the incarnation from the epoch,
 // and numbers its orders after it.
 func (r *run) open(ctx context.Context) error {
+	if err := r.stamp(ctx, false); err != nil {
+		return err
+	}
 	if err := r.storeStubs(ctx); err != nil {
 		return err
 	}

@@ -2,9 +2,11 @@ package trim
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io/fs"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -14,12 +16,16 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
 	"github.com/countinghouse/countinghouse/identity"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
 )
 
 // partBytes is the size of a part of a checkpoint.
 const partBytes = 256 << 10
+
+// headWait is how long a silent catalog may delay a checkpoint.
+const headWait = 2 * time.Second
 
 // checkpoints serves the lake's checkpoints through the service that exchanges offer each other.
 type checkpoints struct {
@@ -40,21 +46,24 @@ func NewServer(l *warehouse.Lake, tls *identity.Source) *grpc.Server {
 	return s
 }
 
-// Checkpoint sends the newest intact checkpoint, if it is newer than the caller's.
+// Checkpoint sends the newest intact checkpoint of the lake's history, if it is newer than the caller's.
 func (c *checkpoints) Checkpoint(r *pb.CheckpointRequest, to grpc.ServerStreamingServer[pb.CheckpointPart]) error {
 	globalSeqs, err := c.lake.Checkpoints(to.Context())
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())
 	}
+	ctx, cancel := context.WithTimeout(to.Context(), headWait)
+	defer cancel()
+	head, _ := c.lake.Head(ctx) // damaged tables must not withhold a checkpoint, whose name the exchange checks too
 	for _, globalSeq := range globalSeqs {
 		if globalSeq <= r.After {
 			return nil
 		}
 		content, err := c.lake.Get(to.Context(), c.lake.CheckpointPath(globalSeq))
 		if err == nil {
-			_, _, err = checkpoint.ReadSparse(bytes.NewReader(content))
+			err = checkCheckpoint(content, head.History)
 		}
-		if errors.Is(err, record.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) {
+		if errors.Is(err, record.ErrCorrupt) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, lineage.ErrForeign) {
 			continue
 		}
 		if err != nil {
@@ -68,4 +77,12 @@ func (c *checkpoints) Checkpoint(r *pb.CheckpointRequest, to grpc.ServerStreamin
 		return nil
 	}
 	return nil
+}
+
+func checkCheckpoint(content []byte, name lineage.Name) error {
+	_, s, err := checkpoint.ReadSparse(bytes.NewReader(content))
+	if err != nil {
+		return err
+	}
+	return name.Check("the checkpoint", lineage.Name(s.History), s.GlobalSeq)
 }

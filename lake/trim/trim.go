@@ -27,8 +27,10 @@ import (
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
 	"github.com/countinghouse/countinghouse/exchange/core"
 	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/wallclock"
 	"github.com/countinghouse/countinghouse/lake/history"
+	"github.com/countinghouse/countinghouse/lake/internal/custody"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
 	"github.com/countinghouse/countinghouse/record"
@@ -68,6 +70,7 @@ type Config struct {
 type Trimmer struct {
 	Config
 	metrics *meters
+	history lineage.Name // of lake and shards in this round
 }
 
 // New returns a trimmer. It does nothing yet.
@@ -77,21 +80,25 @@ func New(c Config) *Trimmer { return &Trimmer{Config: c, metrics: newMeters()} }
 func (t *Trimmer) Run(ctx context.Context) {
 	tick := time.NewTicker(min(roundIntervalMax, t.KeepHot/roundsPerKeepHot))
 	defer tick.Stop()
-	t.round(ctx)
+	t.round(ctx, wallclock.Now())
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			t.round(ctx)
+			t.round(ctx, wallclock.Now())
 		}
 	}
 }
 
 // round trims until no records are due, unless another exporter is active.
-func (t *Trimmer) round(ctx context.Context) {
-	for now := wallclock.Now(); t.Idle == nil || !t.Idle(); {
-		through, err := t.Once(ctx, now)
+func (t *Trimmer) round(ctx context.Context, now time.Time) {
+	for t.Idle == nil || !t.Idle() {
+		var through uint64
+		var err error
+		if now, err = t.agreedTime(ctx, now); err == nil {
+			through, err = t.Once(ctx, now)
+		}
 		if err != nil {
 			if ctx.Err() == nil {
 				t.metrics.failures.Inc()
@@ -107,6 +114,39 @@ func (t *Trimmer) round(ctx context.Context) {
 	t.metrics.lastTime.Set(float64(time.Now().Unix())) // the other exporter trims
 }
 
+// agreedTime returns the earliest of this machine's time and those of the shards' leaders. A clock that is ahead would
+// make young records look old.
+func (t *Trimmer) agreedTime(ctx context.Context, now time.Time) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	for _, shard := range t.Client.Map().Shards {
+		st, err := t.Client.Leader(ctx, shard.Name)
+		if err != nil {
+			return now, err
+		}
+		theirs := time.Unix(0, st.ClockUnixNanos)
+		if st.ClockUnixNanos == 0 || theirs.After(now) { // the first release tells no time
+			continue
+		}
+		if ahead := now.Sub(theirs); ahead > wallclock.StepMax {
+			t.Log.Warn("this clock is ahead of a storage node's, so trimming goes by the node's: correct the wrong one", "member", st.Id, "by", ahead.Round(time.Second))
+		}
+		now = theirs
+	}
+	return now, nil
+}
+
+// claim makes sure that all shards take the lake for the backup.
+func (t *Trimmer) claim(ctx context.Context, id string) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	lake := custody.Lake{Client: t.Client, ID: id}
+	if err := lake.Claim(ctx); err != nil {
+		return err
+	}
+	return lake.Spread(ctx)
+}
+
 // Once trims up to stepRecords records that are older than KeepHot. It returns the global sequence number of the last
 // one, or 0 if none was due. More may be due.
 func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err error) {
@@ -120,9 +160,14 @@ func (t *Trimmer) Once(ctx context.Context, now time.Time) (through uint64, err 
 	if err != nil {
 		return 0, err
 	}
-	if _, err := history.Continue(ctx, t.Client, contents.Through, contents.Last, nil); err != nil {
+	checked, err := history.Resume(ctx, t.Client, contents.History, contents.Through, contents.Last, nil)
+	if err != nil {
 		return 0, fmt.Errorf("lake %s: %w: give each cluster a lake of its own", t.Lake.Root(), err)
 	}
+	if err := t.claim(ctx, contents.ID); err != nil {
+		return 0, fmt.Errorf("lake %s: %w", t.Lake.Root(), err)
+	}
+	ctx, t.history = client.AsLake(ctx, contents.ID), checked.History()
 	// Keep the lake's last record in the shards: exporters use it to check that the lake belongs to them.
 	limit := readback.Point{GlobalSeq: contents.Through - 1, Time: now.Add(-t.KeepHot).UnixNano()}
 	through, err = t.step(ctx, contents, limit)
@@ -176,6 +221,7 @@ func (t *Trimmer) step(ctx context.Context, contents *readback.Contents, limit r
 		return 0, fmt.Errorf("read back records %d to %d from lake %s: %w", after+1, through, t.Lake.Root(), err)
 	}
 	state := b.SparseSnapshot()
+	state.History = string(t.history)
 	noteDelisted(held, state)
 	if err := t.save(ctx, state); err != nil {
 		return 0, err
@@ -294,8 +340,8 @@ func (t *Trimmer) base(ctx context.Context, held map[record.Symbol]*stream) (*re
 	}
 	for _, globalSeq := range globalSeqs {
 		s, err := t.load(ctx, globalSeq)
-		if errors.Is(err, record.ErrCorrupt) {
-			t.Log.Warn("skipping an unreadable checkpoint", "error", err)
+		if errors.Is(err, record.ErrCorrupt) || errors.Is(err, lineage.ErrForeign) {
+			t.Log.Warn("skipping an unreadable or foreign checkpoint", "error", err)
 			continue
 		}
 		if err != nil {
@@ -330,7 +376,7 @@ func (t *Trimmer) load(ctx context.Context, globalSeq uint64) (*core.Snapshot, e
 	if want := t.Client.Map().Cluster; cluster != want {
 		return nil, fmt.Errorf("%s belongs to cluster %q, the shards to %q: give each cluster a lake of its own", path, cluster, want)
 	}
-	return s, nil
+	return s, t.history.Check(path, lineage.Name(s.History), s.GlobalSeq)
 }
 
 // replay reads records back from the lake and applies them. It updates each stream's position in held.
@@ -371,6 +417,9 @@ func (t *Trimmer) replay(ctx context.Context, from *readback.Contents, b *rebuil
 
 // save writes a checkpoint, and reads it back.
 func (t *Trimmer) save(ctx context.Context, s *core.Snapshot) error {
+	if earlier, err := t.load(ctx, s.GlobalSeq); err == nil { // a round before the naming, or before a branch
+		s.History = earlier.History
+	}
 	var content bytes.Buffer
 	if err := checkpoint.Write(&content, t.Client.Map().Cluster, s); err != nil {
 		return err

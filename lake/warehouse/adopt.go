@@ -49,11 +49,11 @@ func (s *Survey) Adopt(ctx context.Context, progress func(table string)) (change
 		return false, nil
 	}
 	defer s.catalog.recent.Store(nil)
-	adoption := uuid.NewString()
+	adoption, live := uuid.NewString(), &Lake{files: s.catalog.files, Catalog: s.catalog, own: true}
 	if err := s.mark(ctx, adoption); err != nil {
 		return false, err
 	}
-	if err := s.removeLaterCheckpoints(ctx); err != nil {
+	if err := errors.Join(s.removeLaterCheckpoints(ctx), live.Remove(ctx, live.idPath(state.ID))); err != nil {
 		return false, err
 	}
 	for _, t := range tables.All {
@@ -65,7 +65,10 @@ func (s *Survey) Adopt(ctx context.Context, progress func(table string)) (change
 			return false, fmt.Errorf("table %s: %w", t.Name, err)
 		}
 	}
-	return true, nil
+	if state, err = live.Head(ctx); err != nil {
+		return false, err
+	}
+	return true, live.Label(ctx, state.ID)
 }
 
 // checkNotLinked fails if symbolic links lead from the supposed copy to the original.
@@ -153,8 +156,11 @@ func (s *Survey) emptied(t *tables.Table, adoption string) (*table.Table, error)
 	}
 	properties := maps.Clone(old.Properties())
 	properties[adoptionProperty] = adoption
-	for _, key := range []string{adoptingProperty, table.WriteDataPathKey, table.WriteMetadataPathKey} {
+	for _, key := range []string{adoptingProperty, idProperty, table.WriteDataPathKey, table.WriteMetadataPathKey} {
 		delete(properties, key)
+	}
+	if t == tables.TermsTable && samePlace(old.Location(), s.catalog.tableRoot(ID(t))) {
+		properties[idProperty] = LakeID(old)
 	}
 	metadata, err := edited(old.Metadata(), map[string]any{
 		"location": s.catalog.tableRoot(ID(t)), "table-uuid": uuid.NewString(), "properties": properties,

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/tables"
 )
 
@@ -26,6 +27,10 @@ type State struct {
 	Ahead []string
 	// Adoption identifies the last adoption of the lake. Only Contents and State set it.
 	Adoption string
+	// History is the name of the records' history; empty until an export from named shards.
+	History lineage.Name
+	// ID identifies the lake; see LakeID. Commits ignore it.
+	ID string
 }
 
 const (
@@ -39,7 +44,7 @@ const (
 var ErrIncomplete = errors.New("the lake is damaged: a table lacks rows that it had; restore it, run \"countinghouse lake adopt\" if it is a copy, or, unless the shards were trimmed, export to a new lake")
 
 // State returns how far the lake is complete. If a table has lost rows since then, the
-// error wraps ErrIncomplete.
+// error wraps ErrIncomplete. It may also wrap ErrMixed.
 func (l *Lake) State(ctx context.Context) (State, error) {
 	last, err := l.Table(ctx, tables.All[len(tables.All)-1])
 	if last == nil || err != nil {
@@ -52,8 +57,7 @@ func (l *Lake) State(ctx context.Context) (State, error) {
 // Contents is like State, but also returns all tables, with nil for missing ones. last is the
 // table that is committed last. It is loaded first, so the others may have newer rows.
 func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []*table.Table, err error) {
-	s.Last, s.Adoption = last.Properties()[lastProperty], Adoption(last)
-	if s.Through, err = Through(last); err != nil {
+	if s, err = l.head(ctx, last); err != nil {
 		return State{}, nil, err
 	}
 	all = make([]*table.Table, len(tables.All))
@@ -95,6 +99,9 @@ func (l *Lake) Contents(ctx context.Context, last *table.Table) (s State, all []
 // holds the current versions of the tables that were committed since t's previous commit.
 func Complete(ctx context.Context, t *table.Table, s State, others map[*tables.Table]*table.Table, files ...File) (*table.Table, error) {
 	notes := iceberg.Properties{lastProperty: s.Last}
+	if s.History != "" {
+		notes[historyProperty] = string(s.History)
+	}
 	for other, loaded := range others {
 		through, err := Through(loaded)
 		if err != nil {

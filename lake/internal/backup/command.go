@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/lake/internal/custody"
 	"github.com/countinghouse/countinghouse/lake/reach"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -43,7 +45,8 @@ func Command() *cobra.Command {
 		Short: "Make a copy of a lake the live lake",
 		Long: "Verifies a copy, and rewrites its metadata so that an exporter can continue it where it is now. The original is not\n" +
 			"touched. Stop whatever writes to the copy first. If the shards still exist, name them: a copy that lacks records\n" +
-			"which they have trimmed is then refused. After an interruption, run it again.",
+			"which they have trimmed is then refused, and any other lake that is adopted becomes their backup: the only one that\n" +
+			"holds or releases trims. After an interruption, run it again.",
 		Example: "  countinghouse lake adopt --lake s3://second-site/exchange",
 	}))
 	return cmd
@@ -103,8 +106,25 @@ func (f *flags) examine(ctx context.Context, p *output.Printer, lake *warehouse.
 		if r.Adopted, err = s.Adopt(ctx, func(table string) { p.Progress("adopting table %s", table) }); err != nil {
 			return err
 		}
+		if err := r.register(ctx, lake, c); err != nil {
+			return err
+		}
 	}
 	return f.print(p, r)
+}
+
+// register notes the id of an adopted lake, and makes it the backup of the shards, unless c is nil.
+func (r *report) register(ctx context.Context, lake *warehouse.Lake, c *client.Client) error {
+	head, err := lake.Head(ctx)
+	if r.ID = head.ID; err != nil || c == nil || !slices.ContainsFunc(r.Streams, func(s streamReport) bool { return s.Compared > 0 }) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	if r.Backup, err = (custody.Lake{Client: c, ID: r.ID}).Transfer(ctx, r.GlobalSeq); err != nil {
+		return fmt.Errorf("the lake is live, but not the backup yet: adopt it again, with an exporter's or operator's certificate if TLS is on: %w", err)
+	}
+	return nil
 }
 
 func (f *flags) print(p *output.Printer, r *report) error {
@@ -117,6 +137,7 @@ func (f *flags) print(p *output.Printer, r *report) error {
 	}
 	p.Table([]string{"stream", "records", "chain hash", "compared with shards"}, rows)
 	p.Line("\nverified: %s records, up to number %d of %s", output.Count(r.Records), r.GlobalSeq, r.Time.Format("2006-01-02 15:04:05.000 UTC"))
+	p.Line("lake %s, of history %s", r.ID, r.History.ID())
 	if r.Checkpoints > 0 {
 		p.Line("checkpoints: %d, of cluster %q", r.Checkpoints, r.Cluster)
 	}
@@ -130,6 +151,11 @@ func (f *flags) print(p *output.Printer, r *report) error {
 		p.Line("%s is a copy: it can be queried, restored and adopted", r.Lake)
 	case f.adopt:
 		p.Line("%s is a live lake already", r.Lake)
+	}
+	if r.Backup {
+		p.Line("it is the backup: no other lake holds or releases trims")
+	} else if f.adopt && !f.shards.Given() {
+		p.Line("if running shards have another lake as their backup, adopt it with --shards")
 	}
 	return nil
 }

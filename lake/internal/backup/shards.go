@@ -45,6 +45,9 @@ func (all streams) ask(ctx context.Context, c *client.Client, contents *readback
 	return c.AskAll(ctx, func(shards []client.Shard) error {
 		for _, shard := range shards {
 			held, err := heldBy(ctx, c, shard.Name, syms)
+			if foreign := c.History().Check("the lake", contents.History, contents.Through); foreign != nil {
+				return fmt.Errorf("%w: %w", errDiffers, foreign)
+			}
 			if err == nil {
 				err = all.note(held, contents.Through)
 			}

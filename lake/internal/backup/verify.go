@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse/exchange/checkpoint"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/lake/history"
 	"github.com/countinghouse/countinghouse/lake/readback"
 	"github.com/countinghouse/countinghouse/lake/warehouse"
@@ -22,6 +23,8 @@ import (
 // report is the result of a verification.
 type report struct {
 	Lake        string         `json:"lake"`
+	ID          string         `json:"id"`
+	History     lineage.Name   `json:"history,omitempty"`
 	GlobalSeq   uint64         `json:"global_seq"`
 	Time        time.Time      `json:"time"`
 	Records     uint64         `json:"records"`
@@ -31,6 +34,7 @@ type report struct {
 	Copy        bool           `json:"copy"`
 	Torn        string         `json:"torn,omitempty"`
 	Adopted     bool           `json:"adopted"`
+	Backup      bool           `json:"backup,omitempty"` // the adoption has registered it with the shards
 }
 
 type streamReport struct {
@@ -59,7 +63,7 @@ func verify(ctx context.Context, l *warehouse.Lake, c *client.Client, progress f
 			return nil, err
 		}
 	}
-	r := &report{Lake: l.Root(), GlobalSeq: cut.GlobalSeq, Time: time.Unix(0, cut.Time).UTC()}
+	r := &report{Lake: l.Root(), ID: contents.ID, History: contents.History, GlobalSeq: cut.GlobalSeq, Time: time.Unix(0, cut.Time).UTC()}
 	last := ""
 	if err := contents.Read(ctx, 0, contents.Through, record.Symbol{}, func(rs []record.Record) error {
 		if end := &rs[len(rs)-1]; end.GlobalSeq == contents.Through {
@@ -102,7 +106,11 @@ func (r *report) readCheckpoints(ctx context.Context, l *warehouse.Lake) error {
 		if err != nil {
 			return err
 		}
-		if r.Cluster, _, err = checkpoint.ReadSparse(bytes.NewReader(content)); err != nil {
+		cluster, s, err := checkpoint.ReadSparse(bytes.NewReader(content))
+		if r.Cluster = cluster; err == nil {
+			err = r.History.Check("it", lineage.Name(s.History), s.GlobalSeq)
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w: copy it again, or remove it, and the next trimming writes a new one", l.CheckpointPath(globalSeq), err)
 		}
 		r.Checkpoints++

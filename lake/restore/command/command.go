@@ -56,7 +56,7 @@ func New() *cobra.Command {
 	fs.StringVar(&f.lake, "from", "", "`directory or URL` (s3://BUCKET/PREFIX) of the lake")
 	fs.Var(&f.at, "at", "restore the state at this `time`, such as 2026-12-14T10:30:00Z, or after this global sequence number (default: all)")
 	fs.BoolVar(&f.allowTorn, "allow-torn", false, "restore a copy whose newest commits are incomplete, as far as it is whole")
-	fs.StringVar(&f.shard, "shard", "", "restore only the shard with this `name`, which lacks records that the journal has dropped, or which the Kubernetes operator has prepared; the exchange keeps using the others")
+	fs.StringVar(&f.shard, "shard", "", "restore only the shard with this `name`, which has lost the journal, or lacks records that the journal has dropped, or which the Kubernetes operator has prepared; the exchange keeps using the others")
 	fs.StringVar(&f.catalog.CatalogURL, "catalog-url", "", "`URL` of the Iceberg REST catalog that manages the tables (default: the lake is its own catalog)")
 	fs.StringVar(&f.tokenFile, "catalog-token-file", "", "`file` with the bearer token for --catalog-url")
 	fs.VarP(&f.format, "output", "o", `"table" for people, "json" for machines`)

@@ -1,0 +1,76 @@
+package warehouse
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/apache/iceberg-go/table"
+	"github.com/google/uuid"
+
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
+	"github.com/countinghouse/countinghouse/lake/tables"
+)
+
+const (
+	// historyProperty is the name of the history that the lake's records belong to.
+	historyProperty = "countinghouse.history"
+	// idProperty keeps the lake's id through an adoption in place, which gives the tables new UUIDs.
+	idProperty = "countinghouse.id"
+	// idsDir has one file, named after the lake's id. A lake that is copied over another overwrites metadata of the same
+	// names, but leaves a second file here.
+	idsDir = "/ids"
+)
+
+// ErrMixed means that the files of two lakes are in one place.
+var ErrMixed = errors.New("one lake was copied over another")
+
+// LakeID returns the id of the lake whose last table this is. A copy has its original's id until it is adopted.
+func LakeID(last *table.Table) string {
+	return cmp.Or(last.Properties()[idProperty], last.Metadata().TableUUID().String())
+}
+
+// Head is State without Ahead. It loads only the last table, and so does not notice lost rows.
+func (l *Lake) Head(ctx context.Context) (State, error) {
+	last, err := l.Table(ctx, tables.TermsTable)
+	if last == nil || err != nil {
+		return State{}, err
+	}
+	return l.head(ctx, last)
+}
+
+func (l *Lake) head(ctx context.Context, last *table.Table) (s State, err error) {
+	s.Last, s.Adoption, s.ID = last.Properties()[lastProperty], Adoption(last), LakeID(last)
+	if s.Through, err = Through(last); err != nil {
+		return State{}, err
+	}
+	if s.History, err = lineage.Parse(last.Properties()[historyProperty]); err != nil {
+		return State{}, fmt.Errorf("table %s: property %s: %w", last.Location(), historyProperty, err)
+	}
+	return s, l.checkUnmixed(ctx, s.ID)
+}
+
+func (l *Lake) checkUnmixed(ctx context.Context, id string) error {
+	names, err := l.open(ctx).list(l.root+idsDir, "")
+	if _, remote := l.Catalog.(remoteCatalog); remote && statusOf(err) != 0 { // see checkNotCopied
+		return nil
+	}
+	for _, name := range names {
+		if name != id && uuid.Validate(name) == nil {
+			return fmt.Errorf("%w: %s has files of the lakes %s and %s: copy the right one into an empty place", ErrMixed, l.root, id, name)
+		}
+	}
+	return err
+}
+
+func (l *Lake) idPath(id string) string { return l.root + idsDir + "/" + id }
+
+// Label writes the file by which ErrMixed is found, unless it exists.
+func (l *Lake) Label(ctx context.Context, id string) error {
+	if err := l.open(ctx).createNew(l.idPath(id), []byte(id)); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}
