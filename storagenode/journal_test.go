@@ -1,7 +1,6 @@
 package storagenode_test
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/internal/journal/frame"
+	"github.com/countinghouse/countinghouse/internal/journal/journaltest"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 	"github.com/countinghouse/countinghouse/storagenode/replica"
@@ -32,8 +32,8 @@ func journalCluster(t *testing.T) (*cluster, *client.Client, journal.Storage) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cl.Close() })
-	j := journal.Config{Storage: journal.Remote{Client: cl, SearchTimeout: time.Minute, AnswerTimeout: time.Minute}, Clock: journal.SystemClock{}, Incarnation: 1}
-	if err := j.Begin(t.Context(), []string{shardName}, func(context.Context) (uint64, error) { return 0, nil }); err != nil {
+	j, err := journaltest.Begin(t.Context(), cl, 0, shardName)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return c, cl, j.Storage

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,9 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/journal/journaltest"
 	"github.com/countinghouse/countinghouse/internal/mapedit"
 	"github.com/countinghouse/countinghouse/internal/move"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
@@ -56,8 +54,8 @@ func TestMove(t *testing.T) {
 	c, err := client.New(cluster.Map(), client.Options{})
 	must(err)
 	defer c.Close()
-	j := journal.Config{Storage: journal.Remote{Client: c, SearchTimeout: time.Minute, AnswerTimeout: time.Minute}, Clock: journal.SystemClock{}, Incarnation: 1}
-	must(j.Begin(t.Context(), []string{"s1"}, func(context.Context) (uint64, error) { return testRecords, nil }))
+	_, err = journaltest.Begin(t.Context(), c, testRecords, "s1")
+	must(err)
 	killedAt := func(phase move.Phase, bytesPerSecond uint64) {
 		for p := (move.Progress{}); p.Phase != phase; must(err) {
 			p, err = move.Step(t.Context(), c, move.Request{From: "s1", To: "s2", Streams: []string{"IF2501"}, BytesPerSecond: bytesPerSecond})

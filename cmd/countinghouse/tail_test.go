@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"regexp"
@@ -10,8 +9,8 @@ import (
 	"time"
 
 	"github.com/countinghouse/countinghouse"
-	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/internal/journal/frame"
+	"github.com/countinghouse/countinghouse/internal/journal/journaltest"
 	"github.com/countinghouse/countinghouse/lab/localcluster"
 	"github.com/countinghouse/countinghouse/record"
 	"github.com/countinghouse/countinghouse/storagenode/client"
@@ -96,8 +95,8 @@ func undelivered(t *testing.T, rs []record.Record) string {
 	c, err := client.New(cluster.Map(), client.Options{AttemptTimeout: time.Minute})
 	must(err)
 	defer c.Close()
-	j := journal.Config{Storage: journal.Remote{Client: c, SearchTimeout: time.Minute, AnswerTimeout: time.Minute}, Clock: journal.SystemClock{}, Incarnation: 1}
-	must(j.Begin(t.Context(), []string{"s1"}, func(context.Context) (uint64, error) { return 0, nil }))
+	j, err := journaltest.Begin(t.Context(), c, 0, "s1")
+	must(err)
 	state, err := c.Journal(t.Context())
 	must(err)
 	state, err = c.OpenJournal(t.Context(), &storagepb.JournalOpenRequest{Epoch: state.Epoch + 1})
