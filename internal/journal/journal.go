@@ -125,7 +125,6 @@ type Outbox interface {
 type Config struct {
 	Storage     Storage
 	Direct      Direct // nil if Storage implements it
-	Clock       SystemClock
 	Host        task.Host
 	Log         *slog.Logger // nil for none
 	Level       feature.Level
