@@ -46,6 +46,7 @@ type Follower struct {
 	missingSince time.Time
 	lookAgain    time.Time // when to read past the missing record again
 	lookPause    time.Duration
+	begun        [2]uint64 // the open journal's origin and epoch, at the last Read
 }
 
 // Follow returns a follower that begins after the global sequence number through, which

@@ -89,6 +89,10 @@ func (f *Follower) enterJournal(state *storagepb.JournalState) error {
 	if f.name != "" && state.IsOpen() && state.Identity.Name() == "" {
 		return &lineage.ForeignError{Part: "the journal", Own: f.name}
 	}
+	if begun := [2]uint64{state.Origin, state.Epoch}; state.IsOpen() && begun != f.begun { // a new writer may have cut the history
+		f.begun = begun
+		f.LookAgain()
+	}
 	return f.enter("the journal", state.Identity.Name(), state.End)
 }
 

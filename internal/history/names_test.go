@@ -164,3 +164,13 @@ func TestSplitAndReplayAgree(t *testing.T) {
 		t.Error(cuts.First(), cuts.Start(6), cuts.Start(7))
 	}
 }
+
+func TestAJournalThatBeginsAgainEndsThePauseAtAGap(t *testing.T) {
+	var f Follower
+	for i, want := range []bool{true, false, true, false} {
+		err := f.enterJournal(&storagepb.JournalState{Status: storagepb.JournalStatus_JOURNAL_STATUS_OPEN, Origin: uint64(1 + i/2)})
+		if got := f.readsPast(7); err != nil || got != want {
+			t.Errorf("read %d looks past the gap: %t, %v", i, got, err)
+		}
+	}
+}
