@@ -61,7 +61,7 @@ func TestEverything(t *testing.T) {
 		{"upgrade", s.upgradeRelease, false},
 		{"last-release", s.viaLastRelease, false},
 		{"image", s.rolloutImage, false}, // from here on nothing runs an earlier release
-		{"journal", s.journalBegins, false},
+		{"upgraded", s.upgradeEnds, false},
 		{"calm", s.trader.trades, false},
 		{"rotate", s.beginRotation, true}, // it waits for minutes, so the steps that restart no member run meanwhile
 		{"second-release", s.installSecond, true},

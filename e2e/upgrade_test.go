@@ -108,7 +108,19 @@ func (s *suite) roll(t *testing.T, images map[string]string) {
 	}
 }
 
-// journalBegins waits until the exchange has noticed that everything is upgraded.
+// upgradeEnds waits until the exchange has noticed that everything is upgraded.
+func (s *suite) upgradeEnds(t *testing.T) {
+	s.journalBegins(t)
+	await(t, readyWait, "the history has a name", func(ctx context.Context) error {
+		var named bool
+		err := s.trader.call(ctx, "POST", "named", nil, s.trader.shardMap(t), &named)
+		if err == nil && !named {
+			err = errors.New("not in all shards")
+		}
+		return err
+	})
+}
+
 func (s *suite) journalBegins(t *testing.T) {
 	await(t, time.Minute, "the journal begins", func(ctx context.Context) error {
 		open, err := s.metric(ctx, exchangeName+"-0:7071", "countinghouse_journal_open")

@@ -127,6 +127,13 @@ func routes(ctx context.Context, t *trader) http.Handler {
 		}
 		return m, t.follow(ctx, m)
 	})
+	answer("POST /named", func(r *http.Request) (any, error) {
+		m, err := readMap(r.Body)
+		if err != nil {
+			return nil, err
+		}
+		return t.named(r.Context(), m)
+	})
 	answer("POST /check", func(r *http.Request) (any, error) {
 		m, err := readMap(r.Body)
 		if err != nil {

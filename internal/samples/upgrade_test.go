@@ -176,16 +176,22 @@ func (r *rollout) nodes(from string) {
 	r.link("storagenode", from)
 	for _, m := range r.Members() {
 		if m == r.Of(m.Shard)[0] {
-			must(r.shards.Snapshot(r.ctx, m.Shard, m.ID))(r.t)
+			// A snapshot needs a new entry, and without a journal no order reaches the accounts' shard.
+			accounts := pb.NewAccountsClient(r.Conns[must(r.Active(r.ctx))(r.t)])
+			must(accounts.Deposit(r.ctx, &pb.CashRequest{Account: 1, Amount: 1}))(r.t)
+			r.await(m.ID+" takes a snapshot", func(ctx context.Context) error {
+				_, err := r.shards.Snapshot(ctx, m.Shard, m.ID)
+				return err
+			})
 		}
 		check(r.t, r.StopNode(m.ID))
 		r.trades()
 		check(r.t, r.StartNode(r.ctx, m.ID))
-		applied := must(r.shards.Leader(r.ctx, m.Shard))(r.t).AppliedIndex
+		committed := must(r.shards.Leader(r.ctx, m.Shard))(r.t).CommitIndex
 		r.await(m.ID+" catches up", func(ctx context.Context) error {
 			st, err := r.shards.Status(ctx, m.Shard, m.ID)
-			if err != nil || st.AppliedIndex < applied {
-				return errors.Join(err, fmt.Errorf("it has applied %d of %d: %s", st.GetAppliedIndex(), applied, r.LogTail(m.ID)))
+			if err != nil || st.CommitIndex < committed {
+				return errors.Join(err, fmt.Errorf("it has committed %d of %d: %s", st.GetCommitIndex(), committed, r.LogTail(m.ID)))
 			}
 			return nil
 		})

@@ -88,7 +88,7 @@ var concurrent = []string{
 	"exchange", "exchange/connect", "exchange/gateway", "exchange/outbox", "exchange/outbox/seal", "exchange/outbox/wakeup", "exchange/pair",
 	"exchange/router", "exchange/subscriber",
 	"gateways/fapi/socket", "gateways/fix/session", "gateways/internal/final", "gateways/tape",
-	"internal/connlimit", "internal/feed", "internal/history", "internal/journal", "internal/sidecar",
+	"internal/connlimit", "internal/feed", "internal/history", "internal/journal", "internal/sidecar", "internal/succession",
 	"storagenode/client", "storagenode/disk", "storagenode/replica", "storagenode/statemachine", "storagenode/store", "storagenode/transport", "storagenode/wal",
 }
 
