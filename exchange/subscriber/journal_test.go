@@ -272,10 +272,11 @@ func TestAnEmptyOverlapIsNoEvidence(t *testing.T) {
 	if state, err := c.TrimJournal(bounded(t), &storagepb.JournalTrimRequest{Through: 12}); err != nil || state.Start < 10 {
 		t.Fatal(state, err)
 	}
-	must(t, c.NameShard(bounded(t), "s1", &storagepb.NameRequest{History: string(ownName), Level: uint32(feature.Named)}))
-	v.regrant(ownName, Known{})
+	name := lineage.New(0xa1, 13) // as an upgrade names it
+	must(t, c.NameShard(bounded(t), "s1", &storagepb.NameRequest{History: string(name), Level: uint32(feature.Named)}))
+	v.regrant(name, Known{})
 	v.deliver().await(1, isForeign)
-	v.regrant(ownName, Known{GlobalSeq: 13, LastSeqs: map[string]uint64{"A": 8, "C": 5}})
+	v.regrant(name, Known{GlobalSeq: 13, LastSeqs: map[string]uint64{"A": 8, "C": 5}})
 	v.trade(0)
 	v.mustHoldAll()
 }

@@ -36,6 +36,7 @@ type Follower struct {
 	last    record.Record            // at through; zero before the first
 	next    map[record.Symbol]uint64 // seq to read next; nil before the shards are first read
 	sum     uint64                   // of all streams before next; see weighted
+	located uint64                   // the position at which locate has set next
 	news    news
 
 	lost   bool   // see Lost
@@ -236,7 +237,7 @@ func (f *Follower) locate(ctx context.Context, ends Ends) error {
 	for _, p := range parts {
 		next[p.Symbol] = p.First
 	}
-	f.next = next
+	f.next, f.located = next, f.through
 	for sym, seq := range next {
 		f.sum += weighted(sym, seq-1)
 	}
@@ -252,6 +253,10 @@ func (f *Follower) read(in *Reader, until uint64, yield func(Transactions) error
 		}
 		if err != nil {
 			return err
+		}
+		if r.GlobalSeq <= f.located { // its shard lacked it then
+			f.pass(r)
+			continue
 		}
 		whole, voids, err := c.add(r)
 		if err != nil {
@@ -273,13 +278,17 @@ func (f *Follower) read(in *Reader, until uint64, yield func(Transactions) error
 	}
 }
 
+func (f *Follower) pass(r *record.Record) {
+	f.sum += weighted(r.Instrument, r.Seq+1-max(f.next[r.Instrument], 1))
+	f.next[r.Instrument] = r.Seq + 1
+}
+
 func (f *Follower) advance(whole []*record.Record) {
 	for i, r := range whole {
 		if f.next == nil || i+1 < len(whole) && whole[i+1].Instrument == r.Instrument {
 			continue
 		}
-		f.sum += weighted(r.Instrument, r.Seq+1-max(f.next[r.Instrument], 1))
-		f.next[r.Instrument] = r.Seq + 1
+		f.pass(r)
 	}
 	f.last = *whole[len(whole)-1]
 	f.through = f.last.GlobalSeq

@@ -68,7 +68,7 @@ func (c *Config) Establish(ctx context.Context, e Establishment) error {
 	if x.state.IsOpen() && !e.Seal {
 		return c.CheckEpoch(x.state.Epoch)
 	}
-	return inTurn(ctx, x.vet, x.check, x.fenceJournal, x.admit, x.salvage, x.fenceStreams, x.fill, x.settle, x.mark, x.stampAll, x.begin)
+	return inTurn(ctx, x.vet, x.check, x.fenceJournal, x.admit, x.rejoin, x.salvage, x.fenceStreams, x.fill, x.settle, x.mark, x.stampAll, x.begin)
 }
 
 func inTurn(ctx context.Context, steps ...func(context.Context) error) error {
@@ -216,6 +216,21 @@ func (x *establishing) admit(ctx context.Context) error {
 		}
 		return d.stamp(ctx, x.name, false)
 	})
+}
+
+// rejoin names the shards whose volumes are from before the history's last branch, the journal's last. Under the old
+// name, the first record after the fork would make them foreign.
+func (x *establishing) rejoin(ctx context.Context) error {
+	for i, d := range slices.Backward(x.shards) {
+		if d.name == x.name || !x.name.Continues(d.name) || i == 0 && x.state.End > x.name.Shared(d.name) {
+			continue
+		}
+		d.epoch = max(d.position.Epoch, 1)
+		if err := d.join(ctx, x.name); err != nil {
+			return ofShard(d.shard, err)
+		}
+	}
+	return nil
 }
 
 // salvage gives the shards what only the sealed journal has. If the outbox lacks the rest, it fails before any stream is

@@ -152,6 +152,8 @@ func (d *delivery) continues(ctx context.Context, w witnesses) (bool, error) {
 		held, err := d.Storage.RecordAt(ctx, shared.Instrument, shared.Seq)
 		if err == nil && held != shared {
 			err = d.differs(&held, &shared)
+		} else if err == nil {
+			err = d.checkUnchanged(ctx)
 		}
 		if !errors.Is(err, rpcerr.ErrTrimmed) {
 			return true, err
@@ -162,7 +164,23 @@ func (d *delivery) continues(ctx context.Context, w witnesses) (bool, error) {
 			unfit++
 		}
 	}
+	if w.name != "" && w.name.NamedAfter() == 0 { // this history never had records without a name
+		return false, nil
+	}
 	return fitting > 0 && unfit == 0 && shared.Seq == 0 && d.newest.GlobalSeq <= forgotten, nil
+}
+
+// checkUnchanged fails if the shard holds other records than when this connection began. What another connection has
+// read may then be from another volume.
+func (d *delivery) checkUnchanged(ctx context.Context) error {
+	now, err := d.connect(ctx, d.shard)
+	if err != nil {
+		return err
+	}
+	if now.close(); now.newest != d.newest {
+		return fmt.Errorf("shard %s has changed while it was checked", d.shard)
+	}
+	return nil
 }
 
 // stamp gives the shard a name.

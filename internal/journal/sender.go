@@ -139,6 +139,9 @@ func (s *Sender) follow(ctx context.Context, d *delivery, state *State) (err err
 		}
 	}
 	if errors.Is(err, ErrMissing) {
+		if err := d.flush(); err != nil { // the stream may have moved here since the shard said what it holds
+			return err
+		}
 		s.gap = err.Error()
 	}
 	return err

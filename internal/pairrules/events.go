@@ -85,7 +85,7 @@ type (
 	}
 	// AcceptLoss says that a person gives up the Missing records. It has no effect if there are none.
 	AcceptLoss struct{}
-	// Forget says that the owed position belongs to another history.
+	// Forget says that the partner's positions belong to another history.
 	Forget struct{}
 )
 

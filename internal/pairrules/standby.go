@@ -101,7 +101,10 @@ func (AcceptLoss) apply(m *Machine, _ time.Time) []Action {
 	return []Action{Wake{}}
 }
 
-func (Forget) apply(m *Machine, _ time.Time) []Action { return m.setOwed(0) }
+func (Forget) apply(m *Machine, _ time.Time) []Action {
+	m.partner.published, m.partner.durable = 0, 0
+	return m.setOwed(0)
+}
 
 func (Fenced) apply(m *Machine, now time.Time) []Action {
 	if now.Sub(m.fencedAt) > fencedFor {

@@ -22,12 +22,15 @@ import (
 // a successor reuses the numbers of records that never became durable.
 func (s *start) compare(ctx context.Context) (err error) {
 	if s.oldest == s.published {
-		return nil
+		return s.checkJournalNamed()
 	}
 	defer s.doing(Comparing)()
 	own, state := &witness{Records: s.outbox}, s.found.journal
 	if state.Seq > 0 {
 		_, err = s.compareJournal(ctx, own, state)
+	}
+	if err == nil && !own.compared {
+		err = s.checkJournalNamed()
 	}
 	_, acknowledged := own.Acknowledged()
 	unproven := s.stored.end > 0 && (s.label.History == "") != (s.stored.history == "")
@@ -42,6 +45,19 @@ func (s *start) compare(ctx context.Context) (err error) {
 		err = foreignOutbox(&lineage.ForeignError{Part: "the outbox " + s.dir, Own: s.stored.history, Found: s.label.History})
 	}
 	return cmp.Or(own.Err(), unreachable(err))
+}
+
+// checkJournalNamed refuses an open journal without a name in a history that has one. It runs unless that journal has
+// shown a record of the outbox. What the other shards hold says nothing about it.
+func (s *start) checkJournalNamed() error {
+	state, own := s.found.journal, s.plan.history
+	if s.takeover {
+		own = s.baseHistory
+	}
+	if own == "" || s.label.Provisional || !state.IsOpen() || state.Identity.Name() != "" {
+		return nil
+	}
+	return refuse("%w: put back the right volume of its shard or of the outbox, or restore that shard", &lineage.ForeignError{Part: "the journal", Own: own})
 }
 
 // witness notes whether the outbox had a record to compare. An empty overlap proves nothing.

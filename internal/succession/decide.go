@@ -88,7 +88,7 @@ func (f *facts) decide() (plan, error) {
 	// Without a journal, nothing after a gap was durable. With one, all of it was final.
 	p.cuts = f.acceptLoss || f.takeover && p.level < feature.Journal
 	// Only the last writer's whole outbox proves that no final record is left behind.
-	p.branches = s.final > left || left > 0 && (f.crashed || f.published == 0 || f.label.History == "")
+	p.branches = s.final > left || (left > 0 || s.history != "") && (f.crashed || f.published == 0 || f.label.History == "")
 	return p, nil
 }
 

@@ -38,7 +38,7 @@ func (s *start) fence(ctx context.Context) (err error) {
 		if s.found == nil {
 			done := s.doing(Asking)
 			s.found, err = s.survey(ctx, s.patience(), s.doubts)
-			if done(); errors.Is(err, context.DeadlineExceeded) {
+			if done(); isAny(err, context.DeadlineExceeded, lineage.ErrForeign) { // a foreign shard counts as a dead one
 				return awayError{unreachable(err)}
 			} else if err != nil {
 				return unreachable(err)

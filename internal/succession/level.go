@@ -120,8 +120,14 @@ func (w *Writer) rise(ctx context.Context, state *journal.State) error {
 		if err := w.checkFollowed(ctx, feature.Named); err != nil {
 			return err
 		}
+		if own.Known.GlobalSeq < state.Start && w.CheckpointEvery > 0 && w.Engine == nil {
+			return nil // the senders need the next checkpoint to prove a quiet shard
+		}
 		name = lineage.New(w.Host.Random(), w.outbox.Published())
-		return w.nameJournal(ctx, &storagepb.NameRequest{History: string(name), Level: uint32(feature.Named)})
+		if err := w.nameJournal(ctx, &storagepb.NameRequest{History: string(name), Level: uint32(feature.Named)}); err != nil {
+			return err
+		}
+		return w.amend(func(p *Permit) { p.Level, p.History = feature.Named, name }) // at once: the shard may lose the name
 	case name == "" || name != own.History || state.Identity.AllNamed:
 		return nil
 	}

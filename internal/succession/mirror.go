@@ -138,17 +138,56 @@ func (m *Mirror) Read(ctx context.Context) error {
 		m.view.Exclusive(func() { err = m.apply(t.Records) })
 		return Diverged(err)
 	})
+	unnamed, lost := m.state.history == "", m.follower.Lost()
 	m.state.history = cmp.Or(m.follower.History(), m.state.history)
 	if r, is := errors.AsType[*history.Retraction](err); is {
 		return errors.Join(refuse("%w: start the standby again", err), m.Checkpoints.RemoveAfter(r.LastValid))
 	}
-	if m.note(func(l *Lag) { l.Lost, l.History = m.follower.Lost(), m.state.history }); m.follower.Lost() {
+	switch name := m.state.history; {
+	case lost && unnamed && name != "" && m.state.GlobalSeq() > name.NamedAfter():
+		return refuse("%w: start the standby again", &lineage.ForeignError{Part: "the standby's state", Own: name})
+	case lost && m.salvageable(ctx):
+		lost, stored, err = false, m.state.GlobalSeq(), nil
+	}
+	if m.note(func(l *Lag) { l.Lost, l.History = lost, m.state.history }); lost {
 		return errors.Join(ErrLost, err)
 	}
 	if err == nil || stored > 0 {
 		m.heard(stored)
 	}
 	return err
+}
+
+// salvageable reports whether the journal is sealed, and the shards have all of the state's records after its end. A
+// takeover gives them the earlier ones.
+func (m *Mirror) salvageable(ctx context.Context) bool {
+	ctx, cancel := m.Host.WithTimeout(ctx, callWait)
+	defer cancel()
+	state, err := m.Shards.Journal(ctx)
+	if err != nil || !state.IsSealed() || state.Identity.Name() != m.state.history {
+		return false
+	}
+	ends, err := m.ReadEnds(ctx)
+	if err != nil || max(state.End, ends.GlobalSeq()) < m.state.GlobalSeq() {
+		return false
+	}
+	later, err := m.source().From(ctx, ends, state.End+1, func() {})
+	reached := state.End
+	for _, p := range later {
+		reached += p.Seq + 1 - p.First
+	}
+	return err == nil && reached >= ends.GlobalSeq()
+}
+
+// isAlone reports whether every shard refuses the Mirror's history. It has then begun on a foreign journal's volume.
+func (m *Mirror) isAlone(ctx context.Context) bool {
+	all := m.positions(ctx, glanceWait)
+	for _, at := range all {
+		if !errors.Is(at.err, lineage.ErrForeign) {
+			return false
+		}
+	}
+	return len(all) > 1 || m.state.GlobalSeq() == 0 // a single shard may as well be the foreign side
 }
 
 // apply also notes the new streams that the shard map lacks, and forgets those that have a shard or are delisted by now.
@@ -184,6 +223,9 @@ func (m *Mirror) Run(ctx context.Context) (err error) {
 			}
 			m.follower.Await(longPollWait, m.hurry)
 			err = m.Read(ctx)
+		}
+		if errors.Is(err, lineage.ErrForeign) && !permanent(err) && m.isAlone(ctx) {
+			err = refuse("%w: no shard has the standby's history: start it again", err)
 		}
 		switch {
 		case permanent(err):
@@ -272,5 +314,7 @@ func (m *Mirror) Probe(ctx context.Context) (JournalEnd, error) {
 		return JournalEnd{}, err
 	}
 	state, err := m.Writable(ctx)
-	return journalEndOf(state), err
+	end := journalEndOf(state)
+	end.Stored = state.GetEnd() // also of a sealed one, which a takeover salvages
+	return end, err
 }

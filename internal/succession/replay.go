@@ -95,7 +95,26 @@ func (s *start) replay(ctx context.Context) (err error) {
 		return refuse("the records end with global sequence number %d, the outbox with %d", b.GlobalSeq(), published)
 	}
 	s.Rebuilt, s.Records, s.ReplayTook = b, b.Records()-before, s.Host.Since(began)
+	s.noteDelivered(b)
 	return s.checkMapped(b)
+}
+
+// noteDelivered notes where the streams end in the delivered records. The outbox need not reach back to the checkpoint,
+// and a repair must notice if a shard loses records in between.
+func (s *start) noteDelivered(b *rebuild.Rebuilder) {
+	last := b.LastSeqs()
+	delivered, _ := s.outbox.Acknowledged()
+	if delivered <= s.base {
+		return
+	}
+	for g := b.GlobalSeq(); g > delivered; g-- {
+		r, has := s.outbox.At(g)
+		if !has {
+			return
+		}
+		last[r.Instrument] = r.Seq - 1
+	}
+	s.checkpointed.Store(new(journal.NewKnown(delivered, last)))
 }
 
 // ErrGaps returns the error for shards that lack some of a foreign engine's records.

@@ -293,7 +293,7 @@ func (s *start) establish(ctx context.Context) error {
 		return s.progress.Load()
 	}
 	err := sleep.UnlessStuckOn(ctx, s.Host, s.StorageWait, advanced, func(ctx context.Context) error {
-		return j.Retry(ctx, func(err error) { last = err }, func(ctx context.Context) error {
+		return s.persist(ctx, j, func(err error) { last = err }, func(ctx context.Context) error {
 			err := j.Establish(ctx, e)
 			if verdict != nil {
 				return nil
@@ -310,6 +310,27 @@ func (s *start) establish(ctx context.Context) error {
 		return unreachable(err)
 	}
 	return s.relabel(Label{History: s.plan.history, Level: s.plan.level})
+}
+
+// attemptsMin is how many slow attempts may fail before persist gives up.
+const attemptsMin = 4
+
+// persist is journal.Config.Retry, but gives up after StorageWait of failures. Shards answer in every attempt, so
+// progress alone would keep the start from ever ending.
+func (s *start) persist(ctx context.Context, j *journal.Config, failed func(error), attempt func(context.Context) error) error {
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	left, since := s.StorageWait, s.Host.Now()
+	err := j.Retry(ctx, func(err error) {
+		failed(err)
+		if left, since = left-min(s.Host.Since(since), s.StorageWait/attemptsMin), s.Host.Now(); left <= 0 {
+			giveUp()
+		}
+	}, attempt)
+	if left <= 0 {
+		return sleep.ErrStuck
+	}
+	return err
 }
 
 // settle runs when the shards have all that is left. It replays that, and branches if final records may be abandoned.

@@ -144,8 +144,8 @@ func (s *survey) facts() *stored {
 		if end.DeliveryEpoch > 0 {
 			f.level = max(f.level, feature.Journal)
 		}
+		inherited = max(inherited, end.History) // a branch sorts after its parent
 		if end.Seq > 0 {
-			inherited = max(inherited, end.History) // a branch sorts after its parent
 			f.unwritten = f.unwritten && journal.Restored(end.Epoch)
 		}
 		f.final = max(f.final, end.CompleteThrough)

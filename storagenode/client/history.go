@@ -37,7 +37,7 @@ func (p *pin) observe(id *storagepb.Identity) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.name == "" || id.Name().Continues(p.name) {
-		p.name, p.allNamed = id.Name(), id.GetAllNamed()
+		p.name, p.allNamed = id.Name(), p.allNamed || id.GetAllNamed() // a restored shard has forgotten it
 	}
 }
 

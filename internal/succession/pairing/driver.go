@@ -130,6 +130,7 @@ type Driver struct {
 	owed           Owed         // for keepOwed
 	spokenFor      lineage.Name // the history of the positions in this exchange's heartbeats
 	partnerFollows lineage.Name // by its last answer
+	partnerReached Owed         // by its last heartbeat with a position
 	renewAt        time.Time
 	handsOver      bool
 

@@ -2,10 +2,13 @@ package pairing
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/exchange/rebuild"
 	"github.com/countinghouse/countinghouse/internal/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/internal/pairrules"
 )
 
@@ -18,8 +21,11 @@ type Owed struct {
 // checkHistory fails if a position that the partner has reached means nothing in the history own. A position on a later
 // branch counts: the follower has yet to see that branch.
 func checkHistory(part string, own, found lineage.Name, position uint64) error {
-	if found.Continues(own) {
+	switch {
+	case found.Continues(own):
 		return nil
+	case found == "" && own != "" && position > own.NamedAfter():
+		return &lineage.ForeignError{Part: part, Own: own}
 	}
 	return own.Check(part, found, position)
 }
@@ -69,23 +75,40 @@ func (d *Driver) takeAnswer(as pb.PairRole, sent time.Time, answer *pb.Heartbeat
 	d.stepOwing(pairrules.Answered{Answer: a, As: pairrules.Role(as), Sent: sent}, in)
 }
 
-// forgetForeign forgets what is owed in another history than the one in storage.
+// forgetForeign forgets the partner's positions if they count in another history than the one in storage.
 func (d *Driver) forgetForeign(stored lineage.Name) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := checkHistory("the backlog", stored, d.owed.History, d.owed.Through); err != nil && d.owed.Through > 0 {
-		d.Log.Warn("a noted backlog does not hold up a takeover", "because", err)
-		d.stepLocked(pairrules.Forget{})
+	for _, heard := range []Owed{d.owed, d.partnerReached} {
+		if err := checkHistory("the other exchange's position", stored, heard.History, heard.Through); err != nil && heard.Through > 0 {
+			d.Log.Warn("a noted position does not hold up a takeover", "because", err)
+			d.partnerReached = Owed{}
+			d.stepLocked(pairrules.Forget{})
+			return
+		}
 	}
 }
 
-// giveWay lets the partner go first, because this exchange's files and storage are of two histories. It reports whether
-// the partner trades. Only then may this exchange stand by, which sets its files aside: storage may be the wrong side.
+// blamesFiles reports whether an error says that this exchange's files contradict storage. If they only show that
+// storage has lost records, a partner that knows less must not be invited to go on without them.
+func blamesFiles(err error) bool {
+	return errors.Is(err, journal.ErrDiverged) && !errors.Is(err, journal.ErrMissing) && !errors.Is(err, rebuild.ErrGap)
+}
+
+// giveWay lets a live partner go first, because this exchange's files contradict storage. A process that exits and is
+// restarted at once would claim its turn again and again. giveWay reports whether the partner trades. Only then may this
+// exchange stand by, which sets its files aside: storage may be the wrong side.
 func (d *Driver) giveWay(ctx context.Context, cause error) (trades bool) {
 	d.Log.Error("this exchange does not start; it stands by if the other one trades", "because", cause)
 	d.Become(pb.PairRole_PAIR_ROLE_STARTING, nil)
 	d.step(pairrules.Start{Random: d.tieBreaker()})
-	for began := d.Host.Now(); !trades && d.Host.Since(began) < d.rules.Patience() && d.Host.Sleep(ctx, d.rules.Interval()); {
+	for began, heard := d.Host.Now(), d.Host.Now(); !trades && d.Host.Sleep(ctx, d.rules.Interval()); {
+		if d.Host.Since(began) > d.rules.Patience() || d.Host.Since(heard) > 2*d.TakeoverAfter {
+			return false
+		}
+		if _, err := d.Ask(ctx, pb.PairRole_PAIR_ROLE_UNSPECIFIED); err == nil {
+			heard = d.Host.Now()
+		}
 		asking, cancel := d.Host.WithTimeout(ctx, d.TakeoverAfter/3)
 		trades = d.Partner.Takes(asking)
 		cancel()

@@ -35,7 +35,7 @@ func TestAPartnerOfAnotherHistoryDoesNotCount(t *testing.T) {
 	for _, c := range []struct {
 		writes, follows lineage.Name
 		counts          bool
-	}{{own, own, true}, {own, "", true}, {branch, own, true}, {own, branch, false}, {lineage.New(3, 0), own, false}} {
+	}{{own, own, true}, {own, "", true}, {branch, own, true}, {own, branch, false}, {"", own, false}, {"", lineage.New(1, 10), true}, {lineage.New(3, 0), own, false}} {
 		active := New(Config{TakeoverAfter: time.Hour, Lease: new(router.Lease)})
 		standby := New(Config{TakeoverAfter: time.Hour, Lease: new(router.Lease)})
 		standby.known.meet(active.process, time.Now())

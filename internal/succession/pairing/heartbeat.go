@@ -52,6 +52,8 @@ func (d *Driver) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.Hea
 	if err := checkHistory("the active exchange", d.history(), name, r.PublishedThrough); err != nil {
 		// Its positions mean nothing here. It keeps its role while it lives, because this side may be the wrong one.
 		received.Heartbeat, obstacle = pairrules.Heartbeat{Role: pairrules.Role(r.Role)}, err.Error()
+	} else if r.PublishedThrough > 0 {
+		d.partnerReached = Owed{r.PublishedThrough, name}
 	}
 	reply, _ := d.stepOwing(received, name).(pairrules.Reply)
 	a := reply.Answer

@@ -127,10 +127,6 @@ func (d *Driver) alternate(ctx context.Context) error {
 			d.awaitStranger(ctx, err)
 			first = opening && d.awaitTurn(ctx)
 		case errors.Is(err, errHandover):
-		case errors.Is(err, lineage.ErrForeign) && errors.Is(err, journal.ErrDiverged):
-			if !d.giveWay(ctx, err) {
-				return err
-			}
 		case opening && x == nil && errors.Is(err, succession.ErrShards):
 			// The partner takes over if it reaches the shards. Otherwise nobody has taken over, and this exchange's
 			// outbox is still valid.
@@ -143,6 +139,7 @@ func (d *Driver) alternate(ctx context.Context) error {
 				d.step(pairrules.Fenced{})
 			}
 			d.Log.Warn("this exchange stands by", "because", err)
+		case (opening && x == nil || errors.Is(err, lineage.ErrForeign)) && blamesFiles(err) && d.giveWay(ctx, err):
 		case err != nil:
 			return err
 		}
