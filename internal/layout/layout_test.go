@@ -83,7 +83,7 @@ var allowed = map[string][]string{
 	"internal/journal":               {"internal/task", "storagenode/rpcerr", "internal/journal/frame", "record", "storagenode/client", "storagenode/storagepb"},
 	"internal/move/pull":             {"record", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/move":                  {"record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
-	"internal/sim":                   {"internal/journal", "internal/journal/frame", "internal/pairrules", "record", "storagenode/client", "storagenode/storagepb"},
+	"internal/sim":                   {"exchange/checkpoint", "exchange/core", "exchange/exchangepb", "exchange/gateway", "exchange/loss", "exchange/order", "exchange/rebuild", "exchange/statefile", "internal/history", "internal/journal", "internal/journal/direct", "internal/journal/frame", "internal/move/pull", "internal/pairrules", "internal/presence", "internal/succession", "internal/succession/pairing", "record", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb"},
 	"internal/sim/simulate":          {"internal/sim"},
 	"exchange/internal/countdown":    {"record"},
 	"internal/history/whole":         {"record"},
@@ -141,7 +141,7 @@ var allowed = map[string][]string{
 	},
 	"exchange/held":               {"internal/history", "internal/succession", "internal/placement", "record", "exchange/outbox", "exchange/rebuild", "exchange/streams", "exchange/subscriber", "storagenode/client"},
 	"exchange":                    {"internal/succession", "internal/journal/direct", "internal/placement", "internal/journal", "internal/atomicfile", "internal/hugepages", "internal/presence", "internal/wallclock", "record", "exchange/", "storagenode/client", "storagenode/rpcerr", "storagenode/storagepb", "version"},
-	"internal/succession/pairing": {"exchange/exchangepb", "exchange/listing", "exchange/loss", "internal/journal", "internal/pairrules", "internal/presence", "internal/succession", "storagenode/rpcerr"},
+	"internal/succession/pairing": {"exchange/exchangepb", "exchange/listing", "exchange/loss", "exchange/rebuild", "internal/journal", "internal/pairrules", "internal/presence", "internal/succession", "storagenode/rpcerr"},
 
 	"exchange/pair":   {"exchange", "exchange/checkpoint", "exchange/exchangepb", "exchange/loss", "exchange/router", "exchange/server", "identity", "internal/atomicfile", "internal/succession/pairing", "storagenode/hosts"},
 	"exchange/launch": {"exchange/subscriber", "identity", "internal/program"},

@@ -1,284 +1,263 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
+	"github.com/countinghouse/countinghouse/exchange/checkpoint"
+	"github.com/countinghouse/countinghouse/exchange/core"
+	"github.com/countinghouse/countinghouse/exchange/loss"
+	"github.com/countinghouse/countinghouse/exchange/rebuild"
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/journal"
-	"github.com/countinghouse/countinghouse/internal/journal/frame"
-	"github.com/countinghouse/countinghouse/internal/pairrules"
+	"github.com/countinghouse/countinghouse/internal/journal/direct"
+	"github.com/countinghouse/countinghouse/internal/presence"
+	"github.com/countinghouse/countinghouse/internal/succession"
+	"github.com/countinghouse/countinghouse/internal/succession/pairing"
 )
 
+// The pair's time is the default. The others are shorter, so that they run out within a fault.
 const (
 	takeoverAfter = 600 * time.Millisecond
-	orderEvery    = 25 * time.Millisecond
+	storageWait   = 2500 * time.Millisecond
+	offlineAfter  = time.Second
+	closeWait     = time.Second
+	checkEvery    = 500 * time.Millisecond
 )
 
-// disk is what survives the kill of an exchange.
-type disk struct {
-	outbox      *outbox // nil in a standby
-	checkpoint  history
-	incarnation uint64
-	owed        uint64
-}
-
-// exchange is one process of the pair. It drives the rules as their package says.
+// exchange is one process of the pair. It wires the real parts together as package exchange does, and implements
+// pairing.Site and pairing.Lease.
 type exchange struct {
-	*host
-	disk
-	index int
-	life  context.Context
-	rules *pairrules.Machine
+	*process
+	disk       *disk
+	copies     []*disk // from earlier times
+	index      int
+	knows      feature.Level
+	acceptLoss bool
+	blind      bool // it starts, and does not know its venue
 
-	kill, killSubscriber context.CancelFunc
-	endTenure            context.CancelCauseFunc // nil unless the exchange is open
-	lease                time.Time
-	standby              *reader
-	woken, holdsOrders   bool
-	known                history // the checkpoint in the subscriber's grant
+	driver    *pairing.Driver // nil until the process runs
+	terminate context.CancelFunc
+	lease     time.Time
+	trading   *active // nil unless it serves
+	following *standby
 }
 
 // launch starts a process after a delay, and again whenever it exits.
-func (h *host) launch(index int, d disk, delay time.Duration) {
-	x := &exchange{host: h, disk: d, index: index, standby: &reader{host: h}, killSubscriber: func() {}}
-	x.life, x.kill = context.WithCancel(h.ctx)
-	h.pair[index] = x
-	h.spawn(x.life, func(ctx context.Context) {
-		if !x.sleep(ctx, delay) {
-			return
-		}
-		if err := x.run(ctx); ctx.Err() == nil {
-			x.noteError(x.name+" exits", err)
-			x.restart(x.disk, x.upTo(time.Second))
-		}
+func (m *machine) launch(index int, d *disk, delay time.Duration) *exchange {
+	ctx, terminate := context.WithCancel(context.Background())
+	x := &exchange{process: m.newProcess(), disk: d, index: index, knows: m.release, terminate: terminate}
+	m.pair[index] = x
+	x.Go(func() {
+		x.sleep(ctx, delay)
+		x.note(x.name, "starts", uint64(x.knows))
+		x.driver = pairing.New(pairing.Config{
+			Cluster: cluster, Address: x.partner().name, TakeoverAfter: takeoverAfter, Knows: x.knows, Host: x.host, Log: x.log, Site: x, Partner: partnerLink{x}, Lease: x,
+		})
+		x.noteError(x.name+" exits", cmp.Or(x.driver.Run(ctx), ctx.Err()))
+		x.restart(x.disk, x.upTo(time.Second))
 	})
+	return x
 }
 
-func (x *exchange) restart(d disk, delay time.Duration) {
+func (x *exchange) restart(d *disk, delay time.Duration) *exchange {
 	x.kill()
-	x.launch(x.index, d, delay)
+	next := x.launch(x.index, d.clone(), delay)
+	next.copies = x.copies
+	return next
 }
 
 func (x *exchange) partner() *exchange { return x.pair[1-x.index] }
 
-func (x *exchange) leased() bool { return x.endTenure != nil && x.Now().Before(x.lease) }
+func (x *exchange) leased() bool { return x.trading != nil && x.trading.cause == nil && x.Left() > 0 }
 
-func (x *exchange) position() pairrules.Position {
-	if x.endTenure == nil {
-		return pairrules.Position{}
-	}
-	return pairrules.Position{Published: x.outbox.Published(), Durable: x.outbox.durable}
-}
+func (x *exchange) Left() time.Duration { return x.lease.Sub(x.Now()) }
 
-// apply steps the rules. It returns the action that is left to the caller, if there is one.
-func (x *exchange) apply(e pairrules.Event) (left pairrules.Action) {
-	if x.life.Err() != nil {
-		return nil
-	}
-	for _, action := range x.rules.Step(e, x.Now()) {
-		switch a := action.(type) {
-		case pairrules.Send:
-			x.spawn(x.life, func(ctx context.Context) { x.ask(ctx, a.Heartbeat) })
-		case pairrules.ExtendLease:
-			x.lease = a.Until
-			x.checkLeases()
-		case pairrules.EndLease:
-			x.lease = time.Time{}
-		case pairrules.Remember:
-			x.owed = a.Owed
-		case pairrules.Wake:
-			x.woken = true
-		default:
-			left = a
-		}
-	}
-	return left
-}
+func (x *exchange) End() { x.lease = time.Time{} }
 
-var roleNames = [...]string{pairrules.Starting: "starting", pairrules.Active: "active", pairrules.Standby: "standby", pairrules.Leaving: "leaving"}
-
-// ask sends a heartbeat. It returns zeros if no answer comes.
-func (x *exchange) ask(ctx context.Context, h pairrules.Heartbeat) pairrules.Answer {
-	var answer pairrules.Answer
-	sent := x.Now()
-	if to := x.partner(); to.rules != nil && ctx.Err() == nil {
-		x.transmit(x.apartUntil, func() {
-			to.spawn(to.life, func(context.Context) {
-				reply, _ := to.apply(pairrules.Received{Heartbeat: h, Applied: to.standby.records.end()}).(pairrules.Reply)
-				x.note(to.name, roleNames[reply.Answer.Role]+", hears "+roleNames[h.Role]+" owing", h.Owed)
-				x.transmit(x.apartUntil, func() { answer = reply.Answer })
-			})
-		})
-	}
-	if !x.await(ctx, takeoverAfter/2, func() bool { return answer.Role != 0 }) {
-		return pairrules.Answer{}
-	}
-	x.apply(pairrules.Answered{Answer: answer, As: h.Role, Sent: sent})
-	return answer
-}
-
-var errHandover = errors.New("handed over")
-
-func (x *exchange) run(ctx context.Context) error {
-	x.rules = pairrules.New(takeoverAfter)
-	x.standby.records = x.checkpoint
-	for active := x.startsActive(ctx); ctx.Err() == nil; active = false {
-		var wait pairrules.Wait
-		if !active {
-			wait = x.standBy(ctx)
-		}
-		switch err := x.lead(ctx, wait); {
-		case errors.Is(err, journal.ErrFenced):
-			x.apply(pairrules.Fenced{})
-		case x.outbox != nil && !errors.Is(err, journal.ErrDiverged) && !errors.Is(err, errHandover):
-			return err
-		default:
-			x.noteError(x.name, err)
-		}
-	}
-	return ctx.Err()
-}
-
-func (x *exchange) startsActive(ctx context.Context) bool {
-	start := pairrules.Start{Random: x.rand.Uint32() | 1, Owed: x.owed}
-	if x.outbox != nil {
-		start.Incarnation = x.incarnation
-	}
-	x.apply(start)
-	for began := x.Now(); x.Now().Sub(began) < x.rules.Patience() && x.sleep(ctx, retryPause); {
-		active, decided := x.rules.StartsActive(x.ask(ctx, x.rules.Heartbeat(pairrules.Starting)))
-		if decided && !active {
-			return false
-		}
-		if decided {
-			break
-		}
-	}
-	if x.apply(pairrules.Become{Role: pairrules.Active}); x.outbox != nil {
-		return true
-	}
-	state, err := x.State(ctx)
-	return err == nil && x.rules.MayStartEmpty(openEnd(state), state.Published)
-}
-
-func openEnd(s *journal.State) uint64 {
-	if !s.IsOpen() {
-		return 0
-	}
-	return s.End
-}
-
-// standBy follows the journal until the rules take over, or ctx ends.
-func (x *exchange) standBy(ctx context.Context) pairrules.Wait {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	x.apply(pairrules.Become{Role: pairrules.Starting})
-	if other := x.partner().checkpoint; other.end() > x.checkpoint.end() {
-		x.checkpoint = other
-	}
-	x.outbox, x.standby = nil, &reader{x.host, x.checkpoint}
-	x.spawn(ctx, x.standby.tail)
-	x.apply(pairrules.Become{Role: pairrules.Standby})
-	for ctx.Err() == nil {
-		x.await(ctx, x.rules.TickIn(x.Now()), func() bool { return x.woken })
-		if x.woken = false; !x.rules.Heard() && x.ask(ctx, x.rules.Heartbeat(pairrules.Standby)).Role == pairrules.Active {
-			x.apply(pairrules.PartnerActive{})
-		}
-		if x.apply(pairrules.Tick{}) == nil {
-			continue
-		}
-		state, err := x.State(ctx)
-		if err != nil {
-			continue
-		}
-		switch a := x.apply(pairrules.Probed{Applied: x.standby.records.end(), End: openEnd(state), Noted: state.Published}).(type) {
-		case pairrules.Hold:
-			x.note(x.name, "holds", a.Through)
-		case pairrules.TakeOver:
-			x.note(x.name, "takes over", a.Published)
-			return a.Wait
-		}
-	}
-	return pairrules.Wait{}
-}
-
-// lead starts as the active exchange, and trades until an error.
-func (x *exchange) lead(ctx context.Context, wait pairrules.Wait) error {
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	x.spawn(ctx, func(ctx context.Context) {
-		for ; ctx.Err() == nil; x.sleep(ctx, x.rules.Interval()) {
-			x.apply(pairrules.Beat{Position: x.position()})
-		}
-	})
-	if err := x.open(ctx, wait); err != nil {
-		return err
-	}
-	x.endTenure = end
-	defer func() { x.endTenure = nil }()
-	x.note(x.name, "opened", x.outbox.Published())
+func (x *exchange) Extend(until time.Time) {
+	x.lease = until
 	x.checkLeases()
-	x.spawn(ctx, func(ctx context.Context) { end(x.subscribe(ctx)) })
-	x.spawn(ctx, x.keepJournal)
-	x.spawn(ctx, x.trade)
-	for ; ctx.Err() == nil; x.sleep(ctx, x.rules.RenewIn(x.rules.Interval(), x.Now())) {
-		if ask, due := x.apply(pairrules.Renew{Position: x.position()}).(pairrules.AskStorage); due {
-			asked := x.Now()
-			if err := x.writes(ctx, ask.Note); err == nil {
-				x.apply(pairrules.Confirmed{Asked: asked})
-			} else if errors.Is(err, journal.ErrFenced) {
-				return err
-			}
-		}
-	}
-	return context.Cause(ctx)
 }
 
-func (x *exchange) open(ctx context.Context, wait pairrules.Wait) error {
-	stored, err := x.fence(ctx)
-	if err != nil {
-		return err
+func (x *exchange) journalConfig(c *caller, wait time.Duration) *journal.Config {
+	return &journal.Config{
+		Storage: storage{direct.Adapter{Storage: c, OpenTimeout: wait, AckTimeout: wait}, c, x.disk}, Host: x.host, Log: x.log,
+		BatchRecords: 100, Linger: 10 * time.Millisecond, Window: x.window, CheckEvery: checkEvery, RetryMin: 10 * time.Millisecond, RetryMax: callTimeout,
 	}
-	until, opened := wait.Until(x.rules.Timing, x.Now(), x.incarnation), pairrules.Opened{Incarnation: x.incarnation}
-	if x.outbox != nil {
-		opened.Inherited, x.known = x.outbox.Published(), x.checkpoint
-	} else if err := x.replay(ctx, stored, x.standby); err != nil {
-		return err
-	}
-	x.outbox.incarnation, x.holdsOrders = x.incarnation, false
-	x.sleep(ctx, until.Sub(x.Now()))
-	x.apply(opened)
-	return ctx.Err()
 }
 
-// handOver leaves, and stands by once the outbox is delivered. If that takes too long, the process exits.
-func (x *exchange) handOver(ctx context.Context) {
-	end, o := x.endTenure, x.outbox
-	if end == nil {
-		return
+func (x *exchange) config(c *caller) *succession.Config {
+	return &succession.Config{
+		Host: x.host, Shards: c, Journal: func(wait time.Duration) *journal.Config { return x.journalConfig(c, wait) },
+		Disk: files{x.disk, x.process}, Checkpoints: x.disk, Saved: new(checkpoint.Newest), Partner: []succession.Fetcher{x.fetchCheckpoint},
+		Name: x.name, Map: x.routes, OutboxDir: "outbox", Log: x.log, Clock: x.recordTime, AcceptLoss: x.acceptLoss, BeginJournal: true,
+		StorageWait: storageWait, OfflineAfter: offlineAfter, CheckpointEvery: x.checkpointEvery, Retention: x.retention,
+		MayDisplace: x.driver.MayDisplace, OnFence: x.driver.OnFence,
+		PartnerLevel: func(ctx context.Context) (feature.Level, error) {
+			level, err := x.driver.PartnerLevel(ctx)
+			return min(level, x.knows), err // an earlier release raises the level no higher than its own
+		},
 	}
-	x.apply(pairrules.Leave{Position: x.position()})
-	if x.await(ctx, takeoverAfter, func() bool { return o.durable == o.Published() }) {
-		end(errHandover)
-	}
-	end(errTimeout)
 }
 
-func (x *exchange) trade(ctx context.Context) {
-	for x.sleep(ctx, orderEvery) {
-		if !x.leased() || x.holdsOrders || x.closed {
-			continue
+// asking returns a configuration with a new client.
+func (x *exchange) asking() *succession.Config { return x.config(x.unpinned()) }
+
+func (x *exchange) fetchCheckpoint(ctx context.Context, after uint64) (*core.Snapshot, error) {
+	return askPartner(ctx, x, func(to *exchange) (*core.Snapshot, error) {
+		s, _, err := to.disk.Newest()
+		if s == nil || s.GlobalSeq <= after {
+			return nil, err
 		}
-		records := 1 + x.rand.IntN(4)
-		switch {
-		case x.giantDue && x.oneIn(50):
-			records, x.giantDue = frame.RecordsMax+x.rand.IntN(frame.RecordsMax*2), false
-			x.note(x.name, "giant transaction", uint64(records))
-		case x.oneIn(20):
-			records += x.rand.IntN(40)
-		}
-		x.checkGivenUp(x.outbox)
-		x.outbox.publish(records)
+		return s, nil
+	})
+}
+
+func (x *exchange) Options() pairing.Options {
+	return pairing.Options{AcceptLoss: x.acceptLoss, CloseWait: closeWait}
+}
+
+func (x *exchange) Unused() bool                          { return x.disk.outbox == nil && x.disk.state == nil }
+func (x *exchange) ReadOwed() (pairing.Owed, error)       { return x.disk.owed, nil }
+func (x *exchange) WriteOwed(o pairing.Owed) error        { x.disk.owed = o; return nil }
+func (x *exchange) ReachShards(ctx context.Context) error { return x.asking().Reach(ctx) }
+
+func (x *exchange) LastIncarnation() (uint64, error) {
+	if x.disk.outbox == nil {
+		return 0, nil
 	}
+	return max(x.disk.loadState().Incarnation, x.disk.outbox.granted, 1), nil
+}
+
+func (x *exchange) ReadJournalEnd(ctx context.Context) (succession.JournalEnd, error) {
+	return x.asking().JournalEnd(ctx)
+}
+
+func (x *exchange) Succeeded(ctx context.Context) (bool, error) {
+	own, err := x.LastIncarnation()
+	if own == 0 {
+		return true, err
+	}
+	return x.asking().Succeeded(ctx, own)
+}
+
+func (x *exchange) AwaitVacancy(ctx context.Context, incarnation uint64, silence time.Duration) (err error) {
+	for err = presence.ErrOccupied; errors.Is(err, presence.ErrOccupied); {
+		err = presence.Watch(ctx, x.host, x.unpinned(), incarnation, silence)
+	}
+	return err
+}
+
+func (x *exchange) Retire(ctx context.Context) (lost loss.Loss, err error) {
+	if o := x.disk.outbox; o != nil {
+		switch v, err := x.asking().Judge(ctx, x.disk.loadState()); {
+		case err != nil:
+			return lost, err
+		case v.Foreign != nil:
+			x.note(x.name, "sets a foreign outbox aside", o.Published())
+		case v.Lost > 0:
+			lost.Records = o.Published() + 1 - v.Lost
+		default:
+			x.checkDeleted(o)
+		}
+	}
+	x.disk.outbox, x.disk.state = nil, nil
+	return lost, nil
+}
+
+// role has what an active exchange and a standby share.
+type role struct {
+	x      *exchange
+	client *caller
+	alive  context.Context
+	cancel context.CancelFunc
+	tasks  []<-chan struct{}
+	failed chan struct{}
+	cause  error
+}
+
+func (x *exchange) newRole(c *caller) role {
+	alive, cancel := context.WithCancel(context.Background())
+	return role{x: x, client: c, alive: alive, cancel: cancel, failed: make(chan struct{})}
+}
+
+func (r *role) Failed() <-chan struct{} { return r.failed }
+func (r *role) Err() error              { return r.cause }
+
+func (r *role) Writable(ctx context.Context) error {
+	_, err := r.x.config(r.client).Writable(ctx)
+	return err
+}
+
+func (r *role) stopped(err error) {
+	if err != nil && r.cause == nil {
+		r.x.noteError(r.x.name+" stops", err)
+		r.cause = succession.Diverged(err)
+		close(r.failed)
+	}
+}
+
+func (r *role) spawn(body func(context.Context) error) {
+	r.tasks = append(r.tasks, r.x.host.Go(func() { r.stopped(body(r.alive)) }))
+}
+
+func (r *role) end() {
+	r.cancel()
+	for _, ended := range r.tasks {
+		r.x.host.Join(ended)
+	}
+}
+
+// standby is pairing.Standby.
+type standby struct {
+	role
+	*succession.Mirror
+	shown *rebuild.Rebuilder
+}
+
+func (x *exchange) Follow(ctx context.Context) (pairing.Standby, error) {
+	s := &standby{role: x.newRole(x.unpinned())}
+	s.Mirror = succession.NewMirror(x.config(s.client), s)
+	if err := s.Begin(ctx); err != nil {
+		return nil, err
+	}
+	s.spawn(s.Run)
+	return s, nil
+}
+
+func (s *standby) Show(b *rebuild.Rebuilder) { s.shown = b }
+func (s *standby) Exclusive(change func())   { change() }
+func (s *standby) History() lineage.Name     { return s.Lag().History }
+func (s *standby) Published() uint64         { return s.Lag().Applied }
+
+func (s *standby) Need(globalSeq uint64) {
+	s.x.note(s.x.name, "holds", globalSeq)
+	s.Mirror.Need(globalSeq)
+}
+
+func (s *standby) Serve() error {
+	s.x.following = s
+	s.x.note(s.x.name, "stands by", s.Published())
+	return nil
+}
+
+func (s *standby) Close() error {
+	s.x.following = nil
+	s.end()
+	return nil
+}
+
+func (s *standby) TakeOver(ctx context.Context, yield pairing.Yield) (pairing.Active, error) {
+	if err := cmp.Or(s.Close(), s.Err()); err != nil {
+		return nil, err
+	}
+	return s.x.start(ctx, s.client, yield, s.Mirror)
+}
+
+func (x *exchange) Open(ctx context.Context, yield pairing.Yield) (pairing.Active, error) {
+	return x.start(ctx, x.unpinned(), yield, nil)
 }

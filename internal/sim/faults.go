@@ -3,20 +3,19 @@ package sim
 import (
 	"context"
 	"slices"
+	"sort"
+	"sync"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/pairrules"
+	"github.com/countinghouse/countinghouse/internal/feature"
+	"github.com/countinghouse/countinghouse/internal/history/lineage"
+	"github.com/countinghouse/countinghouse/internal/journal"
+	"github.com/countinghouse/countinghouse/internal/succession/pairing"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-const (
-	faultsFor = 6 * time.Second
-	outageMax = 3 * time.Second
-	// settleMax is the time to converge. An exchange that was fenced three times waits five seconds before it takes over.
-	settleMax = 8 * time.Second
-	// stallMax is how long the journal may stand still while only instruments' shards fail.
-	stallMax = 4 * orderEvery
-)
+const outageMax = 3 * time.Second
 
 // target is what a fault may hit, and for how long.
 type target struct {
@@ -28,200 +27,198 @@ type target struct {
 
 func (t target) extend(until *time.Duration) { *until = max(*until, t.now+t.lasts) }
 
+func (t target) cut(p *path) { t.extend(&p[0]); t.extend(&p[1]) }
+
 type fault struct {
 	name   string
 	inject func(target)
+	fits   func(target) bool // nil if it always does
 }
 
 var (
 	shardFaults = []fault{
-		{"shard down", func(t target) { t.extend(&t.s.downUntil); t.s.restart() }},
-		{"shard full", func(t target) { t.extend(&t.s.fullUntil) }},
-		{"new leader", func(t target) { t.s.leader.member = t.rand.IntN(memberCount) }},
-		{"cut from shard", func(t target) { t.extend(&t.x.cutUntil[t.s.index]) }},
+		{name: "shard down", inject: func(t target) { t.extend(&t.s.downUntil); t.s.restart() }},
+		{name: "shard full", inject: func(t target) { t.extend(&t.s.fullUntil) }},
+		{name: "slow shard", inject: func(t target) { t.extend(&t.s.busyUntil) }},
+		{name: "new leader", inject: func(t target) { t.s.elect() }},
+		{name: "cut from shard", inject: func(t target) { t.cut(&t.x.links[t.s.index]) }},
+		{name: "one-way link to shard", inject: func(t target) { t.extend(&t.x.links[t.s.index][t.rand.IntN(2)]) }},
+		{"foreign shard", target.swapVolume, func(t target) bool {
+			return t.s.own == nil && t.isNamed() && (t.s != t.owners[accounts] || t.hasMajority())
+		}},
 	}
 	damages = []fault{
-		{"restore", func(t target) { t.s.restore(t.backup().through(t.shards[0].exported.position)) }},
-		{"lost quorum", func(t target) { t.s.loseEntries(t.s.timeline + 1) }},
+		{"restore", func(t target) { t.s.restore(t.lake.backup()[:t.exportedDepth()], t.lake.history) }, func(t target) bool { return t.s.own == nil && !t.isMoving() }},
+		lostQuorum,
+		{"stale shard", func(t target) { t.s.goBack(t.s.copies, 0) }, func(t target) bool { return t.s.own == nil && t.s != t.owners[accounts] && !t.isMoving() }},
 	}
+	lostQuorum  = fault{"lost quorum", func(t target) { t.s.goBack(t.s.earlier, 1) }, func(t target) bool { return t.s.own == nil }}
 	otherFaults = []fault{
-		{"kill", func(t target) { t.x.restart(t.x.disk, t.lasts) }},
-		{"kill with disk", func(t target) {
-			if state := t.journal(); t.x.owed > max(state.Published, state.End) { // only this disk knew of a backlog
-				t.unnoted = t.transactions
-			}
-			t.x.restart(disk{}, t.lasts)
-		}},
-		{"kill subscriber", func(t target) { t.x.killSubscriber() }},
-		{"hand over", func(t target) { t.x.spawn(t.x.life, t.x.handOver) }},
-		{"freeze", func(t target) { t.extend(&t.x.frozenUntil) }},
-		{"freeze exporter", func(t target) { t.extend(&t.lake.frozenUntil) }},
-		{"cut pair", func(t target) { t.extend(&t.apartUntil) }},
-		{"isolate", func(t target) { t.extend(&t.apartUntil); t.extend(&t.x.cutUntil[0]) }},
-		{"lossy network", func(t target) { t.extend(&t.lossyUntil) }},
+		{name: "kill", inject: func(t target) { t.x.restart(t.x.disk, t.lasts) }},
+		{name: "stop", inject: func(t target) { t.x.terminate() }},
+		{name: "kill with disk", inject: func(t target) { t.replaceDisk(new(disk)) }},
+		{"power failure", target.powerFailure, func(t target) bool { return t.x.disk.outbox != nil && !t.x.disk.outbox.foreign }},
+		{"stale outbox", func(t target) { t.replaceDisk(pick(t.world, t.x.copies)) }, target.hasCopies},
+		{"stale checkpoints", func(t target) { t.replaceCheckpoints(pick(t.world, t.x.copies)) }, target.hasCopies},
+		{"foreign outbox", func(t target) { t.replaceDisk(t.otherVenue().disk) }, target.hasMajority},
+		{"foreign checkpoints", func(t target) { t.replaceCheckpoints(t.otherVenue().disk) }, target.hasMajority},
+		{"kill subscriber", func(t target) { t.x.trading.restartSubscriber() }, target.trades},
+		{"hand over", func(t target) { t.x.Go(func() { _, _ = t.x.driver.Handover(context.Background()) }) }, target.trades}, // it may refuse
+		{name: "freeze", inject: func(t target) { t.extend(&t.x.frozenUntil) }},
+		{name: "slow exchange", inject: func(t target) { t.extend(&t.x.slowUntil) }},
+		{name: "freeze exporter", inject: func(t target) { t.extend(&t.lake.frozenUntil) }},
+		{name: "cut pair", inject: func(t target) { t.cut(&t.apart) }},
+		{name: "one-way pair", inject: func(t target) { t.extend(&t.apart[t.rand.IntN(2)]) }},
+		{name: "isolate", inject: func(t target) { t.cut(&t.apart); t.cut(&t.x.links[t.owners[accounts].index]) }},
+		{name: "lossy network", inject: func(t target) { t.extend(&t.lossyUntil) }},
 	}
 )
 
-// backup returns the lake's transactions before the first voided one.
-func (w *world) backup() history {
-	rs := w.lake.records
-	if i := slices.IndexFunc(rs, func(r record.Record) bool { return !w.final.has(&r) }); i >= 0 {
-		return rs[:i].whole()
-	}
-	return rs
+func pick[T any](w *world, from []T) T { return from[w.rand.IntN(len(from))] }
+
+func (t target) trades() bool    { return t.x.trading != nil }
+func (t target) hasCopies() bool { return len(t.x.copies) > 0 }
+
+// isNamed reports whether the venue can tell its parts from another's.
+func (t target) isNamed() bool { return t.journal().Identity.GetAllNamed() && t.lake.history != "" }
+
+// hasMajority reports whether journal and outboxes are the venue's own. If two of them were foreign, only a person could
+// say which venue is meant.
+func (t target) hasMajority() bool {
+	return t.isNamed() && t.owners[accounts].own == nil && !slices.ContainsFunc(t.pair[:], func(x *exchange) bool { return x.blind || x.disk.outbox != nil && x.disk.outbox.foreign })
 }
 
-// restore replaces the shard with a new one that has its part of some records.
-func (s *shard) restore(from history) {
-	var fresh store
-	for i := s.index; i < streamCount; i += shardCount {
-		fresh.streams[i].epoch = authorOf(from.last())<<incarnationShift | 1
-		for _, r := range from {
-			if r.Instrument == symbols[i] {
-				fresh.streams[i].records = append(fresh.streams[i].records, r)
-				delete(s.lost, r.GlobalSeq)
-			}
-		}
-	}
-	s.replace(fresh, s.timeline+1)
-}
-
-// loseEntries restarts the shard without some of its last entries.
-func (s *shard) loseEntries(timeline uint64) {
-	s.entry()
-	s.replace(s.earlier[s.rand.IntN(len(s.earlier))], timeline)
-}
-
-// active returns an open exchange, if there is one.
-func (w *world) active() *exchange {
-	if w.pair[0].endTenure != nil {
-		return w.pair[0]
-	}
-	return w.pair[1]
-}
-
-// inject hits one of the shards with one of the faults.
-func (w *world) inject(faults []fault, shards []*shard) {
-	f, t := faults[w.rand.IntN(len(faults))], target{w, w.active(), shards[w.rand.IntN(len(shards))], w.upTo(outageMax)}
+// inject hits one of the shards, or an exchange, with one of the faults.
+func (w *world) inject(faults []fault, shards ...*shard) {
+	f, t := pick(w, faults), target{w, w.active(), pick(w, shards), w.upTo(outageMax)}
 	if w.oneIn(4) {
 		t.x = t.x.partner()
 	}
 	if w.oneIn(3) {
 		t.lasts /= 20
 	}
-	w.note("fault "+t.x.name+" "+shardNames[t.s.index], f.name, uint64(t.lasts.Milliseconds()))
-	f.inject(t)
-	w.healedAt = max(w.healedAt, w.now+t.lasts)
-}
-
-// storm injects faults that overlap. Each run leaves out some kinds, so that the others meet more often.
-func (h *host) storm(ctx context.Context) {
-	faults := slices.Concat(shardFaults, otherFaults)
-	h.rand.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
-	if faults = faults[:2+h.rand.IntN(len(faults)-1)]; h.oneIn(2) {
-		faults = append(faults, damages...)
-	}
-	for pause := 300*time.Millisecond + h.upTo(2*time.Second); h.sleep(ctx, h.upTo(pause)) && h.now < faultsFor; {
-		for more := true; more; more = h.oneIn(3) && h.sleep(ctx, h.upTo(orderEvery)) {
-			h.inject(faults, append(h.shards[:], h.shards[0]))
-		}
+	if f.fits == nil || f.fits(t) {
+		w.note("fault "+t.x.name+" "+t.s.name, f.name, uint64(t.lasts.Milliseconds()))
+		f.inject(t)
+		w.healedAt = max(w.healedAt, w.now+t.lasts)
 	}
 }
 
-// blast hits only the instruments' shards, and kills the active exchange once. Records must still become durable.
-func (h *host) blast(ctx context.Context) {
-	h.await(ctx, settleMax, func() bool { return h.grownAt > 0 })
-	h.after(takeoverAfter+h.upTo(faultsFor/2), func() {
-		x := h.active()
-		x.restart(x.disk, outageMax)
-		h.note(x.name, "kill in a blast", 0)
-		h.grownAt = h.now + 2*takeoverAfter
+// active returns an exchange that serves, if there is one.
+func (w *world) active() *exchange {
+	if w.pair[0].leased() || w.pair[1].trading == nil && w.pair[0].trading != nil {
+		return w.pair[0]
+	}
+	return w.pair[1]
+}
+
+func (t target) replaceDisk(with *disk) {
+	if state := t.journal(); t.x.disk.owed.Through > max(state.Published, state.End) { // only this disk knew of a backlog
+		t.unnoted = t.lastTime
+	}
+	if with.outbox != nil && !with.outbox.foreign { // an exchange believes that its outbox has all that it has published
+		t.unnoted = t.lastTime
+	}
+	t.diskLost = t.diskLost || t.x.disk.outbox != nil
+	if o := t.x.restart(with, t.lasts).disk.outbox; o != nil {
+		o.suspect = true
+	}
+}
+
+func (t target) powerFailure() {
+	d := t.x.disk.clone()
+	d.outbox.crash(t.rand.Uint64N(40))
+	t.replaceDisk(d)
+}
+
+func (t target) replaceCheckpoints(from *disk) {
+	t.x.restart(t.x.disk, t.lasts).disk.checkpoints = slices.Clone(from.checkpoints)
+}
+
+// swapVolume starts a shard on the volume of another venue. After a while, a person puts the right one back.
+func (t target) swapVolume() {
+	s, own := t.s, t.s.volume
+	s.own, t.strangers = &own, true
+	s.mount(t.otherVenue().volumes[s.index])
+	t.after(t.lasts, func() {
+		t.note(s.name, "has its volume back", 0)
+		s.own = nil
+		s.mount(own)
 	})
-	for h.sleep(ctx, orderEvery) && h.now < faultsFor {
-		if h.oneIn(20) {
-			h.inject(slices.Concat(shardFaults, damages), h.shards[1:])
+}
+
+// venue is what an earlier installation with the same names has left.
+type venue struct {
+	volumes [shardCount]volume
+	disk    *disk
+}
+
+// otherVenues have traded for a shorter or a longer time than a run, with this release or the one before names.
+var otherVenues = sync.OnceValue(func() (all []venue) {
+	for i := range 4 {
+		w := newWorld(uint64(i)|1<<63, nil)
+		w.era, w.release, w.giantDue, w.checkpointEvery = w.era-int64(forever), feature.Named-feature.Level(i%2), false, checkEvery
+		w.play(func(p *person, ctx context.Context) { p.sleep(ctx, time.Duration(i/2)*2*faultsFor) })
+		v := venue{disk: w.active().disk}
+		v.disk.outbox.foreign = true
+		if name := v.disk.outbox.label.History; name != "" {
+			v.disk.owed = pairing.Owed{Through: v.disk.outbox.Published(), History: name}
 		}
-		h.require(h.now-h.grownAt <= stallMax, "isolation", "no record becomes durable after record %d", h.final.end())
+		for i, s := range w.shards {
+			v.volumes[i] = s.volume
+		}
+		all = append(all, v)
 	}
+	return all
+})
+
+func (w *world) otherVenue() venue { return pick(w, otherVenues()) }
+
+// exportedDepth returns how many transactions of the backup the exporter has reported.
+func (w *world) exportedDepth() int {
+	backup := w.lake.backup()
+	return sort.Search(len(backup), func(i int) bool { return backup[i].end > w.journal().Exported })
 }
 
-// rewind gives the journal's shard older volumes, so the journal loses its end and stays open. The active exchange must
-// notice that, and seal it.
-func (h *host) rewind(ctx context.Context) {
-	for h.sleep(ctx, 2*time.Second+h.upTo(time.Second)) && h.now < faultsFor {
-		h.inject(shardFaults, h.shards[1:])
-		h.rewoundFrom = h.final.end()
-		h.note("fault s0", "older volumes", h.rewoundFrom)
-		h.shards[0].loseEntries(h.shards[0].timeline)
-	}
-}
-
-// settle waits until all faults are over, and the cluster has traded again and converged.
-func (h *host) settle(ctx context.Context) {
-	h.sleep(ctx, h.healedAt-h.now+lateMax)
-	for range 4 {
-		traded := h.transactions
-		for began := h.now; h.now-began < settleMax && h.sleep(ctx, retryPause); {
-			if h.closed = transactionOf(h.final.last()) > traded; h.closed && h.converged() {
-				return
+// restore replaces the shard with a new one that has its part of a backup.
+func (s *shard) restore(backup []exported, name lineage.Name) {
+	fresh, incarnation := volume{timeline: s.timeline + 1}, uint64(0)
+	for _, t := range backup {
+		for _, r := range t.rows {
+			if i := streamOf(r.Instrument); s.owners[i] == s {
+				fresh.streams[i].add([]record.Record{*r})
 			}
 		}
-		if !h.intervene() {
-			break
+		incarnation = max(incarnation, t.incarnation)
+	}
+	for i, owner := range s.owners {
+		if owner == s {
+			fresh.streams[i].listed, fresh.streams[i].epoch = true, journal.Epoch(incarnation, 1)
 		}
 	}
-	h.fail("convergence", "the cluster is stuck at record %d", h.final.end())
+	if name != "" {
+		fresh.identity = &storagepb.Identity{History: string(name), Level: uint32(feature.Named)}
+	}
+	if s.moves != nil {
+		s.forgetVolumes()
+	}
+	s.damage(fresh)
 }
 
-// intervene does what the documentation asks of a person. It returns false if the cluster should need no help.
-func (w *world) intervene() bool {
-	lacking := slices.IndexFunc(w.final, func(r record.Record) bool { return w.lost[r.GlobalSeq] })
-	if backup := w.backup(); lacking >= 0 && lacking < len(backup) {
-		w.note("person", "restores from the lake", backup.end())
-		for _, s := range w.shards {
-			if slices.ContainsFunc(backup, func(r record.Record) bool { return w.lost[r.GlobalSeq] && streamOf(&r)%shardCount == s.index }) {
-				s.restore(backup)
-			}
-		}
-		return true
-	}
-	if lacking >= 0 || w.final.whole().end() < w.final.end() || slices.ContainsFunc(w.pair[:], (*exchange).buildsOnVoid) {
-		w.goBack()
-		return true
-	}
-	for _, x := range w.pair {
-		if x.rules != nil && x.rules.Missing() > 0 && x.partner().outbox == nil {
-			w.note("person", "accepts the loss", x.rules.Missing())
-			x.apply(pairrules.AcceptLoss{})
-			w.trader = nil
-			return true
-		}
-	}
-	return false
+// goBack restarts the shard on one of its earlier volumes, or on the present one.
+func (s *shard) goBack(earlier []volume, timelines uint64) {
+	v := pick(s.world, append(slices.Clip(earlier), s.volume))
+	v.timeline = s.timeline + timelines
+	s.damage(v)
 }
 
-// buildsOnVoid reports whether the outbox continues records that storage has lost, and that were given up meanwhile.
-func (x *exchange) buildsOnVoid() bool {
-	return x.outbox != nil && x.voided[x.outbox.records.through(x.outbox.recycled).last()]
-}
-
-// goBack gives up all records from the first gap on. It restores all shards there, and gives the exchanges new disks.
-func (w *world) goBack() {
-	end := w.final.end()
-	for g := range w.lost {
-		end = min(end, g-1)
+func (s *shard) damage(with volume) {
+	if with.moves != s.moves {
+		s.copies = nil
 	}
-	end = w.final.through(end).whole().end()
-	w.note("person", "goes back", end)
-	for g := end + 1; g <= w.final.end(); g++ {
-		w.lost[g] = true
-	}
-	w.voidAfter("a person", end)
-	for _, s := range w.shards {
-		s.restore(w.final)
-	}
-	for _, x := range w.pair {
-		x.restart(disk{}, retryPause)
-	}
-	w.trader = nil
+	s.mount(with)
+	s.damaged, s.damagedAt = true, s.now
+	s.journaled = slices.ContainsFunc(s.shards[:], func(s *shard) bool { return s.delivered.epoch > 0 || s.identity != nil })
+	s.reroute()
+	s.noteLosses()
 }

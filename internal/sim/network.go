@@ -1,28 +1,34 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
-	"github.com/countinghouse/countinghouse/internal/journal"
-	"github.com/countinghouse/countinghouse/internal/journal/frame"
-	"github.com/countinghouse/countinghouse/record"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	pb "github.com/countinghouse/countinghouse/exchange/exchangepb"
+	"github.com/countinghouse/countinghouse/internal/task"
 	"github.com/countinghouse/countinghouse/storagenode/client"
-	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
 const (
 	latencyMax  = 2 * time.Millisecond
 	callTimeout = 200 * time.Millisecond
 	lateMax     = 5 * callTimeout
+	// retryPause is the pause of the modelled programs after an error.
+	retryPause = 50 * time.Millisecond
 )
 
 var (
 	errTimeout = errors.New("no answer")
 	errBroken  = errors.New("the connection broke")
 )
+
+// path says until when each direction of a link is cut: out, and back.
+type path [2]time.Duration
 
 // transmit carries a message one way. A partition that lasts until cutUntil drops it, or holds it back.
 func (w *world) transmit(cutUntil time.Duration, arrive func()) {
@@ -40,156 +46,120 @@ func (w *world) transmit(cutUntil time.Duration, arrive func()) {
 
 // connection leads to one process of a shard.
 type connection struct {
-	from  *host
+	from  *process
 	ctx   context.Context
 	shard *shard
-	to    process
-}
-
-// dial searches for a shard's leader.
-func (h *host) dial(ctx context.Context, s *shard) connection {
-	if s.downUntil > h.now {
-		h.sleep(ctx, min(callTimeout, (s.downUntil-h.now)*11/10))
-	}
-	return connection{h, ctx, s, s.leader}
+	to    leader
 }
 
 // call runs serve on the shard. After an error, serve may have run, or may still run.
-func (c connection) call(what string, serve func() error) error {
+func call[T any](c connection, what string, serve func(*shard) (T, error)) (none T, _ error) {
 	if err := c.ctx.Err(); err != nil {
-		return err
+		return none, err
 	}
-	h, s, answered, answer := c.from, c.shard, false, errBroken
-	h.transmit(h.cutUntil[s.index], func() {
-		if s.downUntil <= h.now && s.leader == c.to {
-			answer = serve()
+	p, s, answered, answer, err := c.from, c.shard, false, none, errBroken
+	take := func() {
+		if s.downUntil <= p.now && s.leader == c.to {
+			answer, err = serve(s)
 		}
-		h.noteCall(what, s, answer)
-		h.transmit(h.cutUntil[s.index], func() { answered = true })
+		if p.hash(p.name, what, s.applied) {
+			p.print("%s > %s %s: %v", p.name, s.name, what, cmp.Or(err, errors.New("ok")))
+		}
+		p.transmit(p.links[s.index][1], func() { answered = true })
+	}
+	p.transmit(p.links[s.index][0], func() {
+		if s.busyUntil > p.now {
+			p.after(p.upTo(callTimeout*9/8), take)
+		} else {
+			take()
+		}
 	})
-	if !h.await(c.ctx, callTimeout, func() bool { return answered }) {
-		return errTimeout
+	if !p.await(c.ctx, callTimeout, func() bool { return answered }) {
+		return none, errTimeout
 	}
-	return answer
-}
-
-// onJournal runs serve on the journal's shard, and returns the state after it.
-func (h *host) onJournal(ctx context.Context, what string, serve func(*shard) error) (*journal.State, error) {
-	var state *journal.State
-	if err := h.dial(ctx, h.shards[0]).call(what, func() error {
-		err := serve(h.shards[0])
-		state = h.journal()
-		return err
-	}); err != nil {
-		return nil, err
+	if err != nil {
+		return none, err
 	}
-	return state, nil
+	return answer, nil
 }
 
-// fetch returns what a shard holds.
-func (h *host) fetch(ctx context.Context, s *shard) (store, error) {
-	var held store
-	err := h.dial(ctx, s).call("fetch", func() error { held = s.store; return nil })
-	return held, err
+// link is journal.Link.
+type link[Message any] struct {
+	connection
+	what  string
+	serve func(*shard, Message) error
 }
 
-func (h *host) State(ctx context.Context) (*journal.State, error) {
-	return h.onJournal(ctx, "state", func(*shard) error { return nil })
+func (l link[Message]) Send(m Message) error {
+	_, err := call(l.connection, l.what, func(s *shard) (any, error) { return nil, l.serve(s, m) })
+	return err
 }
 
-func (h *host) Open(ctx context.Context, r *storagepb.JournalOpenRequest) (*journal.State, error) {
-	return h.onJournal(ctx, "open", func(s *shard) error { return s.openJournal(r) })
+func (link[Message]) Close() {}
+
+// appender is direct.Stream.
+type appender struct {
+	connection
+	acks chan client.Ack
 }
 
-func (*host) Owner(instrument record.Symbol) string {
-	return shardNames[slices.Index(symbols, instrument)%shardCount]
-}
-
-// Read follows client.ReadJournal. A stream may break at any carrier, and is then resumed.
-func (h *host) Read(ctx context.Context, r client.JournalRange, yield client.Yield) (*journal.State, error) {
-	d, s := &frame.Decoder{After: r.After, Last: r.Last}, h.shards[0]
-	for conn, read := h.dial(ctx, s), (&journalRead{JournalRange: r}); ; {
-		if err := conn.call("read", func() error { return read.step(s) }); err != nil || !read.readable {
-			return read.state, err
-		}
-		breaks := len(read.carriers) > 0 && h.oneIn(16)
-		if breaks {
-			read.carriers = read.carriers[:h.rand.IntN(len(read.carriers))]
-		}
-		switch err := d.Add(read.carriers, yield); {
-		case errors.Is(err, record.ErrCorrupt):
-			h.must(err)
-			return nil, err
-		case err != nil || !breaks && !r.Follow:
-			return read.state, err
-		case breaks:
-			d.Restart()
-			conn, read.After, read.next = h.dial(ctx, s), d.After, 0
-		default:
-			h.await(ctx, callTimeout, func() bool { return s.carriers.records.end() >= read.next })
-		}
-	}
-}
-
-// journalRead follows storagenode's type of that name.
-type journalRead struct {
-	client.JournalRange
-	next     uint64
-	state    *journal.State
-	readable bool
-	carriers []record.Record
-}
-
-func (r *journalRead) step(s *shard) (err error) {
-	state, carriers := s.state()
-	first := r.next == 0
-	r.state, r.readable = state, (state.IsOpen() || r.Sealed && state.IsSealed()) && (first && state.Covers(r.After) || r.next > carriers.First)
-	if r.readable && first {
-		r.next, err = carriers.Seek(r.After)
-	}
-	if r.readable && err == nil {
-		r.carriers, r.next = s.carriers.records[r.next-1:], carriers.Last+1
+func (a appender) Send(batch []byte) error {
+	ack, err := call(a.connection, "append batch", func(s *shard) (client.Ack, error) { return s.appendBatch(batch) })
+	if err == nil {
+		task.Send(a.ctx, a.from.host, a.acks, ack)
 	}
 	return err
 }
 
-type link[Message any] func(Message) error
-
-func (l link[Message]) Send(m Message) error { return l(m) }
-
-func (link[Message]) Close() {}
-
-func (h *host) Deliver(ctx context.Context, name string) (journal.Link[*storagepb.Delivery], *storagepb.ShardPosition, error) {
-	s := h.shards[slices.Index(shardNames, name)]
-	conn := h.dial(ctx, s)
-	var position *storagepb.ShardPosition
-	if err := conn.call("connect", func() error { position = s.position(); return nil }); err != nil {
-		return nil, nil, err
-	}
-	return link[*storagepb.Delivery](func(d *storagepb.Delivery) error {
-		return conn.call("deliver", func() error { return s.deliver(d) })
-	}), position, nil
+func (a appender) Recv() (client.Ack, error) {
+	ack, _ := task.Receive(a.ctx, a.from.host, task.Forever, a.acks)
+	return ack, a.ctx.Err()
 }
 
-// Append completes journal.Storage for an exchange. The checks learn from its outbox what the frames stand for.
-func (x *exchange) Append(ctx context.Context) (journal.Link[[][]byte], error) {
-	conn := x.dial(ctx, x.shards[0])
-	return link[[][]byte](func(frames [][]byte) error {
-		var source history
-		if x.outbox != nil {
-			source = x.outbox.records
+func (appender) Close() {}
+
+// askPartner runs serve in the other exchange's process.
+func askPartner[T any](ctx context.Context, x *exchange, serve func(to *exchange) (T, error)) (none T, _ error) {
+	to, answered, answer, err := x.partner(), false, none, status.Error(codes.Unavailable, "connection refused")
+	reply := func() { x.transmit(x.apart[to.index], func() { answered = true }) }
+	x.transmit(x.apart[x.index], func() {
+		if to.dead || to.driver == nil {
+			reply()
+			return
 		}
-		return conn.call("append", func() error {
-			for _, f := range frames {
-				before := x.journal()
-				if err := conn.shard.appendFrame(f); err != nil {
-					return err
-				}
-				if x.checkFrame(before, source); x.lossyUntil > x.now && x.oneIn(8) {
-					return errBroken
-				}
-			}
-			return nil
+		to.Go(func() {
+			answer, err = serve(to)
+			reply()
 		})
-	}), conn.call("connect", func() error { return nil })
+	})
+	if !x.await(ctx, lateMax, func() bool { return answered }) {
+		return none, status.Error(codes.DeadlineExceeded, "no answer")
+	}
+	return answer, err
+}
+
+// partnerLink is pairing.Partner.
+type partnerLink struct{ x *exchange }
+
+func (l partnerLink) Ask(ctx context.Context, r *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
+	return askPartner(ctx, l.x, func(to *exchange) (*pb.HeartbeatResponse, error) {
+		answer, err := to.driver.Heartbeat(context.Background(), r)
+		if to.hash(to.name, "heartbeat", r.BacklogThrough) {
+			to.print("%s > %s heartbeat: %v owing %d, to %v", l.x.name, to.name, r.Role, r.BacklogThrough, answer.GetRole())
+		}
+		return answer, err
+	})
+}
+
+func (l partnerLink) Beat(ctx context.Context, r *pb.HeartbeatRequest, timeout time.Duration) (*pb.HeartbeatResponse, error) {
+	ctx, cancel := l.x.WithTimeout(ctx, timeout)
+	defer cancel()
+	return l.Ask(ctx, r)
+}
+
+func (partnerLink) Rest() {}
+
+func (l partnerLink) Takes(ctx context.Context) bool {
+	takes, _ := askPartner(ctx, l.x, func(to *exchange) (bool, error) { return to.leased(), nil })
+	return takes
 }

@@ -2,21 +2,29 @@ package sim
 
 import (
 	"cmp"
-	"errors"
+	"fmt"
 	"hash/crc32"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
+	"github.com/countinghouse/countinghouse/internal/feature"
 	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/internal/journal/frame"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
+	"github.com/countinghouse/countinghouse/storagenode/rpcerr"
 	"github.com/countinghouse/countinghouse/storagenode/storagepb"
 )
 
-// Stream i belongs to shard i % shardCount. Shard 0 has the accounts and the journal.
+// At first, stream i belongs to shard i % shardCount. The journal is in the shard of the accounts.
 const (
 	shardCount  = 3
 	streamCount = 6
+	accounts    = 0 // their stream
 	memberCount = 3
 	// entriesLostMax is how far the survivor of a lost quorum may lag.
 	entriesLostMax = 24
@@ -30,166 +38,271 @@ var (
 	}
 )
 
-func streamOf(r *record.Record) int { return slices.Index(symbols, r.Instrument) }
+func streamOf(sym record.Symbol) int { return slices.Index(symbols, sym) }
 
-// A shard's refusals.
-var (
-	errEpoch = errors.New("refused: another epoch is open")
-	errGap   = errors.New("refused: the stream ends elsewhere")
-	errFull  = errors.New("refused: the disk is full")
-)
+func streamNamed(name string) int { return streamOf(record.MustSymbol(name)) }
+
+func (w *world) shardNamed(name string) *shard { return w.shards[slices.Index(shardNames, name)] }
 
 // shard models a Raft group of storage nodes as one linearizable state.
 type shard struct {
-	*world
-	store
-	index    int
-	earlier  []store // before each of the last entries
-	timeline uint64
-	leader   process
-	hints    [memberCount]mark // the last delivery to each member, in its memory
+	*machine
+	volume
+	index   int
+	knows   feature.Level
+	earlier []volume // before each of the last entries
+	copies  []volume // from further back
+	own     *volume  // set while it runs on a foreign one
+	cached  *journal.State
 
-	downUntil, fullUntil time.Duration
+	// In memory:
+	leader    leader
+	hints     [memberCount]mark // the last delivery to each member
+	announced *storagepb.Announcement
+	mover     *process
+	copying   int // counts its proposals, which Raft keeps in order
+
+	downUntil, fullUntil, busyUntil time.Duration
 }
 
-// process names a member between two restarts.
-type process struct{ member, boot int }
+// leader names a member between two restarts.
+type leader struct{ member, boot int }
 
-// store is the replicated state. Records are only appended, so a copy is a snapshot.
-type store struct {
-	streams                        [streamCount]stream
-	carriers                       stream
-	chain                          uint32
-	trimmed                        uint64
-	delivered, exported, published mark
+// volume is the replicated state. Records are only appended, and messages only replaced, so a copy is a snapshot.
+type volume struct {
+	streams           [streamCount]stream
+	frames            frames
+	delivered         mark
+	identity          *storagepb.Identity
+	moves             *storagepb.MoveState
+	applied, timeline uint64
+}
+
+// frames is the journal.
+type frames struct {
+	stream
+	trimmed             uint64
+	exported, published mark
+	arrival             *storagepb.JournalArrival
+	last                *transaction // for the checks
 }
 
 type mark struct{ epoch, position uint64 }
 
-func (m *mark) set(epoch, position uint64) error {
-	if epoch < m.epoch {
-		return errEpoch
-	}
-	*m = mark{epoch, position}
-	return nil
+func errFenced(epoch uint64) error {
+	return &rpcerr.Error{Code: storagepb.Code_CODE_FENCED, Message: fmt.Sprintf("epoch %x is open", epoch), Epoch: epoch}
 }
 
+// run is consecutive records from the first one on.
+type run []record.Record
+
+func (r run) end() uint64 { return uint64(len(r)) }
+
+// last returns zeros if there is no record.
+func (r run) last() record.Record {
+	if len(r) == 0 {
+		return record.Record{}
+	}
+	return r[len(r)-1]
+}
+
+// through returns a prefix. Appending to it leaves r alone.
+func (r run) through(position uint64) run { return slices.Clip(r[:min(position, r.end())]) }
+
 type stream struct {
-	epoch   uint64
-	records history
+	listed, departed bool
+	epoch            uint64
+	records          run
+	chain            uint32
+}
+
+func (s *stream) add(rs []record.Record) {
+	s.records, s.chain = append(s.records, rs...), crc32.Update(s.chain, record.Castagnoli, record.SliceBytes(rs))
+}
+
+func (s *stream) has(r *record.Record) bool {
+	return r.Seq <= s.records.end() && s.records[r.Seq-1] == *r
 }
 
 func (s *stream) open(epoch uint64) error {
 	if epoch <= s.epoch {
-		return errEpoch
+		return errFenced(s.epoch)
 	}
 	s.epoch = epoch
 	return nil
 }
 
-func (s *stream) append(epoch uint64, rs []record.Record, opens bool) error {
+func (s *stream) append(b *record.Batch, opens bool) error {
 	switch {
-	case epoch < s.epoch || epoch > s.epoch && !opens:
-		return errEpoch
-	case rs[0].Seq != s.records.end()+1:
-		return errGap
+	case b.Epoch < s.epoch || b.Epoch > s.epoch && !opens:
+		return errFenced(s.epoch)
+	case b.LastSeq() <= s.records.end():
+		return rpcerr.ErrDuplicate
+	case b.FirstSeq != s.records.end()+1:
+		return rpcerr.ErrGap
 	}
-	s.epoch, s.records = epoch, append(s.records, rs...)
+	s.epoch = b.Epoch
+	s.add(b.Records)
 	return nil
 }
 
-// epoch returns the highest epoch of all instruments and deliveries.
-func (s *store) epoch() uint64 {
-	epoch := s.delivered.epoch
-	for i := range s.streams {
-		epoch = max(epoch, s.streams[i].epoch)
+// served yields the streams that readers see.
+func (v *volume) served(yield func(int, *stream) bool) {
+	for i := range v.streams {
+		if v.streams[i].listed && !yield(i, &v.streams[i]) {
+			return
+		}
 	}
-	return epoch
 }
 
-// newest returns the highest global sequence number in the instruments' streams.
-func (s *store) newest() (globalSeq uint64) {
-	for i := range s.streams {
-		globalSeq = max(globalSeq, s.streams[i].records.last().GlobalSeq)
+// newest returns the highest global sequence number outside the journal.
+func (v *volume) newest() (globalSeq uint64) {
+	for _, st := range v.served {
+		globalSeq = max(globalSeq, st.records.last().GlobalSeq)
 	}
 	return globalSeq
 }
 
-// entry must precede each change of the store.
-func (s *shard) entry() {
-	s.earlier = append(s.earlier[max(0, len(s.earlier)+1-entriesLostMax):], s.store)
+// entry must precede each change of the volume. It is given the level that the members need for it.
+func (s *shard) entry(needs feature.Level) {
+	if s.own != nil {
+		s.fail("foreign", "the foreign volume in shard %s is changed", s.name)
+	}
+	if needs > s.knows || needs > min(s.pair[0].knows, s.pair[1].knows) && !s.damaged { // restored shards are a new cluster, which asks only its members
+		s.fail("level", "shard %s gets an entry of level %d, which a program cannot follow", s.name, needs)
+	}
+	if s.earlier = append(s.earlier[max(0, len(s.earlier)+1-entriesLostMax):], s.volume); s.applied%entriesLostMax == 0 {
+		s.copies = append(s.copies, s.volume)
+	}
+	s.applied, s.cached = s.applied+1, nil
 }
 
-func (s *shard) restart() { s.leader.boot, s.hints = s.leader.boot+1, [memberCount]mark{} }
+func (s *shard) elect() {
+	s.leader.member, s.announced = s.rand.IntN(memberCount), nil
+	s.resumeMove()
+}
 
-// replace restarts the shard with another store.
-func (s *shard) replace(with store, timeline uint64) {
-	for i := range with.streams {
-		with.streams[i].records = slices.Clip(with.streams[i].records)
+func (s *shard) restart() {
+	s.leader.boot, s.hints = s.leader.boot+1, [memberCount]mark{}
+	s.elect()
+}
+
+// mount restarts the shard on another volume.
+func (s *shard) mount(v volume) {
+	for i := range v.streams {
+		v.streams[i].records = slices.Clip(v.streams[i].records)
 	}
-	with.carriers.records = slices.Clip(with.carriers.records)
-	s.store, s.earlier, s.timeline = with, nil, timeline
+	v.frames.records = slices.Clip(v.frames.records)
+	s.volume, s.earlier, s.cached = v, nil, nil
 	s.restart()
-	s.noteDamage()
 }
 
-// state follows storagenode's journalOf.
-func (s *shard) state() (*journal.State, frame.Carriers) {
-	rs := s.carriers.records
-	state := &journal.State{Timeline: s.timeline, Epoch: s.carriers.epoch, Seq: rs.end(), Chain: s.chain}
-	if len(rs) == 0 {
-		return state, frame.Carriers{}
+// guard follows storagenode's checkHistory.
+func (s *shard) guard(caller pin) error {
+	found := s.identity.Name()
+	if caller.history == "" || found.Continues(caller.history) {
+		return nil
 	}
-	tip, err := frame.TipOf(&rs[len(rs)-1])
-	s.must(err)
-	carriers := frame.Carriers{First: max(tip.Origin, s.trimmed+1), Last: rs.end(), At: func(seq uint64) (record.Record, error) { return rs[seq-1], nil }}
-	state.Status = storagepb.JournalStatus_JOURNAL_STATUS_OPEN
-	if tip.Sealed || tip.Timeline != s.timeline {
+	newest := max(s.newest(), s.state().End)
+	if found == "" && newest > 0 && caller.allNamed || caller.history.Check("", found, newest) != nil {
+		return rpcerr.Foreign(s.name, caller.history, found)
+	}
+	return nil
+}
+
+func (s *shard) rename(r *storagepb.NameRequest) (*storagepb.Identity, error) {
+	old := s.identity
+	if old.GetHistory() != r.Was && old.GetHistory() != r.History {
+		return nil, rpcerr.ErrGap
+	}
+	if next := (&storagepb.Identity{History: r.History, Level: max(r.Level, old.GetLevel()), AllNamed: r.AllNamed || old.GetAllNamed()}); !proto.Equal(old, next) {
+		s.entry(feature.Named)
+		s.identity = next
+		s.checkName(next.Name())
+		s.note(s.name, "named, branches:", uint64(strings.Count(r.History, "/")))
+	}
+	return s.identity, nil
+}
+
+func (s *shard) state() *journal.State {
+	if s.cached == nil {
+		s.cached = s.stateOf(&s.volume)
+	}
+	return s.cached
+}
+
+// stateOf follows storagenode's storedJournal.
+func (w *world) stateOf(v *volume) *journal.State {
+	f, state := &v.frames, &journal.State{Timeline: v.timeline, Identity: v.identity}
+	if !v.streams[accounts].listed {
+		return state
+	}
+	if state.Epoch, state.Seq, state.Chain = f.epoch, f.records.end(), f.chain; state.Seq == 0 {
+		return state
+	}
+	tip, err := frame.TipOf(&f.records[state.Seq-1])
+	if w.must(err); f.arrival.GetSeq() == tip.Seq {
+		tip.Timeline, tip.Sealed = f.arrival.Timeline, !f.arrival.Open
+	}
+	if state.Status = storagepb.JournalStatus_JOURNAL_STATUS_OPEN; tip.Sealed || tip.Timeline != v.timeline {
 		state.Status = storagepb.JournalStatus_JOURNAL_STATUS_SEALED
 	}
-	state.Start, state.End, state.Origin, state.Time = frame.EndOf(&rs[carriers.First-1]), tip.End, tip.Origin, tip.Time
-	state.Bytes, state.Exported = (carriers.Last+1-carriers.First)*record.BodySize, s.exported.position
-	if incarnationOf(s.published.epoch) == incarnationOf(state.Epoch) {
-		state.Published = s.published.position
+	first := max(tip.Origin, f.trimmed+1)
+	state.Start, state.End, state.Origin, state.Time = frame.EndOf(&f.records[first-1]), tip.End, tip.Origin, tip.Time
+	state.Bytes, state.Exported = (state.Seq+1-first)*record.BodySize, f.exported.position
+	if journal.IncarnationOf(f.published.epoch) == journal.IncarnationOf(state.Epoch) {
+		state.Published = f.published.position
 	}
-	return state, carriers
+	return state
 }
 
-// journal returns the journal's true state, without a call.
-func (w *world) journal() *journal.State {
-	state, _ := w.shards[0].state()
-	return state
+func (s *shard) carriers() frame.Carriers {
+	rs := s.frames.records
+	return frame.Carriers{First: max(s.state().Origin, s.frames.trimmed+1), Last: rs.end(), At: func(seq uint64) (record.Record, error) { return rs[seq-1], nil }}
 }
 
 func (s *shard) openJournal(r *storagepb.JournalOpenRequest) error {
 	switch {
-	case s.carriers.epoch == 0 && !r.Create:
+	case s.frames.epoch == 0 && !r.Create:
 		return nil
-	case r.Conditional && (r.Seq != s.carriers.records.end() || r.Chain != s.chain):
-		return errGap
+	case r.Conditional && (r.Seq != s.frames.records.end() || r.Chain != s.frames.chain):
+		return rpcerr.ErrGap
 	}
-	s.entry()
-	return s.carriers.open(r.Epoch)
+	s.entry(feature.Journal)
+	return s.frames.open(r.Epoch)
+}
+
+func (s *shard) writable() error {
+	if s.fullUntil > s.now {
+		return rpcerr.ErrDiskFull
+	}
+	return nil
 }
 
 func (s *shard) appendFrame(batch []byte) error {
-	if s.fullUntil > s.now {
-		return errFull
-	}
 	b, err := record.ParseBatch(batch)
-	if s.must(err); err != nil {
+	s.must(err)
+	if err = cmp.Or(err, s.writable(), s.takes(accounts)); err != nil {
 		return err
 	}
-	s.entry()
-	if err := s.carriers.append(b.Epoch, b.Records, false); err != nil {
-		return err
+	s.entry(feature.Journal)
+	return s.frames.append(&b, false)
+}
+
+func (s *shard) setMark(m *mark, to mark) error {
+	switch {
+	case !s.state().IsOpen() || *m == to:
+	case to.epoch < m.epoch:
+		return errFenced(m.epoch)
+	default:
+		s.entry(feature.Journal)
+		*m = to
 	}
-	s.chain = crc32.Update(s.chain, record.Castagnoli, record.SliceBytes(b.Records))
 	return nil
 }
 
 func (s *shard) trim(r *storagepb.JournalTrimRequest) error {
-	state, carriers := s.state()
+	state, carriers := s.state(), s.carriers()
 	if !state.IsOpen() {
 		return nil
 	}
@@ -197,9 +310,9 @@ func (s *shard) trim(r *storagepb.JournalTrimRequest) error {
 		return frame.EndOf(c) > r.Through || r.KeepFromTime != 0 && c.Time >= r.KeepFromTime
 	})
 	if err == nil && kept != carriers.First {
-		s.entry()
-		s.trimmed = kept - 1
-		s.note("s0", "trimmed", s.journal().Start)
+		s.entry(feature.Journal)
+		s.frames.trimmed = kept - 1
+		s.note(s.name, "trimmed", s.state().Start)
 		s.checkTrim(state.Start)
 	}
 	return err
@@ -213,28 +326,63 @@ func (s *shard) completeThrough() uint64 {
 }
 
 func (s *shard) position() *storagepb.ShardPosition {
+	p := &storagepb.ShardPosition{
+		Epoch: s.delivered.epoch, CompleteThrough: s.completeThrough(), Identity: s.identity, HasJournal: s.state().Seq > 0, MovesIndex: s.moves.GetIndex(),
+	}
 	var last []record.Record
 	for i := range s.streams {
-		if rs := s.streams[i].records; len(rs) > 0 {
-			last = append(last, rs.last())
+		switch st := &s.streams[i]; {
+		case st.listed:
+			p.Epoch, last = max(p.Epoch, st.epoch), append(last, st.records[max(len(st.records)-1, 0):]...)
+		case st.departed || concerns(s.moves.GetArriving(), i):
+			p.Elsewhere = append(p.Elsewhere, symbols[i].String())
 		}
 	}
-	return &storagepb.ShardPosition{Epoch: s.epoch(), CompleteThrough: s.completeThrough(), LastRecords: record.SliceBytes(last)}
+	p.LastRecords = record.SliceBytes(last)
+	return p
+}
+
+func (s *shard) stats(i int) *storagepb.InstrumentStats {
+	st := &s.streams[i]
+	return &storagepb.InstrumentStats{
+		Instrument: symbols[i].String(), Epoch: st.epoch, LastSeq: st.records.end(), LastGlobalSeq: st.records.last().GlobalSeq,
+		Moving: s.takes(i) != nil || concerns(s.moves.GetArriving(), i),
+	}
+}
+
+// instruments omits the streams that end before a position.
+func (s *shard) instruments(from uint64) *storagepb.InstrumentsResponse {
+	out := &storagepb.InstrumentsResponse{
+		AppliedIndex: s.applied, Identity: s.identity, CompleteThrough: s.completeThrough(), PersistedThrough: s.delivered.position, DeliveryEpoch: s.delivered.epoch,
+	}
+	if leaving := s.moves.GetLeaving(); leaving.Switched() {
+		out.PersistedThrough = min(out.PersistedThrough, leaving.Through)
+	}
+	for i := range s.served {
+		if st := s.stats(i); st.LastGlobalSeq >= from || st.Moving {
+			out.Instruments = append(out.Instruments, st)
+		} else {
+			out.OmittedSum += st.LastSeq * symbols[i].Hash()
+		}
+	}
+	return out
 }
 
 // deliver follows storagenode's takeDelivery and the store's Deliver: each stream and the mark decide by themselves.
-func (s *shard) deliver(d *storagepb.Delivery) (refused error) {
+func (s *shard) deliver(d *storagepb.Delivery, movesIndex uint64) (refused error) {
 	switch {
+	case movesIndex != s.moves.GetIndex():
+		return rpcerr.ErrUnavailable
 	case d.Epoch < s.delivered.epoch:
-		return errEpoch
-	case len(d.Batches) > 0 && s.fullUntil > s.now:
-		return errFull
+		return errFenced(s.delivered.epoch)
+	case len(d.Batches) > 0 && s.writable() != nil:
+		return s.writable()
 	case len(d.Batches) > 0 || d.Persist || d.Epoch != s.delivered.epoch:
-		s.entry()
+		s.entry(feature.Journal)
 		for _, packed := range d.Batches {
 			b, err := record.UnpackBatch(packed)
 			if s.must(err); err == nil {
-				refused = cmp.Or(refused, s.appendRun(b.Epoch, b.Records, true))
+				refused = cmp.Or(refused, s.appendRun(&b, true))
 			}
 		}
 		s.delivered = mark{d.Epoch, d.Before}
@@ -246,24 +394,57 @@ func (s *shard) deliver(d *storagepb.Delivery) (refused error) {
 	return refused
 }
 
-func (s *shard) appendRun(epoch uint64, rs []record.Record, opens bool) error {
-	err := s.streams[streamOf(&rs[0])].append(epoch, rs, opens)
+func (s *shard) appendRun(b *record.Batch, opens bool) error {
+	i := streamOf(b.Instrument)
+	err := s.takes(i)
 	if err == nil {
-		s.stored(shardNames[s.index], rs)
+		err = s.streams[i].append(b, opens)
+	}
+	if err == nil {
+		s.noteStored(s.name, b.Records)
 	}
 	return err
 }
 
-// openStreams opens all instruments for a writer that passes the journal by.
-func (s *shard) openStreams(epoch uint64) error {
-	if s.index == 0 && s.journal().IsOpen() {
-		return errEpoch
+// appendBatch takes a batch from a writer that passes the journal by.
+func (s *shard) appendBatch(batch []byte) (client.Ack, error) {
+	b, err := record.ParseBatch(batch)
+	if s.must(err); err != nil {
+		return client.Ack{}, err
 	}
-	s.entry()
-	for i := s.index; i < streamCount; i += shardCount {
-		if err := s.streams[i].open(epoch); err != nil {
-			return err
+	if err = s.writable(); err == nil {
+		s.entry(feature.Direct)
+		err = s.appendRun(&b, false)
+	}
+	return client.Ack{Instrument: b.Instrument, Epoch: b.Epoch, FirstSeq: b.FirstSeq, LastSeq: s.streams[streamOf(b.Instrument)].records.end(), Error: rpcerr.FromError(err)}, nil
+}
+
+func (s *shard) openStreams(syms []record.Symbol, epoch uint64) (opened []client.OpenResult, refused error) {
+	if slices.Contains(syms, symbols[accounts]) && s.state().IsOpen() {
+		return nil, errFenced(s.frames.epoch)
+	}
+	for _, sym := range syms {
+		st := &s.streams[streamOf(sym)]
+		if err := s.takes(streamOf(sym)); err != nil {
+			return nil, err
 		}
+		s.entry(feature.Direct)
+		refused = cmp.Or(refused, st.open(epoch))
+		res := client.OpenResult{Epoch: epoch, LastSeq: st.records.end()}
+		if res.LastSeq > 0 {
+			res.LastRecord = new(st.records.last())
+		}
+		opened = append(opened, res)
 	}
-	return nil
+	return opened, refused
+}
+
+func (s *shard) announce(a *storagepb.Announcement) *storagepb.Announcement {
+	if s.announced == nil || a.Incarnation > s.announced.Incarnation {
+		s.announced = &storagepb.Announcement{Incarnation: a.Incarnation, Name: a.Name, Member: strconv.Itoa(s.leader.member)}
+	}
+	if last := s.announced; a.Incarnation > 0 && a.Incarnation == last.Incarnation {
+		last.Count, last.Left = last.Count+1, last.Left || a.Left
+	}
+	return proto.CloneOf(s.announced)
 }

@@ -1,5 +1,6 @@
-// Package sim runs the real journal and the real rules of the pair against a modelled network, clock, outbox and shards.
-// One task runs at a time, and all choices come from a seed, so a seed reproduces a run exactly.
+// Package sim runs the real recovery code against modelled shards, network, disks and clocks: start, standby, reader,
+// journal, the pair's driver and the mover. One task runs at a time, and all choices come from a seed, so a seed
+// reproduces a run exactly.
 //
 // docs/simulator.md lists the faults, the invariants, and the code that each model must follow.
 package sim
@@ -10,16 +11,21 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"log/slog"
 	"math"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/countinghouse/countinghouse/internal/feature"
 	"github.com/countinghouse/countinghouse/internal/journal"
 	"github.com/countinghouse/countinghouse/record"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // stepsMax ends a run in which tasks keep each other busy while no time passes.
-const stepsMax = 2_000_000
+const stepsMax = 3_000_000
 
 // Result is the outcome of a run.
 type Result struct {
@@ -33,14 +39,17 @@ type world struct {
 	scheduler
 	settings
 	truth
-	ctx    context.Context
 	shards [shardCount]*shard
+	owners [streamCount]*shard
+	routes *client.Map // of owners
 	pair   [2]*exchange
-	lake   *reader
+	lake   *exporter
+	pieces []piece
 
-	lossyUntil, apartUntil, healedAt time.Duration
-	transactions                     uint64
-	closed                           bool // no more orders come
+	apart                path // from x0 to x1
+	lossyUntil, healedAt time.Duration
+	closed               bool // no more orders come
+	over                 bool
 
 	result  Result
 	trace   io.Writer
@@ -49,89 +58,110 @@ type world struct {
 
 // settings differ from run to run.
 type settings struct {
+	era                         int64         // the records' time at the start
+	release                     feature.Level // of the programs that start from now on
 	window                      int
 	segmentRecords, outboxKeeps uint64
+	checkpointEvery             time.Duration
 	retention                   journal.Retention
 	giantDue                    bool // a transaction is to come that no frame can hold
 }
 
 // Run runs one seed. It prints each event to trace, unless that is nil.
 func Run(seed uint64, trace io.Writer) Result {
-	ctx, stop := context.WithCancel(context.Background())
-	w := &world{
-		scheduler: scheduler{rand: rand.New(rand.NewPCG(seed, 0))}, ctx: ctx, trace: trace, result: Result{Counts: map[string]int{}},
-		truth: truth{lost: map[uint64]bool{}, voided: map[record.Record]bool{}},
+	w := newWorld(seed, trace)
+	faults := (*person).storm
+	switch w.rand.IntN(16) {
+	case 0:
+		faults = (*person).rewind
+	case 1, 2:
+		faults, w.retention = (*person).blast, journal.Retention{Keep: time.Second, BytesMax: math.MaxInt64}
+	case 3, 4, 5:
+		faults, w.release = (*person).upgrade, feature.Direct+feature.Level(w.rand.IntN(2))
+	case 6, 7, 8:
+		faults = (*person).shuffle
 	}
-	w.populate()
-	done, person := false, w.newHost("person")
-	person.spawn(ctx, func(ctx context.Context) {
-		switch w.rand.IntN(16) {
-		case 0:
-			person.rewind(ctx)
-		case 1, 2:
-			w.retention = journal.Retention{Keep: time.Second, BytesMax: math.MaxInt64}
-			person.blast(ctx)
-		default:
-			person.storm(ctx)
-		}
-		person.settle(ctx)
-		done = true
-	})
-	for steps := 0; !done && w.result.Err == nil; steps++ {
-		w.step()
-		w.require(steps < stepsMax, "convergence", "the tasks never rest")
-	}
-	for stop(); len(w.tasks) > 0; {
-		w.run(w.tasks[0])
-	}
+	w.play(faults)
 	return w.result
 }
 
-func (w *world) populate() {
+func newWorld(seed uint64, trace io.Writer) *world {
+	w := &world{
+		scheduler: scheduler{rand: rand.New(rand.NewPCG(seed, 0))}, trace: trace, result: Result{Counts: map[string]int{}},
+		truth: truth{byTime: map[int64]*transaction{}, final: []*transaction{{wasFinal: true}}},
+	}
 	w.settings = settings{
-		window: 1 + w.rand.IntN(4), segmentRecords: 4 << w.rand.IntN(5), outboxKeeps: 16 << w.rand.IntN(8),
-		retention: journal.Retention{Keep: w.upTo(2 * time.Second), BytesMax: 8 << 10 << w.rand.IntN(6)},
+		era: 1e18, release: feature.Newest, window: 1 + w.rand.IntN(4), segmentRecords: 4 << w.rand.IntN(5), outboxKeeps: 16 << w.rand.IntN(8),
+		checkpointEvery: 300*time.Millisecond + w.upTo(2*time.Second),
+		retention:       journal.Retention{Keep: w.upTo(2 * time.Second), BytesMax: 8 << 10 << w.rand.IntN(6)},
 	}
 	if w.giantDue = w.oneIn(32); w.giantDue {
 		w.segmentRecords, w.retention.BytesMax = 1<<16, 1<<20
 	}
+	return w
+}
+
+// play starts the cluster, injects faults, and waits for it to settle.
+func (w *world) play(faults func(*person, context.Context)) {
 	for i := range w.shards {
-		w.shards[i] = &shard{world: w, index: i}
+		w.shards[i] = &shard{machine: w.newMachine(shardNames[i]), index: i, knows: w.release}
 	}
+	for i := range w.owners {
+		w.shards[i%shardCount].streams[i].listed = true
+	}
+	w.reroute()
 	for i, name := range []string{"x0", "x1"} {
-		w.newHost(name).launch(i, disk{}, w.upTo(retryPause))
+		w.newMachine(name).launch(i, new(disk), w.upTo(retryPause))
 	}
-	w.lake = &reader{host: w.newHost("exporter")}
-	w.lake.spawn(w.ctx, w.lake.export)
+	w.lake = &exporter{process: w.newMachine("exporter").newProcess()}
+	w.lake.Go(w.lake.export)
+	p := &person{w.newMachine("person").newProcess()}
+	p.Go(func() {
+		faults(p, context.Background())
+		p.settle(context.Background())
+		w.over = true
+	})
+	for steps := 0; !w.over; steps++ {
+		w.step()
+		w.require(steps < stepsMax, "progress", "the tasks never rest")
+	}
+	w.unwind()
 }
 
 // note records an event.
 func (w *world) note(who, what string, n uint64) {
-	w.result.Counts[what]++
-	if w.hash(who, what, n); w.tracing() {
-		fmt.Fprintf(w.trace, "%9.6f %s: %s %d\n", w.now.Seconds(), who, what, n)
+	if w.result.Counts[what]++; w.hash(who, what, n) {
+		w.print("%s: %s %d", who, what, n)
 	}
 }
 
 func (w *world) noteError(who string, err error) {
-	if w.hash(who, err.Error(), 0); w.tracing() {
-		fmt.Fprintf(w.trace, "%9.6f %s: %v\n", w.now.Seconds(), who, err)
+	if w.hash(who, err.Error(), 0) {
+		w.print("%s: %v", who, err)
 	}
 }
 
-func (h *host) noteCall(what string, s *shard, err error) {
-	if h.hash(h.name, what, uint64(s.chain)); h.tracing() {
-		outcome := "ok"
-		if err != nil {
-			outcome = err.Error()
-		}
-		fmt.Fprintf(h.trace, "%9.6f %s > s%d %s: %s\n", h.now.Seconds(), h.name, s.index, what, outcome)
-	}
-}
-
-func (w *world) tracing() bool { return w.trace != nil && w.ctx.Err() == nil }
-
-func (w *world) hash(who, what string, n uint64) {
+// hash adds an event to the result's hash, and reports whether it is to be printed.
+func (w *world) hash(who, what string, n uint64) bool {
 	w.scratch = binary.AppendUvarint(binary.AppendVarint(append(append(w.scratch[:0], who...), what...), int64(w.now)), n)
 	w.result.Hash = crc32.Update(w.result.Hash, record.Castagnoli, w.scratch)
+	return w.trace != nil && !w.over
+}
+
+func (w *world) print(format string, args ...any) {
+	fmt.Fprintf(w.trace, "%9.6f %s\n", w.now.Seconds(), strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; "))
+}
+
+// logbook makes events of the real code's log.
+type logbook struct{ *machine }
+
+func (logbook) Enabled(context.Context, slog.Level) bool { return true }
+func (l logbook) WithAttrs([]slog.Attr) slog.Handler     { return l }
+func (l logbook) WithGroup(string) slog.Handler          { return l }
+
+func (l logbook) Handle(_ context.Context, r slog.Record) error {
+	if l.result.Counts[r.Message]++; l.hash(l.name, r.Message, 0) {
+		l.print("%s logs: %s %v", l.name, r.Message, slices.Collect(r.Attrs))
+	}
+	return nil
 }

@@ -24,7 +24,11 @@ func TestInvariantsHold(t *testing.T) {
 			counts[what] += n
 		}
 	}
-	wanted := []string{"takes over", "holds", "trimmed", "sealed", "unfinished transaction", "giant transaction", "kill in a blast", "goes back", "restores from the lake"}
+	wanted := []string{
+		"taken over", "trimmed", "sealed", "unfinished transaction", "giant transaction", "kill in a blast", "stale journal", "upgrades from level",
+		"restores from the lake", "accepts the loss of stored records", "records are voided", "retracts", "starting without the shards",
+		"sets a foreign outbox aside", "a checkpoint is set aside", "streams have arrived", "calls the move off", "holds",
+	}
 	for _, faults := range [][]fault{shardFaults, damages, otherFaults} {
 		for _, f := range faults {
 			wanted = append(wanted, f.name)
