@@ -118,7 +118,8 @@ func TestExportAndSQLGoOnWithoutAnInstrumentsShard(t *testing.T) {
 		if i == 0 { // a single export does not make its lake the backup
 			head, err := l.Head(ctx)
 			if err == nil {
-				_, err = custody.Lake{Client: s.Client, ID: head.ID}.Transfer(ctx, head.Through)
+				backup := custody.Lake{Client: s.Client, ID: head.ID}
+				err = errors.Join(backup.Claim(ctx), backup.Note(ctx, head.Through))
 			}
 			if err != nil {
 				t.Fatal(err)
