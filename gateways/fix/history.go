@@ -2,19 +2,43 @@ package fix
 
 import (
 	"context"
+	"errors"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/countinghouse/countinghouse/gateways/fix/tags"
 	"github.com/countinghouse/countinghouse/gateways/fix/wire"
+	"github.com/countinghouse/countinghouse/gateways/internal/final"
 	"github.com/countinghouse/countinghouse/gateways/listed"
 	"github.com/countinghouse/countinghouse/internal/sleep"
 )
 
-// beginEra forgets all orders and records. No client may be connected, and nothing may be working.
-func (s *Server) beginEra() {
+var errStops = errors.New("the gateway stops")
+
+// open begins to follow the journal. It returns false if the server was stopped before its first use.
+func (s *Server) open() bool {
+	s.opening.Do(func() {
+		s.feed = final.Open(s.options.Storage, s.options.Log)
+		s.era, s.endEra = context.WithCancel(s.feed.Era())
+		ctx, cancel := context.WithCancel(context.Background())
+		var keeping sync.WaitGroup
+		s.release = func() { cancel(); keeping.Wait() }
+		keeping.Go(func() {
+			s.keepHistory(ctx)
+			s.working.Go(func() {
+				<-s.running.Done()
+				s.endEra()
+				s.feed.Close()
+			})
+		})
+	})
+	return s.feed != nil
+}
+
+// forget drops all orders and records. No client may be connected, and nothing may be working.
+func (s *Server) forget() {
 	s.running, s.stop = context.WithCancel(context.Background())
-	s.era, s.endEra = context.WithCancel(s.feed.Era())
 	s.listed = listed.New(s.market, s.options.Log, strings.Clone)
 	s.records.mu.Lock()
 	defer s.records.mu.Unlock()
@@ -37,7 +61,8 @@ func (s *Server) keepHistory(ctx context.Context) {
 		s.sessions.Abandon(repeatEvery, func() {
 			s.stop()
 			s.working.Wait()
-			s.beginEra()
+			s.forget()
+			s.era, s.endEra = context.WithCancel(s.feed.Era())
 		})
 	}
 }

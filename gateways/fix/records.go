@@ -57,6 +57,9 @@ func (s *Server) followRecords(ctx context.Context) error {
 	if begun {
 		return nil
 	}
+	if !s.open() {
+		return errStops
+	}
 	known, err := s.listed.Known(ctx, listed.Fresh)
 	if err != nil {
 		return err

@@ -94,11 +94,11 @@ type Server struct {
 
 	endsWait, recallWait time.Duration // endsMax and recallMax, except in tests
 
-	feed      *final.Feed
-	closeFeed func()
-	era       context.Context // ends when the known orders may be void; see keepHistory
-	endEra    context.CancelFunc
-	release   func() // ends keepHistory
+	opening sync.Once // sets what follows, at the first logon
+	feed    *final.Feed
+	era     context.Context // ends when the known orders may be void; see keepHistory
+	endEra  context.CancelFunc
+	release func() // ends keepHistory
 
 	running context.Context // ends what follows the exchange and the shards
 	stop    context.CancelFunc
@@ -120,8 +120,8 @@ func New(o Options) (*Server, error) {
 			return nil, err
 		}
 	}
-	s.feed, s.metrics = final.Open(o.Storage, o.Log), newMetrics(s)
-	s.beginEra()
+	s.metrics = newMetrics(s)
+	s.forget()
 	s.past = past.Reader{Storage: o.Storage, Recent: s.recent, Live: func(account, id uint64) *state { return s.follower(account).exact(id) }}
 	s.books = books.New(s.market)
 	s.searches = make(chan struct{}, searchersMax)
@@ -129,10 +129,6 @@ func New(o Options) (*Server, error) {
 		CompID: CompID, TLS: o.Access.TLS(), Login: s.login, Begin: s.begin, Sessions: s.kept,
 		Refused: func(reason string) { s.metrics.refused.WithLabelValues(reason).Inc() }, Log: o.Log,
 	})
-	ctx, cancel := context.WithCancel(context.Background())
-	var keeping sync.WaitGroup
-	keeping.Go(func() { s.keepHistory(ctx) })
-	s.release, s.closeFeed = func() { cancel(); keeping.Wait() }, sync.OnceFunc(s.feed.Close)
 	return s, nil
 }
 
@@ -141,14 +137,13 @@ func (s *Server) Serve(l net.Listener) error { return s.sessions.Serve(l) }
 
 // Stop logs all clients out, and waits up to grace for them. The listener must be closed already.
 func (s *Server) Stop(grace time.Duration) {
+	s.opening.Do(func() { s.release = func() {} })
 	s.release()
 	late := time.AfterFunc(grace, s.stop) // cancels calls that still wait for the exchange
 	defer late.Stop()
 	s.sessions.Stop(grace)
 	s.stop()
 	s.working.Wait()
-	s.endEra()
-	s.closeFeed()
 	if err := s.kept.Close(); err != nil {
 		s.options.Log.Warn("the directory of FIX sessions is not closed", "error", err)
 	}
@@ -181,6 +176,9 @@ func (s *Server) login(state *tls.ConnectionState, m wire.Message) (*session.Log
 	cancels, err := wantsCancels(m, h)
 	if err != nil {
 		return nil, err
+	}
+	if !s.open() {
+		return nil, errStops
 	}
 	s.confirm(s.running, s.recallWait) // so that a stored session of another history does not resume
 	return &session.Login{Name: fmt.Sprintf("%s, account %d", h.Name, h.Account), Holder: &login{h, has, cancels}, Valid: func() error {
