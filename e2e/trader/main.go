@@ -8,6 +8,7 @@
 //	POST /pause /resume  pause or resume trading
 //	POST /durable?is=B   set whether requests wait until they are durable
 //	POST /patience?is=D  wait so much longer for each answer
+//	POST /named          whether the shards of the map in the body have a named history
 //	POST /check          compare the shards of the map in the body with the answers
 //
 // It uses only the network protocols of the exchange and the storage nodes.
