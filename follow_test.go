@@ -317,7 +317,7 @@ func TestAReadOfTheJournalEndsAtAnotherName(t *testing.T) {
 	w := gatewaytest.Start(t, 1)
 	w.Drain(t)
 	state, err := w.Storage.ReadJournal(t.Context(), client.JournalRange{Follow: true, History: new("")}, func([]record.Record) error { return errors.New("records came") })
-	if err != nil || state.Identity.Name() == "" {
+	if err != nil || state.GetIdentity().Name() == "" {
 		t.Error(state, err)
 	}
 }

@@ -106,18 +106,13 @@ func TestASurvivorThatLacksRecordsIsNoticed(t *testing.T) {
 		drained(t, x)
 	}
 	loseQuorum(t, storage, survivor)
+	durable := x.Durable()
 	trade(x, rng, 300)
-	select {
-	case <-x.Failed():
-	case <-time.After(30 * time.Second):
-		t.Fatalf("it goes on: %+v", x.Stats().Subscriber)
+	until(t, "it waits for a restore", func() bool { return errors.Is(x.Stats().Subscriber.LastError, subscriber.ErrMissing) })
+	if x.Durable() != durable || journalState(t, x).IsOpen() {
+		t.Errorf("it has delivered after the gap: %+v", x.Stats().Subscriber)
 	}
-	if err := x.Err(); !errors.Is(err, subscriber.ErrMissing) {
-		t.Errorf("it ended with %v", err)
-	}
-	if _, err := x.Close(); err != nil {
-		t.Log(err)
-	}
+	closeAtOnce(x)
 	mustRefuse(t, config, ErrDiverged, "s1", "restore the shard's data")
 }
 

@@ -214,11 +214,11 @@ func TestAnUpgradedHistoryIsNamedOnceAllCanFollow(t *testing.T) {
 	}
 	x := open(t, config)
 	until(t, "the partner holds the level down", func() bool { return asked.Load() > 2 })
-	if s := journalState(t, x); x.Level() != feature.Journal || s.Identity.Name() != "" {
+	if s := journalState(t, x); x.Level() != feature.Journal || s.GetIdentity().Name() != "" {
 		t.Fatalf("level %d, %v", x.Level(), s)
 	}
 	partner.Store(uint32(feature.Named))
-	until(t, "all shards have the name", func() bool { return journalState(t, x).Identity.GetAllNamed() })
+	until(t, "all shards have the name", func() bool { return journalState(t, x).GetIdentity().GetAllNamed() })
 	tradeDurably(t, x, 50)
 	want := state(t, x)
 	closeAtOnce(x)

@@ -110,7 +110,7 @@ func (j *journal) position(ctx context.Context) (*storagepb.ShardPosition, *stor
 	last, epoch := view.Shard.LastRecords()
 	p := &storagepb.ShardPosition{
 		Epoch: epoch, CompleteThrough: through, LastRecords: record.SliceBytes(last), HasStubs: view.Shard.HasStubs(),
-		MovesIndex: moves.GetIndex(), HasJournal: view.Shard.HasJournal(), Identity: view.Shard.Identity(),
+		MovesIndex: moves.GetIndex(), HasJournal: view.Shard.HasJournal(), IdentityBytes: view.Shard.Identity().Bytes(),
 	}
 	for _, f := range store.Elsewhere(moves) {
 		p.Elsewhere = append(p.Elsewhere, f.Streams...)

@@ -31,7 +31,7 @@ type identities struct {
 
 // Name serves storagepb.IdentitiesServer.
 func (i *identities) Name(ctx context.Context, req *storagepb.NameRequest) (*storagepb.Identity, error) {
-	if name, err := lineage.Parse(req.History); name == "" {
+	if name, err := lineage.FromText(req.History); name == "" {
 		return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "history: %v", cmp.Or(err, errors.New("give a name")))
 	}
 	if feature.Level(req.Level) > feature.Newest {
@@ -114,7 +114,7 @@ func (s *Server) checkHistory(ctx context.Context, method string) error {
 
 // compareHistory refuses a caller unless its history has all records of the shard.
 func (s *Server) compareHistory(ctx context.Context, text string) error {
-	own, err := lineage.Parse(text)
+	own, err := lineage.FromText(text)
 	if err != nil {
 		return rpcerr.New(storagepb.Code_CODE_INVALID, "metadata %q: %v", client.HistoryKey, err)
 	}

@@ -99,7 +99,7 @@ func TestAReaderTakesItsHistoryFromTheJournal(t *testing.T) {
 
 	branch := ours + "/" + lineage.New(1, 5)
 	w.must(w.writer.NameShard(ctx, "s1", &storagepb.NameRequest{Was: string(ours), History: string(branch)}))
-	if state, err := reader.Journal(ctx); reader.History() != branch || state.Level() != feature.Named || !state.Identity.AllNamed {
+	if state, err := reader.Journal(ctx); reader.History() != branch || state.Level() != feature.Named || !state.GetIdentity().AllNamed {
 		t.Errorf("after a branch the reader has %s: %v, %v", reader.History(), state, err)
 	}
 	reader.Expect(ours + "/" + lineage.New(2, 4)) // only the journal has record 5
@@ -111,9 +111,9 @@ func TestTheIdentityMovesWithTheJournal(t *testing.T) {
 	w, all := newTwoShards(t, 1), naming("", ours)
 	all.AllNamed = true
 	succeeds(t, w.writer.NameShard(t.Context(), "s1", all), w.operator.RegisterLake(t.Context(), "s1", "", "lake"))
-	before := w.state().Identity
+	before := w.state().GetIdentity()
 	w.finish(moveJournal)
-	if id := w.state().Identity; id.Name() != ours || id.Level != before.Level || !id.AllNamed || id.Lake != "lake" || id.Group == before.Group {
+	if id := w.state().GetIdentity(); id.Name() != ours || id.Level != before.Level || !id.AllNamed || id.Lake != "lake" || id.Group == before.Group {
 		t.Errorf("%v, and before the move %v", id, before)
 	}
 }
@@ -123,7 +123,7 @@ func TestTheIdentitySurvivesSnapshotsAndARecovery(t *testing.T) {
 	away, cl := c.followers()[0], c.clientOf("")
 	away.stop()
 	succeeds(t, cl.NameShard(ctx, shardName, naming("", ours)), cl.RegisterLake(ctx, shardName, "", "lake"))
-	last, want := write(t, c.leader(), "A", 1, 50, 1), c.leader().own().Identity
+	last, want := write(t, c.leader(), "A", 1, 50, 1), c.leader().own().GetIdentity()
 	_, err := cl.Snapshot(ctx, shardName, c.leader().id)
 	succeeds(t, err)
 	away.restart()
@@ -135,7 +135,7 @@ func TestTheIdentitySurvivesSnapshotsAndARecovery(t *testing.T) {
 	_, err = replica.RecoverOffline(replica.Config{DataDir: away.dir, Recover: "token", Logger: away.config.Logger, DiskReserveBytes: -1, BallastBytes: -1})
 	succeeds(t, err)
 	away.restart()
-	if got := c.leader().own().Identity; !proto.Equal(got, want) {
+	if got := c.leader().own().GetIdentity(); !proto.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }

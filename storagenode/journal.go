@@ -39,7 +39,7 @@ func (s *Server) journalOf(shard *store.Shard) (*storagepb.JournalState, frame.C
 
 // storedJournal is journalOf, also for a journal that a move has frozen.
 func (s *Server) storedJournal(shard *store.Shard) (*storagepb.JournalState, frame.Carriers, error) {
-	state := &storagepb.JournalState{Timeline: s.replica.Timeline(), Identity: shard.Identity()}
+	state := &storagepb.JournalState{Timeline: s.replica.Timeline(), IdentityBytes: shard.Identity().Bytes()}
 	carriers := frame.Carriers{At: func(seq uint64) (record.Record, error) { return carrierAt(shard, seq) }}
 	if !shard.HasReserved() {
 		return state, carriers, nil

@@ -381,7 +381,7 @@ func (q *query) Instruments(ctx context.Context, req *storagepb.InstrumentsReque
 // instruments returns an answer that holds unless moves has changed meanwhile.
 func (q *query) instruments(view *statemachine.View, moves *storagepb.MoveState, req *storagepb.InstrumentsRequest, only record.Symbol) *storagepb.InstrumentsResponse {
 	out := &storagepb.InstrumentsResponse{AppliedIndex: view.AppliedIndex, MovesIndex: moves.GetIndex(), CompleteThrough: q.server.completeThrough(view.Shard)}
-	out.Identity = view.Shard.Identity()
+	out.IdentityBytes = view.Shard.Identity().Bytes()
 	out.PersistedThrough, out.DeliveryEpoch = view.Shard.Mark(store.Delivered)
 	if leaving := moves.GetLeaving(); leaving.Switched() { // the target goes back there
 		out.PersistedThrough = min(out.PersistedThrough, leaving.Through)

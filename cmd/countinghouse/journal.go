@@ -86,7 +86,7 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 	}
 	r := &journalReport{
 		Status:  strings.ToLower(strings.TrimPrefix(state.Status.String(), "JOURNAL_STATUS_")),
-		History: state.Identity.Name(), Level: state.Level(), Lake: state.Identity.GetLake(),
+		History: state.GetIdentity().Name(), Level: state.Level(), Lake: state.GetIdentity().GetLake(),
 		Start: state.Start, End: state.End, Bytes: state.Bytes, Exported: state.Exported, Shards: make([]shardPosition, len(c.Map().Shards)),
 	}
 	ctx, cancel := context.WithTimeout(ctx, positionWait)

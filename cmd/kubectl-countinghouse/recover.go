@@ -131,7 +131,7 @@ func (s *session) holdings(ctx context.Context, v *view) ([]holding, error) {
 			h.Error = reason(a.err)
 		default:
 			h.Answered, h.LastIndex, h.LastTerm = true, a.status.LastIndex, a.status.LastTerm
-			h.History = a.status.Identity.Name()
+			h.History = a.status.GetIdentity().Name()
 			held, err := c.Instruments(ctx, v.shard.Name, client.Replica{Member: m.ID})
 			if err != nil {
 				h.Error = reason(err)

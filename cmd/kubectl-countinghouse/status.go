@@ -159,7 +159,7 @@ func (s *session) report(v *view) report {
 	}
 	if v.leader != nil {
 		r.Leader, r.Term, r.Timeline = v.leader.Id, v.leader.Term, v.leader.Timeline
-		r.History = v.leader.Identity.Name()
+		r.History = v.leader.GetIdentity().Name()
 	}
 	for _, m := range st.Members {
 		member := v.member(m)

@@ -27,7 +27,7 @@ func (s site) ReadOwed() (owed pairing.Owed, err error) {
 	}
 	position, name, _ := strings.Cut(strings.TrimSpace(string(content)), " ")
 	if owed.Through, err = strconv.ParseUint(position, 10, 64); err == nil {
-		owed.History, err = lineage.Parse(name)
+		owed.History, err = lineage.FromText(name)
 	}
 	if err != nil {
 		return owed, fmt.Errorf("%s is damaged: start the other exchange, then remove this file: %w", owedPath(s.base.OutboxDir), err)

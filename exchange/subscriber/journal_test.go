@@ -150,7 +150,7 @@ func (v *venue) swap(shard, volume string) string {
 func (v *venue) holds(shard string) (name lineage.Name, rest string) {
 	d, err := v.dial().Deliver(client.Proving(bounded(v.rig.t)), shard)
 	must(v.rig.t, err)
-	return d.Position.Identity.Name(), fmt.Sprintf("epoch %#x, %x", d.Position.Epoch, d.Position.LastRecords)
+	return d.Position.GetIdentity().Name(), fmt.Sprintf("epoch %#x, %x", d.Position.Epoch, d.Position.LastRecords)
 }
 
 func (v *venue) journal() *journal.State {

@@ -251,7 +251,14 @@ func subscriberProcessMetrics(t *testing.T, into map[string]metric) {
 func gatewayMetrics(t *testing.T, into map[string]metric) {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	beside, err := fix.New(fix.Options{Storage: new(client.Client), Access: new(web.Access).FIX(), Log: log})
+	storage, err := client.New(&client.Map{Cluster: "docs", Shards: []client.Shard{
+		{Name: "s1", Instruments: []string{"A"}, Members: []client.Member{{ID: "s1-0", Address: "127.0.0.1:1"}}},
+	}}, client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer storage.Close()
+	beside, err := fix.New(fix.Options{Storage: storage, Access: new(web.Access).FIX(), Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -85,7 +85,7 @@ func (f *Cache) Load(ctx context.Context, c *client.Client) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := journal.Identity.Name().Check(f.Path, s.History, s.Mark.GlobalSeq); err != nil {
+	if err := journal.GetIdentity().Name().Check(f.Path, s.History, s.Mark.GlobalSeq); err != nil {
 		return nil, err
 	}
 	if !journal.IsOpen() || journal.Start > s.Mark.GlobalSeq {
@@ -94,7 +94,7 @@ func (f *Cache) Load(ctx context.Context, c *client.Client) (*State, error) {
 	if stored, err := markFrom(ctx, c, s.Mark.Seq); err != nil || *stored != s.Mark {
 		return nil, errors.Join(fmt.Errorf("the shards do not confirm %s", f.Path), err)
 	}
-	s.History = journal.Identity.Name()
+	s.History = journal.GetIdentity().Name()
 	return s, nil
 }
 

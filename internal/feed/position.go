@@ -117,8 +117,8 @@ func (s Source) resolve(ctx context.Context, text string) (p position, journal *
 		p.globalSeq, _, err = s.oldest(ctx, journal)
 	case text == Now:
 		p.globalSeq, err = s.end(ctx, journal)
-	case p.history != "" && journal.Identity.Name() != "": // a journal that is only short may be repaired
-		err = p.checkIn(journal.Identity.Name())
+	case p.history != "" && journal.GetIdentity().Name() != "": // a journal that is only short may be repaired
+		err = p.checkIn(journal.GetIdentity().Name())
 	case journal.IsOpen() && p.globalSeq > journal.End:
 		err = errRewritten(p, fmt.Sprintf("the history ends at %d", journal.End))
 	}

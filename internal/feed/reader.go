@@ -58,7 +58,7 @@ func (r *reader) follow(ctx context.Context, untilNow bool) error {
 		after-- // to compare the position's record
 	}
 	f := streams.Follow(r.Storage, after)
-	f.Expect(r.journal.Identity.Name())
+	f.Expect(r.journal.GetIdentity().Name())
 	take := func(t streams.Transactions) error { return r.take(ctx, t, f.History()) }
 	stored, err := f.Read(ctx, take)
 	switch {

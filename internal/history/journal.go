@@ -75,8 +75,8 @@ func (f *Follower) readAll(ctx context.Context, follow bool, yield func(Transact
 		if f.through == state.End && !follow && (f.last.Seq == 0 || f.chain == state.Chain) {
 			break
 		}
-		name := state.Identity.Name()
-		if state, err = f.readJournal(ctx, name, follow, yield); err == nil && state.IsOpen() && f.through >= state.End && state.Identity.Name() == name {
+		name := state.GetIdentity().Name()
+		if state, err = f.readJournal(ctx, name, follow, yield); err == nil && state.IsOpen() && f.through >= state.End && state.GetIdentity().Name() == name {
 			f.chain, f.doubts = state.Chain, false
 			return f.through, nil
 		}
@@ -86,14 +86,14 @@ func (f *Follower) readAll(ctx context.Context, follow bool, yield func(Transact
 
 // enterJournal is enter for the journal. The journal of a named history has that name before it opens.
 func (f *Follower) enterJournal(state *storagepb.JournalState) error {
-	if f.name != "" && state.IsOpen() && state.Identity.Name() == "" {
+	if f.name != "" && state.IsOpen() && state.GetIdentity().Name() == "" {
 		return &lineage.ForeignError{Part: "the journal", Own: f.name}
 	}
 	if begun := [2]uint64{state.Origin, state.Epoch}; state.IsOpen() && begun != f.begun { // a new writer may have cut the history
 		f.begun = begun
 		f.LookAgain()
 	}
-	return f.enter("the journal", state.Identity.Name(), state.End)
+	return f.enter("the journal", state.GetIdentity().Name(), state.End)
 }
 
 // askJournal returns the journal's state, by a long poll if Await has asked for it.

@@ -32,7 +32,7 @@ func (v *venue) AskAll(_ context.Context, ask func([]client.Shard) error) error 
 }
 
 func (v *venue) Journal(context.Context) (*storagepb.JournalState, error) {
-	state := &storagepb.JournalState{Identity: &storagepb.Identity{History: string(v.name)}}
+	state := &storagepb.JournalState{IdentityBytes: (&storagepb.Identity{History: string(v.name)}).Bytes()}
 	if end := uint64(len(v.records)); v.journal {
 		state.Status, state.Start, state.End = storagepb.JournalStatus_JOURNAL_STATUS_OPEN, end, end
 	}
@@ -41,7 +41,7 @@ func (v *venue) Journal(context.Context) (*storagepb.JournalState, error) {
 
 func answerOf(name lineage.Name, end uint64) *storagepb.InstrumentsResponse {
 	return &storagepb.InstrumentsResponse{
-		Identity: &storagepb.Identity{History: string(name)}, Instruments: []*storagepb.InstrumentStats{{Instrument: record.AccountStream, LastSeq: end, LastGlobalSeq: end}},
+		IdentityBytes: (&storagepb.Identity{History: string(name)}).Bytes(), Instruments: []*storagepb.InstrumentStats{{Instrument: record.AccountStream, LastSeq: end, LastGlobalSeq: end}},
 	}
 }
 

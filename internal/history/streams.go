@@ -109,7 +109,7 @@ func (s Source) readEndsOf(ctx context.Context, shards []client.Shard, from func
 func (s Source) nameOf(shards []client.Shard, answers []*storagepb.InstrumentsResponse) (own lineage.Name, err error) {
 	journal, witness := s.Shards.ShardOf(record.AccountStream), ""
 	for i, answer := range answers {
-		name := answer.Identity.Name()
+		name := answer.GetIdentity().Name()
 		decides := name != "" && journal != nil && journal.Name == shards[i].Name
 		if decides || own == "" || name.Continues(own) {
 			own, witness = name, shards[i].Name
@@ -119,7 +119,7 @@ func (s Source) nameOf(shards []client.Shard, answers []*storagepb.InstrumentsRe
 		}
 	}
 	for i, answer := range answers {
-		name, newest := answer.Identity.Name(), uint64(0)
+		name, newest := answer.GetIdentity().Name(), uint64(0)
 		for _, st := range answer.Instruments {
 			newest = max(newest, st.LastGlobalSeq)
 		}
@@ -148,7 +148,7 @@ func (e Ends) add(c Shards, shard string, from client.Replica, answer *storagepb
 				shard, st.LastSeq, st.Instrument))
 		}
 		e[sym] = End{Symbol: sym, From: from, Seq: st.LastSeq, GlobalSeq: st.LastGlobalSeq, Epoch: st.Epoch,
-			CompleteThrough: answer.CompleteThrough, DeliveryEpoch: answer.DeliveryEpoch, History: answer.Identity.Name(),
+			CompleteThrough: answer.CompleteThrough, DeliveryEpoch: answer.DeliveryEpoch, History: answer.GetIdentity().Name(),
 			Trimmed: st.TrimmedSeq, TrimmedGlobalSeq: st.TrimmedGlobalSeq, Where: st.Where, released: st.Released}
 	}
 	return nil

@@ -75,7 +75,7 @@ func (c *Config) connect(ctx context.Context, shard string) (*delivery, error) {
 		return nil, err
 	}
 	d := c.newDelivery(shard, slices.Clone(last))
-	d.link, d.close, d.position, d.name = link, link.Close, position, position.Identity.Name()
+	d.link, d.close, d.position, d.name = link, link.Close, position, position.GetIdentity().Name()
 	d.stored, d.read = position.CompleteThrough, position.CompleteThrough
 	d.elsewhere = make(map[string]bool, len(position.Elsewhere))
 	for _, name := range position.Elsewhere {

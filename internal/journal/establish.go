@@ -35,7 +35,8 @@ type Establishment struct {
 
 // Establish brings all shards to the end of the outbox, and opens the journal there. It is the one procedure for a first
 // start, an upgrade, a repair and a start after a restore. It makes one attempt, which may be repeated after any error.
-// It leaves an open journal alone unless e.Seal is set. At feature.Direct it only fills the shards.
+// It leaves an open journal with the history's name alone, unless e.Seal is set. At feature.Direct it only fills the
+// shards.
 //
 // An exchange that takes over without a journal opens all streams, and then the journal. Establish opens the journal,
 // and then all streams. So either Establish fails, or that exchange finds the journal open.
@@ -60,12 +61,12 @@ func (c *Config) Establish(ctx context.Context, e Establishment) error {
 		return err
 	}
 	x.name = c.History
-	if found := x.state.Identity.Name(); x.name == "" || e.Settle != nil && found.Continues(x.name) && x.state.Incarnation() == c.Incarnation {
+	if found := x.state.GetIdentity().Name(); x.name == "" || e.Settle != nil && found.Continues(x.name) && x.state.Incarnation() == c.Incarnation {
 		x.name = found // an earlier attempt may have stamped its branch
 	} else if err := c.checkName(x.state); err != nil {
 		return err
 	}
-	if x.state.IsOpen() && !e.Seal {
+	if x.state.IsOpen() && !e.Seal && !c.isStale(x.state) {
 		return c.CheckEpoch(x.state.Epoch)
 	}
 	return inTurn(ctx, x.vet, x.check, x.fenceJournal, x.admit, x.rejoin, x.salvage, x.fenceStreams, x.fill, x.settle, x.mark, x.stampAll, x.begin)
@@ -123,8 +124,8 @@ func (x *establishing) moved(Progress) {
 
 // vet only reads. It fails unless journal, shards and outbox are of one history.
 func (x *establishing) vet(ctx context.Context) error {
-	w := witnesses{name: x.name, kept: x.Outbox, known: x.Known, replays: x.Settle != nil && !x.state.Identity.GetAllNamed()}
-	if x.name == "" || x.state.Identity.Name() != "" { // otherwise the journal itself is in doubt
+	w := witnesses{name: x.name, kept: x.Outbox, known: x.Known, replays: x.Settle != nil && !x.state.GetIdentity().GetAllNamed()}
+	if x.name == "" || x.state.GetIdentity().Name() != "" { // otherwise the journal itself is in doubt
 		w.journal = x.state
 	}
 	for _, shard := range x.Shards {

@@ -18,7 +18,7 @@ const adviceForeign = "put back this venue's volume, or set this one aside and r
 
 // checkName returns an error that wraps lineage.ErrForeign if the journal is not of the outbox's history.
 func (c *Config) checkName(state *State) error {
-	found, end := state.Identity.Name(), state.End
+	found, end := state.GetIdentity().Name(), state.End
 	if found != c.History && found.Continues(c.History) { // a successor or a restore has abandoned this branch
 		if err := c.CheckEpoch(state.Epoch); err != nil {
 			return err

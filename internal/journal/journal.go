@@ -182,6 +182,10 @@ func isFinal(err error) bool { return permanent(err) || errors.Is(err, ErrMissin
 // errStale is for a journal from before the history got its present name. Establish decides whether it is this history's.
 var errStale = fmt.Errorf("%w: its shard lacks the history's name", ErrNotOpen)
 
+func (c *Config) isStale(state *State) bool {
+	return c.Level >= feature.Named && c.History != "" && c.History != state.GetIdentity().Name()
+}
+
 // openState returns the journal's state if it is this history's, open, and not open to a later exchange.
 func (c *Config) openState(ctx context.Context) (*State, error) {
 	state, err := c.Storage.State(ctx)
@@ -191,7 +195,7 @@ func (c *Config) openState(ctx context.Context) (*State, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case c.Level >= feature.Named && c.History != "" && c.History != state.Identity.Name():
+	case c.isStale(state):
 		return nil, errStale
 	case !state.IsOpen():
 		err = ErrNotOpen

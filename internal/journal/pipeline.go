@@ -140,7 +140,7 @@ func (p *Pipeline) repair(ctx context.Context, cause error) error {
 		}
 		short = false
 		return p.Establish(ctx, Establishment{
-			Shards: p.Shards, Outbox: p.Outbox, KnownThrough: p.Known().GlobalSeq, Known: p.known(), Seal: errors.Is(err, errStale),
+			Shards: p.Shards, Outbox: p.Outbox, KnownThrough: p.Known().GlobalSeq, Known: p.known(),
 		})
 	})
 	if err == nil {

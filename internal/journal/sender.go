@@ -87,7 +87,7 @@ func (s *Sender) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	name := state.Identity.Name()
+	name := state.GetIdentity().Name()
 	if d.epoch = max(d.position.Epoch+1, state.Epoch); name != "" && d.name != name {
 		return d.join(ctx, name)
 	}
@@ -99,7 +99,7 @@ const vetPauseMax = 10 * time.Second
 
 // check returns an error if the shard is foreign, or proves that the journal has lost records.
 func (s *Sender) check(ctx context.Context, d *delivery, state *State) error {
-	w := witnesses{name: state.Identity.Name(), journal: state}
+	w := witnesses{name: state.GetIdentity().Name(), journal: state}
 	if d.name == "" && len(d.last) > 0 {
 		w.known = s.Known()
 	}

@@ -216,7 +216,7 @@ func (w *world) lastEndingAt(position uint64) *transaction {
 // checkShard checks a shard against an open journal.
 func (w *world) checkShard(s *shard) {
 	state, through := w.journal(), s.completeThrough()
-	if !state.IsOpen() || state.End < w.rewoundFrom || s.own != nil || s.identity.Name() != state.Identity.Name() {
+	if !state.IsOpen() || state.End < w.rewoundFrom || s.own != nil || s.identity.Name() != state.GetIdentity().Name() {
 		return
 	}
 	if newest := max(s.newest(), through); newest > state.End {
@@ -347,7 +347,7 @@ func (w *world) lagging() string {
 		return "no exchange trades"
 	case x.trading.outbox.last != tip || x.trading.Durable() != tip.end || !state.IsOpen() || state.End != tip.end:
 		return "the journal is behind"
-	case state.Level() < w.release || w.release >= feature.Named && !state.Identity.GetAllNamed():
+	case state.Level() < w.release || w.release >= feature.Named && !state.GetIdentity().GetAllNamed():
 		return "the upgrade does not end"
 	case slices.ContainsFunc(w.shards[:], func(s *shard) bool { return s.completeThrough() != tip.end }):
 		return "a shard is behind"

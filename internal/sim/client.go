@@ -92,7 +92,7 @@ func (c *caller) onJournal(ctx context.Context, what string, serve func(*shard) 
 		return s.state(), err
 	})
 	if err == nil {
-		c.observe(state.Identity)
+		c.observe(state.GetIdentity())
 	}
 	return state, err
 }
@@ -197,7 +197,7 @@ func (c *caller) ReadJournal(ctx context.Context, r client.JournalRange, yield c
 		if err != nil {
 			return nil, err
 		}
-		if c.observe(read.state.Identity); r.History != nil && *r.History != read.state.Identity.GetHistory() {
+		if c.observe(read.state.GetIdentity()); r.History != nil && *r.History != read.state.GetIdentity().GetHistory() {
 			return read.state, nil
 		}
 		for conn := (connection{c.process, ctx, read.shard, read.leader}); err == nil; read, err = call(conn, "read on", read.step) {
@@ -253,7 +253,7 @@ func (c *caller) Announce(ctx context.Context, a *storagepb.Announcement) (*stor
 
 func (c *caller) BriefStatus(ctx context.Context, name, _ string) (*storagepb.StatusResponse, error) {
 	return askShard(ctx, c.unpinned(), name, "status", func(s *shard) (*storagepb.StatusResponse, error) {
-		return &storagepb.StatusResponse{KnowsLevel: uint32(s.knows), Identity: s.identity}, nil
+		return &storagepb.StatusResponse{KnowsLevel: uint32(s.knows), IdentityBytes: s.identity.Bytes()}, nil
 	})
 }
 

@@ -80,7 +80,9 @@ func (t target) trades() bool    { return t.x.trading != nil }
 func (t target) hasCopies() bool { return len(t.x.copies) > 0 }
 
 // isNamed reports whether the venue can tell its parts from another's.
-func (t target) isNamed() bool { return t.journal().Identity.GetAllNamed() && t.lake.history != "" }
+func (t target) isNamed() bool {
+	return t.journal().GetIdentity().GetAllNamed() && t.lake.history != ""
+}
 
 // hasMajority reports whether journal and outboxes are the venue's own. If two of them were foreign, only a person could
 // say which venue is meant.

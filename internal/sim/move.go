@@ -106,9 +106,9 @@ func (s *shard) takeOver(step *storagepb.MoveStep) {
 	m, h := s.moves, step.Handover
 	i := streamNamed(m.Arriving.Streams[0])
 	m.Arriving.SwitchedAt, m.Arriving.CalledOff, m.LastArrival, m.LastId = s.applied, false, s.applied, m.Arriving.Id
-	if h.Identity != nil && (i == accounts || s.identity == nil && s.newest() == 0) {
+	if h.GetIdentity() != nil && (i == accounts || s.identity == nil && s.newest() == 0) {
 		own := s.identity.Name()
-		if s.identity = proto.CloneOf(h.Identity); own.Continues(h.Identity.Name()) {
+		if s.identity = proto.CloneOf(h.GetIdentity()); own.Continues(h.GetIdentity().Name()) {
 			s.identity.History = string(own)
 		}
 	}
@@ -165,7 +165,7 @@ func (s *shard) fetch(req *storagepb.FetchRequest) (*storagepb.FetchResponse, er
 		out.Pieces, out.Lacking = []*storagepb.StreamPiece{{Stream: has.Stream, Position: uint64(len(s.pieces))}}, out.Records-rs.end()
 		s.pieces = append(s.pieces, piece{has.Seq, st.epoch, rs[has.Seq:], s.frames})
 	case out.Frozen:
-		out.Handover = &storagepb.Handover{Through: s.completeThrough(), JournalOpen: s.state().IsOpen(), Identity: s.identity}
+		out.Handover = &storagepb.Handover{Through: s.completeThrough(), JournalOpen: s.state().IsOpen(), IdentityBytes: s.identity.Bytes()}
 	}
 	return out, nil
 }

@@ -132,7 +132,7 @@ func (p *person) settle(ctx context.Context) {
 
 // help returns false unless records are really gone, from storage or with an outbox.
 func (p *person) help() bool {
-	if p.renamed || p.root != "" && p.journal().Identity == nil && p.journal().Seq == 0 && p.result.Counts["restarts all programs"] == 0 {
+	if p.renamed || p.root != "" && p.journal().GetIdentity() == nil && p.journal().Seq == 0 && p.result.Counts["restarts all programs"] == 0 {
 		p.note(p.name, "restarts all programs", 0)
 		p.renamed = false
 		p.lake.restart()
@@ -203,7 +203,7 @@ func (p *person) unfitShards(backup []exported, missing []*transaction) (unfit [
 				return p.owners[streamOf(r.Instrument)] == s && !s.streams[streamOf(r.Instrument)].has(&r)
 			})
 		}
-		if slices.ContainsFunc(missing, lacks) || p.damaged && p.journal().IsOpen() && s.guard(pin{p.journal().Identity.Name(), !p.active().leased()}) != nil {
+		if slices.ContainsFunc(missing, lacks) || p.damaged && p.journal().IsOpen() && s.guard(pin{p.journal().GetIdentity().Name(), !p.active().leased()}) != nil {
 			unfit = append(unfit, s)
 		}
 	}

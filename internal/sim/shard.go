@@ -233,7 +233,7 @@ func (s *shard) state() *journal.State {
 
 // stateOf follows storagenode's storedJournal.
 func (w *world) stateOf(v *volume) *journal.State {
-	f, state := &v.frames, &journal.State{Timeline: v.timeline, Identity: v.identity}
+	f, state := &v.frames, &journal.State{Timeline: v.timeline, IdentityBytes: v.identity.Bytes()}
 	if !v.streams[accounts].listed {
 		return state
 	}
@@ -327,7 +327,7 @@ func (s *shard) completeThrough() uint64 {
 
 func (s *shard) position() *storagepb.ShardPosition {
 	p := &storagepb.ShardPosition{
-		Epoch: s.delivered.epoch, CompleteThrough: s.completeThrough(), Identity: s.identity, HasJournal: s.state().Seq > 0, MovesIndex: s.moves.GetIndex(),
+		Epoch: s.delivered.epoch, CompleteThrough: s.completeThrough(), IdentityBytes: s.identity.Bytes(), HasJournal: s.state().Seq > 0, MovesIndex: s.moves.GetIndex(),
 	}
 	var last []record.Record
 	for i := range s.streams {
@@ -353,7 +353,7 @@ func (s *shard) stats(i int) *storagepb.InstrumentStats {
 // instruments omits the streams that end before a position.
 func (s *shard) instruments(from uint64) *storagepb.InstrumentsResponse {
 	out := &storagepb.InstrumentsResponse{
-		AppliedIndex: s.applied, Identity: s.identity, CompleteThrough: s.completeThrough(), PersistedThrough: s.delivered.position, DeliveryEpoch: s.delivered.epoch,
+		AppliedIndex: s.applied, IdentityBytes: s.identity.Bytes(), CompleteThrough: s.completeThrough(), PersistedThrough: s.delivered.position, DeliveryEpoch: s.delivered.epoch,
 	}
 	if leaving := s.moves.GetLeaving(); leaving.Switched() {
 		out.PersistedThrough = min(out.PersistedThrough, leaving.Through)

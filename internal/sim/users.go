@@ -125,7 +125,7 @@ func (e *exporter) export() {
 			_, _ = e.client.onJournal(ctx, "note exported", func(s *shard) error { return s.setMark(&s.frames.exported, mark{0, through}) }) // it is repeated
 		}
 	})
-	for ; ; e.read, e.history = slices.Clip(e.backup()), cmp.Or(e.journal().Identity.Name(), e.history) {
+	for ; ; e.read, e.history = slices.Clip(e.backup()), cmp.Or(e.journal().GetIdentity().Name(), e.history) {
 		f := history.Source{Shards: e.client, Host: e.host}.Follow(e.last().end)
 		f.Expect(e.history)
 		e.client.Expect(e.history)
@@ -140,7 +140,7 @@ func (e *exporter) export() {
 
 func (e *exporter) restart() {
 	e.kill()
-	e.process, e.read, e.history = e.newProcess(), slices.Clip(e.backup()), e.journal().Identity.Name()
+	e.process, e.read, e.history = e.newProcess(), slices.Clip(e.backup()), e.journal().GetIdentity().Name()
 	e.Go(e.export)
 }
 

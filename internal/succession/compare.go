@@ -54,7 +54,7 @@ func (s *start) checkJournalNamed() error {
 	if s.takeover {
 		own = s.baseHistory
 	}
-	if own == "" || s.label.Provisional || !state.IsOpen() || state.Identity.Name() != "" {
+	if own == "" || s.label.Provisional || !state.IsOpen() || state.GetIdentity().Name() != "" {
 		return nil
 	}
 	return refuse("%w: put back the right volume of its shard or of the outbox, or restore that shard", &lineage.ForeignError{Part: "the journal", Own: own})

@@ -87,7 +87,7 @@ func (s *start) openStorage(ctx context.Context, incarnation uint64) (_ *survey,
 	fenced.journal, err = s.Journal(s.patience()).Storage.Open(ctx, &storagepb.JournalOpenRequest{
 		Epoch: epoch, Conditional: !s.takeover && s.published > 0, Seq: was.Seq, Chain: was.Chain, // only own records can disagree with new ones
 	})
-	if err == nil && (fenced.journal.Status != was.Status || fenced.journal.Identity.Name() != was.Identity.Name()) {
+	if err == nil && (fenced.journal.Status != was.Status || fenced.journal.GetIdentity().Name() != was.GetIdentity().Name()) {
 		err = errJournalChanged
 	}
 	return &fenced, err
@@ -158,7 +158,7 @@ func (s *start) register(ctx context.Context, unwritten bool) error {
 		return fmt.Errorf("%w: a foreign engine needs it: upgrade all storage nodes", ErrNotUpgraded)
 	case p.level < feature.Named:
 		p.history = ""
-	case s.found.journal.Identity.Name() == "":
+	case s.found.journal.GetIdentity().Name() == "":
 		if p.history == "" {
 			p.history, p.branches = lineage.New(s.Host.Random(), s.published), false
 		}

@@ -79,7 +79,7 @@ func (k *Keeper) grantKnown() error {
 func (k *Keeper) due() bool {
 	use := k.JournalUse()
 	return !use.State.IsOpen() || use.State.End != k.outbox.Published() || k.Retention.Tight(use.State) || k.Host.Since(use.at) >= journalIdleEvery ||
-		!use.State.Identity.GetAllNamed() && !k.DeferJournal
+		!use.State.GetIdentity().GetAllNamed() && !k.DeferJournal
 }
 
 // tend returns the journal's state, or nil.
@@ -126,7 +126,7 @@ func (k *Keeper) trim(ctx context.Context, state *journal.State) (*journal.State
 // ShardsThrough returns how far all shards have their records: 0 if one does not answer, or if neither its name nor a
 // sender of this exchange vouches for it.
 func (k *Keeper) ShardsThrough(ctx context.Context, state *journal.State) (through uint64) {
-	name := state.Identity.Name()
+	name := state.GetIdentity().Name()
 	if err := k.Shards.AskAll(ctx, func([]client.Shard) error {
 		through = math.MaxUint64
 		for _, at := range k.positions(ctx, callWait/2) {

@@ -102,7 +102,7 @@ func (w *Writer) allowJournal(ctx context.Context) error {
 func (w *Writer) adopt(state *journal.State) error {
 	return w.amend(func(p *Permit) {
 		if journal.IncarnationOf(state.Epoch) == p.Incarnation {
-			p.Level, p.History = max(p.Level, state.Level()), cmp.Or(p.History, state.Identity.Name())
+			p.Level, p.History = max(p.Level, state.Level()), cmp.Or(p.History, state.GetIdentity().Name())
 		}
 	})
 }
@@ -110,7 +110,7 @@ func (w *Writer) adopt(state *journal.State) error {
 // rise takes an open journal one step towards feature.Named. It names the journal's shard. The senders then prove and
 // stamp the others. Once all have the name, a shard without it counts as foreign.
 func (w *Writer) rise(ctx context.Context, state *journal.State) error {
-	own, name := w.Permit(), state.Identity.Name()
+	own, name := w.Permit(), state.GetIdentity().Name()
 	switch {
 	case journal.IncarnationOf(state.Epoch) != own.Incarnation:
 		return nil
@@ -128,7 +128,7 @@ func (w *Writer) rise(ctx context.Context, state *journal.State) error {
 			return err
 		}
 		return w.amend(func(p *Permit) { p.Level, p.History = feature.Named, name }) // at once: the shard may lose the name
-	case name == "" || name != own.History || state.Identity.AllNamed:
+	case name == "" || name != own.History || state.GetIdentity().AllNamed:
 		return nil
 	}
 	for _, at := range w.positions(ctx, statusWait) {

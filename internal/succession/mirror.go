@@ -108,7 +108,7 @@ func (m *Mirror) reload(ctx context.Context, w Wanted) error {
 	if err != nil || m.follower != nil && !w.Patient && (!state.IsOpen() || state.Start <= m.state.GlobalSeq()) {
 		return err
 	}
-	w.Vetted, w.History = true, state.Identity.Name()
+	w.Vetted, w.History = true, state.GetIdentity().Name()
 	b, err := m.load(ctx, w)
 	if err == nil && (m.follower == nil || b.GlobalSeq() > m.state.GlobalSeq()) {
 		m.use(b)
@@ -164,7 +164,7 @@ func (m *Mirror) salvageable(ctx context.Context) bool {
 	ctx, cancel := m.Host.WithTimeout(ctx, callWait)
 	defer cancel()
 	state, err := m.Shards.Journal(ctx)
-	if err != nil || !state.IsSealed() || state.Identity.Name() != m.state.history {
+	if err != nil || !state.IsSealed() || state.GetIdentity().Name() != m.state.history {
 		return false
 	}
 	ends, err := m.ReadEnds(ctx)

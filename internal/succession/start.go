@@ -206,7 +206,7 @@ func (s *start) consider(ctx context.Context) error {
 // doubts reports whether a person, the outbox or a shard says that an open journal has lost records, as with an old copy
 // of its volume. A takeover has no time to ask the shards, and its standby has seen as much as they have.
 func (s *start) doubts(ctx context.Context, state *journal.State) bool {
-	name, own := state.Identity.Name(), s.label.History
+	name, own := state.GetIdentity().Name(), s.label.History
 	switch {
 	case s.takeover:
 		return false

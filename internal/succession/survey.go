@@ -136,7 +136,7 @@ func (s *survey) incarnation(of func(epoch uint64) uint64) uint64 {
 // facts sums the survey up. The reader has refused shards that belong to different histories.
 func (s *survey) facts() *stored {
 	f := &stored{
-		sound: s.journal.IsOpen() && s.ends == nil, history: s.journal.Identity.Name(), level: s.journal.Level(),
+		sound: s.journal.IsOpen() && s.ends == nil, history: s.journal.GetIdentity().Name(), level: s.journal.Level(),
 		end: s.end(), final: s.journal.End, unwritten: !s.journal.IsOpen(),
 	}
 	var inherited lineage.Name
@@ -195,5 +195,5 @@ func journalEndOf(s *journal.State) JournalEnd {
 	if !s.IsOpen() {
 		return JournalEnd{}
 	}
-	return JournalEnd{Stored: s.End, Overdue: s.Published, Writer: journal.IncarnationOf(s.Epoch), History: s.Identity.Name()}
+	return JournalEnd{Stored: s.End, Overdue: s.Published, Writer: journal.IncarnationOf(s.Epoch), History: s.GetIdentity().Name()}
 }

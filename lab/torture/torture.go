@@ -16,6 +16,7 @@ import (
 	"github.com/countinghouse/countinghouse/lab/oracle"
 	"github.com/countinghouse/countinghouse/lab/takeover"
 	"github.com/countinghouse/countinghouse/lab/workload"
+	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
 // Config describes a run.
@@ -91,6 +92,7 @@ type shard struct {
 // Run runs a torture test. An error means that the run could not be completed; violated guarantees are in the report.
 // The report is valid even with an error. If ctx ends, the run ends without further checks.
 func Run(ctx context.Context, c Config) (Report, error) {
+	ctx = client.Proving(ctx) // the workload's shards have no exchange, and so no name
 	t := &torture{Config: c, began: time.Now(), net: netfault.New(c.Seed), aborted: ctx.Done()}
 	t.found = oracle.NewFindings(func(text string) {
 		t.event("FINDING %s", text)

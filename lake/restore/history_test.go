@@ -65,7 +65,7 @@ func TestARestoreNamesItsShards(t *testing.T) {
 	nameOf := func(shard string) lineage.Name {
 		st, err := to.Client.Leader(t.Context(), shard)
 		succeeds(t, err)
-		return st.Identity.Name()
+		return st.GetIdentity().Name()
 	}
 	succeeds(t, restoreAt(t, own, to, "", 150), restoreAt(t, own, to, "", 150))
 	if got := nameOf("s1"); !got.Continues(ours) || got.Shared(ours) > 150 || nameOf("s2") != got {

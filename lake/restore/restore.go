@@ -240,7 +240,7 @@ func (r *run) held(ctx context.Context) (map[string]*storagepb.InstrumentStats, 
 		if err != nil {
 			return nil, err
 		}
-		r.names[shard.Name] = answer.Identity.Name()
+		r.names[shard.Name] = answer.GetIdentity().Name()
 		for _, stats := range answer.Instruments {
 			if !stats.Released || held[stats.Instrument] == nil {
 				held[stats.Instrument] = stats

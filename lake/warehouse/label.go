@@ -46,7 +46,7 @@ func (l *Lake) head(ctx context.Context, last *table.Table) (s State, err error)
 	if s.Through, err = Through(last); err != nil {
 		return State{}, err
 	}
-	if s.History, err = lineage.Parse(last.Properties()[historyProperty]); err != nil {
+	if s.History, err = lineage.FromText(last.Properties()[historyProperty]); err != nil {
 		return State{}, fmt.Errorf("table %s: property %s: %w", last.Location(), historyProperty, err)
 	}
 	return s, l.checkUnmixed(ctx, s.ID)

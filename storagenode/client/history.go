@@ -96,7 +96,7 @@ func (s *shard) stranger(st *storagepb.StatusResponse) error {
 	if own.Check("", st.GetIdentity().Name(), 0) == nil {
 		return nil
 	}
-	refusal := rpcerr.Foreign(s.def.Name, own, st.Identity.Name())
+	refusal := rpcerr.Foreign(s.def.Name, own, st.GetIdentity().Name())
 	refusal.LeaderID = st.Id
 	return refusal
 }

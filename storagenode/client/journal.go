@@ -138,7 +138,7 @@ func (f frames) Recv() (*storagepb.Records, error) {
 	}
 	f.pin.observe(m.State.GetIdentity())
 	*f.state = cmp.Or(m.State, *f.state)
-	if m.State != nil && f.history != nil && m.State.Identity.GetHistory() != *f.history {
+	if m.State != nil && f.history != nil && m.State.GetIdentity().GetHistory() != *f.history {
 		return nil, io.EOF
 	}
 	return &storagepb.Records{Data: m.Pages, Packed: len(m.Pages) > 0}, nil

@@ -97,7 +97,7 @@ func (r *Replica) findSelfForeign() *rpcerr.Error {
 	if len(others) <= len(voters)/2 {
 		return nil
 	}
-	id := others[0].Identity
+	id := others[0].GetIdentity()
 	err := rpcerr.Foreign(r.cfg.Shard, id.Name(), r.History())
 	err.Message = fmt.Sprintf("member %s is foreign: its volume belongs to group %016x of history %s, and most voters to group %016x of history %s: start it on its own volume, or replace it",
 		r.cfg.ID, r.group().id, r.History().ID(), id.GetGroup(), id.Name().ID())

@@ -60,7 +60,7 @@ func (r *Replica) status(brief bool) *storagepb.StatusResponse {
 		} else if view.Shard.Knows(record.MustSymbol(record.RestoreStream)) {
 			out.Instruments = []string{record.RestoreStream}
 		}
-		out.HoldsStreams, out.Identity = view.Shard.HoldsAny(), view.Shard.Identity()
+		out.HoldsStreams, out.IdentityBytes = view.Shard.HoldsAny(), view.Shard.Identity().Bytes()
 		moves := view.Shard.Moves()
 		out.MovesIndex, out.Moving = moves.GetIndex(), moves.GetLeaving() != nil || moves.GetArriving() != nil
 		view.Release()

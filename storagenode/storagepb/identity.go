@@ -3,12 +3,50 @@ package storagepb
 import (
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/countinghouse/countinghouse/internal/feature"
 	"github.com/countinghouse/countinghouse/internal/history/lineage"
 )
 
 // Name returns the history's name, which is empty for nil.
 func (x *Identity) Name() lineage.Name { return lineage.Name(x.GetHistory()) }
+
+// Bytes encodes an identity, which may be nil. Other messages hold it so, because each .proto file must load without imports.
+func (x *Identity) Bytes() []byte {
+	b, _ := proto.Marshal(x) // its strings have come through protobuf, so they are valid
+	return b
+}
+
+// identityOf returns nil for no bytes. Bytes that cannot be read give a name that is foreign to every history.
+func identityOf(b []byte) *Identity {
+	if len(b) == 0 {
+		return nil
+	}
+	id := new(Identity)
+	if proto.Unmarshal(b, id) != nil {
+		return &Identity{History: "unreadable"}
+	}
+	return id
+}
+
+// GetIdentity decodes IdentityBytes.
+func (x *JournalState) GetIdentity() *Identity { return identityOf(x.GetIdentityBytes()) }
+
+// GetIdentity decodes IdentityBytes.
+func (x *ShardPosition) GetIdentity() *Identity { return identityOf(x.GetIdentityBytes()) }
+
+// GetIdentity decodes IdentityBytes.
+func (x *InstrumentsResponse) GetIdentity() *Identity { return identityOf(x.GetIdentityBytes()) }
+
+// GetIdentity decodes IdentityBytes.
+func (x *StatusResponse) GetIdentity() *Identity { return identityOf(x.GetIdentityBytes()) }
+
+// GetIdentity decodes IdentityBytes.
+func (x *Departure) GetIdentity() *Identity { return identityOf(x.GetIdentityBytes()) }
+
+// GetIdentity decodes IdentityBytes.
+func (x *Handover) GetIdentity() *Identity { return identityOf(x.GetIdentityBytes()) }
 
 // Level returns the cluster's feature level.
 func (x *JournalState) Level() feature.Level {

@@ -100,7 +100,8 @@ type JournalState struct {
 	// A position that the present writer has published and could not deliver in time; 0 if it has named none.
 	Published uint64 `protobuf:"varint,13,opt,name=published,proto3" json:"published,omitempty"`
 	// Of the shard, also if the journal is absent.
-	Identity      *Identity `protobuf:"bytes,14,opt,name=identity,proto3" json:"identity,omitempty"`
+	// An encoded Identity; see identity.proto.
+	IdentityBytes []byte `protobuf:"bytes,14,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -226,9 +227,9 @@ func (x *JournalState) GetPublished() uint64 {
 	return 0
 }
 
-func (x *JournalState) GetIdentity() *Identity {
+func (x *JournalState) GetIdentityBytes() []byte {
 	if x != nil {
-		return x.Identity
+		return x.IdentityBytes
 	}
 	return nil
 }
@@ -689,8 +690,9 @@ type ShardPosition struct {
 	// The streams that have moved away, or have not arrived yet. The shard takes none of their records.
 	Elsewhere []string `protobuf:"bytes,7,rep,name=elsewhere,proto3" json:"elsewhere,omitempty"`
 	// The shard has the journal, and so the accounts.
-	HasJournal    bool      `protobuf:"varint,8,opt,name=has_journal,json=hasJournal,proto3" json:"has_journal,omitempty"`
-	Identity      *Identity `protobuf:"bytes,9,opt,name=identity,proto3" json:"identity,omitempty"`
+	HasJournal bool `protobuf:"varint,8,opt,name=has_journal,json=hasJournal,proto3" json:"has_journal,omitempty"`
+	// An encoded Identity; see identity.proto.
+	IdentityBytes []byte `protobuf:"bytes,9,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -774,9 +776,9 @@ func (x *ShardPosition) GetHasJournal() bool {
 	return false
 }
 
-func (x *ShardPosition) GetIdentity() *Identity {
+func (x *ShardPosition) GetIdentityBytes() []byte {
 	if x != nil {
-		return x.Identity
+		return x.IdentityBytes
 	}
 	return nil
 }
@@ -785,7 +787,7 @@ var File_storagenode_storagepb_journal_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\n" +
-	"#storagenode/storagepb/journal.proto\x12\x18countinghouse.storage.v1\x1a$storagenode/storagepb/identity.proto\"\xb5\x03\n" +
+	"#storagenode/storagepb/journal.proto\x12\x18countinghouse.storage.v1\"\x9c\x03\n" +
 	"\fJournalState\x12?\n" +
 	"\x06status\x18\x01 \x01(\x0e2'.countinghouse.storage.v1.JournalStatusR\x06status\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x14\n" +
@@ -800,8 +802,8 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	" \x01(\x04R\x05bytes\x12&\n" +
 	"\x0fdisk_free_bytes\x18\v \x01(\x04R\rdiskFreeBytes\x12\x1a\n" +
 	"\bexported\x18\f \x01(\x04R\bexported\x12\x1c\n" +
-	"\tpublished\x18\r \x01(\x04R\tpublished\x12>\n" +
-	"\bidentity\x18\x0e \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity\"L\n" +
+	"\tpublished\x18\r \x01(\x04R\tpublished\x12%\n" +
+	"\x0eidentity_bytes\x18\x0e \x01(\fR\ridentityBytes\"L\n" +
 	"\x13JournalStateRequest\x12\x1f\n" +
 	"\vwait_millis\x18\x01 \x01(\rR\n" +
 	"waitMillis\x12\x14\n" +
@@ -831,7 +833,7 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"\abatches\x18\x02 \x03(\fR\abatches\x12\x16\n" +
 	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x18\n" +
 	"\athrough\x18\x04 \x01(\x04R\athrough\x12\x18\n" +
-	"\apersist\x18\x05 \x01(\bR\apersist\"\xb0\x02\n" +
+	"\apersist\x18\x05 \x01(\bR\apersist\"\x97\x02\n" +
 	"\rShardPosition\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12)\n" +
 	"\x10complete_through\x18\x02 \x01(\x04R\x0fcompleteThrough\x12!\n" +
@@ -841,8 +843,8 @@ const file_storagenode_storagepb_journal_proto_rawDesc = "" +
 	"movesIndex\x12\x1c\n" +
 	"\telsewhere\x18\a \x03(\tR\telsewhere\x12\x1f\n" +
 	"\vhas_journal\x18\b \x01(\bR\n" +
-	"hasJournal\x12>\n" +
-	"\bidentity\x18\t \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity*^\n" +
+	"hasJournal\x12%\n" +
+	"\x0eidentity_bytes\x18\t \x01(\fR\ridentityBytes*^\n" +
 	"\rJournalStatus\x12\x19\n" +
 	"\x15JOURNAL_STATUS_ABSENT\x10\x00\x12\x17\n" +
 	"\x13JOURNAL_STATUS_OPEN\x10\x01\x12\x19\n" +
@@ -881,32 +883,29 @@ var file_storagenode_storagepb_journal_proto_goTypes = []any{
 	(*JournalNote)(nil),         // 7: countinghouse.storage.v1.JournalNote
 	(*Delivery)(nil),            // 8: countinghouse.storage.v1.Delivery
 	(*ShardPosition)(nil),       // 9: countinghouse.storage.v1.ShardPosition
-	(*Identity)(nil),            // 10: countinghouse.storage.v1.Identity
 }
 var file_storagenode_storagepb_journal_proto_depIdxs = []int32{
-	0,  // 0: countinghouse.storage.v1.JournalState.status:type_name -> countinghouse.storage.v1.JournalStatus
-	10, // 1: countinghouse.storage.v1.JournalState.identity:type_name -> countinghouse.storage.v1.Identity
-	1,  // 2: countinghouse.storage.v1.JournalFrames.state:type_name -> countinghouse.storage.v1.JournalState
-	10, // 3: countinghouse.storage.v1.ShardPosition.identity:type_name -> countinghouse.storage.v1.Identity
-	2,  // 4: countinghouse.storage.v1.Journal.State:input_type -> countinghouse.storage.v1.JournalStateRequest
-	3,  // 5: countinghouse.storage.v1.Journal.Open:input_type -> countinghouse.storage.v1.JournalOpenRequest
-	4,  // 6: countinghouse.storage.v1.Journal.Read:input_type -> countinghouse.storage.v1.JournalReadRequest
-	6,  // 7: countinghouse.storage.v1.Journal.Trim:input_type -> countinghouse.storage.v1.JournalTrimRequest
-	7,  // 8: countinghouse.storage.v1.Journal.NoteExported:input_type -> countinghouse.storage.v1.JournalNote
-	7,  // 9: countinghouse.storage.v1.Journal.NotePublished:input_type -> countinghouse.storage.v1.JournalNote
-	8,  // 10: countinghouse.storage.v1.Journal.Deliver:input_type -> countinghouse.storage.v1.Delivery
-	1,  // 11: countinghouse.storage.v1.Journal.State:output_type -> countinghouse.storage.v1.JournalState
-	1,  // 12: countinghouse.storage.v1.Journal.Open:output_type -> countinghouse.storage.v1.JournalState
-	5,  // 13: countinghouse.storage.v1.Journal.Read:output_type -> countinghouse.storage.v1.JournalFrames
-	1,  // 14: countinghouse.storage.v1.Journal.Trim:output_type -> countinghouse.storage.v1.JournalState
-	1,  // 15: countinghouse.storage.v1.Journal.NoteExported:output_type -> countinghouse.storage.v1.JournalState
-	1,  // 16: countinghouse.storage.v1.Journal.NotePublished:output_type -> countinghouse.storage.v1.JournalState
-	9,  // 17: countinghouse.storage.v1.Journal.Deliver:output_type -> countinghouse.storage.v1.ShardPosition
-	11, // [11:18] is the sub-list for method output_type
-	4,  // [4:11] is the sub-list for method input_type
-	4,  // [4:4] is the sub-list for extension type_name
-	4,  // [4:4] is the sub-list for extension extendee
-	0,  // [0:4] is the sub-list for field type_name
+	0, // 0: countinghouse.storage.v1.JournalState.status:type_name -> countinghouse.storage.v1.JournalStatus
+	1, // 1: countinghouse.storage.v1.JournalFrames.state:type_name -> countinghouse.storage.v1.JournalState
+	2, // 2: countinghouse.storage.v1.Journal.State:input_type -> countinghouse.storage.v1.JournalStateRequest
+	3, // 3: countinghouse.storage.v1.Journal.Open:input_type -> countinghouse.storage.v1.JournalOpenRequest
+	4, // 4: countinghouse.storage.v1.Journal.Read:input_type -> countinghouse.storage.v1.JournalReadRequest
+	6, // 5: countinghouse.storage.v1.Journal.Trim:input_type -> countinghouse.storage.v1.JournalTrimRequest
+	7, // 6: countinghouse.storage.v1.Journal.NoteExported:input_type -> countinghouse.storage.v1.JournalNote
+	7, // 7: countinghouse.storage.v1.Journal.NotePublished:input_type -> countinghouse.storage.v1.JournalNote
+	8, // 8: countinghouse.storage.v1.Journal.Deliver:input_type -> countinghouse.storage.v1.Delivery
+	1, // 9: countinghouse.storage.v1.Journal.State:output_type -> countinghouse.storage.v1.JournalState
+	1, // 10: countinghouse.storage.v1.Journal.Open:output_type -> countinghouse.storage.v1.JournalState
+	5, // 11: countinghouse.storage.v1.Journal.Read:output_type -> countinghouse.storage.v1.JournalFrames
+	1, // 12: countinghouse.storage.v1.Journal.Trim:output_type -> countinghouse.storage.v1.JournalState
+	1, // 13: countinghouse.storage.v1.Journal.NoteExported:output_type -> countinghouse.storage.v1.JournalState
+	1, // 14: countinghouse.storage.v1.Journal.NotePublished:output_type -> countinghouse.storage.v1.JournalState
+	9, // 15: countinghouse.storage.v1.Journal.Deliver:output_type -> countinghouse.storage.v1.ShardPosition
+	9, // [9:16] is the sub-list for method output_type
+	2, // [2:9] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_storagenode_storagepb_journal_proto_init() }
@@ -914,7 +913,6 @@ func file_storagenode_storagepb_journal_proto_init() {
 	if File_storagenode_storagepb_journal_proto != nil {
 		return
 	}
-	file_storagenode_storagepb_identity_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

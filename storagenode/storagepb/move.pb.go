@@ -825,7 +825,8 @@ type Departure struct {
 	// See Move.ends.
 	Ends []*StreamEnd `protobuf:"bytes,1,rep,name=ends,proto3" json:"ends,omitempty"`
 	// Of the source.
-	Identity      *Identity `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
+	// An encoded Identity; see identity.proto.
+	IdentityBytes []byte `protobuf:"bytes,2,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -867,9 +868,9 @@ func (x *Departure) GetEnds() []*StreamEnd {
 	return nil
 }
 
-func (x *Departure) GetIdentity() *Identity {
+func (x *Departure) GetIdentityBytes() []byte {
 	if x != nil {
-		return x.Identity
+		return x.IdentityBytes
 	}
 	return nil
 }
@@ -979,7 +980,8 @@ type Handover struct {
 	Released    []string `protobuf:"bytes,2,rep,name=released,proto3" json:"released,omitempty"`
 	JournalOpen bool     `protobuf:"varint,3,opt,name=journal_open,json=journalOpen,proto3" json:"journal_open,omitempty"`
 	// Of the source.
-	Identity      *Identity `protobuf:"bytes,4,opt,name=identity,proto3" json:"identity,omitempty"`
+	// An encoded Identity; see identity.proto.
+	IdentityBytes []byte `protobuf:"bytes,4,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1035,9 +1037,9 @@ func (x *Handover) GetJournalOpen() bool {
 	return false
 }
 
-func (x *Handover) GetIdentity() *Identity {
+func (x *Handover) GetIdentityBytes() []byte {
 	if x != nil {
-		return x.Identity
+		return x.IdentityBytes
 	}
 	return nil
 }
@@ -1462,7 +1464,7 @@ var File_storagenode_storagepb_move_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\n" +
-	" storagenode/storagepb/move.proto\x12\x18countinghouse.storage.v1\x1a$storagenode/storagepb/identity.proto\"\x9f\x01\n" +
+	" storagenode/storagepb/move.proto\x12\x18countinghouse.storage.v1\"\x9f\x01\n" +
 	"\x04Peer\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12E\n" +
 	"\amembers\x18\x02 \x03(\v2+.countinghouse.storage.v1.Peer.MembersEntryR\amembers\x1a:\n" +
@@ -1525,10 +1527,10 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\alacking\x18\x04 \x01(\x04R\alacking\x12\x16\n" +
 	"\x06frozen\x18\x05 \x01(\bR\x06frozen\x12>\n" +
 	"\bhandover\x18\x06 \x01(\v2\".countinghouse.storage.v1.HandoverR\bhandover\x12A\n" +
-	"\tdeparture\x18\x14 \x01(\v2#.countinghouse.storage.v1.DepartureR\tdeparture\"\x84\x01\n" +
+	"\tdeparture\x18\x14 \x01(\v2#.countinghouse.storage.v1.DepartureR\tdeparture\"k\n" +
 	"\tDeparture\x127\n" +
-	"\x04ends\x18\x01 \x03(\v2#.countinghouse.storage.v1.StreamEndR\x04ends\x12>\n" +
-	"\bidentity\x18\x02 \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity\"\xba\x01\n" +
+	"\x04ends\x18\x01 \x03(\v2#.countinghouse.storage.v1.StreamEndR\x04ends\x12%\n" +
+	"\x0eidentity_bytes\x18\x02 \x01(\fR\ridentityBytes\"\xba\x01\n" +
 	"\vStreamPiece\x12\x16\n" +
 	"\x06stream\x18\x01 \x01(\tR\x06stream\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x14\n" +
@@ -1537,12 +1539,12 @@ const file_storagenode_storagepb_move_proto_rawDesc = "" +
 	"\x04trim\x18\x05 \x01(\fR\x04trim\x12\x1f\n" +
 	"\vlast_record\x18\x06 \x01(\fR\n" +
 	"lastRecord\x12\x1a\n" +
-	"\bposition\x18\a \x01(\x04R\bposition\"\xa3\x01\n" +
+	"\bposition\x18\a \x01(\x04R\bposition\"\x8a\x01\n" +
 	"\bHandover\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\x12\x1a\n" +
 	"\breleased\x18\x02 \x03(\tR\breleased\x12!\n" +
-	"\fjournal_open\x18\x03 \x01(\bR\vjournalOpen\x12>\n" +
-	"\bidentity\x18\x04 \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity\"e\n" +
+	"\fjournal_open\x18\x03 \x01(\bR\vjournalOpen\x12%\n" +
+	"\x0eidentity_bytes\x18\x04 \x01(\fR\ridentityBytes\"e\n" +
 	"\rFinishRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\tR\x05shard\x12\x14\n" +
@@ -1633,7 +1635,6 @@ var file_storagenode_storagepb_move_proto_goTypes = []any{
 	(*MoveCopy)(nil),          // 19: countinghouse.storage.v1.MoveCopy
 	nil,                       // 20: countinghouse.storage.v1.Peer.MembersEntry
 	nil,                       // 21: countinghouse.storage.v1.MoveState.ArrivedAtEntry
-	(*Identity)(nil),          // 22: countinghouse.storage.v1.Identity
 }
 var file_storagenode_storagepb_move_proto_depIdxs = []int32{
 	20, // 0: countinghouse.storage.v1.Peer.members:type_name -> countinghouse.storage.v1.Peer.MembersEntry
@@ -1648,37 +1649,35 @@ var file_storagenode_storagepb_move_proto_depIdxs = []int32{
 	13, // 9: countinghouse.storage.v1.FetchResponse.handover:type_name -> countinghouse.storage.v1.Handover
 	11, // 10: countinghouse.storage.v1.FetchResponse.departure:type_name -> countinghouse.storage.v1.Departure
 	8,  // 11: countinghouse.storage.v1.Departure.ends:type_name -> countinghouse.storage.v1.StreamEnd
-	22, // 12: countinghouse.storage.v1.Departure.identity:type_name -> countinghouse.storage.v1.Identity
-	22, // 13: countinghouse.storage.v1.Handover.identity:type_name -> countinghouse.storage.v1.Identity
-	2,  // 14: countinghouse.storage.v1.MoveState.leaving:type_name -> countinghouse.storage.v1.Move
-	2,  // 15: countinghouse.storage.v1.MoveState.arriving:type_name -> countinghouse.storage.v1.Move
-	7,  // 16: countinghouse.storage.v1.MoveState.departed:type_name -> countinghouse.storage.v1.Forward
-	21, // 17: countinghouse.storage.v1.MoveState.arrived_at:type_name -> countinghouse.storage.v1.MoveState.ArrivedAtEntry
-	17, // 18: countinghouse.storage.v1.MoveState.journal:type_name -> countinghouse.storage.v1.JournalArrival
-	2,  // 19: countinghouse.storage.v1.MoveState.dropped:type_name -> countinghouse.storage.v1.Move
-	0,  // 20: countinghouse.storage.v1.MoveStep.action:type_name -> countinghouse.storage.v1.MoveAction
-	2,  // 21: countinghouse.storage.v1.MoveStep.move:type_name -> countinghouse.storage.v1.Move
-	13, // 22: countinghouse.storage.v1.MoveStep.handover:type_name -> countinghouse.storage.v1.Handover
-	12, // 23: countinghouse.storage.v1.MoveCopy.pieces:type_name -> countinghouse.storage.v1.StreamPiece
-	3,  // 24: countinghouse.storage.v1.Moves.Status:input_type -> countinghouse.storage.v1.MoveStatusRequest
-	5,  // 25: countinghouse.storage.v1.Moves.Holdings:input_type -> countinghouse.storage.v1.HoldingsRequest
-	2,  // 26: countinghouse.storage.v1.Moves.Offer:input_type -> countinghouse.storage.v1.Move
-	2,  // 27: countinghouse.storage.v1.Moves.Withdraw:input_type -> countinghouse.storage.v1.Move
-	2,  // 28: countinghouse.storage.v1.Moves.Accept:input_type -> countinghouse.storage.v1.Move
-	9,  // 29: countinghouse.storage.v1.Moves.Fetch:input_type -> countinghouse.storage.v1.FetchRequest
-	14, // 30: countinghouse.storage.v1.Moves.Finish:input_type -> countinghouse.storage.v1.FinishRequest
-	4,  // 31: countinghouse.storage.v1.Moves.Status:output_type -> countinghouse.storage.v1.MoveStatus
-	6,  // 32: countinghouse.storage.v1.Moves.Holdings:output_type -> countinghouse.storage.v1.ShardHoldings
-	4,  // 33: countinghouse.storage.v1.Moves.Offer:output_type -> countinghouse.storage.v1.MoveStatus
-	4,  // 34: countinghouse.storage.v1.Moves.Withdraw:output_type -> countinghouse.storage.v1.MoveStatus
-	4,  // 35: countinghouse.storage.v1.Moves.Accept:output_type -> countinghouse.storage.v1.MoveStatus
-	10, // 36: countinghouse.storage.v1.Moves.Fetch:output_type -> countinghouse.storage.v1.FetchResponse
-	15, // 37: countinghouse.storage.v1.Moves.Finish:output_type -> countinghouse.storage.v1.FinishResponse
-	31, // [31:38] is the sub-list for method output_type
-	24, // [24:31] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	2,  // 12: countinghouse.storage.v1.MoveState.leaving:type_name -> countinghouse.storage.v1.Move
+	2,  // 13: countinghouse.storage.v1.MoveState.arriving:type_name -> countinghouse.storage.v1.Move
+	7,  // 14: countinghouse.storage.v1.MoveState.departed:type_name -> countinghouse.storage.v1.Forward
+	21, // 15: countinghouse.storage.v1.MoveState.arrived_at:type_name -> countinghouse.storage.v1.MoveState.ArrivedAtEntry
+	17, // 16: countinghouse.storage.v1.MoveState.journal:type_name -> countinghouse.storage.v1.JournalArrival
+	2,  // 17: countinghouse.storage.v1.MoveState.dropped:type_name -> countinghouse.storage.v1.Move
+	0,  // 18: countinghouse.storage.v1.MoveStep.action:type_name -> countinghouse.storage.v1.MoveAction
+	2,  // 19: countinghouse.storage.v1.MoveStep.move:type_name -> countinghouse.storage.v1.Move
+	13, // 20: countinghouse.storage.v1.MoveStep.handover:type_name -> countinghouse.storage.v1.Handover
+	12, // 21: countinghouse.storage.v1.MoveCopy.pieces:type_name -> countinghouse.storage.v1.StreamPiece
+	3,  // 22: countinghouse.storage.v1.Moves.Status:input_type -> countinghouse.storage.v1.MoveStatusRequest
+	5,  // 23: countinghouse.storage.v1.Moves.Holdings:input_type -> countinghouse.storage.v1.HoldingsRequest
+	2,  // 24: countinghouse.storage.v1.Moves.Offer:input_type -> countinghouse.storage.v1.Move
+	2,  // 25: countinghouse.storage.v1.Moves.Withdraw:input_type -> countinghouse.storage.v1.Move
+	2,  // 26: countinghouse.storage.v1.Moves.Accept:input_type -> countinghouse.storage.v1.Move
+	9,  // 27: countinghouse.storage.v1.Moves.Fetch:input_type -> countinghouse.storage.v1.FetchRequest
+	14, // 28: countinghouse.storage.v1.Moves.Finish:input_type -> countinghouse.storage.v1.FinishRequest
+	4,  // 29: countinghouse.storage.v1.Moves.Status:output_type -> countinghouse.storage.v1.MoveStatus
+	6,  // 30: countinghouse.storage.v1.Moves.Holdings:output_type -> countinghouse.storage.v1.ShardHoldings
+	4,  // 31: countinghouse.storage.v1.Moves.Offer:output_type -> countinghouse.storage.v1.MoveStatus
+	4,  // 32: countinghouse.storage.v1.Moves.Withdraw:output_type -> countinghouse.storage.v1.MoveStatus
+	4,  // 33: countinghouse.storage.v1.Moves.Accept:output_type -> countinghouse.storage.v1.MoveStatus
+	10, // 34: countinghouse.storage.v1.Moves.Fetch:output_type -> countinghouse.storage.v1.FetchResponse
+	15, // 35: countinghouse.storage.v1.Moves.Finish:output_type -> countinghouse.storage.v1.FinishResponse
+	29, // [29:36] is the sub-list for method output_type
+	22, // [22:29] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_storagenode_storagepb_move_proto_init() }
@@ -1686,7 +1685,6 @@ func file_storagenode_storagepb_move_proto_init() {
 	if File_storagenode_storagepb_move_proto != nil {
 		return
 	}
-	file_storagenode_storagepb_identity_proto_init()
 	file_storagenode_storagepb_move_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

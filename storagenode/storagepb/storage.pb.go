@@ -989,8 +989,9 @@ type InstrumentsResponse struct {
 	// The epoch of the last delivery from the journal.
 	DeliveryEpoch uint64 `protobuf:"varint,6,opt,name=delivery_epoch,json=deliveryEpoch,proto3" json:"delivery_epoch,omitempty"`
 	// It changes with each step of a move; Moves.Holdings then says where the streams are. 0 before the first move.
-	MovesIndex    uint64    `protobuf:"varint,7,opt,name=moves_index,json=movesIndex,proto3" json:"moves_index,omitempty"`
-	Identity      *Identity `protobuf:"bytes,8,opt,name=identity,proto3" json:"identity,omitempty"`
+	MovesIndex uint64 `protobuf:"varint,7,opt,name=moves_index,json=movesIndex,proto3" json:"moves_index,omitempty"`
+	// An encoded Identity; see identity.proto.
+	IdentityBytes []byte `protobuf:"bytes,8,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1074,9 +1075,9 @@ func (x *InstrumentsResponse) GetMovesIndex() uint64 {
 	return 0
 }
 
-func (x *InstrumentsResponse) GetIdentity() *Identity {
+func (x *InstrumentsResponse) GetIdentityBytes() []byte {
 	if x != nil {
-		return x.Identity
+		return x.IdentityBytes
 	}
 	return nil
 }
@@ -1555,8 +1556,9 @@ type StatusResponse struct {
 	// The shard is the source or the target of a move.
 	Moving bool `protobuf:"varint,34,opt,name=moving,proto3" json:"moving,omitempty"`
 	// The shard has the history of some stream.
-	HoldsStreams bool      `protobuf:"varint,35,opt,name=holds_streams,json=holdsStreams,proto3" json:"holds_streams,omitempty"`
-	Identity     *Identity `protobuf:"bytes,36,opt,name=identity,proto3" json:"identity,omitempty"`
+	HoldsStreams bool `protobuf:"varint,35,opt,name=holds_streams,json=holdsStreams,proto3" json:"holds_streams,omitempty"`
+	// An encoded Identity; see identity.proto.
+	IdentityBytes []byte `protobuf:"bytes,36,opt,name=identity_bytes,json=identityBytes,proto3" json:"identity_bytes,omitempty"`
 	// The highest feature level that the node can follow; 0 in releases before level 3.
 	KnowsLevel    uint32 `protobuf:"varint,37,opt,name=knows_level,json=knowsLevel,proto3" json:"knows_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1831,9 +1833,9 @@ func (x *StatusResponse) GetHoldsStreams() bool {
 	return false
 }
 
-func (x *StatusResponse) GetIdentity() *Identity {
+func (x *StatusResponse) GetIdentityBytes() []byte {
 	if x != nil {
-		return x.Identity
+		return x.IdentityBytes
 	}
 	return nil
 }
@@ -3202,7 +3204,7 @@ var File_storagenode_storagepb_storage_proto protoreflect.FileDescriptor
 
 const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
-	"#storagenode/storagepb/storage.proto\x12\x18countinghouse.storage.v1\x1a$storagenode/storagepb/identity.proto\"\x9b\x03\n" +
+	"#storagenode/storagepb/storage.proto\x12\x18countinghouse.storage.v1\"\x9b\x03\n" +
 	"\vErrorDetail\x122\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x1e.countinghouse.storage.v1.CodeR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1e\n" +
@@ -3286,7 +3288,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"instrument\x18\x04 \x01(\tR\n" +
 	"instrument\x12&\n" +
-	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\x88\x03\n" +
+	"\x0ffrom_global_seq\x18\x05 \x01(\x04R\rfromGlobalSeq\"\xef\x02\n" +
 	"\x13InstrumentsResponse\x12K\n" +
 	"\vinstruments\x18\x01 \x03(\v2).countinghouse.storage.v1.InstrumentStatsR\vinstruments\x12#\n" +
 	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12\x1f\n" +
@@ -3296,8 +3298,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\x11persisted_through\x18\x05 \x01(\x04R\x10persistedThrough\x12%\n" +
 	"\x0edelivery_epoch\x18\x06 \x01(\x04R\rdeliveryEpoch\x12\x1f\n" +
 	"\vmoves_index\x18\a \x01(\x04R\n" +
-	"movesIndex\x12>\n" +
-	"\bidentity\x18\b \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity\"\xb9\x04\n" +
+	"movesIndex\x12%\n" +
+	"\x0eidentity_bytes\x18\b \x01(\fR\ridentityBytes\"\xb9\x04\n" +
 	"\x0fInstrumentStats\x12\x1e\n" +
 	"\n" +
 	"instrument\x18\x01 \x01(\tR\n" +
@@ -3343,7 +3345,7 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\n" +
 	"held_bytes\x18\x04 \x01(\x04R\theldBytes\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xb1\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\x98\n" +
 	"\n" +
 	"\x0eStatusResponse\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x14\n" +
@@ -3384,8 +3386,8 @@ const file_storagenode_storagepb_storage_proto_rawDesc = "" +
 	"\vmoves_index\x18! \x01(\x04R\n" +
 	"movesIndex\x12\x16\n" +
 	"\x06moving\x18\" \x01(\bR\x06moving\x12#\n" +
-	"\rholds_streams\x18# \x01(\bR\fholdsStreams\x12>\n" +
-	"\bidentity\x18$ \x01(\v2\".countinghouse.storage.v1.IdentityR\bidentity\x12\x1f\n" +
+	"\rholds_streams\x18# \x01(\bR\fholdsStreams\x12%\n" +
+	"\x0eidentity_bytes\x18$ \x01(\fR\ridentityBytes\x12\x1f\n" +
 	"\vknows_level\x18% \x01(\rR\n" +
 	"knowsLevel\"\xb6\x01\n" +
 	"\bRecovery\x12\x14\n" +
@@ -3576,68 +3578,65 @@ var file_storagenode_storagepb_storage_proto_goTypes = []any{
 	(*RestoreStubsResponse)(nil),       // 40: countinghouse.storage.v1.RestoreStubsResponse
 	(*ClaimRequest)(nil),               // 41: countinghouse.storage.v1.ClaimRequest
 	(*ClaimResponse)(nil),              // 42: countinghouse.storage.v1.ClaimResponse
-	(*Identity)(nil),                   // 43: countinghouse.storage.v1.Identity
 }
 var file_storagenode_storagepb_storage_proto_depIdxs = []int32{
 	0,  // 0: countinghouse.storage.v1.ErrorDetail.code:type_name -> countinghouse.storage.v1.Code
 	3,  // 1: countinghouse.storage.v1.OpenStreamResponse.more:type_name -> countinghouse.storage.v1.OpenStreamResponse
 	1,  // 2: countinghouse.storage.v1.AppendResponse.error:type_name -> countinghouse.storage.v1.ErrorDetail
 	12, // 3: countinghouse.storage.v1.InstrumentsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
-	43, // 4: countinghouse.storage.v1.InstrumentsResponse.identity:type_name -> countinghouse.storage.v1.Identity
-	15, // 5: countinghouse.storage.v1.Member.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
-	14, // 6: countinghouse.storage.v1.StatusResponse.members:type_name -> countinghouse.storage.v1.Member
-	15, // 7: countinghouse.storage.v1.StatusResponse.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
-	17, // 8: countinghouse.storage.v1.StatusResponse.recovery:type_name -> countinghouse.storage.v1.Recovery
-	43, // 9: countinghouse.storage.v1.StatusResponse.identity:type_name -> countinghouse.storage.v1.Identity
-	14, // 10: countinghouse.storage.v1.Recovery.abandoned:type_name -> countinghouse.storage.v1.Member
-	31, // 11: countinghouse.storage.v1.TrimRequest.streams:type_name -> countinghouse.storage.v1.StreamTrim
-	12, // 12: countinghouse.storage.v1.FindStubsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
-	39, // 13: countinghouse.storage.v1.RestoreStubsRequest.stubs:type_name -> countinghouse.storage.v1.Stub
-	2,  // 14: countinghouse.storage.v1.Ingest.OpenStream:input_type -> countinghouse.storage.v1.OpenStreamRequest
-	4,  // 15: countinghouse.storage.v1.Ingest.Append:input_type -> countinghouse.storage.v1.AppendRequest
-	7,  // 16: countinghouse.storage.v1.Query.Get:input_type -> countinghouse.storage.v1.GetRequest
-	8,  // 17: countinghouse.storage.v1.Query.Scan:input_type -> countinghouse.storage.v1.ScanRequest
-	9,  // 18: countinghouse.storage.v1.Query.Tail:input_type -> countinghouse.storage.v1.TailRequest
-	10, // 19: countinghouse.storage.v1.Query.Instruments:input_type -> countinghouse.storage.v1.InstrumentsRequest
-	13, // 20: countinghouse.storage.v1.Admin.Status:input_type -> countinghouse.storage.v1.StatusRequest
-	18, // 21: countinghouse.storage.v1.Admin.AddLearner:input_type -> countinghouse.storage.v1.AddLearnerRequest
-	19, // 22: countinghouse.storage.v1.Admin.Promote:input_type -> countinghouse.storage.v1.PromoteRequest
-	20, // 23: countinghouse.storage.v1.Admin.Remove:input_type -> countinghouse.storage.v1.RemoveRequest
-	22, // 24: countinghouse.storage.v1.Admin.TransferLeadership:input_type -> countinghouse.storage.v1.TransferLeadershipRequest
-	24, // 25: countinghouse.storage.v1.Admin.Snapshot:input_type -> countinghouse.storage.v1.SnapshotRequest
-	26, // 26: countinghouse.storage.v1.Admin.SafeToRestart:input_type -> countinghouse.storage.v1.SafeToRestartRequest
-	28, // 27: countinghouse.storage.v1.Admin.AssignInstruments:input_type -> countinghouse.storage.v1.AssignInstrumentsRequest
-	30, // 28: countinghouse.storage.v1.Admin.Trim:input_type -> countinghouse.storage.v1.TrimRequest
-	33, // 29: countinghouse.storage.v1.Admin.Verify:input_type -> countinghouse.storage.v1.VerifyRequest
-	35, // 30: countinghouse.storage.v1.Stubs.Find:input_type -> countinghouse.storage.v1.FindStubsRequest
-	36, // 31: countinghouse.storage.v1.Stubs.List:input_type -> countinghouse.storage.v1.ListStubsRequest
-	38, // 32: countinghouse.storage.v1.Stubs.Restore:input_type -> countinghouse.storage.v1.RestoreStubsRequest
-	41, // 33: countinghouse.storage.v1.Claims.Claim:input_type -> countinghouse.storage.v1.ClaimRequest
-	3,  // 34: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
-	5,  // 35: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
-	6,  // 36: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
-	6,  // 37: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
-	6,  // 38: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
-	11, // 39: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
-	16, // 40: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
-	21, // 41: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
-	21, // 42: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
-	21, // 43: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
-	23, // 44: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
-	25, // 45: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
-	27, // 46: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
-	29, // 47: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
-	32, // 48: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
-	34, // 49: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
-	37, // 50: countinghouse.storage.v1.Stubs.Find:output_type -> countinghouse.storage.v1.FindStubsResponse
-	37, // 51: countinghouse.storage.v1.Stubs.List:output_type -> countinghouse.storage.v1.FindStubsResponse
-	40, // 52: countinghouse.storage.v1.Stubs.Restore:output_type -> countinghouse.storage.v1.RestoreStubsResponse
-	42, // 53: countinghouse.storage.v1.Claims.Claim:output_type -> countinghouse.storage.v1.ClaimResponse
-	34, // [34:54] is the sub-list for method output_type
-	14, // [14:34] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	15, // 4: countinghouse.storage.v1.Member.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
+	14, // 5: countinghouse.storage.v1.StatusResponse.members:type_name -> countinghouse.storage.v1.Member
+	15, // 6: countinghouse.storage.v1.StatusResponse.receiving:type_name -> countinghouse.storage.v1.SnapshotTransfer
+	17, // 7: countinghouse.storage.v1.StatusResponse.recovery:type_name -> countinghouse.storage.v1.Recovery
+	14, // 8: countinghouse.storage.v1.Recovery.abandoned:type_name -> countinghouse.storage.v1.Member
+	31, // 9: countinghouse.storage.v1.TrimRequest.streams:type_name -> countinghouse.storage.v1.StreamTrim
+	12, // 10: countinghouse.storage.v1.FindStubsResponse.instruments:type_name -> countinghouse.storage.v1.InstrumentStats
+	39, // 11: countinghouse.storage.v1.RestoreStubsRequest.stubs:type_name -> countinghouse.storage.v1.Stub
+	2,  // 12: countinghouse.storage.v1.Ingest.OpenStream:input_type -> countinghouse.storage.v1.OpenStreamRequest
+	4,  // 13: countinghouse.storage.v1.Ingest.Append:input_type -> countinghouse.storage.v1.AppendRequest
+	7,  // 14: countinghouse.storage.v1.Query.Get:input_type -> countinghouse.storage.v1.GetRequest
+	8,  // 15: countinghouse.storage.v1.Query.Scan:input_type -> countinghouse.storage.v1.ScanRequest
+	9,  // 16: countinghouse.storage.v1.Query.Tail:input_type -> countinghouse.storage.v1.TailRequest
+	10, // 17: countinghouse.storage.v1.Query.Instruments:input_type -> countinghouse.storage.v1.InstrumentsRequest
+	13, // 18: countinghouse.storage.v1.Admin.Status:input_type -> countinghouse.storage.v1.StatusRequest
+	18, // 19: countinghouse.storage.v1.Admin.AddLearner:input_type -> countinghouse.storage.v1.AddLearnerRequest
+	19, // 20: countinghouse.storage.v1.Admin.Promote:input_type -> countinghouse.storage.v1.PromoteRequest
+	20, // 21: countinghouse.storage.v1.Admin.Remove:input_type -> countinghouse.storage.v1.RemoveRequest
+	22, // 22: countinghouse.storage.v1.Admin.TransferLeadership:input_type -> countinghouse.storage.v1.TransferLeadershipRequest
+	24, // 23: countinghouse.storage.v1.Admin.Snapshot:input_type -> countinghouse.storage.v1.SnapshotRequest
+	26, // 24: countinghouse.storage.v1.Admin.SafeToRestart:input_type -> countinghouse.storage.v1.SafeToRestartRequest
+	28, // 25: countinghouse.storage.v1.Admin.AssignInstruments:input_type -> countinghouse.storage.v1.AssignInstrumentsRequest
+	30, // 26: countinghouse.storage.v1.Admin.Trim:input_type -> countinghouse.storage.v1.TrimRequest
+	33, // 27: countinghouse.storage.v1.Admin.Verify:input_type -> countinghouse.storage.v1.VerifyRequest
+	35, // 28: countinghouse.storage.v1.Stubs.Find:input_type -> countinghouse.storage.v1.FindStubsRequest
+	36, // 29: countinghouse.storage.v1.Stubs.List:input_type -> countinghouse.storage.v1.ListStubsRequest
+	38, // 30: countinghouse.storage.v1.Stubs.Restore:input_type -> countinghouse.storage.v1.RestoreStubsRequest
+	41, // 31: countinghouse.storage.v1.Claims.Claim:input_type -> countinghouse.storage.v1.ClaimRequest
+	3,  // 32: countinghouse.storage.v1.Ingest.OpenStream:output_type -> countinghouse.storage.v1.OpenStreamResponse
+	5,  // 33: countinghouse.storage.v1.Ingest.Append:output_type -> countinghouse.storage.v1.AppendResponse
+	6,  // 34: countinghouse.storage.v1.Query.Get:output_type -> countinghouse.storage.v1.Records
+	6,  // 35: countinghouse.storage.v1.Query.Scan:output_type -> countinghouse.storage.v1.Records
+	6,  // 36: countinghouse.storage.v1.Query.Tail:output_type -> countinghouse.storage.v1.Records
+	11, // 37: countinghouse.storage.v1.Query.Instruments:output_type -> countinghouse.storage.v1.InstrumentsResponse
+	16, // 38: countinghouse.storage.v1.Admin.Status:output_type -> countinghouse.storage.v1.StatusResponse
+	21, // 39: countinghouse.storage.v1.Admin.AddLearner:output_type -> countinghouse.storage.v1.MembershipResponse
+	21, // 40: countinghouse.storage.v1.Admin.Promote:output_type -> countinghouse.storage.v1.MembershipResponse
+	21, // 41: countinghouse.storage.v1.Admin.Remove:output_type -> countinghouse.storage.v1.MembershipResponse
+	23, // 42: countinghouse.storage.v1.Admin.TransferLeadership:output_type -> countinghouse.storage.v1.TransferLeadershipResponse
+	25, // 43: countinghouse.storage.v1.Admin.Snapshot:output_type -> countinghouse.storage.v1.SnapshotResponse
+	27, // 44: countinghouse.storage.v1.Admin.SafeToRestart:output_type -> countinghouse.storage.v1.SafeToRestartResponse
+	29, // 45: countinghouse.storage.v1.Admin.AssignInstruments:output_type -> countinghouse.storage.v1.AssignInstrumentsResponse
+	32, // 46: countinghouse.storage.v1.Admin.Trim:output_type -> countinghouse.storage.v1.TrimResponse
+	34, // 47: countinghouse.storage.v1.Admin.Verify:output_type -> countinghouse.storage.v1.VerifyResponse
+	37, // 48: countinghouse.storage.v1.Stubs.Find:output_type -> countinghouse.storage.v1.FindStubsResponse
+	37, // 49: countinghouse.storage.v1.Stubs.List:output_type -> countinghouse.storage.v1.FindStubsResponse
+	40, // 50: countinghouse.storage.v1.Stubs.Restore:output_type -> countinghouse.storage.v1.RestoreStubsResponse
+	42, // 51: countinghouse.storage.v1.Claims.Claim:output_type -> countinghouse.storage.v1.ClaimResponse
+	32, // [32:52] is the sub-list for method output_type
+	12, // [12:32] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_storagenode_storagepb_storage_proto_init() }
@@ -3645,7 +3644,6 @@ func file_storagenode_storagepb_storage_proto_init() {
 	if File_storagenode_storagepb_storage_proto != nil {
 		return
 	}
-	file_storagenode_storagepb_identity_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

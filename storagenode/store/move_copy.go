@@ -49,7 +49,7 @@ func (s *Shard) Fetch(m *storagepb.Move, copies []*storagepb.StreamEnd, records 
 	if !slices.EqualFunc(syms, copies, func(sym record.Symbol, e *storagepb.StreamEnd) bool { return sym.String() == e.Stream }) {
 		return nil, rpcerr.New(storagepb.Code_CODE_INVALID, "ends: they are not those of the offered streams")
 	}
-	out, handover, equal := &storagepb.FetchResponse{Frozen: m.Switched()}, &storagepb.Handover{Identity: s.Identity()}, true
+	out, handover, equal := &storagepb.FetchResponse{Frozen: m.Switched()}, &storagepb.Handover{IdentityBytes: s.Identity().Bytes()}, true
 	room := record.MaxBatchRecords
 	for i, sym := range syms {
 		in, err := s.findReadable(sym)

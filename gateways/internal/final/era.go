@@ -40,7 +40,7 @@ func (f *Feed) ask(ctx context.Context) (*storagepb.JournalState, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	name, err := history.Continue(f.name, 0, "the journal", state.Identity.Name(), state.End)
+	name, err := history.Continue(f.name, 0, "the journal", state.GetIdentity().Name(), state.End)
 	f.enter(name)
 	return state, err
 }

@@ -31,11 +31,11 @@ func (n Name) Branch(random, fork uint64) (Name, error) {
 	if n == "" {
 		return New(random, fork), nil
 	}
-	return Parse(string(n + "/" + New(random, fork)))
+	return FromText(string(n + "/" + New(random, fork)))
 }
 
-// Parse checks a name from outside. It takes the empty name.
-func Parse(text string) (Name, error) {
+// FromText checks a name from outside. It takes the empty name.
+func FromText(text string) (Name, error) {
 	parts := Name(text).parts()
 	if len(parts) > BranchesMax {
 		return "", fmt.Errorf("a history may have %d branches, and this one has %d", BranchesMax, len(parts))
@@ -58,7 +58,7 @@ func (n Name) parts() []string {
 
 func forkOf(part string) uint64 {
 	_, number, _ := strings.Cut(part, "@")
-	fork, _ := strconv.ParseUint(number, 10, 64) // Parse refuses such a name
+	fork, _ := strconv.ParseUint(number, 10, 64) // FromText refuses such a name
 	return fork
 }
 

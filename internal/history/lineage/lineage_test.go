@@ -24,10 +24,10 @@ func TestWhatTwoHistoriesShare(t *testing.T) {
 	}
 }
 
-func TestParseRefusesOtherText(t *testing.T) {
+func TestFromTextRefusesOtherText(t *testing.T) {
 	id := string(New(1, 0))
 	for _, text := range []string{"x", "1@0", id + "/", id + "0", id[:16], strings.Repeat(id+"/", BranchesMax) + id} {
-		if _, err := Parse(text); err == nil {
+		if _, err := FromText(text); err == nil {
 			t.Errorf("%.40q is a name", text)
 		}
 	}

@@ -69,7 +69,7 @@ func (s Source) Admit(req *storagepb.FetchRequest) (*storagepb.Move, *storagepb.
 	}
 	switch {
 	case leaving == nil && dropped != nil:
-		return nil, &storagepb.Departure{Ends: dropped.Ends, Identity: s.Identity}, nil
+		return nil, &storagepb.Departure{Ends: dropped.Ends, IdentityBytes: s.Identity.Bytes()}, nil
 	case own != target && (target != "" || req.Newest > 0) && !leaving.Switched(): // a new shard takes the source's name
 		return nil, nil, rpcerr.New(storagepb.Code_CODE_FENCED, "the source has history %s, and shard %s has %s: wait until the exchange has given both the same name, or call the move off",
 			own.ID(), req.Shard, target.ID())

@@ -234,7 +234,7 @@ func (t *turn) takeOverAgain(ctx context.Context, d *storagepb.Departure) error 
 	case !proto.Equal(next, t.move):
 		return t.Step(ctx, t.Moves, &storagepb.MoveStep{Action: storagepb.MoveAction_MOVE_ACTION_ACCEPT, Move: next})
 	}
-	return t.takeOver(ctx, &storagepb.Handover{Identity: d.GetIdentity()})
+	return t.takeOver(ctx, &storagepb.Handover{IdentityBytes: d.GetIdentity().Bytes()})
 }
 
 func (t *turn) callOff(ctx context.Context) error {

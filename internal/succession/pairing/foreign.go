@@ -64,7 +64,7 @@ func (d *Driver) takeAnswer(as pb.PairRole, sent time.Time, answer *pb.Heartbeat
 		return
 	}
 	a := answerOf(answer)
-	in, err := lineage.Parse(answer.BacklogHistory)
+	in, err := lineage.FromText(answer.BacklogHistory)
 	own := d.history()
 	if own == "" && d.owed.Through > 0 {
 		own = d.owed.History

@@ -22,7 +22,7 @@ func (d *Driver) Heartbeat(ctx context.Context, r *pb.HeartbeatRequest) (*pb.Hea
 	if r.Cluster != d.Cluster {
 		return nil, status.Errorf(codes.FailedPrecondition, "this is an exchange of cluster %q, not %q", d.Cluster, r.Cluster)
 	}
-	name, err := lineage.Parse(r.History)
+	name, err := lineage.FromText(r.History)
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "history: %v", err)
 	}

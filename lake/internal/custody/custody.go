@@ -27,7 +27,7 @@ func (l Lake) Check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return l.is(state.Identity)
+	return l.is(state.GetIdentity())
 }
 
 func (l Lake) is(id *storagepb.Identity) error {
@@ -41,12 +41,12 @@ func (l Lake) is(id *storagepb.Identity) error {
 func (l Lake) Claim(ctx context.Context) error {
 	state, err := l.Client.Journal(ctx)
 	switch {
-	case err != nil || state.Identity == nil:
+	case err != nil || state.GetIdentity() == nil:
 		return err
-	case state.Identity.Lake == "":
+	case state.GetIdentity().Lake == "":
 		return l.Client.RegisterLake(ctx, l.Client.JournalShard().Name, "", l.ID)
 	}
-	return l.is(state.Identity)
+	return l.is(state.GetIdentity())
 }
 
 // Spread registers the backup with all named shards.
@@ -73,14 +73,14 @@ func (l Lake) Note(ctx context.Context, through uint64) error {
 // Transfer makes the lake the backup in place of any other. It reports false if the shards have no name yet.
 func (l Lake) Transfer(ctx context.Context, through uint64) (bool, error) {
 	state, err := l.Client.Journal(ctx)
-	if err != nil || state.Identity == nil {
+	if err != nil || state.GetIdentity() == nil {
 		return false, err
 	}
 	if state.Exported > through { // first, so that the journal never counts on records that the backup lacks
-		err = Lake{l.Client, state.Identity.Lake}.Note(ctx, through)
+		err = Lake{l.Client, state.GetIdentity().Lake}.Note(ctx, through)
 	}
 	if err == nil {
-		err = l.Client.RegisterLake(ctx, l.Client.JournalShard().Name, state.Identity.Lake, l.ID)
+		err = l.Client.RegisterLake(ctx, l.Client.JournalShard().Name, state.GetIdentity().Lake, l.ID)
 	}
 	if err != nil {
 		return false, err
