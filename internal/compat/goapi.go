@@ -34,7 +34,7 @@ func goBreaks(released, current *apidiff.Module) (breaks []string) {
 			breaks = append(breaks, strings.ReplaceAll(c.Message, released.Path+"/", ""))
 		}
 	}
-	return breaks
+	return append(breaks, movedBreaks(released, current)...)
 }
 
 // goPackage is a package as go list prints it.

@@ -177,10 +177,11 @@ func TestLaterStore(t *testing.T) {
 		dir := copied(t, "storagenode/store/testdata/shard-v1")
 		patch(t, filepath.Join(dir, name), 8, -4)
 		later, known := "version 2", "version 1"
-		if name == "SHARD" { // its version 2 holds stubs, and 3 moves
+		if name == "SHARD" { // its version 2 holds stubs, 3 moves, and 4 the identity
 			patch(t, filepath.Join(dir, name), 8, -4)
 			patch(t, filepath.Join(dir, name), 8, -4)
-			later, known = "version 4", "version 3"
+			patch(t, filepath.Join(dir, name), 8, -4)
+			later, known = "version 5", "version 4"
 		}
 		_, err := store.Open(vfs.Default, dir, store.Options{})
 		refused(t, err, record.ErrVersion, name, later, known)
