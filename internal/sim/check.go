@@ -235,10 +235,10 @@ func (w *world) checkShard(s *shard) {
 }
 
 // checkTrim checks the records that the journal has dropped since it started at from.
-func (w *world) checkTrim(from uint64) {
+func (w *world) checkTrim(from uint64, tight bool) {
 	for _, t := range w.finalAfter(from) {
 		if t.end <= w.journal().Start && !w.inShards(t) {
-			w.require(w.damaged || t.end <= w.lake.last().end, "trim", "the journal drops the last copy of record %d", t.end)
+			w.require(w.damaged || tight && t.end <= w.lake.last().end, "trim", "the journal drops record %d, which its shard lacks", t.end)
 			t.lost, w.damaged = true, true
 		}
 	}

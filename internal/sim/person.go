@@ -161,6 +161,8 @@ func (p *person) help() bool {
 	}
 	for _, x := range p.pair {
 		if x.driver != nil && x.driver.Status().Missing > 0 && p.diskLost {
+			owed := x.driver.Status().Owed
+			p.require(owed.Through == 0 || p.root.Check("", owed.History, 0) == nil, "foreign", "%s waits for another venue's backlog", x.name)
 			p.note(p.name, "accepts the loss of a backlog", x.driver.Status().Missing)
 			x.Go(func() { _, _ = x.driver.AcceptLoss(context.Background()) }) // settle sees the outcome
 			p.unnoted = p.lastTime

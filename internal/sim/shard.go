@@ -313,7 +313,7 @@ func (s *shard) trim(r *storagepb.JournalTrimRequest) error {
 		s.entry(feature.Journal)
 		s.frames.trimmed = kept - 1
 		s.note(s.name, "trimmed", s.state().Start)
-		s.checkTrim(state.Start)
+		s.checkTrim(state.Start, r.KeepFromTime == 0)
 	}
 	return err
 }
