@@ -137,6 +137,9 @@ func (x *establishing) vet(ctx context.Context) error {
 		if d.moved, x.shards = x.moved, append(x.shards, d); shard == x.Storage.Owner(accountStream) {
 			x.shards[0], x.shards[len(x.shards)-1] = d, x.shards[0]
 		}
+		if err := x.CheckEpoch(d.position.Epoch); err != nil && d.name.Continues(x.name) { // a successor's records are not foreign
+			return err
+		}
 		if x.isBranching(d.name) {
 			continue
 		}

@@ -44,8 +44,9 @@ type truth struct {
 	damaged            bool // a shard has lost records, or the journal has dropped some that only the lake has
 	strangers          bool // a foreign shard was there
 	root               lineage.Name
-	renamed            bool         // running programs may be pinned to an earlier root
-	upgraded           bool         // the run has begun without names
+	newestName         lineage.Name
+	renamed            bool         // running programs may be pinned to a name that is lost
+	unbranched         bool         // records may be abandoned without a branch: there were no names, or storage has lost everything
 	forgotten          uint64       // a restarted subscriber does not know where the streams ended here
 	begunAt            uint64       // the position of the journal's last begin
 	journaled          bool         // some shard shows that there was a journal
@@ -269,13 +270,16 @@ func (w *world) noteLosses() {
 	}
 }
 
-// checkName runs when a shard is named. Only a venue whose storage has lost its first name may get another.
+// checkName runs when a shard is named. Only a venue whose storage has lost its newest name may get one beside it.
 func (w *world) checkName(name lineage.Name) {
-	if w.root != "" && w.root != name.Root() {
-		w.require(w.damaged, "mix", "the history has two names")
+	if w.newestName.Continues(name) {
+		return
+	}
+	if w.root != "" && !name.Continues(w.newestName) {
+		w.require(w.damaged || w.diskLost && w.root == name.Root(), "mix", "the history has two names")
 		w.renamed = true
 	}
-	w.root = name.Root()
+	w.root, w.newestName = name.Root(), name
 }
 
 // checkMoved runs when a target ends a move.

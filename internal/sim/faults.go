@@ -221,6 +221,7 @@ func (s *shard) damage(with volume) {
 	s.mount(with)
 	s.damaged, s.damagedAt = true, s.now
 	s.journaled = slices.ContainsFunc(s.shards[:], func(s *shard) bool { return s.delivered.epoch > 0 || s.identity != nil })
+	s.unbranched = s.unbranched || s.journal().Seq == 0 && !slices.ContainsFunc(s.shards[:], func(s *shard) bool { return s.newest() > 0 })
 	s.reroute()
 	s.noteLosses()
 }

@@ -52,7 +52,7 @@ func (p *person) upgrade(ctx context.Context) {
 	defer p.host.Join(p.host.Go(func() { p.storm(ctx) }))
 	p.sleep(ctx, p.upTo(faultsFor/2))
 	p.note(p.name, "upgrades from level", uint64(p.release))
-	p.release, p.upgraded = feature.Newest, true
+	p.release, p.unbranched = feature.Newest, true
 	for _, i := range p.rand.Perm(shardCount + len(p.pair)) {
 		if p.sleep(ctx, p.upTo(time.Second)); i < shardCount {
 			p.shards[i].knows = p.release
@@ -169,7 +169,7 @@ func (p *person) help() bool {
 			return true
 		}
 	}
-	return p.upgraded && p.resetReaders()
+	return p.unbranched && p.resetReaders()
 }
 
 // hasWrongOutbox also counts one whose fence storage has lost, so that its predecessor has gone on.
@@ -178,8 +178,7 @@ func (x *exchange) hasWrongOutbox() bool {
 	return o != nil && (o.suspect || o.granted > journal.IncarnationOf(x.journal().Epoch))
 }
 
-// resetReaders starts exporter and standby anew if they have read records that were abandoned. Before the history has a
-// name, no branch tells them.
+// resetReaders starts exporter and standby anew if they have read records that were abandoned.
 func (p *person) resetReaders() (helped bool) {
 	if helped = !p.isFinal(p.lake.last()); helped {
 		p.lake.restart()

@@ -69,6 +69,27 @@ var scripts = []struct {
 		p.shards[1].damage(before)
 		p.shards[0].goBack(nil, 1)
 	}},
+	{"a start meets a foreign shard beside a restored journal", feature.Named, func(ctx context.Context, p *person) {
+		p.closed = true
+		p.sleep(ctx, time.Second)
+		p.shards[0].restore(p.lake.backup(), p.root)
+		p.aim(p.active(), 1, 8*time.Second).swapVolume()
+		for _, x := range p.pair {
+			x.restart(&disk{checkpoints: x.disk.checkpoints}, 0)
+		}
+		p.sleep(ctx, 8*time.Second)
+	}},
+	{"the journal's shard loses a successor's fence", feature.Named, func(ctx context.Context, p *person) {
+		old, before := p.active(), p.shards[0].volume
+		t := p.aim(old, 0, 2*time.Second)
+		t.cut(&p.apart)
+		for i := range old.links {
+			t.cut(&old.links[i])
+		}
+		p.sleep(ctx, t.lasts-callTimeout)
+		old.partner().restart(old.partner().disk, time.Second)
+		p.shards[0].goBack([]volume{before, before, before}, 1)
+	}},
 	{"the journal's shard loses its first name", feature.Journal, func(ctx context.Context, p *person) {
 		p.release = feature.Named
 		for _, s := range p.shards {

@@ -179,11 +179,11 @@ func (m *Mirror) salvageable(ctx context.Context) bool {
 	return err == nil && reached >= ends.GlobalSeq()
 }
 
-// isAlone reports whether every shard refuses the Mirror's history. It has then begun on a foreign journal's volume.
+// isAlone reports whether every shard is foreign to the Mirror. It has then begun on a foreign journal's volume.
 func (m *Mirror) isAlone(ctx context.Context) bool {
 	all := m.positions(ctx, glanceWait)
 	for _, at := range all {
-		if !errors.Is(at.err, lineage.ErrForeign) {
+		if !errors.Is(at.err, lineage.ErrForeign) && m.state.history.Check("", at.GetIdentity().Name(), 0) == nil {
 			return false
 		}
 	}

@@ -31,12 +31,26 @@ func (c *Config) survey(ctx context.Context, wait time.Duration, doubt func(cont
 	defer cancel()
 	s = new(survey)
 	if s.journal, err = c.Shards.Journal(ctx); err == nil && (!s.journal.IsOpen() || doubt != nil && doubt(ctx, s.journal)) {
-		s.ends, err = c.source().ReadEnds(ctx, nil)
+		if s.ends, err = c.source().ReadEnds(ctx, nil); err == nil {
+			err = s.checkNamed()
+		}
 	}
 	if err != nil {
 		return nil, timedOut(ctx, err)
 	}
 	return s, nil
+}
+
+// checkNamed refuses records without a name in a history that never had any. Shards refuse by themselves once the
+// journal says that all are named, but a restored one has forgotten that.
+func (s *survey) checkNamed() error {
+	own := s.journal.GetIdentity().Name()
+	for _, p := range s.ends.All() {
+		if own != "" && own.NamedAfter() == 0 && p.Seq > 0 && p.History == "" {
+			return fmt.Errorf("%w: put back its own volume, or restore it", &lineage.ForeignError{Part: "the shard of " + p.Symbol.String(), Own: own})
+		}
+	}
+	return nil
 }
 
 // timedOut makes an error wrap context.DeadlineExceeded if ctx has ended.
