@@ -28,9 +28,9 @@ type installation struct {
 	last    core.State
 }
 
-func install(t *testing.T, requests int) installation {
+func install(t *testing.T, requests int, more ...localcluster.Shard) installation {
 	t.Helper()
-	storage := startStorage(t, 1)
+	storage := startShards(t, append(testShards(1), more...))
 	config := testConfig(t, storage.Map())
 	x := open(t, config)
 	fund(t, x)
@@ -162,13 +162,31 @@ func TestAForeignJournalDisplacesNothing(t *testing.T) {
 	t.Parallel()
 	other, own := install(t, 300), install(t, 100)
 	other.storage.Kill()
+	passive := testConfig(t, own.storage.Map())
+	s := follow(t, passive)
+	until(t, "the standby notes its history", func() bool { return s.Stats().Checkpoint.Newest > 0 })
+	s.Close()
 	own.swapShard(t, other, "s1")
-	mustRefuse(t, own.config, lineage.ErrForeign)
+	mustRefuse(t, own.config, lineage.ErrForeign, "the journal is foreign")
+	if _, err := Follow(bounded(t), passive); !errors.Is(err, lineage.ErrForeign) {
+		t.Errorf("a standby: %v", err)
+	}
 	if _, err := Retire(bounded(t), own.config); !errors.Is(err, lineage.ErrForeign) {
 		t.Errorf("retired: %v", err)
 	}
 	own.swapShard(t, other, "s1")
 	mustEqual(t, "the state with the right volume", own.last, state(t, open(t, own.config)))
+}
+
+func TestTwoShardsOutvoteAForeignJournal(t *testing.T) {
+	t.Parallel()
+	other, own := install(t, 50), install(t, 50, localcluster.Shard{Name: "s3", Instruments: []string{"X"}, Replicas: 1})
+	other.storage.Kill()
+	own.swapShard(t, other, "s1")
+	mustRefuse(t, testConfig(t, own.storage.Map()), lineage.ErrForeign, "the journal is foreign", own.name.ID(), other.name.ID())
+	if _, err := Follow(bounded(t), testConfig(t, own.storage.Map())); !errors.Is(err, lineage.ErrForeign) {
+		t.Errorf("a standby without files: %v", err)
+	}
 }
 
 func TestAnAcknowledgedOutboxStaysUnlessStorageHasIt(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/countinghouse/countinghouse/internal/history/lineage"
 	"github.com/countinghouse/countinghouse/internal/output"
 	"github.com/countinghouse/countinghouse/internal/program"
+	"github.com/countinghouse/countinghouse/internal/succession"
 	"github.com/countinghouse/countinghouse/storagenode/client"
 )
 
@@ -33,6 +34,8 @@ type journalReport struct {
 	Level    feature.Level   `json:"level"`
 	Lake     string          `json:"lake,omitempty"` // the id of the backup
 	Shards   []shardPosition `json:"shards"`
+	// Contested says that the other shards disagree with the journal, so that its volume may be the foreign one.
+	Contested string `json:"contested,omitempty"`
 }
 
 type shardPosition struct {
@@ -92,9 +95,16 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 	ctx, cancel := context.WithTimeout(ctx, positionWait)
 	defer cancel()
 	var asking sync.WaitGroup
+	var mu sync.Mutex
+	var heard succession.Contest
 	for i, shard := range c.Map().Shards {
 		asking.Go(func() {
 			at, err := c.Position(ctx, shard.Name)
+			if own := c.JournalShard(); own != nil && own.Name != shard.Name {
+				mu.Lock()
+				heard.Hear(state, shard.Name, at, err)
+				mu.Unlock()
+			}
 			if r.Shards[i] = (shardPosition{Shard: shard.Name, Through: at.GetCompleteThrough()}); err != nil {
 				r.Shards[i].Error, r.Shards[i].Foreign = err.Error(), errors.Is(err, lineage.ErrForeign)
 			} else if state.IsOpen() && at.CompleteThrough < state.Start {
@@ -104,12 +114,19 @@ func askJournal(ctx context.Context, c *client.Client) (*journalReport, error) {
 		})
 	}
 	asking.Wait()
+	if err := heard.Lost(2); err != nil {
+		r.Contested = err.Error()
+	}
 	return r, nil
 }
 
 func (r *journalReport) print(p *output.Printer) {
 	if r.History != "" {
 		p.Line("history %s, feature level %d", r.History.ID(), r.Level)
+	}
+	if r.Contested != "" {
+		p.Line("%s", r.Contested)
+		return
 	}
 	for _, s := range r.Shards {
 		if s.Foreign {

@@ -80,7 +80,7 @@ func (c *Config) loadOwn(ctx context.Context, w Wanted) (*core.Snapshot, error) 
 		if err != nil || foreign == nil {
 			return s, err
 		}
-		if err := c.checkUncontested(ctx, w.History, foreign); err != nil {
+		if err := c.checkUncontested(ctx, true); err != nil {
 			return nil, err
 		}
 		aside, err := c.Checkpoints.SetAside(s)

@@ -110,6 +110,9 @@ func (m *Mirror) reload(ctx context.Context, w Wanted) error {
 	}
 	w.Vetted, w.History = true, state.GetIdentity().Name()
 	b, err := m.load(ctx, w)
+	if err == nil && m.follower == nil && b.GlobalSeq() == 0 { // no checkpoint vouches for the journal
+		err = m.checkUncontested(ctx, false)
+	}
 	if err == nil && (m.follower == nil || b.GlobalSeq() > m.state.GlobalSeq()) {
 		m.use(b)
 		m.follower = m.follow(b)
@@ -212,6 +215,7 @@ func (m *Mirror) apply(records []*record.Record) error {
 // Run follows until ctx ends, which is no error, or until the records cannot be applied.
 func (m *Mirror) Run(ctx context.Context) (err error) {
 	saved, savedAt, loggedAt := m.state.GlobalSeq(), m.Host.Now(), time.Time{}
+	marked := m.Saved.GlobalSeq() > 0
 	for needed := uint64(0); ctx.Err() == nil; m.Host.Sleep(ctx, followPause) {
 		if m.follower == nil || errors.Is(err, history.ErrNoAnswer) {
 			err = m.reload(ctx, Wanted{Sources: m.Partner})
@@ -236,6 +240,10 @@ func (m *Mirror) Run(ctx context.Context) (err error) {
 			m.Log.Warn("the standby cannot read from the shards", "error", err)
 		}
 		now := m.state.GlobalSeq()
+		if first := !marked && now > 0 && m.state.history != ""; first && m.CheckpointEvery > 0 { // only a checkpoint tells the next start its history
+			marked, saved = true, now
+			m.save()
+		}
 		if saved = min(saved, now); m.CheckpointEvery > 0 && now > saved && (now-saved >= CheckpointRecords || m.Host.Since(savedAt) >= m.CheckpointEvery) {
 			saved, savedAt = now, m.Host.Now()
 			m.save()

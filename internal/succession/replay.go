@@ -3,6 +3,7 @@ package succession
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -22,7 +23,7 @@ const progressRecords = 1 << 10
 // checks b.End.
 func Replay(ctx context.Context, b *rebuild.Rebuilder, src rebuild.Source, known *statefile.State, progress func(done uint64)) error {
 	passes := func(globalSeq uint64) error {
-		if known == nil || globalSeq == 0 || globalSeq != known.GlobalSeq {
+		if known == nil || globalSeq == 0 || globalSeq != known.GlobalSeq || errors.Is(b.End(), rebuild.ErrGap) {
 			return nil
 		}
 		return known.Compare(b)

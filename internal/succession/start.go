@@ -55,6 +55,7 @@ func (w *Writer) Start(ctx context.Context, known *statefile.State, standby *Mir
 	s := &start{Writer: w, known: known, facts: facts{
 		init: w.Init, acceptLoss: w.AcceptLoss, takeover: standby != nil, engine: w.Engine != nil, dir: w.OutboxDir, noStateFile: known.Missing(),
 	}}
+	defer func() { err = s.blame(ctx, err) }()
 	silence, err := s.open(ctx, standby)
 	if err != nil {
 		return Started{}, err
@@ -190,6 +191,9 @@ func (s *start) consider(ctx context.Context) error {
 	}
 	if err == nil {
 		err = s.vetBase(ctx, name)
+	}
+	if err == nil && s.stored.sound && !s.takeover && s.label.History == "" && s.base == 0 { // no file vouches for the journal
+		err = s.checkUncontested(ctx, false)
 	}
 	if err == nil {
 		s.plan, err = s.decide()

@@ -114,22 +114,6 @@ func (c *Config) positions(ctx context.Context, wait time.Duration) []position {
 	return all
 }
 
-// checkUncontested runs before files are set aside as foreign to the journal. If the other shards are foreign to it too,
-// it is the journal's volume that is wrong.
-func (c *Config) checkUncontested(ctx context.Context, name lineage.Name, foreign error) error {
-	var against error
-	for _, at := range c.positions(ctx, statusWait) {
-		switch found := at.GetIdentity().Name(); {
-		case at.shard == c.Shards.JournalShard().Name:
-		case found.Root() == name.Root() && at.GetCompleteThrough() > 0:
-			return nil
-		case errors.Is(at.err, lineage.ErrForeign) || found != "" && found.Root() != name.Root():
-			against = refuse("%w. But shard %s disagrees with the journal too, and no shard agrees: check the volumes of the journal's shard", foreign, at.shard)
-		}
-	}
-	return against
-}
-
 // end returns the highest position stored, in the journal or a shard.
 func (s *survey) end() uint64 { return max(s.journal.End, s.ends.GlobalSeq()) }
 
