@@ -192,8 +192,8 @@ func (s *start) consider(ctx context.Context) error {
 	if err == nil {
 		err = s.vetBase(ctx, name)
 	}
-	if err == nil && s.stored.sound && !s.takeover && s.label.History == "" && s.base == 0 { // no file vouches for the journal
-		err = s.checkUncontested(ctx, false)
+	if err == nil && s.stored.sound && !s.takeover && s.label.History == "" && (s.base == 0 || name == "" && s.baseHistory != "") {
+		err = s.checkUncontested(ctx, s.base > 0) // no file vouches for the journal
 	}
 	if err == nil {
 		s.plan, err = s.decide()
