@@ -67,7 +67,7 @@ func (x *Exchange) drain(ctx context.Context) (streams.Ends, error) {
 	if err == nil && ends.Records() != x.Published() {
 		return nil, succession.ErrGaps(ends, x.Published())
 	}
-	return streams.Ends(ends), err
+	return ends, err
 }
 
 func (c *Config) isForeign() bool { return c.acceptForeign != nil }

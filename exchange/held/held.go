@@ -165,7 +165,7 @@ func (s *outboxSource) wanted(r *record.Record) (bool, error) {
 // numbers in any stream. known is from a checkpoint, if there is one. A long backlog takes long to compare, so wait
 // limits only the time without progress; after that the error wraps sleep.ErrStuck.
 func (h *History) Compare(ctx context.Context, c *client.Client, stored streams.Ends, known subscriber.Known, wait time.Duration) error {
-	err := succession.CompareShards(ctx, history.Source{Shards: c}, records{h.Reader, h}, history.Ends(stored), wait)
+	err := succession.CompareShards(ctx, history.Source{Shards: c}, records{h.Reader, h}, stored, wait)
 	if err == nil { // a shard that was restored from a backup gets the last records again, if the outbox still has them
 		h.RedeliverThrough, err = subscriber.RewindAll(ctx, h.dir, c.Map(), h.CursorsAtOpen, stored.LastSeqs(), known)
 	}
