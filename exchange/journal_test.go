@@ -275,6 +275,7 @@ func TestAStaleOutboxDoesNotContinueAnEmptyJournal(t *testing.T) {
 	storage := startStorage(t, 1)
 	x := open(t, directConfig(t, storage.Map()))
 	fund(t, x)
+	drained(t, x) // over empty shards, the journal would begin with these records
 	if err := x.BeginJournal(bounded(t)); err != nil {
 		t.Fatal(err)
 	}
